@@ -213,7 +213,9 @@ impl Election {
             self.grace_ticks = GRACE_TICKS;
         }
         let connected = alive.iter().flatten().filter(|view| view.connected);
-        let highest = connected.clone().map(|view| view.ballot).max().max(Some(self.ballot));
+        // A peer that follows a higher ballot does not lead under its own, but still reports it.
+        let candidates = connected.clone().filter(|view| view.ballot >= view.leader);
+        let highest = candidates.map(|view| view.ballot).max().max(Some(self.ballot));
         let highest = highest.filter(Ballot::is_raised).unwrap_or(Ballot::NONE);
         if highest > self.leader {
             self.follow(highest);
