@@ -7,7 +7,9 @@
 #   partition       Cuts links between nodes: around the leader, in halves, in one direction, in a ring,
 #                   and as in the three partial partitions of Omni-Paxos. 5 minutes.
 #   network         Loses, delays, duplicates, reorders and damages datagrams. 4 minutes.
-#   all             All kinds, alone and together, with 3 and 5 nodes, 1 and 4 groups. 23 minutes.
+#   member          Replaces disks, removes and adds members, and moves leaders: alone, with kills and
+#                   partitions, and with faults of disks. 5 minutes.
+#   all             All kinds, alone and together, with 3 and 5 nodes, 1 and 4 groups. 25 minutes.
 #   soak [MINUTES]  All kinds at full load, in runs of ten minutes; by default for an hour. Also prints the
 #                   memory of the nodes over time.
 # Environment:
@@ -18,8 +20,8 @@
 # exit code of all runs.
 set -euo pipefail
 case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
-[[ $* =~ ^(kill|pause|partition|network|all|soak( [1-9][0-9]*)?)$ ]] || {
-    echo "chaos.sh: unexpected arguments '$*'; usage: chaos.sh kill|pause|partition|network|all|soak [MINUTES]" >&2
+[[ $* =~ ^(kill|pause|partition|network|member|all|soak( [1-9][0-9]*)?)$ ]] || {
+    echo "chaos.sh: unexpected arguments '$*'; usage: chaos.sh kill|pause|partition|network|member|all|soak [MINUTES]" >&2
     exit 254
 }
 cd "$(dirname "$0")/.."
@@ -98,10 +100,22 @@ case $1 in
         done
         run 30 --nemesis loss,delay,duplicate,reorder,corrupt --nemesis-interval 1
         ;;
+    member)
+        for nodes in 3 5; do
+            run 30 --nodes $nodes --nemesis member
+            run 60 --nodes $nodes --nemesis member,kill,partition
+        done
+        run 60 --partitions 4 --nemesis member,pause,loss
+        if [[ $("$checker" doctor) == *'works    power losses'* ]]; then
+            run 60 --nemesis member,power-loss,disk-full,disk-slow
+        else
+            echo "faults of disks skipped: checker doctor names the remedy"
+        fi
+        ;;
     all)
         for shape in '3 1' '3 4' '5 1' '5 4'; do
             read -r nodes partitions <<<"$shape"
-            for kind in kill pause partition loss delay duplicate reorder corrupt clock restart-all all; do
+            for kind in kill pause partition loss delay duplicate reorder corrupt clock member restart-all all; do
                 # With all kinds together, each one needs time to occur often enough.
                 seconds=$([ "$kind" = all ] && echo 75 || echo 25)
                 run "$seconds" --nodes "$nodes" --partitions "$partitions" --nemesis "$kind" --nemesis-interval 3

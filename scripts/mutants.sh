@@ -222,7 +222,7 @@ check_run() {
         checker=$place/target/debug/checker
     fi
     rm -rf "$run" && mkdir -p "$run"
-    cp "$place/target/debug/quorate-node" "$run/quorate-node"
+    cp "$place/target/debug/"{quorate-node,kv} "$run/"
     cp "$checker" "$run/checker"
     read -ra arguments <<<"$(field Run)"
     tries=$(field Seeds)

@@ -193,10 +193,12 @@ impl Cluster for Nodes<'_> {
         self.kill(node)
     }
 
-    fn replace(&mut self, node: NodeId) -> io::Result<bool> {
+    fn start_change(&mut self, node: NodeId, _removes: bool) -> io::Result<bool> {
         assert!(!self.down.contains(&node), "{node:?} is down");
-        self.act("replace", node).map(|()| true)
+        self.act("change", node).map(|()| true)
     }
+
+    fn discard_disk(&mut self) {}
 
     fn pause(&mut self, node: NodeId) -> io::Result<()> {
         self.act("pause", node)?;

@@ -1,12 +1,14 @@
 //! The faults that the nemesis injects into nodes. Frozen nodes ignore them.
 
+use std::fs::File;
 use std::io;
-use std::process::{Child, Stdio};
+use std::process::Child;
 use std::time::{Duration, Instant};
 
 use node::wire::NodeId;
 use rustix::process::Signal;
 
+use super::change::{Change, Phase};
 use super::clocks::Clock;
 use super::{Nodes, POLL_INTERVAL, files};
 use crate::disk::{self, Disk, DiskFault};
@@ -75,16 +77,21 @@ impl nemesis::Cluster for &Nodes {
         self.check(is_killed, id)
     }
 
-    fn replace(&mut self, id: NodeId) -> io::Result<bool> {
-        if self.replacing().is_some() || !Nodes::kill(self, id) {
+    fn start_change(&mut self, id: NodeId, removes: bool) -> io::Result<bool> {
+        if self.changing().is_some() || self.is_frozen() {
             return Ok(false);
         }
-        let Some(mut command) = self.system.replace_disk(id)? else { return Ok(false) };
-        self.restart(id)?;
-        command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-        let process = command.spawn()?;
-        *lock(&self.replacing) = Some((id, command, process));
+        let log = self.dir.join("members.log");
+        let log = File::options().create(true).append(true).open(&log).map_err(located(&log))?;
+        let change = Change::start(id, self.system.member_commands(id)?, removes, log)?;
+        *lock(&self.change) = Some(change);
         Ok(true)
+    }
+
+    fn discard_disk(&mut self) {
+        if let Some(change) = &*lock(&self.change) {
+            *lock(&change.phase) = Phase::Discarded;
+        }
     }
 
     fn pause(&mut self, id: NodeId) -> io::Result<()> {
@@ -136,76 +143,6 @@ impl Nodes {
         match is_affected || self.is_frozen() {
             true => Ok(()),
             false => Err(io::Error::other(format!("node {} does not run", id.0))),
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::fs;
-    use std::path::PathBuf;
-    use std::process::Command;
-
-    use super::super::{Status, StatusReader, System};
-    use super::*;
-    use crate::clients::{Access, Client};
-    use crate::nemesis::Cluster as _;
-    use crate::proxy::Proxy;
-
-    /// A node that only sleeps, in a cluster that refuses to replace its disk at first. Contains the
-    /// directory that the first attempt creates.
-    struct Reluctant(PathBuf);
-
-    impl System for Reluctant {
-        fn ids(&self) -> Vec<NodeId> {
-            vec![NodeId(1)]
-        }
-
-        fn command(&self, _id: NodeId) -> io::Result<Command> {
-            let mut command = Command::new("sleep");
-            command.arg("60");
-            Ok(command)
-        }
-
-        fn replace_disk(&self, _id: NodeId) -> io::Result<Option<Command>> {
-            let mut command = Command::new("sh");
-            command.args(["-c", "! mkdir \"$0\""]).arg(&self.0);
-            Ok(Some(command))
-        }
-
-        fn status(&self, _id: NodeId) -> Option<Status> {
-            None
-        }
-
-        fn status_reader(&self) -> io::Result<StatusReader> {
-            Ok(Box::new(|_| None))
-        }
-
-        fn groups(&self) -> Vec<Vec<NodeId>> {
-            vec![self.ids()]
-        }
-
-        fn group_of(&self, _key: &str) -> u64 {
-            0
-        }
-
-        fn client(&self, _access: &Access, _proxy: &Proxy) -> io::Result<Box<dyn Client>> {
-            Err(io::Error::other("this system has no clients"))
-        }
-    }
-
-    #[test]
-    fn replacement_that_was_refused_is_repeated() {
-        let dir = tempfile::tempdir().expect("a directory");
-        fs::create_dir(dir.path().join("1")).expect("a directory for the log");
-        let system = Reluctant(dir.path().join("refused"));
-        let nodes = Nodes::new(Box::new(system), dir.path().to_path_buf(), None);
-        nodes.start(NodeId(1)).expect("it sleeps");
-        assert!((&nodes).replace(NodeId(1)).expect("it runs"));
-        let started = Instant::now();
-        while nodes.replacing().is_some() {
-            assert!(started.elapsed() < Duration::from_secs(30), "the refusal is final");
-            std::thread::sleep(POLL_INTERVAL);
         }
     }
 }

@@ -2,6 +2,7 @@
 //!
 //! ```text
 //!   DIR/cluster.json         all nodes at their own addresses, for status requests
+//!   DIR/members.log          the output of the commands that change members
 //!   DIR/N/cluster.json       the view of node N: its own address, and the proxy's for its peers
 //!   DIR/N/data/, node.log    its data, and the log of all its starts
 //!   DIR/N/clock              the rate of its clock, if clocks can be set: see [`clocks`]
@@ -25,6 +26,7 @@ use crate::disk::{Disk, DiskFault};
 use crate::lock::lock;
 use crate::sandbox;
 
+mod change;
 pub mod clocks;
 mod error;
 mod faults;
@@ -34,6 +36,8 @@ mod quorate;
 mod status_client;
 mod system;
 
+pub use change::MemberCommands;
+use change::{Change, Phase};
 use clocks::{Clock, Library};
 pub use error::Error;
 pub(crate) use files::data;
@@ -63,9 +67,8 @@ pub struct Nodes {
     running: Mutex<BTreeMap<NodeId, Child>>,
     /// Nodes that may have ended, because their largest process was killed.
     exhausted: Mutex<BTreeSet<NodeId>>,
-    /// The node that got a new disk last, the command that ends when the node votes with it, and the
-    /// process of this command.
-    replacing: Mutex<Option<(NodeId, Command, Child)>>,
+    /// The latest change of members.
+    change: Mutex<Option<Change>>,
     /// Whether [`Nodes::freeze`] was called. Changes only while `running` is locked.
     is_frozen: AtomicBool,
     /// Clocks of the latest process of each node, if clocks can be set.
@@ -92,9 +95,8 @@ impl Nodes {
         if library.is_some() {
             clocks::clean_up();
         }
-        let (running, exhausted, clocks, is_frozen) = Default::default();
-        let replacing = Mutex::default();
-        Nodes { system, dir, library, running, exhausted, replacing, is_frozen, clocks }
+        let (running, exhausted, change, clocks, is_frozen) = Default::default();
+        Nodes { system, dir, library, running, exhausted, change, is_frozen, clocks }
     }
 
     /// The system that the nodes belong to.
@@ -128,6 +130,12 @@ impl Nodes {
         }
         let log = files::log(&self.dir, id);
         let failed = Error::io;
+        if let Some(change) = lock(&self.change).as_ref().filter(|change| change.node == id)
+            && *lock(&change.phase) == Phase::Discarded
+        {
+            self.system.replace_disk(id).map_err(Error::io(&files::data(&self.dir, id)))?;
+            *lock(&change.phase) = Phase::NewDisk;
+        }
         let log_file =
             File::options().create(true).append(true).open(&log).map_err(failed(&log))?;
         if let Some(library) = &self.library {
@@ -225,22 +233,11 @@ impl Nodes {
         }
     }
 
-    /// The node that got a new disk and does not vote with it yet, if there is one. If the cluster
-    /// has refused the disk, because another node was down, this starts the command again. Call it
-    /// only from the main thread, like [`Nodes::start`].
-    pub fn replacing(&self) -> Option<NodeId> {
-        let mut replacing = lock(&self.replacing);
-        let (id, command, process) = replacing.as_mut()?;
-        match process.try_wait() {
-            Ok(Some(status)) if status.success() => return None,
-            Ok(Some(_)) => {
-                if let Ok(again) = command.spawn() {
-                    *process = again;
-                }
-            }
-            _ => {}
-        }
-        Some(*id)
+    /// The node of a change of members that is not over, if there is one.
+    pub fn changing(&self) -> Option<NodeId> {
+        let change = lock(&self.change);
+        let change = change.as_ref()?;
+        (*lock(&change.phase) != Phase::Over).then_some(change.node)
     }
 
     /// Resumes a paused node with SIGCONT, unless the cluster is frozen. Returns whether the node
@@ -369,10 +366,7 @@ fn numbers(ballot: &str) -> Vec<u64> {
 
 impl Drop for Nodes {
     fn drop(&mut self) {
-        if let Some((_, _, mut process)) = lock(&self.replacing).take() {
-            let _ = process.kill();
-            let _ = process.wait();
-        }
+        *lock(&self.change) = None;
         let running = std::mem::take(&mut *self.running());
         running.into_values().for_each(|child| self.end(child));
     }

@@ -10,7 +10,9 @@ use std::{fs, io, iter};
 use node::client::{Cluster, Secret, Table};
 use node::wire::NodeId;
 
-use super::{ClusterConfig, Error, Status, StatusClient, StatusReader, System, files};
+use super::{
+    ClusterConfig, Error, MemberCommands, Status, StatusClient, StatusReader, System, files,
+};
 use crate::clients::{Access, Client, QuorateClient};
 use crate::disk::Disk;
 use crate::guard;
@@ -102,19 +104,41 @@ impl System for Quorate {
         self.hosts.get(at)
     }
 
-    fn replace_disk(&self, id: NodeId) -> io::Result<Option<Command>> {
+    fn replace_disk(&self, id: NodeId) -> io::Result<()> {
         let ClusterConfig { program, dir, .. } = &self.config;
         let (data, number) = (files::data(dir, id), id.0.to_string());
-        fs::remove_dir_all(&data)?;
+        match self.host(id).and_then(|host| host.disk.as_ref()) {
+            Some(disk) => disk.erase()?,
+            None => fs::remove_dir_all(&data)?,
+        }
         let mut format = Command::new(program);
         format.args(["format", "--join", "--id", &number, "--cluster"]);
         format.arg(files::cluster(dir, id)).arg("--data").arg(data);
         let format = Preparation::start(&mut format).and_then(Preparation::finish);
-        format.map_err(|error| io::Error::other(error.to_string()))?;
-        let mut replace = guard::command(&program.with_file_name("kv"))?;
-        replace.arg("--cluster").arg(files::all(dir));
-        replace.args(["--timeout-ms", "600000", "member", "replace", &number]);
-        Ok(Some(replace))
+        format.map_err(|error| io::Error::other(error.to_string()))
+    }
+
+    fn member_commands(&self, id: NodeId) -> io::Result<MemberCommands> {
+        let ClusterConfig { program, dir, .. } = &self.config;
+        let kv = |timeout_ms: &str, words: [&str; 3]| {
+            let mut kv = guard::command(&program.with_file_name("kv"))?;
+            kv.arg("--cluster").arg(files::all(dir)).args(["--timeout-ms", timeout_ms]).args(words);
+            io::Result::Ok(kv)
+        };
+        let member = |verb, node| kv("600000", ["member", verb, node]);
+        let address = self.cluster.node(id).expect("a node of this cluster").address;
+        let (number, address) = (&id.0.to_string(), &address.to_string());
+        Ok(MemberCommands {
+            remove: member("remove", number)?,
+            // `replace` changes the groups that still list the node, and `add` the others.
+            // `promote` succeeds only if it then votes in all.
+            admit: vec![
+                member("replace", number)?,
+                member("add", address)?,
+                member("promote", number)?,
+            ],
+            lead: kv("500", ["leader", "move", number])?,
+        })
     }
 
     fn status(&self, id: NodeId) -> Option<Status> {

@@ -5,7 +5,7 @@ use std::process::{Command, ExitStatus};
 
 use node::wire::NodeId;
 
-use super::{Replica, Status};
+use super::{MemberCommands, Replica, Status};
 use crate::clients::{Access, Client};
 use crate::proxy::Proxy;
 use crate::sandbox::Host;
@@ -24,11 +24,14 @@ pub trait System: Send + Sync {
         None
     }
 
-    /// Replaces the data directory of a stopped node by a new one. Returns a command to run once
-    /// the node has been restarted: it makes the new disk a member, and ends when the node has all
-    /// data. `None` if the system cannot replace disks.
-    fn replace_disk(&self, _id: NodeId) -> io::Result<Option<Command>> {
-        Ok(None)
+    /// Replaces the data directory of a stopped node by an empty one, which does not vote yet.
+    fn replace_disk(&self, _id: NodeId) -> io::Result<()> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
+    /// The commands that change the membership of a node.
+    fn member_commands(&self, _id: NodeId) -> io::Result<MemberCommands> {
+        Err(io::ErrorKind::Unsupported.into())
     }
 
     /// Checks that a node which reports its status also serves clients.

@@ -115,16 +115,26 @@ impl Disk {
     /// all programs that use the disk first, because they get errors from now on. Returns the
     /// number of unsynced files and names.
     pub fn lose_power(&self) -> io::Result<usize> {
+        self.remount(|files| files.lose_power(&mut Rng::new()))
+    }
+
+    /// Deletes all files. Kill all programs that use the disk first.
+    pub fn erase(&self) -> io::Result<()> {
+        self.remount(|files| *files = Files::new())
+    }
+
+    /// Switches the disk off, changes its files, and mounts it again.
+    fn remount<T>(&self, change: impl FnOnce(&mut Files) -> T) -> io::Result<T> {
         let mut state = lock(&self.shared.state);
         state.losses += 1;
         state.stops_at_sync = None;
-        let undone = state.files.lose_power(&mut Rng::new());
+        let changed = change(&mut state.files);
         drop(state);
         self.shared.power_lost.notify_all();
         // The kernel remembers files as they were, so it needs a new file system.
         unmount(&self.dir, UnmountFlags::DETACH)?;
         self.attach()?;
-        Ok(undone)
+        Ok(changed)
     }
 }
 

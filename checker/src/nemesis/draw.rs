@@ -105,6 +105,13 @@ fn pauses(nodes: usize) -> Vec<Fault> {
     pauses.chain(iter::repeat_n(Fault::Suspend(Target::Leader), suspended)).collect()
 }
 
+/// Returns the possible faults of the kind [`Kind::Member`]. Each affects one node: if two members
+/// lost their disks at a time, acknowledged writes could be lost.
+fn changes() -> Vec<Fault> {
+    let targets = [Target::Leader, Target::One];
+    [targets.map(Fault::Replace), targets.map(Fault::Remove)].concat()
+}
+
 struct Generator<'a> {
     random: Rng,
     nodes: &'a [NodeId],
@@ -113,6 +120,7 @@ struct Generator<'a> {
     shapes: Bag<Shape>,
     kills: Bag<Fault>,
     pauses: Bag<Fault>,
+    changes: Bag<Fault>,
     /// The remaining targets of each kind of fault. So each kind affects the leader as often as
     /// other targets.
     targets: BTreeMap<Kind, Bag<Target>>,
@@ -137,6 +145,7 @@ impl Generator<'_> {
             shapes: Bag::new(shapes),
             kills: Bag::new(kills(options)),
             pauses: Bag::new(pauses(options.nodes.len())),
+            changes: Bag::new(changes()),
             targets: Default::default(),
         }
     }
@@ -151,8 +160,7 @@ impl Generator<'_> {
             Kind::DiskFull => Fault::Disk { fault: DiskFault::Full, target: self.target(kind) },
             Kind::Cpu => Fault::Cpu(self.target(kind)),
             Kind::Memory => Fault::Memory(self.target(kind)),
-            // If two members lost their disks at a time, acknowledged writes could be lost.
-            Kind::Member => Fault::Replace(*self.pick(&[Target::Leader, Target::One])),
+            Kind::Member => self.changes.draw(&mut self.random).expect("the bag is never empty"),
             Kind::DiskSlow => Fault::Disk { fault: DiskFault::Slow, target: self.target(kind) },
             Kind::Partition => {
                 let shape = self.shapes.draw(&mut self.random);

@@ -31,9 +31,12 @@ pub trait Cluster {
     fn restart(&mut self, node: NodeId) -> io::Result<()>;
     /// Kills the largest process of a node. Until it is restarted, the node may end.
     fn exhaust_memory(&mut self, node: NodeId) -> io::Result<()>;
-    /// Deletes the data of a node, and starts to replace its disk by an empty one. Returns `false`
-    /// without effect while another disk is being replaced, because the cluster may need this one.
-    fn replace(&mut self, node: NodeId) -> io::Result<bool>;
+    /// Starts a change of members, which ends when `node` votes with a new disk. `removes`: whether
+    /// the node is removed first. Returns `false` without effect during another change, because the
+    /// cluster may need this node.
+    fn start_change(&mut self, node: NodeId, removes: bool) -> io::Result<bool>;
+    /// Gives the node of the current change an empty disk at its next start.
+    fn discard_disk(&mut self);
     /// Stops a node with SIGSTOP.
     fn pause(&mut self, node: NodeId) -> io::Result<()>;
     /// Resumes a node with SIGCONT. The node may already run.
@@ -192,7 +195,10 @@ impl Nemesis<'_> {
         let are_all_down = !step.order.iter().any(|node| self.works(*node));
         let has_no_leader = step.fault.wants_leader() && leader.is_none();
         // A killed node would never show its new clock, so wait until it does.
-        let kills = matches!(step.fault.kind(), Kind::Kill | Kind::RestartAll | Kind::PowerLoss);
+        let kills = matches!(
+            step.fault.kind(),
+            Kind::Kill | Kind::RestartAll | Kind::PowerLoss | Kind::Member
+        );
         let is_too_early = has_no_leader || (kills && self.has_unseen_clock());
         if are_all_down || (is_too_early && now_ms < step.at_ms + AIM_MS) {
             return Ok(false);
@@ -271,9 +277,13 @@ impl Nemesis<'_> {
                     self.cluster.start_disk_fault(node, fault)?;
                     continue;
                 }
-                Fault::Replace(_) if !is_down && !is_paused => {
-                    if !self.cluster.replace(node)? {
+                Fault::Replace(_) | Fault::Remove(_) if !is_down && !is_paused => {
+                    let removes = matches!(fault, Fault::Remove(_));
+                    if !self.cluster.start_change(node, removes)? {
                         continue;
+                    }
+                    if !removes {
+                        self.replace_disk(node)?;
                     }
                 }
                 Fault::Time { offset_ms, .. } if !is_down => {
@@ -290,6 +300,18 @@ impl Nemesis<'_> {
             self.active[last].affected += 1;
         }
         Ok(())
+    }
+
+    /// Restarts the node of the current change with an empty disk. If another fault keeps it down or
+    /// paused, it stays so.
+    fn replace_disk(&mut self, node: NodeId) -> io::Result<()> {
+        self.cluster.discard_disk();
+        if self.active.iter().any(|active| active.keeps_down(node)) {
+            return Ok(());
+        }
+        self.cluster.kill(node)?;
+        self.cluster.restart(node)?;
+        if self.works(node) { Ok(()) } else { self.cluster.pause(node) }
     }
 
     /// Stops and resumes the nodes of [`Fault::Cpu`] when it is time.

@@ -83,6 +83,9 @@ pub enum Fault {
     /// A member is killed, and its directory is removed. It joins again with a new disk, and votes
     /// once it has all entries.
     Replace(Target),
+    /// A member is removed, and keeps running. To heal, it gets an empty disk and is added again. If
+    /// the cluster refuses the removal, only the disk is replaced.
+    Remove(Target),
     /// Links between nodes are cut. Clients still reach every node.
     Partition(Shape),
     /// Datagrams are lost, delayed, repeated, reordered or corrupted on all links from and to the
@@ -200,7 +203,7 @@ pub enum Kind {
     Cpu,
     /// Kill the largest process of nodes
     Memory,
-    /// Delete the disk of a member, and replace it
+    /// Replace the disk of a member, or remove a member and add it again
     Member,
 }
 
@@ -223,7 +226,7 @@ impl Fault {
             Fault::Disk { fault: DiskFault::Slow, .. } => Kind::DiskSlow,
             Fault::Cpu(_) => Kind::Cpu,
             Fault::Memory(_) => Kind::Memory,
-            Fault::Replace(_) => Kind::Member,
+            Fault::Replace(_) | Fault::Remove(_) => Kind::Member,
             Fault::Partition(_) => Kind::Partition,
             Fault::LinkFaults { kind, .. } => *kind,
             Fault::Clock { .. } | Fault::Time { .. } => Kind::Clock,
@@ -263,6 +266,7 @@ impl Fault {
             | Fault::Cpu(target)
             | Fault::Memory(target)
             | Fault::Replace(target)
+            | Fault::Remove(target)
             | Fault::LinkFaults { target, .. }
             | Fault::Clock { target, .. }
             | Fault::Time { target, .. }
@@ -348,6 +352,8 @@ impl Display for Fault {
         }
         match self {
             Fault::Suspend(_) => write!(f, ", cut off"),
+            Fault::Replace(_) => write!(f, ", new disk"),
+            Fault::Remove(_) => write!(f, ", removed"),
             Fault::KillVoters => write!(f, " voters"),
             Fault::Partition(shape) => write!(f, " {shape}"),
             Fault::LinkFaults { link_faults, .. } => write!(f, ": {link_faults}"),

@@ -100,6 +100,7 @@ impl Blocked {
             | Fault::Cpu(_)
             | Fault::Memory(_)
             | Fault::Replace(_)
+            | Fault::Remove(_)
             | Fault::Disk { fault: DiskFault::Full, .. } => Blocked { nodes, links },
             Fault::Partition(_) | Fault::KillVoters => Blocked { nodes: Vec::new(), links },
             // These faults slow a quorum down, but must not stop it.

@@ -58,10 +58,10 @@ pub(super) fn run(context: &RunContext<'_>, interrupts: &Interrupts) -> Result<F
     // Other systems do not report their state.
     if context.plan.test.system.is_none() {
         let deadline = Instant::now() + RECOVERY;
-        while let Some(id) = context.nodes.replacing().filter(|_| !is_cancelled()) {
+        while let Some(id) = context.nodes.changing().filter(|_| !is_cancelled()) {
             if Instant::now() >= deadline {
                 let why = format!(
-                    "node {} does not vote with its new disk, although all is healed",
+                    "node {} does not vote with its new disk, although all is healed; see nodes/members.log",
                     id.0
                 );
                 final_checks.broken.push(why);

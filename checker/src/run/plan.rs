@@ -89,9 +89,7 @@ impl Plan {
         Some(match kind {
             Kind::Partition if self.test.nodes < 2 => "needs at least two nodes",
             Kind::Member if self.test.nodes < 3 => "needs at least three nodes",
-            Kind::Member if !is_quorate || self.has_disks() => {
-                "replaces only members of Quorate, and not together with power-loss or disk faults"
-            }
+            Kind::Member if !is_quorate => "changes only members of Quorate; leave member out",
             Kind::Member if self.lacks_kv() => "needs the program kv beside that of the node",
             Kind::Reset if is_quorate => "Quorate has no TCP connections; leave reset out",
             Kind::Memory if is_quorate => "a node of Quorate is one process; use kill instead",

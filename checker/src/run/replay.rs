@@ -181,7 +181,11 @@ fn check_step(test: &Test, step: &nemesis::Step, last_ms: u64) -> Result<(), Str
         Fault::LinkFaults { kind, .. } if !is_link_fault(kind) => {
             Err(format!("{kind} is not a link fault"))
         }
-        Fault::Clock { .. } | Fault::PowerLoss(_) | Fault::Disk { .. }
+        Fault::Clock { .. }
+        | Fault::PowerLoss(_)
+        | Fault::Disk { .. }
+        | Fault::Replace(_)
+        | Fault::Remove(_)
             if !test.nemesis.contains(&fault.kind()) =>
         {
             Err(format!("the fault needs \"{}\" in the field nemesis", fault.kind()))

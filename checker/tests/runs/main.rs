@@ -17,6 +17,7 @@ mod bench;
 mod clocks;
 mod controls;
 mod interrupts;
+mod members;
 mod partitioned;
 mod replay;
 mod smoke;
@@ -30,7 +31,7 @@ fn node() -> &'static Path {
         let checker = Path::new(env!("CARGO_BIN_EXE_checker"));
         let release = checker.parent().is_some_and(|dir| dir.ends_with("release"));
         let mut build = Command::new(env!("CARGO"));
-        build.args(["build", "--quiet", "--workspace", "--bin", "quorate-node"]);
+        build.args(["build", "--quiet", "--workspace", "--bin", "quorate-node", "--bin", "kv"]);
         build.args(release.then_some("--release"));
         assert!(build.status().expect("cargo runs").success(), "the node is built");
         checker.with_file_name("quorate-node")

@@ -142,6 +142,8 @@ fn unusable_replay_prints_one_line() {
     replay(&changed(&format!("{step}/fault"), json!({"kil": "one"})), &["kil"]);
     let clock = json!({"clock": {"target": "one", "percent": 50, "jump_ms": 0}});
     replay(&changed(&format!("{step}/fault"), clock), &["steps[0]", "in the field nemesis"]);
+    let replace = json!({"replace": "one"});
+    replay(&changed(&format!("{step}/fault"), replace), &["\"member\" in the field nemesis"]);
 
     let dir = recorded_run(store.path(), &good());
     let of_another =

@@ -309,7 +309,7 @@ fn killed_checker_leaves_only_its_store() {
 }
 
 /// The output of `checker doctor` says whether nodes can lose power.
-fn has_disks(dir: &Path) -> bool {
+pub fn has_disks(dir: &Path) -> bool {
     let doctor = text(&checker(dir, "doctor"));
     let has_disks = doctor.contains("works    power losses");
     if !has_disks {

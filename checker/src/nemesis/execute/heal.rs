@@ -78,6 +78,7 @@ impl Nemesis<'_> {
                 {
                     self.cluster.restart(node)
                 }
+                Fault::Remove(_) if healed.affected > 0 => self.replace_disk(node),
                 Fault::Disk { fault, .. } => {
                     self.cluster.heal_disk_fault(node, fault);
                     if is_down { Ok(()) } else { self.cluster.restart(node) }
