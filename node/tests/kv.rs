@@ -477,3 +477,13 @@ fn older_copy_of_an_only_member_does_not_serve_once_others_have_joined() {
     let (_, value, _) = ran(kv(dir.path(), &["--timeout-ms", "4000", "get", "k"]));
     assert_ne!(value, "old\n");
 }
+
+#[test]
+fn replacement_ends_after_the_timeout_if_no_node_replies() {
+    const GROUPS: u16 = 128;
+    let (dir, started) = (cluster_of_groups(3, GROUPS), Instant::now());
+    let (code, _, error) = ran(kv(dir.path(), &["member", "replace", "3", "--timeout-ms", "100"]));
+    assert!(code == Some(2) && error.contains("no node replies"), "{error}");
+    // Half a second for each group would be twice as long.
+    assert!(started.elapsed() < Duration::from_millis(250) * GROUPS.into());
+}

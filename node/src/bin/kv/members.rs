@@ -156,6 +156,8 @@ struct Operator<'a> {
     moved: Vec<NodeId>,
     /// Whether a change of this command is in force.
     has_changed: bool,
+    /// Whether any node has replied to this command.
+    has_reply: bool,
     /// The nodes that did not reply, and when.
     unresponsive: BTreeMap<NodeId, Instant>,
     /// The reason for waiting that was printed last.
@@ -171,6 +173,7 @@ impl Operator<'_> {
             timeout: kv.timeout,
             moved: Vec::new(),
             has_changed: false,
+            has_reply: false,
             unresponsive: BTreeMap::new(),
             reported: String::new(),
             next_report: Instant::now() + REPLY_TIMEOUT,
@@ -224,7 +227,9 @@ impl Operator<'_> {
                 continue;
             };
             let node = NodeId(tag as u16);
-            if outcome == Outcome::Indeterminate(Cause::NoReply) {
+            let is_silent = outcome == Outcome::Indeterminate(Cause::NoReply);
+            self.has_reply |= !is_silent;
+            if is_silent {
                 self.unresponsive.insert(node, Instant::now());
             } else if let Outcome::Ok(Done::Status(json)) = outcome
                 && let Ok(view) = serde_json::from_str(&json)

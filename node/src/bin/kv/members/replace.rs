@@ -29,6 +29,8 @@ impl Operator<'_> {
                 }
                 match self.led_until(*group, Instant::now()) {
                     Ok(_) => led.push(*group),
+                    // Each further group would wait for the same silent nodes.
+                    Err(stop) if !self.has_reply && Instant::now() >= until => return Err(stop),
                     Err(stop) => stuck = stuck.or(Some(stop)),
                 }
             }
