@@ -487,3 +487,22 @@ fn replacement_ends_after_the_timeout_if_no_node_replies() {
     // Half a second for each group would be twice as long.
     assert!(started.elapsed() < Duration::from_millis(250) * GROUPS.into());
 }
+
+#[test]
+fn long_wait_for_a_voter_continues_during_an_election() {
+    let dir = cluster(3);
+    let [_one, two, three] = ["1", "2", "3"].map(|id| start(dir.path(), id));
+    assert_eq!(ran(kv(dir.path(), &["put", "k", "v", "--timeout-ms", "60000"])).0, Some(0));
+    drop(three);
+    let stays_down = |id, time_ms| {
+        assert_eq!(ran(kv(dir.path(), &["status", id, "--timeout-ms", time_ms])).0, Some(2));
+    };
+    let timeout_ms = "12000";
+    let mut list = kv(dir.path(), &["member", "list", "--wait", "--timeout-ms", timeout_ms]);
+    let mut list = Process(list.stdout(Stdio::null()).spawn().expect("it runs"));
+    stays_down("3", timeout_ms);
+    drop(two);
+    stays_down("2", "1000");
+    let _restarted = ["2", "3"].map(|id| launch(dir.path(), "cluster.json", id, &[]));
+    assert_eq!(list.0.wait().expect("it ends").code(), Some(0));
+}

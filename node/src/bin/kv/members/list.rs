@@ -19,6 +19,8 @@ impl Operator<'_> {
         for group in groups {
             let mut goal = None;
             let (views, leader, view) = loop {
+                // The wait for a voter has no limit, and must not use up the time for an election.
+                let until = if wait { Instant::now() + self.timeout } else { until };
                 let led = match self.led_until(*group, until) {
                     Ok((views, leader, view)) => (views, Some(leader), view),
                     Err(stop) => {
