@@ -157,7 +157,11 @@ impl Search {
         let known = leader.filter(|node| is_other(node) && self.nodes.contains(node));
         let next_copy = self.unresponsive.filter(|(node, _)| known == Some(*node));
         match (known, next_copy) {
-            (None, _) => self.pause_before(self.after(self.target), now),
+            (None, _) => match self.unresponsive {
+                // An election would be over by now. The nodes that reply may all have been removed.
+                Some((node, at)) if self.pause == PAUSE_MAX && now >= at => self.probe(node, now),
+                _ => self.pause_before(self.after(self.target), now),
+            },
             // The leader may only be slow, and each copy of a write takes space in its log.
             (Some(_), Some((_, at))) if now < at => self.pause_before(self.after(self.target), now),
             (Some(leader), Some(_)) => self.probe(leader, now),
@@ -292,6 +296,19 @@ mod tests {
         assert_eq!(search.handle(N1, &ResponseBody::Redirect(None), false, now), Step::Wait);
         assert_eq!(redirected(&mut search, Some(N1), now), Step::Send);
         assert!(search.until() - now >= WAIT);
+    }
+
+    #[test]
+    fn unresponsive_node_is_retried_if_no_other_knows_a_leader() {
+        let started = Instant::now();
+        let (mut now, mut search) = (started, search(started));
+        search.time_out(now);
+        while redirected(&mut search, None, now) == Step::Wait {
+            now = search.until();
+            assert!(now < started + Duration::from_secs(1));
+            search.time_out(now);
+        }
+        assert_eq!(search.target(), N1);
     }
 
     /// Followers redirect at once to a leader that is busy with earlier requests.
