@@ -506,3 +506,26 @@ fn long_wait_for_a_voter_continues_during_an_election() {
     let _restarted = ["2", "3"].map(|id| launch(dir.path(), "cluster.json", id, &[]));
     assert_eq!(list.0.wait().expect("it ends").code(), Some(0));
 }
+
+#[test]
+fn removed_node_with_old_addresses_does_not_hide_the_members() {
+    let dir = cluster(1);
+    let done = |words: &[&str]| {
+        let (code, _, error) = ran(kv(dir.path(), &[words, &["--timeout-ms", "30000"]].concat()));
+        assert_eq!(code, Some(0), "{words:?}: {error}");
+    };
+    let one = node(dir.path());
+    let ([first_socket, second_socket], [first, second]) = free_addresses();
+    drop(first_socket);
+    let two = launch(dir.path(), "cluster.json", "2", &["--listen", &first]);
+    done(&["member", "add", &first]);
+    done(&["member", "remove", "1"]);
+    drop((one, two, second_socket));
+    // Node 1 knows only the first address of node 2, and clients try node 1 first.
+    let _one = launch(dir.path(), "cluster.json", "1", &[]);
+    let (mut file, _) = cluster_file(dir.path());
+    file["joined"] = json!([{"id": 2, "address": second}]);
+    std::fs::write(dir.path().join("cluster.json"), file.to_string()).expect("it is ours");
+    let _two = launch(dir.path(), "cluster.json", "2", &[]);
+    done(&["put", "k", "v"]);
+}

@@ -1,6 +1,8 @@
 //! The client's socket, and the state of its link to each node: address, token, fragments.
 
+use std::collections::VecDeque;
 use std::io;
+use std::mem;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -26,6 +28,9 @@ const BURST_PAUSE: Duration = Duration::from_millis(1);
 /// no longer accepts its token.
 const SILENCE_MAX: Duration = Duration::from_secs(1);
 
+/// After this time without a reply, the client tries another address of the node, if it knows one.
+const ADDRESS_TIMEOUT: Duration = Duration::from_millis(200);
+
 /// Bytes of a datagram that a request needs besides its key or command, rounded up.
 const OVERHEAD_BYTES: usize = 128;
 
@@ -50,6 +55,10 @@ pub(super) struct Link {
 struct Peer {
     node: NodeId,
     address: SocketAddr,
+    /// Other addresses at which the node may run, in the order in which they are tried.
+    alternatives: VecDeque<SocketAddr>,
+    /// When the first request was sent to `address` after the last packet of this node.
+    awaited_since: Option<Instant>,
     token: Token,
     /// The number of the first packet with this token.
     token_since: u64,
@@ -92,15 +101,15 @@ impl Link {
             datagram_bytes,
             in_burst: 0,
         };
-        cluster.all_nodes().for_each(|node| link.add(node.id, node.address));
+        cluster.all_nodes().for_each(|node| link.add(node.id, node.address, true));
         Ok(link)
     }
 
-    /// Adds a node, or changes its address.
-    fn add(&mut self, node: NodeId, address: SocketAddr) {
+    /// Adds a node, or changes its address: see [`Peer::relocate`].
+    fn add(&mut self, node: NodeId, address: SocketAddr, is_current: bool) {
         let address = if self.has_v6 { to_v6(address) } else { address };
         let at = match self.peers.binary_search_by_key(&node, |peer| peer.node) {
-            Ok(at) => return self.peers[at].address = address,
+            Ok(at) => return self.peers[at].relocate(address, is_current),
             Err(at) => at,
         };
         self.keys.add(node);
@@ -108,6 +117,8 @@ impl Link {
         let peer = Peer {
             node,
             address,
+            alternatives: VecDeque::new(),
+            awaited_since: None,
             token: Token::NONE,
             token_since: first,
             last_received: Instant::now(),
@@ -143,6 +154,7 @@ impl Link {
             peer.flush(&mut self.socket);
             peer.present(Token::NONE);
         }
+        peer.select_address();
         // Small requests share datagrams.
         let is_long = size_bytes > self.datagram_bytes - OVERHEAD_BYTES;
         if is_long {
@@ -179,7 +191,7 @@ impl Link {
             let Ok(packet) = Packet::open(datagram, keys) else { return };
             let at = peers.binary_search_by_key(&packet.source, |peer| peer.node);
             let peer = &mut peers[at.expect("only nodes of the cluster have keys")];
-            peer.last_received = Instant::now();
+            (peer.last_received, peer.awaited_since) = (Instant::now(), None);
             // A node sends one challenge for each refused datagram, with the number of that
             // datagram. Only the first challenge for packets with the same token causes a retry.
             let with_token = peer.token_since..peer.packer.next_number();
@@ -191,8 +203,8 @@ impl Link {
                 let Ok(Some(whole)) = peer.reassembly.whole(packet.boot, frame) else { continue };
                 match whole.response() {
                     Ok(response) if response.client == *client => {
-                        if let ResponseBody::Joined { nodes, .. } = &response.body {
-                            joined.extend_from_slice(nodes);
+                        if let ResponseBody::Joined { nodes, leader } = &response.body {
+                            joined.extend(nodes.iter().map(|node| (*node, leader.is_some())));
                         }
                         take(peer.node, Event::Response(response));
                     }
@@ -200,7 +212,9 @@ impl Link {
                 }
             }
         });
-        joined.into_iter().for_each(|(node, address)| self.add(node, address));
+        for ((node, address), is_current) in joined {
+            self.add(node, address, is_current);
+        }
     }
 
     /// Returns the counts of datagrams and bytes.
@@ -222,6 +236,29 @@ impl Link {
 }
 
 impl Peer {
+    /// Adopts an address that a node has reported. `is_current`: whether that node knows a leader. If
+    /// not, it may have been removed long ago, so the previous address stays as an alternative.
+    fn relocate(&mut self, address: SocketAddr, is_current: bool) {
+        if is_current {
+            self.address = address;
+            self.alternatives.clear();
+        } else if address != self.address && !self.alternatives.contains(&address) {
+            self.alternatives.push_front(mem::replace(&mut self.address, address));
+            self.awaited_since = None;
+        }
+    }
+
+    /// Selects the address for a request: the next one, if the node does not reply at this one.
+    fn select_address(&mut self) {
+        if !self.alternatives.is_empty()
+            && self.awaited_since.get_or_insert_with(Instant::now).elapsed() > ADDRESS_TIMEOUT
+        {
+            self.alternatives.push_back(self.address);
+            self.address = self.alternatives.pop_front().expect("one was just added");
+            self.awaited_since = Some(Instant::now());
+        }
+    }
+
     /// Uses this token from the next packet on.
     fn present(&mut self, token: Token) {
         (self.token, self.token_since) = (token, self.packer.next_number());
