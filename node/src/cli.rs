@@ -67,6 +67,9 @@ pub struct Salvage {
     /// The backup, which must not exist
     #[arg(long, value_name = "FILE")]
     pub to: PathBuf,
+    /// Print the result as a JSON object; the question stays on standard error
+    #[arg(long)]
+    pub json: bool,
 }
 
 /// A node and its files.

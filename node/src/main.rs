@@ -3,6 +3,7 @@
 use node::cli::{self, BAD_ARGUMENTS, Member, NodePlan, Run, Salvage};
 use node::config;
 use node::server::{self, Server};
+use serde_json::json;
 use std::io::{self, Write};
 use std::process::ExitCode;
 use tracing::level_filters::LevelFilter;
@@ -54,26 +55,26 @@ fn salvage(plan: &Salvage) -> ExitCode {
         let mut line = String::new();
         io::stdin().read_line(&mut line).is_ok() && line.trim() == cluster
     };
-    let (written, code) = match server::salvage(plan, confirm) {
-        Ok(Some(count)) => {
-            let count = cli::counted(count, "key");
-            (writeln!(io::stdout(), "{}: {count}", plan.to.display()), ExitCode::SUCCESS)
-        }
-        Ok(None) => {
-            let why = "not the name of the cluster; nothing was written";
-            (writeln!(io::stderr(), "{why}"), ExitCode::FAILURE)
-        }
+    let result = match server::salvage(plan, confirm) {
+        Ok(Some(count)) => Ok(count),
+        Ok(None) => Err(("not the name of the cluster; nothing was written".to_owned(), 1)),
         Err(failure) => {
             let remedy = match failure.is_damage() {
                 true => "; copy the directory again, or leave this copy out",
                 false => "",
             };
-            (writeln!(io::stderr(), "{failure}{remedy}"), ExitCode::from(failure.code()))
+            Err((format!("{failure}{remedy}"), failure.code()))
         }
     };
+    let mut out = io::stdout();
     // The backup is complete, even if this cannot be printed.
-    let _ = written;
-    code
+    let _ = match &result {
+        Ok(count) if plan.json => writeln!(out, "{}", json!({"outcome": "ok", "keys": count})),
+        Ok(count) => writeln!(out, "{}: {}", plan.to.display(), cli::counted(*count, "key")),
+        Err((why, _)) if plan.json => writeln!(out, "{}", json!({"outcome": "fail", "why": why})),
+        Err((why, _)) => writeln!(io::stderr(), "{why}"),
+    };
+    result.map_or_else(|(_, code)| ExitCode::from(code), |_| ExitCode::SUCCESS)
 }
 
 fn run(member: &Member, plan: &Run) -> ExitCode {

@@ -6,6 +6,8 @@ use std::net::UdpSocket;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
+use node::config::Cluster;
+
 /// Creates a cluster of one node in a temporary directory, and formats the node.
 fn cluster() -> tempfile::TempDir {
     let dir = tempfile::tempdir().expect("a directory");
@@ -126,4 +128,24 @@ fn invalid_cluster_file_is_a_usage_error() {
     let (code, words) = refused(&mut node(dir.path(), "data"));
     assert_eq!(code, Some(254));
     assert!(words.contains("cluster.json"), "{words}");
+}
+
+#[test]
+fn salvage_prints_its_result_as_json() {
+    let dir = cluster();
+    assert_eq!(stop(running(dir.path()), "-TERM"), Some(0));
+    let (cluster, _) = Cluster::load(&dir.path().join("cluster.json")).expect("it is valid");
+    let refusal = r#"{"outcome":"fail","why":"not the name of the cluster; nothing was written"}"#;
+    for (name, code, expected) in
+        [("?", 1, refusal), (&cluster.name, 0, r#"{"keys":0,"outcome":"ok"}"#)]
+    {
+        let typed = dir.path().join("typed");
+        fs::write(&typed, name).expect("it is ours");
+        let mut salvage = Command::new(env!("CARGO_BIN_EXE_quorate-node"));
+        salvage.args(["salvage", "--json", "--data", "data", "--to", "b"]).current_dir(dir.path());
+        let output =
+            salvage.stdin(fs::File::open(typed).expect("a file")).output().expect("it runs");
+        let text = String::from_utf8_lossy(&output.stdout);
+        assert_eq!((output.status.code(), text.trim_end()), (Some(code), expected));
+    }
 }

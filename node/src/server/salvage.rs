@@ -217,7 +217,7 @@ mod tests {
             let data = ["one", "two"].map(|name| dir.path().join(name));
             write(&data[0], NodeId(1), "a", (raised, accepted));
             write(&data[1], NodeId(2), "abc", (base, ""));
-            let plan = Salvage { data: data.to_vec(), to: dir.path().join("backup") };
+            let plan = Salvage { data: data.to_vec(), to: dir.path().join("backup"), json: false };
             salvage(&plan, |_, _| true).expect("both are intact").expect("it was confirmed");
             let mut keys = String::new();
             let add = |key: &[u8], _: &[u8]| keys.push(char::from(key[0]));
