@@ -366,6 +366,12 @@ fn moved_node_is_found_although_it_is_not_in_the_first_group() {
 #[test]
 fn lost_majority_of_one_group_does_not_prevent_the_repair_of_others() {
     let (dir, [one, two, _three, _four]) = nodes_with_different_groups();
+    // Node 3 still reports that it leads group 0 when the command starts, unless the machine is slow.
+    // Group 1 loses its leader.
+    for (node, group) in [("3", "0"), ("2", "1")] {
+        let lead = ["leader", "move", node, "--group", group, "--timeout-ms", "60000"];
+        assert_eq!(ran(kv(dir.path(), &lead)).0, Some(0));
+    }
     drop((one, two));
     std::fs::remove_dir_all(dir.path().join("data/1")).expect("it is ours");
     let _one = launch(dir.path(), "cluster.json", "1", &[]);

@@ -268,6 +268,30 @@ impl Operator<'_> {
         }
     }
 
+    /// Waits for the leaders of `groups`. Returns the groups that had one, and the error of the first
+    /// that had none. All groups are asked in turn: a node that is slow once may still lead.
+    fn led_groups(&mut self, groups: &[GroupId]) -> Result<(Vec<GroupId>, Option<Stop>), Stop> {
+        let (until, mut led) = (Instant::now() + self.timeout, Vec::new());
+        loop {
+            let mut stuck = None;
+            for group in groups {
+                if led.contains(group) {
+                    continue;
+                }
+                match self.led_until(*group, Instant::now()) {
+                    Ok(_) => led.push(*group),
+                    // Each further group would wait for the same silent nodes.
+                    Err(stop) if !self.has_reply && Instant::now() >= until => return Err(stop),
+                    Err(stop) => stuck = stuck.or(Some(stop)),
+                }
+            }
+            if stuck.is_none() || Instant::now() >= until {
+                return Ok((led, stuck));
+            }
+            thread::sleep(PAUSE);
+        }
+    }
+
     /// Returns the address of a member, if it is known.
     fn address(&self, member: &Member) -> Option<SocketAddr> {
         let placed = || self.cluster.node(member.node).ok().map(|node| node.address);
