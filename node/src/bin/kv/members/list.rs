@@ -1,7 +1,7 @@
 //! `kv member list`: the members of each group, as a table or as JSON.
 
 use std::fmt::Write;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use node::cli::counted;
 use node::protocol::Member;
@@ -15,13 +15,13 @@ impl Operator<'_> {
     /// Lists the members of each group.
     pub fn list(&mut self, groups: &[GroupId], wait: bool) -> Result<Report, Stop> {
         let (mut text, mut json) = (String::new(), Vec::new());
-        let until = Instant::now() + self.timeout;
+        let awaited = if wait { groups.to_vec() } else { self.led_groups(groups)?.0 };
         for group in groups {
             let mut goal = None;
             let (views, leader, view) = loop {
-                // The wait for a voter has no limit, and must not use up the time for an election.
-                let until = if wait { Instant::now() + self.timeout } else { until };
-                let led = match self.led_until(*group, until) {
+                // The timeout is already over for the groups that had no leader.
+                let timeout = if awaited.contains(group) { self.timeout } else { Duration::ZERO };
+                let led = match self.led_until(*group, Instant::now() + timeout) {
                     Ok((views, leader, view)) => (views, Some(leader), view),
                     Err(stop) => {
                         let views = self.ask(*group)?;
