@@ -383,7 +383,7 @@ impl Operator<'_> {
         }
     }
 
-    /// Returns a message that names the voters that do not reply; none if all reply.
+    /// Returns a message that names the voters that do not reply; none if a majority replies.
     fn silent(&mut self, group: GroupId, members: &[Member]) -> Result<Option<String>, Stop> {
         self.unresponsive.clear();
         let views = self.ask(group)?;
@@ -391,7 +391,7 @@ impl Operator<'_> {
         let silent = voters.clone().filter(|member| views_of(&views, member).is_none());
         let [voters, silent] = [voters.collect::<Vec<_>>(), silent.collect()]
             .map(|members| members.iter().map(|member| member.node).collect::<Vec<NodeId>>());
-        Ok((!silent.is_empty()).then(|| {
+        Ok((2 * silent.len() >= voters.len()).then(|| {
             let verb = if silent.len() == 1 { "does" } else { "do" };
             format!(
                 "{} would remain, but {} {verb} not reply; start or replace them first",
