@@ -183,6 +183,8 @@ impl Operator<'_> {
     /// Requests the members of a group from all nodes, also from those that joined later. Leaves out nodes
     /// that did not reply to a recent request, unless no other node replies.
     fn ask(&mut self, group: GroupId) -> Result<Views, Stop> {
+        // Only a later roster changes an address again. Otherwise two nodes could alternate forever.
+        let mut known = None;
         loop {
             self.unresponsive.retain(|_, since| since.elapsed() < SILENCE);
             let nodes = self.cluster.all_nodes().map(|node| node.id);
@@ -194,6 +196,8 @@ impl Operator<'_> {
                 self.unresponsive.clear();
             }
             let latest = views.values().max_by_key(|view| view.roster);
+            let latest = latest.filter(|view| Some(view.roster) > known);
+            known = latest.map(|view| view.roster);
             let mut is_complete = true;
             for Member { node, address, .. } in latest.map(View::members).unwrap_or_default() {
                 if let Some(address) = address
