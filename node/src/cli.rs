@@ -205,8 +205,14 @@ pub enum Command {
         key: Option<OsString>,
     },
     /// List, replace, add or remove the members of the cluster, while it serves
-    #[command(subcommand)]
-    Member(MemberCommand),
+    Member {
+        /// What to do
+        #[command(subcommand)]
+        command: MemberCommand,
+        /// How long `add` and `replace` wait for you to start a node
+        #[arg(long, value_name = "N", default_value_t = 300, global = true)]
+        start_timeout_s: u64,
+    },
     /// Choose which node leads
     #[command(subcommand)]
     Leader(LeaderCommand),

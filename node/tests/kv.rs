@@ -239,6 +239,25 @@ fn addresses_at_which_no_two_nodes_can_join_are_refused() {
     }
 }
 
+#[test]
+fn node_that_never_replies_is_refused() {
+    let dir = cluster(3);
+    let [_one, _two, three] = ["1", "2", "3"].map(|id| start(dir.path(), id));
+    assert_eq!(ran(kv(dir.path(), &["member", "list", "--wait"])).0, Some(0));
+    drop(three);
+    for (line, node) in [
+        ("member add 127.0.0.1:9 --start-timeout-s 1", "n4"),
+        ("member replace 3 --address 127.0.0.1:9 --start-timeout-s 1", "n3"),
+        ("member promote 3", "n3"),
+    ] {
+        let (code, _, error) = ran(kv(dir.path(), &line.split(' ').collect::<Vec<_>>()));
+        let why = format!("kv: refused: no reply from {node}; start it");
+        assert!(code == Some(1) && error.contains(&why), "{line}: {error}");
+    }
+    let (_, text, _) = ran(kv(dir.path(), &["member", "list"]));
+    assert!(text.starts_with("roster 0: 3 voters"), "{text}");
+}
+
 /// Returns sockets on free ports, and their addresses.
 fn free_addresses<const COUNT: usize>() -> ([UdpSocket; COUNT], [String; COUNT]) {
     let sockets = [(); COUNT].map(|()| UdpSocket::bind("127.0.0.1:0").expect("a free port"));

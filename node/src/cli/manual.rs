@@ -99,8 +99,10 @@ Exit codes:
        has taken effect. See `kv member list`; the command can be repeated
   254  bad arguments or a bad cluster file
 
-The command waits as long as a node has to be started or lacks entries, and
-prints the reason. It can be interrupted and repeated.";
+The command waits as long as a node lacks entries, and prints what it waits for.
+It refuses a node that does not reply: `add` and `replace` after
+--start-timeout-s, `promote` after --timeout-ms. It can be interrupted and
+repeated.";
 
 pub(super) const KV: &str = "\
 Examples:

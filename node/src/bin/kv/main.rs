@@ -131,7 +131,10 @@ impl Kv {
     fn run(&mut self, command: &Command, json: bool) -> Result<u8, Stop> {
         let client = &mut self.client;
         match command {
-            Command::Member(command) => print_report(members::run(command, self), json),
+            Command::Member { command, start_timeout_s } => print_report(
+                members::run(command, Duration::from_secs(*start_timeout_s), self),
+                json,
+            ),
             Command::Get { key } => print_outcome(client.get(key.as_bytes()), json, |value| {
                 Output::Value(value.to_vec())
             }),

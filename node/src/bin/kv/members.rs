@@ -65,10 +65,13 @@ impl Kv {
     }
 }
 
-/// Runs a command of `kv member`.
-pub fn run(command: &MemberCommand, kv: &Kv) -> Result<Report, Stop> {
+/// Runs a command of `kv member`. `start_timeout`: the longest wait for the start of a new disk.
+pub fn run(command: &MemberCommand, start_timeout: Duration, kv: &Kv) -> Result<Report, Stop> {
     let groups: Vec<GroupId> = kv.client.table().groups().collect();
     let mut operator = Operator::new(kv);
+    if matches!(command, MemberCommand::Add { .. } | MemberCommand::Replace { .. }) {
+        operator.start_timeout = start_timeout;
+    }
     let done = match command {
         MemberCommand::List { wait } => return operator.list(&groups, *wait),
         MemberCommand::Replace { node, address } => {
@@ -152,6 +155,8 @@ struct Operator<'a> {
     secret: Option<&'a Secret>,
     /// The longest wait for a leader, and for its reply to a change.
     timeout: Duration,
+    /// The longest wait for a node that is to become a voter, but does not reply.
+    start_timeout: Duration,
     /// The nodes whose addresses the operator gave. Those in the roster may be out of date.
     moved: Vec<NodeId>,
     /// Whether a change of this command is in force.
@@ -171,6 +176,7 @@ impl Operator<'_> {
             cluster: kv.cluster.clone(),
             secret: kv.secret.as_ref(),
             timeout: kv.timeout,
+            start_timeout: kv.timeout,
             moved: Vec::new(),
             has_changed: false,
             has_reply: false,
@@ -321,6 +327,19 @@ impl Operator<'_> {
         thread::sleep(PAUSE);
     }
 
+    /// Pauses for nodes that have not replied since `since`, or fails if that was too long ago.
+    /// `missing`: the result of [`Operator::start`] for each.
+    fn wait_for_start(&mut self, missing: &[String], since: Instant) -> Result<(), Stop> {
+        if since.elapsed() > self.start_timeout {
+            let missing = missing.join("; and from ");
+            return Err(Stop::refused(format!(
+                "no reply from {missing}; if it runs, check its address"
+            )));
+        }
+        self.wait_because(format!("waiting for {}", missing.join("\n        and ")));
+        Ok(())
+    }
+
     /// Changes the members of a group to `members`. Fails if they have changed since `before`.
     /// Returns false if a new voter still lacks entries.
     fn change(
@@ -413,7 +432,7 @@ impl Operator<'_> {
         nodes: &[(NodeId, Option<SocketAddr>)],
         replaces: bool,
     ) -> Result<View, Stop> {
-        let mut known = BTreeSet::new();
+        let (mut known, mut missing_since) = (BTreeSet::new(), None);
         loop {
             let (views, leader, view) = self.led(group)?;
             let mut members = view.members();
@@ -467,9 +486,10 @@ impl Operator<'_> {
                 is_new = true;
             }
             if !missing.is_empty() {
-                self.wait_because(format!("waiting for {}", missing.join("\n        and ")));
+                self.wait_for_start(&missing, *missing_since.get_or_insert_with(Instant::now))?;
                 continue;
             }
+            missing_since = None;
             if is_new {
                 self.change(group, &view, members)?;
                 continue;

@@ -2,6 +2,7 @@
 
 use std::mem;
 use std::net::SocketAddr;
+use std::time::Instant;
 
 use node::config::Node;
 use node::wire::{GroupId, NodeId};
@@ -71,6 +72,7 @@ impl Operator<'_> {
 
     /// Lists the new address of a member in a group, once the member runs there.
     fn relocate(&mut self, group: GroupId, node: NodeId, address: SocketAddr) -> Result<(), Stop> {
+        let started = Instant::now();
         loop {
             let (views, _, view) = self.led(group)?;
             let mut members = view.members();
@@ -94,7 +96,7 @@ impl Operator<'_> {
                 self.place(node, address)?;
             } else if !views.contains_key(&node) {
                 let start = self.start(node, Some(address), false);
-                self.wait_because(format!("waiting for {start}"));
+                self.wait_for_start(&[start], started)?;
             } else if members[at].address == Some(address) {
                 break;
             } else {
