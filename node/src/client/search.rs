@@ -24,6 +24,8 @@ pub(super) struct Search {
     target: NodeId,
     /// Whether no node has named the target as the leader.
     is_guess: bool,
+    /// The node at which the current chain of redirects started.
+    origin: NodeId,
     /// The node to try after a pause or a probe.
     next: NodeId,
     until: Instant,
@@ -76,6 +78,7 @@ impl Search {
             nodes,
             target: first,
             is_guess: false,
+            origin: first,
             next: first,
             until: now,
             deadline,
@@ -116,7 +119,7 @@ impl Search {
             self.next = self.after(self.target);
             self.wait = grown(self.wait);
         }
-        self.hops = 0;
+        (self.origin, self.hops) = (self.next, 0);
         self.is_guess |= self.next != self.target;
         self.attempt(self.next, now);
     }
@@ -160,7 +163,8 @@ impl Search {
             (None, _) => match self.unresponsive {
                 // An election would be over by now. The nodes that reply may all have been removed.
                 Some((node, at)) if self.pause == PAUSE_MAX && now >= at => self.probe(node, now),
-                _ => self.pause_before(self.after(self.target), now),
+                // Not the node after the target: wrong redirects could skip the leader in every round.
+                _ => self.pause_before(self.after(self.origin), now),
             },
             // The leader may only be slow, and each copy of a write takes space in its log.
             (Some(_), Some((_, at))) if now < at => self.pause_before(self.after(self.target), now),
@@ -324,6 +328,16 @@ mod tests {
             search.time_out(now);
         }
         assert_eq!(copies, 5);
+    }
+
+    #[test]
+    fn wrong_redirect_skips_no_node() {
+        let now = Instant::now();
+        let mut search = search(now);
+        assert_eq!(redirected(&mut search, Some(N3), now), Step::Send);
+        assert_eq!(redirected(&mut search, None, now), Step::Wait);
+        search.time_out(search.until());
+        assert_eq!(search.target(), N2);
     }
 
     #[test]
