@@ -554,3 +554,17 @@ fn removed_node_with_old_addresses_does_not_hide_the_members() {
     let _two = launch(dir.path(), "cluster.json", "2", &[]);
     done(&["put", "k", "v"]);
 }
+
+#[test]
+fn salvage_refuses_directories_of_two_clusters_with_one_name() {
+    let mut salvage = Command::new(env!("CARGO_BIN_EXE_quorate-node"));
+    let dirs = [cluster(3), cluster(3)];
+    salvage.arg("salvage").arg("--to").arg(dirs[0].path().join("a.backup"));
+    for (dir, data) in dirs.iter().zip(["data/1", "data/2"]) {
+        let _nodes = ["1", "2", "3"].map(|id| start(dir.path(), id));
+        assert_eq!(ran(kv(dir.path(), &["put", "k", "v"])).0, Some(0));
+        salvage.arg("--data").arg(dir.path().join(data));
+    }
+    let (code, _, error) = ran(salvage);
+    assert!(code != Some(0) && error.contains("another cluster with the name local"), "{error}");
+}

@@ -39,6 +39,13 @@ impl Copy<'_> {
         &self.dir.record().identity
     }
 
+    /// Whether the two directories have recorded different disks for some founder. Those of one cluster
+    /// never have, once it serves.
+    fn has_other_founders_than(&self, other: &Copy<'_>) -> bool {
+        let (ours, theirs) = (&self.dir.record().peers, &other.dir.record().peers);
+        ours.iter().any(|(node, known)| theirs.get(node).is_some_and(|it| it.disk != known.disk))
+    }
+
     /// Returns the state of a group after the first `end` entries, which its snapshot must not exceed.
     fn state(&self, group: GroupId, end: Index) -> Result<Store, Failure> {
         let durable = &self.groups[&group];
@@ -74,6 +81,12 @@ pub fn salvage(
         if (name, found) != (cluster, layout) {
             let expected = format!("{cluster}, {layout}");
             let found = format!("{name}, {found}");
+            let refused = identity::Refused::Foreign(copy.path.to_owned(), found, expected);
+            return Err(Failure::Dir(refused));
+        }
+        if let Some(other) = copies.iter().find(|other| copy.has_other_founders_than(other)) {
+            let found = format!("another cluster with the name {name}");
+            let expected = format!("the cluster of {}; leave one out", other.path.display());
             let refused = identity::Refused::Foreign(copy.path.to_owned(), found, expected);
             return Err(Failure::Dir(refused));
         }
