@@ -176,6 +176,7 @@ impl Builder {
                 let (key, value) = keys::split(value)?;
                 (Some(key), value)
             }
+            (Datum::List([_, value]), Some(KeysAre::InValues)) => (None, *value),
             (value, _) => (Some(event.key).filter(|key| *key != Datum::Nil), value),
         };
         if event.kind == Kind::Ok
