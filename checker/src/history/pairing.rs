@@ -109,7 +109,8 @@ impl Pairs<'_> {
 
     /// Adds the next event, recorded in `line`. Fails if it contradicts the events before it.
     pub fn take(&mut self, line: u64, event: &Event<'_>) -> Result<(), ReadError> {
-        if let Some(time) = event.time {
+        // The events of the nemesis do not affect the verdict, and may be recorded late.
+        if let Some(time) = event.time.filter(|_| event.process != Process::Nemesis) {
             let latest = self.latest.replace(time).unwrap_or(time);
             self.history.counts.times_going_back += u64::from(time < latest);
             // An index shows the order, even if the clocks of the clients differ.
