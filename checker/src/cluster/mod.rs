@@ -359,9 +359,11 @@ impl Nodes {
     }
 }
 
-/// Returns the numbers in a ballot, such as 12, 1 and 3 for `b12.1p3`. The first one counts most.
+/// Returns the numbers in a ballot, such as 2, 12, 1 and 3 for `r2b12.1p3`. The first one, the roster,
+/// counts most; a ballot without it belongs to roster 0.
 fn numbers(ballot: &str) -> Vec<u64> {
-    ballot.split(|c: char| !c.is_ascii_digit()).filter_map(|number| number.parse().ok()).collect()
+    let numbers = ballot.split(|c: char| !c.is_ascii_digit()).filter_map(|text| text.parse().ok());
+    (!ballot.starts_with('r')).then_some(0).into_iter().chain(numbers).collect()
 }
 
 impl Drop for Nodes {
@@ -369,5 +371,13 @@ impl Drop for Nodes {
         *lock(&self.change) = None;
         let running = std::mem::take(&mut *self.running());
         running.into_values().for_each(|child| self.end(child));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn ballots_of_later_rosters_are_higher() {
+        assert!(["b3.1p4", "b12.1", "r2b1.2p3", "r10b1.1"].map(super::numbers).is_sorted());
     }
 }
