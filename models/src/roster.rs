@@ -56,6 +56,27 @@ const LEARNER: Setup = Setup {
     ],
 };
 
+/// n1 leads n2 and n3, and n4 and n5 have all entries, too.
+const LEARNERS: Setup = Setup {
+    summary: "n4 and n5 became learners",
+    moves: &[
+        Elect(1),
+        Settle(1, 2),
+        Settle(1, 3),
+        Tick(1),
+        Settle(1, 2),
+        Change(1),
+        Settle(1, 2),
+        Settle(1, 3),
+        Settle(1, 4),
+        Settle(1, 5),
+        Tick(1),
+        Settle(1, 2),
+        Settle(1, 4),
+        Settle(1, 5),
+    ],
+};
+
 /// n1 is the only voter, and n2 has all entries, too.
 const ALONE: Setup = Setup {
     summary: "n2 became the learner of n1",
@@ -90,6 +111,13 @@ pub fn searches(overrides: &Overrides) -> Vec<Search> {
         links: &[(1, 2), (1, 4), (2, 3)],
         ..Bounds::new(Budget { elections, entries, ..choices })
     };
+    // The quorums n2, n3 of the old roster and n1, n4 of the new one have no node in common.
+    let disjoint = |elections, entries, duplicates| Bounds {
+        nodes: 5,
+        rosters: &[(&[1, 2, 3], &[4, 5]), (&[1, 4, 5], &[])],
+        budget: Budget { elections, entries, duplicates, ..choices },
+        ..bounds(0, 0)
+    };
     let alone = Bounds {
         nodes: 2,
         founders: 1,
@@ -98,12 +126,15 @@ pub fn searches(overrides: &Overrides) -> Vec<Search> {
         writes: Writes::Later,
         ..Bounds::new(Budget { elections: 1, changes: 2, crashes: 1, ..choices })
     };
-    let search = |setup, pinned, bounds, properties| {
-        search_after(setup, overrides, Size::Small, pinned, bounds, properties)
+    let search = |size, setup, pinned, bounds, properties| {
+        search_after(setup, overrides, size, pinned, bounds, properties)
     };
     vec![
-        search(LEARNER, 11_955, bounds(1, 0), rivals as fn() -> Vec<ModelProperty>),
-        search(LEARNER, 70_446, bounds(0, 1), reachable),
-        search(ALONE, 144_262, alone, handed_on),
+        search(Size::Small, LEARNER, 11_955, bounds(1, 0), rivals as fn() -> Vec<ModelProperty>),
+        search(Size::Small, LEARNER, 70_446, bounds(0, 1), reachable),
+        search(Size::Small, ALONE, 144_262, alone, handed_on),
+        search(Size::Small, LEARNERS, 120_304, disjoint(1, 1, 0), rivals),
+        search(Size::Full, LEARNERS, 1_568_389, disjoint(1, 1, 1), rivals),
+        search(Size::Full, LEARNER, 1_448_207, bounds(1, 1), rivals),
     ]
 }
