@@ -31,11 +31,13 @@ pub enum Event {
 
 /// Events in order of time; at equal times, in order of scheduling.
 pub struct Queue<E> {
-    heap: BinaryHeap<Reverse<(u64, u64, u32)>>,
-    /// The events, by the numbers in the heap. They stay in place while the heap moves the numbers.
+    /// The time of each event (64 bits), the count of `scheduled` (32) and the slot in `events` (32).
+    /// Unlike a tuple, one number is compared without branches.
+    heap: BinaryHeap<Reverse<u128>>,
+    /// The events, by slot. They stay in place while the heap moves the numbers.
     events: Vec<Option<E>>,
     free: Vec<u32>,
-    scheduled: u64,
+    scheduled: u32,
     now_us: u64,
 }
 
@@ -69,12 +71,14 @@ impl<E> Queue<E> {
             }
         };
         self.scheduled += 1;
-        self.heap.push(Reverse((self.now_us + delay_us, self.scheduled, slot)));
+        let (time_us, order) = (u128::from(self.now_us + delay_us), u128::from(self.scheduled));
+        self.heap.push(Reverse(time_us << 64 | order << 32 | u128::from(slot)));
     }
 
     /// Removes the next event, and advances time to it.
     pub fn next(&mut self) -> Option<E> {
-        let Reverse((time_us, _, slot)) = self.heap.pop()?;
+        let Reverse(key) = self.heap.pop()?;
+        let (time_us, slot) = ((key >> 64) as u64, key as u32);
         self.now_us = time_us;
         self.free.push(slot);
         self.events[slot as usize].take()
