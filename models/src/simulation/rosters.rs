@@ -81,12 +81,20 @@ impl World {
 
     /// Checks whether a node leads in a later roster than any node did earlier. Then the change is
     /// done, as for an operator: nodes that are no longer members may be shut down at once. The new
-    /// leader may crash at that moment, too.
-    pub(super) fn notice_leader(&mut self, at: usize) {
+    /// leader may crash at that moment, too. Fails if the new voters still need the removed nodes.
+    pub(super) fn notice_leader(&mut self, at: usize) -> Result<(), Violation> {
         let replica = self.nodes[at].replica().expect("it has just taken a step");
         let number = replica.roster_number();
         if number <= self.led || replica.status().leads.is_none() {
-            return;
+            return Ok(());
+        }
+        let members = &replica.config().members;
+        let has_entered = |position: &usize| {
+            let node = &self.nodes[usize::from(members.at(*position).0) - 1];
+            node.memory.disk.durable.promise().roster() >= number
+        };
+        if !members.is_quorum((0..members.count()).filter(has_entered).collect()) {
+            return Err(format!("n{} leads before a quorum has entered roster {number}", at + 1));
         }
         self.led = number;
         self.tally.rosters += 1;
@@ -109,6 +117,7 @@ impl World {
             let down_us = self.random.u64(self.plan.fault_for_us.clone());
             self.nodes[at].crash_at_write_us = Some(down_us);
         }
+        Ok(())
     }
 
     /// Shuts down a removed node forever.

@@ -24,7 +24,7 @@ impl World {
         let (before, after) = stepped.map_err(|broken| format!("n{}: {broken}", at + 1))?;
         let replica = node.replica().expect("it has just taken a step");
         self.oracle.check_step(replica, &before, &after, self.output.elected)?;
-        self.notice_leader(at);
+        self.notice_leader(at)?;
         self.carry_out(at);
         Ok(())
     }
