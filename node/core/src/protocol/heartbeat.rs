@@ -79,9 +79,13 @@ impl<M: StateMachine> Replica<M> {
         view: View,
         out: &mut Output<M>,
     ) {
-        if self.election.reply(peer, round, view)
-            && self.detectors[peer].reply(self.election.round().number)
-        {
+        if !self.election.reply(peer, round, view) {
+            return;
+        }
+        if let Role::Leader(leader) = &mut self.role {
+            leader.replied(peer);
+        }
+        if self.detectors[peer].reply(self.election.round().number) {
             let peer = self.config.members.at(peer);
             out.suspicions.push(Suspicion { peer, suspected: false });
         }

@@ -224,6 +224,11 @@ impl<M: StateMachine> Leader<M> {
         }
     }
 
+    /// Records that `peer` has replied to a heartbeat.
+    pub fn replied(&mut self, peer: usize) {
+        self.peers[peer].replied();
+    }
+
     /// Decides the entries that a quorum has accepted under this ballot. This replica counts with
     /// its durable entries, like every other one.
     pub fn decide(&self, config: &Config, acceptor: &mut Acceptor) {

@@ -43,6 +43,9 @@ pub(super) enum Stage {
 /// The maximum number of additional ticks before a retransmission.
 const BACKOFF_TICKS_MAX: u32 = 16;
 
+/// The same maximum for a follower that accepts entries and replies to heartbeats.
+const ALIVE_BACKOFF_TICKS_MAX: u32 = 3;
+
 /// The maximum number of halvings: the smallest window is a 256th of the full one.
 const HALVINGS_MAX: u32 = 8;
 
@@ -51,6 +54,14 @@ impl Progress {
     /// It may still lack entries, so this does not postpone the next retransmission.
     pub fn received(&mut self) {
         self.backoff_ticks = 0;
+    }
+
+    /// Records a heartbeat reply. If only acknowledgements were lost, the follower sees no gap and
+    /// reports none, so it gets no further entry until the next retransmission.
+    pub fn replied(&mut self) {
+        if self.stage == Stage::Accepting {
+            self.backoff_ticks = self.backoff_ticks.min(ALIVE_BACKOFF_TICKS_MAX);
+        }
     }
 
     /// Records that the follower has accepted `accepted` entries of the leader, whose log starts at
