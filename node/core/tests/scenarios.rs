@@ -11,6 +11,7 @@
 //!                              sessions (their maximum number), priority=n1:5, heartbeats=shown,
 //!                              spares (number of nodes that are no members)
 //! tick n1, tick all            fires the heartbeat timer; heartbeats arrive at once and are not shown
+//! tick n1 slowly               the same, but the replies stay in transit
 //! retransmit n1, .. all        fires the retransmission timer, if it runs
 //! wait 5                       5 times: all nodes tick and retransmit, and all messages arrive
 //! wait 5 slowly                the same, but the messages that these cause arrive a tick later

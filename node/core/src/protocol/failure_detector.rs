@@ -37,8 +37,12 @@ impl Detector {
         self.suspected
     }
 
-    /// Records a reply in round `now`. True if the peer was suspected until then.
-    pub fn reply(&mut self, now: u64) -> bool {
+    /// Records in round `now` a reply to the heartbeat of round `sent`. True if it ends a suspicion.
+    pub fn reply(&mut self, sent: u64, now: u64) -> bool {
+        if now.saturating_sub(sent) > DELAY_TICKS_MAX {
+            // The network has delayed this reply, and the peer may have crashed long ago.
+            return false;
+        }
         let pause = now.saturating_sub(self.replied);
         self.replied = now;
         self.pause_ticks = pause.max(self.pause_ticks - self.pause_ticks.div_ceil(8)).max(1);
@@ -77,7 +81,7 @@ mod tests {
         for now in rounds {
             suspicions += usize::from(d.tick(now));
             if replies(now) {
-                d.reply(now);
+                d.reply(now, now);
             }
         }
         suspicions

@@ -197,6 +197,17 @@ impl Cluster {
         Ok(())
     }
 
+    /// Lets a node send heartbeats. The replies stay in transit, like other messages.
+    pub fn tick_slowly(&mut self, at: usize) -> Result<(), Failure> {
+        self.step(at, Input::Timeout(Timer::Heartbeat))?;
+        for request in std::mem::take(&mut self.network.heartbeats) {
+            self.receive(request)?;
+        }
+        let replies = self.network.heartbeats.drain(..);
+        self.network.flying.extend(replies.map(|envelope| Flying { envelope, held: false }));
+        Ok(())
+    }
+
     /// Fires the retransmission timer of a node, if it runs.
     pub fn retransmit(&mut self, at: usize) -> Result<(), Failure> {
         match std::mem::take(&mut self.nodes[at].retransmits) {

@@ -158,6 +158,7 @@ impl Cluster {
         match words {
             ["tick", "all"] => self.tick(&everyone),
             ["tick", node] => self.tick(&[self.node(node)?]),
+            ["tick", node, "slowly"] => self.tick_slowly(self.node(node)?),
             ["retransmit", "all"] => everyone.into_iter().try_for_each(|at| self.retransmit(at)),
             ["retransmit", node] => self.retransmit(self.node(node)?),
             ["wait", ticks] => (0..number(ticks)?).try_for_each(|_: u32| self.wait()),
