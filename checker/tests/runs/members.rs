@@ -1,6 +1,7 @@
 //! Runs in which members change.
 
 use std::fs;
+use std::ops::Range;
 use std::path::Path;
 
 use serde_json::{Value as Json, json};
@@ -8,18 +9,26 @@ use serde_json::{Value as Json, json};
 use super::systems::has_disks;
 use super::{node, pretender, recorded_run, recorded_test, run_with, text};
 
-/// Runs faults one after another, with `script` in place of the program `$kv`. Asserts the exit code,
-/// and returns the output of the script.
-fn replay(store: &Path, nemesis: &[&str], faults: &[Json], script: &str, code: i32) -> String {
+/// The script that runs `kv` unchanged.
+const KV: &str = r#"exec "$kv" "$@""#;
+
+/// A fault that is active during `time_ms`, and prefers the nodes in `order`.
+fn step(time_ms: Range<u32>, fault: Json, order: [u16; 3]) -> Json {
+    json!({"at_ms": time_ms.start, "heal_ms": time_ms.end, "fault": fault, "order": order})
+}
+
+/// The first fault of most runs: `"remove"` or `"replace"` node 1.
+fn change(verb: &str) -> Json {
+    step(300..2_300, json!({verb: "one"}), [1, 2, 3])
+}
+
+/// Runs `steps`, with `script` in place of the program `$kv`. Asserts the exit code, and returns the
+/// output of the script.
+fn replay(store: &Path, nemesis: &[&str], steps: &[Json], script: &str, code: i32) -> String {
     let script = format!("kv='{}'\n{script}", node().with_file_name("kv").display());
     fs::rename(pretender(store, &script), store.join("kv")).expect("ours");
     let program = pretender(store, r#"exec "$node" "$@""#);
-    let step = |(fault, at): (&Json, u32)| {
-        let at_ms = 300 + 3_000 * at;
-        json!({"at_ms": at_ms, "heal_ms": at_ms + 2_000, "fault": fault, "order": [1, 2, 3]})
-    };
-    let steps = faults.iter().zip(0..).map(step).collect();
-    let mut test = recorded_test(3_000 * faults.len() as u32, &steps);
+    let mut test = recorded_test(3_000 * steps.len() as u32, &json!(steps));
     test["nemesis"] = json!(nemesis);
     let recorded = recorded_run(store, &test);
     let output = run_with(store, &program).arg("--replay").arg(recorded).output().expect("it runs");
@@ -35,7 +44,7 @@ fn removed_member_is_added_again_although_commands_fail() {
     let script = r#"
         case $* in *'member add'*) mkdir "$0.refused" && exit 1; "$kv" "$@"; exit 2 ;; esac
         exec "$kv" "$@""#;
-    let log = replay(store.path(), &["member"], &[json!({"remove": "one"})], script, 0);
+    let log = replay(store.path(), &["member"], &[change("remove")], script, 0);
     assert!(log.contains("n1 can be stopped now: roster 1"), "{log}");
     assert!(log.contains("n1 votes now: roster 3"), "{log}");
 }
@@ -43,7 +52,7 @@ fn removed_member_is_added_again_although_commands_fail() {
 #[test]
 fn member_that_never_votes_again_is_reported() {
     let store = tempfile::tempdir().expect("a directory");
-    replay(store.path(), &["member"], &[json!({"replace": "one"})], "exit 1", 4);
+    replay(store.path(), &["member"], &[change("replace")], "exit 1", 4);
 }
 
 #[test]
@@ -51,8 +60,8 @@ fn simulated_disk_is_replaced() {
     let store = tempfile::tempdir().expect("a directory");
     if has_disks(store.path()) {
         let slow = json!({"disk": {"fault": "slow", "target": "all"}});
-        let faults = [json!({"replace": "one"}), slow];
-        let log = replay(store.path(), &["member", "disk-slow"], &faults, r#"exec "$kv" "$@""#, 0);
+        let faults = [change("replace"), step(3_300..5_300, slow, [1, 2, 3])];
+        let log = replay(store.path(), &["member", "disk-slow"], &faults, KV, 0);
         assert!(log.contains("n1 votes now: roster 2"), "{log}");
     }
 }
