@@ -35,6 +35,10 @@ pub(super) struct ActiveFault {
 }
 
 impl ActiveFault {
+    pub fn removes(&self, node: NodeId) -> bool {
+        matches!(self.fault, Fault::Remove(_)) && self.nodes.contains(&node)
+    }
+
     pub fn keeps_down(&self, node: NodeId) -> bool {
         let is_down = match self.fault {
             Fault::Kill(_) | Fault::RestartAll | Fault::PowerLoss(_) => true,

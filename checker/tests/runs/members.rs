@@ -65,3 +65,14 @@ fn simulated_disk_is_replaced() {
         assert!(log.contains("n1 votes now: roster 2"), "{log}");
     }
 }
+
+#[test]
+fn disk_fault_avoids_a_removed_node() {
+    let store = tempfile::tempdir().expect("a directory");
+    if has_disks(store.path()) {
+        let slow = json!({"disk": {"fault": "slow", "target": "one"}});
+        let remove = step(300..5_000, json!({"remove": "one"}), [1, 2, 3]);
+        let steps = [remove, step(2_500..4_900, slow, [1, 2, 3])];
+        replay(store.path(), &["member", "disk-slow"], &steps, KV, 0);
+    }
+}
