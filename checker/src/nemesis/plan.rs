@@ -18,10 +18,10 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// Returns a plan that repeats the latest fault of this kind, from `at_ms` on and for
+    /// Returns a plan that repeats the latest fault that is `wanted`, from `at_ms` on and for
     /// `lasts_ms`. Empty if there is no such fault.
-    pub fn again(&self, kind: Option<Kind>, at_ms: u64, lasts_ms: u64) -> Plan {
-        let same = |step: &&Step| Some(step.fault.kind()) == kind;
+    pub fn again(&self, wanted: impl Fn(Fault) -> bool, at_ms: u64, lasts_ms: u64) -> Plan {
+        let same = |step: &&Step| wanted(step.fault);
         let again = |step: &Step| Step { at_ms, heal_ms: at_ms + lasts_ms, ..step.clone() };
         Plan { steps: self.steps.iter().rev().find(same).map(again).into_iter().collect() }
     }

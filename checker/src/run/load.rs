@@ -15,7 +15,7 @@ use super::plan::{RunContext, is_pinned};
 use super::status_line::state;
 use super::{Error, Interrupts, StatusLine};
 use crate::clients::{Access, Client};
-use crate::nemesis::{self, Event, EventKind, RunClock as _};
+use crate::nemesis::{self, Event, EventKind, Fault, Kind, RunClock as _};
 use crate::process::{self, ClientLoad, Shared};
 use crate::stdio;
 use crate::workload::{RateLimit, SeenValues};
@@ -136,10 +136,8 @@ fn clients(context: &RunContext<'_>) -> io::Result<Vec<Box<dyn Client>>> {
     (0..plan.test.concurrency).map(client).collect()
 }
 
-/// Executes the schedule and waits for the time limit. If too few operations have succeeded by then
-/// during some kind of fault, as on a slow machine, repeats the latest such fault; if too few have
-/// succeeded at all, lets the load go on. Call it in the main thread, because restarted nodes end
-/// with the thread that starts them.
+/// Executes the schedule, waits for the time limit, and then executes each [`extension`]. Call it in
+/// the main thread, because restarted nodes end with the thread that starts them.
 fn inject_faults(
     context: &RunContext<'_>,
     started: Instant,
@@ -162,17 +160,41 @@ fn inject_faults(
             }
         };
         nemesis::execute(schedule, &mut &**nodes, proxy, &mut clock, &mut events)?;
-        Ok((clock.wait_until(until_ms), clock.now_ms()))
+        Ok((clock.wait_until(until_ms), clock.now_ms(), faults.hit_leader))
     };
     let mut executed = execute(&plan.test.schedule, plan.test.time_limit_ms);
-    while let Ok((true, now_ms)) = executed
+    while let Ok((true, now_ms, hit_leader)) = executed
         && now_ms < plan.test.time_limit_ms + LONGER_MS
-        && let Some(shortage) = shortage(context)
+        && let Some(again) = extension(context, now_ms, hit_leader)
     {
-        let again = plan.test.schedule.again(shortage.kind, now_ms, AGAIN_MS);
         executed = execute(&again, now_ms + LOOK.as_millis() as u64);
     }
     (faults, executed.map(|_| ()))
+}
+
+/// Returns the faults with which the load continues after its time limit; `None` if it proves enough.
+/// If too few operations have succeeded during some kind of fault, as on a slow machine, the latest such
+/// fault is repeated; if too few have succeeded at all, the load continues without faults.
+fn extension(context: &RunContext<'_>, now_ms: u64, hit_leader: bool) -> Option<nemesis::Plan> {
+    let schedule = &context.plan.test.schedule;
+    let again = match shortage(context) {
+        Some(Shortage { kind, .. }) => {
+            schedule.again(|fault| Some(fault.kind()) == kind, now_ms, AGAIN_MS)
+        }
+        None if hit_leader => return None,
+        // A change of the leader's membership is skipped while another change is not over.
+        None => {
+            let wanted = |fault: Fault| fault.kind() == Kind::Member && fault.wants_leader();
+            Some(schedule.again(wanted, now_ms, AGAIN_MS))
+                .filter(|again| !again.steps.is_empty())?
+        }
+    };
+    // A change of members may need all other nodes, so repeated faults could block it forever.
+    Some(if context.nodes.changing().is_some() {
+        nemesis::Plan { steps: Vec::new() }
+    } else {
+        again
+    })
 }
 
 /// Returns the first reason why the load so far proves too little; `None` if enough operations have

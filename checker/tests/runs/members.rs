@@ -76,3 +76,17 @@ fn disk_fault_avoids_a_removed_node() {
         replay(store.path(), &["member", "disk-slow"], &steps, KV, 0);
     }
 }
+
+#[test]
+fn repeated_fault_waits_for_the_change_that_it_would_block() {
+    let store = tempfile::tempdir().expect("a directory");
+    let kill = step(1_750..6_000, json!({"kill": "one"}), [2, 1, 3]);
+    replay(store.path(), &["member", "kill"], &[change("remove"), kill], KV, 0);
+}
+
+#[test]
+fn skipped_change_of_the_leader_is_repeated() {
+    let store = tempfile::tempdir().expect("a directory");
+    let skipped = step(400..2_000, json!({"replace": "leader"}), [1, 2, 3]);
+    replay(store.path(), &["member"], &[change("remove"), skipped], KV, 0);
+}
