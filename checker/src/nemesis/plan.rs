@@ -353,7 +353,7 @@ impl Display for Fault {
         match self {
             Fault::Suspend(_) => write!(f, ", cut off"),
             Fault::Replace(_) => write!(f, ", new disk"),
-            Fault::Remove(_) => write!(f, ", removed"),
+            Fault::Remove(_) => write!(f, ", removal requested"),
             Fault::KillVoters => write!(f, " voters"),
             Fault::Partition(shape) => write!(f, " {shape}"),
             Fault::LinkFaults { link_faults, .. } => write!(f, ": {link_faults}"),
