@@ -6,6 +6,7 @@
 
 use std::fs::File;
 use std::io::{self, Write};
+use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
 use std::sync::{Arc, Mutex};
 use std::thread::{self, JoinHandle};
@@ -98,13 +99,19 @@ impl Operator {
         Ok(())
     }
 
-    /// Runs a command, and returns whether it succeeded.
+    /// Runs a command, and returns whether it succeeded. Fails if it crashes.
     fn run(&self, command: &mut Command) -> io::Result<bool> {
         command.stdin(Stdio::null()).stdout(self.log.try_clone()?).stderr(self.log.try_clone()?);
-        let mut process = command.spawn()?;
+        // Ctrl-C must reach only the checker.
+        let mut process = command.process_group(0).spawn()?;
         loop {
             if let Some(status) = process.try_wait()? {
-                return Ok(status.success());
+                return match status.code() {
+                    Some(0) => Ok(true),
+                    // It was refused, or its outcome is unknown.
+                    Some(1 | 2) => Ok(false),
+                    _ => Err(io::Error::other(format!("{command:?}: {status}"))),
+                };
             }
             if let Err(cancelled) = self.pause(POLL_INTERVAL) {
                 process.kill()?;

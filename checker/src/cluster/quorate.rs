@@ -2,6 +2,7 @@
 
 use std::ffi::OsStr;
 use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
+use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::sync::Mutex;
@@ -112,6 +113,8 @@ impl System for Quorate {
             None => fs::remove_dir_all(&data)?,
         }
         let mut format = Command::new(program);
+        // Ctrl-C must reach only the checker, which then needs the node for its final checks.
+        format.process_group(0);
         format.args(["format", "--join", "--id", &number, "--cluster"]);
         format.arg(files::cluster(dir, id)).arg("--data").arg(data);
         let format = Preparation::start(&mut format).and_then(Preparation::finish);

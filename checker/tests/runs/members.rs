@@ -90,3 +90,11 @@ fn skipped_change_of_the_leader_is_repeated() {
     let skipped = step(400..2_000, json!({"replace": "leader"}), [1, 2, 3]);
     replay(store.path(), &["member"], &[change("remove"), skipped], KV, 0);
 }
+
+#[test]
+fn crash_of_a_command_is_not_taken_for_a_refusal() {
+    let store = tempfile::tempdir().expect("a directory");
+    let script = format!("case $* in *'leader move'*) exit 101 ;; esac; {KV}");
+    let log = replay(store.path(), &["member"], &[change("replace")], &script, 4);
+    assert!(log.contains("exit status: 101"), "{log}");
+}
