@@ -16,6 +16,9 @@ use crate::recorder::FINAL_READERS;
 /// How long a healed cluster may take to reply to a read, or to bring all replicas up to date.
 const RECOVERY: Duration = Duration::from_secs(10);
 
+/// The additional time of a change of members for each group: they are changed one after another.
+const CHANGE_OF_GROUP: Duration = Duration::from_millis(500);
+
 /// Results of the final checks.
 #[derive(Debug, Default)]
 pub(super) struct FinalChecks {
@@ -51,24 +54,18 @@ pub(super) fn run(context: &RunContext<'_>, interrupts: &Interrupts) -> Result<F
         return Ok(final_checks);
     }
     context.recorder.note("all is healed");
+    // Before the reads, so that they depend on the new disk.
+    final_checks.broken.extend(unfinished_change(context, &is_cancelled).map(|NodeId(id)| {
+        format!(
+            "the change of member {id} is not over, although all is healed; see nodes/members.log"
+        )
+    }));
     for (position, &id) in context.nodes.ids().iter().enumerate() {
         read_all(context, position, id, &is_cancelled, &mut final_checks)?;
     }
     write_to_groups(context, &is_cancelled, &mut final_checks)?;
     // Other systems do not report their state.
     if context.plan.test.system.is_none() {
-        let deadline = Instant::now() + RECOVERY;
-        while let Some(id) = context.nodes.changing().filter(|_| !is_cancelled()) {
-            if Instant::now() >= deadline {
-                let why = format!(
-                    "node {} does not vote with its new disk, although all is healed; see nodes/members.log",
-                    id.0
-                );
-                final_checks.broken.push(why);
-                break;
-            }
-            thread::sleep(Duration::from_millis(20));
-        }
         compare(context, &is_cancelled, &mut final_checks);
     }
     let ended = context.nodes.ended().into_iter();
@@ -79,6 +76,19 @@ pub(super) fn run(context: &RunContext<'_>, interrupts: &Interrupts) -> Result<F
         final_checks.failed.push(String::from("interrupted before the final checks were complete"));
     }
     Ok(final_checks)
+}
+
+/// Waits until no change of members is in progress. Returns its node if that takes too long.
+fn unfinished_change(context: &RunContext<'_>, is_cancelled: &dyn Fn() -> bool) -> Option<NodeId> {
+    let groups = context.nodes.system().groups().len() as u32;
+    let deadline = Instant::now() + RECOVERY + CHANGE_OF_GROUP * groups;
+    loop {
+        let node = context.nodes.changing().filter(|_| !is_cancelled())?;
+        if Instant::now() >= deadline {
+            return Some(node);
+        }
+        thread::sleep(Duration::from_millis(20));
+    }
 }
 
 /// Reads every key through a client that starts at the node `id`. Clients of Quorate ignore this,
