@@ -38,8 +38,9 @@ impl Detector {
     }
 
     /// Records in round `now` a reply to the heartbeat of round `sent`. True if it ends a suspicion.
-    pub fn reply(&mut self, sent: u64, now: u64) -> bool {
-        if now.saturating_sub(sent) > DELAY_TICKS_MAX {
+    /// `election_ticks`: the election timeout, which a slow network may need for a round trip.
+    pub fn reply(&mut self, sent: u64, now: u64, election_ticks: u32) -> bool {
+        if now.saturating_sub(sent) > DELAY_TICKS_MAX.max(election_ticks.into()) {
             // The network has delayed this reply, and the peer may have crashed long ago.
             return false;
         }
@@ -81,7 +82,7 @@ mod tests {
         for now in rounds {
             suspicions += usize::from(d.tick(now));
             if replies(now) {
-                d.reply(now, now);
+                d.reply(now, now, 4);
             }
         }
         suspicions
@@ -93,6 +94,14 @@ mod tests {
         assert_eq!(run(&mut detector, 1..50, |_| true), 0);
         assert_eq!(run(&mut detector, 50..500, |_| false), 1);
         assert!(detector.is_suspected());
+    }
+
+    #[test]
+    fn reply_within_a_long_election_timeout_ends_a_suspicion() {
+        let mut detector = Detector::new(0);
+        assert_eq!(run(&mut detector, 1..61, |_| false), 1);
+        assert!(!detector.reply(0, 60, 4));
+        assert!(detector.reply(0, 60, 100));
     }
 
     #[test]

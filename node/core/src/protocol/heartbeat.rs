@@ -85,7 +85,8 @@ impl<M: StateMachine> Replica<M> {
         if let Role::Leader(leader) = &mut self.role {
             leader.replied(peer);
         }
-        if self.detectors[peer].reply(round.number, self.election.round().number) {
+        let now = self.election.round().number;
+        if self.detectors[peer].reply(round.number, now, self.config.election_ticks) {
             let peer = self.config.members.at(peer);
             out.suspicions.push(Suspicion { peer, suspected: false });
         }
