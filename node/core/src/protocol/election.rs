@@ -177,7 +177,7 @@ impl Election {
         self.observe(standing.promised);
         if self.ballot == self.leader && !standing.leads {
             // This replica has stepped down without a successor. No peer may take it for the leader.
-            self.ballot.round = Ballot::base(self.ballot.roster()).round;
+            self.withdraw();
         }
         if self.ballot != self.leader {
             // The highest priority of an appointed leader ends with its leadership.
@@ -191,6 +191,10 @@ impl Election {
         let has_quorum = config.members.is_quorum(reached);
         self.stalled = standing.stalled;
         self.connected = has_quorum && !self.stalled;
+        if !self.connected && self.ballot > standing.promised {
+            // The ballot was raised, but not yet elected. Later, it could depose an active leader.
+            self.withdraw();
+        }
         self.round.number += 1;
         self.grace_ticks = self.grace_ticks.saturating_sub(1);
         if config.voter().is_none() {
@@ -325,6 +329,11 @@ impl Election {
         if undone && self.grace_ticks == 0 && standing.promised.node != config.node {
             self.leader = standing.promised;
         }
+    }
+
+    /// Lowers the ballot of this replica, so that it is no longer a candidate.
+    fn withdraw(&mut self) {
+        self.ballot.round = Ballot::base(self.ballot.roster()).round;
     }
 
     fn follow(&mut self, leader: Ballot) {
