@@ -73,6 +73,11 @@ impl<M: StateMachine> Replica<M> {
                     adoption.piece(config, from, message, out);
                 }
             }
+            Message::Lead { ballot, .. }
+                if Some(ballot.roster()) == self.roster_number().checked_sub(1) =>
+            {
+                self.lead_new_roster(out);
+            }
             vote => {
                 let ballot = vote.ballot_of_vote().expect("all other messages are above");
                 if let Some(peer) = self.filter_vote((from, disk), (ballot, &vote), out) {

@@ -9,6 +9,8 @@
 //!   see [`Replica::refusal`]. After it, the leader appends nothing.
 //! - **Enter.** A replica that learns that the stop-sign is decided ends its role and promises the
 //!   base ballot of the next roster, in one record. The log so far is the *base log* of that roster.
+//! - **Continue.** The leader raises its ballot in the new roster at once. If it has no vote there, it
+//!   hands over to a voter. So a change costs no election.
 //! - **Votes** count only within a roster, from the disks that it lists.
 //! - **History.** A replica in an earlier roster pulls decided entries from any replica in a later
 //!   one, whether or not that replica is still a member.
@@ -102,6 +104,7 @@ impl<M: StateMachine> Replica<M> {
         if let Role::Leader(leader) = &self.role {
             has_led = true;
             leader.announce_decided(&self.config, &self.acceptor, out);
+            self.hand_over_if_removed(&next.members, out);
         }
         self.resign(Follower::greeting(), out);
         let end = self.acceptor.log.accepted();

@@ -1,13 +1,13 @@
 //! Handing over a leadership: because an operator requests another leader, or because this node is
-//! about to stop. Without a handover, the group would wait for an election timeout.
+//! about to stop or was removed. Without a handover, the group would wait for an election timeout.
 //!
 //! The leader sends one hint, [`Message::Lead`], to a voter, which then raises its ballot as if it had
-//! been elected. A voter may do that at any time, so safety does not depend on the hint. Only a
-//! follower of the leadership in it reacts, so a late or repeated hint has no effect. If it is lost,
-//! the caller repeats the input.
+//! been elected. A voter may do that at any time, so safety does not depend on the hint. A replica
+//! reacts only if it knows no later leadership, so a late or repeated hint has no effect. If it is
+//! lost, the caller repeats the input, or an election follows.
 
 use super::Replica;
-use super::ballot::{Ballot, NodeId};
+use super::ballot::{Ballot, Members, NodeId};
 use super::interface::{Output, StateMachine};
 use super::message::Message;
 use super::sequence_paxos::Role;
@@ -64,6 +64,24 @@ impl<M: StateMachine> Replica<M> {
         }
     }
 
+    /// Sends the hint to the best successor that votes in `next`, unless this leader votes there.
+    pub(super) fn hand_over_if_removed(&self, next: &Members, out: &mut Output<M>) {
+        let votes = |node| next.position(node).is_some_and(|position| next.votes(position));
+        if !votes(self.config.node)
+            && let Some((_, node)) = self.successors().filter(|(_, node)| votes(*node)).max()
+        {
+            let message = Message::Lead { ballot: self.acceptor.promised, lasting: false };
+            out.send(&self.config, node, message);
+        }
+    }
+
+    /// Handles the hint of a leader of the previous roster.
+    pub(super) fn lead_new_roster(&mut self, out: &mut Output<M>) {
+        if !self.election.leader().is_raised() {
+            self.take_over(false, out);
+        }
+    }
+
     /// Handles the hint of the leader that this replica should lead instead.
     pub(super) fn lead(
         &mut self,
@@ -71,8 +89,13 @@ impl<M: StateMachine> Replica<M> {
         lasting: bool,
         out: &mut Output<M>,
     ) {
-        let follows = self.follow(from, ballot, out).is_some();
-        if follows && self.election.is_connected() && self.votes() {
+        if self.follow(from, ballot, out).is_some() {
+            self.take_over(lasting, out);
+        }
+    }
+
+    fn take_over(&mut self, lasting: bool, out: &mut Output<M>) {
+        if self.election.is_connected() && self.votes() {
             let ballot = self.election.appoint(lasting);
             self.become_leader(ballot, out);
         }
