@@ -83,6 +83,32 @@ const ALONE: Setup = Setup {
     moves: &[Elect(1), Change(1), Settle(1, 2), Tick(1), Settle(1, 2)],
 };
 
+/// n1 leads n2 and n3, and knows that n2 could lead.
+const SUCCESSOR: Setup = Setup {
+    summary: "n2 reported that it could lead",
+    moves: &[
+        Elect(1),
+        Settle(1, 2),
+        Settle(1, 3),
+        Tick(2),
+        Settle(1, 2),
+        Tick(2),
+        Settle(1, 2),
+        Settle(2, 3),
+        Tick(1),
+        Settle(1, 2),
+        Settle(1, 3),
+    ],
+};
+
+/// Properties of the search in which the leader removes itself. n2 starts no election there.
+fn handed_over() -> Vec<ModelProperty> {
+    vec![ModelProperty::sometimes("n2 leads because of the hint of n1", |_, world| {
+        let replica = world.node(NodeId(2)).replica.as_ref();
+        replica.is_some_and(|replica| leads_in(replica.status().leads, 1))
+    })]
+}
+
 /// Properties of the search in which one node replaces another.
 fn handed_on() -> Vec<ModelProperty> {
     vec![
@@ -126,6 +152,11 @@ pub fn searches(overrides: &Overrides) -> Vec<Search> {
         writes: Writes::Later,
         ..Bounds::new(Budget { elections: 1, changes: 2, crashes: 1, ..choices })
     };
+    let leaves = Bounds {
+        rosters: &[(&[2, 3], &[])],
+        candidates: vec![3],
+        ..Bounds::new(Budget { elections: 1, ..choices })
+    };
     let search = |size, setup, pinned, bounds, properties| {
         search_after(setup, overrides, size, pinned, bounds, properties)
     };
@@ -134,6 +165,7 @@ pub fn searches(overrides: &Overrides) -> Vec<Search> {
         search(Size::Small, LEARNER, 70_446, bounds(0, 1), reachable),
         search(Size::Small, ALONE, 144_262, alone, handed_on),
         search(Size::Small, LEARNERS, 120_304, disjoint(1, 1, 0), rivals),
+        search(Size::Small, SUCCESSOR, 26_573, leaves, handed_over),
         search(Size::Full, LEARNERS, 1_568_389, disjoint(1, 1, 1), rivals),
         search(Size::Full, LEARNER, 1_448_207, bounds(1, 1), rivals),
     ]
