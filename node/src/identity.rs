@@ -427,7 +427,9 @@ impl fmt::Display for Refused {
             Refused::InUse(path) => {
                 write!(f, "{}: another process uses this data directory", path.display())
             }
-            Refused::Unformatted(path) => write!(f, "{}: not formatted", path.display()),
+            Refused::Unformatted(path) => {
+                write!(f, "{}: missing, or not formatted", path.display())
+            }
             Refused::Formatted(path, owner) => write!(
                 f,
                 "{}: already formatted for {owner}; choose another directory, or start that node",

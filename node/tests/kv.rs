@@ -568,3 +568,19 @@ fn salvage_refuses_directories_of_two_clusters_with_one_name() {
     let (code, _, error) = ran(salvage);
     assert!(code != Some(0) && error.contains("another cluster with the name local"), "{error}");
 }
+
+#[test]
+fn salvage_reports_a_group_as_lost_if_a_new_disk_has_not_copied_it() {
+    let dir = cluster(3);
+    let mut format = Command::new(env!("CARGO_BIN_EXE_quorate-node"));
+    format.args(["format", "--join", "--id", "1", "--cluster", "cluster.json", "--data", "data/1"]);
+    format.current_dir(dir.path());
+    assert_eq!(ran(format).0, Some(0));
+    let new = launch(dir.path(), "cluster.json", "1", &[]);
+    assert_eq!(ran(kv(dir.path(), &["status", "1", "--timeout-ms", "60000"])).0, Some(0));
+    drop(new);
+    let mut salvage = Command::new(env!("CARGO_BIN_EXE_quorate-node"));
+    salvage.args(["salvage", "--data", "data/1", "--to", "b"]).current_dir(dir.path());
+    let (_, _, report) = ran(salvage);
+    assert!(report.starts_with("group 0: LOST"), "{report}");
+}

@@ -142,10 +142,22 @@ fn salvage_prints_its_result_as_json() {
         let typed = dir.path().join("typed");
         fs::write(&typed, name).expect("it is ours");
         let mut salvage = Command::new(env!("CARGO_BIN_EXE_quorate-node"));
-        salvage.args(["salvage", "--json", "--data", "data", "--to", "b"]).current_dir(dir.path());
+        salvage
+            .args(["salvage", "--json", "--data", "data", "--data", "data/", "--to", "b"])
+            .current_dir(dir.path());
         let output =
             salvage.stdin(fs::File::open(typed).expect("a file")).output().expect("it runs");
         let text = String::from_utf8_lossy(&output.stdout);
         assert_eq!((output.status.code(), text.trim_end()), (Some(code), expected));
     }
+}
+
+#[test]
+fn salvage_reports_a_wrong_target_before_its_question() {
+    let dir = cluster();
+    assert_eq!(stop(running(dir.path()), "-TERM"), Some(0));
+    let mut salvage = Command::new(env!("CARGO_BIN_EXE_quorate-node"));
+    salvage.args(["salvage", "--data", "data", "--to", "missing/b"]).current_dir(dir.path());
+    let (code, error) = refused(&mut salvage);
+    assert!(code == Some(1) && error.starts_with("cannot write the backup"), "{error}");
 }

@@ -12,7 +12,9 @@ use crate::backup::{self, Writer};
 use crate::cli::{Salvage, counted};
 use crate::identity::{self, DataDir, Identity};
 use crate::kv::Store;
-use crate::protocol::{Contradiction, Durable, GroupId, Index, State, StateMachine, Summary};
+use crate::protocol::{
+    Ballot, Contradiction, Durable, GroupId, Index, State, StateMachine, Summary,
+};
 use crate::snapshot::Images;
 use crate::storage::Disk;
 use crate::wal::{Options, Wal};
@@ -72,8 +74,11 @@ pub fn salvage(
     confirm: impl FnOnce(&str, &str) -> bool,
 ) -> Result<Option<u64>, Failure> {
     let failed = |error| Failure::Machine("cannot write the backup", error);
-    backup::new_name(&plan.to).map_err(failed)?;
-    let copies = plan.data.iter().map(|path| Copy::open(path));
+    // A wrong path is reported before the question. The file is removed again, in case of Ctrl-C.
+    drop(Writer::create(&plan.to).map_err(failed)?);
+    let distinct =
+        plan.data.iter().enumerate().filter(|(at, path)| !plan.data[..*at].contains(path));
+    let copies = distinct.map(|(_, path)| Copy::open(path));
     let copies: Vec<Copy<'_>> = copies.collect::<Result<_, Failure>>()?;
     let Identity { cluster, layout, .. } = copies[0].identity();
     for copy in &copies {
@@ -147,7 +152,9 @@ fn describe<'a>(
     report: &mut String,
 ) -> Result<Option<&'a Copy<'a>>, Failure> {
     let summary = |copy: &'a Copy<'a>| Some((copy.groups.get(&group)?.summary()?, copy));
-    let held: Vec<Held<'_>> = copies.iter().filter_map(summary).collect();
+    // A new disk has an empty log until it has copied a group.
+    let has_group = |(summary, _): &Held<'_>| summary.accepted_ballot != Ballot::NONE;
+    let held: Vec<Held<'_>> = copies.iter().filter_map(summary).filter(has_group).collect();
     let Some((best, copy)) = choose(&held, group)? else {
         let _ = writeln!(report, "group {}: LOST, because no directory contains it", group.0);
         return Ok(None);
@@ -177,7 +184,7 @@ mod tests {
     use super::*;
     use crate::identity::{DiskId, Record as IdentityRecord};
     use crate::kv::{Command, Operation};
-    use crate::protocol::{Ballot, Entries, NodeId, Record};
+    use crate::protocol::{Entries, NodeId, Record};
     use crate::wire::SessionId;
 
     /// A log that opens a session and puts these keys, each a letter.

@@ -81,7 +81,7 @@ fn data_directory_is_formatted_once_and_used_by_one_process() {
     let path = dir.path().join("a/b");
     let identity = Identity::new("main", NODE, "nodes 1");
     let open = || DataDir::open(Disk, &path, &identity);
-    assert!(line(open()).ends_with("a/b: not formatted"));
+    assert!(line(open()).ends_with("a/b: missing, or not formatted"));
     assert!(!path.exists());
     identity::create_dir(&path).expect("writable");
     identity::format(&Disk, &path, &identity::Record::founder(identity.clone(), DiskId(7)))
