@@ -60,8 +60,10 @@ pub enum Unusable {
 }
 
 /// Returns the name of the file at `path`. Fails if the file exists.
-pub fn new_name(path: &Path) -> io::Result<&str> {
-    match path.file_name().and_then(|name| name.to_str()) {
+fn new_name(path: &Path) -> io::Result<&str> {
+    // `file_name` ignores a slash at the end, but with it `exists` does not find a file.
+    let is_last = |name: &&str| path.to_string_lossy().ends_with(*name);
+    match path.file_name().and_then(|name| name.to_str()).filter(is_last) {
         None => Err(path_error(path, "not the name of a file; choose another name")),
         Some(_) if path.exists() => Err(path_error(path, "exists; choose another name")),
         Some(name) => Ok(name),

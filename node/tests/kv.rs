@@ -357,6 +357,14 @@ fn failed_backup_leaves_no_file() {
     assert_eq!(names(), before);
 }
 
+#[test]
+fn backup_does_not_replace_a_file_whose_path_ends_with_a_slash() {
+    let dir = cluster(1);
+    let file = dir.path().join("cluster.json/");
+    let (code, _, error) = ran(kv(dir.path(), &["backup", file.to_str().expect("text")]));
+    assert!(code == Some(1) && error.contains("not the name of a file"), "{error}");
+}
+
 /// Starts four nodes with four groups, each on three of them. Node 4 is not a member of group 0.
 fn nodes_with_different_groups() -> (TempDir, [Process; 4]) {
     let dir = cluster_of_groups(4, 4);
