@@ -413,6 +413,24 @@ fn lost_majority_of_one_group_does_not_prevent_the_repair_of_others() {
     assert!(!title("group 2").contains("; no node leads"), "{text}");
 }
 
+#[test]
+fn move_that_reached_only_some_groups_must_be_repeated_with_its_address() {
+    let (dir, [one, two, _three, _four]) = nodes_with_different_groups();
+    let (sockets, [address]) = free_addresses();
+    drop((one, two, sockets));
+    std::fs::remove_dir_all(dir.path().join("data/1")).expect("it is ours");
+    let _one = launch(dir.path(), "cluster.json", "1", &["--listen", &address]);
+    let replace = |timeout_ms, flags: &[&str]| {
+        let words = [&["member", "replace", "1", "--timeout-ms", timeout_ms], flags].concat();
+        ran(kv(dir.path(), &words))
+    };
+    assert_eq!(replace("8000", &["--address", &address]).0, Some(2));
+    let _two = launch(dir.path(), "cluster.json", "2", &[]);
+    let (code, _, error) = replace("60000", &[]);
+    assert!(code == Some(1) && error.contains("n1 has moved in only some groups"), "{error}");
+    assert_eq!(replace("60000", &["--address", &address]).0, Some(0));
+}
+
 /// Removes node 2 from group 0, as `kv member remove` does before it is interrupted. Node 1 remains.
 fn remove_from_first_group(dir: &Path) {
     assert_eq!(ran(kv(dir, &["leader", "move", "1"])).0, Some(0));

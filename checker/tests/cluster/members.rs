@@ -225,7 +225,7 @@ fn change_that_would_stop_the_cluster_is_refused() {
     for (arguments, why) in [
         (["remove", "2"], "n1 and n3 would remain, but n3 does not reply"),
         (["remove", "9"], "n9 is not a member"),
-        (["replace", "2"], "n2 is running on its disk and votes"),
+        (["replace", "2"], "n2 runs on its listed disk"),
     ] {
         let (code, text) = member(&cluster, &arguments);
         assert!(text.contains(why) && text.lines().count() == 1, "{text}");

@@ -279,18 +279,21 @@ impl Operator<'_> {
         }
     }
 
-    /// Waits for the leaders of `groups`. Returns the groups that had one, and the error of the first
+    /// Waits for the leaders of `groups`. Returns their views, and the error of the first group
     /// that had none. All groups are asked in turn: a node that is slow once may still lead.
-    fn led_groups(&mut self, groups: &[GroupId]) -> Result<(Vec<GroupId>, Option<Stop>), Stop> {
-        let (until, mut led) = (Instant::now() + self.timeout, Vec::new());
+    fn led_groups(
+        &mut self,
+        groups: &[GroupId],
+    ) -> Result<(BTreeMap<GroupId, View>, Option<Stop>), Stop> {
+        let (until, mut led) = (Instant::now() + self.timeout, BTreeMap::new());
         loop {
             let mut stuck = None;
             for group in groups {
-                if led.contains(group) {
+                if led.contains_key(group) {
                     continue;
                 }
                 match self.led_until(*group, Instant::now()) {
-                    Ok(_) => led.push(*group),
+                    Ok((.., view)) => _ = led.insert(*group, view),
                     // Each further group would wait for the same silent nodes.
                     Err(stop) if !self.has_reply && Instant::now() >= until => return Err(stop),
                     Err(stop) => stuck = stuck.or(Some(stop)),

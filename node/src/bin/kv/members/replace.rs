@@ -1,5 +1,6 @@
 //! `kv member replace`: gives a member a new disk, a new address, or both.
 
+use std::collections::BTreeSet;
 use std::mem;
 use std::net::SocketAddr;
 use std::time::Instant;
@@ -19,14 +20,23 @@ impl Operator<'_> {
         address: Option<SocketAddr>,
     ) -> Result<String, Stop> {
         // A group that has lost its majority must not prevent the repair of the others.
-        let (mut led, mut stuck) = self.led_groups(groups)?;
+        let (views, stuck) = self.led_groups(groups)?;
+        let listed = views.values().filter_map(|view| view.member(node));
+        let addresses: BTreeSet<_> = listed.map(|member| member.address).collect();
+        if address.is_none() && addresses.len() > 1 {
+            return Err(Stop::refused(format!(
+                "{node} has moved in only some groups; run: kv member replace {} --address HOST:PORT",
+                node.0
+            )));
+        }
+        let (mut led, mut unknown) = (views.into_keys().collect(), None);
         if let Some(address) = address {
             // The other nodes use one address for all groups, so all must list it before any is copied.
             let relocate = |operator: &mut Self, group| operator.relocate(group, node, address);
-            stuck = self.each_group(&mut led, relocate)?.or(stuck);
+            self.each_group(&mut led, &mut unknown, relocate)?;
         }
         let mut done = None;
-        let lost = self.each_group(&mut led, |operator, group| {
+        self.each_group(&mut led, &mut unknown, |operator, group| {
             let (views, _, view) = operator.led(group)?;
             let Some(listed) = view.member(node) else { return Ok(()) };
             if address.is_none() && listed.votes && views_of(&views, &listed).is_some() {
@@ -37,13 +47,13 @@ impl Operator<'_> {
             }
             Ok(())
         })?;
-        if let Some(stop) = lost.or(stuck) {
+        if let Some(stop) = unknown.or(stuck) {
             return Err(stop);
         }
         match done {
             None => Err(Stop::refused(format!("{node} is not a member; see: kv member list"))),
             Some((_, false)) => Err(Stop::refused(format!(
-                "{node} is running on its disk and votes; to replace the disk, stop {node} first"
+                "{node} runs on its listed disk; to replace that disk, start {node} with an empty directory"
             ))),
             Some((view, true)) => {
                 Ok(format!("{node} has all entries and votes again: roster {}", view.roster))
@@ -51,23 +61,24 @@ impl Operator<'_> {
         }
     }
 
-    /// Runs `step` for each of `groups`. Removes the groups in which its outcome is unknown, and returns
-    /// the first such error. A leader needs a moment to notice that it has lost its majority, so any
-    /// group may turn out to have none.
+    /// Runs `step` for each of `groups`. Removes the groups in which its outcome is unknown, and keeps
+    /// the first such error in `unknown`. A leader needs a moment to notice that it has lost its
+    /// majority, so any group may turn out to have none.
     fn each_group(
         &mut self,
         groups: &mut Vec<GroupId>,
+        unknown: &mut Option<Stop>,
         mut step: impl FnMut(&mut Self, GroupId) -> Result<(), Stop>,
-    ) -> Result<Option<Stop>, Stop> {
-        let mut unknown = None;
+    ) -> Result<(), Stop> {
         for group in mem::take(groups) {
             match step(self, group) {
                 Ok(()) => groups.push(group),
-                Err(stop) if stop.code == INDETERMINATE => unknown = unknown.or(Some(stop)),
-                Err(stop) => return Err(unknown.unwrap_or(stop)),
+                Err(stop) if stop.code == INDETERMINATE => _ = unknown.get_or_insert(stop),
+                // A refusal would claim that nothing has changed.
+                Err(stop) => return Err(unknown.take().unwrap_or(stop)),
             }
         }
-        Ok(unknown)
+        Ok(())
     }
 
     /// Lists the new address of a member in a group, once the member runs there.
