@@ -378,7 +378,7 @@ fn table(table: &Table, json: bool) -> io::Result<()> {
         } else {
             let nodes: Vec<String> = nodes.iter().map(NodeId::to_string).collect();
             let (Range { start, end }, nodes) = (slots, nodes.join(" "));
-            writeln!(out, "group {}: slots {start}..{end}, on {nodes}", group.0)?;
+            writeln!(out, "group {}: slots {start}..{end}, created on {nodes}", group.0)?;
         }
     }
     Ok(())
