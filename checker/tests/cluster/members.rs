@@ -176,6 +176,25 @@ fn cluster_grows_to_five_and_shrinks_to_three_while_clients_write() {
 }
 
 #[test]
+fn removed_nodes_log_the_remedy() {
+    let cluster = Cluster::start(2, 1);
+    let [one, two, three] = [1, 2, 3].map(NodeId);
+    start_at(&cluster, three, address(&cluster, 3));
+    change(&cluster, &["add", &address(&cluster, 3).to_string()]);
+    cluster.nodes.kill(three);
+    change(&cluster, &["remove", "2", "3"]);
+    cluster.wait_for_log(two, "start it with an empty directory and run: kv member add");
+    let (code, _, error) = cluster.kv(&["leader", "move", "2"]);
+    assert!(code == Some(1) && error.contains("n2 is not a member"), "{error}");
+    // After a restart, node 1 no longer knows node 3.
+    cluster.nodes.kill(one);
+    cluster.nodes.kill(two);
+    cluster.launch(&[one]);
+    start_at(&cluster, three, address(&cluster, 3));
+    cluster.wait_for_log(three, "this node is cut off or was removed");
+}
+
+#[test]
 fn member_returns_after_all_others_were_replaced() {
     let cluster = Cluster::start(3, 1);
     let [one, two, three] = cluster.nodes.ids()[..] else { panic!("three nodes") };

@@ -38,6 +38,8 @@ use tracing::{error, info, warn};
 const REPEAT: Duration = Duration::from_millis(100);
 /// The longest time for which an only voter waits for the reply of a node that its groups do not list.
 const REPLY_MAX: Duration = Duration::from_secs(2);
+/// The time after which a node that does not take part yet logs the members that do not reply.
+const WARNING_DELAY: Duration = Duration::from_secs(5);
 /// The interval at which a running node gets a new version. Copies that are older are refused.
 const RENEWAL: Duration = Duration::from_secs(60);
 
@@ -59,6 +61,8 @@ pub struct Admission {
     /// The member that passes introductions of this node on.
     relay: Option<NodeId>,
     next_renewal: Instant,
+    /// When to log the members that do not reply; none afterwards, and at the first start.
+    warning: Option<Instant>,
     /// The end of the wait for later members, and whether it is over.
     alone_from: Instant,
     may_be_alone: bool,
@@ -120,6 +124,7 @@ impl Admission {
         }
         let now = Instant::now();
         let mut admission = Admission {
+            warning: record.is_admitted.then_some(now + WARNING_DELAY),
             durable: record.clone(),
             wanted: record,
             is_changed: false,
@@ -273,6 +278,13 @@ impl Admission {
         }
         let Record { is_admitted, version, next, .. } = self.durable;
         self.takes_part |= is_admitted && version == next;
+        if self.warning.take_if(|due| now >= *due).is_some() && !self.silent().is_empty() {
+            warn!(
+                "this node does not vote yet: no reply from {}. If the cluster serves, this node is cut off \
+                 or was removed; see: kv member list",
+                NodeId::list(&self.silent())
+            );
+        }
         Ok(())
     }
 

@@ -138,13 +138,16 @@ impl Driver {
         if groups.iter().any(|members| members.position_of_disk(*node, disk).is_some()) {
             return;
         }
-        let command = match groups.iter().any(|members| members.position(*node).is_some()) {
-            true => format!("replace {}", node.0),
-            false => format!("add {address}"),
+        // A new disk knows only the founders, even if this one was removed long ago.
+        let replace = match groups.iter().any(|members| members.position(*node).is_some()) {
+            true => format!("kv member replace {}; or if {node} was removed: ", node.0),
+            false => String::new(),
         };
+        let erase =
+            if self.admission.is_founder() { "start it with an empty directory and " } else { "" };
         warn!(
-            "this node has no vote, because its data directory is not that of a member; stop it, or run: \
-             kv member {command}"
+            "this node has no vote, because its data directory is not that of a member; stop it, or \
+             {erase}run: {replace}kv member add {address}"
         );
     }
 

@@ -18,7 +18,10 @@ const PAUSE: Duration = Duration::from_millis(10);
 impl Kv {
     /// Lets a node lead one group, or all groups of which it is a member.
     pub fn move_leader(&mut self, node: NodeId, group: Option<GroupId>) -> Result<Report, Stop> {
-        self.find(node)?;
+        if !self.find_members()?.contains(&node) {
+            self.cluster.node(node)?;
+            return Err(Stop::refused(format!("{node} is not a member; see: kv member list")));
+        }
         let mut groups = self.groups_of(node);
         groups.retain(|of| group.is_none_or(|group| group == *of));
         if let Some(GroupId(group)) = group.filter(|_| groups.is_empty()) {
