@@ -73,6 +73,7 @@ impl<M: StateMachine> Replica<M> {
                     adoption.piece(config, from, message, out);
                 }
             }
+            // The vote filter would drop the hint of a removed leader, which is not a vote.
             Message::Lead { ballot, .. }
                 if Some(ballot.roster()) == self.roster_number().checked_sub(1) =>
             {

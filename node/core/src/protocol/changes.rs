@@ -10,7 +10,7 @@
 //! - **Enter.** A replica that learns that the stop-sign is decided ends its role and promises the
 //!   base ballot of the next roster, in one record. The log so far is the *base log* of that roster.
 //! - **Continue.** The leader raises its ballot in the new roster at once. If it has no vote there, it
-//!   hands over to a voter. So a change costs no election.
+//!   hands over to a voter. So a change usually costs no election.
 //! - **Votes** count only within a roster, from the disks that it lists.
 //! - **History.** A replica in an earlier roster pulls decided entries from any replica in a later
 //!   one, whether or not that replica is still a member.

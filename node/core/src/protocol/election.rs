@@ -292,6 +292,9 @@ impl Election {
     pub fn appoint(&mut self, lasting: bool) -> Ballot {
         if lasting {
             (self.ballot.priority, self.drained) = (u8::MAX, false);
+        } else if self.drained {
+            // The drain may be newer than the last tick. Another replica must take the lead back.
+            self.ballot.priority = 0;
         }
         self.raise()
     }

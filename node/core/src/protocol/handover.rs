@@ -77,7 +77,7 @@ impl<M: StateMachine> Replica<M> {
 
     /// Handles the hint of a leader of the previous roster.
     pub(super) fn lead_new_roster(&mut self, out: &mut Output<M>) {
-        if !self.election.leader().is_raised() {
+        if !self.election.leader().is_raised() && !self.is_drained() {
             self.take_over(false, out);
         }
     }
