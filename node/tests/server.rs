@@ -143,7 +143,7 @@ fn salvage_prints_its_result_as_json() {
         fs::write(&typed, name).expect("it is ours");
         let mut salvage = Command::new(env!("CARGO_BIN_EXE_quorate-node"));
         salvage
-            .args(["salvage", "--json", "--data", "data", "--data", "data/", "--to", "b"])
+            .args(["salvage", "--json", "--data", "data", "--data", "./data", "--to", "b"])
             .current_dir(dir.path());
         let output =
             salvage.stdin(fs::File::open(typed).expect("a file")).output().expect("it runs");

@@ -18,9 +18,9 @@ use crate::protocol::{
 use crate::snapshot::Images;
 use crate::storage::Disk;
 use crate::wal::{Options, Wal};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// A data directory. It stays locked, so that its node cannot start meanwhile.
 struct Copy<'a> {
@@ -74,11 +74,11 @@ pub fn salvage(
     confirm: impl FnOnce(&str, &str) -> bool,
 ) -> Result<Option<u64>, Failure> {
     let failed = |error| Failure::Machine("cannot write the backup", error);
-    // A wrong path is reported before the question. The file is removed again, in case of Ctrl-C.
+    // Report a wrong path before the question, but leave no file if Ctrl-C follows there.
     drop(Writer::create(&plan.to).map_err(failed)?);
-    let distinct =
-        plan.data.iter().enumerate().filter(|(at, path)| !plan.data[..*at].contains(path));
-    let copies = distinct.map(|(_, path)| Copy::open(path));
+    let mut seen = BTreeSet::new();
+    let is_new = |path: &&PathBuf| path.canonicalize().map_or(true, |path| seen.insert(path));
+    let copies = plan.data.iter().filter(is_new).map(|path| Copy::open(path));
     let copies: Vec<Copy<'_>> = copies.collect::<Result<_, Failure>>()?;
     let Identity { cluster, layout, .. } = copies[0].identity();
     for copy in &copies {
