@@ -61,7 +61,7 @@ pub enum Unusable {
 
 /// Returns the name of the file at `path`. Fails if the file exists.
 fn new_name(path: &Path) -> io::Result<&str> {
-    // `file_name` ignores a slash at the end, but with it `exists` does not find a file.
+    // Refuse `a/`: `file_name` returns `a`, but `exists` would miss the file `a`.
     let is_last = |name: &&str| path.to_string_lossy().ends_with(*name);
     match path.file_name().and_then(|name| name.to_str()).filter(is_last) {
         None => Err(path_error(path, "not the name of a file; choose another name")),

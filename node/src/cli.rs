@@ -198,7 +198,7 @@ pub enum Command {
         #[arg(value_parser = node_name)]
         node: Option<NodeId>,
     },
-    /// Show the group and leader of a key, or all groups with their first members
+    /// Show the group and leader of a key, or all groups as they were created
     #[command(after_help = manual::KV_CODES)]
     Route {
         /// The key; it need not exist [default: the table of all groups]

@@ -205,7 +205,7 @@ impl Nemesis<'_> {
         }
         let mut order = step.order.clone();
         // Prefer nodes that work: a fault has no effect on a node that is already down.
-        // A disk fault has none on a removed node, which writes nothing.
+        // A disk fault has no effect on a removed node, which writes nothing.
         let is_disk = matches!(step.fault, Fault::Disk { .. });
         let is_idle = |node| is_disk && self.active.iter().any(|active| active.removes(node));
         order.sort_by_key(|node| (!self.works(*node), is_idle(*node)));

@@ -16,8 +16,8 @@ use crate::recorder::FINAL_READERS;
 /// How long a healed cluster may take to reply to a read, or to bring all replicas up to date.
 const RECOVERY: Duration = Duration::from_secs(10);
 
-/// The additional time of a change of members for each group: they are changed one after another.
-const CHANGE_OF_GROUP: Duration = Duration::from_millis(500);
+/// Extra time per group for a change of members, because groups are changed one after another.
+const CHANGE_TIME_PER_GROUP: Duration = Duration::from_millis(500);
 
 /// Results of the final checks.
 #[derive(Debug, Default)]
@@ -57,7 +57,7 @@ pub(super) fn run(context: &RunContext<'_>, interrupts: &Interrupts) -> Result<F
     // Before the reads, so that they depend on the new disk.
     final_checks.broken.extend(unfinished_change(context, &is_cancelled).map(|NodeId(id)| {
         format!(
-            "the change of member {id} is not over, although all is healed; see nodes/members.log"
+            "the change of member {id} has failed, although all is healed; see nodes/members.log"
         )
     }));
     for (position, &id) in context.nodes.ids().iter().enumerate() {
@@ -81,7 +81,7 @@ pub(super) fn run(context: &RunContext<'_>, interrupts: &Interrupts) -> Result<F
 /// Waits until no change of members is in progress. Returns its node if that takes too long.
 fn unfinished_change(context: &RunContext<'_>, is_cancelled: &dyn Fn() -> bool) -> Option<NodeId> {
     let groups = context.nodes.system().groups().len() as u32;
-    let deadline = Instant::now() + RECOVERY + CHANGE_OF_GROUP * groups;
+    let deadline = Instant::now() + RECOVERY + CHANGE_TIME_PER_GROUP * groups;
     loop {
         let node = context.nodes.changing().filter(|_| !is_cancelled())?;
         if Instant::now() >= deadline {

@@ -182,7 +182,7 @@ fn extension(context: &RunContext<'_>, now_ms: u64, hit_leader: bool) -> Option<
             schedule.again(|fault| Some(fault.kind()) == kind, now_ms, AGAIN_MS)
         }
         None if hit_leader => return None,
-        // A change of the leader's membership is skipped while another change is not over.
+        // Repeat a change that was aimed at the leader: it is skipped during another change.
         None => {
             let wanted = |fault: Fault| fault.kind() == Kind::Member && fault.wants_leader();
             Some(schedule.again(wanted, now_ms, AGAIN_MS))

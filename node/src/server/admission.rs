@@ -61,7 +61,7 @@ pub struct Admission {
     /// The member that passes introductions of this node on.
     relay: Option<NodeId>,
     next_renewal: Instant,
-    /// When to log the members that do not reply; none afterwards, and at the first start.
+    /// When to log the members that do not reply. None at the first start, and after that time.
     warning: Option<Instant>,
     /// The end of the wait for later members, and whether it is over.
     alone_from: Instant,
@@ -280,7 +280,7 @@ impl Admission {
         self.takes_part |= is_admitted && version == next;
         if self.warning.take_if(|due| now >= *due).is_some() && !self.silent().is_empty() {
             warn!(
-                "this node does not vote yet: no reply from {}. If the cluster serves, this node is cut off \
+                "this node does not vote yet: no reply from {}. If the others serve clients, this node is cut off \
                  or was removed; see: kv member list",
                 NodeId::list(&self.silent())
             );

@@ -138,9 +138,9 @@ impl Driver {
         if groups.iter().any(|members| members.position_of_disk(*node, disk).is_some()) {
             return;
         }
-        // A new disk knows only the founders, even if this one was removed long ago.
+        // A new disk knows only the founders, even if this node was removed long ago.
         let replace = match groups.iter().any(|members| members.position(*node).is_some()) {
-            true => format!("kv member replace {}; or if {node} was removed: ", node.0),
+            true => format!("kv member replace {}. If {node} was removed, run instead: ", node.0),
             false => String::new(),
         };
         let erase =
