@@ -150,14 +150,15 @@ impl fmt::Display for Summary {
         if self.costs().is_empty() {
             return Ok(());
         }
-        writeln!(f, "\n{:<24} {:>6} {:>15} {:>6}", "fault", "count", "write outage ms", "max")?;
+        let width = self.costs().keys().map(|name| name.len()).fold(24, usize::max);
+        writeln!(f, "\n{:<width$} {:>6} {:>15} {:>6}", "fault", "count", "write outage ms", "max")?;
         for (name, mut cost) in self.costs() {
             cost.outages_ns.sort_unstable();
             let ms =
                 |ns: Option<&u64>| ns.map_or(String::from("-"), |ns| (ns / 1_000_000).to_string());
             let median = ms(cost.outages_ns.get(cost.outages_ns.len() / 2));
             let max = ms(cost.outages_ns.last());
-            let mut line = format!("{name:<24} {:>6} {median:>15} {max:>6}", cost.count);
+            let mut line = format!("{name:<width$} {:>6} {median:>15} {max:>6}", cost.count);
             if cost.idle > 0 {
                 write!(line, "  {} without effect", cost.idle)?;
             }
