@@ -93,6 +93,9 @@ struct Simulate {
     /// Measure the recovery from a partial partition, without other faults.
     #[arg(long)]
     scenario: Option<Scenario>,
+    /// Request changes of members in every seed [default: in half of the seeds].
+    #[arg(long, conflicts_with = "scenario")]
+    members: bool,
     /// Threads [default: one per core].
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=256))]
     jobs: Option<u16>,
@@ -196,7 +199,9 @@ impl Simulate {
     fn random_faults(&self) -> bool {
         let (started, mut tally) = (Instant::now(), Tally::default());
         let mut hashes = BTreeMap::new();
-        let clean = self.run_seeds("", simulation::run, |seed, passed| {
+        let arguments = if self.members { " --members" } else { "" };
+        let run = |seed, traced_until_us| simulation::run(seed, self.members, traced_until_us);
+        let clean = self.run_seeds(arguments, run, |seed, passed| {
             tally.add(&passed.tally);
             hashes.insert(seed, passed.trace_hash);
         });

@@ -22,7 +22,7 @@ fn all_models_hold_within_their_small_bounds() {
     let (_, table) = stdout.split_once("verdict\n").expect("a table");
     let good = |row: &str| row.ends_with("  holds") || row.ends_with("  fault found");
     assert!(table.lines().all(good), "{table}");
-    for model in ["election", "replication", "recovery", "store", "snapshot", "course"] {
+    for model in ["election", "replication", "recovery", "store", "snapshot", "roster", "course"] {
         assert!(table.lines().any(|row| row.starts_with(model)), "{model} was not checked");
     }
 }
@@ -83,6 +83,19 @@ fn repaired_course_accepts_other_bounds_and_links() {
     assert_eq!(code, 0, "{stdout}");
     assert!(stdout.contains("repaired, datagrams, 1 election, 1 entry, 1 duplicate"), "{stdout}");
     assert!(!stdout.contains("FIFO"), "{stdout}");
+}
+
+#[test]
+fn members_option_affects_only_seeds_without_changes_of_members() {
+    let hashes = |option: &[&str]| {
+        let (code, stdout) =
+            result(models(&[&["simulate", "--seeds", "20", "--hashes"], option].concat()));
+        assert_eq!(code, 0, "{stdout}");
+        stdout.lines().skip(1).take(20).map(str::to_owned).collect::<Vec<_>>()
+    };
+    let (half, all) = (hashes(&[]), hashes(&["--members"]));
+    let same_count = half.iter().filter(|line| all.contains(line)).count();
+    assert!((5..=15).contains(&same_count), "{half:?}, {all:?}");
 }
 
 #[test]

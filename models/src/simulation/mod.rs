@@ -53,10 +53,11 @@ impl Failed {
     }
 }
 
-/// Runs one seed. A failure contains the last steps before `traced_until_us`.
-pub fn run(seed: u64, traced_until_us: u64) -> Result<Passed, Failed> {
+/// Runs one seed. `always_changes`: see [`Plan::draw`]. A failure contains the last steps before
+/// `traced_until_us`.
+pub fn run(seed: u64, always_changes: bool, traced_until_us: u64) -> Result<Passed, Failed> {
     let mut random = Rng::with_seed(seed);
-    let plan = Plan::draw(&mut random);
+    let plan = Plan::draw(&mut random, always_changes);
     let mut world = World::new(plan, random, traced_until_us);
     match guarded(|| world.run()) {
         Ok(tally) => Ok(Passed { tally, trace_hash: world.trace.hash() }),

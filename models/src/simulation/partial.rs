@@ -48,7 +48,7 @@ impl Scenario {
 
     /// A healthy cluster under steady load. The seed determines the delays.
     fn plan(self, random: &mut Rng) -> Plan {
-        let mut plan = Plan::draw(random);
+        let mut plan = Plan::draw(random, false);
         plan.nodes = if self == Scenario::Chained { 3 } else { 5 };
         plan.limits = Plan::limits(plan.nodes);
         // A short log, because the oracles compare whole logs.

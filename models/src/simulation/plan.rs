@@ -199,8 +199,8 @@ const PIECES_MAX: usize = 160;
 const SESSION_BYTES: usize = 28;
 
 impl Plan {
-    /// Draws the plan of a seed.
-    pub fn draw(random: &mut Rng) -> Plan {
+    /// Draws the plan of a seed. Members change in half of the plans, or in all with `always_changes`.
+    pub fn draw(random: &mut Rng, always_changes: bool) -> Plan {
         let nodes = *choose(random, &[1, 2, 3, 3, 3, 3, 3, 4, 4, 5, 5, 5, 7]);
         let mut limits = Plan::limits(nodes);
         // Large snapshots are sent in many pieces.
@@ -278,7 +278,8 @@ impl Plan {
         };
         // A separate generator draws the requests of operators, so that they change nothing else in a run.
         let mut random = Rng::with_seed(random.get_seed());
-        let mut plan = plan.with_changes(&mut random);
+        let changes = !random.bool() || always_changes;
+        let mut plan = if changes { plan.with_changes(&mut random) } else { plan };
         // A replica can only catch up if the log has room for the entries written while it pulls a
         // snapshot, see `compaction`.
         let sessions_bytes = plan.sessions.sessions_max as usize * SESSION_BYTES;
@@ -290,11 +291,8 @@ impl Plan {
         plan
     }
 
-    /// In half of the runs, members change, and up to three nodes are not founders.
+    /// Adds changes of members, and up to three nodes that are not founders.
     fn with_changes(mut self, random: &mut Rng) -> Plan {
-        if random.bool() {
-            return self;
-        }
         self.nodes += random.usize(0..4);
         self.priorities.resize_with(self.nodes, || random.u8(0..2));
         // A disk that is lost without a replacement could leave a later roster without a quorum.
