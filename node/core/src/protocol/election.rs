@@ -183,7 +183,7 @@ impl Election {
             // The highest priority of an appointed leader ends with its leadership.
             self.ballot.priority = if self.drained { 0 } else { config.priority };
         }
-        let alive = self.alive(config);
+        let (alive, peer_sees_leader) = (self.alive(config), self.peer_sees_leader(config));
         self.forget_undone(config, standing, &alive);
         let was_connected = self.connected;
         let replied = (0..).zip(&alive).filter(|(_, view)| view.is_some());
@@ -229,7 +229,7 @@ impl Election {
         if standing.pulls_history {
             return None;
         }
-        let deposed = !self.sees_leader && !alive.iter().flatten().any(|view| view.sees_leader);
+        let deposed = !self.sees_leader && !peer_sees_leader;
         let yields = connected.clone().any(|view| view.ahead || self.drained);
         // While there is a leader, no replica that lacks much of the log takes the lead back.
         if !deposed && (!self.fails_back(config, standing, &alive) || yields) {
@@ -257,6 +257,13 @@ impl Election {
         let counts = |peer: usize| config.members.votes(peer) && self.is_alive(config, peer);
         let alive = |(at, peer): (usize, &Peer)| peer.view.filter(|_| counts(at));
         self.peers.iter().enumerate().map(alive).collect()
+    }
+
+    /// Whether a peer that is alive sees the leader. Learners count, too: a learner can report a higher
+    /// ballot, which ends a leadership, long before any voter reports the new leader.
+    fn peer_sees_leader(&self, config: &Config) -> bool {
+        let sees = |peer: &Peer| peer.view.is_some_and(|view| view.sees_leader);
+        self.peers.iter().enumerate().any(|(at, peer)| sees(peer) && self.is_alive(config, at))
     }
 
     /// Whether a peer replied within the election timeout.
