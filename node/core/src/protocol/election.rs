@@ -181,7 +181,7 @@ impl Election {
         }
         if self.ballot != self.leader {
             // The highest priority of an appointed leader ends with its leadership.
-            self.ballot.priority = if self.drained { 0 } else { config.priority };
+            self.ballot.priority = self.priority(config);
         }
         let (alive, peer_sees_leader) = (self.alive(config), self.peer_sees_leader(config));
         self.forget_undone(config, standing, &alive);
@@ -296,14 +296,16 @@ impl Election {
 
     /// Raises the ballot at the request of the leader, and returns it. `lasting`: whether to keep
     /// preferred replicas from taking the lead back.
-    pub fn appoint(&mut self, lasting: bool) -> Ballot {
-        if lasting {
-            (self.ballot.priority, self.drained) = (u8::MAX, false);
-        } else if self.drained {
-            // The drain may be newer than the last tick. Another replica must take the lead back.
-            self.ballot.priority = 0;
-        }
+    pub fn appoint(&mut self, config: &Config, lasting: bool) -> Ballot {
+        self.drained &= !lasting;
+        // A drain, or the end of an earlier appointment, may be newer than the last tick.
+        self.ballot.priority = if lasting { u8::MAX } else { self.priority(config) };
         self.raise()
+    }
+
+    /// The priority of this replica without a lasting appointment.
+    fn priority(&self, config: &Config) -> u8 {
+        if self.drained { 0 } else { config.priority }
     }
 
     /// From now on, this replica leads only if no other one can.

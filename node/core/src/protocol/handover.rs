@@ -48,7 +48,7 @@ impl<M: StateMachine> Replica<M> {
         let Ballot { node, priority, .. } = self.acceptor.promised;
         let is_leader = matches!(self.role, Role::Leader(_));
         if to == Some(node) && is_leader && priority < u8::MAX && self.election.is_connected() {
-            let ballot = self.election.appoint(true);
+            let ballot = self.election.appoint(&self.config, true);
             return self.become_leader(ballot, out);
         }
         let successor = match to {
@@ -96,7 +96,7 @@ impl<M: StateMachine> Replica<M> {
 
     fn take_over(&mut self, lasting: bool, out: &mut Output<M>) {
         if self.election.is_connected() && self.votes() {
-            let ballot = self.election.appoint(lasting);
+            let ballot = self.election.appoint(&self.config, lasting);
             self.become_leader(ballot, out);
         }
     }
