@@ -4,6 +4,7 @@
 //! The leader refuses each change after which the group could not continue at once, so an interrupted or
 //! repeated command does no harm. Groups are changed one after another.
 
+mod add;
 mod list;
 mod remove;
 mod replace;
@@ -16,7 +17,6 @@ use std::time::{Duration, Instant};
 
 use node::cli::{MemberCommand, counted};
 use node::client::{Cause, Cluster, Completion, Done, Outcome, Pipeline, Request, Secret};
-use node::config::ID_MAX;
 use node::protocol::{DiskId, Member, Members, Roster};
 use node::wire::{GroupId, NodeId};
 use serde::Deserialize;
@@ -544,63 +544,6 @@ impl Operator<'_> {
         )
     }
 
-    fn add(&mut self, groups: &[GroupId], addresses: &[SocketAddr]) -> Result<String, Stop> {
-        self.check_layout()?;
-        let is_repeated = |at: &usize| addresses[..*at].contains(&addresses[*at]);
-        if let Some(at) = (0..addresses.len()).find(is_repeated) {
-            return Err(Stop::refused(format!("{} is given twice", addresses[at])));
-        }
-        // Finds the members of all groups: those that this command has added before it was interrupted, and
-        // those that an interrupted command has removed from some groups only. Their ids are in use.
-        for group in groups {
-            self.led(*group)?;
-        }
-        let mut last = self.cluster.all_nodes().map(|node| node.id).max().unwrap_or_default();
-        let mut nodes = Vec::new();
-        for address in addresses {
-            let found = self.cluster.all_nodes().find(|node| node.address == *address);
-            nodes.push(match found.map(|node| node.id) {
-                // All nodes know the addresses of founders.
-                Some(node) if self.cluster.is_founder(node) => (node, None),
-                Some(node) => (node, Some(*address)),
-                None if last.0 >= ID_MAX => {
-                    return Err(Stop::refused(format!("{last} has the highest possible id")));
-                }
-                None => {
-                    last = NodeId(last.0 + 1);
-                    self.place(last, *address)?;
-                    (last, Some(*address))
-                }
-            });
-        }
-        let mut roster = 0;
-        for group in groups {
-            roster = self.install(*group, &nodes, false)?.roster;
-        }
-        let nodes: Vec<NodeId> = nodes.into_iter().map(|(node, _)| node).collect();
-        Ok(voting(&nodes, roster))
-    }
-
-    fn promote(&mut self, kv: &Kv, nodes: &[NodeId]) -> Result<String, Stop> {
-        let mut learners = BTreeMap::<GroupId, Vec<_>>::new();
-        for node in nodes {
-            for group in kv.groups_of(*node) {
-                if self.led(group)?.2.member(*node).is_none() {
-                    return Err(Stop::refused(format!(
-                        "{node} is not a member of group {}; if `kv member add` was interrupted, repeat it",
-                        group.0
-                    )));
-                }
-                learners.entry(group).or_default().push((*node, None));
-            }
-        }
-        let mut roster = 0;
-        for (group, nodes) in learners {
-            roster = self.install(group, &nodes, false)?.roster;
-        }
-        Ok(voting(nodes, roster))
-    }
-
     /// Fails if the founders hold different groups: a new node would not know which ones to hold.
     fn check_layout(&self) -> Result<(), Stop> {
         match self.cluster.replication < self.cluster.nodes.len() {
@@ -619,9 +562,4 @@ fn views_of<'a>(views: &'a Views, member: &Member) -> Option<&'a View> {
 
 fn distinct(nodes: &[NodeId]) -> Vec<NodeId> {
     nodes.iter().copied().collect::<BTreeSet<_>>().into_iter().collect()
-}
-
-fn voting(nodes: &[NodeId], roster: u32) -> String {
-    let verb = if nodes.len() == 1 { "votes" } else { "vote" };
-    format!("{} {verb} now: roster {roster}", NodeId::list(nodes))
 }
