@@ -1,0 +1,54 @@
+//! Backups that cannot be written, restored or salvaged.
+
+use std::process::Command;
+
+use super::{cluster, kv, launch, ran, start};
+
+#[test]
+fn failed_backup_leaves_no_file() {
+    let dir = cluster(1);
+    let names = || std::fs::read_dir(dir.path()).expect("it is there").count();
+    let before = names();
+    let file = dir.path().join("a.backup");
+    let backup = ["--timeout-ms", "100", "backup", file.to_str().expect("text")];
+    assert_eq!(ran(kv(dir.path(), &backup)).0, Some(1));
+    assert_eq!(names(), before);
+}
+
+#[test]
+fn backup_does_not_replace_a_file_whose_path_ends_with_a_slash() {
+    let dir = cluster(1);
+    let file = dir.path().join("cluster.json/");
+    let (code, _, error) = ran(kv(dir.path(), &["backup", file.to_str().expect("text")]));
+    assert!(code == Some(1) && error.contains("not the name of a file"), "{error}");
+}
+
+#[test]
+fn salvage_refuses_directories_of_two_clusters_with_one_name() {
+    let mut salvage = Command::new(env!("CARGO_BIN_EXE_quorate-node"));
+    let dirs = [cluster(3), cluster(3)];
+    salvage.arg("salvage").arg("--to").arg(dirs[0].path().join("a.backup"));
+    for (dir, data) in dirs.iter().zip(["data/1", "data/2"]) {
+        let _nodes = ["1", "2", "3"].map(|id| start(dir.path(), id));
+        assert_eq!(ran(kv(dir.path(), &["put", "k", "v"])).0, Some(0));
+        salvage.arg("--data").arg(dir.path().join(data));
+    }
+    let (code, _, error) = ran(salvage);
+    assert!(code != Some(0) && error.contains("another cluster with the name local"), "{error}");
+}
+
+#[test]
+fn salvage_reports_a_group_as_lost_if_a_new_disk_has_not_copied_it() {
+    let dir = cluster(3);
+    let mut format = Command::new(env!("CARGO_BIN_EXE_quorate-node"));
+    format.args(["format", "--join", "--id", "1", "--cluster", "cluster.json", "--data", "data/1"]);
+    format.current_dir(dir.path());
+    assert_eq!(ran(format).0, Some(0));
+    let new = launch(dir.path(), "cluster.json", "1", &[]);
+    assert_eq!(ran(kv(dir.path(), &["status", "1", "--timeout-ms", "60000"])).0, Some(0));
+    drop(new);
+    let mut salvage = Command::new(env!("CARGO_BIN_EXE_quorate-node"));
+    salvage.args(["salvage", "--data", "data/1", "--to", "b"]).current_dir(dir.path());
+    let (_, _, report) = ran(salvage);
+    assert!(report.starts_with("group 0: LOST"), "{report}");
+}
