@@ -280,6 +280,21 @@ fn cluster_file(dir: &Path) -> (Value, Vec<String>) {
 
 /// The nodes have one address for all groups of a member, which are changed one after another.
 #[test]
+fn removal_is_refused_before_the_leader_notices_a_silent_voter() {
+    let dir = cluster(3);
+    let (mut file, _) = cluster_file(dir.path());
+    file["timing"] = json!({"election_ticks": 100, "retransmit_ms": 200});
+    std::fs::write(dir.path().join("cluster.json"), file.to_string()).expect("it is ours");
+    let [_one, _two, three] = ["1", "2", "3"].map(|id| start(dir.path(), id));
+    for words in [&["member", "list", "--wait"][..], &["leader", "move", "1"], &["put", "k", "v"]] {
+        assert_eq!(ran(kv(dir.path(), &[words, &["--timeout-ms", "60000"]].concat())).0, Some(0));
+    }
+    drop(three);
+    let (code, _, error) = ran(kv(dir.path(), &["member", "remove", "2"]));
+    assert!(code == Some(1) && error.contains("but n3 does not reply"), "{error}");
+}
+
+#[test]
 fn founder_moves_twice_and_returns_to_its_first_address() {
     let dir = cluster_of_groups(3, 2);
     let [_one, two, _three] = ["1", "2", "3"].map(|id| start(dir.path(), id));

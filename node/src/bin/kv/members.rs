@@ -367,7 +367,7 @@ impl Operator<'_> {
         let (stop_sign, mut refused) = (roster.encode(), None);
         let until = Instant::now() + self.timeout;
         loop {
-            let (_, leader, view) = self.led(group)?;
+            let (views, leader, view) = self.led(group)?;
             if view.roster >= roster.number {
                 let is_ours = view.roster == roster.number && view.members() == members;
                 self.has_changed |= is_ours;
@@ -387,6 +387,15 @@ impl Operator<'_> {
                 Some(why) => return Err(Stop::refused(why)),
                 None => {}
             }
+            // For up to an election timeout, the leader still counts on a voter that has stopped.
+            if silent_majority(&views, &members).is_some() {
+                // `views` leaves out nodes that missed one recent request.
+                self.unresponsive.clear();
+                refused = silent_majority(&self.ask(group)?, &members);
+                if refused.is_some() {
+                    continue;
+                }
+            }
             let mut views = self.send(group, [(leader, &stop_sign[..])].into_iter())?;
             let is_late = Instant::now() >= until;
             let reply = views.remove(&leader).map(|view| view.refused);
@@ -396,8 +405,7 @@ impl Operator<'_> {
                 Some(Some(Refused { reason, .. })) if reason == "lags" => return Ok(false),
                 Some(Some(Refused { reason, why })) if reason == "no-quorum" => {
                     // A new leader needs a moment until it knows how many entries the others have.
-                    let silent = self.silent(group, &members)?;
-                    refused = silent.or(is_late.then_some(why));
+                    refused = is_late.then_some(why);
                 }
                 None if is_late => {
                     return Err(Stop::unknown(format!(
@@ -408,24 +416,6 @@ impl Operator<'_> {
             }
             thread::sleep(PAUSE / 10);
         }
-    }
-
-    /// Returns a message that names the voters that do not reply; none if a majority replies.
-    fn silent(&mut self, group: GroupId, members: &[Member]) -> Result<Option<String>, Stop> {
-        self.unresponsive.clear();
-        let views = self.ask(group)?;
-        let voters = members.iter().filter(|member| member.votes);
-        let silent = voters.clone().filter(|member| views_of(&views, member).is_none());
-        let [voters, silent] = [voters.collect::<Vec<_>>(), silent.collect()]
-            .map(|members| members.iter().map(|member| member.node).collect::<Vec<NodeId>>());
-        Ok((2 * silent.len() >= voters.len()).then(|| {
-            let verb = if silent.len() == 1 { "does" } else { "do" };
-            format!(
-                "{} would remain, but {} {verb} not reply; start or replace them first",
-                NodeId::list(&voters),
-                NodeId::list(&silent)
-            )
-        }))
     }
 
     /// Lists these nodes as voters, each with the disk on which it runs now. Those with a new disk are
@@ -558,6 +548,21 @@ impl Operator<'_> {
 /// Returns the view of a member, if it runs on the listed disk.
 fn views_of<'a>(views: &'a Views, member: &Member) -> Option<&'a View> {
     views.get(&member.node).filter(|view| disk_of(&view.disk) == member.disk)
+}
+
+/// Returns a message that names the voters that are not in `views`; none if a majority is there.
+fn silent_majority(views: &Views, members: &[Member]) -> Option<String> {
+    let voters = members.iter().filter(|member| member.votes);
+    let silent = voters.clone().filter(|member| views_of(views, member).is_none());
+    let silent: Vec<NodeId> = silent.map(|member| member.node).collect();
+    (2 * silent.len() >= voters.clone().count()).then(|| {
+        let verb = if silent.len() == 1 { "does" } else { "do" };
+        format!(
+            "{} would remain, but {} {verb} not reply; start or replace them first",
+            NodeId::list(voters.map(|member| &member.node)),
+            NodeId::list(&silent)
+        )
+    })
 }
 
 fn distinct(nodes: &[NodeId]) -> Vec<NodeId> {
