@@ -449,6 +449,24 @@ fn remove_from_first_group(dir: &Path) {
 }
 
 #[test]
+fn addition_and_removal_of_one_node_do_not_both_succeed_in_different_groups() {
+    let dir = cluster_of_groups(1, 32);
+    let _one = node(dir.path());
+    let (sockets, [address]) = free_addresses();
+    drop(sockets);
+    let _two = launch(dir.path(), "cluster.json", "2", &["--listen", &address]);
+    let member =
+        |words: &[&str]| kv(dir.path(), &[&["--timeout-ms", "60000", "member"], words].concat());
+    let mut add = Process(member(&["add", &address]).spawn().expect("it runs"));
+    let list = || ran(member(&["list"])).1;
+    let mut is_adding = || add.0.try_wait().expect("it is our child").is_none();
+    while is_adding() && list().matches("2 voters").count() < 2 {}
+    let is_removed = ran(member(&["remove", "2"])).0 == Some(0);
+    let is_added = add.0.wait().expect("it is our child").success();
+    assert!(!(is_added && is_removed && list().contains("n2")), "{}", list());
+}
+
+#[test]
 fn id_is_not_given_twice_after_an_interrupted_removal() {
     let dir = cluster_of_groups(1, 2);
     let _one = node(dir.path());

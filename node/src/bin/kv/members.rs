@@ -534,6 +534,29 @@ impl Operator<'_> {
         )
     }
 
+    /// Fails unless each of `groups` lists `nodes` as voters or, without `are_voters`, not at all.
+    /// Another command may have changed a group after this one had finished it.
+    fn confirm(
+        &mut self,
+        groups: &[GroupId],
+        nodes: &[NodeId],
+        are_voters: bool,
+    ) -> Result<(), Stop> {
+        for group in groups {
+            let (.., view) = self.led(*group)?;
+            let votes = |node: NodeId| view.member(node).map(|member| member.votes);
+            if let Some(node) =
+                nodes.iter().find(|node| votes(**node) != are_voters.then_some(true))
+            {
+                return Err(Stop::unknown(format!(
+                    "another command has changed {node} in group {} in the meantime; see: kv member list",
+                    group.0
+                )));
+            }
+        }
+        Ok(())
+    }
+
     /// Fails if the founders hold different groups: a new node would not know which ones to hold.
     fn check_layout(&self) -> Result<(), Stop> {
         match self.cluster.replication < self.cluster.nodes.len() {

@@ -45,6 +45,7 @@ impl Operator<'_> {
             roster = self.install(*group, &nodes, false)?.roster;
         }
         let nodes: Vec<NodeId> = nodes.into_iter().map(|(node, _)| node).collect();
+        self.confirm(groups, &nodes, true)?;
         Ok(voting(&nodes, roster))
     }
 
@@ -65,6 +66,9 @@ impl Operator<'_> {
         let mut roster = 0;
         for (group, nodes) in learners {
             roster = self.install(group, &nodes, false)?.roster;
+        }
+        for node in nodes {
+            self.confirm(&kv.groups_of(*node), &[*node], true)?;
         }
         Ok(voting(nodes, roster))
     }

@@ -36,6 +36,7 @@ impl Operator<'_> {
                 roster = view.roster + 1;
             }
         }
+        self.confirm(groups, nodes, false)?;
         Ok(format!("{} can be stopped now: roster {roster}", NodeId::list(nodes)))
     }
 }
