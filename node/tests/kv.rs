@@ -473,8 +473,8 @@ fn id_is_not_given_twice_after_an_interrupted_removal() {
     let (sockets, [first, second]) = free_addresses();
     drop(sockets);
     let _two = launch(dir.path(), "cluster.json", "2", &["--listen", &first]);
-    let (code, _, error) = ran(kv(dir.path(), &["member", "add", &first]));
-    assert_eq!(code, Some(0), "{error}");
+    let (_, text, error) = ran(kv(dir.path(), &["member", "add", &first, "--json"]));
+    assert_eq!(text, "{\"nodes\":[2],\"outcome\":\"ok\",\"roster\":2}\n", "{error}");
     let (_, text, _) = ran(kv(dir.path(), &["member", "list"]));
     assert!(!text.contains("does not reach a majority"), "it was added: {text}");
     remove_from_first_group(dir.path());

@@ -82,15 +82,22 @@ pub fn run(command: &MemberCommand, start_timeout: Duration, kv: &Kv) -> Result<
         MemberCommand::Promote { nodes } => operator.promote(kv, &distinct(nodes)),
         MemberCommand::Remove { nodes } => operator.remove(&groups, &distinct(nodes)),
     };
-    let text = done.map_err(|Stop { code, why }| match why {
+    done.map_err(|Stop { code, why }| match why {
         Some(why) if operator.has_changed => Stop {
             code: INDETERMINATE,
             why: Some(format!("{why}; a part of this command has taken effect")),
         },
         why => Stop { code, why },
-    })?;
-    let json = vec![json!({"what": text})];
-    Ok(Report { text, json })
+    })
+}
+
+/// Returns the report of a change that is in force. `what`: the result for `nodes`, in words.
+fn report(nodes: &[NodeId], what: &str, roster: u32) -> Report {
+    let ids: Vec<u16> = nodes.iter().map(|node| node.0).collect();
+    Report {
+        text: format!("{} {what}: roster {roster}", NodeId::list(nodes)),
+        json: vec![json!({"nodes": ids, "roster": roster})],
+    }
 }
 
 /// The members of a group as one node knows them, and the state of this node.

@@ -6,12 +6,12 @@ use std::net::SocketAddr;
 use node::config::ID_MAX;
 use node::wire::{GroupId, NodeId};
 
-use super::super::{Kv, Stop};
-use super::Operator;
+use super::super::{Kv, Report, Stop};
+use super::{Operator, report};
 
 impl Operator<'_> {
     /// Makes the nodes at `addresses` voters of all `groups`. Those that are not known get new ids.
-    pub fn add(&mut self, groups: &[GroupId], addresses: &[SocketAddr]) -> Result<String, Stop> {
+    pub fn add(&mut self, groups: &[GroupId], addresses: &[SocketAddr]) -> Result<Report, Stop> {
         self.check_layout()?;
         let is_repeated = |at: &usize| addresses[..*at].contains(&addresses[*at]);
         if let Some(at) = (0..addresses.len()).find(is_repeated) {
@@ -50,7 +50,7 @@ impl Operator<'_> {
     }
 
     /// Makes learners voters, in all their groups.
-    pub fn promote(&mut self, kv: &Kv, nodes: &[NodeId]) -> Result<String, Stop> {
+    pub fn promote(&mut self, kv: &Kv, nodes: &[NodeId]) -> Result<Report, Stop> {
         let mut learners = BTreeMap::<GroupId, Vec<_>>::new();
         for node in nodes {
             for group in kv.groups_of(*node) {
@@ -74,7 +74,6 @@ impl Operator<'_> {
     }
 }
 
-fn voting(nodes: &[NodeId], roster: u32) -> String {
-    let verb = if nodes.len() == 1 { "votes" } else { "vote" };
-    format!("{} {verb} now: roster {roster}", NodeId::list(nodes))
+fn voting(nodes: &[NodeId], roster: u32) -> Report {
+    report(nodes, if nodes.len() == 1 { "votes now" } else { "vote now" }, roster)
 }

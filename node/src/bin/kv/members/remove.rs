@@ -2,12 +2,12 @@
 
 use node::wire::{GroupId, NodeId};
 
-use super::super::Stop;
-use super::{Operator, View};
+use super::super::{Report, Stop};
+use super::{Operator, View, report};
 
 impl Operator<'_> {
     /// Removes `nodes` from those of `groups` that still list them.
-    pub fn remove(&mut self, groups: &[GroupId], nodes: &[NodeId]) -> Result<String, Stop> {
+    pub fn remove(&mut self, groups: &[GroupId], nodes: &[NodeId]) -> Result<Report, Stop> {
         self.check_layout()?;
         let views = groups.iter().map(|group| self.led(*group).map(|(.., view)| view));
         let views: Vec<View> = views.collect::<Result<_, Stop>>()?;
@@ -37,6 +37,6 @@ impl Operator<'_> {
             }
         }
         self.confirm(groups, nodes, false)?;
-        Ok(format!("{} can be stopped now: roster {roster}", NodeId::list(nodes)))
+        Ok(report(nodes, "can be stopped now", roster))
     }
 }

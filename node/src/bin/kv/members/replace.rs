@@ -8,8 +8,8 @@ use std::time::Instant;
 use node::config::Node;
 use node::wire::{GroupId, NodeId};
 
-use super::super::{INDETERMINATE, Stop};
-use super::{Operator, views_of};
+use super::super::{INDETERMINATE, Report, Stop};
+use super::{Operator, report, views_of};
 
 impl Operator<'_> {
     /// Lists the disk on which `node` runs now, and `address` if it moves, in each of `groups`.
@@ -18,7 +18,7 @@ impl Operator<'_> {
         groups: &[GroupId],
         node: NodeId,
         address: Option<SocketAddr>,
-    ) -> Result<String, Stop> {
+    ) -> Result<Report, Stop> {
         // A group that has lost its majority must not prevent the repair of the others.
         let (views, stuck) = self.led_groups(groups)?;
         let listed = views.values().filter_map(|view| view.member(node));
@@ -56,7 +56,7 @@ impl Operator<'_> {
                 "{node} runs on its listed disk; to replace that disk, start {node} with an empty directory"
             ))),
             Some((view, true)) => {
-                Ok(format!("{node} has all entries and votes again: roster {}", view.roster))
+                Ok(report(&[node], "has all entries and votes again", view.roster))
             }
         }
     }
