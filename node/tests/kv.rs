@@ -167,6 +167,8 @@ fn exit_code_is_that_of_the_command_even_if_the_output_is_closed() {
     }
     assert_eq!(code(&["get", "k"], closed), Some(0));
     assert_eq!(code(&["get", "k"], full), Some(254), "the value was not printed");
+    assert_eq!(code(&["member", "list"], full), Some(254), "the list was not printed");
+    assert_eq!(code(&["member", "promote", "1"], full), Some(0));
     drop(node);
     let silent = [(&["put", "k", "v"][..], 1), (&["route", "k"], 2), (&["status", "1"], 2)];
     for (words, expected) in silent {

@@ -43,7 +43,7 @@ impl Kv {
                 );
                 let started_ms = started.as_millis() as u64;
                 let json = json!({"keys": count, "bytes": size_bytes, "started_ms": started_ms});
-                return Ok(Report { text, json: vec![json] });
+                return Ok(Report::done(text, json));
             }
         }
         Err(Stop::failed("no backup: the nodes were restarted while it was read; try again"))
@@ -125,10 +125,7 @@ impl Kv {
             }
         }
         wait(&mut pipeline, &mut in_flight_bytes, 0)?;
-        Ok(Report {
-            text: format!("{} restored", counted(count, "key")),
-            json: vec![json!({"keys": count})],
-        })
+        Ok(Report::done(format!("{} restored", counted(count, "key")), json!({"keys": count})))
     }
 
     /// Returns the first page of a new copy of a group, with all writes that are acknowledged now.

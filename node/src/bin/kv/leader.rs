@@ -35,7 +35,7 @@ impl Kv {
         let text =
             format!("{node} leads {} of {}", count - left.len(), counted(count as u64, "group"));
         match left.first() {
-            None => Ok(Report { text, json: vec![json!({"node": node.0, "leads": count})] }),
+            None => Ok(Report::done(text, json!({"node": node.0, "leads": count}))),
             Some(GroupId(group)) => Err(Stop::failed(format!(
                 "{text}, but not group {group}: it must vote, reach a majority and have almost all \
                  entries; see kv status"
@@ -48,12 +48,10 @@ impl Kv {
         self.find(node)?;
         let left = self.hand_over(node, self.groups_of(node), None)?;
         match left.first() {
-            None => Ok(Report {
-                text: format!(
-                    "{node} leads no group; until it restarts, it leads only if no other can"
-                ),
-                json: vec![json!({"node": node.0, "leads": 0})],
-            }),
+            None => Ok(Report::done(
+                format!("{node} leads no group; until it restarts, it leads only if no other can"),
+                json!({"node": node.0, "leads": 0}),
+            )),
             Some(GroupId(group)) => Err(Stop::failed(format!(
                 "no other node leads {}, such as group {group}; see kv status",
                 counted(left.len() as u64, "group")

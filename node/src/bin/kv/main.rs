@@ -293,10 +293,20 @@ struct Report {
     text: String,
     /// Objects, without the outcome.
     json: Vec<Value>,
+    /// Whether the report is the purpose of the command, which fails if it cannot be printed.
+    has_content: bool,
+}
+
+impl Report {
+    /// Creates the report of a command that has changed the cluster or written a file.
+    fn done(text: String, json: Value) -> Report {
+        Report { text, json: vec![json], has_content: false }
+    }
 }
 
 /// Prints a report, or why there is none. Returns the exit code.
 fn print_report(report: Result<Report, Stop>, json: bool) -> Result<u8, Stop> {
+    let has_content = report.as_ref().is_ok_and(|report| report.has_content);
     let (code, printed) = match report {
         Ok(Report { json: objects, .. }) if json => {
             let print = |mut object: Value| {
@@ -315,7 +325,7 @@ fn print_report(report: Result<Report, Stop>, json: bool) -> Result<u8, Stop> {
             (code, Ok(()))
         }
     };
-    printed.map(|()| code).map_err(|error| Stop::unprinted(&error, code, true))
+    printed.map(|()| code).map_err(|error| Stop::unprinted(&error, code, has_content))
 }
 
 fn write_text(output: &Output, out: &mut impl Write) -> io::Result<()> {

@@ -94,10 +94,8 @@ pub fn run(command: &MemberCommand, start_timeout: Duration, kv: &Kv) -> Result<
 /// Returns the report of a change that is in force. `what`: the result for `nodes`, in words.
 fn report(nodes: &[NodeId], what: &str, roster: u32) -> Report {
     let ids: Vec<u16> = nodes.iter().map(|node| node.0).collect();
-    Report {
-        text: format!("{} {what}: roster {roster}", NodeId::list(nodes)),
-        json: vec![json!({"nodes": ids, "roster": roster})],
-    }
+    let text = format!("{} {what}: roster {roster}", NodeId::list(nodes));
+    Report::done(text, json!({"nodes": ids, "roster": roster}))
 }
 
 /// The members of a group as one node knows them, and the state of this node.

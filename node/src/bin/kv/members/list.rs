@@ -65,7 +65,7 @@ impl Operator<'_> {
             text += &status::aligned(&table);
         }
         text.truncate(text.trim_end().len());
-        Ok(Report { text, json })
+        Ok(Report { text, json, has_content: true })
     }
 
     fn rows(&self, views: &Views, leader: Option<NodeId>, view: &View) -> Vec<Row> {
