@@ -228,7 +228,7 @@ pub enum Command {
     /// Write the keys and values of a backup into an empty cluster
     ///
     /// The cluster may have another number of nodes and groups than the one that was backed up.
-    #[command(after_help = manual::OPERATION)]
+    #[command(after_help = manual::RESTORE)]
     Restore {
         /// The backup
         file: PathBuf,

@@ -138,6 +138,13 @@ Exit codes:
   1    refused or not completed; prints the reason
   254  bad arguments or a bad cluster file";
 
+pub(super) const RESTORE: &str = "\
+Exit codes:
+  0    all keys were restored
+  1    refused: nothing was written
+  2    stopped: the cluster may hold a part of the backup
+  254  bad arguments or a bad cluster file";
+
 pub(super) const STATUS: &str = "\
 Columns:
   leading  groups that the node leads, of those it is a member of

@@ -2,6 +2,9 @@
 
 use std::process::Command;
 
+use node::backup::Writer;
+use quorate_core::bytes::put_bytes;
+
 use super::{cluster, kv, launch, ran, start};
 
 #[test]
@@ -51,4 +54,18 @@ fn salvage_reports_a_group_as_lost_if_a_new_disk_has_not_copied_it() {
     salvage.args(["salvage", "--data", "data/1", "--to", "b"]).current_dir(dir.path());
     let (_, _, report) = ran(salvage);
     assert!(report.starts_with("group 0: LOST"), "{report}");
+}
+
+#[test]
+fn restore_that_stops_is_not_reported_as_refused() {
+    let dir = cluster(1);
+    let _node = start(dir.path(), "1");
+    let file = dir.path().join("a.backup");
+    // The second pair finds the key of the first, as if another client had written it.
+    let mut writer = Writer::create(&file).expect("a new file");
+    let mut block = Vec::new();
+    [b"k", b"a", b"k", b"b"].iter().for_each(|field| put_bytes(&mut block, *field));
+    writer.block(&block).and_then(|_| writer.finish()).expect("written");
+    let (code, _, error) = ran(kv(dir.path(), &["restore", file.to_str().expect("text")]));
+    assert!(code == Some(2) && error.contains("may hold a part of the backup"), "{error}");
 }

@@ -114,7 +114,7 @@ impl Kv {
             }
             Ok(())
         };
-        while let Some(block) = reader.block().map_err(Stop::failed)? {
+        while let Some(block) = reader.block().map_err(Stop::unknown)? {
             for (key, value) in backup::pairs(&block).flatten() {
                 let size_bytes = WRITE_BYTES + key.len() + value.len();
                 // Not a put, which could replace what another client writes meanwhile.
@@ -141,7 +141,7 @@ impl Kv {
 }
 
 fn interrupted(done: u64, count: u64, why: impl fmt::Display) -> Stop {
-    Stop::failed(format!(
+    Stop::unknown(format!(
         "stopped after {done} of {}: {why}; the cluster may hold a part of the backup, so restore it into a \
          new one",
         counted(count, "key")
