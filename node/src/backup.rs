@@ -227,7 +227,9 @@ impl fmt::Display for Unusable {
             Unusable::Machine(path, error) => {
                 write!(f, "{}: cannot be read: {error}", path.display())
             }
-            Unusable::NotABackup(path) => write!(f, "{}: not a backup", path.display()),
+            Unusable::NotABackup(path) => {
+                write!(f, "{}: not a backup; use a file that kv backup has written", path.display())
+            }
             Unusable::Version(path, found) => {
                 write!(f, "{}: found format {found}, expected format {VERSION}", path.display())
             }

@@ -1,6 +1,6 @@
 //! Backups that cannot be written, restored or salvaged.
 
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 use node::backup::Writer;
 use quorate_core::bytes::put_bytes;
@@ -68,4 +68,13 @@ fn restore_that_stops_is_not_reported_as_refused() {
     writer.block(&block).and_then(|_| writer.finish()).expect("written");
     let (code, _, error) = ran(kv(dir.path(), &["restore", file.to_str().expect("text")]));
     assert!(code == Some(2) && error.contains("may hold a part of the backup"), "{error}");
+}
+
+#[test]
+fn backup_in_a_pipe_is_refused() {
+    let dir = cluster(1);
+    let mut restore = kv(dir.path(), &["restore", "/dev/stdin"]);
+    restore.stdin(Stdio::piped());
+    let (code, _, error) = ran(restore);
+    assert!(code == Some(1) && error.contains("write it to a file first"), "{error}");
 }

@@ -69,6 +69,12 @@ impl Kv {
 
     /// Writes all pairs of a backup into the cluster, which must be empty.
     pub fn restore(&mut self, file: &Path) -> Result<Report, Stop> {
+        if file.metadata().is_ok_and(|metadata| !metadata.is_file()) {
+            return Err(Stop::refused(format!(
+                "{} is not a regular file; a backup is read twice, so write it to a file first",
+                file.display()
+            )));
+        }
         let (limits, mut exceeded) = (self.cluster.limits, None);
         let count = Reader::verify(file, |key, value| {
             exceeded = exceeded.or(limits.exceeded(key, [value, b""]));
