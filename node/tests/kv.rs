@@ -482,6 +482,8 @@ fn id_is_not_given_twice_after_an_interrupted_removal() {
     remove_from_first_group(dir.path());
     let line = waiting(kv(dir.path(), &["member", "add", &second]));
     assert!(line.starts_with("waiting for n3; "), "group 1 still has n2: {line}");
+    let (code, _, error) = ran(kv(dir.path(), &["leader", "move", "2", "--group", "1"]));
+    assert_eq!(code, Some(0), "{error}");
 }
 
 #[test]

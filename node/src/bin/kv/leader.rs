@@ -18,8 +18,7 @@ const PAUSE: Duration = Duration::from_millis(10);
 impl Kv {
     /// Lets a node lead one group, or all groups of which it is a member.
     pub fn move_leader(&mut self, node: NodeId, group: Option<GroupId>) -> Result<Report, Stop> {
-        let members = self.find_members()?;
-        self.cluster.node(node)?;
+        let members = self.find(node)?;
         // After an interrupted removal, the node may still be a member of the given group.
         if group.is_none() && !members.contains(&node) {
             return Err(Stop::refused(format!("{node} is not a member; see: kv member list")));

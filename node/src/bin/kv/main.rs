@@ -155,7 +155,7 @@ impl Kv {
                 print_outcome(client.delete(key.as_bytes()), json, |()| Output::Done)
             }
             Command::Status { node: Some(node) } => match self.find(*node) {
-                Ok(()) => self.status(&[*node], self.timeout, json),
+                Ok(_) => self.status(&[*node], self.timeout, json),
                 Err(stop) => print_report(Err(stop), json),
             },
             Command::Status { node: None } => {

@@ -58,11 +58,20 @@ impl Kv {
     }
 
     /// Finds the current address of a node. The cluster file need not contain it, or may have one from
-    /// which the node has moved. Fails if the cluster has no such node.
-    pub fn find(&mut self, node: NodeId) -> Result<(), Stop> {
-        self.find_members()?;
+    /// which the node has moved. Returns the result of [`Kv::find_members`]. Fails if the cluster has no
+    /// such node.
+    pub fn find(&mut self, node: NodeId) -> Result<Vec<NodeId>, Stop> {
+        let members = self.find_members()?;
+        let mut operator = Operator::new(self);
+        // After an interrupted removal, only the last groups list the node.
+        if self.cluster.node(node).is_err()
+            && let Some(last) = self.client.table().groups().last()
+        {
+            operator.ask(last)?;
+        }
+        self.cluster = operator.cluster;
         self.cluster.node(node)?;
-        Ok(())
+        Ok(members)
     }
 }
 
