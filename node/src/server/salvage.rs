@@ -48,6 +48,18 @@ impl Copy<'_> {
         ours.iter().any(|(node, known)| theirs.get(node).is_some_and(|it| it.disk != known.disk))
     }
 
+    /// Whether the two logs of some group contain different decided entries at one index. Unlike the
+    /// disks of founders, this also distinguishes the directories of nodes that joined later.
+    fn has_other_entries_than(&self, other: &Copy<'_>) -> bool {
+        let decided = |durable: &Durable| durable.summary().map_or(Index::ZERO, |it| it.decided);
+        self.groups.iter().any(|(group, ours)| {
+            let Some(theirs) = other.groups.get(group) else { return false };
+            let from = ours.log().first().max(theirs.log().first());
+            let to = decided(ours).min(decided(theirs));
+            from < to && ours.log().iter(from, to).ne(theirs.log().iter(from, to))
+        })
+    }
+
     /// Returns the state of a group after the first `end` entries, which its snapshot must not exceed.
     fn state(&self, group: GroupId, end: Index) -> Result<Store, Failure> {
         let durable = &self.groups[&group];
@@ -81,7 +93,7 @@ pub fn salvage(
     let copies = plan.data.iter().filter(is_new).map(|path| Copy::open(path));
     let copies: Vec<Copy<'_>> = copies.collect::<Result<_, Failure>>()?;
     let Identity { cluster, layout, .. } = copies[0].identity();
-    for copy in &copies {
+    for (at, copy) in copies.iter().enumerate() {
         let Identity { cluster: name, layout: found, .. } = copy.identity();
         if (name, found) != (cluster, layout) {
             let expected = format!("{cluster}, {layout}");
@@ -89,7 +101,10 @@ pub fn salvage(
             let refused = identity::Refused::Foreign(copy.path.to_owned(), found, expected);
             return Err(Failure::Dir(refused));
         }
-        if let Some(other) = copies.iter().find(|other| copy.has_other_founders_than(other)) {
+        let is_foreign = |other: &&Copy<'_>| {
+            copy.has_other_founders_than(other) || copy.has_other_entries_than(other)
+        };
+        if let Some(other) = copies[..at].iter().find(is_foreign) {
             let found = format!("another cluster with the name {name}");
             let expected = format!("the cluster of {}; leave one out", other.path.display());
             let refused = identity::Refused::Foreign(copy.path.to_owned(), found, expected);
@@ -225,6 +240,17 @@ mod tests {
         let mut wal = Wal::open(Disk, path, Options::new(node, None)).expect("a new log").wal;
         wal.append(group, &records);
         wal.close().expect("written");
+    }
+
+    #[test]
+    fn directories_with_different_decided_entries_are_refused() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let data = ["one", "two"].map(|name| dir.path().join(name));
+        write(&data[0], NodeId(1), "ab", (Ballot::base(1), ""));
+        write(&data[1], NodeId(2), "axyz", (Ballot::base(1), ""));
+        let plan = Salvage { data: data.to_vec(), to: dir.path().join("backup"), json: false };
+        let refused = salvage(&plan, |_, _| true).expect_err("these are two clusters");
+        assert!(refused.to_string().contains("another cluster with the name test"), "{refused}");
     }
 
     #[test]
