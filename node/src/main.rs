@@ -2,7 +2,7 @@
 
 use node::cli::{self, BAD_ARGUMENTS, Member, NodePlan, Run, Salvage};
 use node::config;
-use node::server::{self, Server};
+use node::server::{self, Salvaged, Server};
 use serde_json::json;
 use std::io::{self, Write};
 use std::process::ExitCode;
@@ -56,7 +56,7 @@ fn salvage(plan: &Salvage) -> ExitCode {
         io::stdin().read_line(&mut line).is_ok() && line.trim() == cluster
     };
     let result = match server::salvage(plan, confirm) {
-        Ok(Some(count)) => Ok(count),
+        Ok(Some(salvaged)) => Ok(salvaged),
         Ok(None) => Err(("not the name of the cluster; nothing was written".to_owned(), 1)),
         Err(failure) => {
             let remedy = match failure.is_damage() {
@@ -69,8 +69,13 @@ fn salvage(plan: &Salvage) -> ExitCode {
     let mut out = io::stdout();
     // The backup is complete, even if this cannot be printed.
     let _ = match &result {
-        Ok(count) if plan.json => writeln!(out, "{}", json!({"outcome": "ok", "keys": count})),
-        Ok(count) => writeln!(out, "{}: {}", plan.to.display(), cli::counted(*count, "key")),
+        Ok(Salvaged { key_count, lost_groups }) if plan.json => {
+            let result = json!({"outcome": "ok", "keys": key_count, "lost_groups": lost_groups});
+            writeln!(out, "{result}")
+        }
+        Ok(Salvaged { key_count, .. }) => {
+            writeln!(out, "{}: {}", plan.to.display(), cli::counted(*key_count, "key"))
+        }
         Err((why, _)) if plan.json => writeln!(out, "{}", json!({"outcome": "fail", "why": why})),
         Err((why, _)) => writeln!(io::stderr(), "{why}"),
     };

@@ -36,7 +36,7 @@ mod worker;
 pub use failure::Failure;
 pub use format::format;
 pub use logging::start as start_logging;
-pub use salvage::salvage;
+pub use salvage::{Salvaged, salvage};
 
 use crate::cli::{Member, Run};
 use crate::identity::DiskId;

@@ -133,11 +133,15 @@ fn invalid_cluster_file_is_a_usage_error() {
 #[test]
 fn salvage_prints_its_result_as_json() {
     let dir = cluster();
-    assert_eq!(stop(running(dir.path()), "-TERM"), Some(0));
+    let node = running(dir.path());
+    let mut put = Command::new(env!("CARGO_BIN_EXE_kv"));
+    put.args(["put", "k", "v", "--timeout-ms", "60000"]).current_dir(dir.path());
+    assert!(put.output().expect("it runs").status.success());
+    assert_eq!(stop(node, "-TERM"), Some(0));
     let (cluster, _) = Cluster::load(&dir.path().join("cluster.json")).expect("it is valid");
     let refusal = r#"{"outcome":"fail","why":"not the name of the cluster; nothing was written"}"#;
     for (name, code, expected) in
-        [("?", 1, refusal), (&cluster.name, 0, r#"{"keys":0,"outcome":"ok"}"#)]
+        [("?", 1, refusal), (&cluster.name, 0, r#"{"keys":1,"lost_groups":[],"outcome":"ok"}"#)]
     {
         let typed = dir.path().join("typed");
         fs::write(&typed, name).expect("it is ours");

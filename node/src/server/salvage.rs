@@ -22,6 +22,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
+/// The content of a salvaged backup.
+#[derive(Debug)]
+pub struct Salvaged {
+    /// The number of keys in the backup.
+    pub key_count: u64,
+    /// The groups that no directory contains. All their keys are missing.
+    pub lost_groups: Vec<u32>,
+}
+
 /// A data directory. It stays locked, so that its node cannot start meanwhile.
 struct Copy<'a> {
     path: &'a Path,
@@ -79,12 +88,11 @@ impl Copy<'_> {
 }
 
 /// Writes the backup if `confirm` returns true. `confirm` gets a report of what may be lost, and
-/// the name of the cluster. Returns the number of keys in the backup, or none if it was not
-/// written.
+/// the name of the cluster. Returns none if the backup was not written.
 pub fn salvage(
     plan: &Salvage,
     confirm: impl FnOnce(&str, &str) -> bool,
-) -> Result<Option<u64>, Failure> {
+) -> Result<Option<Salvaged>, Failure> {
     let failed = |error| Failure::Machine("cannot write the backup", error);
     // Report a wrong path before the question, but leave no file if Ctrl-C follows there.
     drop(Writer::create(&plan.to).map_err(failed)?);
@@ -111,10 +119,12 @@ pub fn salvage(
             return Err(Failure::Dir(refused));
         }
     }
-    let (mut report, mut chosen) = (String::new(), Vec::new());
+    let (mut report, mut chosen, mut lost_groups) = (String::new(), Vec::new(), Vec::new());
     for group in (0..copies[0].identity().group_count()).map(GroupId) {
-        let best = describe(&copies, group, &mut report)?;
-        chosen.extend(best.map(|best| (best, group)));
+        match describe(&copies, group, &mut report)? {
+            Some(best) => chosen.push((best, group)),
+            None => lost_groups.push(group.0),
+        }
     }
     report += "POSSIBLY LOST: writes acknowledged by nodes whose directories were not given.\n";
     if !confirm(&report, cluster) {
@@ -132,7 +142,7 @@ pub fn salvage(
             writer.block(&block).map_err(failed)?;
         }
     }
-    writer.finish().map(Some).map_err(failed)
+    Ok(Some(Salvaged { key_count: writer.finish().map_err(failed)?, lost_groups }))
 }
 
 /// The state of a group in a directory, without the entries.

@@ -1,5 +1,6 @@
 //! Backups that cannot be written, restored or salvaged.
 
+use std::fs::{self, File};
 use std::process::{Command, Stdio};
 
 use node::backup::Writer;
@@ -51,8 +52,12 @@ fn salvage_reports_a_group_as_lost_if_a_new_disk_has_not_copied_it() {
     assert_eq!(ran(kv(dir.path(), &["status", "1", "--timeout-ms", "60000"])).0, Some(0));
     drop(new);
     let mut salvage = Command::new(env!("CARGO_BIN_EXE_quorate-node"));
-    salvage.args(["salvage", "--data", "data/1", "--to", "b"]).current_dir(dir.path());
-    let (_, _, report) = ran(salvage);
+    salvage.args(["salvage", "--data", "data/1", "--to", "b", "--json"]).current_dir(dir.path());
+    let answer = dir.path().join("answer");
+    fs::write(&answer, "local").expect("it is ours");
+    salvage.stdin(File::open(answer).expect("a file"));
+    let (_, text, report) = ran(salvage);
+    assert!(text.contains(r#""lost_groups":[0]"#), "{text}");
     assert!(report.starts_with("group 0: LOST"), "{report}");
 }
 
