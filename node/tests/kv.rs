@@ -347,7 +347,7 @@ fn member_that_does_not_reach_the_others_is_not_ready() {
     std::fs::write(dir.path().join("wrong.json"), file.to_string()).expect("it is ours");
     let _three = launch(dir.path(), "wrong.json", "3", &[]);
     let line = waiting(kv(dir.path(), &["member", "list", "--wait"]));
-    assert_eq!(line, "waiting for n3");
+    assert!(line.starts_with("waiting for n3: does not reach a majority"), "{line}");
     let (_, text, _) = ran(kv(dir.path(), &["member", "list"]));
     assert!(text.contains("2 up") && text.contains("does not reach a majority"), "{text}");
 }
@@ -412,6 +412,7 @@ fn lost_majority_of_one_group_does_not_prevent_the_repair_of_others() {
     let title = |group| text.lines().find(|line| line.starts_with(group)).expect("a group");
     assert!(code == Some(0) && title("group 0").contains("; no node leads"), "{text}");
     assert!(!title("group 2").contains("; no node leads"), "{text}");
+    assert!(text.contains("if most disks are lost, see: quorate-node salvage"), "{text}");
 }
 
 #[test]

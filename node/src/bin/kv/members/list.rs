@@ -37,15 +37,21 @@ impl Operator<'_> {
                     |member: &Member| up(&led.0, member).is_some_and(|view| view.accepted >= goal);
                 let late = led.2.members().into_iter().find(|m| m.votes && !is_ready(m));
                 match late {
-                    Some(Member { node, .. }) if wait => {
-                        self.wait_because(format!("waiting for {node}"));
+                    Some(member @ Member { node, .. }) if wait => {
+                        self.wait_because(format!(
+                            "waiting for {node}{}",
+                            remedy(&led.0, &member, true)
+                        ));
                     }
                     _ => break led,
                 }
             };
             let rows = self.rows(&views, leader, &view);
             let values: Vec<Value> = rows.iter().map(|row| row.value.clone()).collect();
-            json.push(json!({"group": group.0, "roster": view.roster, "members": values}));
+            json.push(json!({
+                "group": group.0, "roster": view.roster, "members": values,
+                "leader": leader.map(|leader| leader.0),
+            }));
             let members = view.members();
             let voters = members.iter().filter(|member| member.votes);
             let up = voters.clone().filter(|member| up(&views, member).is_some()).count();
@@ -78,21 +84,7 @@ impl Operator<'_> {
                 false => "learner",
             };
             let entries = own.map(|view| view.accepted);
-            let note = match (own, votes) {
-                _ if own.is_none() && views.contains_key(&node) => format!(
-                    "{disk}: {node} runs on another disk; restore this one, or run: kv member replace {}",
-                    node.0
-                ),
-                (None, true) => format!(
-                    "{disk}: does not reply; if its disk is lost, run: kv member replace {}",
-                    node.0
-                ),
-                (None, false) => format!("{disk}: does not reply; start it, or remove {node}"),
-                (Some(View { connected: false, .. }), _) => {
-                    format!("{disk}: does not reach a majority; see the log of {node}")
-                }
-                (Some(_), _) => disk.to_string(),
-            };
+            let note = format!("{disk}{}", remedy(views, &member, leader.is_some()));
             let address = address.map_or("-".to_owned(), |address| address.to_string());
             Row {
                 value: json!({
@@ -115,6 +107,26 @@ impl Operator<'_> {
 /// Returns the view of a member that can do its part: it runs on the listed disk, and reaches the others.
 fn up<'a>(views: &'a Views, member: &Member) -> Option<&'a View> {
     views_of(views, member).filter(|view| view.connected)
+}
+
+/// Returns why a member is not up and what to do, after a colon; empty if it is up. `has_leader`:
+/// whether a node leads the group, without which no member can change.
+fn remedy(views: &Views, member: &Member, has_leader: bool) -> String {
+    let node = member.node;
+    let replace = match has_leader {
+        true => format!("run: kv member replace {}", node.0),
+        false => "see: quorate-node salvage --help".to_owned(),
+    };
+    match views_of(views, member) {
+        Some(View { connected: true, .. }) => String::new(),
+        Some(_) => format!(": does not reach a majority; see the log of {node}"),
+        None if views.contains_key(&node) => {
+            format!(": {node} runs on another disk; restore this one, or {replace}")
+        }
+        None if !member.votes => format!(": does not reply; start it, or remove {node}"),
+        None if has_leader => format!(": does not reply; if its disk is lost, {replace}"),
+        None => format!(": does not reply; if most disks are lost, {replace}"),
+    }
 }
 
 /// A line of the list.
