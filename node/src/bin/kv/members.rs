@@ -32,7 +32,7 @@ const SILENCE: Duration = Duration::from_secs(1);
 /// The pause before a request is repeated.
 const PAUSE: Duration = Duration::from_millis(50);
 /// The reason to refuse a list of members with a wrong length.
-const COUNT: &str = "a group has 1 to 32 members, and at least one voter";
+const COUNT: &str = "a group needs 1 to 32 members, and at least one voter; name fewer nodes";
 /// The pause between two printed reasons for waiting.
 const REPORT_PAUSE: Duration = Duration::from_secs(1);
 
@@ -351,7 +351,7 @@ impl Operator<'_> {
         if since.elapsed() > self.start_timeout {
             let missing = missing.join("; and from ");
             return Err(Stop::refused(format!(
-                "no reply from {missing}; if it runs, check its address"
+                "no reply from {missing}; if it runs, check its address and its --id"
             )));
         }
         self.wait_because(format!("waiting for {}", missing.join("\n        and ")));
@@ -385,6 +385,8 @@ impl Operator<'_> {
             if view.roster >= roster.number {
                 let is_ours = view.roster == roster.number && view.members() == members;
                 self.has_changed |= is_ours;
+                // The next step is not late because the earlier ones took long.
+                self.next_report = self.next_report.max(Instant::now() + REPLY_TIMEOUT);
                 let why = format!(
                     "another command created roster {} in the meantime; see: kv member list",
                     view.roster

@@ -93,7 +93,9 @@ impl Operator<'_> {
                 .find(|other| other.node != node && self.address(other) == Some(address))
             {
                 let other = other.node;
-                return Err(Stop::refused(format!("{address} is the address of {other}")));
+                return Err(Stop::refused(format!(
+                    "{address} is the address of {other}; choose another one"
+                )));
             }
             if let Ok(Node { address: before, .. }) = self.cluster.node(node)
                 && *before != address
