@@ -22,6 +22,9 @@ use crate::wire::first_word;
 /// the slots differently among groups.
 pub const SLOTS: u32 = 1 << 14;
 
+/// The number of different priorities of nodes that joined later.
+const JOINED_PRIORITIES: u8 = 32;
+
 /// Maps the keys of a cluster to groups, and the groups to the nodes that the cluster started with.
 /// Later changes of members are not included.
 /// Invariant: `order` and `version` follow from the other fields.
@@ -116,14 +119,8 @@ impl Table {
         let limits = cluster.limits;
         let joins = !self.nodes.contains(&node) && self.replication == self.nodes.len();
         let runs = move |group: &GroupId| joins || self.preference(*group).contains(&node);
-        // The preferred leader has the highest priority, and a node that joined later the lowest. All are
-        // above 0, the priority of a drained node.
-        let priority = move |group| {
-            let rank = self.preference(group).iter().rev().position(|member| *member == node);
-            rank.map_or(1, |rank| rank as u8 + 2)
-        };
         self.groups().filter(runs).map(move |group| Config {
-            priority: priority(group),
+            priority: self.priority(group, node),
             election_ticks: cluster.timing.election_ticks,
             message_bytes: limits.message_bytes,
             window_bytes: limits.window_bytes,
@@ -132,6 +129,19 @@ impl Table {
             keep: limits.keep,
             ..Config::new(group, node, self.members(group))
         })
+    }
+
+    /// Returns the priority of a node as leader of a group: above 0, the priority of a drained node.
+    /// Founders come before nodes that joined later. The order of these depends on the group, so that
+    /// they share the leaderships once the founders are gone.
+    fn priority(&self, group: GroupId, node: NodeId) -> u8 {
+        match self.preference(group).iter().rev().position(|member| *member == node) {
+            Some(rank) => JOINED_PRIORITIES + 1 + rank as u8,
+            None => {
+                let pair = u64::from(group.0) << 16 | u64::from(node.0);
+                1 + blake3::hash(&pair.to_le_bytes()).as_bytes()[0] % JOINED_PRIORITIES
+            }
+        }
     }
 
     /// Returns a hash of the table's content, which shows whether two tables are equal.
@@ -237,6 +247,21 @@ mod tests {
             let led = table.groups().filter(|group| table.preferred_leader(*group) == *failed);
             let next: BTreeSet<NodeId> = led.map(|group| table.preference(group)[1]).collect();
             assert_eq!(next.len(), 4, "the next leaders after {failed} are {next:?}");
+        }
+    }
+
+    #[test]
+    fn nodes_that_joined_later_share_the_leaderships_after_the_founders() {
+        let table = table(3, 3, 60);
+        let best = |group, nodes: &[u16]| {
+            nodes.iter().copied().max_by_key(|node| table.priority(group, NodeId(*node)))
+        };
+        for group in table.groups() {
+            assert_eq!(best(group, &[3, 4, 5, 6]), Some(3));
+        }
+        for node in [4, 5, 6] {
+            let led = table.groups().filter(|group| best(*group, &[4, 5, 6]) == Some(node)).count();
+            assert!((10..=30).contains(&led), "n{node} leads {led} of 60 groups");
         }
     }
 
