@@ -29,6 +29,8 @@ pub struct Replica {
     pub group: u64,
     /// Whether the replica claims to lead and reaches a quorum.
     pub leads: bool,
+    /// Whether the replica is a voter.
+    pub votes: bool,
     /// The highest ballot that the replica knows. For a leader, that is its own ballot.
     pub ballot: String,
     /// Number of entries that the replica has applied.
@@ -57,6 +59,7 @@ impl Replica {
         Some(Replica {
             group: group["group"].as_u64()?,
             leads: group["phase"] == "leader" && group["connected"] == true,
+            votes: group["votes"].as_bool()?,
             ballot: group["ballot"].as_str()?.to_string(),
             applied: group["applied"].as_u64()?,
             digest: group["digest"].as_str().map(String::from),

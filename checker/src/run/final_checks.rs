@@ -153,8 +153,9 @@ fn process<'a>(context: &RunContext<'a>, position: usize) -> Result<Process<'a>,
     Ok(Process::new(FINAL_READERS + position as u64, client, recorder))
 }
 
-/// Waits until all replicas of each group have applied the same number of entries, and compares
-/// their states. Replicas that have applied the same number must have the same state at any time.
+/// Waits until all replicas of each group vote and have applied the same number of entries, and
+/// compares their states. Replicas that have applied the same number must have the same state at any
+/// time.
 fn compare(
     context: &RunContext<'_>,
     is_cancelled: &dyn Fn() -> bool,
@@ -169,7 +170,8 @@ fn compare(
         if is_cancelled() && seen.diverged.is_empty() {
             return;
         }
-        if seen.is_even() || !seen.diverged.is_empty() || Instant::now() >= deadline {
+        let is_settled = seen.is_even() && seen.without_vote.is_none();
+        if is_settled || !seen.diverged.is_empty() || Instant::now() >= deadline {
             return seen.conclude(final_checks);
         }
         thread::sleep(Duration::from_millis(20));
@@ -190,6 +192,8 @@ struct Comparison {
     applied: BTreeMap<u64, BTreeMap<NodeId, u64>>,
     /// Nodes that did not reply in the latest round.
     silent: Vec<u16>,
+    /// A node and a group in which it did not vote in the latest round.
+    without_vote: Option<(NodeId, u64)>,
     /// Whether a digest was missing in the latest round.
     lacks_digests: bool,
 }
@@ -199,7 +203,7 @@ impl Comparison {
     fn add_round(&mut self, nodes: impl Iterator<Item = (NodeId, Option<Vec<Replica>>)>) {
         self.applied.clear();
         self.silent.clear();
-        self.lacks_digests = false;
+        (self.without_vote, self.lacks_digests) = (None, false);
         for (id, replicas) in nodes {
             match replicas {
                 None => self.silent.push(id.0),
@@ -208,7 +212,8 @@ impl Comparison {
         }
     }
 
-    fn add(&mut self, id: NodeId, Replica { group, applied, digest, .. }: Replica) {
+    fn add(&mut self, id: NodeId, Replica { group, votes, applied, digest, .. }: Replica) {
+        self.without_vote = self.without_vote.or((!votes).then_some((id, group)));
         self.applied.entry(group).or_default().insert(id, applied);
         let Some(digest) = digest else {
             self.lacks_digests = true;
@@ -236,6 +241,10 @@ impl Comparison {
     fn conclude(self, final_checks: &mut FinalChecks) {
         let (is_even, lacks_digests) = (self.is_even(), self.lacks_digests);
         final_checks.are_compared = is_even && !lacks_digests;
+        if let Some((NodeId(id), group)) = self.without_vote.filter(|_| self.diverged.is_empty()) {
+            let why = format!("node {id} does not vote in group {group}, although all is healed");
+            final_checks.broken.push(why);
+        }
         if self.diverged.is_empty() && !is_even {
             final_checks.broken.push(format!(
                 "replicas differ in progress {} s after healing: applied {:?}, no reply from {:?}",
@@ -266,7 +275,7 @@ mod tests {
             let replicas = add_round.map(|status| {
                 let (applied, digest) = status?;
                 let (ballot, digest) = (String::new(), digest.map(String::from));
-                Some(vec![Replica { group: 0, leads: false, ballot, applied, digest }])
+                Some(vec![Replica { group: 0, leads: false, votes: true, ballot, applied, digest }])
             });
             seen.add_round((1..).map(NodeId).zip(replicas));
         }
@@ -297,7 +306,7 @@ mod tests {
     fn missing_replica_is_reported() {
         let mut seen = Comparison { replicas: 2, ..Comparison::default() };
         let (ballot, digest) = (String::new(), Some(String::from("a")));
-        let replica = Replica { group: 0, leads: true, ballot, applied: 7, digest };
+        let replica = Replica { group: 0, leads: true, votes: true, ballot, applied: 7, digest };
         seen.add_round([(NodeId(1), Some(vec![replica])), (NodeId(2), Some(vec![]))].into_iter());
         let mut final_checks = FinalChecks::default();
         seen.conclude(&mut final_checks);
@@ -305,6 +314,17 @@ mod tests {
             !final_checks.are_compared && final_checks.broken[0].contains("differ in progress"),
             "{final_checks:?}"
         );
+    }
+
+    #[test]
+    fn learner_is_reported() {
+        let mut seen = Comparison { replicas: 1, ..Comparison::default() };
+        let (ballot, digest) = (String::new(), Some(String::from("a")));
+        let replica = Replica { group: 0, leads: false, votes: false, ballot, applied: 7, digest };
+        seen.add_round([(NodeId(1), Some(vec![replica]))].into_iter());
+        let mut final_checks = FinalChecks::default();
+        seen.conclude(&mut final_checks);
+        assert!(final_checks.broken[0].starts_with("node 1 does not vote"), "{final_checks:?}");
     }
 
     #[test]

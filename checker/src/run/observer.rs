@@ -130,7 +130,7 @@ mod tests {
         let mut update = |time, claim: Option<(bool, &str)>| {
             let replica = |(leads, ballot): (bool, &str)| {
                 let ballot = ballot.to_string();
-                vec![Replica { group: 0, leads, ballot, applied: time, digest: None }]
+                vec![Replica { group: 0, leads, votes: true, ballot, applied: time, digest: None }]
             };
             known.update(NodeId(2), time, claim.map(replica))
         };

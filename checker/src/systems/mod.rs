@@ -183,7 +183,7 @@ impl Config {
             }
             (None, ClientName::Program(_)) => (false, String::new()),
         };
-        Some(Replica { group: 0, leads, ballot, applied: 0, digest: None })
+        Some(Replica { group: 0, leads, votes: true, ballot, applied: 0, digest: None })
     }
 
     fn host(&self, id: NodeId) -> &Host {
