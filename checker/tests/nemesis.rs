@@ -325,6 +325,25 @@ fn panic_in_the_event_handler_leaves_no_fault_behind() {
     assert!(nodes.is_well() && network.is_clear());
 }
 
+/// Returns the time of the first event of `step` that `is_wanted` accepts.
+fn time_ms(events: &[Event], step: usize, is_wanted: fn(&EventKind) -> bool) -> u64 {
+    events
+        .iter()
+        .find(|event| event.step == step && is_wanted(&event.kind))
+        .expect("an event")
+        .at_ms
+}
+
+#[test]
+fn disk_fault_waits_for_the_end_of_another_of_its_kind() {
+    let network = Network::of(3, 1);
+    let slow = Fault::Disk { fault: DiskFault::Slow, target: Target::One };
+    let plan =
+        Plan { steps: vec![step(0, 1_000, slow, &[1, 2, 3]), step(500, 900, slow, &[1, 2, 3])] };
+    let (_, events) = run(&network, &mut Nodes::of(&network, 1), &plan, u64::MAX);
+    assert_eq!(time_ms(&events, 1, |kind| matches!(kind, EventKind::Started { .. })), 1_000);
+}
+
 #[test]
 fn fault_affects_the_current_leader() {
     let network = Network::of(3, 1);

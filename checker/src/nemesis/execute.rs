@@ -184,7 +184,7 @@ impl Nemesis<'_> {
     }
 
     /// Starts a step. `number`: its position in the plan. Returns `false` if the step must wait for
-    /// a target, or for readings of clocks.
+    /// a target, for readings of clocks, or for the end of another fault.
     fn start(&mut self, number: usize, step: &Step, now_ms: u64) -> io::Result<bool> {
         let leader = match step.fault.wants_leader() {
             true => self.cluster.leader(number).filter(|leader| self.works(*leader)),
@@ -200,13 +200,16 @@ impl Nemesis<'_> {
             Kind::Kill | Kind::RestartAll | Kind::PowerLoss | Kind::Member
         );
         let is_too_early = has_no_leader || (kills && self.has_unseen_clock());
-        if are_all_down || (is_too_early && now_ms < step.at_ms + AIM_MS) {
+        // The wait for a leader can delay a fault into the next one. A disk counts only one of each kind.
+        let is_same = |active: &ActiveFault| active.fault.kind() == step.fault.kind();
+        let is_disk = matches!(step.fault, Fault::Disk { .. });
+        let overlaps = is_disk && self.active.iter().any(is_same);
+        if are_all_down || overlaps || (is_too_early && now_ms < step.at_ms + AIM_MS) {
             return Ok(false);
         }
         let mut order = step.order.clone();
         // Prefer nodes that work: a fault has no effect on a node that is already down.
         // A disk fault has no effect on a removed node, which writes nothing.
-        let is_disk = matches!(step.fault, Fault::Disk { .. });
         let is_idle = |node| is_disk && self.active.iter().any(|active| active.removes(node));
         order.sort_by_key(|node| (!self.works(*node), is_idle(*node)));
         if let Some(at) = order.iter().position(|node| Some(*node) == leader) {
