@@ -120,6 +120,8 @@ struct Nodes<'a> {
     clocks: BTreeMap<NodeId, u32>,
     /// A node whose clock never changes.
     true_clock: Option<NodeId>,
+    /// A node whose change of members never ends.
+    stuck_change: Option<NodeId>,
     /// The leader, and how often it is known: one in this many requests.
     leader: (NodeId, u8),
     random: Rng,
@@ -134,8 +136,20 @@ impl Nodes<'_> {
         let mut random = Rng::with_seed(seed);
         let ids: Vec<NodeId> = network.sockets.iter().map(|(id, _)| *id).collect();
         let (proxy, leader) = (&network.proxy, (ids[random.usize(0..ids.len())], 1));
-        let (down, paused, clocks, true_clock, until_failure, actions) = Default::default();
-        Nodes { proxy, down, paused, clocks, true_clock, leader, random, until_failure, actions }
+        let (down, paused, clocks, true_clock, stuck_change, until_failure, actions) =
+            Default::default();
+        Nodes {
+            proxy,
+            down,
+            paused,
+            clocks,
+            true_clock,
+            stuck_change,
+            leader,
+            random,
+            until_failure,
+            actions,
+        }
     }
 
     fn is_well(&self) -> bool {
@@ -196,6 +210,10 @@ impl Cluster for Nodes<'_> {
     fn start_change(&mut self, node: NodeId, _removes: bool) -> io::Result<bool> {
         assert!(!self.down.contains(&node), "{node:?} is down");
         self.act("change", node).map(|()| true)
+    }
+
+    fn changing(&self) -> Option<NodeId> {
+        self.stuck_change
     }
 
     fn discard_disk(&mut self) {}
@@ -342,6 +360,24 @@ fn disk_fault_waits_for_the_end_of_another_of_its_kind() {
         Plan { steps: vec![step(0, 1_000, slow, &[1, 2, 3]), step(500, 900, slow, &[1, 2, 3])] };
     let (_, events) = run(&network, &mut Nodes::of(&network, 1), &plan, u64::MAX);
     assert_eq!(time_ms(&events, 1, |kind| matches!(kind, EventKind::Started { .. })), 1_000);
+}
+
+#[test]
+fn unfinished_change_stays_active_for_five_seconds_after_the_other_faults() {
+    let network = Network::of(3, 1);
+    let remove = step(0, 1_000, Fault::Remove(Target::One), &[1, 2, 3]);
+    let plan =
+        Plan { steps: vec![remove, step(500, 8_000, Fault::Pause(Target::One), &[2, 1, 3])] };
+    for (stuck_change, healed_ms) in [(None, 1_000), (Some(NodeId(1)), 13_000)] {
+        let mut nodes = Nodes { stuck_change, ..Nodes::of(&network, 1) };
+        let (_, events) = run(&network, &mut nodes, &plan, u64::MAX);
+        assert_eq!(time_ms(&events, 0, |kind| matches!(kind, EventKind::Healed { .. })), healed_ms);
+        assert_eq!(
+            nodes.actions.iter().filter(|(what, ..)| *what == "kill").count(),
+            1,
+            "one new disk"
+        );
+    }
 }
 
 #[test]

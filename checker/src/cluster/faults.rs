@@ -88,6 +88,10 @@ impl nemesis::Cluster for &Nodes {
         Ok(true)
     }
 
+    fn changing(&self) -> Option<NodeId> {
+        Nodes::changing(self)
+    }
+
     fn discard_disk(&mut self) {
         if let Some(change) = &*lock(&self.change) {
             *lock(&change.phase) = Phase::Discarded;

@@ -15,6 +15,9 @@ pub(super) struct ActiveFault {
     pub heal_ms: u64,
     /// Time at which suspended nodes are resumed; `None` if the fault keeps none suspended.
     pub resume_ms: Option<u64>,
+    /// For a change of members whose planned time is over: the time at which it counts as healed,
+    /// even if its node does not vote yet.
+    pub awaited_until_ms: Option<u64>,
     /// For [`Fault::Cpu`]: the time at which the nodes stop or resume next, and whether they are
     /// stopped now.
     pub turn: Option<(u64, bool)>,

@@ -35,6 +35,8 @@ pub trait Cluster {
     /// the node is removed first. Returns `false` without effect during another change, because the
     /// cluster may need this node.
     fn start_change(&mut self, node: NodeId, removes: bool) -> io::Result<bool>;
+    /// The node of a change of members that is not over, if there is one.
+    fn changing(&self) -> Option<NodeId>;
     /// Gives the node of the current change an empty disk at its next start.
     fn discard_disk(&mut self);
     /// Stops a node with SIGSTOP.
@@ -104,6 +106,9 @@ const AIM_MS: u64 = 1_500;
 /// How long a suspended node stays cut off after it resumes: long enough to serve some reads, and
 /// then to detect by timeout that it no longer leads.
 const CUT_AFTER_RESUME_MS: u64 = 300;
+/// How long a change of members may take after all other faults are healed. The final checks wait
+/// longer, and report a change that does not end.
+const CHANGE_MS: u64 = 5_000;
 /// How long a node with little processor time runs, and how long it is stopped.
 const RUNS_MS: u64 = 10;
 const STOPS_MS: u64 = 90;
@@ -144,6 +149,7 @@ impl Nemesis<'_> {
         let mut next = 0;
         loop {
             let now_ms = self.clock.now_ms();
+            self.await_change(now_ms)?;
             self.heal_due(now_ms)?;
             self.resume_due(now_ms)?;
             self.take_turns(now_ms)?;
@@ -223,6 +229,7 @@ impl Nemesis<'_> {
             heal_ms: now_ms + lasts_ms,
             resume_ms: matches!(step.fault, Fault::Suspend(_))
                 .then_some(now_ms + lasts_ms - CUT_AFTER_RESUME_MS.min(lasts_ms / 2)),
+            awaited_until_ms: None,
             turn: matches!(step.fault, Fault::Cpu(_)).then_some((now_ms, false)),
             nodes: nodes.clone(),
             links,

@@ -5,11 +5,35 @@ use std::io;
 use node::wire::NodeId;
 
 use super::super::active::ActiveFault;
-use super::super::plan::Fault;
-use super::{EventKind, Nemesis};
+use super::super::plan::{Fault, Kind};
+use super::{CHANGE_MS, CHECK_MS, EventKind, Nemesis};
 use crate::proxy::Link;
 
 impl Nemesis<'_> {
+    /// Keeps a change of members active beyond its planned time, until its node votes again. Otherwise
+    /// the results would omit an outage while the node is added, and count the node towards a quorum.
+    pub(super) fn await_change(&mut self, now_ms: u64) -> io::Result<()> {
+        let is_change = |active: &ActiveFault| active.fault.kind() == Kind::Member;
+        let may_be_blocked = !self.active.iter().all(is_change);
+        for at in 0..self.active.len() {
+            let active = &mut self.active[at];
+            if !is_change(active) || active.affected == 0 || active.heal_ms > now_ms {
+                continue;
+            }
+            let (node, is_first) = (active.nodes[0], active.awaited_until_ms.is_none());
+            if is_first || may_be_blocked {
+                active.awaited_until_ms = Some(now_ms + CHANGE_MS);
+            }
+            if self.cluster.changing() == Some(node) && Some(now_ms) < active.awaited_until_ms {
+                active.heal_ms = now_ms + CHECK_MS;
+            }
+            if is_first && active.removes(node) {
+                self.replace_disk(node)?;
+            }
+        }
+        Ok(())
+    }
+
     pub(super) fn heal_due(&mut self, now_ms: u64) -> io::Result<()> {
         let due = |active: &ActiveFault| active.heal_ms <= now_ms;
         while let Some(at) = self.active.iter().position(due) {
@@ -78,7 +102,10 @@ impl Nemesis<'_> {
                 {
                     self.cluster.restart(node)
                 }
-                Fault::Remove(_) if healed.affected > 0 => self.replace_disk(node),
+                // The load has ended before the planned time.
+                Fault::Remove(_) if healed.affected > 0 && healed.awaited_until_ms.is_none() => {
+                    self.replace_disk(node)
+                }
                 Fault::Disk { fault, .. } => {
                     self.cluster.heal_disk_fault(node, fault);
                     if is_down { Ok(()) } else { self.cluster.restart(node) }
