@@ -4,6 +4,7 @@
 //!   remove the node (optional) ──► it starts with an empty disk ──► admit it ──► let it lead
 //! ```
 
+use std::ffi::OsStr;
 use std::fs::File;
 use std::io::{self, Write};
 use std::os::unix::process::CommandExt;
@@ -99,8 +100,11 @@ impl Operator {
         Ok(())
     }
 
-    /// Runs a command, and returns whether it succeeded. Fails if it crashes.
+    /// Logs the last three words of a command, and runs it. Returns whether it succeeded. Fails if it
+    /// crashes.
     fn run(&self, command: &mut Command) -> io::Result<bool> {
+        let words: Vec<_> = command.get_args().map(OsStr::to_string_lossy).collect();
+        writeln!(&self.log, "$ kv {}", words[words.len().saturating_sub(3)..].join(" "))?;
         command.stdin(Stdio::null()).stdout(self.log.try_clone()?).stderr(self.log.try_clone()?);
         // Ctrl-C must reach only the checker.
         let mut process = command.process_group(0).spawn()?;

@@ -45,7 +45,11 @@ fn removed_member_is_added_again_although_commands_fail() {
         case $* in *'member add'*) mkdir "$0.refused" && exit 1; "$kv" "$@"; exit 2 ;; esac
         exec "$kv" "$@""#;
     let log = replay(store.path(), &["member"], &[change("remove")], script, 0);
-    assert!(log.contains("n1 can be stopped now: roster 1"), "{log}");
+    assert!(
+        log.starts_with("$ kv member remove 1\n")
+            && log.contains("n1 can be stopped now: roster 1"),
+        "{log}"
+    );
     assert!(log.contains("n1 votes now: roster 3"), "{log}");
 }
 
