@@ -209,6 +209,14 @@ impl RunLine {
         {
             return Err(unusable(format!("--nodes {nodes}: {name} has a single node")));
         }
+        // Each of several groups has three replicas.
+        if self.partitions > 1 && 3 * self.partitions < nodes.into() {
+            return Err(unusable(format!(
+                "--partitions {} leaves some of {nodes} nodes without a group; use 1, or at least {}",
+                self.partitions,
+                nodes.div_ceil(3)
+            )));
+        }
         // A fault must last long enough to replace a leader, and the load for a fault of each kind.
         let replicated = system.as_ref().filter(|_| nodes > 1);
         let failover = replicated.map_or(Duration::ZERO, Source::failover);
@@ -282,6 +290,7 @@ mod tests {
     fn invalid_options_are_refused() {
         for flags in [
             "--nodes 0",
+            "--nodes 7 --partitions 2",
             "--time-limit 0",
             "--concurrency n2",
             "--concurrency 0",
