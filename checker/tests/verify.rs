@@ -191,6 +191,11 @@ fn invalid_history_is_refused_with_its_line() {
             invoke.replace("write", "acquire"),
             "1: expected no value for acquire, found 1; name a lock in the field `key`",
         ),
+        (
+            [&invoke.replace(":1}", ":null}"), ok].join("\n").replace("write", "acquire"),
+            "2: expected no value for acquire, found 1; name a lock in the field `key`; see the \
+             invocation in line 1",
+        ),
         (invoke.replace("write", "cas"), "1: expected [old new] for cas, found 1"),
         (
             format!("{invoke}\n{}", ok.replace(":1}", ":2}")),

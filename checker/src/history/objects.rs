@@ -120,12 +120,7 @@ impl Builder {
                 let keys_are = &mut self.keys_are;
                 let (key, value) =
                     key_and_value(keys_are, options.keyed, false, event.key, event.value)?;
-                if matches!(function, Function::Acquire | Function::Release) && value != Datum::Nil
-                {
-                    return Err(format!(
-                        "expected no value for {name}, found {value}; name a lock in the field `key`"
-                    ));
-                }
+                check_lock(function, &value, event)?;
                 let place = self.place(&key)?;
                 let action = Done { function, data: Data::of(&value, values) };
                 let operation = Operation { process, invoke: rank, complete: Rank::NEVER, action };
@@ -197,6 +192,7 @@ impl Builder {
                 return Ok(());
             }
             Kind::Ok if value != Datum::Nil => {
+                check_lock(open.action.function, &value, event)?;
                 let data = Data::of(&value, values);
                 let invoked = std::mem::replace(&mut open.action.data, data);
                 if open.action.function.has_argument() && invoked != open.action.data {
@@ -229,6 +225,17 @@ impl Builder {
             self.keys.push(ObjectHistory { key, ..ObjectHistory::default() });
         }
         Ok(place)
+    }
+}
+
+/// Fails if an operation on a lock has a value. It may name one of several locks, which would count as one.
+fn check_lock(function: Function, value: &Datum<'_>, event: &Event<'_>) -> Result<(), String> {
+    match matches!(function, Function::Acquire | Function::Release) && *value != Datum::Nil {
+        true => Err(format!(
+            "expected no value for {}, found {value}; name a lock in the field `key`",
+            event.function
+        )),
+        false => Ok(()),
     }
 }
 
