@@ -9,7 +9,7 @@ use node::client::{Client, Completion, Done, Failure, Outcome, Request};
 use node::wire::NodeId;
 use serde_json::json;
 
-use crate::harness::{Cluster, TIMEOUT, UntilDropped, random, size};
+use crate::harness::{Cluster, TIMEOUT, UntilDropped, eventually, random, size};
 use crate::load::Load;
 
 /// A single node has no other one that still has what it lost. Snapshots are frequent, so that some are
@@ -64,6 +64,20 @@ fn nodes_killed_while_starting_can_start_again() {
 /// Whether a node leads the first group.
 fn leads(cluster: &Cluster, id: NodeId) -> bool {
     cluster.status(id)["groups"][0]["phase"] == "leader"
+}
+
+/// At first, the heartbeats of the others still report that they reach no quorum.
+#[test]
+fn leader_that_stops_right_after_its_election_hands_over() {
+    for _ in 0..3 {
+        let cluster = Cluster::prepare(3, 1, json!({}), &[]);
+        let mut others = cluster.nodes.ids();
+        cluster.launch(&others);
+        let is_elected = |id: &NodeId| cluster.log(*id).contains("elected");
+        let first = others.remove(eventually("an election", || others.iter().position(is_elected)));
+        assert!(cluster.stop(first).success());
+        assert!(others.iter().any(|id| leads(&cluster, *id)), "{first} has a successor");
+    }
 }
 
 #[test]

@@ -50,7 +50,8 @@ impl Departure {
 fn waits(group: &Group) -> bool {
     let (replica, status) = (group.replica(), group.replica().status());
     match status.leads {
-        Some(_) => replica.successor().is_some(),
+        // Even without a successor now: the next heartbeat or acknowledgement may show one.
+        Some(_) => status.connected && replica.config().members.quorum() > 1,
         None => status.connected && status.accepted_ballot != status.promised,
     }
 }
