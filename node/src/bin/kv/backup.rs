@@ -69,7 +69,7 @@ impl Kv {
 
     /// Writes all pairs of a backup into the cluster, which must be empty.
     pub fn restore(&mut self, file: &Path) -> Result<Report, Stop> {
-        if file.metadata().is_ok_and(|metadata| !metadata.is_file()) {
+        if file.metadata().is_ok_and(|metadata| !metadata.is_file() && !metadata.is_dir()) {
             return Err(Stop::refused(format!(
                 "{} is not a regular file; a backup is read twice, so write it to a file first",
                 file.display()

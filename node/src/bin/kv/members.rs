@@ -597,7 +597,8 @@ fn silent_majority(views: &Views, members: &[Member]) -> Option<String> {
     (2 * silent.len() >= voters.clone().count()).then(|| {
         let verb = if silent.len() == 1 { "does" } else { "do" };
         format!(
-            "{} would remain, but {} {verb} not reply; start or replace them first",
+            "{} would remain, but {} {verb} not reply; check the addresses in the cluster file, or \
+             start or replace them first",
             NodeId::list(voters.map(|member| &member.node)),
             NodeId::list(&silent)
         )
