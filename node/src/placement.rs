@@ -132,8 +132,8 @@ impl Table {
     }
 
     /// Returns the priority of a node as leader of a group: above 0, the priority of a drained node.
-    /// Founders come before nodes that joined later. The order of these depends on the group, so that
-    /// they share the leaderships once the founders are gone.
+    /// Founders come before nodes that joined later. The order of the later nodes depends on the group, so
+    /// that they share the leaderships once the founders are gone.
     fn priority(&self, group: GroupId, node: NodeId) -> u8 {
         match self.preference(group).iter().rev().position(|member| *member == node) {
             Some(rank) => JOINED_PRIORITIES + 1 + rank as u8,

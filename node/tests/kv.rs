@@ -280,7 +280,6 @@ fn cluster_file(dir: &Path) -> (Value, Vec<String>) {
     (file, addresses)
 }
 
-/// The nodes have one address for all groups of a member, which are changed one after another.
 #[test]
 fn removal_is_refused_before_the_leader_notices_a_silent_voter() {
     let dir = cluster(3);
@@ -296,6 +295,7 @@ fn removal_is_refused_before_the_leader_notices_a_silent_voter() {
     assert!(code == Some(1) && error.contains("but n3 does not reply"), "{error}");
 }
 
+/// The nodes have one address for all groups of a member, which are changed one after another.
 #[test]
 fn founder_moves_twice_and_returns_to_its_first_address() {
     let dir = cluster_of_groups(3, 2);
@@ -451,6 +451,7 @@ fn remove_from_first_group(dir: &Path) {
     assert!(view.contains(r#""refused":null"#), "{view}");
 }
 
+/// Whether the removal overtakes the addition depends on timing; it does in most runs.
 #[test]
 fn addition_and_removal_of_one_node_do_not_both_succeed_in_different_groups() {
     let dir = cluster_of_groups(1, 32);

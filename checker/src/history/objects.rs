@@ -228,7 +228,8 @@ impl Builder {
     }
 }
 
-/// Fails if an operation on a lock has a value. It may name one of several locks, which would count as one.
+/// Fails if an operation on a lock has a value. The value may name a lock, and the checker would treat
+/// all such locks as one.
 fn check_lock(function: Function, value: &Datum<'_>, event: &Event<'_>) -> Result<(), String> {
     match matches!(function, Function::Acquire | Function::Release) && *value != Datum::Nil {
         true => Err(format!(

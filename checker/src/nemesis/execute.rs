@@ -206,7 +206,8 @@ impl Nemesis<'_> {
             Kind::Kill | Kind::RestartAll | Kind::PowerLoss | Kind::Member
         );
         let is_too_early = has_no_leader || (kills && self.has_unseen_clock());
-        // The wait for a leader can delay a fault into the next one. A disk counts only one of each kind.
+        // The wait for a leader can delay a fault into the next one. A disk counts the effects of
+        // only one fault of each kind at a time.
         let is_same = |active: &ActiveFault| active.fault.kind() == step.fault.kind();
         let is_disk = matches!(step.fault, Fault::Disk { .. });
         let overlaps = is_disk && self.active.iter().any(is_same);

@@ -50,7 +50,7 @@ impl Departure {
 fn waits(group: &Group) -> bool {
     let (replica, status) = (group.replica(), group.replica().status());
     match status.leads {
-        // Even without a successor now: the next heartbeat or acknowledgement may show one.
+        // Wait even if there is no successor yet: the next reply of a peer may show one.
         Some(_) => status.connected && replica.config().members.quorum() > 1,
         None => status.connected && status.accepted_ballot != status.promised,
     }

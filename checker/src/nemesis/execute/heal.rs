@@ -10,7 +10,7 @@ use super::{CHANGE_MS, CHECK_MS, EventKind, Nemesis};
 use crate::proxy::Link;
 
 impl Nemesis<'_> {
-    /// Keeps a change of members active beyond its planned time, until its node votes again. Otherwise
+    /// Keeps a change of members active beyond its planned time, until its last command ends. Otherwise
     /// the results would omit an outage while the node is added, and count the node towards a quorum.
     pub(super) fn await_change(&mut self, now_ms: u64) -> io::Result<()> {
         let is_change = |active: &ActiveFault| active.fault.kind() == Kind::Member;
@@ -102,7 +102,7 @@ impl Nemesis<'_> {
                 {
                     self.cluster.restart(node)
                 }
-                // The load has ended before the planned time.
+                // The load ended early, so `await_change` has not replaced the disk.
                 Fault::Remove(_) if healed.affected > 0 && healed.awaited_until_ms.is_none() => {
                     self.replace_disk(node)
                 }

@@ -385,7 +385,7 @@ impl Operator<'_> {
             if view.roster >= roster.number {
                 let is_ours = view.roster == roster.number && view.members() == members;
                 self.has_changed |= is_ours;
-                // The next step is not late because the earlier ones took long.
+                // Each step may wait for a moment before a reason is printed.
                 self.next_report = self.next_report.max(Instant::now() + REPLY_TIMEOUT);
                 let why = format!(
                     "another command created roster {} in the meantime; see: kv member list",
@@ -550,7 +550,7 @@ impl Operator<'_> {
         )
     }
 
-    /// Fails unless each of `groups` lists `nodes` as voters or, without `are_voters`, not at all.
+    /// Fails unless `nodes` vote in all `groups`. If `are_voters` is false, fails unless they are absent.
     /// Another command may have changed a group after this one had finished it.
     fn confirm(
         &mut self,

@@ -121,7 +121,7 @@ fn remedy(views: &Views, member: &Member, has_leader: bool) -> String {
         Some(View { connected: true, .. }) => String::new(),
         Some(_) => format!(": does not reach a majority; see the log of {node}"),
         None if views.contains_key(&node) => {
-            format!(": {node} runs on another disk; restore this one, or {replace}")
+            format!(": {node} runs on another disk; restore the listed one, or {replace}")
         }
         None if !member.votes => format!(": does not reply; start it, or remove {node}"),
         None if has_leader => format!(": does not reply; if its disk is lost, {replace}"),
