@@ -52,6 +52,7 @@ fn waits(group: &Group) -> bool {
     match status.leads {
         // Wait even if there is no successor yet: the next reply of a peer may show one.
         Some(_) => status.connected && replica.config().members.quorum() > 1,
-        None => status.connected && status.accepted_ballot != status.promised,
+        // A nack can end the leadership before the prepare of the new leader arrives.
+        None => status.connected && status.accepted_ballot < status.leader,
     }
 }
