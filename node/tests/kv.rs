@@ -28,6 +28,15 @@ fn cluster_of_groups(nodes: u16, groups: u16) -> TempDir {
     dir
 }
 
+/// As [`cluster`]. `timing`: as in the cluster file.
+fn cluster_with_timing(nodes: u16, timing: Value) -> TempDir {
+    let dir = cluster(nodes);
+    let (mut file, _) = cluster_file(dir.path());
+    file["timing"] = timing;
+    std::fs::write(dir.path().join("cluster.json"), file.to_string()).expect("it is ours");
+    dir
+}
+
 /// A process that ends with the test.
 struct Process(Child);
 
@@ -282,10 +291,7 @@ fn cluster_file(dir: &Path) -> (Value, Vec<String>) {
 
 #[test]
 fn removal_is_refused_before_the_leader_notices_a_silent_voter() {
-    let dir = cluster(3);
-    let (mut file, _) = cluster_file(dir.path());
-    file["timing"] = json!({"election_ticks": 100, "retransmit_ms": 200});
-    std::fs::write(dir.path().join("cluster.json"), file.to_string()).expect("it is ours");
+    let dir = cluster_with_timing(3, json!({"election_ticks": 100, "retransmit_ms": 200}));
     let [_one, _two, three] = ["1", "2", "3"].map(|id| start(dir.path(), id));
     for words in [&["member", "list", "--wait"][..], &["leader", "move", "1"], &["put", "k", "v"]] {
         assert_eq!(ran(kv(dir.path(), &[words, &["--timeout-ms", "60000"]].concat())).0, Some(0));
@@ -507,11 +513,8 @@ fn leader_can_be_moved_to_a_node_that_restarts() {
 
 #[test]
 fn older_copy_of_an_only_member_does_not_serve_once_others_have_joined() {
-    let dir = cluster(1);
-    let (mut file, _) = cluster_file(dir.path());
     // Enough time for the other nodes, even on a busy machine.
-    file["timing"] = json!({"election_ticks": 40, "retransmit_ms": 50});
-    std::fs::write(dir.path().join("cluster.json"), file.to_string()).expect("it is ours");
+    let dir = cluster_with_timing(1, json!({"election_ticks": 40, "retransmit_ms": 50}));
     let (data, copy) = (dir.path().join("data/1"), dir.path().join("copy"));
     let one = node(dir.path());
     assert_eq!(ran(kv(dir.path(), &["put", "k", "old"])).0, Some(0));
