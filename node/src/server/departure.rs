@@ -50,7 +50,7 @@ impl Departure {
 fn waits(group: &Group) -> bool {
     let (replica, status) = (group.replica(), group.replica().status());
     match status.leads {
-        // Wait even if there is no successor yet: the next reply of a peer may show one.
+        // Wait even without a successor: the next reply of a peer may show one.
         Some(_) => status.connected && replica.config().members.quorum() > 1,
         // A nack can end the leadership before the prepare of the new leader arrives.
         None => status.connected && status.accepted_ballot < status.leader,
