@@ -19,6 +19,7 @@ mod controls;
 mod interrupts;
 mod members;
 mod partitioned;
+mod releases;
 mod replay;
 mod smoke;
 mod systems;

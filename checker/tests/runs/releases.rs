@@ -1,0 +1,129 @@
+//! What users have from a release keeps working: its stored runs, its command lines, the keys of its
+//! JSON, and programs that use its library. `node/tests/releases/README.md` describes the samples.
+
+#[rustfmt::skip]
+#[path = "../releases/e7f1d74/checker.rs"]
+mod checker_of_e7f1d74;
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Output};
+
+use serde_json::Value as Json;
+use tempfile::TempDir;
+
+use crate::{node, read_json, run, text};
+
+const RELEASES: [&str; 2] = ["d4d5065", "e7f1d74"];
+
+fn pinned(release: &str, name: &str) -> PathBuf {
+    Path::new("tests/releases").join(release).join(name)
+}
+
+fn checker(words: &str) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_checker"));
+    command.args(words.split_whitespace());
+    command
+}
+
+fn succeeds(command: &mut Command) -> Output {
+    let output = command.output().expect("it runs");
+    assert!(output.status.success(), "{command:?}: {}", text(&output));
+    output
+}
+
+/// Returns a store whose directory `run` is the run of a release.
+fn store_of(release: &str) -> TempDir {
+    let store = tempfile::tempdir().expect("a directory");
+    succeeds(Command::new("cp").arg("-R").arg(pinned(release, "run")).arg(store.path()));
+    store
+}
+
+/// Returns the paths of all keys in `json`. The elements of an array have the path of the array.
+fn keys(json: &Json, path: &str) -> BTreeSet<String> {
+    match json {
+        Json::Array(elements) => elements.iter().flat_map(|one| keys(one, path)).collect(),
+        Json::Object(fields) => {
+            let fields = fields.iter().map(|(name, value)| (format!("{path}/{name}"), value));
+            fields.flat_map(|(path, value)| keys(value, &path).into_iter().chain([path])).collect()
+        }
+        _ => BTreeSet::new(),
+    }
+}
+
+/// Returns all JSON values in `bytes` as an array.
+fn values(bytes: &[u8]) -> Json {
+    let values = serde_json::Deserializer::from_slice(bytes).into_iter();
+    Json::Array(values.collect::<Result<_, _>>().expect("JSON"))
+}
+
+#[test]
+fn flags_of_e7f1d74_are_accepted() {
+    let lines = fs::read_to_string(pinned("e7f1d74", "flags.txt")).expect("it is there");
+    for line in lines.lines() {
+        // An unknown flag or value before `--help` is still an error.
+        succeeds(checker(line.trim_start_matches("checker")).arg("--help"));
+    }
+}
+
+#[test]
+fn commands_have_the_exit_codes_and_json_keys_of_e7f1d74() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let lines = fs::read_to_string(pinned("e7f1d74", "checker.tsv")).expect("it is there");
+    for (number, line) in lines.lines().enumerate() {
+        let [words, code, expected] = line.split('\t').collect::<Vec<_>>()[..] else {
+            panic!("expected three columns: {line}");
+        };
+        let (mut command, proof) = (checker(words), dir.path().join(number.to_string()));
+        match words.starts_with("verify") {
+            true => command.arg("--proof").arg(&proof),
+            false => command.arg("--node-bin").arg(node()),
+        };
+        let output = command.arg("--json").output().expect("it runs");
+        assert_eq!(output.status.code(), code.parse().ok(), "{words}: {}", text(&output));
+        let mut found = keys(&values(&output.stdout), "");
+        found.extend(keys(&values(&fs::read(proof).unwrap_or_default()), "/proof"));
+        let gone: Vec<&str> = expected.split(' ').filter(|key| !found.contains(*key)).collect();
+        assert!(gone.is_empty(), "{words}: {gone:?} are gone");
+    }
+}
+
+#[test]
+fn stored_runs_are_summarised_reported_and_verified() {
+    for release in RELEASES {
+        let store = store_of(release);
+        let run = store.path().join("run");
+        let summary = text(&succeeds(checker("summary").arg(&run)));
+        assert!(summary.contains("\nvalid ") && summary.contains("1 run"), "{summary}");
+        succeeds(checker("report").arg(&run));
+        assert!(run.join("report.html").is_file());
+        let verified = succeeds(checker("verify --json").arg(run.join("history.jsonl")));
+        let (now, then) = (&values(&verified.stdout)[0], read_json(&run.join("results.json")));
+        for key in ["verdict", "operations", "indeterminate", "keys"] {
+            assert_eq!(now[key], then["history"][key], "{release}: {key}");
+        }
+    }
+}
+
+fn assert_replay_writes_the_same_keys(release: &str) {
+    let store = store_of(release);
+    let (then, now) = (store.path().join("run"), store.path().join("latest"));
+    let output = run(store.path()).arg("--replay").arg(&then).output().expect("it runs");
+    // On a busy machine, so few operations may prove nothing.
+    assert!(matches!(output.status.code(), Some(0 | 3)), "{}", text(&output));
+    let schedule = |dir: &Path| read_json(&dir.join("test.json"))["schedule"].clone();
+    assert_eq!(schedule(&now), schedule(&then));
+    for name in ["test.json", "results.json", "history.jsonl", "leaders.jsonl"] {
+        let keys = |dir: &Path| keys(&values(&fs::read(dir.join(name)).expect("it is there")), "");
+        let mut gone = &keys(&then) - &keys(&now);
+        // Only operations that did not succeed have it.
+        gone.remove("/error");
+        assert!(gone.is_empty(), "{name}: {gone:?} are gone");
+    }
+}
+
+#[test]
+fn run_of_e7f1d74_is_replayed_with_the_same_json_keys() {
+    assert_replay_writes_the_same_keys("e7f1d74");
+}
