@@ -31,13 +31,13 @@ fi
 declare -A pids=()
 
 stop() { # stops the nodes of this script, and waits for them
-    trap '' INT TERM
+    trap '' HUP INT TERM
     for id in "${!pids[@]}"; do kill "${pids[$id]}" 2>/dev/null || true; done
     wait
     echo "cluster.sh: stopped"
 }
 trap stop EXIT
-trap 'exit 0' INT TERM
+trap 'exit 0' HUP INT TERM
 
 for id in $ids; do
     # In its own session, so that Ctrl-C does not signal the node a second time.

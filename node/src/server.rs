@@ -46,8 +46,8 @@ use driver::Driver;
 use mio::net::UnixStream;
 use mio::{Events, Interest, Poll, Token, Waker};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-use signal_hook::consts::{SIGINT, SIGTERM, SIGXFSZ};
-use std::io;
+use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM, SIGXFSZ};
+use std::io::{self, Read};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
@@ -56,6 +56,7 @@ use tracing::{debug, info};
 const SOCKET: Token = Token(0);
 const WAKER: Token = Token(1);
 const SIGNAL: Token = Token(2);
+const HANGUP: Token = Token(3);
 
 /// Turns of the loop that take longer are logged. Peers suspect a node that does not reply for 100
 /// ms.
@@ -69,6 +70,8 @@ pub struct Server {
     driver: Driver,
     /// Becomes readable on SIGTERM and SIGINT.
     _signals: UnixStream,
+    /// Becomes readable on SIGHUP.
+    hangups: UnixStream,
 }
 
 impl Server {
@@ -78,10 +81,7 @@ impl Server {
         let machine = |what: &'static str| move |error| Failure::Machine(what, error);
         let poll = Poll::new().map_err(machine("cannot wait for events"))?;
         let waker = Waker::new(poll.registry(), WAKER).map_err(machine("cannot make a waker"))?;
-        let mut signals = signals().map_err(machine("cannot listen to signals"))?;
-        poll.registry()
-            .register(&mut signals, SIGNAL, Interest::READABLE)
-            .map_err(machine("cannot listen to signals"))?;
+        let (_signals, hangups) = signals(&poll).map_err(machine("cannot listen to signals"))?;
         // The address is bound before the data directory is opened, so that a second start of the
         // same node changes nothing.
         let (cluster, secret) = startup::load(member, run.listen)?;
@@ -92,8 +92,8 @@ impl Server {
         let driver = startup::open(member, run, &cluster, secret, waker, drops)?;
         let boot = DiskId::starts(driver.process.boot);
         info!(node = member.id.0, cluster = cluster.name, %address, boot, "started");
-        let (events, _signals) = (Events::with_capacity(64), signals);
-        Ok(Server { poll, events, socket, driver, _signals })
+        let events = Events::with_capacity(64);
+        Ok(Server { poll, events, socket, driver, _signals, hangups })
     }
 
     /// Runs until SIGTERM or SIGINT. Then hands over all leaderships, unless there is a second signal,
@@ -159,6 +159,12 @@ impl Server {
             match event.token() {
                 SOCKET => self.socket.ready(),
                 SIGNAL => stop = true,
+                // Tools send it to make a daemon reload, and shells when their terminal closes.
+                // Neither is meant to take a member out of the cluster.
+                HANGUP => {
+                    while self.hangups.read(&mut [0; 64]).is_ok_and(|count| count > 0) {}
+                    info!("SIGHUP is ignored; to read the cluster file again, restart the node");
+                }
                 // Every turn checks the results of the other threads.
                 _ => {}
             }
@@ -175,14 +181,20 @@ fn raise_file_limit() {
     let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
 }
 
-fn signals() -> io::Result<UnixStream> {
-    let (receiver, sender) = std::os::unix::net::UnixStream::pair()?;
-    receiver.set_nonblocking(true)?;
+/// Returns a stream for the signals that stop the node, and one for SIGHUP. Both wake `poll`.
+fn signals(poll: &Poll) -> io::Result<(UnixStream, UnixStream)> {
     // Ignores this signal, so that a file above the limit of the process causes an error that can
     // be reported.
     signal_hook::flag::register(SIGXFSZ, Arc::<AtomicBool>::default())?;
-    for signal in [SIGTERM, SIGINT] {
-        signal_hook::low_level::pipe::register(signal, sender.try_clone()?)?;
-    }
-    Ok(UnixStream::from_std(receiver))
+    let listen = |signals: &[i32], token| -> io::Result<UnixStream> {
+        let (receiver, sender) = std::os::unix::net::UnixStream::pair()?;
+        receiver.set_nonblocking(true)?;
+        for signal in signals {
+            signal_hook::low_level::pipe::register(*signal, sender.try_clone()?)?;
+        }
+        let mut receiver = UnixStream::from_std(receiver);
+        poll.registry().register(&mut receiver, token, Interest::READABLE)?;
+        Ok(receiver)
+    };
+    Ok((listen(&[SIGTERM, SIGINT], SIGNAL)?, listen(&[SIGHUP], HANGUP)?))
 }

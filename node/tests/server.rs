@@ -61,6 +61,22 @@ fn node_stops_on_a_signal_and_restarts_after_any_end() {
 }
 
 #[test]
+fn node_logs_each_hangup_and_continues() {
+    let dir = cluster();
+    let mut child = running(dir.path());
+    let mut log = BufReader::new(child.stderr.take().expect("it is piped")).lines();
+    for _ in 0..2 {
+        let sent = Command::new("kill").args(["-HUP", &child.id().to_string()]).status();
+        assert!(sent.expect("kill runs").success());
+        assert!(log.any(|line| line.expect("text").contains("SIGHUP is ignored")), "it ended");
+    }
+    let mut put = Command::new(env!("CARGO_BIN_EXE_kv"));
+    put.args(["put", "k", "v", "--timeout-ms", "60000"]).current_dir(dir.path());
+    let is_serving = put.output().expect("it runs").status.success();
+    assert_eq!((is_serving, stop(child, "-TERM")), (true, Some(0)));
+}
+
+#[test]
 fn second_node_cannot_use_the_same_address_or_directory() {
     let dir = cluster();
     let first = running(dir.path());
