@@ -55,7 +55,7 @@ use std::path::{Path, PathBuf};
 /// The version of the format of the file `identity`.
 pub const FORMAT: u32 = 5;
 
-const FILE: &str = "identity";
+pub(crate) const FILE: &str = "identity";
 const LOCK: &str = "lock";
 const TITLE: &str = "quorate identity, format ";
 

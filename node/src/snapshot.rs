@@ -192,7 +192,7 @@ pub fn name(group: GroupId, index: Index) -> String {
     format!("snapshot-{}-{:016}.img", group.0, index.0)
 }
 
-fn parse(name: &str) -> Option<(GroupId, Index)> {
+pub(crate) fn parse(name: &str) -> Option<(GroupId, Index)> {
     let (group, index) = name.strip_prefix("snapshot-")?.strip_suffix(".img")?.split_once('-')?;
     let image = (GroupId(group.parse().ok()?), Index(index.parse().ok()?));
     (self::name(image.0, image.1) == name).then_some(image)

@@ -2,6 +2,7 @@
 //! fills up, and loses unsynced data in a crash, in any order.
 
 use crate::protocol::ImageBytes;
+use crate::{identity, snapshot, wal};
 use std::borrow::Cow;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, ErrorKind};
@@ -80,12 +81,23 @@ pub const UNFINISHED: &str = ".new";
 /// for a whole snapshot.
 const PIECE_BYTES: usize = 4 << 20;
 
-/// Removes files that a crash left unfinished. Called at the start before anything is written,
-/// because these files may have filled the disk.
+/// Removes the files of a node that a crash left unfinished, and no others. Called at the start
+/// before anything is written, because these files may have filled the disk.
 pub fn remove_unfinished<S: Storage>(storage: &S, dir: &Path) -> io::Result<()> {
+    let is_own = |name: &str| {
+        name == identity::FILE
+            || wal::segment_number(name).is_some()
+            || snapshot::parse(name).is_some()
+    };
     let names = storage.list(dir)?;
-    let mut unfinished = names.iter().filter(|name| name.ends_with(UNFINISHED));
-    unfinished.try_for_each(|name| storage.remove(&dir.join(name)))
+    for name in names.iter().filter(|name| name.strip_suffix(UNFINISHED).is_some_and(is_own)) {
+        match storage.remove(&dir.join(name)) {
+            // A node creates no directories.
+            Err(error) if error.kind() == ErrorKind::IsADirectory => {}
+            removed => removed?,
+        }
+    }
+    Ok(())
 }
 
 /// A file that is being written. At any time, its name stands for the complete old file or the

@@ -43,6 +43,7 @@ use group::Group;
 pub use options::{Options, Position, SyncMode};
 pub use refused::{Damage, Refused};
 use segments::Progress;
+pub(crate) use segments::number as segment_number;
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::path::{Path, PathBuf};

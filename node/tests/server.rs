@@ -95,6 +95,21 @@ fn second_node_cannot_use_the_same_address_or_directory() {
 }
 
 #[test]
+fn node_removes_only_its_own_unfinished_files() {
+    let dir = cluster();
+    let path = |name: &str| dir.path().join("data").join(name);
+    let own = ["wal-0000000000000099.log.new", "snapshot-0-0000000000000099.img.new"];
+    let files = ["notes.new", ".new", "wal-copy.log.new", "snapshot-0-99.img.new"];
+    let directories = ["config.new", "wal-0000000000000098.log.new"];
+    own.iter().chain(&files).for_each(|name| fs::write(path(name), "x").expect("it is ours"));
+    directories.iter().for_each(|name| fs::create_dir(path(name)).expect("it is ours"));
+    assert_eq!(stop(running(dir.path()), "-TERM"), Some(0));
+    for name in own.iter().chain(&files).chain(&directories) {
+        assert_eq!(path(name).exists(), !own.contains(name), "{name}");
+    }
+}
+
+#[test]
 fn node_that_lost_its_log_does_not_start() {
     let dir = cluster();
     assert_eq!(stop(running(dir.path()), "-TERM"), Some(0));
