@@ -11,15 +11,20 @@
 //! A pair is a key and a value, each after its size, 4. Each checksum is the CRC32C of everything before
 //! it, so a lost or moved block is noticed like a damaged one.
 
+mod draft;
+
 use crate::bytes;
 use crate::protocol::Malformed;
-use crate::storage::{self, Disk, NewFile};
+use crate::storage::PIECE_BYTES;
 use crate::wire::MESSAGE_BYTES_MAX;
+use draft::Draft;
 use std::fmt;
-use std::fs::{File, OpenOptions};
-use std::io::{self, BufReader, Read};
-use std::os::unix::fs::OpenOptionsExt;
+use std::fs::File;
+use std::io::{self, BufReader, Read, Write};
 use std::path::{Path, PathBuf};
+
+#[doc(hidden)]
+pub use draft::scratch;
 
 const MAGIC: [u8; 8] = *b"QUOBACK\n";
 const VERSION: u16 = 1;
@@ -31,7 +36,13 @@ pub const BLOCK_BYTES: usize = 48 << 10;
 /// A backup that is being written. The file has its name only when it is complete; an incomplete one is
 /// removed.
 pub struct Writer {
-    file: NewFile<Disk>,
+    path: PathBuf,
+    file: File,
+    /// None for a stream, which gets no name.
+    draft: Option<Draft>,
+    /// The bytes that were put but not written yet.
+    pending: Vec<u8>,
+    unsynced_bytes: usize,
     checksum: u32,
     pair_count: u64,
 }
@@ -59,40 +70,30 @@ pub enum Unusable {
     Damaged(PathBuf, u64),
 }
 
-/// Returns the name of the file at `path`. Fails if the file exists.
-fn new_name(path: &Path) -> io::Result<&str> {
-    // Refuse `a/`: `file_name` returns `a`, but `exists` would miss the file `a`.
-    let is_last = |name: &&str| path.to_string_lossy().ends_with(*name);
-    match path.file_name().and_then(|name| name.to_str()).filter(is_last) {
-        None => Err(path_error(path, "not the name of a file; choose another name")),
-        Some(_) if path.exists() => Err(path_error(path, "exists; choose another name")),
-        Some(name) => Ok(name),
-    }
-}
-
-fn path_error(path: &Path, why: &str) -> io::Error {
-    io::Error::other(format!("{}: {why}", path.display()))
-}
-
 impl Writer {
-    /// Creates a backup. Fails if the file exists, or if another command is writing it.
+    /// Creates a backup. Fails if the file exists. Of several writers of one file, only the first to
+    /// finish succeeds.
     pub fn create(path: &Path) -> io::Result<Writer> {
-        let name = new_name(path)?;
-        let dir = path.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
-        let unfinished = storage::unfinished(dir, name);
-        let reserved =
-            OpenOptions::new().write(true).create_new(true).mode(0o600).open(&unfinished);
-        if reserved.is_err_and(|error| error.kind() == io::ErrorKind::AlreadyExists) {
-            let why = "exists; remove it, unless another command is writing this backup";
-            return Err(path_error(&unfinished, why));
-        }
-        let file = NewFile::create(&Disk, dir, name)?;
-        let mut writer = Writer { file, checksum: 0, pair_count: 0 };
-        // Another command may have finished it since the first check.
-        new_name(path)?;
-        writer.put(&MAGIC)?;
-        writer.put(&VERSION.to_le_bytes())?;
-        Ok(writer)
+        let (draft, file) = Draft::create(path)?;
+        Ok(Writer { draft: Some(draft), ..Writer::of_stream(file, path) })
+    }
+
+    /// Creates a backup in an open file or a pipe. `path` stands for it in errors.
+    #[doc(hidden)]
+    pub fn of_stream(file: File, path: &Path) -> Writer {
+        let (path, pending) = (path.to_owned(), Vec::new());
+        let mut writer = Writer {
+            path,
+            file,
+            draft: None,
+            pending,
+            unsynced_bytes: 0,
+            checksum: 0,
+            pair_count: 0,
+        };
+        writer.put(&MAGIC);
+        writer.put(&VERSION.to_le_bytes());
+        writer
     }
 
     /// Appends a block of at least one pair, encoded as [`pairs`] reads them. Returns the number of
@@ -102,30 +103,49 @@ impl Writer {
         let pair_count = pairs(block).count() as u64;
         self.pair_count += pair_count;
         let size_bytes = u32::try_from(block.len()).expect("a block fits a message");
-        self.put(&size_bytes.to_le_bytes())?;
-        self.put(block)?;
-        self.put(&self.checksum.to_le_bytes())?;
+        self.put(&size_bytes.to_le_bytes());
+        self.put(block);
+        self.put(&self.checksum.to_le_bytes());
+        self.write(PIECE_BYTES)?;
         Ok(pair_count)
     }
 
     /// Completes the file and makes it durable. Returns the number of pairs.
     pub fn finish(mut self) -> io::Result<u64> {
-        self.put(&[0; 4])?;
-        self.put(&self.pair_count.to_le_bytes())?;
-        self.put(&self.checksum.to_le_bytes())?;
-        self.file.finish()?;
+        self.put(&[0; 4]);
+        self.put(&self.pair_count.to_le_bytes());
+        self.put(&self.checksum.to_le_bytes());
+        self.write(0)?;
+        self.draft.map_or(Ok(()), |draft| draft.publish(&self.file))?;
         Ok(self.pair_count)
     }
 
-    fn put(&mut self, bytes: &[u8]) -> io::Result<()> {
+    fn put(&mut self, bytes: &[u8]) {
         self.checksum = crc32c::crc32c_append(self.checksum, bytes);
-        self.file.write(bytes).map(drop)
+        self.pending.extend_from_slice(bytes);
     }
-}
 
-impl Drop for Writer {
-    fn drop(&mut self) {
-        self.file.discard();
+    /// Writes the pending bytes, and syncs if more than `unsynced_bytes_max` are not synced.
+    fn write(&mut self, unsynced_bytes_max: usize) -> io::Result<()> {
+        let mut written = self.file.write_all(&self.pending);
+        self.unsynced_bytes += self.pending.len();
+        self.pending.clear();
+        if written.is_ok() && self.unsynced_bytes > unsynced_bytes_max {
+            self.unsynced_bytes = 0;
+            // A pipe cannot be synced.
+            let is_file = self.file.metadata().map(|metadata| metadata.is_file());
+            written =
+                is_file.and_then(|is_file| if is_file { self.file.sync_data() } else { Ok(()) });
+        }
+        written.map_err(|error| {
+            let remedy = match error.kind() {
+                io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => "; make room",
+                io::ErrorKind::BrokenPipe => "; check the program that reads the backup",
+                _ => "",
+            };
+            let message = format!("{}: cannot be written: {error}{remedy}", self.path.display());
+            io::Error::new(error.kind(), message)
+        })
     }
 }
 
@@ -133,6 +153,12 @@ impl Reader {
     /// Opens a backup, without reading its pairs.
     pub fn open(path: &Path) -> Result<Reader, Unusable> {
         let file = File::open(path).map_err(|error| Unusable::Machine(path.to_owned(), error))?;
+        Reader::of_stream(file, path)
+    }
+
+    /// As [`Reader::open`], for an open file or a pipe. `path` stands for it in errors.
+    #[doc(hidden)]
+    pub fn of_stream(file: File, path: &Path) -> Result<Reader, Unusable> {
         let (path, file) = (path.to_owned(), BufReader::new(file));
         let mut reader = Reader { path, file, checksum: 0, offset: 0, pair_count: 0 };
         match reader.take().map_err(|unusable| match unusable {
@@ -264,8 +290,9 @@ mod tests {
         [block(b"a"), block(b"b")]
             .iter()
             .for_each(|block| _ = writer.block(block).expect("written"));
-        assert!(Writer::create(&path).is_err(), "another command is writing it");
+        let rival = Writer::create(&path).expect("the name is still free");
         assert_eq!(writer.finish().expect("written"), 2);
+        assert!(rival.finish().is_err(), "another command has written it");
         let verify = || Reader::verify(&path, |_, _| {});
         assert_eq!(verify().expect("intact"), 2);
         assert!(Writer::create(&path).is_err(), "backups are not replaced");

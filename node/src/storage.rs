@@ -79,7 +79,7 @@ pub const UNFINISHED: &str = ".new";
 /// The number of bytes of a large file that are written between two syncs. It is limited, because a
 /// sync of the log may have to wait for all unwritten data of the file system, and must never wait
 /// for a whole snapshot.
-const PIECE_BYTES: usize = 4 << 20;
+pub(crate) const PIECE_BYTES: usize = 4 << 20;
 
 /// Removes the files of a node that a crash left unfinished, and no others. Called at the start
 /// before anything is written, because these files may have filled the disk.
@@ -156,7 +156,7 @@ impl<S: Storage> NewFile<S> {
 }
 
 /// Returns the path of a file until it is finished.
-pub(crate) fn unfinished(dir: &Path, name: &str) -> PathBuf {
+fn unfinished(dir: &Path, name: &str) -> PathBuf {
     dir.join(format!("{name}{UNFINISHED}"))
 }
 

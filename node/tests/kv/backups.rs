@@ -1,12 +1,14 @@
 //! Backups that cannot be written, restored or salvaged.
 
 use std::fs::{self, File};
+use std::net::UdpSocket;
 use std::process::{Command, Stdio};
+use std::time::Duration;
 
 use node::backup::Writer;
 use quorate_core::bytes::put_bytes;
 
-use super::{cluster, kv, launch, ran, start};
+use super::{Process, cluster, cluster_file, kv, launch, ran, start};
 
 #[test]
 fn failed_backup_leaves_no_file() {
@@ -17,6 +19,37 @@ fn failed_backup_leaves_no_file() {
     let backup = ["--timeout-ms", "100", "backup", file.to_str().expect("text")];
     assert_eq!(ran(kv(dir.path(), &backup)).0, Some(1));
     assert_eq!(names(), before);
+}
+
+#[test]
+fn interrupted_backup_neither_blocks_the_next_nor_destroys_a_file() {
+    let dir = cluster(1);
+    let (file, own) = (dir.path().join("nightly"), dir.path().join("nightly.new"));
+    fs::write(&own, "of the user").expect("it is ours");
+    let backup = ["--timeout-ms", "60000", "backup", file.to_str().expect("text")];
+    let (original, _) = cluster_file(dir.path());
+    let write_cluster = |file: &serde_json::Value| {
+        fs::write(dir.path().join("cluster.json"), file.to_string()).expect("it is ours");
+    };
+    for signal in ["-TERM", "-KILL"] {
+        // The first request shows that the command has created its file.
+        let silent = UdpSocket::bind("127.0.0.1:0").expect("a free port");
+        let mut moved = original.clone();
+        moved["nodes"][0]["address"] = silent.local_addr().expect("it is bound").to_string().into();
+        write_cluster(&moved);
+        silent.set_read_timeout(Some(Duration::from_secs(60))).expect("not zero");
+        let mut waiting = Process(kv(dir.path(), &backup).spawn().expect("it runs"));
+        silent.recv(&mut [0; 2_000]).expect("a request");
+        let sent = Command::new("kill").args([signal, &waiting.0.id().to_string()]).status();
+        assert!(sent.expect("kill runs").success());
+        assert_eq!(waiting.0.wait().expect("it is our child").code(), None);
+        assert!(!file.exists());
+    }
+    write_cluster(&original);
+    let _node = start(dir.path(), "1");
+    let (code, _, error) = ran(kv(dir.path(), &backup));
+    assert_eq!(code, Some(0), "{error}");
+    assert_eq!(fs::read(own).expect("it is kept"), b"of the user");
 }
 
 #[test]
