@@ -90,10 +90,15 @@ fn is_without_entries(status: &Result<Value, String>) -> bool {
     groups.is_some_and(|groups| groups.iter().all(|group| group["accepted"] == 0))
 }
 
+/// Whether a replica leads. A leader that has lost its majority keeps its phase, but cannot serve.
+fn leads(replica: &Value) -> bool {
+    replica["phase"] == "leader" && replica["connected"] == true
+}
+
 fn of_node(node: NodeId, status: &Value) -> Vec<String> {
     let number = |field: &str| status[field].as_u64().unwrap_or_default();
     let held = status["groups"].as_array().map_or(&[][..], Vec::as_slice);
-    let led = held.iter().filter(|group| group["phase"] == "leader").count();
+    let led = held.iter().filter(|replica| leads(replica)).count();
     let held = held.len() as u64 + number("groups_left_out");
     let (log, sync) = (&status["log"], &status["sync"]);
     let ms = |field: &str| format!("{:.1}", sync[field].as_u64().unwrap_or_default() as f64 / 1e3);
@@ -165,7 +170,7 @@ fn groups(statuses: &Statuses) -> Vec<Group> {
             }
             group.snapshot = group.snapshot.max((number("snapshot"), number("snapshot_bytes")));
             let followed = replica["leader"].as_u64().and_then(|id| u16::try_from(id).ok());
-            if replica["phase"] == "leader" && replica["connected"] == true {
+            if leads(replica) {
                 group.leader = Some(*node);
             } else if replica["connected"] == true
                 && let Some(leader) = followed.map(NodeId)
@@ -301,6 +306,14 @@ group  leader  decided  lag       keys  sessions  snapshot   suspected
 1      n2      100      n2 by 10  7     1         50, 12 kB  -
 ";
         assert_eq!(table(&statuses(2)), expected);
+    }
+
+    #[test]
+    fn leader_without_a_majority_is_not_counted_as_leading() {
+        let mut alone = status(1, 1);
+        alone["groups"][0]["connected"] = json!(false);
+        let text = table(&[(NodeId(1), Ok(alone))].into());
+        assert!(text.contains(" 0 of 1 ") && text.contains("\n0      none "), "{text}");
     }
 
     #[test]
