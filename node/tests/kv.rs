@@ -2,6 +2,12 @@
 
 #[path = "kv/backups.rs"]
 mod backups;
+#[path = "kv/console.rs"]
+mod console;
+#[path = "kv/health.rs"]
+mod health;
+#[path = "kv/values.rs"]
+mod values;
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::UdpSocket;
@@ -90,6 +96,24 @@ fn ran(mut command: Command) -> (Option<i32>, String, String) {
     let Output { status, stdout, stderr } = command.output().expect("it runs");
     let text = |bytes| String::from_utf8(bytes).expect("it prints text");
     (status.code(), text(stdout), text(stderr))
+}
+
+/// As [`ran`], with these bytes on standard input.
+fn fed(mut command: Command, input: &[u8]) -> (Option<i32>, String, String) {
+    let (reader, mut writer) = std::io::pipe().expect("a pipe");
+    command.stdin(reader);
+    std::thread::scope(|scope| {
+        // The command may end before it has read everything.
+        scope.spawn(move || writer.write_all(input));
+        ran(command)
+    })
+}
+
+/// Starts the only node of a cluster, and waits until it serves.
+fn serving(dir: &Path) -> Process {
+    let node = node(dir);
+    assert_eq!(ran(kv(dir, &["health", "--timeout-ms", "60000"])).0, Some(0));
+    node
 }
 
 fn names(value: &Value) -> Vec<&str> {
@@ -183,30 +207,6 @@ fn exit_code_is_that_of_the_command_even_if_the_output_is_closed() {
     for (words, expected) in silent {
         let words = [&["--json", "--timeout-ms", "100"], words].concat();
         assert_eq!(code(&words, closed), Some(expected), "{words:?}");
-    }
-}
-
-#[test]
-fn console_runs_each_line_and_continues_after_a_mistake() {
-    let dir = cluster(1);
-    let _node = node(dir.path());
-    let mut command = kv(dir.path(), &[]);
-    command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    let mut console = command.spawn().expect("it runs");
-    let lines = b"get k --cluster other.json\nput 'a key' \"a value\"\nput k \xff\nget 'a key'\nget\nfetch k\nget 'open\ncas 'a key' x y\nstatus\nexit\n";
-    console.stdin.take().expect("piped").write_all(lines).expect("it listens");
-    let Output { status, stdout, stderr } = console.wait_with_output().expect("it ends");
-    let (text, errors) = (String::from_utf8_lossy(&stdout), String::from_utf8_lossy(&stderr));
-    assert!(status.success(), "{errors}");
-    assert!(text.starts_with("ok\na value\nnode  up "), "{text}");
-    for error in [
-        "when you start the console",
-        "a line that is not UTF-8",
-        "a quote is not closed",
-        "unrecognized",
-        "the key has the value a value",
-    ] {
-        assert!(errors.contains(error), "{error}: {errors}");
     }
 }
 

@@ -111,13 +111,25 @@ Examples:
   kv cas greeting hello goodbye
   kv cas --absent lock mine
   kv --cluster /etc/quorate/cluster.json --json status
-  kv put -- k --json          put -- before a value that looks like a flag
+  kv put -- \"$key\" \"$value\"   -- lets keys and values look like flags
+  kv put logo --file logo.png
 
 Outcomes:
   kv sends the request to any node, follows redirects to the leader, and retries
   until it gets a reply or --timeout-ms expires. With three nodes, one may be
   down. A retried write takes effect once. get prints the value and a line feed;
   errors go to standard error.
+
+Piped commands:
+  Each command runs as soon as its line arrives. Quotes and backslashes work as
+  in a POSIX shell, also across lines; nothing is expanded. A line that starts
+  with # is a comment.
+  kv stops at the first error, and exits with the code of that command: a line
+  that is not a command, a value that is too large, no reply from the cluster.
+  --keep-going runs the other commands, too, and exits with the same code.
+  A missing key and a cas that does not swap are answers, not errors: kv prints
+  them, continues, and exits with 0. With --json, a line that is not a command
+  prints {\"outcome\":\"fail\",\"why\":\"invalid\",\"cause\":TEXT,\"line\":N}.
 
 ";
 
@@ -147,14 +159,14 @@ Exit codes:
 
 pub(super) const STATUS: &str = "\
 Columns:
-  leading  groups that the node leads, of those it is a member of
+  leading  groups that the node leads with a majority, of those it is a member of
   dropped  received datagrams that were discarded, by reason; \"unverified\" is
            normal: the first packet of every new client
   lag      the replica that has applied the fewest decided entries, among the
            nodes that replied, and how many it lacks
 
 Exit codes:
-  0    every requested node has replied
+  0    every requested node has replied; `kv health` checks that they serve
   2    at least one has not replied within --timeout-ms (at most one second if
        the status of all nodes is requested)
   254  bad arguments, a bad cluster file, or no such node";

@@ -1,27 +1,31 @@
 //! The program `kv`: runs one command, or a console.
 
+mod arguments;
 mod backup;
+mod console;
+mod health;
 mod leader;
 mod members;
 mod status;
+mod value;
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::fmt;
-use std::io::{self, IsTerminal, Write};
+use std::io::{self, Write};
 use std::ops::Range;
 use std::os::unix::ffi::OsStrExt;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use node::cli::{self, BAD_ARGUMENTS, Command, KvOptions, LeaderCommand};
+use node::cli::{BAD_ARGUMENTS, Command, KvOptions, LeaderCommand};
 use node::client::{
     Client, Cluster, Completion, Done, Failure, Outcome, Pipeline, Request, Secret, Table,
 };
 use node::wire::{GroupId, NodeId};
-use rustyline::DefaultEditor;
-use rustyline::error::ReadlineError;
 use serde_json::{Value, json};
+
+use arguments::Task;
 
 /// Exit codes of commands; `--help` lists them.
 const OK: u8 = 0;
@@ -31,29 +35,15 @@ const INDETERMINATE: u8 = 2;
 /// The longest wait for the status of all nodes. A running node replies well within it.
 const STATUS_TIMEOUT_MAX: Duration = Duration::from_secs(1);
 
-const CONSOLE_HELP: &str = "\
-get KEY               print the value of KEY
-put KEY VALUE         set KEY to VALUE
-cas KEY OLD NEW       set KEY to NEW if its value is OLD
-cas --absent KEY NEW  set KEY to NEW if it does not exist
-delete KEY            delete KEY
-status [NODE]         show the status of a node, or of all nodes
-route [KEY]           show the group and leader of KEY, or the table of all groups
-member list           list the members; `member --help` shows how to change them
-leader move NODE      let NODE lead all groups
-exit                  or Ctrl-D
-Quote words with spaces; \\ escapes the next character.
-Add --json to a command to print its result as JSON, one object per line.";
-
 fn main() -> ExitCode {
-    let plan = match cli::kv(std::env::args_os()) {
+    let plan = match arguments::parse(&std::env::args_os().collect::<Vec<OsString>>()) {
         Ok(plan) => plan,
         Err(stop) => return stop.report(),
     };
     let opened = Kv::open(&plan.options);
-    let code = opened.and_then(|mut kv| match &plan.command {
-        Some(command) => kv.run(command, plan.options.json),
-        None => kv.console(&plan.options),
+    let code = opened.and_then(|mut kv| match &plan.task {
+        Some(task) => kv.run(task, plan.options.json).map(Exit::code),
+        None => kv.console(&plan.options, plan.keep_going),
     });
     match code {
         Ok(code) => ExitCode::from(code),
@@ -68,6 +58,24 @@ fn main() -> ExitCode {
 /// exit code must stay; `eprintln` would panic.
 fn complain(error: impl fmt::Display) {
     let _ = writeln!(io::stderr(), "kv: {error}");
+}
+
+/// The end of a command that has printed its result.
+#[derive(Clone, Copy)]
+enum Exit {
+    Code(u8),
+    /// The cluster served the request, and its answer is no: the key is missing, or has another
+    /// value. Piped commands continue.
+    No,
+}
+
+impl Exit {
+    fn code(self) -> u8 {
+        match self {
+            Exit::Code(code) => code,
+            Exit::No => FAILED,
+        }
+    }
 }
 
 /// The exit code of a program that ends early, and the message to print, if any.
@@ -127,8 +135,22 @@ impl Kv {
         Ok(Kv { cluster, secret, client, timeout })
     }
 
-    /// Runs a command and prints the result; returns the exit code.
-    fn run(&mut self, command: &Command, json: bool) -> Result<u8, Stop> {
+    /// Runs a command and prints the result.
+    fn run(&mut self, task: &Task, json: bool) -> Result<Exit, Stop> {
+        match task {
+            Task::Basic(command) => self.run_basic(command, json),
+            Task::PutFile { key, file } => match value::read(file, self.cluster.limits.value_bytes)
+            {
+                Ok(value) => {
+                    print_outcome(self.client.put(key.as_bytes(), &value), json, |()| Output::Done)
+                }
+                Err(stop) => print_report(Err(stop), json),
+            },
+            Task::Health => self.health(json).map(Exit::Code),
+        }
+    }
+
+    fn run_basic(&mut self, command: &Command, json: bool) -> Result<Exit, Stop> {
         let client = &mut self.client;
         match command {
             Command::Member { command, start_timeout_s } => print_report(
@@ -139,6 +161,7 @@ impl Kv {
                 Output::Value(value.to_vec())
             }),
             Command::Put { key, value } => {
+                value::warn_if_like_flag(value);
                 let put = client.put(key.as_bytes(), value.as_bytes());
                 print_outcome(put, json, |()| Output::Done)
             }
@@ -173,13 +196,13 @@ impl Kv {
             Command::Backup { file } => print_report(self.backup(file), json),
             Command::Restore { file } => print_report(self.restore(file), json),
             Command::Route { key: None } => table(client.table(), json)
-                .map(|()| OK)
+                .map(|()| Exit::Code(OK))
                 .map_err(|error| Stop::unprinted(&error, OK, true)),
         }
     }
 
     /// Prints the status of these nodes, requested from all of them at the same time.
-    fn status(&self, nodes: &[NodeId], timeout: Duration, json: bool) -> Result<u8, Stop> {
+    fn status(&self, nodes: &[NodeId], timeout: Duration, json: bool) -> Result<Exit, Stop> {
         let mut pipeline = Pipeline::connect(&self.cluster, self.secret.as_ref(), timeout)?;
         nodes
             .iter()
@@ -200,58 +223,7 @@ impl Kv {
         let text = if json { status::lines(&statuses) } else { status::table(&statuses) };
         let code = if statuses.values().all(Result::is_ok) { OK } else { INDETERMINATE };
         let printed = write!(io::stdout(), "{text}");
-        printed.map(|()| code).map_err(|error| Stop::unprinted(&error, code, true))
-    }
-
-    fn console(&mut self, options: &KvOptions) -> Result<u8, Stop> {
-        let is_terminal = io::stdin().is_terminal();
-        if is_terminal {
-            writeln!(io::stdout(), "cluster {}: type help or exit", self.cluster.name)?;
-        }
-        // The history is not written to a file, because values may be confidential.
-        let mut editor = DefaultEditor::new()?;
-        loop {
-            let line = match editor.readline(if is_terminal { "kv> " } else { "" }) {
-                Ok(line) => line,
-                Err(ReadlineError::Interrupted) => continue,
-                Err(ReadlineError::Eof) => return Ok(OK),
-                Err(ReadlineError::Io(error)) if error.kind() == io::ErrorKind::InvalidData => {
-                    complain(
-                        "skipped a line that is not UTF-8; for other bytes, use arguments of kv",
-                    );
-                    continue;
-                }
-                Err(error) => return Err(error.into()),
-            };
-            match line.trim() {
-                "" => continue,
-                "exit" | "quit" => return Ok(OK),
-                "help" | "?" => writeln!(io::stdout(), "{CONSOLE_HELP}")?,
-                line => self.console_line(line, options)?,
-            }
-            editor.add_history_entry(line)?;
-        }
-    }
-
-    /// Runs one line, which has the same grammar as the command line.
-    fn console_line(&mut self, line: &str, options: &KvOptions) -> Result<(), Stop> {
-        let Some(words) = words(line) else {
-            complain("a quote is not closed");
-            return Ok(());
-        };
-        let words = ["kv".into()].into_iter().chain(words.into_iter().map(OsString::from));
-        match cli::kv(words) {
-            Ok(plan) if plan.options.are_allowed_in_console() => {
-                if let Some(command) = plan.command {
-                    self.run(&command, options.json || plan.options.json)?;
-                }
-            }
-            Ok(_) => {
-                complain("--cluster and --timeout-ms can only be set when you start the console");
-            }
-            Err(stop) => drop(stop.report()),
-        }
-        Ok(())
+        printed.map(|()| Exit::Code(code)).map_err(|error| Stop::unprinted(&error, code, true))
     }
 }
 
@@ -262,13 +234,13 @@ enum Output {
     Route(GroupId, Option<NodeId>),
 }
 
-/// Prints an outcome and returns its exit code. Values are written to standard output unchanged.
+/// Prints an outcome. Values are written to standard output unchanged.
 fn print_outcome<T>(
     outcome: Outcome<T>,
     json: bool,
     ok: impl FnOnce(T) -> Output,
-) -> Result<u8, Stop> {
-    let (code, outcome) = with_exit_code(outcome, ok);
+) -> Result<Exit, Stop> {
+    let (exit, outcome) = with_exit(outcome, ok);
     let has_content = matches!(outcome, Outcome::Ok(Output::Value(_) | Output::Route(..)));
     let printed = match outcome {
         _ if json => writeln!(io::stdout(), "{}", to_json(&outcome)),
@@ -276,15 +248,18 @@ fn print_outcome<T>(
         Outcome::Fail(failure) => writeln!(io::stderr(), "kv: {failure}"),
         Outcome::Indeterminate(why) => writeln!(io::stderr(), "kv: outcome unknown: {why}"),
     };
-    printed.map(|()| code).map_err(|error| Stop::unprinted(&error, code, has_content))
+    printed.map(|()| exit).map_err(|error| Stop::unprinted(&error, exit.code(), has_content))
 }
 
-/// Returns the exit code of an outcome, and the outcome with its output.
-fn with_exit_code<T>(outcome: Outcome<T>, ok: impl FnOnce(T) -> Output) -> (u8, Outcome<Output>) {
+/// Returns how a command with this outcome ends, and the outcome with its output.
+fn with_exit<T>(outcome: Outcome<T>, ok: impl FnOnce(T) -> Output) -> (Exit, Outcome<Output>) {
     match outcome {
-        Outcome::Ok(value) => (OK, Outcome::Ok(ok(value))),
-        Outcome::Fail(failure) => (FAILED, Outcome::Fail(failure)),
-        Outcome::Indeterminate(why) => (INDETERMINATE, Outcome::Indeterminate(why)),
+        Outcome::Ok(value) => (Exit::Code(OK), Outcome::Ok(ok(value))),
+        Outcome::Fail(no @ (Failure::Missing | Failure::Mismatch(_) | Failure::Unswapped)) => {
+            (Exit::No, Outcome::Fail(no))
+        }
+        Outcome::Fail(failure) => (Exit::Code(FAILED), Outcome::Fail(failure)),
+        Outcome::Indeterminate(why) => (Exit::Code(INDETERMINATE), Outcome::Indeterminate(why)),
     }
 }
 
@@ -304,28 +279,36 @@ impl Report {
     }
 }
 
-/// Prints a report, or why there is none. Returns the exit code.
-fn print_report(report: Result<Report, Stop>, json: bool) -> Result<u8, Stop> {
+/// Prints a report, or why there is none.
+fn print_report(report: Result<Report, Stop>, json: bool) -> Result<Exit, Stop> {
+    print_report_to(io::stdout(), report, json)
+}
+
+fn print_report_to(
+    mut out: impl Write,
+    report: Result<Report, Stop>,
+    json: bool,
+) -> Result<Exit, Stop> {
     let has_content = report.as_ref().is_ok_and(|report| report.has_content);
     let (code, printed) = match report {
         Ok(Report { json: objects, .. }) if json => {
             let print = |mut object: Value| {
                 object["outcome"] = json!("ok");
-                writeln!(io::stdout(), "{object}")
+                writeln!(out, "{object}")
             };
             (OK, objects.into_iter().try_for_each(print))
         }
-        Ok(Report { text, .. }) => (OK, writeln!(io::stdout(), "{text}")),
+        Ok(Report { text, .. }) => (OK, writeln!(out, "{text}")),
         Err(Stop { code, why }) if json => {
             let outcome = if code == INDETERMINATE { "indeterminate" } else { "fail" };
-            (code, writeln!(io::stdout(), "{}", json!({"outcome": outcome, "why": why})))
+            (code, writeln!(out, "{}", json!({"outcome": outcome, "why": why})))
         }
         Err(Stop { code, why }) => {
             why.into_iter().for_each(complain);
             (code, Ok(()))
         }
     };
-    printed.map(|()| code).map_err(|error| Stop::unprinted(&error, code, has_content))
+    printed.map(|()| Exit::Code(code)).map_err(|error| Stop::unprinted(&error, code, has_content))
 }
 
 fn write_text(output: &Output, out: &mut impl Write) -> io::Result<()> {
@@ -394,41 +377,9 @@ fn table(table: &Table, json: bool) -> io::Result<()> {
     Ok(())
 }
 
-/// Splits a line into words as a shell does. Returns none if a quote is not closed.
-fn words(line: &str) -> Option<Vec<String>> {
-    let mut words = Vec::new();
-    let mut word: Option<String> = None;
-    let mut quote = None;
-    let mut letters = line.chars();
-    while let Some(letter) = letters.next() {
-        match letter {
-            '\\' if quote != Some('\'') => word.get_or_insert_default().push(letters.next()?),
-            '"' | '\'' if quote.is_none() => {
-                quote = Some(letter);
-                word.get_or_insert_default();
-            }
-            _ if quote == Some(letter) => quote = None,
-            _ if letter.is_whitespace() && quote.is_none() => words.extend(word.take()),
-            _ => word.get_or_insert_default().push(letter),
-        }
-    }
-    words.extend(word);
-    quote.is_none().then_some(words)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn lines_split_as_in_a_shell() {
-        let split = |line| words(line).map(|words| words.join("|"));
-        assert_eq!(split(r#" put  k 'a b' "#).as_deref(), Some("put|k|a b"));
-        assert_eq!(split(r#"put k "" x\ y '\'"#).as_deref(), Some(r"put|k||x y|\"));
-        assert_eq!(split(r#"put k "a'b"c"#).as_deref(), Some("put|k|a'bc"));
-        assert_eq!(split(r#"put k "a"#), None);
-        assert_eq!(split(r"put k a\"), None);
-    }
 
     #[test]
     fn binary_values_are_printed_in_hexadecimal() {

@@ -1,0 +1,89 @@
+//! `kv health`: whether every group serves.
+//!
+//! The status of a node is only its own view. A linearizable read is proof: it succeeds only if the
+//! group has a leader, and a majority confirms this leader after the read has arrived.
+
+use std::collections::BTreeMap;
+use std::io::{self, Write};
+
+use node::cli::counted;
+use node::client::{Completion, Failure, Outcome, Pipeline, Request, Table};
+use node::wire::GroupId;
+use serde_json::{Value, json};
+
+use super::{FAILED, Kv, OK, Stop, complain};
+
+/// The largest number of groups that a message names.
+const NAMED_MAX: usize = 8;
+
+impl Kv {
+    /// Reads a key in all groups at the same time, and prints the result. Returns the exit code.
+    pub fn health(&self, json: bool) -> Result<u8, Stop> {
+        let mut pipeline = Pipeline::connect(&self.cluster, self.secret.as_ref(), self.timeout)?;
+        let keys = key_of_each_group(self.client.table(), self.cluster.limits.key_bytes);
+        keys.iter().for_each(|(group, key)| pipeline.submit(group.0.into(), Request::Get { key }));
+        let mut failed = BTreeMap::new();
+        while pipeline.in_flight() > 0 {
+            let Some(Completion { tag, outcome, .. }) = pipeline.poll(self.timeout) else {
+                continue;
+            };
+            let why = match outcome {
+                Outcome::Ok(_) | Outcome::Fail(Failure::Missing) => continue,
+                Outcome::Fail(why) => why.to_string(),
+                Outcome::Indeterminate(why) => why.to_string(),
+            };
+            failed.insert(tag, why);
+        }
+        let code = if failed.is_empty() { OK } else { FAILED };
+        let text = sentence(keys.len(), &failed);
+        let printed = match code {
+            _ if json => writeln!(io::stdout(), "{}", object(keys.len(), &failed)),
+            OK => writeln!(io::stdout(), "{text}"),
+            _ => {
+                complain(text);
+                Ok(())
+            }
+        };
+        printed.map(|()| code).map_err(|error| Stop::unprinted(&error, code, false))
+    }
+}
+
+/// Returns a key of at most `key_bytes` for each group. With a limit of one or two bytes, a group
+/// may have no such key. It is left out, because no request can reach it.
+fn key_of_each_group(table: &Table, key_bytes: usize) -> BTreeMap<GroupId, Vec<u8>> {
+    let (mut keys, group_count) = (BTreeMap::new(), table.groups().count());
+    // Three bytes give each slot a thousand keys.
+    let mut candidates = (0..=key_bytes.min(3)).flat_map(|size_bytes| {
+        (0..1_u32 << (8 * size_bytes))
+            .map(move |number| number.to_le_bytes()[..size_bytes].to_vec())
+    });
+    while keys.len() < group_count
+        && let Some(key) = candidates.next()
+    {
+        keys.entry(table.group_of(&key)).or_insert(key);
+    }
+    keys
+}
+
+fn sentence(group_count: usize, failed: &BTreeMap<u64, String>) -> String {
+    let all = counted(group_count as u64, "group");
+    let serving = format!("serving: {} of {all}", group_count - failed.len());
+    let Some(why) = failed.values().next() else { return serving };
+    let named: Vec<String> = failed.keys().take(NAMED_MAX).map(u64::to_string).collect();
+    let more = if failed.len() > NAMED_MAX { ", ..." } else { "" };
+    format!("{serving}; not group {}{more}: {why}; see: kv status", named.join(", "))
+}
+
+fn object(group_count: usize, failed: &BTreeMap<u64, String>) -> Value {
+    let listed = failed.iter().map(|(group, why)| json!({"group": group, "why": why}));
+    let mut object = json!({
+        "outcome": if failed.is_empty() { "ok" } else { "fail" },
+        "groups": group_count,
+        "serving": group_count - failed.len(),
+        "not_serving": listed.collect::<Value>(),
+    });
+    if !failed.is_empty() {
+        object["why"] = json!(sentence(group_count, failed));
+    }
+    object
+}
