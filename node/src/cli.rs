@@ -114,8 +114,8 @@ pub enum LogFormat {
 
 /// Read and write keys, and show the status of a cluster
 ///
-/// Without a command, `kv` is a console: the same commands, one per line, with a history. Keys and
-/// values may contain any bytes.
+/// Without a command, `kv` is a console: the same commands, one per line, from a terminal or a pipe.
+/// Keys and values may contain any bytes.
 #[derive(Clone, PartialEq, Eq, Debug, Parser)]
 #[command(name = "kv", version, after_help = manual::KV_CODES)]
 #[command(after_long_help = [manual::KV, manual::KV_CODES].concat())]
@@ -219,10 +219,11 @@ pub enum Command {
     /// Write all keys and values to a new file
     ///
     /// The backup contains every write that was acknowledged before the command started; it prints the
-    /// time. The cluster continues to serve.
+    /// time. The cluster continues to serve. With several groups, a backup is not of one moment: they
+    /// are copied one after another, so it may contain a later write without an earlier one.
     #[command(after_help = manual::OPERATION)]
     Backup {
-        /// The file, which must not exist
+        /// The file, which must not exist; - is standard output, and the report goes to standard error
         file: PathBuf,
     },
     /// Write the keys and values of a backup into an empty cluster
@@ -230,7 +231,7 @@ pub enum Command {
     /// The cluster may have another number of nodes and groups than the one that was backed up.
     #[command(after_help = manual::RESTORE)]
     Restore {
-        /// The backup
+        /// The backup; - is standard input, which is first copied to TMPDIR and verified
         file: PathBuf,
     },
 }

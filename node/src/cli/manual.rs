@@ -113,6 +113,7 @@ Examples:
   kv --cluster /etc/quorate/cluster.json --json status
   kv put -- \"$key\" \"$value\"   -- lets keys and values look like flags
   kv put logo --file logo.png
+  kv backup - | gzip > orders.backup.gz
 
 Outcomes:
   kv sends the request to any node, follows redirects to the leader, and retries

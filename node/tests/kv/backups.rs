@@ -1,4 +1,4 @@
-//! Backups that cannot be written, restored or salvaged.
+//! Backups in pipes, and those that cannot be written, restored or salvaged.
 
 use std::fs::{self, File};
 use std::net::UdpSocket;
@@ -8,7 +8,9 @@ use std::time::Duration;
 use node::backup::Writer;
 use quorate_core::bytes::put_bytes;
 
-use super::{Process, cluster, cluster_file, kv, launch, ran, start};
+use super::{
+    Process, cluster, cluster_file, cluster_of_groups, fed, kv, launch, ran, serving, start,
+};
 
 #[test]
 fn failed_backup_leaves_no_file() {
@@ -115,4 +117,45 @@ fn backup_in_a_pipe_is_refused() {
     restore.stdin(Stdio::piped());
     let (code, _, error) = ran(restore);
     assert!(code == Some(1) && error.contains("write it to a file first"), "{error}");
+}
+
+#[test]
+fn backup_passes_through_pipes_and_is_restored_only_if_complete() {
+    let (from, to) = (cluster_of_groups(1, 4), cluster(1));
+    let _nodes = [&from, &to].map(|dir| serving(dir.path()));
+    let value = "v".repeat(30_000);
+    let puts: String = (0..10).map(|number| format!("put k{number} {value}\n")).collect();
+    assert_eq!(fed(kv(from.path(), &[]), puts.as_bytes()).0, Some(0));
+    let backup = kv(from.path(), &["backup", "-"]).output().expect("it runs");
+    let report = String::from_utf8_lossy(&backup.stderr);
+    assert!(backup.status.success() && report.starts_with("10 keys"), "{report}");
+    assert!(report.contains("not of one moment: the 4 groups"), "{report}");
+
+    let restore = |bytes: &[u8]| fed(kv(to.path(), &["restore", "-"]), bytes);
+    let (code, _, error) = restore(&backup.stdout[..backup.stdout.len() - 1]);
+    assert!(code == Some(1) && error.contains("input: damaged or incomplete"), "{error}");
+    assert_eq!(restore(&backup.stdout), (Some(0), "10 keys restored\n".into(), String::new()));
+    assert_eq!(ran(kv(to.path(), &["get", "k9"])).1, value + "\n");
+
+    let backup = kv(to.path(), &["backup", "-", "--json"]).output().expect("it runs");
+    let report: serde_json::Value = serde_json::from_slice(&backup.stderr).expect("JSON");
+    assert!(report["keys"] == 10 && report["of_one_moment"] == true, "{report}");
+
+    let mut closed = kv(to.path(), &["backup", "-"]);
+    closed.stdout(std::io::pipe().expect("a pipe").1);
+    let (code, _, error) = ran(closed);
+    assert!(code == Some(1) && error.contains("standard output: cannot be written"), "{error}");
+}
+
+#[test]
+fn backup_refuses_a_terminal() {
+    let dir = cluster(1);
+    let terminal = || File::options().read(true).write(true).open("/dev/ptmx").expect("Linux");
+    let (mut backup, mut restore) =
+        (kv(dir.path(), &["backup", "-"]), kv(dir.path(), &["restore", "-"]));
+    backup.stdout(terminal());
+    restore.stdin(terminal());
+    for (code, _, error) in [backup, restore].map(ran) {
+        assert!(code == Some(1) && error.contains("not for a terminal"), "{error}");
+    }
 }

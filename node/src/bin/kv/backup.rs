@@ -6,6 +6,7 @@
 //! copy when it has applied as many entries. The copy takes no time, and one page is in flight at a time,
 //! so the load on the cluster is small.
 
+use super::arguments::is_stream;
 use super::{Kv, Report, Stop, status};
 use node::backup::{self, Reader, Writer};
 use node::cli::counted;
@@ -13,7 +14,9 @@ use node::client::{Completion, Done, Failure, Outcome, Page, Pipeline, Request};
 use node::wire::GroupId;
 use serde_json::json;
 use std::fmt;
-use std::io::{self, IsTerminal, Write};
+use std::fs::File;
+use std::io::{self, IsTerminal, Seek, Write};
+use std::os::fd::AsFd;
 use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -32,21 +35,47 @@ impl Kv {
     /// Writes all pairs of the cluster to a new file.
     pub fn backup(&mut self, file: &Path) -> Result<Report, Stop> {
         for _ in 0..ATTEMPTS_MAX {
-            let started = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-            let mut writer = Writer::create(file).map_err(Stop::failed)?;
-            if let Some(size_bytes) = self.read_all(&mut writer)? {
-                let count = writer.finish().map_err(Stop::failed)?;
-                let (size, time) = (status::size(size_bytes), time_of_day(started.as_secs()));
-                let text = format!(
-                    "{}, {size}; the backup contains every write acknowledged before {time}",
-                    counted(count, "key")
-                );
-                let started_ms = started.as_millis() as u64;
-                let json = json!({"keys": count, "bytes": size_bytes, "started_ms": started_ms});
-                return Ok(Report::done(text, json));
+            if let Some(report) = self.write_backup(Writer::create(file).map_err(Stop::failed)?)? {
+                return Ok(report);
             }
         }
         Err(Stop::failed("no backup: the nodes were restarted while it was read; try again"))
+    }
+
+    /// Writes all pairs of the cluster to standard output. There is only one attempt, because a pipe
+    /// cannot start again.
+    pub fn backup_to_output(&mut self) -> Result<Report, Stop> {
+        let writer = Writer::of_stream(stream(io::stdout())?, Path::new("standard output"));
+        self.write_backup(writer)?.ok_or_else(|| {
+            Stop::failed(
+                "the backup is incomplete: a node was restarted, or the reader of the output paused \
+                 too long; discard it, and try again",
+            )
+        })
+    }
+
+    /// Writes and completes a backup. Returns none if a node lost the copy that was read.
+    fn write_backup(&mut self, mut writer: Writer) -> Result<Option<Report>, Stop> {
+        let started = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        let Some(size_bytes) = self.read_all(&mut writer)? else { return Ok(None) };
+        let count = writer.finish().map_err(Stop::failed)?;
+        let (size, time) = (status::size(size_bytes), time_of_day(started.as_secs()));
+        let mut text = format!(
+            "{}, {size}; the backup contains every write acknowledged before {time}",
+            counted(count, "key")
+        );
+        let groups = self.client.table().groups().count();
+        if groups > 1 {
+            text += &format!(
+                "; it is not of one moment: the {groups} groups were copied one after another, so it may \
+                 contain a later write without an earlier one"
+            );
+        }
+        let json = json!({
+            "keys": count, "bytes": size_bytes, "started_ms": started.as_millis() as u64,
+            "of_one_moment": groups == 1,
+        });
+        Ok(Some(Report::done(text, json)))
     }
 
     /// Reads the pairs of all groups. Returns their size, or none if a node lost the copy that was read.
@@ -69,17 +98,10 @@ impl Kv {
 
     /// Writes all pairs of a backup into the cluster, which must be empty.
     pub fn restore(&mut self, file: &Path) -> Result<Report, Stop> {
-        if file.metadata().is_ok_and(|metadata| !metadata.is_file() && !metadata.is_dir()) {
-            return Err(Stop::refused(format!(
-                "{} is not a regular file; a backup is read twice, so write it to a file first",
-                file.display()
-            )));
-        }
         let (limits, mut exceeded) = (self.cluster.limits, None);
-        let count = Reader::verify(file, |key, value| {
+        let (mut reader, count) = verified(file, |key, value| {
             exceeded = exceeded.or(limits.exceeded(key, [value, b""]));
-        });
-        let count = count.map_err(Stop::failed)?;
+        })?;
         if let Some(limit) = exceeded {
             return Err(Stop::refused(format!(
                 "the backup has a key or value of more than {limit} bytes, the limit of this cluster; raise \
@@ -97,7 +119,6 @@ impl Kv {
                 counted(held, "key")
             )));
         }
-        let mut reader = Reader::open(file).map_err(Stop::failed)?;
         let mut pipeline = Pipeline::connect(&self.cluster, self.secret.as_ref(), self.timeout)?;
         let (mut progress, mut in_flight_bytes) = (Progress::new(), 0);
         let mut wait = |pipeline: &mut Pipeline, in_flight_bytes: &mut usize, bytes_max| {
@@ -144,6 +165,52 @@ impl Kv {
         }
         Err(Stop::failed(format!("the leader of group {} does not reply; see kv status", group.0)))
     }
+}
+
+/// Verifies a whole backup, and passes each pair to `check`. Returns a reader at its start, and the
+/// number of pairs.
+fn verified(file: &Path, check: impl FnMut(&[u8], &[u8])) -> Result<(Reader, u64), Stop> {
+    if is_stream(file) {
+        return verified_input(check);
+    }
+    if file.metadata().is_ok_and(|metadata| !metadata.is_file() && !metadata.is_dir()) {
+        return Err(Stop::refused(format!(
+            "{} is not a regular file; write it to a file first, or pipe it into: kv restore -",
+            file.display()
+        )));
+    }
+    let count = Reader::verify(file, check).map_err(Stop::failed)?;
+    Ok((Reader::open(file).map_err(Stop::failed)?, count))
+}
+
+/// As [`verified`], for standard input. It can be read only once, so it is copied to a temporary
+/// file: nothing may be restored from a backup that turns out to be incomplete.
+fn verified_input(mut check: impl FnMut(&[u8], &[u8])) -> Result<(Reader, u64), Stop> {
+    let input = Reader::of_stream(stream(io::stdin())?, Path::new("standard input"));
+    let (mut input, dir) = (input.map_err(Stop::failed)?, std::env::temp_dir());
+    let failed = |error: io::Error| {
+        Stop::failed(format!(
+            "cannot keep a copy of the backup in {}: {error}; set TMPDIR to another directory",
+            dir.display()
+        ))
+    };
+    let (mut copy, name) = (backup::scratch(&dir).map_err(failed)?, Path::new("temporary file"));
+    let mut writer = Writer::of_stream(copy.try_clone().map_err(failed)?, name);
+    while let Some(block) = input.block().map_err(Stop::failed)? {
+        backup::pairs(&block).flatten().for_each(|(key, value)| check(key, value));
+        writer.block(&block).map_err(failed)?;
+    }
+    let count = writer.finish().map_err(failed)?;
+    copy.rewind().map_err(failed)?;
+    Ok((Reader::of_stream(copy, name).map_err(Stop::failed)?, count))
+}
+
+/// Returns standard input or output as a file. Refuses a terminal.
+fn stream(stream: impl AsFd + IsTerminal) -> Result<File, Stop> {
+    if stream.is_terminal() {
+        return Err(Stop::refused("a backup is not for a terminal; use a pipe, or name a file"));
+    }
+    Ok(stream.as_fd().try_clone_to_owned().map_err(Stop::failed)?.into())
 }
 
 fn interrupted(done: u64, count: u64, why: impl fmt::Display) -> Stop {

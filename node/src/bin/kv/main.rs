@@ -193,6 +193,9 @@ impl Kv {
                 print_report(self.move_leader(*node, group.map(GroupId)), json)
             }
             Command::Leader(LeaderCommand::Drain { node }) => print_report(self.drain(*node), json),
+            Command::Backup { file } if arguments::is_stream(file) => {
+                print_report_to(io::stderr(), self.backup_to_output(), json)
+            }
             Command::Backup { file } => print_report(self.backup(file), json),
             Command::Restore { file } => print_report(self.restore(file), json),
             Command::Route { key: None } => table(client.table(), json)
