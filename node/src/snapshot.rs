@@ -116,7 +116,7 @@ impl<S: Storage> Images<S> {
         file.write(&checksums.whole.to_le_bytes())?;
         let unfinished = file.sync()?;
         let Ok(state) = read(&self.image(&unfinished, &checksums)?) else {
-            // The next start removes the unfinished file.
+            file.discard();
             return Ok(Err(Malformed));
         };
         file.finish()?;
@@ -154,8 +154,18 @@ impl<S: Storage> Images<S> {
     /// *durable* record names. Newer images stay, because a record that names them may be about to
     /// become durable.
     pub fn retire(&self, group: GroupId, needed: Index) -> io::Result<()> {
+        self.remove_if(group, |index| index < needed)
+    }
+
+    /// Removes the images of the group for whose index `is_unused` returns true. No record may name
+    /// them, now or later.
+    pub(crate) fn remove_if(
+        &self,
+        group: GroupId,
+        is_unused: impl Fn(Index) -> bool,
+    ) -> io::Result<()> {
         for file in self.storage.list(&self.dir)? {
-            if parse(&file).is_some_and(|(of, index)| of == group && index < needed) {
+            if parse(&file).is_some_and(|(of, index)| of == group && is_unused(index)) {
                 self.storage.remove(&self.dir.join(file))?;
             }
         }

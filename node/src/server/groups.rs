@@ -1,6 +1,6 @@
 //! The replicas of this node, their timers, and the disk they share.
 
-use super::saver::{Order, Saved, Saver};
+use super::saver::{Order, Saved, Saver, Saves};
 use super::timers::Timers;
 use crate::kv::{Reply, Store};
 use crate::protocol::{
@@ -44,6 +44,7 @@ pub struct Group {
     id: GroupId,
     replica: Replica<Store>,
     output: Output<Store>,
+    saves: Saves,
     /// The last durable write.
     synced: Synced,
     is_touched: bool,
@@ -60,8 +61,8 @@ impl Group {
     pub fn new(replica: Replica<Store>, output: Output<Store>, synced: Synced) -> Group {
         let id = replica.config().group;
         let (is_touched, expects_more, logged) = (true, false, "");
-        let roster = replica.roster_number();
-        Group { id, replica, output, synced, is_touched, expects_more, logged, roster }
+        let (roster, saves) = (replica.roster_number(), Saves::default());
+        Group { id, replica, output, saves, synced, is_touched, expects_more, logged, roster }
     }
 
     pub fn replica(&self) -> &Replica<Store> {
@@ -276,6 +277,7 @@ impl Groups {
         while let Some(Saved { group, index, image, restored }) = self.saver.result()? {
             debug!(group = group.0, index = index.0, bytes = image.size_bytes(), "snapshot saved");
             let at = self.position(group).expect("only replicas of this node save snapshots");
+            self.groups[at].saves.finished();
             restored.into_iter().for_each(|state| self.groups[at].replica.restored(index, state));
             self.step(at, Input::SnapshotSaved { index, image });
         }
@@ -313,7 +315,7 @@ impl Groups {
             if enabled!(Level::DEBUG) {
                 self.groups[at].log_role();
             }
-            let Group { id, output, is_touched, .. } = &mut self.groups[at];
+            let Group { id, replica, output, saves, is_touched, .. } = &mut self.groups[at];
             *is_touched = false;
             for envelope in output.messages.drain(..) {
                 let Envelope { to, message: what, .. } = &envelope;
@@ -328,7 +330,8 @@ impl Groups {
                 !is_recovering || matches!(answer.outcome, Outcome::Redirect(_))
             };
             output.answers.drain(..).filter(may_reply).for_each(|answer| reply(*id, answer));
-            output.saves.drain(..).for_each(|save| self.saver.give(Order::Save(*id, save)));
+            let named = || replica.status().snapshot;
+            saves.order(*id, output.saves.drain(..), named, |order| self.saver.give(order));
             let replaced = output.replaced.take();
             replaced.into_iter().for_each(|state| self.saver.give(Order::Drop(state)));
             output.timers.drain(..).for_each(|timer| self.timers.start(at, timer, self.now));

@@ -6,6 +6,7 @@ use crate::protocol::{Content, GroupId, Image, Index, Malformed, Save, State};
 use crate::snapshot::Images;
 use crate::storage::{Disk, Storage};
 use crate::wal::Waker;
+use std::collections::VecDeque;
 use std::io;
 use std::path::PathBuf;
 use tracing::warn;
@@ -29,6 +30,8 @@ pub enum Order {
     Save(GroupId, Save<Store>),
     /// Remove the images of the group that are older than this one.
     Retire(GroupId, Index),
+    /// Remove the images of the group that are newer than `named`, except those in `kept`.
+    Discard { group: GroupId, named: Index, kept: Vec<Index> },
     /// Remove this file.
     Remove(PathBuf),
     /// Free this state, which takes long if it is large.
@@ -37,6 +40,55 @@ pub enum Order {
 
 /// A thread that saves snapshots, removes files, and frees states.
 pub type Saver = Worker<Order, Saved>;
+
+/// The unfinished saves of one replica. They limit the images of failed attempts to catch up, on the
+/// disk and in memory.
+///
+/// A replica needs only the image that it has pulled last. So before a pulled image is saved, those
+/// that no record names are removed. The thread gets one pulled image at a time. With several in its
+/// queue, the replica could install the first one while an order to remove it waits behind it.
+#[derive(Default)]
+pub struct Saves {
+    /// The saves that the thread has got, oldest first: the index, and whether the image was pulled.
+    given: VecDeque<(Index, bool)>,
+    /// The last pulled image, until the thread gets it.
+    waiting: Option<Save<Store>>,
+}
+
+impl Saves {
+    /// Gives the orders for `saves`, the output of the replica, and for a save that has waited.
+    /// `named`: returns the snapshot in the replica's last record, which may not be durable yet.
+    pub fn order(
+        &mut self,
+        group: GroupId,
+        saves: impl Iterator<Item = Save<Store>>,
+        named: impl FnOnce() -> Index,
+        mut give: impl FnMut(Order),
+    ) {
+        for save in saves {
+            if matches!(save.content, Content::Image(_)) {
+                self.waiting = Some(save);
+            } else {
+                self.given.push_back((save.index, false));
+                give(Order::Save(group, save));
+            }
+        }
+        let Saves { given, waiting } = self;
+        if let Some(save) = waiting.take_if(|_| given.iter().all(|(_, is_pulled)| !is_pulled)) {
+            given.push_back((save.index, true));
+            // A record may name each of these as soon as the thread reports an image with its index.
+            let kept = given.iter().map(|(index, _)| *index).collect();
+            give(Order::Discard { group, named: named(), kept });
+            give(Order::Save(group, save));
+        }
+    }
+
+    /// Notes that the thread has reported the oldest save. The replica must learn of it before the
+    /// next call of [`Saves::order`].
+    pub fn finished(&mut self) {
+        self.given.pop_front();
+    }
+}
 
 /// Starts the thread, which calls `wake` after each saved snapshot.
 pub fn start(images: Images<Disk>, wake: Waker) -> io::Result<Saver> {
@@ -50,6 +102,10 @@ pub fn start(images: Images<Disk>, wake: Waker) -> io::Result<Saver> {
         match order {
             Order::Save(group, save) => save_to(&images, group, save, &mut damaged).map(Some),
             Order::Retire(group, needed) => images.retire(group, needed).map(|()| None),
+            Order::Discard { group, named, kept } => {
+                let is_unused = |index| index > named && !kept.contains(&index);
+                images.remove_if(group, is_unused).map(|()| None)
+            }
             Order::Remove(file) => Disk.remove(&file).map(|()| None),
             Order::Drop(state) => {
                 drop(state);
@@ -89,4 +145,108 @@ fn save_to(
         }
     };
     Ok(Saved { group, index, image, restored })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::snapshot;
+    use std::sync::mpsc::{self, Receiver};
+    use std::time::Duration;
+    use tempfile::TempDir;
+
+    const GROUP: GroupId = GroupId(0);
+
+    /// A running thread, and the saves of one replica.
+    struct Fixture {
+        dir: TempDir,
+        saver: Saver,
+        woken: Receiver<()>,
+        saves: Saves,
+    }
+
+    impl Fixture {
+        fn new() -> Fixture {
+            let (dir, (wake, woken)) = (tempfile::tempdir().expect("a directory"), mpsc::channel());
+            let saver = start(Images::new(Disk, dir.path()), Box::new(move || _ = wake.send(())));
+            Fixture { dir, saver: saver.expect("a thread"), woken, saves: Saves::default() }
+        }
+
+        fn order(&mut self, saves: impl IntoIterator<Item = Save<Store>>, named: u64) {
+            let give = |order| self.saver.give(order);
+            self.saves.order(GROUP, saves.into_iter(), || Index(named), give);
+        }
+
+        /// Waits for the next save, and returns its index.
+        fn saved(&mut self) -> u64 {
+            self.woken.recv_timeout(Duration::from_secs(60)).expect("a save ends");
+            self.saves.finished();
+            self.saver.result().expect("a sound disk").expect("a result").index.0
+        }
+
+        #[track_caller]
+        fn assert_files(&self, indexes: &[u64]) {
+            let mut files = Disk.list(self.dir.path()).expect("it is ours");
+            files.sort();
+            let names = indexes.iter().map(|index| snapshot::name(GROUP, Index(*index)));
+            assert_eq!(files, names.collect::<Vec<_>>());
+        }
+    }
+
+    fn state() -> State<Store> {
+        State { roster: None, machine: Store::default() }
+    }
+
+    fn taken(index: u64) -> Save<Store> {
+        Save { index: Index(index), content: Content::State(state()) }
+    }
+
+    fn pulled(index: u64) -> Save<Store> {
+        let mut pieces = Vec::new();
+        state().encode(&mut |piece| pieces.push(piece.into()));
+        Save { index: Index(index), content: Content::Image(pieces) }
+    }
+
+    #[test]
+    fn failed_attempts_to_catch_up_leave_one_image() {
+        let mut node = Fixture::new();
+        node.order([taken(5)], 0);
+        assert_eq!(node.saved(), 5);
+        for index in [20, 40, 30, 60, 60, 80] {
+            node.order([pulled(index)], 5);
+            assert_eq!(node.saved(), index);
+            node.assert_files(&[5, index]);
+        }
+    }
+
+    #[test]
+    fn damaged_image_leaves_no_file() {
+        let mut node = Fixture::new();
+        node.order([Save { index: Index(9), content: Content::Image(vec![[9].into()]) }], 0);
+        assert_eq!(node.saved(), 9);
+        node.assert_files(&[]);
+    }
+
+    #[test]
+    fn images_that_a_record_may_name_stay() {
+        let mut node = Fixture::new();
+        node.order([taken(5), pulled(20)], 0);
+        assert_eq!([node.saved(), node.saved()], [5, 20]);
+        node.assert_files(&[5, 20]);
+        // The record that names 20 is not durable yet, so a crash would need 5.
+        node.order([pulled(40)], 20);
+        assert_eq!(node.saved(), 40);
+        node.assert_files(&[5, 20, 40]);
+    }
+
+    #[test]
+    fn slow_disk_gets_only_the_last_of_the_images_that_were_pulled_meanwhile() {
+        let mut node = Fixture::new();
+        [20, 40, 60].into_iter().for_each(|index| node.order([pulled(index)], 0));
+        assert_eq!(node.saved(), 20);
+        node.assert_files(&[20]);
+        node.order([], 0);
+        assert_eq!(node.saved(), 60);
+        node.assert_files(&[60]);
+    }
 }

@@ -67,6 +67,11 @@ pub fn open(
         let durable = groups.remove(&config.group);
         replicas.push(start(config, durable, &dir, &images, &mut wal)?);
     }
+    // Only now, because a log that was refused may have lost the record that names an image.
+    for (replica, ..) in &replicas {
+        let named = replica.status().snapshot;
+        images.remove_if(replica.config().group, |index| index != named).map_err(disk)?;
+    }
     // Before anything is sent, because a boot number that is not durable could be used twice.
     let number = wal.write().map_err(disk)?;
     assert!(wal.durable().map_err(disk)? >= number, "there is no background thread yet");
