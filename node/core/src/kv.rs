@@ -42,10 +42,11 @@ pub struct Store {
     sessions: Sessions,
 }
 
-/// Invariant: `digest` is the digest of `pairs`.
+/// Invariant: `digest` is the digest of `pairs`, and `size_bytes` their size in an image.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 struct Map {
     digest: Digest,
+    size_bytes: u64,
     pairs: OrdMap<Arc<[u8]>, Arc<[u8]>>,
 }
 
@@ -71,6 +72,13 @@ impl Store {
                 break;
             }
         }
+    }
+
+    /// The size of an image of this state. Takes time for each session, but not for each key.
+    #[doc(hidden)]
+    pub fn image_bytes(&self) -> u64 {
+        // The version, the number of pairs, and the digest.
+        1 + 8 + 8 + self.map.size_bytes + self.sessions.image_bytes()
     }
 
     /// The number of open sessions.
@@ -191,14 +199,17 @@ impl Map {
     fn delete(&mut self, key: &[u8]) -> Reply {
         if let Some(value) = self.pairs.remove(key) {
             self.digest.remove(fingerprint_of_pair(key, &value));
+            self.size_bytes -= pair_bytes(key, &value);
         }
         Reply::Deleted
     }
 
     fn set(&mut self, key: &[u8], value: Arc<[u8]>) {
         self.digest.add(fingerprint_of_pair(key, &value));
+        self.size_bytes += pair_bytes(key, &value);
         if let Some(current) = self.pairs.get_mut(key) {
             self.digest.remove(fingerprint_of_pair(key, current));
+            self.size_bytes -= pair_bytes(key, current);
             *current = value;
         } else {
             self.pairs.insert(key.into(), value);
@@ -233,6 +244,11 @@ impl Map {
 
 fn fingerprint_of_pair(key: &[u8], value: &[u8]) -> Fingerprint {
     Fingerprint::of(Kind::Pair).bytes(key).bytes(value)
+}
+
+/// The size of a pair in an image, with its two lengths.
+fn pair_bytes(key: &[u8], value: &[u8]) -> u64 {
+    (4 + key.len() + 4 + value.len()) as u64
 }
 
 #[cfg(test)]
@@ -437,6 +453,15 @@ mod tests {
         let small = Store::with_limits(Limits { sessions_max: 3, results_max: 4 });
         assert_ne!(small.digest(), Store::default().digest());
         assert_eq!(Store::decode(&image(&small), LATE).unwrap(), small);
+    }
+
+    #[test]
+    fn size_of_an_image_is_known_without_encoding_it() {
+        let mut random = Random::seeded();
+        for commands in 0..200 {
+            let store = random_store(&mut random, commands);
+            assert_eq!(store.image_bytes(), image(&store).len() as u64);
+        }
     }
 
     #[test]

@@ -136,6 +136,12 @@ impl Sessions {
         self.digest
     }
 
+    /// The number of bytes that `encode` appends.
+    pub(crate) fn image_bytes(&self) -> u64 {
+        let results: usize = self.live.values().map(|session| session.results.len()).sum();
+        (3 * 4 + self.live.len() * (3 * 8 + 4) + results * (8 + 1)) as u64
+    }
+
     /// Appends the limits, the number of sessions, and each session in order of its id.
     pub(crate) fn encode(&self, image: &mut Vec<u8>) {
         image.extend_from_slice(&self.limits.sessions_max.to_le_bytes());

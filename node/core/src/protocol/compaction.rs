@@ -62,6 +62,11 @@ impl Snapshots {
         self.newest.as_ref().map_or(Index::ZERO, |snapshot| snapshot.index)
     }
 
+    /// The size of the newest durable snapshot.
+    pub fn image_bytes(&self) -> u64 {
+        self.newest.as_ref().map_or(0, |snapshot| snapshot.image.size_bytes() as u64)
+    }
+
     /// Whether the snapshot at `index` can be sent.
     pub fn holds(&self, index: Index) -> bool {
         [&self.pinned, &self.newest].into_iter().flatten().any(|snapshot| snapshot.index == index)

@@ -34,6 +34,7 @@ mod durable;
 mod election;
 mod entries;
 mod failure_detector;
+mod footprint;
 mod handover;
 mod heartbeat;
 mod interface;
@@ -47,6 +48,8 @@ mod sequence_paxos;
 pub use ballot::{Ballot, DiskId, GroupId, Index, Member, Members, NodeId, NodeSet, Round};
 pub use durable::{Contradiction, Durable, Record, Summary};
 pub use entries::{Batch, Entries, Malformed};
+#[doc(hidden)]
+pub use footprint::Footprint;
 pub use interface::{
     Answer, Body, Config, Content, Image, ImageBytes, Input, Outcome, Output, Request, Save, State,
     StateMachine, Suspicion, Synced, Timer, Unsynced, Write,

@@ -1,0 +1,62 @@
+//! What a replica keeps on its disk, and how a driver reduces that between regular snapshots.
+//!
+//! Regular snapshots follow the writes: see `compaction.rs`. After the last write, the snapshot and the
+//! log would keep deleted values forever. The core has no clock to notice that, so the driver decides.
+//! Both methods do what [`Replica::step`] would do with other limits, and are legal between any steps.
+
+use super::Replica;
+use super::interface::{Config, Output, StateMachine};
+use super::sequence_paxos::Role;
+
+/// The sizes of what a replica keeps for its applied entries.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Footprint {
+    /// The newest snapshot.
+    pub image_bytes: u64,
+    /// The entries in the log that this snapshot covers.
+    pub covered_bytes: u64,
+    /// The applied entries after this snapshot.
+    pub uncovered_bytes: u64,
+}
+
+impl<M: StateMachine> Replica<M> {
+    /// The sizes of the snapshot and of the applied entries.
+    #[doc(hidden)]
+    pub fn footprint(&self) -> Footprint {
+        let log = &self.acceptor.log;
+        let [first, snapshot, applied] =
+            [log.first(), self.snapshots.index(), self.applied].map(|at| log.position_bytes(at));
+        Footprint {
+            image_bytes: self.snapshots.image_bytes(),
+            covered_bytes: snapshot - first,
+            uncovered_bytes: applied - snapshot,
+        }
+    }
+
+    /// Takes a snapshot now, unless the newest one is current, one is being saved, or the replica is in
+    /// recovery. Returns whether it took one.
+    #[doc(hidden)]
+    pub fn take_snapshot(&mut self, out: &mut Output<M>) -> bool {
+        let is_free = !matches!(self.role, Role::Recover) && !self.snapshots.is_saving();
+        let takes = is_free && self.applied > self.snapshots.index();
+        if takes {
+            self.snapshots.take(self.applied, &self.state, out);
+        }
+        takes
+    }
+
+    /// Removes the covered entries that [`Config::keep`] has kept, but not those that a peer needs after
+    /// the snapshot that it pulls. Returns whether it removed any.
+    #[doc(hidden)]
+    pub fn trim_covered(&mut self, out: &mut Output<M>) -> bool {
+        let (config, log) = (Config { keep: 0, ..self.config.clone() }, &self.acceptor.log);
+        let first = self.snapshots.needed_from(&config, log, self.election.round().number);
+        let trims = !matches!(self.role, Role::Recover) && first > log.first();
+        if trims {
+            self.acceptor.trim(self.snapshots.index(), first, out);
+            self.acceptor.seal_write(out);
+        }
+        trims
+    }
+}
