@@ -26,7 +26,8 @@
 //!
 //! **Removal.** A trim writes a *checkpoint*. After it, only those earlier records of the group are
 //! needed that contain entries still in its log: see `group.rs`. Segments without needed records
-//! are removed; `Segments::roll` explains when, and why a crash is harmless.
+//! are removed; `Segments::roll` explains when, and why a crash is harmless. `shrink.rs` removes
+//! them from a log that gets few writes.
 
 pub mod format;
 mod group;
@@ -34,6 +35,7 @@ mod options;
 mod refused;
 mod replay;
 mod segments;
+mod shrink;
 mod syncs;
 mod thread;
 
@@ -90,6 +92,8 @@ pub struct Wal<S: Storage = Disk> {
     /// The needed entries of the segments up to this one are being copied to the end of the log, so
     /// that these segments can be removed.
     vacated: u64,
+    /// The last segment that [`Wal::shrink`] replaces, or has replaced.
+    replaced: u64,
     /// Snapshots that are named by records that may not be durable yet: number of the write, group,
     /// index.
     snapshots: VecDeque<(u64, GroupId, Index)>,
@@ -115,6 +119,7 @@ impl<S: Storage> Wal<S> {
             progress,
             tidied: progress.segment,
             vacated: 0,
+            replaced: 0,
             snapshots: VecDeque::new(),
             oldest_file: progress.oldest,
             dir: dir.to_owned(),
@@ -219,7 +224,8 @@ impl<S: Storage> Wal<S> {
     /// end. Each batch includes a limited part of the copy, so that no write takes long.
     fn tidy(&mut self) {
         let Progress { segment, size_bytes, .. } = self.progress;
-        if std::mem::replace(&mut self.tidied, segment) != segment {
+        // A log that shrinks would count its old segments, and copy its entries a second time.
+        if std::mem::replace(&mut self.tidied, segment) != segment && !self.is_shrinking() {
             let groups = self.groups.values();
             let live: u64 = groups.clone().map(|group| group.durable.log().size_bytes()).sum();
             let oldest = groups.map(|group| group.needed).min().unwrap_or(segment);

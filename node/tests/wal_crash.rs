@@ -64,14 +64,25 @@ fn position(history: &[States], found: &States) -> Option<usize> {
 
 #[test]
 fn durable_records_survive_any_failed_operation_and_any_crash() {
+    fail_and_crash_everywhere(40, false);
+}
+
+#[test]
+fn durable_records_survive_any_failed_operation_and_any_crash_while_the_log_shrinks() {
+    fail_and_crash_everywhere(20, true);
+}
+
+/// Lets each operation of a workload of `batches` fail in turn, crashes, and checks what is left.
+fn fail_and_crash_everywhere(batches: usize, shrinks: bool) {
     let seed = seed();
     let (mut runs, mut rolled, mut torn, mut kept) = (0, 0, 0, 0);
     let mut life = |at: u64, fault: Fault, crash: Crash| {
         let disk = TestDisk::default();
         disk.fail(at, fault);
         let mut workload = Workload::new(&disk, seed);
+        workload.shrinks = shrinks;
         if let Ok((mut opened, images)) = start(&disk, SMALL) {
-            let failed = workload.run(&mut opened.wal, &images, 40).is_err();
+            let failed = workload.run(&mut opened.wal, &images, batches).is_err();
             if !failed {
                 assert!(!disk.struck(), "an error was ignored");
                 return false;
@@ -155,6 +166,30 @@ fn idle_groups_do_not_prevent_the_removal_of_old_segments() {
         workload.states()[&GroupId(1)].accepted().1 > Index::ZERO,
         "idle groups keep their state"
     );
+}
+
+#[test]
+fn log_without_writes_shrinks_to_its_entries_and_then_rests() {
+    for options in [SMALL, LARGE, Options { sync: SyncMode::Os, ..LARGE }] {
+        let (disk, workload) = written(options, 300, true);
+        let (Opened { mut wal, .. }, _) = start(&disk, options).expect("a sound disk");
+        let before = segments(&disk);
+        wal.shrink();
+        (0..10).for_each(|_| wal.continue_shrinking().expect("a sound disk"));
+        assert!(!wal.is_shrinking());
+        while let Some(file) = wal.superseded().expect("a sound disk") {
+            disk.remove(&file).expect("it is there");
+        }
+        assert!(segments(&disk).iter().all(|number| !before.contains(number)));
+        // Two headers, some marks, and for each group a checkpoint and the frame of a copy.
+        let size = wal.size();
+        assert!(size.size_bytes < wal.live_bytes() + 800, "{size:?}, {}", wal.live_bytes());
+        wal.continue_shrinking().expect("a sound disk");
+        assert_eq!(wal.size(), size);
+        wal.close().expect("a sound disk");
+        let (found, _) = start(&disk.after(Crash::Nothing), options).expect("a sound disk");
+        assert_eq!(&found.groups, workload.states());
+    }
 }
 
 #[test]

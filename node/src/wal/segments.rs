@@ -97,12 +97,18 @@ impl<S: Storage> Segments<S> {
     }
 
     /// Writes a batch, whose first `MARK_BYTES` are space for a mark, and makes it durable.
-    /// `oldest`: the oldest segment that is still needed after this batch.
+    /// `oldest`: the oldest segment that is still needed after this batch. `rolls`: whether to start a
+    /// new segment even if there is room for the batch.
     /// Returns how long the sync took, if there was one.
-    pub fn commit(&mut self, batch: &mut Vec<u8>, oldest: u64) -> io::Result<Option<Duration>> {
+    pub fn commit(
+        &mut self,
+        batch: &mut Vec<u8>,
+        oldest: u64,
+        rolls: bool,
+    ) -> io::Result<Option<Duration>> {
         assert!(batch.len() >= MARK_BYTES, "a batch starts with space for its mark");
         let empty = self.offset == HEADER_BYTES as u64;
-        if !empty && self.offset + batch.len() as u64 > self.options.segment_bytes {
+        if !empty && (rolls || self.offset + batch.len() as u64 > self.options.segment_bytes) {
             self.roll()?;
         }
         // The mark is encoded at the end of the buffer and then moved to its start.

@@ -48,6 +48,8 @@ struct State {
     number: u64,
     /// The oldest segment needed once `pending` is durable.
     oldest: u64,
+    /// Whether the next batch starts a new segment, even if there is room for it.
+    rolls: bool,
     progress: Progress,
     syncs: Syncs,
     /// The error after which nothing more is written. After a failed write it is unknown what reached
@@ -61,7 +63,8 @@ impl<S: Storage> Writer<S> {
     pub fn here(segments: Segments<S>) -> Writer<S> {
         let progress = segments.progress(0);
         let (pending, number, oldest, syncs) = (Vec::new(), 0, 0, Syncs::default());
-        let state = State { pending, number, oldest, progress, syncs, failure: None, stop: false };
+        let (rolls, failure, stop) = (false, None, false);
+        let state = State { pending, number, oldest, rolls, progress, syncs, failure, stop };
         let shared = Arc::new(Shared { state: Mutex::new(state), wake: Condvar::new() });
         Writer { shared, here: Some(Committer { segments, batch: Vec::new() }), thread: None }
     }
@@ -97,6 +100,11 @@ impl<S: Storage> Writer<S> {
             }
             None => Ok(()),
         }
+    }
+
+    /// Lets the next batch start a new segment.
+    pub fn request_roll(&mut self) {
+        self.shared.lock().rolls = true;
     }
 
     /// Returns the progress of the log, or the first failure, which is permanent.
@@ -147,9 +155,9 @@ impl<S: Storage> Committer<S> {
     /// Waits for the next batch and writes it. Returns whether another one may follow.
     fn write_next(&mut self, shared: &Shared) -> bool {
         let Committer { segments, batch } = self;
-        let Some((number, oldest)) = shared.next(batch) else { return false };
+        let Some((number, oldest, rolls)) = shared.next(batch) else { return false };
         let (started, bytes) = (Instant::now(), batch.len());
-        let committed = segments.commit(batch, oldest);
+        let committed = segments.commit(batch, oldest, rolls);
         if started.elapsed() > SLOW {
             debug!(bytes, took = ?started.elapsed(), "slow write to the log");
         }
@@ -182,16 +190,17 @@ impl Shared {
         Ok(state)
     }
 
-    /// Waits for the next batch and moves it to `batch`. Returns its number and the oldest segment
-    /// needed after it; none after the last batch.
-    fn next(&self, batch: &mut Vec<u8>) -> Option<(u64, u64)> {
+    /// Waits for the next batch and moves it to `batch`. Returns its number, the oldest segment
+    /// needed after it, and whether it starts a new segment; none after the last batch.
+    fn next(&self, batch: &mut Vec<u8>) -> Option<(u64, u64, bool)> {
         let state = self.lock();
         let mut state = self
             .wake
             .wait_while(state, |state| state.pending.is_empty() && !state.stop)
             .unwrap_or_else(PoisonError::into_inner);
         std::mem::swap(batch, &mut state.pending);
-        (!batch.is_empty()).then_some((state.number, state.oldest))
+        let rolls = std::mem::take(&mut state.rolls);
+        (!batch.is_empty()).then_some((state.number, state.oldest, rolls))
     }
 }
 

@@ -34,6 +34,8 @@ pub struct Workload {
     pub durable: usize,
     /// Groups from this number on are idle after their first records.
     pub idle_from: u32,
+    /// Whether the log starts to shrink again and again, while the groups write.
+    pub shrinks: bool,
 }
 
 /// Opens a log as a starting node does.
@@ -66,7 +68,7 @@ pub fn image(group: GroupId, index: Index) -> Vec<u8> {
 impl Workload {
     pub fn new(disk: &TestDisk, seed: u64) -> Workload {
         let (random, history) = (Rng::with_seed(seed), vec![States::new()]);
-        Workload { random, disk: disk.clone(), history, durable: 0, idle_from: 2 }
+        Workload { random, disk: disk.clone(), history, durable: 0, idle_from: 2, shrinks: false }
     }
 
     pub fn states(&self) -> &States {
@@ -104,6 +106,10 @@ impl Workload {
             let written = wal.write()?;
             assert_eq!(wal.durable()?, written, "there is no background thread");
             self.durable = self.history.len() - 1;
+            if self.shrinks {
+                wal.shrink();
+                wal.continue_shrinking()?;
+            }
             while let Some((group, index)) = wal.snapshot_named()? {
                 images.retire(group, index)?;
             }
