@@ -28,6 +28,7 @@ mod recorder;
 mod salvage;
 mod saver;
 mod service;
+mod space;
 mod startup;
 mod status;
 mod timers;

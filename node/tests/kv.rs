@@ -8,6 +8,8 @@ mod console;
 mod health;
 #[path = "kv/values.rs"]
 mod values;
+#[path = "kv/space.rs"]
+mod space;
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::UdpSocket;

@@ -1,6 +1,7 @@
 //! The replicas of this node, their timers, and the disk they share.
 
 use super::saver::{Order, Saved, Saver, Saves};
+use super::space::{Space, Usage};
 use super::timers::Timers;
 use crate::kv::{Reply, Store};
 use crate::protocol::{
@@ -27,6 +28,7 @@ pub struct Groups {
     timers: Timers,
     wal: Wal,
     saver: Saver,
+    space: Space,
     /// Whether snapshots must be saved without pauses, because the logs are filling up.
     is_urgent: Arc<AtomicBool>,
     /// Writes that were appended to the log but not handed to the disk, with the positions of their
@@ -104,6 +106,7 @@ impl Groups {
             timers,
             wal,
             saver,
+            space: Space::new(Instant::now()),
             is_urgent,
             appended: Vec::new(),
             unsynced: VecDeque::new(),
@@ -282,6 +285,10 @@ impl Groups {
             self.step(at, Input::SnapshotSaved { index, image });
         }
         self.settle();
+        if self.space.is_due(self.now, self.wal.size().size_bytes) {
+            self.free_space();
+        }
+        self.wal.continue_shrinking()?;
         // Without a background thread, a write is durable when it returns, and the messages that
         // depend on it are sent in this turn. The loop ends because a replica does not write
         // forever in response to its own writes.
@@ -294,6 +301,30 @@ impl Groups {
         }
         self.is_urgent.store(self.is_crowded(), Ordering::Relaxed);
         Ok(())
+    }
+
+    /// Takes the next steps that free the space of old values: see [`Space`].
+    fn free_space(&mut self) {
+        let usage = |Group { replica, .. }: &Group| Usage {
+            stored: replica.footprint(),
+            live_bytes: replica.machine().image_bytes(),
+        };
+        let usages: Vec<Usage> = self.groups.iter().map(usage).collect();
+        let mut has_acted = false;
+        for at in self.space.to_trim(&usages) {
+            let Group { replica, output, .. } = &mut self.groups[at];
+            has_acted |= replica.trim_covered(output);
+            self.touch(at);
+        }
+        for at in self.space.to_snapshot(&usages) {
+            let Group { replica, output, .. } = &mut self.groups[at];
+            has_acted |= replica.take_snapshot(output);
+            self.touch(at);
+        }
+        // Last, so that it does not copy entries that are about to be trimmed.
+        if !has_acted && self.space.should_shrink(self.wal.live_bytes()) {
+            self.wal.shrink();
+        }
     }
 
     /// Whether the average group has filled half of its log, which only a snapshot can trim. A full log

@@ -1,0 +1,152 @@
+//! Decides when to free the disk space of deleted and overwritten values.
+//!
+//! ```text
+//!   old values are in       and go when
+//!   the snapshot, the log   the replica takes a snapshot ...
+//!   the log                 ... and trims the entries that it covers
+//!   the segment files       the shared log shrinks
+//! ```
+//! Writes cause all of that regularly. So a busy node only replaces a snapshot that is much larger than
+//! its state, and leaves the log to the followers that may need it. A quiet node takes each step that is
+//! worth its cost. After a step nothing is left to gain from it, so an idle node stops writing.
+
+use crate::protocol::Footprint;
+use std::time::{Duration, Instant};
+
+/// The time between two checks.
+const INTERVAL: Duration = Duration::from_secs(1);
+/// A node is quiet after this many checks in a row without much writing. A failover is shorter.
+const QUIET_CHECKS: u32 = 3;
+/// The most bytes by which the log of a quiet node changes between two checks. With more, regular
+/// snapshots and new segments follow within minutes.
+const QUIET_BYTES_MAX: u64 = 64 << 10;
+/// The least gain of a step, for all groups together.
+const GAIN_BYTES_MIN: u64 = 2 << 20;
+
+/// The schedule of the checks, and what they have seen of the load.
+pub struct Space {
+    checked: Instant,
+    log_bytes: u64,
+    quiet_checks: u32,
+}
+
+/// What a group keeps on the disk, and what it needs.
+#[derive(Clone, Copy)]
+pub struct Usage {
+    pub stored: Footprint,
+    /// The size of an image of the present state.
+    pub live_bytes: u64,
+}
+
+impl Space {
+    pub fn new(now: Instant) -> Space {
+        Space { checked: now, log_bytes: 0, quiet_checks: 0 }
+    }
+
+    /// Whether to check now. `log_bytes`: the size of the shared log.
+    pub fn is_due(&mut self, now: Instant, log_bytes: u64) -> bool {
+        if now.duration_since(self.checked) < INTERVAL {
+            return false;
+        }
+        let is_quiet = log_bytes.abs_diff(self.log_bytes) <= QUIET_BYTES_MAX;
+        let quiet_checks = if is_quiet { QUIET_CHECKS.min(self.quiet_checks + 1) } else { 0 };
+        *self = Space { checked: now, log_bytes, quiet_checks };
+        true
+    }
+
+    /// Returns the positions of the groups that should take a snapshot.
+    pub fn to_snapshot(&self, groups: &[Usage]) -> Vec<usize> {
+        worthwhile(groups, |Usage { stored, live_bytes }| {
+            let entries_bytes = if self.is_quiet() { stored.uncovered_bytes } else { 0 };
+            (stored.image_bytes + entries_bytes).saturating_sub(*live_bytes)
+        })
+    }
+
+    /// Returns the positions of the groups that should trim the entries that their snapshots cover.
+    pub fn to_trim(&self, groups: &[Usage]) -> Vec<usize> {
+        worthwhile(groups, |usage| if self.is_quiet() { usage.stored.covered_bytes } else { 0 })
+    }
+
+    /// Whether the shared log should shrink. `live_bytes`: the size of its needed entries.
+    pub fn should_shrink(&self, live_bytes: u64) -> bool {
+        let gain_bytes = self.log_bytes.saturating_sub(live_bytes);
+        self.is_quiet() && pays(gain_bytes, live_bytes) && gain_bytes >= GAIN_BYTES_MIN
+    }
+
+    fn is_quiet(&self) -> bool {
+        self.quiet_checks == QUIET_CHECKS
+    }
+}
+
+/// Whether a gain justifies writing `live_bytes` again. So at most two bytes are written for each byte
+/// that is freed.
+fn pays(gain_bytes: u64, live_bytes: u64) -> bool {
+    gain_bytes > live_bytes / 2
+}
+
+/// Returns the positions of the groups for which a step pays; none if they gain too little together.
+fn worthwhile(groups: &[Usage], gain_bytes: impl Fn(&Usage) -> u64) -> Vec<usize> {
+    let paying = |at: &usize| pays(gain_bytes(&groups[*at]), groups[*at].live_bytes);
+    let positions: Vec<usize> = (0..groups.len()).filter(paying).collect();
+    let total_bytes: u64 = positions.iter().map(|at| gain_bytes(&groups[*at])).sum();
+    if total_bytes >= GAIN_BYTES_MIN { positions } else { Vec::new() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const MIB: u64 = 1 << 20;
+
+    /// Returns the state after a check in each second, at which the log had these sizes.
+    fn after(log_bytes: &[u64]) -> Space {
+        let mut space = Space::new(Instant::now());
+        for size_bytes in log_bytes {
+            assert!(!space.is_due(space.checked + INTERVAL / 2, *size_bytes));
+            assert!(space.is_due(space.checked + INTERVAL, *size_bytes));
+        }
+        space
+    }
+
+    fn quiet() -> Space {
+        after(&[60 * MIB, 60 * MIB + 900, 60 * MIB + 1800, 60 * MIB + 2700])
+    }
+
+    fn usage([image_bytes, covered_bytes, uncovered_bytes, live_bytes]: [u64; 4]) -> Usage {
+        Usage { stored: Footprint { image_bytes, covered_bytes, uncovered_bytes }, live_bytes }
+    }
+
+    #[test]
+    fn overwritten_values_are_freed_only_while_the_node_is_quiet() {
+        let groups = [usage([MIB, 20 * MIB, 40 * MIB, MIB])];
+        let steps = |space: Space| {
+            (space.to_snapshot(&groups), space.to_trim(&groups), space.should_shrink(MIB))
+        };
+        assert_eq!(steps(quiet()), (vec![0], vec![0], true));
+        let busy = after(&[57 * MIB, 58 * MIB, 59 * MIB, 60 * MIB]);
+        assert_eq!(steps(busy), (vec![], vec![], false));
+        let short_pause = after(&[59 * MIB, 60 * MIB, 60 * MIB, 60 * MIB]);
+        assert_eq!(steps(short_pause), (vec![], vec![], false));
+    }
+
+    #[test]
+    fn busy_node_replaces_a_snapshot_of_deleted_keys() {
+        let groups = [usage([90 * MIB, 0, MIB, 80 * MIB]), usage([90 * MIB, 0, MIB, 10 * MIB])];
+        assert_eq!(after(&[MIB, 2 * MIB]).to_snapshot(&groups), [1]);
+    }
+
+    #[test]
+    fn large_state_is_not_written_again_for_a_small_gain() {
+        let groups = [usage([900 * MIB, 60 * MIB, 60 * MIB, 800 * MIB])];
+        assert_eq!((quiet().to_snapshot(&groups), quiet().to_trim(&groups)), (vec![], vec![]));
+        assert!(!quiet().should_shrink(50 * MIB));
+    }
+
+    #[test]
+    fn small_gains_count_together() {
+        let groups = [usage([0, MIB / 8, MIB / 8, 100]); 64];
+        assert_eq!([quiet().to_snapshot(&groups).len(), quiet().to_trim(&groups).len()], [64, 64]);
+        let few = &groups[..4];
+        assert_eq!((quiet().to_snapshot(few), quiet().to_trim(few)), (vec![], vec![]));
+    }
+}
