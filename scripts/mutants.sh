@@ -275,7 +275,7 @@ try_mutant() { # try_mutant NAME HEADER: adds one line to `rows`, and the name t
     elif [ -z "$detected" ]; then
         survivors+=("$name")
     elif [ -n "$all$checks" ] && [ "$(field Visible)" = outside ] && [[ $detected != *run:* ]] &&
-        [[ ${checks:-run} == *run* ]]; then
+        [[ ${checks:-run} == *run* && $(field Checks) == *run* ]]; then
         survivors+=("$name (visible from outside, but checker run does not detect it)")
     fi
     line=$(printf '%-32s %-40s %5d  %s' "$name" "${detected:-SURVIVES}" $((SECONDS - started)) "$first")
