@@ -23,6 +23,7 @@
 //! drop, duplicate, hold ..     the same for losing, repeating, and holding back until `release`
 //! raise 9 n1->n2 prepare       damages a prepare in transit: its ballot gets round 9
 //! damage n1->n2 snapshot-piece changes the bytes of a piece in transit
+//! damage n1->n2 accept-sync    moves the adopted ballot of an offer in transit to roster 0
 //! cut n1 n2, cut n1->n2        cuts a link in both directions, or in one
 //! isolate n1                   cuts all links of n1
 //! heal                         restores all links

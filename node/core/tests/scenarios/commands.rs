@@ -250,10 +250,15 @@ impl Cluster {
             ["damage", pattern @ ..] => {
                 for position in self.named(pattern)? {
                     let message = &mut self.network.flying[position].envelope.message;
-                    let Message::SnapshotPiece { bytes, .. } = message else {
-                        return Err("only a snapshot-piece can be damaged".into());
-                    };
-                    *bytes = bytes.iter().map(|byte| !byte).collect();
+                    match message {
+                        Message::SnapshotPiece { bytes, .. } => {
+                            *bytes = bytes.iter().map(|byte| !byte).collect();
+                        }
+                        Message::AcceptSync { adopted_ballot, .. } => {
+                            adopted_ballot.round = adopted_ballot.leadership().into();
+                        }
+                        _ => return Err("damage a snapshot-piece or an accept-sync".into()),
+                    }
                 }
                 Ok(())
             }
