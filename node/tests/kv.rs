@@ -6,10 +6,10 @@ mod backups;
 mod console;
 #[path = "kv/health.rs"]
 mod health;
-#[path = "kv/values.rs"]
-mod values;
 #[path = "kv/space.rs"]
 mod space;
+#[path = "kv/values.rs"]
+mod values;
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::UdpSocket;
