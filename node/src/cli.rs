@@ -58,6 +58,31 @@ pub enum NodePlan {
     Run(Member, Run),
 }
 
+/// A command of `quorate-node`, including those that [`NodePlan`] cannot express, because programs
+/// match all its variants.
+#[doc(hidden)]
+#[derive(Debug, Subcommand)]
+pub enum NodeCommand {
+    #[command(flatten)]
+    Plan(NodePlan),
+    /// Write client.secret, for hosts that must not have cluster.secret
+    ///
+    /// Derives the secret of the clients from that of the nodes, and prints the path of the file. An
+    /// existing file is never overwritten.
+    #[command(after_help = manual::CLIENT_SECRET)]
+    ClientSecret {
+        /// The cluster file
+        #[arg(long, value_name = "FILE")]
+        cluster: PathBuf,
+        /// The file to write [default: client.secret beside cluster.secret]
+        #[arg(long, value_name = "FILE")]
+        to: Option<PathBuf>,
+    },
+    /// Run a node, and warn that it writes no trace to this file.
+    #[command(skip)]
+    RunWithTrace(Member, Run, PathBuf),
+}
+
 /// The data directories to save, and the backup to write.
 #[derive(Clone, PartialEq, Eq, Debug, Args)]
 pub struct Salvage {
@@ -355,10 +380,28 @@ impl fmt::Display for Stop {
 
 /// Parses the command line of `quorate-node`, including the program's name.
 pub fn node(arguments: impl IntoIterator<Item = OsString>) -> Result<NodePlan, Stop> {
-    let NodeLine { member, run, command } = NodeLine::try_parse_from(arguments)?;
+    match node_command_line(arguments)? {
+        NodeCommand::Plan(plan) => Ok(plan),
+        NodeCommand::RunWithTrace(member, run, _) => Ok(NodePlan::Run(member, run)),
+        NodeCommand::ClientSecret { .. } => {
+            let why = "only the program quorate-node has the command client-secret";
+            Err(clap::Error::raw(ErrorKind::InvalidSubcommand, why).into())
+        }
+    }
+}
+
+/// As [`node`], with all commands.
+#[doc(hidden)]
+pub fn node_command_line(
+    arguments: impl IntoIterator<Item = OsString>,
+) -> Result<NodeCommand, Stop> {
+    let NodeLine { member, run, trace, command } = NodeLine::try_parse_from(arguments)?;
     Ok(command.unwrap_or_else(|| {
         let member = member.expect("without a command, clap requires these flags");
-        NodePlan::Run(member, run)
+        match trace {
+            Some(file) => NodeCommand::RunWithTrace(member, run, file),
+            None => NodeCommand::Plan(NodePlan::Run(member, run)),
+        }
     }))
 }
 
@@ -382,8 +425,11 @@ struct NodeLine {
     member: Option<Member>,
     #[command(flatten)]
     run: Run,
+    /// Has no effect; scripts for d4d5065 pass it.
+    #[arg(long, value_name = "FILE", hide = true)]
+    trace: Option<PathBuf>,
     #[command(subcommand)]
-    command: Option<NodePlan>,
+    command: Option<NodeCommand>,
 }
 
 /// Returns a count with its noun, as in `1 key` and `2 entries`. `noun`: in the singular; its plural must

@@ -13,7 +13,8 @@
 //! ```
 //!
 //! Only `cluster` and `nodes` are required, and `secret_file` unless all addresses are loopback.
-//! `secret_file` is the secret of the nodes; clients read `client.secret` in the same directory.
+//! `secret_file` is the secret of the nodes; clients read `client.secret` in the same directory, or
+//! derive it from the secret of the nodes if that file is missing.
 //! Every error is one line: the file, the field, the mistake and what to do. An unknown field is an
 //! error, so that a misspelt limit does not go unnoticed.
 //!
@@ -26,9 +27,12 @@ mod fields;
 mod files;
 mod limits;
 mod secret;
+mod text;
 
 pub use cluster::{Cluster, GROUPS_MAX, ID_MAX, NODES_MAX, Node};
 pub use error::Error;
+#[doc(hidden)]
+pub use files::write_client_secret;
 pub use files::{CLIENT_SECRET_FILE, CLUSTER_FILE, Init, SECRET_FILE, init};
 pub use limits::{Limits, Timing};
 pub use secret::Secret;

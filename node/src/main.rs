@@ -1,10 +1,11 @@
 //! The program `quorate-node`.
 
-use node::cli::{self, BAD_ARGUMENTS, Member, NodePlan, Run, Salvage};
+use node::cli::{self, BAD_ARGUMENTS, Member, NodeCommand, NodePlan, Run, Salvage};
 use node::config;
 use node::server::{self, Salvaged, Server};
 use serde_json::json;
 use std::io::{self, Write};
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use tracing::level_filters::LevelFilter;
 
@@ -12,17 +13,23 @@ use tracing::level_filters::LevelFilter;
 // exit code must stay. So this file uses `writeln`; `println` and `eprintln` would panic.
 
 fn main() -> ExitCode {
-    match cli::node(std::env::args_os()) {
+    match cli::node_command_line(std::env::args_os()) {
         Err(stop) => stop.report(),
-        Ok(NodePlan::Init(plan)) => init(&plan),
-        Ok(NodePlan::Format { member, join }) => format(&member, join),
-        Ok(NodePlan::Salvage(plan)) => salvage(&plan),
-        Ok(NodePlan::Run(member, plan)) => run(&member, &plan),
+        Ok(NodeCommand::Plan(plan)) => match plan {
+            NodePlan::Init(plan) => report_file(config::init(&plan)),
+            NodePlan::Format { member, join } => format(&member, join),
+            NodePlan::Salvage(plan) => salvage(&plan),
+            NodePlan::Run(member, plan) => run(&member, &plan, None),
+        },
+        Ok(NodeCommand::ClientSecret { cluster, to }) => {
+            report_file(config::write_client_secret(&cluster, to.as_deref()))
+        }
+        Ok(NodeCommand::RunWithTrace(member, plan, file)) => run(&member, &plan, Some(&file)),
     }
 }
 
-fn init(plan: &config::Init) -> ExitCode {
-    match config::init(plan) {
+fn report_file(written: Result<PathBuf, config::Error>) -> ExitCode {
+    match written {
         Ok(file) => {
             let _ = writeln!(io::stdout(), "{}", file.display());
             ExitCode::SUCCESS
@@ -82,9 +89,13 @@ fn salvage(plan: &Salvage) -> ExitCode {
     result.map_or_else(|(_, code)| ExitCode::from(code), |_| ExitCode::SUCCESS)
 }
 
-fn run(member: &Member, plan: &Run) -> ExitCode {
+fn run(member: &Member, plan: &Run, trace: Option<&Path>) -> ExitCode {
     // Dropped last, so that the reason for a failure still reaches the log.
     let _log = server::start_logging(plan);
+    if let Some(file) = trace {
+        let file = file.display();
+        tracing::warn!("--trace writes nothing to {file}; to log each message, use --log trace");
+    }
     match Server::open(member, plan).and_then(Server::run) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {

@@ -153,3 +153,26 @@ fn missing_cluster_file_is_named() {
         )
     );
 }
+
+#[test]
+fn files_are_read_in_every_encoding_of_windows() {
+    let file = init(&three_nodes(dir("encodings"))).expect("valid");
+    let load = || {
+        let loaded = [Cluster::load_for_node(&file), Cluster::load(&file)];
+        let loaded = loaded.map(|loaded| loaded.unwrap_or_else(|error| panic!("{error}")));
+        loaded.map(|(cluster, secret)| (cluster, *secret.expect("it has one").bytes()))
+    };
+    let expected = load();
+    for name in ["cluster.json", "cluster.secret", "client.secret"] {
+        let path = file.with_file_name(name);
+        let text = fs::read_to_string(&path).expect("text").replace('\n', "\r\n");
+        for text in [format!("\u{feff}{text}"), text] {
+            let little = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
+            let big = text.encode_utf16().flat_map(u16::to_be_bytes).collect();
+            for bytes in [little, big, text.into_bytes()] {
+                fs::write(&path, &bytes).expect("own file");
+                assert_eq!(load(), expected, "{name}: {:?}", &bytes[..4]);
+            }
+        }
+    }
+}

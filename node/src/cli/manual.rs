@@ -73,6 +73,14 @@ Exit codes:
        typed
   254  bad arguments";
 
+pub(super) const CLIENT_SECRET: &str = "\
+Examples:
+  quorate-node client-secret --cluster c/cluster.json
+
+Exit codes:
+  0    the file holds the secret of the clients
+  254  bad arguments, a bad cluster file, or the file could not be created";
+
 pub(super) const INIT: &str = "\
 Examples:
   quorate-node init --nodes 3 --dir c

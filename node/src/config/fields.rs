@@ -78,7 +78,8 @@ impl<'de, T: Deserialize<'de>> Deserialize<'de> for Object<T> {
 impl Cluster {
     /// Parses a cluster file. `file`: its path, for messages and to find the secret beside it.
     pub fn parse(file: &Path, text: &[u8]) -> Result<Cluster, Error> {
-        let mut json = serde_json::Deserializer::from_slice(text);
+        let text = super::text::utf8(text);
+        let mut json = serde_json::Deserializer::from_slice(&text);
         let written = serde_path_to_error::deserialize(&mut json)
             .map_err(|error| (error.path().to_string(), error.into_inner()))
             .and_then(|written| match json.end() {

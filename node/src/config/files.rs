@@ -1,7 +1,7 @@
 //! The files of a cluster: creates them on this machine, and reads them.
 
 use std::fmt::Write as _;
-use std::fs::{self, OpenOptions};
+use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write as _};
 use std::net::{Ipv4Addr, UdpSocket};
 use std::os::unix::fs::OpenOptionsExt;
@@ -31,7 +31,7 @@ pub struct Init {
     #[arg(long, value_name = "DIR")]
     pub dir: PathBuf,
     /// The number of groups that the keys are divided among
-    #[arg(long = "groups", value_name = "N", default_value_t = 1)]
+    #[arg(long = "groups", alias = "partitions", value_name = "N", default_value_t = 1)]
     #[arg(value_parser = value_parser!(u32).range(1..=GROUPS_MAX.into()))]
     pub group_count: u32,
     /// The number of replicas of each group [default: all nodes for one group, otherwise 3]
@@ -49,11 +49,18 @@ pub struct Init {
 }
 
 impl Cluster {
-    /// Reads a cluster file for a client, and the secret of clients if the cluster has secrets.
+    /// Reads a cluster file for a client, and the secret of clients if the cluster has secrets. If
+    /// the file of that secret is missing, derives it from the secret of the nodes, if that is readable.
     pub fn load(file: &Path) -> Result<(Cluster, Option<Secret>), Error> {
         let cluster = Cluster::read(file)?;
-        let secret = cluster.secret_file.as_ref().map(|secret| {
-            Secret::read(&secret.with_file_name(CLIENT_SECRET_FILE), file, Holder::Clients)
+        let secret = cluster.secret_file.as_ref().map(|of_nodes| {
+            let of_clients = of_nodes.with_file_name(CLIENT_SECRET_FILE);
+            match of_clients.try_exists() {
+                Ok(false) if File::open(of_nodes).is_ok() => {
+                    Secret::read(of_nodes, file, Holder::Nodes).map(|secret| secret.for_clients())
+                }
+                _ => Secret::read(&of_clients, file, Holder::Clients),
+            }
         });
         Ok((cluster, secret.transpose()?))
     }
@@ -113,6 +120,35 @@ pub fn init(init: &Init) -> Result<PathBuf, Error> {
         })?;
     }
     Ok(file)
+}
+
+/// Derives the secret of the clients of the cluster in `file`, and writes it to `to`, by default beside
+/// the secret of the nodes. Returns its path. An existing file stays as it is: that is an error unless
+/// it holds this secret.
+pub fn write_client_secret(file: &Path, to: Option<&Path>) -> Result<PathBuf, Error> {
+    let (cluster, secret) = Cluster::load_for_node(file)?;
+    let Some((of_nodes, secret)) = cluster.secret_file.zip(secret) else {
+        return Err(Error::new(
+            file,
+            "secret_file",
+            "missing",
+            "clients of this cluster need no secret",
+        ));
+    };
+    let path = to.map_or_else(|| of_nodes.with_file_name(CLIENT_SECRET_FILE), Path::to_owned);
+    let secret = secret.for_clients();
+    let is_same = |found: Secret| found.bytes() == secret.bytes();
+    match create(&path, 0o600, &secret.text()) {
+        Ok(()) => Ok(path),
+        Err(error) if error.kind() != io::ErrorKind::AlreadyExists => {
+            Err(Error::new(&path, "", error, "choose another file with --to"))
+        }
+        Err(_) if Secret::read(&path, file, Holder::Clients).is_ok_and(is_same) => Ok(path),
+        Err(_) => {
+            let found = "exists, and is not a private file with this secret";
+            Err(Error::new(&path, "", found, "remove it, or choose another file with --to"))
+        }
+    }
 }
 
 /// Returns one port per node. Ports above 65535 are refused by [`Cluster::parse`].

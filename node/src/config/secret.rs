@@ -28,6 +28,8 @@ pub(super) enum Holder {
 /// The prefix of the secret in the file of the clients, so that the two files cannot be confused.
 const CLIENTS: &str = "clients ";
 
+const COPY_OF_CLIENTS: &str = "copy it from where `quorate-node init` made it, or make it on a node with `quorate-node client-secret`";
+
 impl Secret {
     /// The size of a secret.
     pub const SIZE_BYTES: usize = 32;
@@ -64,9 +66,10 @@ impl Secret {
     pub(super) fn parse(file: &Path, text: &[u8], holder: Holder) -> Result<Secret, Error> {
         let remedy = match holder {
             Holder::Nodes => "write 64 hexadecimal digits, or copy the file from another node",
-            Holder::Clients => "copy the file from where `quorate-node init` made it",
+            Holder::Clients => COPY_OF_CLIENTS,
         };
         let refuse = |found: String| Error::new(file, "", found, remedy);
+        let text = super::text::utf8(text);
         let text = text.trim_ascii();
         let digits = match (holder, text.strip_prefix(CLIENTS.as_bytes())) {
             (Holder::Nodes, Some(_)) => {
@@ -102,6 +105,7 @@ impl Secret {
         let failed = |error: std::io::Error| {
             let named_by = named_by.display();
             let remedy = match error.kind() {
+                std::io::ErrorKind::NotFound if holder == Holder::Clients => COPY_OF_CLIENTS,
                 std::io::ErrorKind::NotFound => "copy it from where `quorate-node init` made it",
                 std::io::ErrorKind::PermissionDenied => "make the user of this program its owner",
                 _ => "check that it is a readable regular file",
