@@ -198,13 +198,7 @@ impl<S: Storage> DataDir<S> {
     /// Opens a data directory without locking it. Fails if it does not belong to `expected`.
     pub fn load(storage: S, path: &Path, expected: &Identity) -> Result<DataDir<S>, Refused> {
         let record = read(&storage, path)?;
-        let (found, file) = (&record.identity, path.join(FILE));
-        if (&found.cluster, found.node) != (&expected.cluster, expected.node) {
-            return Err(Refused::Foreign(file, found.to_string(), expected.to_string()));
-        }
-        if found.layout != expected.layout {
-            return Err(Refused::Layout(file, found.layout.clone(), expected.layout.clone()));
-        }
+        check_owner(&record.identity, expected, path)?;
         Ok(DataDir { storage, path: path.to_owned(), record, _lock: None })
     }
 
@@ -252,7 +246,7 @@ impl Identity {
     }
 }
 
-fn read<S: Storage>(storage: &S, path: &Path) -> Result<Record, Refused> {
+pub(crate) fn read<S: Storage>(storage: &S, path: &Path) -> Result<Record, Refused> {
     let names = match storage.list(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
         names => names.map_err(Refused::Machine)?,
@@ -271,6 +265,22 @@ fn read<S: Storage>(storage: &S, path: &Path) -> Result<Record, Refused> {
     }
 }
 
+/// Checks that the directory `path`, which has the identity `found`, belongs to `expected`.
+pub(crate) fn check_owner(
+    found: &Identity,
+    expected: &Identity,
+    path: &Path,
+) -> Result<(), Refused> {
+    let file = path.join(FILE);
+    if (&found.cluster, found.node) != (&expected.cluster, expected.node) {
+        return Err(Refused::Foreign(file, found.to_string(), expected.to_string()));
+    }
+    if found.layout != expected.layout {
+        return Err(Refused::Layout(file, found.layout.clone(), expected.layout.clone()));
+    }
+    Ok(())
+}
+
 /// Creates a directory and its parents durably, unless it exists. Only the owner can read it.
 pub fn create_dir(path: &Path) -> io::Result<()> {
     if path.is_dir() {
@@ -285,15 +295,31 @@ pub fn create_dir(path: &Path) -> io::Result<()> {
     storage::Disk.sync_dir(parent)
 }
 
-fn lock(dir: &Path) -> Result<File, Refused> {
+/// Locks a directory against all other processes, until the result is dropped.
+pub(crate) fn lock(dir: &Path) -> Result<File, Refused> {
+    lock_with(dir, OpenOptions::new().create(true).append(true).mode(0o600), File::try_lock)
+}
+
+/// Locks a directory against nodes, without a write. None if it has no lock file: then no node uses it.
+pub(crate) fn lock_for_reading(dir: &Path) -> Result<Option<File>, Refused> {
+    match lock_with(dir, OpenOptions::new().read(true), File::try_lock_shared) {
+        Err(Refused::Machine(error)) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        locked => locked.map(Some),
+    }
+}
+
+fn lock_with(
+    dir: &Path,
+    options: &OpenOptions,
+    try_lock: fn(&File) -> Result<(), TryLockError>,
+) -> Result<File, Refused> {
     let path = dir.join(LOCK);
     let named = |error: io::Error| {
         let what = format!("{}: cannot be locked: {error}", path.display());
         Refused::Machine(io::Error::new(error.kind(), what))
     };
-    let mut options = OpenOptions::new();
-    let file = options.create(true).append(true).mode(0o600).open(&path).map_err(named)?;
-    match file.try_lock() {
+    let file = options.open(&path).map_err(named)?;
+    match try_lock(&file) {
         Ok(()) => Ok(file),
         Err(TryLockError::WouldBlock) => Err(Refused::InUse(path)),
         Err(TryLockError::Error(error)) => Err(named(error)),
@@ -443,9 +469,7 @@ impl fmt::Display for Refused {
                 path.display()
             ),
             Refused::Damaged(path) => write!(f, "{}: damaged", path.display()),
-            Refused::Format(path, found) => {
-                write!(f, "{}: found format {found}, expected format {FORMAT}", path.display())
-            }
+            Refused::Format(path, found) => crate::formats::describe_identity(f, path, *found),
             Refused::Foreign(path, found, expected) => {
                 write!(f, "{}: found {found}, expected {expected}", path.display())
             }

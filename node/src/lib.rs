@@ -31,7 +31,10 @@ pub mod cli;
 pub mod client;
 pub mod config;
 mod fields;
+mod formats;
 pub mod identity;
+#[doc(hidden)]
+pub mod migration;
 pub mod placement;
 #[cfg(test)]
 #[path = "../core/src/random.rs"]

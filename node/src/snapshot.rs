@@ -221,9 +221,7 @@ impl fmt::Display for Unusable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Unusable::Machine(error) => error.fmt(f),
-            Unusable::Version(path, found) => {
-                write!(f, "{}: found format {found}, expected format {VERSION}", path.display())
-            }
+            Unusable::Version(path, found) => crate::formats::describe(f, path, *found, VERSION),
             Unusable::Damaged(path) => write!(
                 f,
                 "{}: the snapshot is damaged, or it is another one under this name",

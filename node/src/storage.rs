@@ -156,7 +156,7 @@ impl<S: Storage> NewFile<S> {
 }
 
 /// Returns the path of a file until it is finished.
-fn unfinished(dir: &Path, name: &str) -> PathBuf {
+pub(crate) fn unfinished(dir: &Path, name: &str) -> PathBuf {
     dir.join(format!("{name}{UNFINISHED}"))
 }
 

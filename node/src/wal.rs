@@ -30,6 +30,7 @@
 //! them from a log that gets few writes.
 
 pub mod format;
+pub(crate) mod format_1;
 mod group;
 mod options;
 mod refused;
@@ -44,6 +45,7 @@ use crate::storage::{Disk, Storage};
 use group::Group;
 pub use options::{Options, Position, SyncMode};
 pub use refused::{Damage, Refused};
+pub(crate) use replay::groups as read_groups;
 use segments::Progress;
 pub(crate) use segments::number as segment_number;
 use std::collections::{BTreeMap, VecDeque};

@@ -4,6 +4,8 @@
 #[rustfmt::skip]
 #[path = "releases/e7f1d74/quorate_core.rs"]
 mod core_of_e7f1d74;
+#[path = "releases/directories.rs"]
+mod directories;
 #[rustfmt::skip]
 #[path = "releases/e7f1d74/node.rs"]
 mod node_of_e7f1d74;
@@ -57,7 +59,8 @@ fn assert_kv_prints_its_keys(release: &str) {
 }
 
 #[test]
-fn flags_of_e7f1d74_are_accepted() {
+fn flags_of_each_release_are_accepted() {
+    assert_flags_are_accepted("d4d5065");
     assert_flags_are_accepted("e7f1d74");
 }
 
@@ -76,11 +79,53 @@ fn directories_of_e7f1d74_serve_their_keys_also_after_a_restart() {
 }
 
 #[test]
-fn directories_of_e7f1d74_are_salvaged() {
+fn kv_has_the_exit_codes_and_json_keys_of_d4d5065() {
+    assert_kv_prints_its_keys("d4d5065");
+}
+
+#[test]
+fn server_runs_under_its_old_name_and_warns_that_it_writes_no_trace() {
+    let sample = Sample::of("d4d5065");
+    let link = sample.path("node");
+    std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_quorate-node"), &link).expect("it is ours");
+    let words = |id| format!("--id {id} --cluster cluster.json --data n{id} --trace steps");
+    let _nodes = [1, 2].map(|id| sample.spawn(sample.command(&link, &words(id)), id));
+    sample.assert_serves_all_keys();
+    assert!(sample.log(1).contains("--trace writes nothing to steps"), "{}", sample.log(1));
+    assert!(!sample.path("steps").exists());
+
+    let init = sample.command(&link, "init --nodes 3 --partitions 4 --dir new").output();
+    assert!(init.expect("it runs").status.success());
+    let (cluster, _) =
+        node::client::Cluster::load(&sample.path("new/cluster.json")).expect("valid");
+    assert_eq!(cluster.group_count, 4);
+}
+
+#[test]
+fn client_secret_is_written_for_hosts_without_the_secret_of_the_nodes() {
     let sample = Sample::of("e7f1d74");
-    let output = sample.salvage(&["n1", "n3"]);
-    assert!(output.status.success(), "{}", text(&output));
-    sample.assert_backup_has_all_keys("saved");
+    let ran = |mut command: Command| {
+        let output = command.output().expect("it runs");
+        (output.status.code(), text(&output))
+    };
+    let write = |to| ran(sample.node(&format!("client-secret --cluster cluster.json{to}")));
+    let remove = |name| std::fs::remove_file(sample.path(name)).expect("it is there");
+    remove("client.secret");
+    for _ in 0..2 {
+        assert_eq!(write(""), (Some(0), "client.secret\n".to_owned()));
+    }
+    let written = std::fs::read_to_string(sample.path("client.secret")).expect("it was written");
+    assert_eq!(written, pinned("e7f1d74", "cluster/client.secret"));
+    let before = sample.files("n1");
+    let (code, error) = write(" --to n1/identity");
+    assert!(code == Some(254) && error.starts_with("n1/identity: exists"), "{error}");
+    assert_eq!(sample.files("n1"), before);
+
+    remove("cluster.secret");
+    assert_eq!(ran(sample.kv("route")).0, Some(0));
+    remove("client.secret");
+    let (code, error) = ran(sample.kv("get dash"));
+    assert!(code == Some(254) && error.contains("quorate-node client-secret"), "{error}");
 }
 
 #[test]

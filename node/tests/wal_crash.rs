@@ -9,6 +9,8 @@ mod disk;
 mod files;
 #[path = "wal_crash/golden.rs"]
 mod golden;
+#[path = "wal_crash/migration.rs"]
+mod migration;
 #[path = "wal_crash/workload.rs"]
 mod workload;
 

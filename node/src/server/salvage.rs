@@ -7,19 +7,22 @@
 //! history of a later roster may have decided entries that this log lacks. So only logs count that contain
 //! all entries which any of the directories knows to be decided.
 
+mod read_only;
+
 use super::failure::Failure;
 use crate::backup::{self, Writer};
 use crate::cli::{Salvage, counted};
-use crate::identity::{self, DataDir, Identity};
+use crate::identity::{self, Identity, Record};
 use crate::kv::Store;
 use crate::protocol::{
     Ballot, Contradiction, Durable, GroupId, Index, State, StateMachine, Summary,
 };
-use crate::snapshot::Images;
-use crate::storage::Disk;
-use crate::wal::{Options, Wal};
+use crate::wal::{self, Options};
+use crate::{formats, migration};
+use read_only::ReadOnly;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
+use std::fs::File;
 use std::path::{Path, PathBuf};
 
 /// The content of a salvaged backup.
@@ -31,29 +34,41 @@ pub struct Salvaged {
     pub lost_groups: Vec<u32>,
 }
 
-/// A data directory. It stays locked, so that its node cannot start meanwhile.
+/// A data directory of any release, which is only read. It stays locked, so that its node cannot start
+/// meanwhile.
 struct Copy<'a> {
     path: &'a Path,
-    dir: DataDir<Disk>,
+    record: Record,
     groups: BTreeMap<GroupId, Durable>,
+    _lock: Option<File>,
 }
 
 impl Copy<'_> {
     fn open(path: &Path) -> Result<Copy<'_>, Failure> {
-        let dir = DataDir::open_any(Disk, path).map_err(Failure::Dir)?;
-        let options = Options::new(dir.record().identity.node, dir.record().log);
-        let groups = Wal::open(Disk, path, options).map_err(Failure::Log)?.groups;
-        Ok(Copy { path, dir, groups })
+        formats::refuse_later(path)?;
+        let _lock = identity::lock_for_reading(path).map_err(Failure::Dir)?;
+        let record = match identity::read(&ReadOnly, path) {
+            Err(refused @ identity::Refused::Format(..)) => {
+                let record = migration::read_identity(&ReadOnly, path)?;
+                let record = record.ok_or(Failure::Dir(refused))?;
+                let groups = migration::read_log(&ReadOnly, path, &record)?;
+                return Ok(Copy { path, record, groups, _lock });
+            }
+            read => read.map_err(Failure::Dir)?,
+        };
+        let options = Options::new(record.node(), record.log);
+        let groups = wal::read_groups(&ReadOnly, path, options).map_err(Failure::Log)?;
+        Ok(Copy { path, record, groups, _lock })
     }
 
     fn identity(&self) -> &Identity {
-        &self.dir.record().identity
+        &self.record.identity
     }
 
     /// Whether the two directories have recorded different disks for some founder. Those of one cluster
     /// never have, once it serves.
     fn has_other_founders_than(&self, other: &Copy<'_>) -> bool {
-        let (ours, theirs) = (&self.dir.record().peers, &other.dir.record().peers);
+        let (ours, theirs) = (&self.record.peers, &other.record.peers);
         ours.iter().any(|(node, known)| theirs.get(node).is_some_and(|it| it.disk != known.disk))
     }
 
@@ -74,8 +89,7 @@ impl Copy<'_> {
         let durable = &self.groups[&group];
         let (index, mut store) = (durable.snapshot(), Store::default());
         if index > Index::ZERO {
-            let image = Images::new(Disk, self.path).load(group, index);
-            let image = image.map_err(Failure::Snapshot)?;
+            let image = migration::read_snapshot(&ReadOnly, self.path, group, index)?.into_image();
             let state = image.bytes().and_then(|bytes| State::decode(&bytes, index).ok());
             let malformed = Failure::Replica(group, Contradiction::SnapshotMalformed(index));
             store = state.ok_or(malformed)?.machine;
@@ -210,6 +224,8 @@ mod tests {
     use crate::identity::{DiskId, Record as IdentityRecord};
     use crate::kv::{Command, Operation};
     use crate::protocol::{Entries, NodeId, Record};
+    use crate::storage::Disk;
+    use crate::wal::Wal;
     use crate::wire::SessionId;
 
     /// A log that opens a session and puts these keys, each a letter.

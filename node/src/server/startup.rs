@@ -17,6 +17,7 @@ use crate::snapshot::Images;
 use crate::socket::KernelDrops;
 use crate::storage::Disk;
 use crate::wal::{Opened, Options, SyncMode, Waker, Wal};
+use crate::{formats, migration};
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -115,7 +116,14 @@ fn open_dir(
 ) -> Result<DataDir<Disk>, Failure> {
     let identity = Identity::new(&cluster.name, member.id, &cluster.layout());
     let open = || DataDir::open(Disk, &member.data, &identity);
+    formats::refuse_later(&member.data)?;
     let opened = match open() {
+        Err(identity::Refused::Format(_, migration::IDENTITY_FORMAT)) => {
+            let lock = identity::lock(&member.data).map_err(Failure::Dir)?;
+            migration::migrate(&Disk, &member.data, &identity)?;
+            drop(lock);
+            open()
+        }
         Err(identity::Refused::Unformatted(_)) if format::join(member, cluster, secret)? => open(),
         opened => opened,
     };

@@ -54,7 +54,7 @@ const APPEND: u8 = 4;
 const SYNC: u8 = 5;
 const DECIDED: u8 = 6;
 const TRIM: u8 = 7;
-const CHECKPOINT: u8 = 8;
+pub(super) const CHECKPOINT: u8 = 8;
 const MARK: u8 = 9;
 const COPY: u8 = 10;
 
@@ -123,6 +123,11 @@ impl Header {
 
     /// Decodes the header at the start of `bytes`.
     pub fn decode(bytes: &[u8]) -> Result<Header, BadHeader> {
+        Header::decode_version(bytes, VERSION)
+    }
+
+    /// As [`Header::decode`], for the format with the version `expected`.
+    pub(super) fn decode_version(bytes: &[u8], expected: u16) -> Result<Header, BadHeader> {
         let header = bytes.first_chunk::<HEADER_BYTES>().ok_or(BadHeader::Damaged)?;
         let (magic, fields) = header.split_at(MAGIC.len());
         let Ok((version, fields, checksum)) = read_header(&mut Reader(fields)) else {
@@ -131,14 +136,14 @@ impl Header {
         if magic != MAGIC {
             return Err(BadHeader::Damaged);
         }
-        if crc32c::crc32c(&header[..HEADER_BYTES - 4]) == checksum && version == VERSION {
+        if crc32c::crc32c(&header[..HEADER_BYTES - 4]) == checksum && version == expected {
             return Ok(fields);
         }
         // Another version may have its checksum elsewhere, so the version number is used without
         // verification.
-        match version {
-            0 | VERSION => Err(BadHeader::Damaged),
-            found => Err(BadHeader::Version(found)),
+        match version == 0 || version == expected {
+            true => Err(BadHeader::Damaged),
+            false => Err(BadHeader::Version(version)),
         }
     }
 }
@@ -202,6 +207,13 @@ pub fn put_mark(salt: u64, synced: u64, bytes: &mut Vec<u8>) {
 
 /// Decodes the record at the start of `bytes`; also returns its size.
 pub fn take(bytes: &[u8]) -> Result<(Item, usize), Bad> {
+    let (group, kind, content) = frame(bytes)?;
+    let item = read(group, kind, content).map_err(|Malformed| Bad::Content)?;
+    Ok((item, FRAME_BYTES + content.len()))
+}
+
+/// Verifies the checksum of the record at the start of `bytes`. Returns its group, kind and content.
+pub(super) fn frame(bytes: &[u8]) -> Result<(GroupId, u8, &[u8]), Bad> {
     let mut frame = Reader(bytes);
     let header = (frame.u32(), frame.u32(), frame.u32(), frame.u8());
     let (Ok(length), Ok(checksum), Ok(group), Ok(kind)) = header else {
@@ -212,8 +224,7 @@ pub fn take(bytes: &[u8]) -> Result<(Item, usize), Bad> {
     if checksum_of(&bytes[..size_bytes]) != checksum {
         return Err(Bad::Checksum);
     }
-    let item = read(GroupId(group), kind, content).map_err(|Malformed| Bad::Content)?;
-    Ok((item, size_bytes))
+    Ok((GroupId(group), kind, content))
 }
 
 /// Returns the highest durable position named by any mark in `bytes`, if there is a mark. `bytes`:
@@ -248,7 +259,7 @@ fn checksum_of(record: &[u8]) -> u32 {
     crc32c::crc32c_append(crc32c::crc32c(&record[..4]), &record[GROUP_AT..])
 }
 
-fn read(group: GroupId, kind: u8, content: &[u8]) -> Result<Item, Malformed> {
+pub(super) fn read(group: GroupId, kind: u8, content: &[u8]) -> Result<Item, Malformed> {
     let mut from = Reader(content);
     let from = &mut from;
     let item = match kind {
@@ -297,6 +308,6 @@ fn put_ballot<'a>(to: Writer<'a>, ballot: &Ballot) -> Writer<'a> {
     to.u64(ballot.round).u8(ballot.priority).node(ballot.node)
 }
 
-fn ballot(from: &mut Reader<'_>) -> Result<Ballot, Malformed> {
+pub(super) fn ballot(from: &mut Reader<'_>) -> Result<Ballot, Malformed> {
     Ok(Ballot { round: from.u64()?, priority: from.u8()?, node: from.node()? })
 }

@@ -1,6 +1,7 @@
 //! The reasons why a log cannot be opened.
 
 use super::format;
+use crate::formats;
 use crate::protocol::{Contradiction, GroupId, NodeId};
 use std::fmt;
 use std::io;
@@ -76,12 +77,7 @@ impl fmt::Display for Refused {
             Refused::Missing { file } => {
                 write!(f, "{}: this part of the log is missing", file.display())
             }
-            Refused::Version { file, found } => write!(
-                f,
-                "{}: found format {found}, expected format {}",
-                file.display(),
-                format::VERSION
-            ),
+            Refused::Version { file, found } => formats::describe(f, file, *found, format::VERSION),
             Refused::Foreign { file, found, expected } => {
                 write!(f, "{}: found the log of node {found}, expected {expected}", file.display())
             }

@@ -24,6 +24,52 @@ pub struct Found {
     pub torn_bytes: u64,
 }
 
+/// A format of segments.
+#[derive(Clone, Copy)]
+pub struct Layout {
+    /// The version in the header.
+    pub version: u16,
+    /// Decodes the record at the start of some bytes; also returns its size.
+    pub take: fn(&[u8]) -> Result<(Items, usize), Bad>,
+}
+
+/// The items that one record stands for.
+pub type Items = [Option<Item>; 2];
+
+impl Layout {
+    pub const CURRENT: Layout = Layout {
+        version: format::VERSION,
+        take: |bytes| {
+            format::take(bytes).map(|(item, size_bytes)| ([Some(item), None], size_bytes))
+        },
+    };
+}
+
+/// Returns the state of each group in a log, and changes nothing.
+pub fn groups<S: Storage>(
+    storage: &S,
+    dir: &Path,
+    options: Options,
+) -> Result<BTreeMap<GroupId, Durable>, Refused> {
+    inspect(storage, dir, options, Layout::CURRENT).map(|(groups, _)| groups)
+}
+
+/// As [`groups`], for any format. Also returns the end of the last good record, if there is a log.
+pub fn inspect<S: Storage>(
+    storage: &S,
+    dir: &Path,
+    options: Options,
+    layout: Layout,
+) -> Result<(BTreeMap<GroupId, Durable>, Option<Position>), Refused> {
+    let numbers = numbers(storage, dir, options)?;
+    if numbers.is_empty() {
+        return Ok((BTreeMap::new(), None));
+    }
+    let (_, End { header, offset, .. }, found) = read(storage, dir, options, &numbers, layout)?;
+    let groups = found.groups.into_iter().map(|(id, group)| (id, group.durable));
+    Ok((groups.collect(), Some(Position { segment: header.number, offset })))
+}
+
 /// Reads the log in a directory, removes a torn tail, and prepares the log for writing. If there is
 /// no log and never was one, creates it.
 pub fn open<S: Storage>(
@@ -32,18 +78,12 @@ pub fn open<S: Storage>(
     options: Options,
 ) -> Result<(Segments<S>, Found), Refused> {
     storage::remove_unfinished(&storage, dir).map_err(Refused::Machine)?;
-    let names = storage.list(dir).map_err(Refused::Machine)?;
-    let mut numbers: Vec<u64> = names.iter().filter_map(|name| segments::number(name)).collect();
-    numbers.sort_unstable();
-    let last = numbers.last().copied().unwrap_or(0);
-    if let Some(Position { segment, .. }) = options.durable.filter(|known| last < known.segment) {
-        return Err(Refused::Missing { file: dir.join(segments::name(segment)) });
-    }
+    let numbers = numbers(&storage, dir, options)?;
     if numbers.is_empty() {
         let created = Segments::create(storage, dir, options).map_err(Refused::Machine)?;
         return Ok((created, Found::default()));
     }
-    let (oldest, end, found) = read(&storage, dir, options, &numbers)?;
+    let (oldest, end, found) = read(&storage, dir, options, &numbers, Layout::CURRENT)?;
     // All records are valid. From here on, files are changed.
     let resume = || {
         // A crash prevented the removal of these superseded files.
@@ -58,6 +98,18 @@ pub fn open<S: Storage>(
     Ok((segments, found))
 }
 
+/// Returns the numbers of all segments, ascending. Fails if the log ends before its durable position.
+fn numbers<S: Storage>(storage: &S, dir: &Path, options: Options) -> Result<Vec<u64>, Refused> {
+    let names = storage.list(dir).map_err(Refused::Machine)?;
+    let mut numbers: Vec<u64> = names.iter().filter_map(|name| segments::number(name)).collect();
+    numbers.sort_unstable();
+    let last = numbers.last().copied().unwrap_or(0);
+    if let Some(Position { segment, .. }) = options.durable.filter(|known| last < known.segment) {
+        return Err(Refused::Missing { file: dir.join(segments::name(segment)) });
+    }
+    Ok(numbers)
+}
+
 /// Reads the needed segments. Returns the number of the first one, the end of the last one, and the
 /// content. `numbers`: all segments, ascending, at least one.
 fn read<S: Storage>(
@@ -65,14 +117,16 @@ fn read<S: Storage>(
     dir: &Path,
     options: Options,
     numbers: &[u64],
+    layout: Layout,
 ) -> Result<(u64, End, Found), Refused> {
     let last = *numbers.last().expect("the log has a segment");
     let bytes = segment_bytes(storage, dir, last)?;
     let file = dir.join(segments::name(last));
-    let newest = header(&file, &bytes)?;
+    let newest = header(&file, &bytes, layout)?;
     let oldest = newest.oldest.min(last);
     let mut reading = Reading {
         dir,
+        layout,
         node: options.node,
         oldest,
         groups: BTreeMap::new(),
@@ -107,8 +161,8 @@ fn segment_bytes<S: Storage>(storage: &S, dir: &Path, number: u64) -> Result<Vec
     storage::read(storage, &dir.join(segments::name(number))).map_err(Refused::Machine)
 }
 
-fn header(file: &Path, bytes: &[u8]) -> Result<Header, Refused> {
-    Header::decode(bytes).map_err(|bad| {
+fn header(file: &Path, bytes: &[u8], layout: Layout) -> Result<Header, Refused> {
+    Header::decode_version(bytes, layout.version).map_err(|bad| {
         let file = file.to_owned();
         match bad {
             BadHeader::Damaged => Refused::Damaged { file, offset: 0, damage: Damage::Header },
@@ -131,6 +185,7 @@ struct Waiting {
 /// The state while a log is being read.
 struct Reading<'a> {
     dir: &'a Path,
+    layout: Layout,
     node: NodeId,
     oldest: u64,
     groups: BTreeMap<GroupId, Group>,
@@ -150,7 +205,7 @@ impl Reading<'_> {
         last: bool,
     ) -> Result<(Header, u64, u64), Refused> {
         let file = self.dir.join(segments::name(number));
-        let header = header(&file, bytes)?;
+        let header = header(&file, bytes, self.layout)?;
         let Header { node: found, .. } = header;
         if found != self.node {
             return Err(Refused::Foreign { file, found, expected: self.node });
@@ -168,10 +223,13 @@ impl Reading<'_> {
         let mut offset = HEADER_BYTES;
         let mut torn_bytes = 0;
         while offset < bytes.len() {
-            match format::take(&bytes[offset..]) {
-                Ok((item, size_bytes)) => {
+            match (self.layout.take)(&bytes[offset..]) {
+                Ok((items, size_bytes)) => {
                     let place = (number, offset as u64);
-                    self.item(item, place, &header).map_err(|damage| damaged(offset, damage))?;
+                    for item in items.into_iter().flatten() {
+                        self.item(item, place, &header)
+                            .map_err(|damage| damaged(offset, damage))?;
+                    }
                     offset += size_bytes;
                 }
                 Err(Bad::Content) => return Err(damaged(offset, Damage::Unknown)),

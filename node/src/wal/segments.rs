@@ -222,6 +222,6 @@ fn new_file<S: Storage>(
 
 /// Returns a random number, from the only source in the standard library that the operating system
 /// seeds.
-fn salt() -> u64 {
+pub fn salt() -> u64 {
     RandomState::new().build_hasher().finish()
 }

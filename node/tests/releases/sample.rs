@@ -8,7 +8,7 @@ use std::net::UdpSocket;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
 /// The size to which the releases extend a segment of the log.
@@ -77,6 +77,16 @@ impl Sample {
         self.0.path().join(name)
     }
 
+    /// Returns the name, size and checksum of each file in a directory.
+    pub fn files(&self, dir: &str) -> BTreeMap<PathBuf, (usize, u32)> {
+        let entries = fs::read_dir(self.path(dir)).expect("a directory");
+        let describe = |path: PathBuf| {
+            let bytes = fs::read(&path).expect("a file");
+            (path, (bytes.len(), crc32c::crc32c(&bytes)))
+        };
+        entries.map(|entry| describe(entry.expect("an entry").path())).collect()
+    }
+
     /// Returns a command that runs in this directory. `words`: its arguments, separated by spaces.
     pub fn command(&self, program: impl AsRef<Path>, words: &str) -> Command {
         let mut command = Command::new(program.as_ref());
@@ -110,6 +120,15 @@ impl Sample {
     /// Returns the log of a node since its latest start.
     pub fn log(&self, id: u16) -> String {
         fs::read_to_string(self.path(&format!("n{id}.log"))).expect("it was started")
+    }
+
+    /// Waits until the log of a node contains `words`.
+    pub fn await_log(&self, id: u16, words: &str) {
+        let deadline = Instant::now() + Duration::from_secs(60);
+        while !self.log(id).contains(words) {
+            assert!(Instant::now() < deadline, "no {words:?} in: {}", self.log(id));
+            std::thread::sleep(Duration::from_millis(10));
+        }
     }
 
     /// Salvages these directories into the backup `saved`.
