@@ -86,6 +86,7 @@ fn environment() -> Environment<'static> {
     let mut environment = Environment::new();
     environment.set_undefined_behavior(UndefinedBehavior::Strict);
     environment.add_filter("each", each);
+    environment.add_filter("quote", quote);
     environment
 }
 
@@ -94,6 +95,11 @@ fn each(items: Vec<Value>, pattern: &str) -> String {
     let items: Vec<String> =
         items.iter().map(|item| pattern.replace('$', &item.to_string())).collect();
     items.join(",")
+}
+
+/// Quotes text as one word of a shell.
+fn quote(text: &str) -> String {
+    format!("'{}'", text.replace('\'', r"'\''"))
 }
 
 #[cfg(test)]

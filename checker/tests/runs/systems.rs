@@ -2,6 +2,7 @@
 //! with a message, where the kernel refuses it.
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::{Command, Output};
 
@@ -181,6 +182,19 @@ fn describe(dir: &Path, python: &str, start: &str) {
     let (text, start) = (text.replace("python3", python), start.replace("python3", python));
     let text = text.replace("failover = 5", "failover = 0.5");
     fs::write(&file, format!("{text}\nnodes = 1\nrun = \"{start}\"\n")).expect("ours");
+}
+
+#[test]
+fn new_description_starts_its_program_in_a_directory_of_any_name() {
+    let parent = tempfile::tempdir().expect("a directory");
+    let dir = parent.path().join("Ada's \"new\" $project");
+    fs::create_dir(&dir).expect("ours");
+    let Some(_) = python(&dir) else { return };
+    assert!(checker(&dir, "new mydb").status.success());
+    fs::write(dir.join("mydb"), "#!/bin/sh\necho program-was-started >&2; exit 1\n").expect("ours");
+    fs::set_permissions(dir.join("mydb"), PermissionsExt::from_mode(0o755)).expect("ours");
+    let tried = text(&checker(&dir, "try mydb.toml"));
+    assert!(tried.contains("program-was-started"), "{tried}");
 }
 
 #[test]
