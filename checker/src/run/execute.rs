@@ -17,6 +17,7 @@ use super::plan::RunContext;
 use super::{Error, Interrupts, Plan};
 use crate::cluster::clocks::Library;
 use crate::cluster::{self, ClusterConfig, Nodes, Quorate};
+use crate::exit::BAD_ARGUMENTS;
 use crate::exit::Finding;
 use crate::proxy::{Endpoint, Proxy};
 use crate::recorder::Recorder;
@@ -50,10 +51,14 @@ pub(super) fn execute(
     let ids: Vec<NodeId> = (1..=plan.test.nodes).map(NodeId).collect();
     let clocks = plan.complete(&ids)?;
     let dir = RunDir::create(&plan.store, &plan.name()).map_err(Error::io("the store"))?;
-    if is_latest {
+    let prepared = prepare(&plan, &ids, clocks, &dir);
+    if prepared.as_ref().is_err_and(|error| error.code() == BAD_ARGUMENTS) {
+        // A refused run has left nothing to look at. If this fails, only an empty run remains.
+        let _ = dir.clone().remove();
+    } else if is_latest {
         dir.make_latest(&plan.store).map_err(Error::io("the store"))?;
     }
-    let (nodes, proxy) = prepare(&plan, &ids, clocks, &dir)?;
+    let (nodes, proxy) = prepared?;
     plan.test.system_version = nodes.system().version().map(String::from);
     let plan = &plan;
     dir.write_test(&plan.test).map_err(Error::io("the store"))?;
