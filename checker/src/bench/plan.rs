@@ -88,7 +88,7 @@ pub struct Plan {
     #[arg(long, value_name = "DIR", help_heading = CLUSTER)]
     pub store: Option<PathBuf>,
 
-    /// The program of a node [default: `quorate-node` beside this program]
+    /// The program of a node [default: `quorate-node` beside this program, or on PATH]
     #[arg(long, value_name = "PROGRAM", help_heading = CLUSTER)]
     pub node_bin: Option<PathBuf>,
 

@@ -97,7 +97,7 @@ pub(super) struct RunLine {
     #[arg(long, value_name = "DIR", default_value = run::DEFAULT_STORE)]
     store: PathBuf,
 
-    /// The program of a node [default: `quorate-node` beside this program]
+    /// The program of a node [default: `quorate-node` beside this program, or on PATH]
     #[arg(long, value_name = "PROGRAM")]
     node_bin: Option<PathBuf>,
 

@@ -69,7 +69,8 @@ impl fmt::Display for Error {
         match self {
             Error::NoProgram(path) => write!(
                 f,
-                "{}: no such program; build it with `cargo build -p node`, or use --node-bin",
+                "{}: no such program; put quorate-node beside the checker or on PATH (in a checkout: \
+                 `cargo build -p node`), or use --node-bin",
                 path.display()
             ),
             Error::Impossible(kind, why) => write!(f, "--nemesis {kind}: {why}"),

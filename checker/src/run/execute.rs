@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use node::wire::NodeId;
+use rustix::fs::{Access, access};
 use serde_json::json;
 
 use super::final_checks::{self, FinalChecks};
@@ -182,10 +183,16 @@ fn check_history(
 }
 
 /// Returns the absolute path of the node program: `node_bin`, or `quorate-node` beside this
-/// program.
+/// program or else on PATH.
 pub(crate) fn program(node_bin: Option<&Path>) -> Result<PathBuf, Error> {
-    let beside = || Ok(std::env::current_exe()?.with_file_name("quorate-node"));
-    let program = node_bin.map(Path::to_path_buf).map_or_else(beside, Ok);
+    let installed = || {
+        let beside = std::env::current_exe()?.with_file_name("quorate-node");
+        let path = std::env::var_os("PATH").unwrap_or_default();
+        let on_path = std::env::split_paths(&path).map(|dir| dir.join("quorate-node"));
+        let runs = |file: &PathBuf| file.is_file() && access(file, Access::EXEC_OK).is_ok();
+        Ok([beside.clone()].into_iter().chain(on_path).find(runs).unwrap_or(beside))
+    };
+    let program = node_bin.map(Path::to_path_buf).map_or_else(installed, Ok);
     let program = program.map_err(Error::io("the program of a node"))?;
     // The guard needs an absolute path, and a name without a directory must not be searched in
     // PATH.

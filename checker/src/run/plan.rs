@@ -30,7 +30,7 @@ pub struct Plan {
     pub is_lenient: bool,
     /// Directory for the results of all runs.
     pub store: PathBuf,
-    /// The node program; by default `quorate-node` beside this program.
+    /// The node program; by default `quorate-node` beside this program, or on PATH.
     pub node_bin: Option<PathBuf>,
     /// Start times of the operations of the replayed run, by client, in nanoseconds since its
     /// start. Empty for a new run.

@@ -32,7 +32,7 @@ pub struct Replay {
     pub store: PathBuf,
     /// Whether the first violation ends the load and freezes the nodes for a debugger.
     pub stop_at_first: bool,
-    /// The node program; by default `quorate-node` beside this program.
+    /// The node program; by default `quorate-node` beside this program, or on PATH.
     pub node_bin: Option<PathBuf>,
     /// The command line of this run.
     pub command: String,

@@ -2,6 +2,7 @@
 
 use crate::cluster::clocks::Library;
 use crate::disk::Disk;
+use crate::run;
 use crate::sandbox::{self, Host};
 use crate::stdio;
 
@@ -12,7 +13,7 @@ pub fn doctor() -> Result<(), String> {
     let others = start_host();
     let disks = others.clone().and_then(|()| mount_disk());
     let features = [
-        ("Quorate: checker run", Ok(())),
+        ("Quorate: checker run", run::program(None).map(drop).map_err(|error| error.to_string())),
         ("faults of its clocks: --nemesis clock", clocks),
         ("other systems: checker run etcd", others.clone()),
         ("power losses: --nemesis power-loss", disks),

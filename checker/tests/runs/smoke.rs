@@ -200,6 +200,20 @@ fn violation_is_reported_at_once_even_if_the_run_continues() {
 }
 
 #[test]
+fn doctor_finds_the_node_on_path_or_reports_that_it_is_missing() {
+    // A link, because a file that was just written may be busy; so on the same file system.
+    let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).expect("a directory");
+    let alone = dir.path().join("checker");
+    fs::hard_link(env!("CARGO_BIN_EXE_checker"), &alone).expect("ours");
+    let with_node = node().parent().expect("a directory");
+    for (path, line) in [(dir.path(), "missing  Quorate: "), (with_node, "works    Quorate: ")] {
+        let doctor = Command::new(&alone).arg("doctor").env("PATH", path).output();
+        let doctor = text(&doctor.expect("it runs"));
+        assert!(doctor.contains(line), "{doctor}");
+    }
+}
+
+#[test]
 fn run_that_cannot_start_prints_one_line() {
     let store = tempfile::tempdir().expect("a directory");
     let said = |flags: &[&str]| {
