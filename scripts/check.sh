@@ -65,6 +65,8 @@ if [[ $* == --quick ]]; then
 fi
 step "documentation builds without a warning" \
     env RUSTDOCFLAGS="-D warnings" cargo doc --quiet --workspace --no-deps --document-private-items
+step "all crates can be packaged" \
+    cargo package --quiet --offline --workspace --no-verify --allow-dirty
 if cargo deny --version >/dev/null 2>&1; then
     step "licences, sources and versions of dependencies are as in deny.toml" \
         cargo deny --log-level error check licenses bans sources
