@@ -1,10 +1,15 @@
 #!/usr/bin/env bash
 # Checks every model within its full bounds, which takes minutes; scripts/check.sh checks the small bounds.
-# Usage: models.sh [OPTION...]   (options of `models check`, such as --threads 2)
+# Usage: models.sh [OPTION...]   (options of `models check`, such as --threads 1)
+# Each search uses all cores. Its threads share one set of states, so more cores need no more memory.
 # Needs cargo.
 set -euo pipefail
 case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
 cd "$(dirname "$0")/.."
 
+cores=$(nproc)
+threads=(--threads "$((cores < 256 ? cores : 256))")
+[[ " $*" != *" --threads"* ]] || threads=()
+
 cargo build --quiet --release -p models
-exec "${CARGO_TARGET_DIR:-target}/release/models" check all "$@"
+exec "${CARGO_TARGET_DIR:-target}/release/models" check all "${threads[@]}" "$@"
