@@ -69,6 +69,15 @@ pub const MODELS: [Entry; 7] = [
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::search::Size;
+
+    #[test]
+    fn gate_runs_every_search_of_less_than_a_million_states() {
+        for search in MODELS.iter().flat_map(|entry| (entry.searches)(&Overrides::default())) {
+            let is_small = search.pinned.is_none_or(|states| states < 1_000_000);
+            assert_eq!(search.size == Size::Small, is_small, "{}", search.bounds);
+        }
+    }
 
     #[test]
     fn search_labels_are_unique() {

@@ -131,8 +131,8 @@ pub fn searches(overrides: &Overrides) -> Vec<Search> {
         search(overrides, Size::Small, 108_952, bounds(3, CHAIN, 4, 0), rivals),
         search(overrides, Size::Small, 147_509, bounds(4, HUB, 3, 0), elected),
         search_after(MISSED_LEADER, overrides, Size::Small, 357_142, outdated_hub, missed),
-        search(overrides, Size::Full, 662_842, bounds(3, FULL, 4, 0), rivals),
-        search(overrides, Size::Full, 468_940, bounds(3, CHAIN, 4, 1), rivals),
+        search(overrides, Size::Small, 662_842, bounds(3, FULL, 4, 0), rivals),
+        search(overrides, Size::Small, 468_940, bounds(3, CHAIN, 4, 1), rivals),
         search(overrides, Size::Full, 3_008_852, bounds(3, CHAIN, 5, 0), rivals),
     ]
 }

@@ -68,8 +68,8 @@ pub fn searches(overrides: &Overrides) -> Vec<Search> {
         search(overrides, Size::Small, 24_783, bounds(1, 1, 1, &[1]), crashes),
         search(overrides, Size::Small, 74_329, bounds(1, 1, 1, &[1, 2, 3]), crashes),
         search(overrides, Size::Small, 503_451, in_turn(bounds(2, 1, 1, &[1, 1])), crashes),
+        search(overrides, Size::Small, 412_416, bounds(1, 1, 2, &[1]), crashes),
         search(overrides, Size::Full, 1_045_298, bounds(1, 2, 1, &[1]), crashes),
-        search(overrides, Size::Full, 412_416, bounds(1, 1, 2, &[1]), crashes),
         search(overrides, Size::Full, 8_943_541, in_turn(bounds(2, 1, 1, &[1, 2])), crashes),
     ]
 }

@@ -174,7 +174,7 @@ pub fn searches(overrides: &Overrides) -> Vec<Search> {
         search(overrides, Size::Small, 3_142, bounds(2, 0, 8), installs),
         search(overrides, Size::Small, 3_734, bounds(2, 0, 4), installs),
         search_after(LONGER, overrides, Size::Small, 8_819, lagging, replaced),
-        search(overrides, Size::Full, 101_702, bounds(2, 1, 8), overtaken),
-        search(overrides, Size::Full, 128_186, bounds(2, 1, 4), overtaken),
+        search(overrides, Size::Small, 101_702, bounds(2, 1, 8), overtaken),
+        search(overrides, Size::Small, 128_186, bounds(2, 1, 4), overtaken),
     ]
 }

@@ -17,7 +17,8 @@ fn result(output: Output) -> (i32, String) {
 
 #[test]
 fn all_models_hold_within_their_small_bounds() {
-    let (code, stdout) = result(models(&["check", "all", "--small"]));
+    let cores = std::thread::available_parallelism().map_or(1, usize::from).min(256).to_string();
+    let (code, stdout) = result(models(&["check", "all", "--small", "--threads", &cores]));
     assert_eq!(code, 0, "{stdout}");
     let (_, table) = stdout.split_once("verdict\n").expect("a table");
     let good = |row: &str| row.ends_with("  holds") || row.ends_with("  fault found");
@@ -59,11 +60,11 @@ fn truncated_search_reports_what_it_covered() {
 
 #[test]
 fn json_output_has_one_object_per_search() {
-    let (code, stdout) = result(models(&["check", "course", "--small", "--json"]));
+    let (code, stdout) = result(models(&["check", "course", "--only", "partly", "--json"]));
     assert_eq!(code, 0, "{stdout}");
     let searches: Vec<serde_json::Value> =
         stdout.lines().map(|line| serde_json::from_str(line).expect("valid JSON")).collect();
-    assert_eq!(searches.len(), 5, "{stdout}");
+    assert_eq!(searches.len(), 2, "{stdout}");
     assert_eq!(searches[0]["verdict"], "fault found");
     assert_eq!(searches[0]["violations"].as_array().expect("an array").len(), 1);
 }

@@ -168,7 +168,7 @@ pub fn searches(overrides: &Overrides) -> Vec<Search> {
         search(Size::Small, 145_881, five(bounds(5, 1, 1, 0)), PUT_GET, deposed),
         search(Size::Small, 908, lagging(bounds(3, 1, 0, 0)), PUT, installed),
         search_after(CONTINUED, Size::Small, 559, continued, PUT_GET, superseded),
-        search(Size::Full, 45_770, bounds(2, 0, 0, 1), SWAP, retried),
-        search(Size::Full, 357_443, bounds(2, 1, 0, 1), TWICE, retried),
+        search(Size::Small, 45_770, bounds(2, 0, 0, 1), SWAP, retried),
+        search(Size::Small, 357_443, bounds(2, 1, 0, 1), TWICE, retried),
     ]
 }

@@ -55,10 +55,10 @@ pub fn searches(overrides: &Overrides) -> Vec<Search> {
         fault(ACCEPT, course(ROUND_REPAIRED, false, budget(1, 2, 0, 1), &[])),
         Search { introduction: Some(REPAIRED), ..first },
         repaired(Size::Small, 46_567, false, budget(1, 2, 0, 0), &[]),
+        repaired(Size::Small, 451_237, false, budget(1, 2, 0, 1), &[]),
+        repaired(Size::Small, 240_421, false, budget(2, 1, 0, 0), &[]),
         repaired(Size::Full, 2_925_103, true, budget(2, 2, 1, 0), &[]),
         repaired(Size::Full, 4_841_260, true, budget(3, 2, 1, 0), &[3, 1, 3]),
-        repaired(Size::Full, 451_237, false, budget(1, 2, 0, 1), &[]),
-        repaired(Size::Full, 240_421, false, budget(2, 1, 0, 0), &[]),
     ]
 }
 
