@@ -54,7 +54,23 @@ real_run() { # runs three real nodes under faults, and checks the results of the
     return "$code"
 }
 
+check_shell_files() { # runs shellcheck on all shell files, tracked or new, except the older scripts
+    local older='^scripts/(bench|chaos|check|cluster|corpus|demo|models|mutants|nodes|systems)\.sh$'
+    local shebang='^#!.*[/ ](ba|da)?sh( |$)' file first files=()
+    while IFS= read -r -d '' file; do
+        [[ -f $file && ! $file =~ $older ]] || continue
+        IFS= read -r -n 80 first <"$file" || true
+        [[ $file != *.sh && ! $first =~ $shebang ]] || files+=("$file")
+    done < <(git ls-files -z --cached --others --exclude-standard)
+    shellcheck --external-sources -- "${files[@]}"
+}
+
 step "formatted" cargo fmt --all --check
+if command -v shellcheck >/dev/null; then
+    step "no shellcheck warning in new shell files" check_shell_files
+else
+    proved+=("$(printf '%5s    %s' - 'skipped: shell files (apt-get install shellcheck)')")
+fi
 step "no clippy warning, benches and tests included" \
     cargo clippy --quiet --workspace --all-targets -- -D warnings
 if [[ $* == --quick ]]; then
