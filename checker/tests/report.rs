@@ -235,9 +235,14 @@ fn directory_without_a_finished_run_prints_one_line() {
     let file = |name: &str| dir.path().join(name);
     assert!(said(&file("nodes")).contains("test.json: No such file"));
     let test = fs::read_to_string(file("test.json")).expect("it is there");
-    let other = test.replace(concat!("\"", env!("CARGO_PKG_VERSION"), "\""), "\"9.9.9\"");
+    let other =
+        test.replace(concat!("\"", env!("CARGO_PKG_VERSION"), "\""), r#""9.9.9", "format": 99"#);
     fs::write(file("test.json"), other).expect("it can be written");
-    assert!(said(dir.path()).contains("test.json: written by version 9.9.9"));
+    let error = said(dir.path());
+    assert!(
+        error.contains("test.json: found format 99") && error.contains("9.9.9 wrote it"),
+        "{error}"
+    );
     fs::write(file("test.json"), test).expect("it can be written");
     fs::write(file("history.jsonl"), "{\"time\":").expect("it can be written");
     assert!(said(dir.path()).contains("history.jsonl: line 1"));

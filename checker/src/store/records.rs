@@ -1,4 +1,4 @@
-//! Contents of `test.json` and `results.json`. Only the version that wrote a file can read it.
+//! Contents of `test.json` and `results.json`.
 
 use std::path::{Path, PathBuf};
 use std::{fmt, fs, io};
@@ -18,7 +18,11 @@ use crate::workload::{self, Workload};
 pub(crate) const TEST: &str = "test.json";
 pub(crate) const RESULTS: &str = "results.json";
 
-/// The version of this program, which [`TEST`] contains.
+/// The format of the files of a run, which [`TEST`] contains. Raise it only if an earlier program would
+/// misread them, and keep reading the earlier formats. A run without the number has format 1.
+const FORMAT: u64 = 1;
+
+/// The version of this program, which [`TEST`] contains for information.
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// Configuration of a run.
@@ -106,12 +110,17 @@ impl Test {
     pub fn read(dir: &Path) -> Result<Test, Error> {
         let file = dir.join(TEST);
         let test: Json = read(&file)?;
-        let why = match test["version"].as_str() {
-            Some(VERSION) => None,
-            Some(other) => {
-                Some(format!("written by version {other}; this version ({VERSION}) cannot read it"))
+        let why = match (test["version"].as_str(), test.get("format").map(Json::as_u64)) {
+            (Some(_), None | Some(Some(1..=FORMAT))) => None,
+            (Some(version), Some(Some(found))) if found > FORMAT => Some(format!(
+                "found format {found}, expected format {FORMAT}; version {} wrote it: use that \
+                 version or a newer one",
+                version.escape_debug()
+            )),
+            (Some(_), _) => {
+                Some(String::from("unknown format; expected a file that `checker run` wrote"))
             }
-            None => Some(String::from("no version; expected a file that `checker run` wrote")),
+            (None, _) => Some(String::from("no version; expected a file that `checker run` wrote")),
         };
         if let Some(why) = why {
             return Err(Error::malformed(&file, why));
@@ -121,6 +130,7 @@ impl Test {
 
     pub(crate) fn json(&self) -> Json {
         let mut json = serde_json::to_value(self).expect("all keys are text");
+        json["format"] = FORMAT.into();
         json["version"] = VERSION.into();
         json
     }
