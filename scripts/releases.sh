@@ -1,0 +1,269 @@
+#!/usr/bin/env bash
+# Tests this checkout against the programs of the releases. Usage: releases.sh [CASE...]   (by default all)
+#   clients   kv of e7f1d74 with new nodes, and new kv with nodes of e7f1d74
+#   rolling   upgrades a cluster of e7f1d74 node by node under load; no write may fail, and the checker
+#             must find the history valid
+#   convert   starts new nodes on directories that d4d5065 wrote
+# The releases are built from git history into RELEASES/COMMIT/, unless their programs are there already;
+# RELEASES is target/releases by default. BIN=DIR names a build of this checkout. Needs cargo and git.
+set -euo pipefail
+case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
+[ $# -gt 0 ] || set -- clients rolling convert
+for name; do
+    [[ $name =~ ^(clients|rolling|convert)$ ]] || {
+        echo "releases.sh: unexpected '$name'; usage: releases.sh [clients] [rolling] [convert]" >&2
+        exit 254
+    }
+done
+root=$(cd "$(dirname "$0")/.." && pwd)
+target=$(realpath -m "${CARGO_TARGET_DIR:-$root/target}")
+releases=$(realpath -m "${RELEASES:-$target/releases}")
+first=$releases/d4d5065 second=$releases/e7f1d74
+
+build() { # build COMMIT SERVER: provides the server and kv of a release
+    local dir=$releases/$1
+    [[ -x $dir/$2 && -x $dir/kv ]] && return
+    git -C "$root" cat-file -e "$1^{commit}" 2>/dev/null || {
+        echo "releases.sh: the history lacks $1; run: git fetch --unshallow" >&2
+        exit 254
+    }
+    echo "building $1"
+    mkdir -p "$dir/source"
+    git -C "$root" archive "$1" | tar -x -C "$dir/source"
+    (cd "$dir/source" && cargo build --quiet --locked --target-dir "$dir/target" -p node --bin "$2" --bin kv)
+    mv "$dir/target/debug/"{"$2",kv} "$dir/"
+    rm -rf "$dir/source" "$dir/target"
+}
+
+[[ $* != *convert* ]] || build d4d5065 node
+[[ $* != *clients* && $* != *rolling* ]] || build e7f1d74 quorate-node
+[ -n "${BIN-}" ] || cargo build --quiet --manifest-path "$root/Cargo.toml" --workspace \
+    --bin quorate-node --bin kv --bin checker
+new=$(realpath "${BIN:-$target/debug}")
+
+work=$(mktemp -d -t releases-XXXXXX)
+declare -A pids=()
+clients=()
+
+stop() { # stop SIGNAL ID...
+    local signal=$1 id
+    shift
+    for id; do
+        kill "-$signal" "${pids[$id]}" || true
+        wait "${pids[$id]}" || true
+        unset "pids[$id]"
+    done 2>/dev/null
+}
+
+finish() {
+    local code=$?
+    [ "${#clients[@]}" -eq 0 ] || kill "${clients[@]}" 2>/dev/null || true
+    stop KILL "${!pids[@]}"
+    if [ "$code" -eq 0 ]; then rm -rf "$work"; else echo "releases.sh: failed; see $PWD" >&2; fi
+}
+trap finish EXIT
+trap 'exit 130' INT TERM
+
+fail() {
+    echo "releases.sh: $*" >&2
+    exit 1
+}
+
+server() { # server DIR: prints the path of the server among these programs
+    if [ "$1" = "$first" ]; then echo "$1/node"; else echo "$1/quorate-node"; fi
+}
+
+start() { # start DIR ID...
+    local program id
+    program=$(server "$1")
+    shift
+    for id; do
+        "$program" --id "$id" --cluster cluster.json --data "n$id" </dev/null 2>>"n$id.log" &
+        pids[$id]=$!
+    done
+}
+
+kv() { # kv DIR ARGUMENT...
+    "$1/kv" --timeout-ms 30000 "${@:2}"
+}
+
+settle() { # settle DIR: waits until all nodes have all entries
+    kv "$1" member list --wait >settled 2>&1 || fail "$(tail -n 1 settled)"
+}
+
+create() { # create DIR GROUPS SNAPSHOT_EVERY: starts three new nodes in a new working directory
+    local flag=--groups id
+    [ "$1" != "$first" ] || flag=--partitions
+    cd "$(mktemp -d "$work/XXXXXX")"
+    "$(server "$1")" init --nodes 3 "$flag" "$2" --dir . >/dev/null
+    sed -i "1a \"limits\": {\"snapshot_every\": $3, \"keep\": 10}," cluster.json
+    [ "$1" = "$first" ] || for id in 1 2 3; do
+        "$(server "$1")" format --id "$id" --cluster cluster.json --data "n$id" >/dev/null
+    done
+    start "$1" 1 2 3
+}
+
+fill() { # fill DIR COUNT PADDING: writes keys whose values are padded, and lists the values in `expected`
+    awk -v count="$2" -v size="$3" 'BEGIN {
+        for (padding = "x"; length(padding) < size;) padding = padding padding
+        for (i = 1; i <= count; i++) print "v" i substr(padding, 1, size)
+    }' >expected
+    awk '{ print "put k" NR, $0 } END { print "put gone 1"; print "delete gone" }' expected |
+        kv "$1" >filled
+    [ "$(grep -cx ok filled)" -eq $(($2 + 2)) ] || fail "not every key was written"
+}
+
+expect_keys() { # expect_keys DIR: reads what `fill` wrote
+    awk '{ print "get k" NR }' expected | kv "$1" | cmp -s - expected || fail "$1/kv read other values"
+    [[ $(kv "$1" --json get gone) == *'"missing"'* ]] || fail "a deleted key is back"
+}
+
+use() { # use DIR: runs the commands of this kv
+    fill "$1" 200 8
+    expect_keys "$1"
+    kv "$1" cas --absent lock mine
+    kv "$1" cas lock mine yours
+    kv "$1" delete lock
+    kv "$1" route k1
+    settle "$1"
+    kv "$1" status
+    kv "$1" leader move 2
+    kv "$1" backup saved
+} >/dev/null
+
+case_clients() {
+    create "$new" 4 50
+    use "$second"
+    stop TERM 1 2 3
+    echo "ok: kv of e7f1d74 with new nodes"
+    create "$second" 4 50
+    use "$new"
+    stop TERM 1 2 3
+    echo "ok: new kv with nodes of e7f1d74"
+}
+
+# Runs reads, writes and swaps until the file `over` exists. Each event is one append to the history, so the
+# order of its lines respects real time.
+client() { # client DIR PROCESS
+    local count=0 key seen=0 value reply outcome f arguments command
+    record() { echo "{\"process\":$1,\"type\":\"$2\",\"f\":\"$f\",\"value\":[\"k$key\",$arguments]}" >>history.jsonl; }
+    coproc kv "$1" --json
+    while [ ! -e over ]; do
+        value=$2.$((++count))
+        case $((count % 3)) in
+        1) key=$((RANDOM % 8)) f=write arguments="\"$value\"" command="put k$key $value" ;;
+        2) f=read arguments=null command="get k$key" ;;
+        0) f=cas arguments="[\"$seen\",\"$value\"]" command="cas k$key $seen $value" ;;
+        esac
+        record "$2" invoke
+        echo "$command" >&"${COPROC[1]}"
+        read -r reply <&"${COPROC[0]}" || reply='kv has ended'
+        case $f:$reply in
+        *'"outcome":"ok"'*) outcome=ok ;;
+        cas:*'"why":"mismatch"'*) outcome=fail ;;
+        *)
+            echo "$1/kv $command: $reply" >>failures
+            return
+            ;;
+        esac
+        if [[ $f == read && $reply =~ \"value\":\"([^\"]*)\" ]]; then
+            seen=${BASH_REMATCH[1]} arguments="\"${BASH_REMATCH[1]}\""
+        fi
+        record "$2" "$outcome"
+    done
+}
+
+progress() { # waits until each client has completed 150 more operations
+    local deadline=$((SECONDS + 120)) from process
+    from=$(($(wc -l <history.jsonl) + 1))
+    for process in "${!clients[@]}"; do
+        until [ "$(tail -n "+$from" history.jsonl | grep -c "\"process\":$process,")" -ge 300 ]; do
+            [ ! -s failures ] || fail "an operation failed: $(head -n 1 failures)"
+            [ "$SECONDS" -lt "$deadline" ] || fail "client $process makes no progress"
+            sleep 0.1
+        done
+    done
+}
+
+roll() { # roll GROUPS
+    local dir id
+    create "$second" "$1" 50
+    settle "$second"
+    : >history.jsonl
+    for dir in "$second" "$new" "$second" "$new"; do
+        client "$dir" "${#clients[@]}" &
+        clients+=($!)
+    done
+    progress
+    # Each node returns as the old release first. It misses a snapshot each time, so images go both ways.
+    for id in 1 2 3; do
+        for dir in "$second" "$new"; do
+            stop TERM "$id"
+            progress
+            start "$dir" "$id"
+            settle "$dir"
+            kv "$dir" leader move "$id" >/dev/null
+            progress
+        done
+    done
+    # The upgraded cluster still serves old clients after every node has restarted in it.
+    for id in 1 2 3; do
+        stop TERM "$id"
+        start "$new" "$id"
+        settle "$new"
+    done
+    progress
+    touch over
+    wait "${clients[@]}"
+    clients=()
+    stop TERM 1 2 3
+    [ ! -s failures ] || fail "an operation failed: $(head -n 1 failures)"
+    "$new/checker" verify --failed-cas constraint history.jsonl || fail "the history is not valid"
+    echo "ok: rolling upgrade from e7f1d74, groups: $1; none of" \
+        "$(grep -c '"invoke","f":"\(write\|cas\)"' history.jsonl) writes failed"
+}
+
+case_rolling() {
+    roll 1
+    roll 4
+}
+
+convert() { # convert GROUPS SNAPSHOT_EVERY KEYS PADDING SIGNAL
+    local segments snapshots delay code=0
+    create "$first" "$1" "$2"
+    fill "$first" "$3" "$4"
+    stop "$5" 1 2 3
+    segments=$(find n1 -name 'wal-*.log' | wc -l) snapshots=$(find n1 -name 'snapshot-*.img' | wc -l)
+    cp -a n1 copy
+    for delay in 0.02 0.05 0.1 0.2 0.4; do
+        start "$new" 1
+        sleep "$delay" # Not a wait: the node is to be killed at some point of its conversion.
+        stop KILL 1
+    done
+    # Node 3 is converted later, and has to catch up.
+    start "$new" 1 2
+    expect_keys "$new"
+    kv "$new" put later 1 >/dev/null
+    start "$new" 3
+    settle "$new"
+    stop TERM 1
+    expect_keys "$new"
+    stop TERM 2 3
+    timeout 30 "$first/node" --id 1 --cluster cluster.json --data n1 2>refusal || code=$?
+    [[ $code -eq 1 && $(<refusal) == *'found format'* ]] || fail "d4d5065 does not refuse converted data"
+    echo local | "$new/quorate-node" salvage --data copy --data n2 --to saved --json 2>/dev/null |
+        grep -q "\"keys\":$(($3 + 1))," || fail "salvage did not find all keys"
+    echo "ok: $3 keys of d4d5065 after SIG$5; groups: $1, segments: $segments, snapshots: $snapshots"
+    rm -rf n1 n2 n3 copy saved
+}
+
+case_convert() {
+    convert 1 100000 300 8 TERM
+    convert 1 50 300 8 KILL
+    convert 4 100000 300 8 KILL
+    convert 4 20 300 8 TERM
+    convert 4 100000 1300 60000 KILL
+    convert 1 300 1300 60000 TERM
+}
+
+for name; do "case_$name"; done
