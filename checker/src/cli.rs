@@ -12,7 +12,7 @@ use clap::error::ErrorKind;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 
-use crate::exit::BAD_ARGUMENTS;
+use crate::exit;
 use crate::history::{self, FailedCas, Format, Keyed, Nil, Pairing};
 use crate::linearizability::Bounds;
 use crate::objects::Kind;
@@ -25,6 +25,7 @@ mod manual;
 mod plan;
 mod running;
 
+pub use crate::deprecated::cli::*;
 pub use plan::Plan;
 use plan::{unusable, usage};
 use running::RunLine;
@@ -34,9 +35,9 @@ use running::RunLine;
 pub struct Stop(clap::Error);
 
 impl Stop {
-    /// The exit code: 0 for help and version, otherwise [`BAD_ARGUMENTS`].
+    /// The exit code: 0 for help and version, otherwise [`exit::BAD_ARGUMENTS`].
     pub fn code(&self) -> u8 {
-        if self.0.use_stderr() { BAD_ARGUMENTS } else { 0 }
+        if self.0.use_stderr() { exit::BAD_ARGUMENTS } else { 0 }
     }
 
     /// Prints errors to standard error and other text to standard output. Returns the exit code.
@@ -402,7 +403,7 @@ mod tests {
         assert_eq!(initial("-4"), Some(b"\xff-4".to_vec()));
         for unreadable in ["[1", "", "a b", "007"] {
             let words = ["checker", "verify", "--initial", unreadable, "FILE"].map(OsString::from);
-            assert_eq!(checker(words).expect_err("it is not a value").code(), BAD_ARGUMENTS);
+            assert_eq!(checker(words).expect_err("it is not a value").code(), exit::BAD_ARGUMENTS);
         }
     }
 }

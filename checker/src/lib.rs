@@ -35,6 +35,7 @@ pub mod check;
 pub mod cli;
 pub mod clients;
 pub mod cluster;
+mod deprecated;
 pub mod disk;
 pub mod exit;
 pub mod explain;
@@ -60,3 +61,6 @@ pub mod systems;
 pub mod transactions;
 pub mod verify;
 pub mod workload;
+
+#[allow(deprecated, reason = "only its users are to be warned")]
+pub use deprecated::say;

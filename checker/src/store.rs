@@ -23,6 +23,7 @@ use crate::stdio::located;
 
 mod records;
 
+pub use crate::deprecated::store::*;
 pub use records::{Error, Results, Test};
 pub(crate) use records::{RESULTS, TEST};
 

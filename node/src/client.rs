@@ -26,6 +26,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub use crate::config::{Cluster, Error as ClusterError, Secret};
+pub use crate::deprecated::client::*;
 pub use crate::placement::Table;
 pub use crate::socket::Traffic;
 use crate::wire::NodeId;

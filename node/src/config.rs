@@ -29,6 +29,7 @@ mod limits;
 mod secret;
 mod text;
 
+pub use crate::deprecated::config::*;
 pub use cluster::{Cluster, GROUPS_MAX, ID_MAX, NODES_MAX, Node};
 pub use error::Error;
 #[doc(hidden)]

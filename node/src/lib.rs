@@ -30,6 +30,7 @@ pub mod backup;
 pub mod cli;
 pub mod client;
 pub mod config;
+mod deprecated;
 mod fields;
 mod formats;
 pub mod identity;
@@ -46,5 +47,6 @@ pub mod storage;
 pub mod wal;
 pub mod wire;
 
+pub use deprecated::partition;
 use quorate_core::{bytes, command};
 pub use quorate_core::{kv, memory, protocol, session};

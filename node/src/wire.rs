@@ -116,6 +116,7 @@ mod votes;
 mod window;
 
 pub use crate::command::{Command, Operation, Reply, SessionId};
+pub use crate::deprecated::wire::*;
 pub use crate::protocol::{Envelope, GroupId, Malformed, NodeId};
 pub use client::{Request, RequestBody, Response, ResponseBody};
 pub use drops::{Dropped, Drops};

@@ -36,6 +36,7 @@ mod quorate;
 mod status_client;
 mod system;
 
+pub use crate::deprecated::cluster::*;
 pub use change::MemberCommands;
 use change::{Change, Phase};
 use clocks::{Clock, Library};

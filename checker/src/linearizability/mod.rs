@@ -37,5 +37,6 @@ pub mod spec;
 mod verdict;
 mod zones;
 
+pub use crate::deprecated::linearizability::*;
 pub use check::{check, check_all};
 pub use verdict::{Bounds, Cause, Evidence, Limit, Undecided, Unproven, Verdict, Violation};

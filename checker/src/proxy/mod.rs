@@ -36,6 +36,7 @@ use std::thread::{self, JoinHandle};
 use mio::{Poll, Waker};
 use node::wire::NodeId;
 
+pub use crate::deprecated::proxy::*;
 pub use devices::Device;
 use devices::Devices;
 pub use link::{Endpoint, Link};

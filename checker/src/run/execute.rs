@@ -171,7 +171,9 @@ fn check_history(
     let outcome = Outcome::of(&facts, load_results, final_checks, checked.finding);
     let report = Report { plan, dir: &dir, outcome: &outcome, checked: &checked };
     let results = report.results(&verifying, recorder, final_checks);
-    dir.write_results(&results.json(&plan.operations())).map_err(Error::io("the store"))?;
+    let mut json = results.json(&plan.operations());
+    json["live"] = crate::deprecated::live(&checked);
+    dir.write_results(&json).map_err(Error::io("the store"))?;
     let (verdict, mut reasons) = (report.verdict(recorder), report.reasons(recorder));
     match report::write(dir.path(), &checked) {
         Ok(file) => reasons.push_str(&format!("  report: {}\n", file.display())),

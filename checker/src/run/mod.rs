@@ -28,6 +28,7 @@ mod status_line;
 
 use execute::{FinishedRun, execute};
 
+pub use crate::deprecated::run::*;
 pub use error::Error;
 pub(crate) use execute::program;
 pub(crate) use interrupts::Interrupts;

@@ -4,7 +4,7 @@ use std::io::{self, Write};
 use std::path::Path;
 use std::time::Instant;
 
-use crate::exit::Finding;
+use crate::exit;
 use crate::history::ReadError;
 use crate::stdio;
 
@@ -16,6 +16,7 @@ mod plan;
 mod proofs;
 mod transactions;
 
+pub use crate::deprecated::verify::*;
 pub(crate) use check::{CheckedFile, check_file, check_history};
 pub(crate) use json::line as json_of;
 pub(crate) use output::{explain, quoted};
@@ -24,14 +25,14 @@ use proofs::Proofs;
 
 /// Checks all files, prints the verdicts, and returns the worst one.
 /// Fails if the output or the proofs cannot be written. If the file for the proofs cannot be
-/// created, only prints the reason, and returns [`Finding::Unreadable`].
-pub fn verify(plan: &Plan) -> io::Result<Finding> {
+/// created, only prints the reason, and returns [`exit::Finding::Unreadable`].
+pub fn verify(plan: &Plan) -> io::Result<exit::Finding> {
     let proofs = plan.proof.as_deref().map(|path| Proofs::create(path, &plan.files));
     let mut proofs = match proofs.transpose() {
         Ok(proofs) => proofs,
         Err(error) => {
             stdio::print_error(format_args!("checker: --proof {error}"));
-            return Ok(Finding::Unreadable);
+            return Ok(exit::Finding::Unreadable);
         }
     };
     let on_output = stdio::located(Path::new("standard output"));
@@ -45,14 +46,14 @@ pub fn verify(plan: &Plan) -> io::Result<Finding> {
             proofs.add(checked)?;
         }
         write_result(&mut out, plan, &name, &checked).map_err(&on_output)?;
-        findings.push(checked.map_or(Finding::Unreadable, |checked| checked.finding));
+        findings.push(checked.map_or(exit::Finding::Unreadable, |checked| checked.finding));
     }
     proofs.map_or(Ok(()), Proofs::finish)?;
     if plan.files.len() > 1 && !plan.json {
         output::write_summary(&mut out, &findings, started.elapsed()).map_err(&on_output)?;
     }
     out.flush().map_err(&on_output)?;
-    Ok(findings.into_iter().max().unwrap_or(Finding::Valid))
+    Ok(findings.into_iter().max().unwrap_or(exit::Finding::Valid))
 }
 
 /// Prints the verdict on a file, or the error that prevented one.

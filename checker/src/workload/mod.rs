@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 mod generator;
 
+pub use crate::deprecated::workload::*;
 pub use generator::{Generator, RateLimit, SeenValues};
 
 /// The type of the objects that the keys hold. It determines the operations of the clients.

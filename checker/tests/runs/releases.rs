@@ -1,6 +1,8 @@
 //! What users have from a release keeps working: its stored runs, its command lines, the keys of its
 //! JSON, and programs that use its library. `node/tests/releases/README.md` describes the samples.
 
+#[path = "../releases/d4d5065/checker.rs"]
+mod checker_of_d4d5065;
 #[rustfmt::skip]
 #[path = "../releases/e7f1d74/checker.rs"]
 mod checker_of_e7f1d74;
@@ -90,10 +92,14 @@ fn commands_have_the_exit_codes_and_json_keys_of_e7f1d74() {
 }
 
 #[test]
-fn stored_runs_are_summarised_reported_and_verified() {
+fn stored_runs_are_read_whatever_their_version() {
     for release in RELEASES {
         let store = store_of(release);
         let run = store.path().join("run");
+        // Both call themselves 0.1.0, which this program need not.
+        let mut test = read_json(&run.join("test.json"));
+        test["version"] = "0.0.1".into();
+        fs::write(run.join("test.json"), test.to_string()).expect("it is ours");
         let summary = text(&succeeds(checker("summary").arg(&run)));
         assert!(summary.contains("\nvalid ") && summary.contains("1 run"), "{summary}");
         succeeds(checker("report").arg(&run));
@@ -121,6 +127,11 @@ fn assert_replay_writes_the_same_keys(release: &str) {
         gone.remove("/error");
         assert!(gone.is_empty(), "{name}: {gone:?} are gone");
     }
+}
+
+#[test]
+fn run_of_d4d5065_is_replayed_with_the_same_json_keys() {
+    assert_replay_writes_the_same_keys("d4d5065");
 }
 
 #[test]

@@ -197,6 +197,9 @@ fn violation_is_reported_at_once_even_if_the_run_continues() {
     assert_eq!(said.matches("checker: invalid, the run continues: key k").count(), 1, "{said}");
     let results = read_json(&store.path().join("latest/results.json"));
     assert_eq!(results["stopped_at_first"], false);
+    let first = &results["live"]["impossible"][0];
+    assert!(first["time_ns"].is_u64(), "{first}");
+    assert!(first["what"].as_str().is_some_and(|what| what.starts_with("key k")), "{first}");
 }
 
 #[test]
