@@ -256,9 +256,7 @@ impl fmt::Display for Unusable {
             Unusable::NotABackup(path) => {
                 write!(f, "{}: not a backup; use a file that kv backup has written", path.display())
             }
-            Unusable::Version(path, found) => {
-                write!(f, "{}: found format {found}, expected format {VERSION}", path.display())
-            }
+            Unusable::Version(path, found) => crate::formats::describe(f, path, *found, VERSION),
             Unusable::Damaged(path, offset) => write!(
                 f,
                 "{}: damaged or incomplete after {offset} bytes; use another backup",
