@@ -120,9 +120,13 @@ fn refuse_doubtful_help(words: &[OsString]) -> Option<clap::Error> {
     let (name, operands) = after_options(words.get(1..)?).split_first()?;
     let name = WITH_FREE_OPERANDS.into_iter().find(|known| name == known)?;
     let is_help = |word: &OsString| word == "-h" || word == "--help";
-    match operands {
+    match after_options(operands) {
         [only] if is_help(only) => None,
-        [flag, last] if name == "cas" && flag == "--absent" && is_help(last) => None,
+        [flag, rest @ ..]
+            if flag == "--absent" && matches!(after_options(rest), [it] if is_help(it)) =>
+        {
+            None
+        }
         _ => Some(clap::Error::raw(
             ErrorKind::UnknownArgument,
             format!(
