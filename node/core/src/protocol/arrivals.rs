@@ -189,7 +189,7 @@ impl<M: StateMachine> Replica<M> {
 
     /// Sends the entries `from..end` of the log that was accepted under `accepted_ballot`. If this
     /// replica does not have them, it replies with a new offer or its current state.
-    fn pull(
+    pub(super) fn pull(
         &mut self,
         to: NodeId,
         (ballot, accepted_ballot): (Ballot, Ballot),
@@ -239,7 +239,7 @@ impl<M: StateMachine> Replica<M> {
     /// log that `to` completes. Otherwise replies with the current state: the newest snapshot may
     /// contain entries that were chosen under a later leadership. With such a snapshot, `to` would
     /// take other logs for equal to its own where they are not.
-    fn snapshot_pull(
+    pub(super) fn snapshot_pull(
         &mut self,
         to: NodeId,
         accepted_ballot: Ballot,

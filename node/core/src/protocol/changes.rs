@@ -30,7 +30,7 @@ use super::ballot::{Ballot, DiskId, Index, Member, NodeId};
 use super::entries::Entries;
 use super::failure_detector::Detector;
 use super::interface::{Output, StateMachine};
-use super::message::Message;
+use super::message::{Envelope, Message};
 use super::roster::{Refusal, Roster};
 use super::sequence_paxos::Role;
 use super::sequence_paxos::adoption::Adopted;
@@ -85,6 +85,30 @@ impl<M: StateMachine> Replica<M> {
             ready += usize::from(is_complete && position.is_some_and(replies));
         }
         (ready < next.members.quorum()).then_some(Refusal::NoQuorum)
+    }
+
+    /// Offers the decided entries to all other members. With [`Replica::serve_history`], for a driver that
+    /// keeps a replica from voting, even in recovery. The record of its start must be durable.
+    #[doc(hidden)]
+    pub fn offer_history_to_members(&self, out: &mut Output<M>) {
+        self.config.peers().for_each(|(_, node)| self.offer_history(node, out));
+    }
+
+    /// Replies to a pull of decided entries or of a snapshot, in any role. Ignores all other messages.
+    #[doc(hidden)]
+    pub fn serve_history(&mut self, envelope: &Envelope, out: &mut Output<M>) {
+        let (to, none) = (envelope.from, Ballot::NONE);
+        match envelope.message {
+            Message::Pull { ballot, accepted_ballot, from, end }
+                if !ballot.is_raised() && accepted_ballot == none && from <= end =>
+            {
+                self.pull(to, (ballot, none), (from, end), out);
+            }
+            Message::SnapshotPull { accepted_ballot, index, offset } if accepted_ballot == none => {
+                self.snapshot_pull(to, none, (index, offset), out);
+            }
+            _ => {}
+        }
     }
 
     /// Appends the stop-sign that defines `next`, unless there is a reason to refuse it.
