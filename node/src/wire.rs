@@ -2,20 +2,27 @@
 //! fixed, fields are not aligned, and unused bits are zero, so each message has exactly one
 //! encoding.
 //!
-//! A datagram is one packet: a header of 34 bytes, frames, and a tag of 16.
+//! A datagram is one packet: a header of 46 bytes, frames, and a tag of 16. This is format 4. Format 3 is
+//! the same without the last two fields of the header, probes and notices; `docs/protocol.md` describes
+//! who uses which, and how encryption fits in.
 //!
 //! | offset | bytes | field |
 //! |---|---|---|
-//! | 0 | 4 | magic `QRT`, and the major version, 3 |
+//! | 0 | 4 | magic `QRT`, and the format, 4 or 3 |
 //! | 4 | 1 | kind: 1 node, 2 request, 3 response, 4 challenge, 5 introduction |
-//! | 5 | 1 | zero |
+//! | 5 | 1 | protection: 0, frames in the clear and a tag; other values are reserved for encryption |
 //! | 6 | 2 | source, a node; clients are 0 |
 //! | 8 | 2 | destination, likewise |
 //! | 10 | 8 | cluster tag |
 //! | 18 | 8 | boot: number of starts of the source, 4, and its disk, 4; of a client: random |
 //! | 26 | 8 | packet number: consecutive for each destination, of a client from a random one on; a challenge repeats that of the request |
-//! | 34 | ... | frames: length of the content, 2; kind, 1; flags, 1; group, 4; content |
+//! | 34 | 8 | cluster id; 0 if the source does not know it yet |
+//! | 42 | 4 | in a request: digest of the last *joined* frame from the destination; otherwise 0 |
+//! | 46 | ... | frames: length of the content, 2; kind, 1; flags, 1; group, 4; content |
 //! | -16 | 16 | tag: keyed BLAKE3 of everything before it, truncated |
+//!
+//! A *notice* is the reply to a refused packet. It has 16 bytes and no tag: magic and the highest format of
+//! its sender, 4; kind 6, 1; the [reason](Mismatch), 1; destination, 2, and boot, 8, of the refused packet.
 //!
 //! The tag's key is BLAKE3's `derive_key` with the context `Quorate wire 1, packet tags`, from the
 //! source, 2, the destination, 2, and the secret of the nodes, so each direction has its own key.
@@ -53,8 +60,9 @@
 //! | | | if passed on: the other end 2, and its disk 4 or 0 |
 //! | | | flags 1: reply requested, 2: all know the sender, 4: all founders know each other |
 //! | | | flag 8: the sender is not a founder |
+//! | probe, echo | 20, 21 | the probed address as IPv6 16, scope 4, port 2; boot 8 and time 8 of the prober |
 //! | *request, challenge* | | |
-//! | token | 32 | time of creation 8, hash 8; zero if the client has none |
+//! | token | 32 | time of creation 8, hash 8; if the client has none, zero, or time 0 and the text `format 4` |
 //! | *request* | | *each begins with client 8, number 8* |
 //! | write | 33 | entry * |
 //! | read | 34 | key * |
@@ -71,6 +79,7 @@
 //! | too large | 68 | limit in bytes 4 |
 //! | status | 69 | JSON * |
 //! | joined | 70 | as redirect, then for each member that clients may not know: node 2, port 2, size 1 and text of its IP address |
+//! | | | with request number 0: not a redirect, but the addresses for a client whose digest differs |
 //!
 //! Entries, commands and replies have the same layout as in the log; see [`Command`] and [`Reply`].
 //! A message that does not fit into a datagram is split into fragments, each with the flags and the
@@ -81,8 +90,9 @@
 //! by the last one.
 //!
 //! The duties of a receiver, in the order of checking:
-//! - It never replies to a packet with another version, cluster or destination, an unknown source
-//!   or a wrong tag. A node never replies to a response or a challenge. See [`Packet::open`].
+//! - It drops a packet with another format, cluster tag or destination, an unknown source or a wrong tag:
+//!   see [`Packet::open`]. It also drops a packet with another cluster id. The only reply is a notice,
+//!   and only to a sender that knows format 4. A node never replies to a response, a challenge or a notice.
 //! - The tag identifies a peer, not its address. A packet cannot be reflected to its sender,
 //!   because each direction has its own key.
 //! - A packet that was seen before, or sent before the peer's latest restart, is dropped
@@ -102,11 +112,14 @@
 
 mod client;
 mod drops;
+mod format;
 mod frame;
+mod greeting;
 mod inbox;
 mod introduction;
 mod keys;
 mod message;
+mod notice;
 mod packer;
 mod packet;
 mod reassembly;
@@ -118,16 +131,26 @@ mod window;
 pub use crate::command::{Command, Operation, Reply, SessionId};
 pub use crate::deprecated::wire::*;
 pub use crate::protocol::{Envelope, GroupId, Malformed, NodeId};
+#[doc(hidden)]
+pub use client::members_digest;
 pub use client::{Request, RequestBody, Response, ResponseBody};
 pub use drops::{Dropped, Drops};
+#[doc(hidden)]
+pub use format::{ClusterId, Format};
 pub use frame::{Frame, Token};
+pub(crate) use greeting::DUPLICATE;
+#[doc(hidden)]
+pub use greeting::{Greeting, Probe};
 pub use inbox::Inbox;
 pub use introduction::{Introduction, Relay};
 pub(crate) use keys::first_word;
 pub use keys::{Keys, client_secret};
+pub use notice::Mismatch;
+pub(crate) use notice::Notice;
 pub use packer::{Packer, Run, TooLarge};
 pub use packet::{Packet, PacketKind};
 pub use reassembly::Reassembly;
+pub(crate) use token::challenge_in;
 pub use token::{Tokens, challenge};
 pub use votes::{Vote, votes};
 pub use window::Window;
@@ -150,9 +173,6 @@ pub const PAIR_BYTES_MAX: usize = 64 << 10;
 /// largest size, and its other fields.
 pub const MESSAGE_BYTES_MAX: usize = 2 * PAIR_BYTES_MAX + (4 << 10);
 
-/// The first bytes of every packet: `QRT` and the major version.
-const MAGIC: u32 = u32::from_le_bytes(*b"QRT\x03");
-const HEADER_BYTES: usize = 34;
 const TAG_BYTES: usize = 16;
 const FRAME_HEADER_BYTES: usize = 8;
 /// The size of the fields of a fragment before its part of the message.

@@ -214,6 +214,14 @@ impl<'a> Frame<'a> {
     }
 }
 
+/// Returns the digest of the addresses in a [`ResponseBody::Joined`]; zero if there are none.
+pub fn members_digest(nodes: &[(NodeId, SocketAddr)]) -> u32 {
+    nodes.iter().fold(0, |digest, (node, address)| {
+        let member = format!("{} {} {};", node.0, address.ip(), address.port());
+        crc32c::crc32c_append(digest, member.as_bytes())
+    })
+}
+
 /// Reads a node, or none, which is encoded as [`CLIENT`].
 fn node(from: &mut Reader<'_>) -> Result<Option<NodeId>, Malformed> {
     Ok(Some(from.node()?).filter(|node| *node != CLIENT))

@@ -28,6 +28,8 @@ pub(super) mod kind {
     pub const INTRODUCTION: u8 = 17;
     pub const MISSING: u8 = 18;
     pub const LEAD: u8 = 19;
+    pub const PROBE: u8 = 20;
+    pub const ECHO: u8 = 21;
 
     pub const TOKEN: u8 = 32;
     pub const WRITE: u8 = 33;
@@ -64,6 +66,9 @@ pub struct Token(pub(super) [u8; TAG_BYTES]);
 impl Token {
     /// Stands for a missing token.
     pub const NONE: Token = Token([0; TAG_BYTES]);
+    /// Stands for a missing token, and offers format 4. A node that knows the format uses it for its
+    /// challenge; to any other, this is an invalid token.
+    pub(crate) const OFFER: Token = Token(*b"\0\0\0\0\0\0\0\0format 4");
     /// The header of a token frame.
     pub(super) const HEAD: Head = Head { kind: kind::TOKEN, flags: 0, group: GroupId(0) };
 

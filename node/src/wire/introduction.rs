@@ -1,14 +1,15 @@
 //! Introductions: packets in which nodes exchange the numbers and versions of their data directories.
 //! See [`identity`](crate::identity).
 
-use super::TAG_BYTES;
-use super::frame::{Head, kind};
+use super::format::Format;
+use super::frame::kind;
+use super::greeting::Greeting;
 use super::keys::Keys;
-use super::packet::{Header, Packet, PacketKind, seal};
+use super::packet::Packet;
 use crate::bytes::Reader;
 use crate::fields::{Writer, flag};
 use crate::identity::{DiskId, Known, Version};
-use crate::protocol::{GroupId, Malformed, NodeId};
+use crate::protocol::{Malformed, NodeId};
 
 /// Flag: the sender requests a reply.
 const REPLY: u8 = 1;
@@ -25,7 +26,8 @@ const JOINED: u8 = 8;
 pub struct Introduction {
     /// The disk and version that the sender has recorded for the receiver.
     pub recorded: Option<Known>,
-    /// The version of the sender's directory.
+    /// A version of the sender's directory that precedes `next`. The receiver records `next` unless it
+    /// has recorded a higher version than this one.
     pub version: Version,
     /// The version that the receiver is to record for the sender.
     pub next: Version,
@@ -52,39 +54,43 @@ pub enum Relay {
 }
 
 impl Introduction {
-    /// Replaces `datagram` with a packet for `to`. Its number is zero: introductions may be
+    /// Replaces `datagram` with a packet for `to`, in format 3. Its number is zero: introductions may be
     /// repeated and reordered, because a recorded disk never changes, and its version never
     /// decreases.
     /// Panics if `keys` has no key for `to`.
     pub fn encode(self, keys: &Keys, to: NodeId, boot: u64, datagram: &mut Vec<u8>) {
-        let (kind, source, cluster) = (PacketKind::Introduction, keys.node, keys.cluster);
-        let key = &keys.link(to).expect("keys are made for all peers").outbound;
-        datagram.clear();
-        Header { kind, source, destination: to, cluster, boot }.put(datagram);
+        Greeting::Introduction(self).encode(keys, to, (Format::Three, boot, 0), datagram);
+    }
+
+    /// Decodes an introduction. Fails unless it is the only frame of the packet.
+    pub fn decode(packet: &Packet<'_>) -> Result<Introduction, Malformed> {
+        match Greeting::decode(packet)? {
+            Greeting::Introduction(introduction) => Ok(introduction),
+            Greeting::Probe(_) | Greeting::Echo(_) => Err(Malformed),
+        }
+    }
+
+    /// Appends the introduction to `content`, as the content of a frame. Returns the frame's kind and
+    /// flags.
+    pub(super) fn put(self, content: &mut Vec<u8>) -> (u8, u8) {
         let Introduction { recorded, version, next, relay, .. } = self;
         let flags = flag(self.wants_reply, REPLY)
             | flag(self.is_known, KNOWN)
             | flag(self.takes_part, TAKES_PART)
             | flag(!self.is_founder, JOINED);
-        let head = Head { kind: kind::INTRODUCTION, flags, group: GroupId(0) };
         let (disk, recorded) = recorded.map_or((0, 0), |known| (known.disk.0, known.version.0));
-        let mut content = Vec::new();
-        Writer(&mut content).u32(disk).u64(recorded).u64(version.0).u64(next.0);
+        Writer(content).u32(disk).u64(recorded).u64(version.0).u64(next.0);
         match relay {
             None => {}
-            Some(Relay::To(node)) => _ = Writer(&mut content).node(node).u32(0),
-            Some(Relay::From(node, disk)) => _ = Writer(&mut content).node(node).u32(disk.0),
+            Some(Relay::To(node)) => _ = Writer(content).node(node).u32(0),
+            Some(Relay::From(node, disk)) => _ = Writer(content).node(node).u32(disk.0),
         }
-        head.put(&content, datagram);
-        Writer(datagram).bytes(&[0; TAG_BYTES]);
-        seal(datagram, 0, key);
+        (kind::INTRODUCTION, flags)
     }
 
-    /// Decodes an introduction. Fails unless it is the only frame of the packet.
-    pub fn decode(packet: &Packet<'_>) -> Result<Introduction, Malformed> {
-        let mut frames = packet.frames();
-        let (Some(frame), None) = (frames.next(), frames.next()) else { return Err(Malformed) };
-        let mut from = Reader(frame.content);
+    /// Reads what [`Introduction::put`] wrote.
+    pub(super) fn take(flags: u8, content: &[u8]) -> Result<Introduction, Malformed> {
+        let mut from = Reader(content);
         let (disk, recorded) = (DiskId(from.u32()?), Version(from.u64()?));
         let (version, next) = (Version(from.u64()?), Version(from.u64()?));
         let relay = match from.end() {
@@ -95,8 +101,7 @@ impl Introduction {
             }),
         };
         from.end()?;
-        let Head { kind: found, flags, group } = frame.head;
-        if (found, group) != (kind::INTRODUCTION, GroupId(0)) || flags >= 2 * JOINED {
+        if flags >= 2 * JOINED {
             return Err(Malformed);
         }
         let recorded = match (disk, recorded) {

@@ -7,14 +7,14 @@
 //! ```
 
 use super::client::{Request, Response};
+use super::format::Format;
 use super::frame::{Head, Token, kind};
 use super::keys::{Key, Keys};
 use super::packet::{Header, PacketKind, seal};
 use super::repair::{Large, Missing, Sent};
 use super::{
     DATAGRAM_BYTES_MAX, DATAGRAM_BYTES_MIN, FRAGMENT_BYTES_MIN, FRAGMENT_HEADER_BYTES,
-    FRAME_HEADER_BYTES, HEADER_BYTES, MESSAGE_BYTES_MAX, TAG_BYTES, TOKEN_FRAME_BYTES, first_word,
-    message,
+    FRAME_HEADER_BYTES, MESSAGE_BYTES_MAX, TAG_BYTES, TOKEN_FRAME_BYTES, first_word, message,
 };
 use crate::fields::Writer;
 use crate::protocol::{Envelope, GroupId, NodeId};
@@ -63,7 +63,7 @@ pub struct TooLarge {
 }
 
 impl Packer {
-    /// Creates a packer for `to`, with datagrams of at most `datagram_bytes`.
+    /// Creates a packer for `to`, with datagrams of at most `datagram_bytes`, in format 3.
     /// `boot`: our number of starts; for a client, a random number.
     /// `number`: higher than that of any packet sent to this receiver in this boot. Zero for the
     /// first packer; if an earlier one was dropped, use the microseconds since the start.
@@ -74,7 +74,7 @@ impl Packer {
         let (source, cluster) = (keys.node, keys.cluster);
         let kind = PacketKind::between(source, to);
         Packer {
-            header: Header { kind, source, destination: to, cluster, boot },
+            header: Header { kind, source, destination: to, cluster, boot, format: Format::Three },
             key: keys.link(to).expect("there is a key for every peer").outbound,
             token: Token::NONE,
             datagram_bytes,
@@ -90,6 +90,14 @@ impl Packer {
     /// Sends `token` with all later packets. For clients, which received it in a challenge.
     pub fn present(&mut self, token: Token) {
         self.token = token;
+    }
+
+    /// Uses `format` for all messages that are packed from now on.
+    pub(crate) fn set_format(&mut self, format: Format) {
+        if format != self.header.format && !self.sealed {
+            self.end_packet();
+        }
+        self.header.format = format;
     }
 
     /// Packs a message to another node. Panics if it has another source or destination than this
@@ -136,10 +144,7 @@ impl Packer {
         if self.sealed {
             self.clear();
         }
-        match self.has_frames() {
-            true => self.close(),
-            false => self.bytes.truncate(self.start()),
-        }
+        self.end_packet();
         let mut start = 0;
         for end in &self.ends {
             seal(&mut self.bytes[start..*end], self.number, &self.key);
@@ -265,7 +270,8 @@ impl Packer {
 
     /// Returns the size of what precedes the first message in a packet.
     fn prologue(&self) -> usize {
-        HEADER_BYTES + if self.header.kind.has_token() { TOKEN_FRAME_BYTES } else { 0 }
+        let Header { kind, format, .. } = self.header;
+        format.header_bytes() + if kind.has_token() { TOKEN_FRAME_BYTES } else { 0 }
     }
 
     fn has_frames(&self) -> bool {
@@ -276,6 +282,14 @@ impl Packer {
         self.header.put(&mut self.bytes);
         if self.header.kind.has_token() {
             self.token.put(&mut self.bytes);
+        }
+    }
+
+    /// Closes the open packet, or removes it if it has no frames.
+    fn end_packet(&mut self) {
+        match self.has_frames() {
+            true => self.close(),
+            false => self.bytes.truncate(self.start()),
         }
     }
 

@@ -1,8 +1,9 @@
 //! The packet: its header, verification and sealing.
 
+use super::format::{COMMON_BYTES, Format, MAGIC};
 use super::frame::{Frame, Token, kind};
 use super::keys::{self, Key, Keys};
-use super::{CLIENT, DATAGRAM_BYTES_MAX, Dropped, HEADER_BYTES, MAGIC, TAG_BYTES};
+use super::{CLIENT, DATAGRAM_BYTES_MAX, Dropped, TAG_BYTES};
 use crate::bytes::Reader;
 use crate::fields::Writer;
 use crate::protocol::{Malformed, NodeId};
@@ -41,6 +42,8 @@ pub struct Packet<'a> {
     /// The token of a request or challenge, which proves that the client receives what is sent to
     /// its address. None in other packets.
     pub token: Option<Token>,
+    /// The format of the packet.
+    pub(crate) format: Format,
     /// The encoded frames, whose lengths are valid.
     frames: &'a [u8],
 }
@@ -51,12 +54,14 @@ impl<'a> Packet<'a> {
     /// request [`Tokens::verify`](super::Tokens::verify).
     pub fn open(datagram: &'a [u8], keys: &Keys) -> Result<Packet<'a>, Dropped> {
         let mut from = Reader(datagram);
-        if from.u32()? != MAGIC {
+        let [magic @ .., version] = from.u32()?.to_le_bytes();
+        if magic != MAGIC || !(3..=Format::LATEST).contains(&version) {
             return Err(Dropped::Version);
         }
         let (kind, reserved) = (from.u8()?, from.u8()?);
         let (source, destination, cluster) = (from.node()?, from.node()?, from.u64()?);
         let (boot, number) = (from.u64()?, from.u64()?);
+        let format = Format::take(version, &mut from)?;
         let (frames, tag) = from.rest().split_last_chunk().ok_or(Malformed)?;
         if datagram.len() > DATAGRAM_BYTES_MAX {
             return Err(Dropped::TooLarge);
@@ -68,7 +73,7 @@ impl<'a> Packet<'a> {
             return Err(Dropped::Destination);
         }
         let key = &keys.link(source).ok_or(Dropped::Source)?.inbound;
-        let sealed = &datagram[..HEADER_BYTES + frames.len()];
+        let sealed = &datagram[..format.header_bytes() + frames.len()];
         if !keys::equal(tag, &keys::tag(key, sealed)) {
             return Err(Dropped::Tag);
         }
@@ -80,7 +85,7 @@ impl<'a> Packet<'a> {
         {
             return Err(Dropped::Malformed);
         }
-        Ok(Packet { kind, source, destination, boot, number, token, frames })
+        Ok(Packet { kind, source, destination, boot, number, token, format, frames })
     }
 
     /// Returns the sender of a datagram that [`Packet::open`] dropped because its source is unknown, if the
@@ -160,17 +165,19 @@ pub(super) struct Header {
     pub destination: NodeId,
     pub cluster: u64,
     pub boot: u64,
+    pub format: Format,
 }
 
 impl Header {
     /// The position of the packet number.
-    const NUMBER: Range<usize> = 26..HEADER_BYTES;
+    const NUMBER: Range<usize> = 26..COMMON_BYTES;
 
     /// Appends a header. [`seal`] fills in the packet number.
     pub fn put(&self, bytes: &mut Vec<u8>) {
-        let Header { kind, source, destination, cluster, boot } = *self;
-        let to = Writer(bytes).u32(MAGIC).u8(kind as u8).u8(0);
+        let Header { kind, source, destination, cluster, boot, format } = *self;
+        let to = Writer(bytes).bytes(&MAGIC).u8(format.number()).u8(kind as u8).u8(0);
         to.node(source).node(destination).u64(cluster).u64(boot).u64(0);
+        format.put(bytes);
     }
 }
 

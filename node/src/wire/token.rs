@@ -1,6 +1,7 @@
 //! Validates the addresses of clients: a sender that cannot receive at its source address never
 //! gets the token.
 
+use super::format::Format;
 use super::frame::Token;
 use super::keys::{self, Key, Keys};
 use super::packet::{Header, Packet, PacketKind, seal};
@@ -61,12 +62,24 @@ impl Tokens {
 /// caused it. `refused`: the packet number of this request, which the challenge repeats, so that a
 /// client with a newer token can ignore it. Panics if `keys` are a client's.
 pub fn challenge(keys: &Keys, boot: u64, token: Token, refused: u64, datagram: &mut Vec<u8>) {
+    challenge_in(Format::Three, keys, boot, token, refused, datagram);
+}
+
+/// As [`challenge`], in any format.
+pub(crate) fn challenge_in(
+    format: Format,
+    keys: &Keys,
+    boot: u64,
+    token: Token,
+    refused: u64,
+    datagram: &mut Vec<u8>,
+) {
     let (source, destination) = (keys.node, CLIENT);
     assert_ne!(source, CLIENT, "clients do not challenge");
     let key = &keys.link(CLIENT).expect("every node has keys for clients").outbound;
     let kind = PacketKind::Challenge;
     datagram.clear();
-    Header { kind, source, destination, cluster: keys.cluster, boot }.put(datagram);
+    Header { kind, source, destination, cluster: keys.cluster, boot, format }.put(datagram);
     token.put(datagram);
     datagram.extend_from_slice(&[0; TAG_BYTES]);
     seal(datagram, refused, key);

@@ -1,9 +1,10 @@
 //! Reads votes from packets between nodes without their keys: packets are authenticated, but not
 //! encrypted.
 
+use super::format::{COMMON_BYTES, Format};
 use super::frame::{Frame, kind};
 use super::packet::PacketKind;
-use super::{HEADER_BYTES, MAGIC, TAG_BYTES, message};
+use super::{TAG_BYTES, message};
 use crate::bytes::Reader;
 use crate::protocol::{GroupId, Message};
 
@@ -20,13 +21,17 @@ pub enum Vote {
 /// Returns the votes in a packet between nodes, in order; none for any other datagram. Does not
 /// verify the tag.
 pub fn votes(datagram: &[u8]) -> impl Iterator<Item = Vote> {
-    let split = datagram.split_first_chunk::<HEADER_BYTES>();
-    let frames = split.filter(|(header, _)| {
-        header.starts_with(&MAGIC.to_le_bytes()) && header[4] == PacketKind::Node as u8
-    });
-    let frames = frames.map_or(&[][..], |(_, sealed)| sealed);
+    let frames = after_header(datagram).unwrap_or_default();
     let mut from = Reader(&frames[..frames.len().saturating_sub(TAG_BYTES)]);
     std::iter::from_fn(move || Frame::take(&mut from).ok()).filter_map(|frame| vote(&frame))
+}
+
+/// Returns the frames and the tag of a packet between nodes.
+fn after_header(datagram: &[u8]) -> Option<&[u8]> {
+    let (header, rest) = datagram.split_first_chunk::<COMMON_BYTES>()?;
+    let mut from = Reader(rest);
+    Format::take(Format::number_of(header)?, &mut from).ok()?;
+    (header[4] == PacketKind::Node as u8).then(|| from.rest())
 }
 
 fn vote(frame: &Frame<'_>) -> Option<Vote> {
