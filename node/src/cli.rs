@@ -114,8 +114,8 @@ pub struct Member {
 /// The options of a running node.
 #[derive(Clone, PartialEq, Eq, Debug, Args)]
 pub struct Run {
-    /// The address of this node, IP:PORT [default: as in the cluster file]
-    #[arg(long, value_name = "ADDRESS")]
+    /// The address to bind, HOST:PORT; 0.0.0.0:PORT for all of this machine [default: as in the cluster file]
+    #[arg(long, value_name = "ADDRESS", value_parser = config::address_argument)]
     pub listen: Option<SocketAddr>,
     /// When a write counts as durable
     #[arg(long, value_name = "WHEN", default_value = "always")]
@@ -303,7 +303,7 @@ pub enum MemberCommand {
         #[arg(value_parser = node_name)]
         node: NodeId,
         /// The new address of the member, if it moves to another machine
-        #[arg(long, value_name = "IP:PORT")]
+        #[arg(long, value_name = "HOST:PORT", value_parser = config::address_argument)]
         address: Option<SocketAddr>,
     },
     /// Add members, which vote as soon as they have all entries
@@ -313,7 +313,7 @@ pub enum MemberCommand {
     #[command(after_help = manual::MEMBER_CODES)]
     Add {
         /// Their addresses
-        #[arg(required = true, value_name = "IP:PORT")]
+        #[arg(required = true, value_name = "HOST:PORT", value_parser = config::address_argument)]
         addresses: Vec<SocketAddr>,
     },
     /// Let learners vote, after `replace` or `add` was interrupted

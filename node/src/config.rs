@@ -13,6 +13,7 @@
 //! ```
 //!
 //! Only `cluster` and `nodes` are required, and `secret_file` unless all addresses are loopback.
+//! An address may have a host name in place of the IP address.
 //! `secret_file` is the secret of the nodes; clients read `client.secret` in the same directory, or
 //! derive it from the secret of the nodes if that file is missing.
 //! Every error is one line: the file, the field, the mistake and what to do. An unknown field is an
@@ -25,6 +26,7 @@ mod cluster;
 mod error;
 mod fields;
 mod files;
+mod hosts;
 mod limits;
 mod secret;
 mod text;
@@ -35,5 +37,6 @@ pub use error::Error;
 #[doc(hidden)]
 pub use files::write_client_secret;
 pub use files::{CLIENT_SECRET_FILE, CLUSTER_FILE, Init, SECRET_FILE, init};
+pub(crate) use hosts::{Refresher, address_argument, is_unresolved};
 pub use limits::{Limits, Timing};
 pub use secret::Secret;

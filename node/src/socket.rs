@@ -10,7 +10,7 @@ use rustix::net::sockopt::{self, Ipv4PathMtuDiscovery, Ipv6PathMtuDiscovery};
 use socket2::{Domain, Protocol, SockRef, Type};
 use std::fs;
 use std::io::{self, IoSliceMut};
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::MetadataExt;
 use std::time::Duration;
@@ -44,6 +44,8 @@ pub struct Traffic {
 pub struct Socket {
     socket: UdpSocket,
     state: UdpSocketState,
+    /// Whether the socket is for IPv6. It maps IPv4 addresses in both directions.
+    is_ipv6: bool,
     /// Whether datagrams may be waiting. The kernel reports this only once.
     ready: bool,
     buffers: Vec<u8>,
@@ -59,6 +61,9 @@ impl Socket {
         let domain = Domain::for_address(address);
         let socket = socket2::Socket::new(domain, Type::DGRAM, Some(Protocol::UDP))?;
         socket.set_nonblocking(true)?;
+        if address.is_ipv6() {
+            socket.set_only_v6(false)?;
+        }
         socket.bind(&address.into())?;
         let socket = UdpSocket::from_std(socket.into());
         let buffers = SockRef::from(&socket);
@@ -76,8 +81,8 @@ impl Socket {
             }
         }
         let buffers = vec![0; BATCH_SIZE * MERGED_BYTES_MAX];
-        let traffic = Traffic::default();
-        Ok(Socket { socket, state, ready: true, buffers, traffic, is_reported: false })
+        let (traffic, is_ipv6) = (Traffic::default(), address.is_ipv6());
+        Ok(Socket { socket, state, is_ipv6, ready: true, buffers, traffic, is_reported: false })
     }
 
     /// Registers the socket for events.
@@ -127,10 +132,14 @@ impl Socket {
             for (meta, buffer) in metas.iter().zip(&slices).take(count) {
                 self.traffic.received_bytes += meta.len as u64;
                 let received = &buffer[..meta.len];
+                let from = match meta.addr.ip().to_canonical() {
+                    IpAddr::V4(ip) => (ip, meta.addr.port()).into(),
+                    IpAddr::V6(_) => meta.addr,
+                };
                 // An empty datagram has no chunk, but it counts as a datagram.
                 let empty = received.is_empty().then_some(received);
                 for datagram in received.chunks(meta.stride.max(1)).chain(empty) {
-                    take(datagram, meta.addr);
+                    take(datagram, from);
                     taken += 1;
                 }
             }
@@ -145,6 +154,10 @@ impl Socket {
 
     /// Sends the datagrams of `run`. Those that the kernel refuses are lost, as on any network.
     pub fn send(&mut self, to: SocketAddr, run: &Run<'_>) {
+        let to = match to {
+            SocketAddr::V4(to) if self.is_ipv6 => (to.ip().to_ipv6_mapped(), to.port()).into(),
+            to => to,
+        };
         let transmit = Transmit {
             destination: to,
             ecn: None,

@@ -87,7 +87,7 @@ fn init_refuses_invalid_clusters_and_writes_nothing() {
         ),
         (
             Init { base_port: Some(65534), ..valid.clone() },
-            "nodes[2].address: found \"127.0.0.1:65536\"; write IP:PORT, as in 10.0.0.1:7001 or [fd00::1]:7001",
+            "nodes[2].address: found \"127.0.0.1:65536\"; write HOST:PORT, as in 10.0.0.1:7001, [fd00::1]:7001 or db1.example.com:7001",
         ),
         (
             Init { name: "a\"b".to_owned(), ..valid },

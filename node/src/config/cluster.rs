@@ -47,7 +47,8 @@ pub struct Node {
     /// The permanent id of the node; 1 to [`ID_MAX`].
     pub id: NodeId,
     /// The address at which this machine reaches the node. It does not identify the node: there may
-    /// be a proxy in between.
+    /// be a proxy in between. If the file has a host name, this is one of its addresses; if the name did
+    /// not resolve, the IP address is unspecified.
     pub address: SocketAddr,
 }
 

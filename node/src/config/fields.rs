@@ -12,6 +12,7 @@ use serde::de::{Deserializer, MapAccess, Visitor};
 
 use super::cluster::{Cluster, NODES_MAX, Node, replication_default};
 use super::error::Error;
+use super::hosts::{Host, Hosts, is_unresolved, unresolved};
 use super::limits::{Limits, Timing, integer};
 use crate::protocol::{GIVE_UP_TICKS, NodeId};
 
@@ -36,6 +37,7 @@ struct Written {
 }
 
 const REACHABLE: &str = "write the address at which other machines reach this node";
+const ANY_PORT: &str = "write a port from 1 to 65535";
 const ONE_FAMILY: &str = "write all addresses in IPv4 or all in IPv6: a node has one socket";
 const ADD_SECRET: &str = r#"add "secret_file": "cluster.secret"; `quorate-node init` makes one"#;
 
@@ -77,7 +79,15 @@ impl<'de, T: Deserialize<'de>> Deserialize<'de> for Object<T> {
 
 impl Cluster {
     /// Parses a cluster file. `file`: its path, for messages and to find the secret beside it.
+    /// Resolves its host names, which may take seconds.
     pub fn parse(file: &Path, text: &[u8]) -> Result<Cluster, Error> {
+        let (mut cluster, hosts) = Cluster::parse_written(file, text)?;
+        cluster.resolve(&hosts)?;
+        Ok(cluster)
+    }
+
+    /// As [`Cluster::parse`], but resolves no name. Also returns the addresses as they are written.
+    pub(super) fn parse_written(file: &Path, text: &[u8]) -> Result<(Cluster, Hosts), Error> {
         let text = super::text::utf8(text);
         let mut json = serde_json::Deserializer::from_slice(&text);
         let written = serde_path_to_error::deserialize(&mut json)
@@ -95,17 +105,37 @@ impl Cluster {
         // Only the machine itself knows the interface to which such an address belongs.
         let is_local = matches!(address, SocketAddr::V6(ip)
             if ip.scope_id() != 0 || ip.ip().is_unicast_link_local());
+        let mut founders = self.nodes.iter().map(|node| node.address);
+        let is_remote =
+            founders.find(|it| !is_unresolved(*it)).is_some_and(|it| !it.ip().is_loopback());
         let remedy = match check_address(address) {
             Err(remedy) => remedy,
             Ok(()) if is_local => "write an address that does not depend on an interface",
             Ok(()) if self.nodes[0].address.is_ipv4() != address.is_ipv4() => ONE_FAMILY,
             Ok(()) if self.secret_file.is_none() && !address.ip().is_loopback() => ADD_SECRET,
-            Ok(()) if address.ip().is_loopback() && !self.nodes[0].address.ip().is_loopback() => {
-                REACHABLE
-            }
+            Ok(()) if address.ip().is_loopback() && is_remote => REACHABLE,
             Ok(()) => return Ok(()),
         };
         Err(Error::new(&self.file, "", format!("no node can join at {address}"), remedy))
+    }
+
+    /// Checks an address to which a node binds. Unlike the address at which others reach the node, it may
+    /// stand for all addresses of the machine.
+    pub(crate) fn check_listen(&self, address: SocketAddr) -> Result<(), Error> {
+        let remedy = match address.port() {
+            _ if !address.ip().is_unspecified() => return self.check_address(address),
+            0 => ANY_PORT,
+            _ if self.secret_file.is_none() => ADD_SECRET,
+            _ if address.is_ipv4() && self.nodes[0].address.is_ipv6() => ONE_FAMILY,
+            _ => return Ok(()),
+        };
+        Err(Error::new(&self.file, "", format!("no node can listen at {address}"), remedy))
+    }
+
+    /// Returns the error for a cluster without a secret, although this node is not on loopback.
+    pub(super) fn needs_secret(&self, node: NodeId) -> Error {
+        let found = format!("missing, and node {} is not on loopback", node.0);
+        Error::new(&self.file, "secret_file", found, ADD_SECRET)
     }
 }
 
@@ -118,7 +148,7 @@ fn unreadable(file: &Path, path: &str, error: &serde_json::Error) -> Error {
     Error::new(file, &path, found.replace("\\\"", "\""), &place)
 }
 
-fn check(file: &Path, written: Written) -> Result<Cluster, Error> {
+fn check(file: &Path, written: Written) -> Result<(Cluster, Hosts), Error> {
     let Written { cluster: name, secret_file, group_count, replication, nodes, joined, .. } =
         written;
     let (Object(timing), Object(limits)) = (written.timing, written.limits);
@@ -133,19 +163,15 @@ fn check(file: &Path, written: Written) -> Result<Cluster, Error> {
         return wrong("nodes", format!("found {} nodes", nodes.len()), "write from 1 to 256");
     }
     let founders: Vec<u16> = nodes.iter().map(|Object(node)| node.id).collect();
-    let all = check_nodes(file, founders.len(), nodes.into_iter().chain(joined))?;
-    let (nodes, joined): (Vec<Node>, _) =
-        all.into_iter().partition(|node| founders.contains(&node.id.0));
+    let hosts = check_nodes(file, founders.len(), nodes.into_iter().chain(joined))?;
+    let all = hosts.iter().map(|(id, host)| Node {
+        id: *id,
+        address: host.ip().unwrap_or(unresolved(true, host.port())),
+    });
+    let (nodes, joined): (Vec<Node>, _) = all.partition(|node| founders.contains(&node.id.0));
     if secret_file.as_ref().is_some_and(|secret| secret.as_os_str().is_empty()) {
         let remedy = "write the path of the secret, as seen from this file";
         return wrong("secret_file", r#"found """#.to_owned(), remedy);
-    }
-    if secret_file.is_none()
-        && let Some(node) =
-            nodes.iter().chain(&joined).find(|node| !node.address.ip().is_loopback())
-    {
-        let found = format!("missing, and node {} is not on loopback", node.id.0);
-        return wrong("secret_file", found, ADD_SECRET);
     }
     let replication = match replication {
         0 => replication_default(nodes.len(), group_count),
@@ -166,7 +192,22 @@ fn check(file: &Path, written: Written) -> Result<Cluster, Error> {
     check_numbers(file, &timing, &limits)?;
     let secret_file = secret_file.map(|secret| file.parent().unwrap_or(Path::new("")).join(secret));
     let file = file.to_owned();
-    Ok(Cluster { file, name, secret_file, group_count, replication, nodes, joined, timing, limits })
+    let cluster = Cluster {
+        file,
+        name,
+        secret_file,
+        group_count,
+        replication,
+        nodes,
+        joined,
+        timing,
+        limits,
+    };
+    let is_remote = |host: &Host| host.ip().is_some_and(|address| !address.ip().is_loopback());
+    match hosts.iter().find(|(_, host)| cluster.secret_file.is_none() && is_remote(host)) {
+        Some((node, _)) => Err(cluster.needs_secret(*node)),
+        None => Ok((cluster, hosts)),
+    }
 }
 
 /// Checks the rules that relate the numbers in `timing` and `limits` to each other.
@@ -201,14 +242,14 @@ fn check_numbers(file: &Path, timing: &Timing, limits: &Limits) -> Result<(), Er
     Ok(())
 }
 
-/// Checks the nodes in `written` and returns them by ascending id. `founders`: the number of
+/// Checks the nodes in `written` and returns their addresses. `founders`: the number of
 /// founders, which come first in `written`.
 fn check_nodes(
     file: &Path,
     founders: usize,
     written: impl Iterator<Item = Object<WrittenNode>>,
-) -> Result<Vec<Node>, Error> {
-    let mut nodes: BTreeMap<NodeId, (String, Node)> = BTreeMap::new();
+) -> Result<Hosts, Error> {
+    let mut nodes: BTreeMap<NodeId, (String, Host)> = BTreeMap::new();
     for (at, Object(WrittenNode { id, address })) in written.enumerate() {
         let place = match at.checked_sub(founders) {
             None => format!("nodes[{at}]"),
@@ -221,31 +262,32 @@ fn check_nodes(
             Ok(address) => address,
             Err(remedy) => return wrong("address", format!("found {address:?}"), remedy),
         };
-        for (first, node) in nodes.values() {
-            if node.id.0 == id {
+        for (node, (first, other)) in &nodes {
+            if node.0 == id {
                 let found = format!("{id} is also the id of {first}");
                 return wrong("id", found, "give every node its own id");
             }
-            if node.address == address {
+            if *other == address {
                 let found = format!("{address} is also the address of {first}");
                 return wrong("address", found, "give every node its own address");
             }
-            if node.address.is_ipv4() != address.is_ipv4() {
-                let found = format!("{address} and {} mix IPv4 and IPv6", node.address);
+            if other.ip().zip(address.ip()).is_some_and(|(a, b)| a.is_ipv4() != b.is_ipv4()) {
+                let found = format!("{address} and {other} mix IPv4 and IPv6");
                 return wrong("address", found, ONE_FAMILY);
             }
         }
-        nodes.insert(NodeId(id), (place, Node { id: NodeId(id), address }));
+        nodes.insert(NodeId(id), (place, address));
     }
-    Ok(nodes.into_values().map(|(_, node)| node).collect())
+    Ok(nodes.into_iter().map(|(node, (_, host))| (node, host)).collect())
 }
 
-/// Parses an address, or returns what to write instead. Host names are not accepted: a resolver can
-/// block, fail, or change its reply.
-fn parse_address(written: &str) -> Result<SocketAddr, &'static str> {
-    let address = written.parse::<SocketAddr>();
-    let address = address.map_err(|_| "write IP:PORT, as in 10.0.0.1:7001 or [fd00::1]:7001")?;
-    check_address(address).map(|()| address)
+/// Parses an address, or returns what to write instead.
+fn parse_address(written: &str) -> Result<Host, &'static str> {
+    match Host::parse(written)? {
+        Host::Ip(address) => check_address(address).map(|()| Host::Ip(address)),
+        Host::Name(_, 0) => Err(ANY_PORT),
+        name => Ok(name),
+    }
 }
 
 /// Checks that other machines can reach a node at `address`. The error says what to write instead.
@@ -256,7 +298,7 @@ fn check_address(address: SocketAddr) -> Result<(), &'static str> {
         return Err(REACHABLE);
     }
     if address.port() == 0 {
-        return Err("write a port from 1 to 65535");
+        return Err(ANY_PORT);
     }
     Ok(())
 }
@@ -271,7 +313,7 @@ mod tests {
         let text = r#"{"cluster": "c", "secret_file": "s", "partitions": 2, "replication": 1,
             "nodes": [{"id": 1, "address": "10.0.0.1:7001"}, {"id": 2, "address": "10.0.0.2:1"}],
             "timing": {"heartbeat_ms": 20}, "limits": {"keep": 50}}"#;
-        let parse = |text: &[u8]| Cluster::parse(Path::new("c.json"), text);
+        let parse = |text: &[u8]| Cluster::parse_written(Path::new("c.json"), text);
         assert!(parse(text.as_bytes()).is_ok());
         let mut random = Random::seeded();
         for _ in 0..20_000 {

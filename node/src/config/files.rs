@@ -53,6 +53,9 @@ impl Cluster {
     /// the file of that secret is missing, derives it from the secret of the nodes, if that is readable.
     pub fn load(file: &Path) -> Result<(Cluster, Option<Secret>), Error> {
         let cluster = Cluster::read(file)?;
+        if cluster.all_nodes().all(|node| super::is_unresolved(node.address)) {
+            return Err(cluster.unresolved(cluster.nodes[0].id, ""));
+        }
         let secret = cluster.secret_file.as_ref().map(|of_nodes| {
             let of_clients = of_nodes.with_file_name(CLIENT_SECRET_FILE);
             match of_clients.try_exists() {
