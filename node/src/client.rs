@@ -10,15 +10,20 @@
 //! ```
 //!
 //! A late reply to an earlier attempt is as good as a reply to the latest one: the session makes
-//! them equal. There is no background thread. Dropping a client sends nothing; its sessions are
-//! evicted when other clients need the space.
+//! them equal. Dropping a client sends nothing; its sessions are evicted when other clients need the
+//! space.
+//!
+//! A client follows its cluster to other addresses. It learns them from the nodes; and while no node has a
+//! result for it, a short-lived thread reads the cluster file again and resolves its host names. A client
+//! never follows to a cluster that was formatted again: see [`Cause::mismatch`].
 
+pub(crate) mod directory;
 mod link;
 mod outcome;
 mod pipeline;
 mod request;
 mod requests;
-mod search;
+pub(crate) mod search;
 mod sessions;
 
 use std::io;
@@ -29,6 +34,7 @@ pub use crate::config::{Cluster, Error as ClusterError, Secret};
 pub use crate::deprecated::client::*;
 pub use crate::placement::Table;
 pub use crate::socket::Traffic;
+pub use crate::wire::Mismatch;
 use crate::wire::NodeId;
 pub use outcome::{Cause, Failure, Outcome};
 pub use pipeline::Pipeline;

@@ -1,17 +1,16 @@
-//! The client's socket, and the state of its link to each node: address, token, fragments.
+//! The client's socket, and the state of its link to each node: format, token, fragments.
 
-use std::collections::VecDeque;
 use std::io;
-use std::mem;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::config::{Cluster, Secret};
+use super::directory::Directory;
+use crate::config::{Cluster, Refresher, Secret, is_unresolved};
 use crate::socket::{Socket, Traffic};
 use crate::wire::{
-    CLIENT, Keys, MESSAGE_BYTES_MAX, NodeId, Packer, Packet, PacketKind, Reassembly, Request,
-    RequestBody, Response, ResponseBody, Token,
+    CLIENT, Dropped, Format, Keys, MESSAGE_BYTES_MAX, Mismatch, NodeId, Notice, Packer, Packet,
+    PacketKind, Reassembly, Request, RequestBody, Response, ResponseBody, Token,
 };
 
 /// The largest number of incomplete replies kept for each node: those that arrive at the same time,
@@ -28,8 +27,8 @@ const BURST_PAUSE: Duration = Duration::from_millis(1);
 /// no longer accepts its token.
 const SILENCE_MAX: Duration = Duration::from_secs(1);
 
-/// After this time without a reply, the client tries another address of the node, if it knows one.
-const ADDRESS_TIMEOUT: Duration = Duration::from_millis(200);
+/// After this time of requests without a result, the client reads its cluster file again.
+const LOST_MAX: Duration = Duration::from_secs(1);
 
 /// Bytes of a datagram that a request needs besides its key or command, rounded up.
 const OVERHEAD_BYTES: usize = 128;
@@ -43,8 +42,10 @@ pub(super) struct Link {
     boot: u64,
     /// The number of the first packet to each node.
     first_packet: u64,
-    /// Whether the socket is for IPv6. It also reaches IPv4 addresses.
-    has_v6: bool,
+    directory: Directory,
+    refresher: Refresher,
+    /// When the first request was sent after the last result.
+    lost_since: Option<Instant>,
     /// The links to all nodes, by ascending id.
     peers: Vec<Peer>,
     datagram_bytes: usize,
@@ -54,12 +55,10 @@ pub(super) struct Link {
 
 struct Peer {
     node: NodeId,
-    address: SocketAddr,
-    /// Other addresses at which the node may run, in the order in which they are tried.
-    alternatives: VecDeque<SocketAddr>,
-    /// When the first request was sent to `address` after the last packet of this node.
-    awaited_since: Option<Instant>,
-    token: Token,
+    /// The address of the packed requests; none if the node has no address yet.
+    address: Option<SocketAddr>,
+    /// The token of the node, and whether the node uses format 4.
+    token: Option<(Token, bool)>,
     /// The number of the first packet with this token.
     token_since: u64,
     /// When the last packet of this node arrived.
@@ -73,6 +72,10 @@ pub(super) enum Event {
     /// The node refused the latest requests and has sent a new token.
     Challenge,
     Response(Response),
+    /// The node claims to refuse all packets of this client. This may be forged.
+    Refusal(Mismatch),
+    /// The cluster file names the node now.
+    Listed,
 }
 
 impl Link {
@@ -89,42 +92,43 @@ impl Link {
             true => Ipv6Addr::UNSPECIFIED.into(),
             false => Ipv4Addr::UNSPECIFIED.into(),
         };
-        let datagram_bytes = cluster.limits.datagram_bytes;
+        let (datagram_bytes, local) = (cluster.limits.datagram_bytes, (any, 0).into());
         let mut link = Link {
-            socket: Socket::bind((any, 0).into())?,
+            socket: Socket::bind(local)?,
             keys,
             client,
             boot,
             first_packet,
-            has_v6,
+            directory: Directory::default(),
+            refresher: Refresher::new(cluster, local),
+            lost_since: None,
             peers: Vec::new(),
             datagram_bytes,
             in_burst: 0,
         };
-        cluster.all_nodes().for_each(|node| link.add(node.id, node.address, true));
+        for node in cluster.all_nodes() {
+            let written = [node.address].into_iter().filter(|address| !is_unresolved(*address));
+            link.directory.set_written(node.id, written.collect(), Instant::now());
+            link.add(node.id);
+        }
         Ok(link)
     }
 
-    /// Adds a node, or changes its address: see [`Peer::relocate`].
-    fn add(&mut self, node: NodeId, address: SocketAddr, is_current: bool) {
-        let address = if self.has_v6 { to_v6(address) } else { address };
-        let at = match self.peers.binary_search_by_key(&node, |peer| peer.node) {
-            Ok(at) => return self.peers[at].relocate(address, is_current),
-            Err(at) => at,
-        };
+    /// Adds the link to a node, unless there is one.
+    fn add(&mut self, node: NodeId) {
+        let Err(at) = self.peers.binary_search_by_key(&node, |peer| peer.node) else { return };
         self.keys.add(node);
         let first = self.first_packet;
-        let peer = Peer {
+        let mut peer = Peer {
             node,
-            address,
-            alternatives: VecDeque::new(),
-            awaited_since: None,
-            token: Token::NONE,
+            address: None,
+            token: None,
             token_since: first,
             last_received: Instant::now(),
             packer: Packer::new(&self.keys, node, self.boot, first, self.datagram_bytes),
             reassembly: Reassembly::new(PARTIAL_MAX * MESSAGE_BYTES_MAX, PARTIAL_MAX),
         };
+        peer.present(None);
         self.peers.insert(at, peer);
     }
 
@@ -139,7 +143,7 @@ impl Link {
     /// it accepted a copy of the same packet before it restarted. It never accepts a packet without
     /// a token.
     /// Panics on a node that the cluster does not have, and on a key or value above the limits.
-    pub fn send(&mut self, node: NodeId, request: &Request<'_>) -> bool {
+    pub fn send(&mut self, node: NodeId, request: &Request<'_>, now: Instant) -> bool {
         let at = self.peers.binary_search_by_key(&node, |peer| peer.node);
         let peer = &mut self.peers[at.expect("requests go only to nodes of the cluster")];
         let size_bytes = match request.body {
@@ -150,11 +154,20 @@ impl Link {
             | RequestBody::Page { from: bytes, .. } => bytes.len(),
             RequestBody::Status | RequestBody::HandOver(_) => 0,
         };
-        if peer.token != Token::NONE && peer.last_received.elapsed() > SILENCE_MAX {
-            peer.flush(&mut self.socket);
-            peer.present(Token::NONE);
+        if now > *self.lost_since.get_or_insert(now) + LOST_MAX {
+            self.refresher.start(now);
         }
-        peer.select_address();
+        let address = self.directory.select(node, now);
+        if address != peer.address || peer.token.is_some() && now > peer.last_received + SILENCE_MAX
+        {
+            peer.flush(&mut self.socket);
+            peer.present(None);
+            peer.address = address;
+        }
+        let Some(address) = address else { return false };
+        if let Some((_, true)) = peer.token {
+            peer.packer.set_format(self.directory.format(node));
+        }
         // Small requests share datagrams.
         let is_long = size_bytes > self.datagram_bytes - OVERHEAD_BYTES;
         if is_long {
@@ -163,7 +176,7 @@ impl Link {
         peer.packer.request(request).expect("submit checked the sizes");
         if is_long {
             for run in peer.packer.seal(BURST.min(self.socket.run_max())) {
-                self.socket.send(peer.address, &run);
+                self.socket.send(address, &run);
                 self.in_burst += run.contents.len().div_ceil(run.datagram_bytes);
                 if self.in_burst >= BURST {
                     thread::sleep(BURST_PAUSE);
@@ -171,7 +184,7 @@ impl Link {
                 }
             }
         }
-        peer.token != Token::NONE
+        peer.token.is_some()
     }
 
     /// Sends the packed requests. A failure to send counts as a lost datagram.
@@ -183,38 +196,56 @@ impl Link {
 
     /// Passes received events, with the node that caused them, to `take`. Drops malformed
     /// datagrams, but not duplicate responses.
-    pub fn receive(&mut self, mut take: impl FnMut(NodeId, Event)) {
-        let Link { socket, keys, peers, client, .. } = self;
+    pub fn receive(&mut self, now: Instant, mut take: impl FnMut(NodeId, Event)) {
+        let Link { socket, keys, peers, client, directory, lost_since, boot, .. } = self;
         let mut joined = Vec::new();
-        // The tag identifies the node; the source address does not matter.
-        socket.receive(|datagram, _| {
-            let Ok(packet) = Packet::open(datagram, keys) else { return };
+        // The tag identifies the node, not the source address.
+        socket.receive(|datagram, source| {
+            let packet = match Packet::open(datagram, keys) {
+                Ok(packet) => packet,
+                Err(reason) => {
+                    let refusal = refusal((datagram, source), reason, *boot, peers);
+                    return refusal
+                        .into_iter()
+                        .for_each(|(node, it)| take(node, Event::Refusal(it)));
+                }
+            };
+            if !directory.screen(packet.source, packet.format) {
+                return take(packet.source, Event::Refusal(Mismatch::ClusterId));
+            }
             let at = peers.binary_search_by_key(&packet.source, |peer| peer.node);
             let peer = &mut peers[at.expect("only nodes of the cluster have keys")];
-            (peer.last_received, peer.awaited_since) = (Instant::now(), None);
+            peer.last_received = now;
             // A node sends one challenge for each refused datagram, with the number of that
             // datagram. Only the first challenge for packets with the same token causes a retry.
             let with_token = peer.token_since..peer.packer.next_number();
             if packet.kind == PacketKind::Challenge && with_token.contains(&packet.number) {
-                peer.present(packet.token.unwrap_or_default());
+                peer.present(packet.token.map(|token| (token, packet.format != Format::Three)));
                 take(peer.node, Event::Challenge);
             }
             for frame in packet.frames() {
                 let Ok(Some(whole)) = peer.reassembly.whole(packet.boot, frame) else { continue };
-                match whole.response() {
-                    Ok(response) if response.client == *client => {
-                        if let ResponseBody::Joined { nodes, leader } = &response.body {
-                            joined.extend(nodes.iter().map(|node| (*node, leader.is_some())));
-                        }
-                        take(peer.node, Event::Response(response));
-                    }
-                    _ => {}
+                let Ok(response) = whole.response() else { continue };
+                if response.client != *client {
+                    continue;
                 }
+                directory.learn((peer.node, source, packet.format), &response.body, now);
+                match &response.body {
+                    ResponseBody::Joined { nodes, .. } => {
+                        joined.extend(nodes.iter().map(|it| it.0))
+                    }
+                    ResponseBody::Redirect(_) => {}
+                    _ => *lost_since = None,
+                }
+                take(peer.node, Event::Response(response));
             }
         });
-        for ((node, address), is_current) in joined {
-            self.add(node, address, is_current);
+        while let Some((node, addresses)) = self.refresher.result() {
+            self.directory.set_written(node, addresses, now);
+            joined.push(node);
+            take(node, Event::Listed);
         }
+        joined.into_iter().for_each(|node| self.add(node));
     }
 
     /// Returns the counts of datagrams and bytes.
@@ -236,52 +267,38 @@ impl Link {
 }
 
 impl Peer {
-    /// Adopts an address that a node has reported. `is_current`: whether that node knows a leader. If
-    /// not, it may have been removed long ago, so the previous address stays as an alternative.
-    fn relocate(&mut self, address: SocketAddr, is_current: bool) {
-        if is_current {
-            self.address = address;
-            self.alternatives.clear();
-        } else if address != self.address && !self.alternatives.contains(&address) {
-            self.alternatives.push_front(mem::replace(&mut self.address, address));
-            self.awaited_since = None;
-        }
-    }
-
-    /// Selects the address for a request: the next one, if the node does not reply at this one.
-    fn select_address(&mut self) {
-        if !self.alternatives.is_empty()
-            && self.awaited_since.get_or_insert_with(Instant::now).elapsed() > ADDRESS_TIMEOUT
-        {
-            self.alternatives.push_back(self.address);
-            self.address = self.alternatives.pop_front().expect("one was just added");
-            self.awaited_since = Some(Instant::now());
-        }
-    }
-
-    /// Uses this token from the next packet on.
-    fn present(&mut self, token: Token) {
+    /// Uses this token from the next packet on. Without one, packets have format 3, which the nodes of all
+    /// releases read, and offer format 4.
+    fn present(&mut self, token: Option<(Token, bool)>) {
         (self.token, self.token_since) = (token, self.packer.next_number());
-        self.packer.present(token);
+        self.packer.set_format(Format::Three);
+        self.packer.present(token.map_or(Token::OFFER, |(token, _)| token));
     }
 
     fn flush(&mut self, socket: &mut Socket) {
-        if !self.packer.is_empty() {
-            let runs = self.packer.seal(socket.run_max());
-            runs.for_each(|run| socket.send(self.address, &run));
+        if let Some(address) = self.address.filter(|_| !self.packer.is_empty()) {
+            self.packer.seal(socket.run_max()).for_each(|run| socket.send(address, &run));
         }
     }
+}
+
+/// Returns the node that refuses this client and its reason, if a datagram that is not an authentic packet
+/// shows that. `boot`: the random number of this client.
+fn refusal(
+    (datagram, source): (&[u8], SocketAddr),
+    reason: Dropped,
+    boot: u64,
+    peers: &[Peer],
+) -> Option<(NodeId, Mismatch)> {
+    if let Ok(notice) = Notice::decode(datagram) {
+        return (notice.boot == boot).then_some((notice.node, notice.mismatch));
+    }
+    let is_packet = reason == Dropped::Version && Format::number_of(datagram).is_some();
+    let peer = peers.iter().find(|peer| is_packet && peer.address == Some(source))?;
+    Some((peer.node, Mismatch::Version))
 }
 
 /// Returns a random number, unique for practical purposes.
 fn random_number() -> io::Result<u64> {
     getrandom::u64().map_err(io::Error::other)
-}
-
-/// Maps an IPv4 address to IPv6, as a socket for both families requires.
-fn to_v6(address: SocketAddr) -> SocketAddr {
-    match address.ip() {
-        IpAddr::V4(ip) => SocketAddr::new(ip.to_ipv6_mapped().into(), address.port()),
-        IpAddr::V6(_) => address,
-    }
 }

@@ -22,7 +22,7 @@ use crate::socket::Traffic;
 /// Longer timeouts count as this long: 34 years. The clock cannot represent the end of every duration.
 const TIMEOUT_MAX: Duration = Duration::from_secs(1 << 30);
 
-/// A client with many requests in flight. It has no background thread: requests are sent and
+/// A client with many requests in flight. Requests are sent and
 /// replies received only within [`Pipeline::poll`].
 ///
 /// ```no_run
@@ -126,7 +126,7 @@ impl Pipeline {
         requests.send(link);
         link.flush();
         let now = Instant::now();
-        link.receive(|node, event| requests.handle_event(node, event, now));
+        link.receive(now, |node, event| requests.handle_event(node, event, now));
         requests.check_time(now);
         requests.send(link);
         link.flush();

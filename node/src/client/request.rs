@@ -263,10 +263,13 @@ impl Kind {
             (Kind::Status | Kind::Members, ResponseBody::Status(json)) => {
                 Outcome::Ok(Done::Status(json.as_ref().to_owned()))
             }
-            (kind, ResponseBody::Reply(Reply::Expired)) if kind.is_command() => match is_first {
-                true => return Meaning::NewSession,
-                false => Outcome::Indeterminate(Cause::Expired),
-            },
+            // A command in flight is *forgotten* only if a client of an earlier cluster has taken the session.
+            (kind, ResponseBody::Reply(Reply::Expired | Reply::Forgotten)) if kind.is_command() => {
+                match is_first {
+                    true => return Meaning::NewSession,
+                    false => Outcome::Indeterminate(Cause::Expired),
+                }
+            }
             (kind, ResponseBody::WrongGroup { .. })
                 if is_first && (kind.is_command() || kind == Kind::Get) && is_group(group) =>
             {

@@ -1,17 +1,19 @@
 //! The state of all requests of a client. Time and responses are passed in from outside.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::link::{Event, Link};
 use super::outcome::{Cause, Failure, Outcome};
 use super::request::{Done, Kind, Meaning, Request, set_ticket};
-use super::search::{Search, Step};
+use super::search::{Search, Step, extended};
 use super::sessions::{Sessions, Ticket};
 use crate::config::{Cluster, Limits};
 use crate::placement::Table;
-use crate::wire::{self, Command, GroupId, NodeId, RequestBody, Response, ResponseBody, SessionId};
+use crate::wire::{
+    self, Command, GroupId, Mismatch, NodeId, RequestBody, Response, ResponseBody, SessionId,
+};
 
 /// The number of low bits of a request number that contain the request's place in `pending`. The
 /// other bits are a count.
@@ -51,6 +53,10 @@ pub(super) struct Requests {
     next_check: Instant,
     /// A buffer for encoding a request.
     spare: Vec<u8>,
+    /// The nodes that have refused this client since their last response, with the reason and the time.
+    refusals: BTreeMap<NodeId, (Mismatch, Instant)>,
+    /// When the last response arrived.
+    responded: Option<Instant>,
 }
 
 struct Group {
@@ -111,6 +117,8 @@ impl Requests {
             completions: VecDeque::new(),
             next_check: now,
             spare: Vec::new(),
+            refusals: BTreeMap::new(),
+            responded: None,
         }
     }
 
@@ -153,6 +161,10 @@ impl Requests {
 
     /// Packs the requests that are due.
     pub fn send(&mut self, link: &mut Link) {
+        if self.to_send.is_empty() {
+            return;
+        }
+        let now = Instant::now();
         for place in self.to_send.drain(..) {
             let pending = &mut self.pending[place];
             pending.is_queued = false;
@@ -162,7 +174,7 @@ impl Requests {
             {
                 let body = kind.body(bytes, search.is_guess());
                 let request = wire::Request { client: self.client, number, group, body };
-                let has_token = link.send(search.target(), &request);
+                let has_token = link.send(search.target(), &request, now);
                 let is_query = matches!(body, RequestBody::Route(_));
                 pending.sent_count += u32::from(has_token && !is_query);
             }
@@ -173,8 +185,23 @@ impl Requests {
     pub fn handle_event(&mut self, from: NodeId, event: Event, now: Instant) {
         let response = match event {
             Event::Challenge => return self.send_again(from),
+            Event::Listed => return self.add_nodes(&[from]),
+            Event::Refusal(mismatch) => {
+                // The number of nodes bounds the map, even if notices are forged.
+                if self.groups.iter().any(|group| group.members.contains(&from)) {
+                    self.refusals.insert(from, (mismatch, now));
+                }
+                return;
+            }
             Event::Response(response) => response,
         };
+        self.responded = Some(now);
+        self.refusals.remove(&from);
+        if let ResponseBody::Joined { nodes, .. } = &response.body
+            && response.number == 0
+        {
+            return self.add_nodes(&nodes.iter().map(|(node, _)| *node).collect::<Vec<_>>());
+        }
         let place = (response.number & ((1 << PLACE_BITS) - 1)) as usize;
         let Some(pending) = self.pending.get_mut(place) else { return };
         let Some(search) = &mut pending.search else { return };
@@ -195,6 +222,31 @@ impl Requests {
         }
     }
 
+    /// Lets all requests try these nodes, too.
+    fn add_nodes(&mut self, nodes: &[NodeId]) {
+        for Group { members, .. } in &mut self.groups {
+            *members = extended(members, members.len(), nodes.iter().copied());
+        }
+        let pending = self.pending.iter_mut().filter(|pending| pending.kind.has_leader());
+        for search in pending.filter_map(|pending| pending.search.as_mut()) {
+            search.add(nodes.iter().copied());
+        }
+    }
+
+    /// Returns why a request got no reply before its deadline: a refusal, if there was nothing else.
+    fn cause_of_silence(&self, place: usize) -> Cause {
+        let Pending { kind, started, search, .. } = &self.pending[place];
+        let only = search.as_ref().filter(|_| !kind.has_leader()).map(Search::target);
+        let is_cause = |node: NodeId| match only {
+            Some(only) => node == only,
+            None => self.responded < Some(*started),
+        };
+        let refusals =
+            self.refusals.iter().filter(|(node, (_, at))| at >= started && is_cause(**node));
+        let mismatch = refusals.map(|(_, (mismatch, _))| *mismatch).max_by_key(|it| *it as u8);
+        mismatch.map_or(Cause::NoReply, Cause::from)
+    }
+
     /// Retries requests whose timeout has passed at the next node, and gives up those past their
     /// deadline.
     pub fn check_time(&mut self, now: Instant) {
@@ -213,7 +265,7 @@ impl Requests {
                 if pending.search.is_some() && pending.kind.has_leader() {
                     self.groups[pending.group.0 as usize].leader = None;
                 }
-                self.give_up(place, Cause::NoReply, now);
+                self.give_up(place, self.cause_of_silence(place), now);
                 continue;
             }
             let mut until = pending.deadline;

@@ -18,7 +18,8 @@ const PAUSE_MAX: Duration = Duration::from_millis(100);
 const HOPS_MAX: u32 = 3;
 
 /// The search for a node that replies.
-pub(super) struct Search {
+#[derive(Clone)]
+pub struct Search {
     /// The nodes that may lead; at least one.
     nodes: Arc<[NodeId]>,
     target: NodeId,
@@ -28,6 +29,10 @@ pub(super) struct Search {
     origin: NodeId,
     /// The node to try after a pause or a probe.
     next: NodeId,
+    /// The nodes that were of no use in this round. Each round tries every node, whatever the others reply.
+    tried: Vec<NodeId>,
+    /// Whether a chain of redirects was too long.
+    has_circled: bool,
     until: Instant,
     deadline: Instant,
     wait: Duration,
@@ -53,7 +58,7 @@ enum Awaited {
 
 /// The next step after a response.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Step {
+pub enum Step {
     /// The response is final.
     Done,
     /// Send the request to the new `target`.
@@ -80,6 +85,8 @@ impl Search {
             is_guess: false,
             origin: first,
             next: first,
+            tried: Vec::new(),
+            has_circled: false,
             until: now,
             deadline,
             wait: (latency * 3).max(WAIT).min(half),
@@ -95,6 +102,12 @@ impl Search {
     /// Returns all nodes that may be tried.
     pub fn nodes(&self) -> &Arc<[NodeId]> {
         &self.nodes
+    }
+
+    /// Adds nodes that may lead. Those that are new are tried next: they have replaced older ones.
+    pub fn add(&mut self, nodes: impl Iterator<Item = NodeId>) {
+        let at = self.nodes.iter().position(|node| *node == self.origin);
+        self.nodes = extended(&self.nodes, at.map_or(0, |at| at + 1), nodes);
     }
 
     /// Returns the node to send the request to.
@@ -138,9 +151,7 @@ impl Search {
             ResponseBody::Redirect(_) | ResponseBody::Joined { .. } if is_route => Step::Done,
             ResponseBody::Redirect(leader) if is_current => self.redirect(*leader, now),
             ResponseBody::Joined { leader, nodes } if is_current => {
-                let joined: Vec<NodeId> = nodes.iter().map(|(node, _)| *node).collect();
-                let known = self.nodes.iter().filter(|node| !joined.contains(node));
-                self.nodes = joined.iter().chain(known).copied().collect();
+                self.add(nodes.iter().map(|(node, _)| *node));
                 self.redirect(*leader, now)
             }
             ResponseBody::Busy | ResponseBody::Reply(Reply::Overfull) if is_current => {
@@ -158,16 +169,22 @@ impl Search {
         // A node that received only a query may name itself.
         let is_other = |node: &NodeId| *node != self.target || self.is_guess;
         let known = leader.filter(|node| is_other(node) && self.nodes.contains(node));
+        // A change of leader can cause one circle. Nodes that are out of date cause one after another.
+        let is_circle = self.hops == HOPS_MAX && known.is_some();
+        let has_circled = is_circle && std::mem::replace(&mut self.has_circled, true);
+        let known = known.filter(|_| !has_circled);
+        if !self.tried.contains(&self.target) {
+            self.tried.push(self.target);
+        }
         let next_copy = self.unresponsive.filter(|(node, _)| known == Some(*node));
         match (known, next_copy) {
             (None, _) => match self.unresponsive {
                 // An election would be over by now. The nodes that reply may all have been removed.
                 Some((node, at)) if self.pause == PAUSE_MAX && now >= at => self.probe(node, now),
-                // Not the node after the target: wrong redirects could skip the leader in every round.
-                _ => self.pause_before(self.after(self.origin), now),
+                _ => self.pause_before_next(self.origin, now),
             },
             // The leader may only be slow, and each copy of a write takes space in its log.
-            (Some(_), Some((_, at))) if now < at => self.pause_before(self.after(self.target), now),
+            (Some(_), Some((_, at))) if now < at => self.pause_before_next(self.target, now),
             (Some(leader), Some(_)) => self.probe(leader, now),
             (Some(leader), None) if self.hops == HOPS_MAX => self.pause_before(leader, now),
             (Some(leader), None) => {
@@ -190,6 +207,11 @@ impl Search {
         Step::Send
     }
 
+    fn pause_before_next(&mut self, node: NodeId, now: Instant) -> Step {
+        let next = self.after(node);
+        self.pause_before(next, now)
+    }
+
     fn pause_before(&mut self, next: NodeId, now: Instant) -> Step {
         self.next = next;
         self.wait_for(Awaited::Pause, now);
@@ -208,14 +230,32 @@ impl Search {
         self.until = (now + self.wait).min(self.deadline);
     }
 
-    /// Returns the node after `node` in the list, without the unresponsive one.
-    fn after(&self, node: NodeId) -> NodeId {
+    /// Returns the first node after `node` in the list that this round has not tried, without the
+    /// unresponsive one. The target counts as tried.
+    fn after(&mut self, node: NodeId) -> NodeId {
+        if !self.tried.contains(&self.target) {
+            self.tried.push(self.target);
+        }
         let count = self.nodes.len();
         let at = self.nodes.iter().position(|other| *other == node).unwrap_or(count - 1);
-        let mut others = (1..=count).map(|step| self.nodes[(at + step) % count]);
         let unresponsive = self.unresponsive.map(|(node, _)| node);
-        others.find(|other| unresponsive != Some(*other)).unwrap_or(node)
+        let others = (1..=count).map(|step| self.nodes[(at + step) % count]);
+        let mut others = others.filter(|other| unresponsive != Some(*other));
+        others.clone().find(|other| !self.tried.contains(other)).unwrap_or_else(|| {
+            self.tried.clear();
+            others.next().unwrap_or(node)
+        })
     }
+}
+
+/// Returns `nodes` with those of `more` that it lacks, inserted at position `at`.
+pub(super) fn extended(
+    nodes: &Arc<[NodeId]>,
+    at: usize,
+    more: impl Iterator<Item = NodeId>,
+) -> Arc<[NodeId]> {
+    let new: Vec<NodeId> = more.filter(|node| !nodes.contains(node)).collect();
+    if new.is_empty() { nodes.clone() } else { [&nodes[..at], &new, &nodes[at..]].concat().into() }
 }
 
 /// Returns the timeout of the attempt after one with the timeout `wait`.
@@ -338,6 +378,48 @@ mod tests {
         assert_eq!(redirected(&mut search, None, now), Step::Wait);
         search.time_out(search.until());
         assert_eq!(search.target(), N2);
+    }
+
+    #[test]
+    fn leader_is_found_whatever_the_other_nodes_reply() {
+        let mut random = crate::random::Random::seeded();
+        for _ in 0..20_000 {
+            let count = 2 + random.below(7);
+            let mut node = || NodeId(1 + random.below(count) as u16);
+            let nodes: Vec<NodeId> = (1..=count as u16).map(NodeId).collect();
+            let (leader, first) = (node(), node());
+            let address = ([10, 0, 0, 1], 1).into();
+            let mut stale = || {
+                let named = Some(node()).filter(|named| *named != leader);
+                match node().0 % 4 {
+                    0 => None,
+                    1 => Some(ResponseBody::Redirect(named)),
+                    _ => {
+                        let nodes =
+                            [node(), node()].into_iter().collect::<std::collections::BTreeSet<_>>();
+                        let nodes = nodes.into_iter().map(|node| (node, address)).collect();
+                        Some(ResponseBody::Joined { leader: named, nodes })
+                    }
+                }
+            };
+            let replies: Vec<Option<ResponseBody>> = nodes.iter().map(|_| stale()).collect();
+            let mut now = Instant::now();
+            let deadline = now + Duration::from_secs(15);
+            let mut search = Search::new(nodes.into(), first, Duration::ZERO, now, deadline);
+            // The first datagram to the leader may be lost.
+            let mut losses = random.below(2);
+            while search.target() != leader || std::mem::take(&mut losses) > 0 {
+                let target = search.target();
+                let reply =
+                    replies[usize::from(target.0) - 1].as_ref().filter(|_| target != leader);
+                if reply.is_none_or(|reply| search.handle(target, reply, false, now) != Step::Send)
+                {
+                    now = search.until();
+                    assert!(now < deadline, "{leader} leads, and the others reply {replies:?}");
+                    search.time_out(now);
+                }
+            }
+        }
     }
 
     #[test]
