@@ -3,13 +3,15 @@
 //! with an older copy of it.
 //!
 //! ```text
-//!   quorate identity, format 5      the file `identity`: for people to read, not to write
+//!   quorate identity, format 6      the file `identity`: for people to read, not to write
 //!   cluster main
 //!   node 1
 //!   layout nodes 1,2,3; partitions 1; replication 3
+//!   cluster id 9c41d07be2a6f318     `none` until the cluster has formed, or has listed this directory
 //!   disk 7f3a91c2                   random, drawn by `quorate-node format`
 //!   version 000000059f03c2aa        grows at each start, and every minute; see `Version`
 //!   next 00000006d1f3a2b4           the next version, or the same if none is being recorded
+//!   earlier 00000004a0c3715e        the last versions before `version`, oldest first
 //!   peers 2:0c55d1e0:0000000214c3f0a7 3:b2a90713:00000007e01b55d9
 //!                                   the disks of other members and their versions, as recorded here
 //!   admitted yes                    `no` until all founders have recorded each other's disks; `joined`
@@ -19,6 +21,12 @@
 //!                                   `new` until the log has been created
 //!   checksum 5ad0a9e4               CRC32C of the lines above
 //! ```
+//! Format 5 lacks the lines `cluster id` and `earlier`. The first start rewrites it.
+//!
+//! **Why another life of the cluster is ignored.** The cluster id is a hash of the disks of all founders, so
+//! it changes if they are formatted again. Each founder computes it. Any other node takes it from the first
+//! member that has recorded its disk. Packets carry the id, and those with another one are dropped. All
+//! clusters that formed under a release without ids share one id, `0000000000000001`.
 //!
 //! **Why a lost disk cannot vote.** The recorded disk of a founder never changes, packets carry the disk of
 //! their sender, and votes from any other disk are ignored. A founder takes part only once all others have
@@ -28,7 +36,7 @@
 //!
 //! **Why an older copy cannot vote.** A node takes part in a group once half of the group's other members
 //! have recorded the next version of its directory, and members that come back later record it, too. A
-//! member refuses a directory if it has recorded a later version of it. So a copy is refused by
+//! directory is an older copy if a member has recorded a version that it never had. So a copy is refused by
 //! each member that was in contact with the original a minute after the copy was made, or after its next
 //! start. (After a start, it may take that minute if the copy was made while a version was being recorded.)
 //!
@@ -41,6 +49,8 @@
 //! and may vote with them for about 100 ms, until one that knows a later version refuses it. So never start
 //! an older copy of a directory: replace the member instead.
 
+pub(crate) mod stored;
+
 pub use crate::protocol::DiskId;
 use crate::protocol::NodeId;
 use crate::storage::{self, Storage, UNFINISHED};
@@ -51,13 +61,13 @@ use std::fs::{DirBuilder, File, OpenOptions, TryLockError};
 use std::io;
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
+pub(crate) use stored::Stored;
 
 /// The version of the format of the file `identity`.
-pub const FORMAT: u32 = 5;
+pub const FORMAT: u32 = 6;
 
 pub(crate) const FILE: &str = "identity";
 const LOCK: &str = "lock";
-const TITLE: &str = "quorate identity, format ";
 
 /// Returns a random number that identifies a new data directory. Fails if the operating system has
 /// no random numbers.
@@ -76,9 +86,12 @@ pub fn random_disk() -> io::Result<DiskId> {
 pub struct Version(pub u64);
 
 impl Version {
-    fn successor(self) -> io::Result<Version> {
-        let random = getrandom::u32().map_err(io::Error::other)?;
-        Ok(Version(((self.0 >> 32) + 1) << 32 | u64::from(random)))
+    fn count(self) -> u64 {
+        self.0 >> 32
+    }
+
+    fn successor(self, random: u32) -> Version {
+        Version((self.count() + 1) << 32 | u64::from(random))
     }
 }
 
@@ -132,7 +145,7 @@ pub struct Record {
 pub struct DataDir<S: Storage> {
     storage: S,
     path: PathBuf,
-    record: Record,
+    stored: Stored,
     _lock: Option<File>,
 }
 
@@ -165,14 +178,14 @@ pub enum Refused {
 /// [`Record::joining`]. Refuses a directory that contains data, and does not change it.
 pub fn format<S: Storage>(storage: &S, path: &Path, record: &Record) -> Result<(), Refused> {
     check_unused(storage, path)?;
-    record.write(storage, path).map_err(Refused::Machine)
+    Stored::new(record.clone()).write(storage, path).map_err(Refused::Machine)
 }
 
 /// Checks that a directory is missing or contains no data, so that [`format()`] would accept it.
 pub fn check_unused<S: Storage>(storage: &S, path: &Path) -> Result<(), Refused> {
     match read(storage, path) {
-        Ok(Record { identity, .. }) => {
-            Err(Refused::Formatted(path.to_owned(), identity.to_string()))
+        Ok(Stored { record, .. }) => {
+            Err(Refused::Formatted(path.to_owned(), record.identity.to_string()))
         }
         Err(Refused::Unformatted(_)) => Ok(()),
         Err(refused) => Err(refused),
@@ -191,40 +204,50 @@ impl<S: Storage> DataDir<S> {
 
     /// Opens and locks a data directory, whichever node it belongs to.
     pub fn open_any(storage: S, path: &Path) -> Result<DataDir<S>, Refused> {
-        let Record { identity, .. } = read(&storage, path)?;
+        let Record { identity, .. } = read(&storage, path)?.record;
         DataDir::open(storage, path, &identity)
     }
 
     /// Opens a data directory without locking it. Fails if it does not belong to `expected`.
     pub fn load(storage: S, path: &Path, expected: &Identity) -> Result<DataDir<S>, Refused> {
-        let record = read(&storage, path)?;
-        check_owner(&record.identity, expected, path)?;
-        Ok(DataDir { storage, path: path.to_owned(), record, _lock: None })
+        let stored = read(&storage, path)?;
+        check_owner(&stored.record.identity, expected, path)?;
+        Ok(DataDir { storage, path: path.to_owned(), stored, _lock: None })
     }
 
     /// Whether the directory never had a log.
     pub fn is_new(&self) -> bool {
-        self.record.log.is_none()
+        self.record().log.is_none()
     }
 
     /// Records a start of the node durably: a new version of the directory, and that the log
     /// exists, so that a missing log will be noticed. `log`: a position up to which the log is
     /// durable.
     pub fn record_start(&mut self, log: Position) -> io::Result<()> {
-        let mut record = Record { log: Some(log), ..self.record.clone() };
+        let mut record = Record { log: Some(log), ..self.record().clone() };
         record.renew()?;
         self.write(record)
     }
 
     /// Returns the content of the identity file.
     pub fn record(&self) -> &Record {
-        &self.record
+        &self.stored.record
     }
 
     /// Replaces the content of the identity file durably.
     pub fn write(&mut self, record: Record) -> io::Result<()> {
-        record.write(&self.storage, &self.path)?;
-        self.record = record;
+        self.store(Stored { record, ..self.stored.clone() })
+    }
+
+    /// As [`DataDir::record`], with the cluster id and the earlier versions.
+    pub(crate) fn stored(&self) -> &Stored {
+        &self.stored
+    }
+
+    /// As [`DataDir::write`], with the cluster id and the earlier versions.
+    pub(crate) fn store(&mut self, stored: Stored) -> io::Result<()> {
+        stored.write(&self.storage, &self.path)?;
+        self.stored = stored;
         Ok(())
     }
 }
@@ -246,14 +269,14 @@ impl Identity {
     }
 }
 
-pub(crate) fn read<S: Storage>(storage: &S, path: &Path) -> Result<Record, Refused> {
+pub(crate) fn read<S: Storage>(storage: &S, path: &Path) -> Result<Stored, Refused> {
     let names = match storage.list(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
         names => names.map_err(Refused::Machine)?,
     };
     let file = path.join(FILE);
     if names.iter().any(|name| name == FILE) {
-        return Record::parse(&storage::read(storage, &file).map_err(Refused::Machine)?, &file);
+        return Stored::parse(&storage::read(storage, &file).map_err(Refused::Machine)?, &file);
     }
     let unfinished = format!("{FILE}{UNFINISHED}");
     // None of these files shows that a node ran here; the root directory of a file system has
@@ -359,90 +382,16 @@ impl Record {
     /// Sets `next` to a new version, unless peers are still recording the current one. Those that
     /// have recorded it would take a directory without it for an older copy.
     pub fn renew(&mut self) -> io::Result<()> {
-        if self.next == self.version {
-            self.next = self.version.successor()?;
-        }
+        self.renew_with(getrandom::u32().map_err(io::Error::other)?);
         Ok(())
     }
 
-    fn write<S: Storage>(&self, storage: &S, path: &Path) -> io::Result<()> {
-        storage::put(storage, path, FILE, self.text().as_bytes())
-    }
-
-    fn text(&self) -> String {
-        let Record { identity, log, disk, version, next, peers, joined, is_admitted, is_founder } =
-            self;
-        let Identity { cluster, node: NodeId(node), layout } = identity;
-        let peer = |(node, Known { disk, version }): (&NodeId, &Known)| {
-            format!(" {}:{disk}:{:016x}", node.0, version.0)
-        };
-        let peers: String = peers.iter().map(peer).collect();
-        let joined: String = joined.iter().map(|(node, known)| peer((node, known))).collect();
-        let joined = match joined.is_empty() {
-            true => String::new(),
-            false => format!("joined{joined}\n"),
-        };
-        let admitted = match (is_admitted, is_founder) {
-            (true, true) => "yes",
-            (true, false) => "joined",
-            (false, _) => "no",
-        };
-        let log = log
-            .map_or("new".to_owned(), |Position { segment, offset }| format!("{segment}:{offset}"));
-        let lines = format!(
-            "{TITLE}{FORMAT}\ncluster {cluster}\nnode {node}\nlayout {layout}\ndisk {disk}\n\
-             version {:016x}\nnext {:016x}\npeers{peers}\nadmitted {admitted}\n{joined}log {log}\n",
-            version.0, next.0
-        );
-        let checksum = crc32c::crc32c(lines.as_bytes());
-        format!("{lines}checksum {checksum:08x}\n")
-    }
-
-    fn parse(bytes: &[u8], file: &Path) -> Result<Record, Refused> {
-        let damaged = || Refused::Damaged(file.to_owned());
-        let text = str::from_utf8(bytes).map_err(|_| damaged())?;
-        match text.lines().next().and_then(|line| line.strip_prefix(TITLE)?.parse().ok()) {
-            Some(FORMAT) => {}
-            Some(format) => return Err(Refused::Format(file.to_owned(), format)),
-            None => return Err(damaged()),
+    /// As [`Record::renew`], with a random number from the caller.
+    #[doc(hidden)]
+    pub fn renew_with(&mut self, random: u32) {
+        if self.next == self.version {
+            self.next = self.version.successor(random);
         }
-        // A file that differs from the text of its own content, including the checksum, is damaged.
-        Record::fields(text).filter(|record| record.text() == text).ok_or_else(damaged)
-    }
-
-    fn fields(text: &str) -> Option<Record> {
-        let mut lines = text.lines().skip(1);
-        let mut line = |label: &str| lines.next()?.strip_prefix(label);
-        let disk = |digits: &str| u32::from_str_radix(digits, 16).ok().map(DiskId);
-        let cluster = line("cluster ")?.to_owned();
-        let node = NodeId(line("node ")?.parse().ok()?);
-        let layout = line("layout ")?.to_owned();
-        let identity = Identity { cluster, node, layout };
-        let version = |digits: &str| u64::from_str_radix(digits, 16).ok().map(Version);
-        let own = disk(line("disk ")?)?;
-        let (current, next) = (version(line("version ")?)?, version(line("next ")?)?);
-        let peer = |peer: &str| {
-            let mut fields = peer.split(':');
-            let node = NodeId(fields.next()?.parse().ok()?);
-            Some((node, Known { disk: disk(fields.next()?)?, version: version(fields.next()?)? }))
-        };
-        let list = |peers: &str| peers.split_whitespace().map(peer).collect::<Option<Vec<_>>>();
-        let peers = list(line("peers")?)?.into_iter().collect();
-        let admitted = line("admitted ")?;
-        let (is_admitted, is_founder) = (admitted != "no", admitted != "joined");
-        let mut last = lines.next()?;
-        let mut joined = Vec::new();
-        if let Some(peers) = last.strip_prefix("joined") {
-            (joined, last) = (list(peers)?, lines.next()?);
-        }
-        let log = match last.strip_prefix("log ")?.split_once(':') {
-            Some((segment, offset)) => {
-                Some(Position { segment: segment.parse().ok()?, offset: offset.parse().ok()? })
-            }
-            None => None,
-        };
-        let (disk, version) = (own, current);
-        Some(Record { identity, log, disk, version, next, peers, joined, is_admitted, is_founder })
     }
 }
 

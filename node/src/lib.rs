@@ -35,6 +35,8 @@ mod fields;
 mod formats;
 pub mod identity;
 #[doc(hidden)]
+pub mod internal;
+#[doc(hidden)]
 pub mod migration;
 pub mod placement;
 #[cfg(test)]

@@ -12,11 +12,13 @@
 //! together in the next one, so batches grow with the load: fewer datagrams, fewer syncs.
 //!
 //! Reading order: this file, `driver.rs` (the parts of a turn), `groups.rs` (the replicas and their
-//! disk), `clients.rs`, `service.rs` (which replica handles a request), `startup.rs`.
+//! disk), `clients.rs`, `service.rs` (which replica handles a request), `peers.rs` (the other
+//! nodes), `startup.rs`.
 
-mod admission;
+mod addresses;
+pub(crate) mod admission;
 mod buffers;
-mod clients;
+pub(crate) mod clients;
 mod copies;
 mod departure;
 mod driver;
@@ -24,7 +26,10 @@ mod failure;
 mod format;
 mod groups;
 mod logging;
+pub(crate) mod peers;
 mod recorder;
+pub(crate) mod recovery;
+mod refusals;
 mod salvage;
 mod saver;
 mod service;
@@ -85,12 +90,11 @@ impl Server {
         let (_signals, hangups) = signals(&poll).map_err(machine("cannot listen to signals"))?;
         // The address is bound before the data directory is opened, so that a second start of the
         // same node changes nothing.
-        let (cluster, secret) = startup::load(member, run.listen)?;
-        let address = cluster.node(member.id).map_err(Failure::Config)?.address;
+        let (cluster, secret, address) = startup::load(member, run.listen)?;
         let mut socket = Socket::bind(address).map_err(|error| Failure::Bind(address, error))?;
         socket.register(poll.registry(), SOCKET).map_err(machine("cannot wait for datagrams"))?;
         let (secret, waker, drops) = (secret.as_ref(), Arc::new(waker), socket.kernel_drops());
-        let driver = startup::open(member, run, &cluster, secret, waker, drops)?;
+        let driver = startup::open(member, run, &cluster, secret, waker, (address, drops))?;
         let boot = DiskId::starts(driver.process.boot);
         info!(node = member.id.0, cluster = cluster.name, %address, boot, "started");
         let events = Events::with_capacity(64);

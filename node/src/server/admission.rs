@@ -7,7 +7,9 @@
 //!   adopts the next version, durably    ◄─────── introduction: disk and version recorded for n3
 //! ```
 //! **At each start**, a node takes part in a group once half of the other voters of the group have recorded
-//! its next version. If a node has recorded a later version, the data directory is an older copy.
+//! its next version. If a node has recorded a version that the directory never had, it is an older copy.
+//! Only the directory itself can check that. So a node first learns the version that a peer has recorded, and
+//! then names exactly that one to be replaced. An older copy never overwrites the evidence against it.
 //!
 //! A node need not reach the others itself: members pass introductions on. Of five nodes, n1 and n2
 //! are down, and n4 and n5 reach only the leader n3. If n4 restarts, n3 passes its introduction on to
@@ -25,11 +27,11 @@
 //! from one of them, and without that one the other two would not be a majority. Now every member is
 //! known when the first one takes part, and that one reports it to the others.
 
+use crate::identity::stored::Stored;
 use crate::identity::{DiskId, Known, Record, Version};
 use crate::protocol::{Member, Members, NodeId};
-use crate::wire::{Introduction, Keys, Relay};
+use crate::wire::{ClusterId, Introduction, Relay};
 use std::collections::{BTreeMap, BTreeSet};
-use std::io;
 use std::mem;
 use std::time::{Duration, Instant};
 use tracing::{error, info, warn};
@@ -44,11 +46,12 @@ const WARNING_DELAY: Duration = Duration::from_secs(5);
 const RENEWAL: Duration = Duration::from_secs(60);
 
 /// The disks and versions that this node and the other members have recorded for each other.
+#[derive(Clone)]
 pub struct Admission {
     /// The content of the identity file.
-    durable: Record,
+    durable: Stored,
     /// The next content of the identity file.
-    wanted: Record,
+    wanted: Stored,
     /// Whether `wanted` has changed since the last [`Admission::take_write`].
     is_changed: bool,
     is_writing: bool,
@@ -57,7 +60,8 @@ pub struct Admission {
     groups: Vec<Members>,
     /// Introductions to pass on.
     relayed: Vec<(NodeId, Introduction)>,
-    next_introduction: Instant,
+    /// When introductions are due; none if at once.
+    next_introduction: Option<Instant>,
     /// The member that passes introductions of this node on.
     relay: Option<NodeId>,
     next_renewal: Instant,
@@ -72,13 +76,17 @@ pub struct Admission {
     is_outdated: bool,
 }
 
+#[derive(Clone)]
 struct Peer {
     /// The disk from which the peer's latest introduction came, and whether it is that of a
     /// founder.
     disk: DiskId,
     is_founder: bool,
     /// The disk and version that the peer has recorded for this node.
+    reported: Option<Known>,
+    /// As `reported`, but only from a directory that this node accepts in turn, and the disk of that one.
     records: Option<Known>,
+    recorder: DiskId,
     is_known: bool,
     takes_part: bool,
     /// The members that get the reply to the peer's introductions: the peer itself, or those that
@@ -96,7 +104,9 @@ impl Default for Peer {
         Peer {
             disk: DiskId::FOUNDER,
             is_founder: true,
+            reported: None,
             records: None,
+            recorder: DiskId::FOUNDER,
             is_known: false,
             takes_part: false,
             reply_to: BTreeSet::new(),
@@ -107,52 +117,53 @@ impl Default for Peer {
 }
 
 impl Admission {
-    /// Creates the admission of a starting node. `record`: as written by [`DataDir::record_start`]. `wait`: for
-    /// how long an only voter waits for later members.
+    /// Creates the admission of a starting node. `stored`: as written by [`DataDir::record_start`]. `peers`:
+    /// the other founders. `wait`: for how long an only voter waits for later members. Call
+    /// [`Admission::set_members`] next.
     ///
     /// [`DataDir::record_start`]: crate::identity::DataDir::record_start
     pub fn new(
-        record: Record,
+        stored: Stored,
         peers: impl Iterator<Item = NodeId>,
-        groups: Vec<Members>,
         wait: Duration,
+        now: Instant,
     ) -> Admission {
+        let record = &stored.record;
         let peers: BTreeMap<NodeId, Peer> = peers.map(|node| (node, Peer::default())).collect();
         if !record.is_admitted && !peers.is_empty() {
             let members = NodeId::list(peers.keys());
             info!("first start: this node takes part once {members} have been started, too");
         }
-        let now = Instant::now();
-        let mut admission = Admission {
+        Admission {
             warning: record.is_admitted.then_some(now + WARNING_DELAY),
-            durable: record.clone(),
-            wanted: record,
+            durable: stored.clone(),
+            wanted: stored,
             is_changed: false,
             is_writing: false,
             peers,
             groups: Vec::new(),
             relayed: Vec::new(),
-            next_introduction: now,
+            next_introduction: None,
             relay: None,
             next_renewal: now,
             alone_from: now + wait,
             may_be_alone: false,
             takes_part: false,
             is_outdated: false,
-        };
-        admission.set_members(groups);
-        admission
+        }
     }
 
     /// Sets the members of each group that has a replica on this node.
     pub fn set_members(&mut self, groups: Vec<Members>) {
-        let Record { peers, joined, .. } = &mut self.wanted;
+        let Record { peers, joined, .. } = &mut self.wanted.record;
         let listed = || groups.iter().flat_map(Members::list);
         for Member { node, disk, .. } in listed() {
             let is_founders = peers.get(node).is_some_and(|known| known.disk == *disk);
             let is_known = joined.iter().any(|(other, known)| (other, known.disk) == (node, *disk));
             if *disk != DiskId::FOUNDER && !is_founders && !is_known {
                 joined.push((*node, Known { disk: *disk, version: Version(0) }));
+                // The new disk has recorded nothing, and learns its cluster from an introduction.
+                self.peers.entry(*node).and_modify(|peer| peer.records = None);
                 self.is_changed = true;
             }
         }
@@ -162,8 +173,8 @@ impl Admission {
             self.is_changed |= is_replaced;
             !is_replaced
         });
-        let others =
-            groups.iter().flat_map(Members::iter).filter(|node| *node != self.wanted.node());
+        let own = self.node();
+        let others = groups.iter().flat_map(Members::iter).filter(|node| *node != own);
         others.for_each(|node| _ = self.peers.entry(node).or_default());
         self.groups = groups;
     }
@@ -171,18 +182,33 @@ impl Admission {
     /// Handles a sign of life of another node. Until this node takes part, it introduces itself also to nodes
     /// that no group lists: they may be later members, and know a later version of its directory.
     pub fn meet(&mut self, node: NodeId, now: Instant) {
-        if self.wanted.is_admitted && !self.takes_part && !self.peers.contains_key(&node) {
+        if self.wanted.record.is_admitted && !self.takes_part && !self.peers.contains_key(&node) {
             self.peers.insert(node, Peer::default());
-            (self.next_introduction, self.alone_from) = (now, now + REPLY_MAX);
+            (self.next_introduction, self.alone_from) = (None, now + REPLY_MAX);
         }
     }
 
-    /// Handles an introduction that has arrived from `sender`: records it, or keeps it to pass it on.
-    pub fn receive(&mut self, sender: NodeId, boot: u64, introduction: Introduction) {
+    /// Repeats the introductions that have no reply without the usual pause.
+    pub fn introduce_at_once(&mut self) {
+        self.next_introduction = None;
+    }
+
+    /// Handles an introduction: records it, or keeps it to pass it on. `sender`, `boot`, `cluster_id`: from
+    /// the header of the packet; the id must not differ from that of this node.
+    pub fn receive(
+        &mut self,
+        (sender, boot, cluster_id): (NodeId, u64, Option<ClusterId>),
+        introduction: Introduction,
+    ) {
         let Introduction { recorded, version, next, relay, .. } = introduction;
+        self.learn_cluster(cluster_id, &introduction);
+        // A cluster that has formed without this directory: an earlier life, or the directory is too new.
+        let is_stranger =
+            self.is_founder() && self.wanted.cluster_id.is_none() && cluster_id.is_some();
         let (node, disk) = match relay {
             None => (sender, DiskId::of_boot(boot)),
             Some(Relay::From(node, disk)) => (node, disk),
+            Some(Relay::To(_)) if is_stranger => return,
             Some(Relay::To(node)) => {
                 let relay = Some(Relay::From(sender, DiskId::of_boot(boot)));
                 self.relayed.push((node, Introduction { relay, ..introduction }));
@@ -193,22 +219,26 @@ impl Admission {
         if introduction.wants_reply {
             peer.reply_to.insert(sender);
         }
+        if is_stranger {
+            return self.check_record(node, &introduction);
+        }
+        let wanted = &mut self.wanted.record;
         // A founder's disk that was replaced may return while the new one runs elsewhere. The replies reach
         // the new one, so they must not name the old one.
-        let first = self.wanted.peers.get(&node).map(|known| known.disk);
+        let first = wanted.peers.get(&node).map(|known| known.disk);
         let has_new = first.is_some_and(|first| is_replaced(&self.groups, node, first));
         let is_founder = introduction.is_founder && !has_new;
         (peer.disk, peer.is_founder) = (disk, is_founder);
-        if self.wanted.is_founder && is_founder {
+        if wanted.is_founder && is_founder {
             let first = Known { disk, version: Version(0) };
-            self.wanted.peers.entry(node).or_insert(first);
+            wanted.peers.entry(node).or_insert(first);
         }
-        match self.wanted.known(node, disk, is_founder) {
+        match wanted.known(node, disk, is_founder) {
             Some(known) if *known == (Known { disk, version: next }) => {}
             Some(known) if known.disk == disk => {
                 if known.version > version {
-                    // An older copy, which the reply will inform; or a late packet.
-                    return;
+                    // The sender does not know this record yet, or is an older copy. The reply informs it.
+                    return self.check_record(node, &introduction);
                 }
                 known.version = next;
                 self.is_changed = true;
@@ -224,18 +254,42 @@ impl Admission {
         }
         peer.is_known |= introduction.is_known;
         peer.takes_part |= introduction.takes_part;
-        let Some(own) = recorded else { return };
-        peer.records = Some(own);
-        let is_rejected = self.is_rejected_by(own);
-        self.is_outdated |= is_rejected && own.disk == self.wanted.disk;
-        let peer = self.peers.get_mut(&node).expect("it is above");
-        if is_rejected && !mem::replace(&mut peer.is_rejection_reported, true) {
-            self.report_rejection(node, own);
+        if recorded.is_some() {
+            (peer.records, peer.recorder) = (recorded, disk);
+        }
+        self.check_record(node, &introduction);
+    }
+
+    /// Takes the id of the sender's cluster, if this directory has none and belongs to that cluster.
+    fn learn_cluster(&mut self, theirs: Option<ClusterId>, introduction: &Introduction) {
+        let Stored { record, cluster_id, .. } = &mut self.wanted;
+        let is_listed = introduction.recorded.is_some_and(|known| known.disk == record.disk);
+        // A founder of a release without ids could not take part in a cluster that has one.
+        let founds_with_us =
+            record.is_founder && introduction.is_founder && !introduction.takes_part;
+        let is_ours = is_listed || founds_with_us && theirs == Some(ClusterId::UNNAMED);
+        if cluster_id.is_none() && theirs.is_some() && is_ours {
+            (*cluster_id, self.is_changed) = (theirs, true);
         }
     }
 
-    fn report_rejection(&self, node: NodeId, recorded: Known) {
-        let disk = self.wanted.disk;
+    /// Handles what a peer has recorded for this node.
+    fn check_record(&mut self, node: NodeId, introduction: &Introduction) {
+        let Some(own) = introduction.recorded else { return };
+        let (is_rejected, Record { disk, next, .. }) =
+            (self.is_rejected_by(own), &self.wanted.record);
+        self.is_outdated |= is_rejected && own.disk == *disk;
+        let peer = self.peers.get_mut(&node).expect("only peers are checked");
+        if peer.reported.replace(own) != Some(own) && own.disk == *disk && own.version != *next {
+            self.next_introduction = None;
+        }
+        if is_rejected && !mem::replace(&mut peer.is_rejection_reported, true) {
+            self.report_rejection(node, own, introduction.takes_part);
+        }
+    }
+
+    fn report_rejection(&self, node: NodeId, recorded: Known, has_served: bool) {
+        let disk = self.disk();
         if recorded.disk == disk {
             return error!(
                 peer = node.0,
@@ -243,8 +297,7 @@ impl Admission {
                  later version of it. Restore the latest data, or keep this node stopped"
             );
         }
-        // Once the peer has taken part, the cluster has served.
-        let remedy = match self.peers[&node].takes_part {
+        let remedy = match has_served {
             true => "",
             false => {
                 ". If the cluster has never served, stop all nodes, remove their data directories, and \
@@ -259,25 +312,30 @@ impl Admission {
     }
 
     /// Updates what this node records, and whether it takes part, after introductions and writes.
-    /// After an error this node must stop.
-    pub fn act(&mut self, now: Instant) -> io::Result<()> {
-        if !self.wanted.is_admitted && self.has_formed() {
-            self.wanted.is_admitted = true;
+    /// `random`: a new random number from the operating system, for the next version. A generator would repeat
+    /// its numbers in a clone of the machine.
+    pub fn act(&mut self, now: Instant, random: impl FnOnce() -> u32) {
+        if !self.wanted.record.is_admitted && self.has_formed() {
+            self.wanted.record.is_admitted = true;
+            self.is_changed = true;
+        }
+        if self.wanted.cluster_id.is_none() && self.is_founder() && self.wanted.record.is_admitted {
+            self.wanted.cluster_id = Some(self.wanted.id_of_founders());
             self.is_changed = true;
         }
         self.may_be_alone |= now >= self.alone_from;
-        if self.wanted.next != self.wanted.version {
+        if self.wanted.record.next != self.wanted.record.version {
             if self.groups.iter().any(|members| self.is_accepted(members)) {
-                self.wanted.version = self.wanted.next;
+                self.wanted.advance();
                 self.next_renewal = now + RENEWAL;
                 self.is_changed = true;
             }
         } else if now >= self.next_renewal {
-            self.wanted.renew()?;
+            self.wanted.record.renew_with(random());
             self.is_changed = true;
         }
-        let Record { is_admitted, version, next, .. } = self.durable;
-        self.takes_part |= is_admitted && version == next;
+        let Record { is_admitted, version, next, .. } = self.durable.record;
+        self.takes_part |= is_admitted && version == next && self.durable.cluster_id.is_some();
         if self.warning.take_if(|due| now >= *due).is_some() && !self.silent().is_empty() {
             warn!(
                 "this node does not vote yet: no reply from {}. If the others serve clients, this node is cut off \
@@ -285,7 +343,6 @@ impl Admission {
                 NodeId::list(&self.silent())
             );
         }
-        Ok(())
     }
 
     /// Whether this node may take part in the group of these members. Once true, it stays true.
@@ -295,31 +352,36 @@ impl Admission {
 
     /// Whether half of the other voters of a group have recorded the next version of this directory.
     fn is_accepted(&self, members: &Members) -> bool {
-        let own = Known { disk: self.wanted.disk, version: self.wanted.next };
-        let is_guest = self.is_guest();
-        let accepts = |peer: &&Peer| match peer.records {
-            Some(known) if known.disk == own.disk => known == own,
-            _ => is_guest && peer.takes_part,
+        let Record { disk, next, peers: founders, .. } = &self.wanted.record;
+        let (own, is_guest) = (Known { disk: *disk, version: *next }, self.is_guest());
+        let accepts = |other: &&Member| {
+            let Some(peer) = self.peers.get(&other.node) else { return false };
+            let first = founders.get(&other.node).filter(|_| other.disk == DiskId::FOUNDER);
+            // Another disk of the member has not seen the earlier versions of this directory.
+            let is_listed = peer.recorder == first.map_or(other.disk, |known| known.disk);
+            match peer.records {
+                Some(known) if known.disk == own.disk => known == own && (is_listed || is_guest),
+                _ => is_guest && peer.takes_part,
+            }
         };
-        let node = self.wanted.node();
+        let node = self.node();
         let others = members.list().iter().filter(|member| member.votes && member.node != node);
-        let accepting = others.clone().filter_map(|other| self.peers.get(&other.node));
-        let (accepting, others) = (accepting.filter(accepts).count(), others.count());
+        let (accepting, others) = (others.clone().filter(accepts).count(), others.count());
         let has_listened = others > 0 || self.may_be_alone;
         !self.is_outdated && has_listened && accepting >= others.div_ceil(2)
     }
 
     /// Whether no group lists this directory.
     fn is_guest(&self) -> bool {
-        let (node, disk) = (self.wanted.node(), self.wanted.disk);
+        let (node, disk) = (self.node(), self.disk());
         !self.groups.iter().any(|members| members.position_of_disk(node, disk).is_some())
     }
 
     /// Whether a peer that has recorded `recorded` for this node refuses this directory.
     fn is_rejected_by(&self, recorded: Known) -> bool {
-        let Record { disk, version, next, is_founder, .. } = self.wanted;
+        let Record { disk, is_founder, .. } = self.wanted.record;
         match recorded.disk == disk {
-            true => recorded.version > version && recorded.version != next,
+            true => !self.wanted.has_had(recorded.version),
             // While members change, some peers lag behind.
             false => is_founder || !self.takes_part && !self.is_guest(),
         }
@@ -335,16 +397,16 @@ impl Admission {
 
     /// Whether all other members have recorded this disk.
     fn is_known(&self) -> bool {
-        self.durable.is_admitted || self.peers.values().all(|peer| self.is_known_to(peer))
+        self.durable.record.is_admitted || self.peers.values().all(|peer| self.is_known_to(peer))
     }
 
     fn is_known_to(&self, peer: &Peer) -> bool {
-        peer.records.is_some_and(|known| known.disk == self.durable.disk)
+        peer.records.is_some_and(|known| known.disk == self.disk())
     }
 
     /// Returns the next content of the identity file, if it has to be written. Once it is durable,
     /// call [`Admission::written`] with it.
-    pub fn take_write(&mut self) -> Option<Record> {
+    pub fn take_write(&mut self) -> Option<Stored> {
         let is_due = self.is_changed && !self.is_writing;
         is_due.then(|| {
             (self.is_changed, self.is_writing) = (false, true);
@@ -353,28 +415,22 @@ impl Admission {
     }
 
     /// Records that the identity file has this content.
-    pub fn written(&mut self, record: Record) {
-        self.durable = record;
+    pub fn written(&mut self, stored: Stored) {
+        self.durable = stored;
         self.is_writing = false;
     }
 
-    /// Passes the introductions that are due to `send`, each as a datagram.
-    pub fn send(
-        &mut self,
-        keys: &Keys,
-        boot: u64,
-        now: Instant,
-        mut send: impl FnMut(NodeId, &[u8]),
-    ) {
-        let is_due = now >= self.next_introduction;
+    /// Passes the introductions that are due to `send`, each with its receiver.
+    pub fn send(&mut self, now: Instant, mut send: impl FnMut(NodeId, Introduction)) {
+        let is_due = self.next_introduction.is_none_or(|due| now >= due);
         if is_due {
-            self.next_introduction = now + REPEAT;
+            self.next_introduction = Some(now + REPEAT);
         }
         let is_known = self.is_known();
         // A reply reports what is durable, so it waits until the peer's latest introduction is
         // recorded.
         let can_reply = !self.is_changed && !self.is_writing;
-        let Record { disk, version, next, is_admitted: takes_part, .. } = self.durable;
+        let Record { disk, next, is_admitted: takes_part, is_founder, .. } = self.durable.record;
         let own = Some(Known { disk, version: next });
         if is_due {
             // Any member that has recorded this node may reach others, so each has its turn.
@@ -382,15 +438,13 @@ impl Admission {
             let mut relays = recorded.map(|(node, _)| Some(*node));
             self.relay = relays.clone().find(|node| *node > self.relay).or(relays.next()).flatten();
         }
-        let mut datagram = Vec::new();
         for (to, introduction) in self.relayed.drain(..) {
             if self.peers.contains_key(&to) {
-                introduction.encode(keys, to, boot, &mut datagram);
-                send(to, &datagram);
+                send(to, introduction);
             }
         }
         for (&node, peer) in &mut self.peers {
-            let recorded = self.durable.known(node, peer.disk, peer.is_founder).copied();
+            let recorded = self.durable.record.known(node, peer.disk, peer.is_founder).copied();
             let wants_reply = is_due && (!takes_part || peer.records != own);
             let mut receivers =
                 if can_reply { mem::take(&mut peer.reply_to) } else { BTreeSet::new() };
@@ -399,6 +453,8 @@ impl Admission {
             }
             for to in receivers {
                 let relay = (to != node).then_some(Relay::To(node));
+                let had = |known: &Known| known.disk == disk && self.durable.has_had(known.version);
+                let version = peer.reported.filter(had).map_or(Version(0), |known| known.version);
                 let introduction = Introduction {
                     recorded,
                     version,
@@ -406,11 +462,10 @@ impl Admission {
                     wants_reply,
                     is_known,
                     takes_part,
-                    is_founder: self.durable.is_founder,
+                    is_founder,
                     relay,
                 };
-                introduction.encode(keys, to, boot, &mut datagram);
-                send(to, &datagram);
+                send(to, introduction);
             }
         }
     }
@@ -423,23 +478,33 @@ impl Admission {
 
     /// Whether this data directory belongs to a founder.
     pub fn is_founder(&self) -> bool {
-        self.durable.is_founder
+        self.durable.record.is_founder
+    }
+
+    /// Returns the id of this node.
+    pub fn node(&self) -> NodeId {
+        self.durable.record.node()
+    }
+
+    /// Returns the id of the cluster; none until it has formed, or has listed this directory.
+    pub fn cluster_id(&self) -> Option<ClusterId> {
+        self.wanted.cluster_id
     }
 
     /// Returns the number of this data directory.
     pub fn disk(&self) -> DiskId {
-        self.durable.disk
+        self.durable.record.disk
     }
 
     /// Returns the disks recorded for the other founders; none if this node is not a founder.
     pub fn recorded(&self) -> impl Iterator<Item = (NodeId, DiskId)> + '_ {
-        self.durable.peers.iter().map(|(node, known)| (*node, known.disk))
+        self.durable.record.peers.iter().map(|(node, known)| (*node, known.disk))
     }
 
     /// Returns the members for which this node waits, because they have recorded no disk for it.
     pub fn silent(&self) -> Vec<NodeId> {
         let has_replied =
-            |peer: &Peer| peer.records.is_some() || self.is_guest() && peer.takes_part;
+            |peer: &Peer| peer.reported.is_some() || self.is_guest() && peer.takes_part;
         let is_silent = |peer: &Peer| !self.takes_part && !has_replied(peer);
         self.peers.iter().filter(|(_, peer)| is_silent(peer)).map(|(node, _)| *node).collect()
     }
@@ -447,7 +512,7 @@ impl Admission {
     /// Returns the members that have recorded another directory for this node, or a later version
     /// of this one.
     pub fn rejecting(&self) -> Vec<NodeId> {
-        let rejects = |peer: &Peer| peer.records.is_some_and(|own| self.is_rejected_by(own));
+        let rejects = |peer: &Peer| peer.reported.is_some_and(|own| self.is_rejected_by(own));
         self.peers.iter().filter(|(_, peer)| rejects(peer)).map(|(node, _)| *node).collect()
     }
 }

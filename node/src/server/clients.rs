@@ -6,7 +6,10 @@ use super::buffers::{
 };
 use super::buffers::{INCOMPLETE_OF_ONE_BYTES_MAX, INCOMPLETE_OF_ONE_MAX};
 use crate::protocol::{GroupId, NodeId};
-use crate::wire::{Dropped, Packer, Reassembly, Response, ResponseBody, Run, TooLarge, Window};
+use crate::wire::{
+    Dropped, Format, Packer, Reassembly, Reply, Response, ResponseBody, Run, TooLarge, Window,
+    members_digest,
+};
 use std::collections::{HashMap, VecDeque};
 use std::net::SocketAddr;
 
@@ -46,6 +49,8 @@ struct Outbox {
     packer: Packer,
     /// The size of the large replies in `packer`, and of the small ones after them.
     replied_bytes: usize,
+    /// Whether the commands of this client are [renumbered](super::service::renumbered).
+    is_renumbered: bool,
 }
 
 /// The state of replies that all clients share.
@@ -58,6 +63,8 @@ struct Replies {
     replied_bytes: usize,
     /// Nodes that joined the running cluster, whose addresses clients may not know.
     joined: Vec<(NodeId, SocketAddr)>,
+    /// The digest of `joined`.
+    digest: u32,
 }
 
 /// The clients of pending requests, by a number that the replicas return with the reply.
@@ -98,7 +105,7 @@ impl Clients {
 
     /// Sets the nodes that joined the running cluster. Each redirect contains their addresses.
     pub fn set_joined(&mut self, nodes: Vec<(NodeId, SocketAddr)>) {
-        self.replies.joined = nodes;
+        (self.replies.digest, self.replies.joined) = (members_digest(&nodes), nodes);
     }
 
     /// Returns the number of known addresses.
@@ -196,7 +203,7 @@ impl Clients {
     fn add(&mut self, address: SocketAddr, packer: Packer) -> usize {
         let link = Link {
             address,
-            outbox: Outbox { packer, replied_bytes: 0 },
+            outbox: Outbox { packer, replied_bytes: 0, is_renumbered: false },
             reassembly: reassembly_of_one(),
             incomplete_bytes: 0,
             last_packet: self.clock,
@@ -220,6 +227,18 @@ impl Clients {
     }
 }
 
+/// Returns the addresses `joined` as a response, if the format of a request shows that its client lacks them.
+/// `digest`: their digest.
+pub fn announcement(
+    asked: Format,
+    joined: &[(NodeId, SocketAddr)],
+    digest: u32,
+) -> Option<ResponseBody> {
+    let lacks = matches!(asked, Format::Four { members, .. } if members != digest);
+    (lacks && !joined.is_empty())
+        .then(|| ResponseBody::Joined { leader: None, nodes: joined.to_vec() })
+}
+
 fn reassembly_of_one() -> Reassembly {
     Reassembly::new(INCOMPLETE_OF_ONE_BYTES_MAX, INCOMPLETE_OF_ONE_MAX)
 }
@@ -240,6 +259,21 @@ impl Callers {
 }
 
 impl Responder<'_> {
+    /// Sets the format of the replies, and whether the commands of this client are renumbered.
+    pub fn set_format(&mut self, format: Format, is_renumbered: bool) {
+        self.outbox.packer.set_format(format);
+        self.outbox.is_renumbered = is_renumbered;
+    }
+
+    /// Sends the addresses of the members to a client that lacks them. `asked`: the format of its request.
+    /// A client that only uses the leader gets no redirects, and would otherwise miss every change.
+    pub fn announce(&mut self, asked: Format, client: u64, group: GroupId) {
+        let Replies { joined, digest, .. } = &self.replies;
+        if let Some(body) = announcement(asked, joined, *digest) {
+            self.give(Response { client, number: 0, group, body });
+        }
+    }
+
     /// Records a pending request of this client. Returns the number that [`Clients::reply`] needs.
     pub fn register(&mut self, client: u64) -> u64 {
         let Responder { replies, place, address, .. } = self;
@@ -259,7 +293,11 @@ impl Responder<'_> {
             }
             response.body = ResponseBody::Busy;
         }
-        let Responder { replies, place, outbox: Outbox { packer, .. }, .. } = self;
+        let Responder { replies, place, outbox: Outbox { packer, is_renumbered, .. }, .. } = self;
+        if *is_renumbered && response.body == ResponseBody::Reply(Reply::Forgotten) {
+            // Another client has taken the session. This reply makes the client open a new one.
+            response.body = ResponseBody::Reply(Reply::Expired);
+        }
         if let ResponseBody::Redirect(leader) = response.body
             && !replies.joined.is_empty()
         {

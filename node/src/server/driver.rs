@@ -1,20 +1,21 @@
 //! The parts of a turn: datagrams are received, the replicas act, and datagrams are sent.
 
-use super::admission::Admission;
 use super::clients::Clients;
 use super::copies::Copies;
 use super::groups::Groups;
+use super::peers::{Outgoing, Peers, Screened, Sender};
 use super::recorder::Recorder;
-use super::service::Service;
+use super::refusals::Refusals;
+use super::service::{Service, renumbered};
 use super::status::{self, Process};
-use crate::config::Cluster;
-use crate::protocol::{Body, Index, Member, Members, NodeId, Outcome};
+use crate::config::{Cluster, Refresher, is_unresolved};
+use crate::protocol::{Body, Index, Members, NodeId, Outcome};
 use crate::socket::{Socket, Traffic};
 use crate::wire::{
-    CLIENT, Dropped, Drops, Inbox, Introduction, Keys, Packer, Packet, PacketKind, Reply, Request,
-    RequestBody, Response, ResponseBody, Tokens, challenge,
+    CLIENT, ClusterId, DUPLICATE, Dropped, Drops, Format, Greeting, Inbox, Keys, Mismatch, Notice,
+    Packer, Packet, PacketKind, Reply, Request, RequestBody, Response, ResponseBody, Token, Tokens,
+    challenge_in,
 };
-use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -33,11 +34,14 @@ pub struct Driver {
     tokens: Tokens,
     datagram_bytes: usize,
     service: Service,
-    admission: Admission,
+    peers: Peers,
+    refresher: Refresher,
+    refusals: Refusals,
     recorder: Recorder,
     /// The replicas.
     pub groups: Groups,
-    peers: Vec<Peer>,
+    /// The links to other nodes, by ascending id.
+    links: Vec<Link>,
     clients: Clients,
     copies: Copies,
     /// The status of the node, if it was requested in this turn. All clients get the same one.
@@ -50,20 +54,11 @@ pub struct Driver {
     traffic: Traffic,
 }
 
-/// Another node.
-struct Peer {
+/// The datagrams from and to another node.
+struct Link {
     node: NodeId,
-    address: SocketAddr,
     packer: Packer,
     inbox: Inbox,
-    /// Whether it was logged that datagrams of this node are dropped.
-    is_reported: bool,
-}
-
-impl Peer {
-    fn new(node: NodeId, address: SocketAddr, packer: Packer) -> Peer {
-        Peer { node, address, packer, inbox: Inbox::default(), is_reported: false }
-    }
 }
 
 impl Driver {
@@ -73,20 +68,22 @@ impl Driver {
         cluster: &Cluster,
         secret: &[u8],
         token_key: [u8; blake3::KEY_LEN],
-        admission: Admission,
+        peers: Peers,
         recorder: Recorder,
         groups: Groups,
     ) -> Driver {
         let node = process.node;
         let datagram_bytes = cluster.limits.datagram_bytes;
         let mut driver = Driver {
+            refresher: Refresher::new(cluster, process.bound),
+            refusals: Refusals::new(process.started),
             process,
-            peers: Vec::new(),
+            links: Vec::new(),
             keys: Keys::new(secret, cluster.tag(), node, []),
             tokens: Tokens::new(token_key),
             datagram_bytes,
             service: Service::new(cluster),
-            admission,
+            peers,
             recorder,
             groups,
             clients: Clients::new(),
@@ -96,45 +93,40 @@ impl Driver {
             drops: Drops::default(),
             traffic: Traffic::default(),
         };
-        cluster.all_nodes().for_each(|node| driver.add_peer(node.id, node.address));
+        for node in cluster.all_nodes() {
+            let written = [node.address].into_iter().filter(|address| !is_unresolved(*address));
+            driver.peers.set_written(node.id, written.collect());
+            driver.add_link(node.id);
+        }
         driver.update_members();
         driver
     }
 
-    /// Adds another node, or changes its address.
-    fn add_peer(&mut self, node: NodeId, address: SocketAddr) {
-        let Driver { peers, keys, process, datagram_bytes, .. } = self;
-        match peers.binary_search_by_key(&node, |peer| peer.node) {
-            _ if node == process.node => {}
-            Ok(at) => peers[at].address = address,
-            Err(at) => {
-                keys.add(node);
-                let packer = Packer::new(keys, node, process.boot, 0, *datagram_bytes);
-                peers.insert(at, Peer::new(node, address, packer));
-            }
+    /// Adds the link to another node, unless there is one.
+    fn add_link(&mut self, node: NodeId) {
+        let Driver { links, keys, process, datagram_bytes, .. } = self;
+        if let Err(at) = links.binary_search_by_key(&node, |link| link.node)
+            && node != process.node
+        {
+            keys.add(node);
+            let packer = Packer::new(keys, node, process.boot, 0, *datagram_bytes);
+            links.insert(at, Link { node, packer, inbox: Inbox::default() });
         }
     }
 
     /// Adopts the disks and addresses of the current members.
     fn update_members(&mut self) {
         let groups = self.groups.members();
-        let listed = || groups.iter().flat_map(Members::list);
-        let joined = listed().filter_map(|Member { node, address, .. }| Some((*node, (*address)?)));
-        let joined: BTreeMap<NodeId, SocketAddr> = joined.collect();
-        for Member { node, .. } in listed() {
-            // A founder may have moved, and be back at its address in the cluster file.
-            let address = joined.get(node).copied().or_else(|| self.service.address(*node));
-            address.into_iter().for_each(|address| self.add_peer(*node, address));
-        }
-        self.clients.set_joined(joined.into_iter().collect());
+        groups.iter().flat_map(Members::iter).for_each(|node| self.add_link(node));
         self.warn_unless_member(&groups);
-        self.admission.set_members(groups);
+        self.peers.set_members(groups);
+        self.clients.set_joined(self.peers.listed().to_vec());
     }
 
     /// Logs a warning if no group lists this data directory: the node was removed or replaced, or has not
     /// been added yet.
     fn warn_unless_member(&self, groups: &[Members]) {
-        let (Process { node, address, .. }, disk) = (&self.process, self.admission.disk());
+        let (Process { node, address, .. }, disk) = (&self.process, self.peers.admission.disk());
         if groups.iter().any(|members| members.position_of_disk(*node, disk).is_some()) {
             return;
         }
@@ -143,8 +135,15 @@ impl Driver {
             true => format!("kv member replace {}. If {node} was removed, run instead: ", node.0),
             false => String::new(),
         };
-        let erase =
-            if self.admission.is_founder() { "start it with an empty directory and " } else { "" };
+        let erase = if self.peers.admission.is_founder() {
+            "start it with an empty directory and "
+        } else {
+            ""
+        };
+        let address = match is_unresolved(*address) {
+            true => format!("HOST:{}", address.port()),
+            false => address.to_string(),
+        };
         warn!(
             "this node has no vote, because its data directory is not that of a member; stop it, or \
              {erase}run: {replace}kv member add {address}"
@@ -159,83 +158,107 @@ impl Driver {
 
     /// Handles a datagram from any address.
     pub fn datagram(&mut self, datagram: &[u8], from: SocketAddr) {
-        let keys = &self.keys;
-        match Packet::open(datagram, keys).map(|packet| (packet.kind, packet)) {
-            Ok((PacketKind::Introduction, packet)) => match Introduction::decode(&packet) {
-                Ok(introduction) => {
-                    self.admission.receive(packet.source, packet.boot, introduction);
-                }
-                Err(reason) => self.drops.count(reason.into()),
-            },
-            Ok((PacketKind::Node, packet)) => {
-                self.admission.meet(packet.source, self.groups.now());
-                let at = self.peers.binary_search_by_key(&packet.source, |peer| peer.node);
-                let peer = &mut self.peers[at.expect("there are keys only for peers and clients")];
-                let (groups, mut malformed) = (&mut self.groups, 0);
-                peer.inbox.receive(&packet, &mut self.drops, |frame| {
-                    match frame.envelope(&packet) {
-                        Ok(envelope) => groups.message(envelope),
-                        Err(_) => malformed += 1,
-                    }
-                });
-                peer.inbox.repair(&mut peer.packer);
-                (0..malformed).for_each(|_| self.drops.count(Dropped::Malformed));
+        let now = self.groups.now();
+        let packet = match Packet::open(datagram, &self.keys) {
+            Ok(packet) => packet,
+            Err(Dropped::Source) if self.add_sender(datagram) => {
+                return self.datagram(datagram, from);
             }
-            Ok((PacketKind::Request, packet)) => self.requests(&packet, from),
-            Ok((PacketKind::Response | PacketKind::Challenge, _)) => {
-                self.drops.count(Dropped::Malformed);
+            Err(reason) => return self.dropped(datagram, from, reason),
+        };
+        let is_ours = match packet.kind {
+            PacketKind::Node | PacketKind::Introduction => self.of_node(&packet, from),
+            PacketKind::Request => self.requests(&packet, from),
+            PacketKind::Response | PacketKind::Challenge => {
+                return self.drops.count(Dropped::Malformed);
             }
-            Err(Dropped::Source) if self.add_sender(datagram, from) => {
-                self.datagram(datagram, from)
-            }
-            Err(reason) => {
-                debug!(%from, reason = reason.name(), bytes = datagram.len(), "dropped a datagram");
-                self.drops.count(reason);
-                self.warn_of_peer(from, reason);
-            }
+        };
+        if !is_ours {
+            self.drops.count(Dropped::Cluster);
+            let peer = Some(packet.source).filter(|source| *source != CLIENT);
+            self.refusals.refuse((datagram, from), peer, Mismatch::ClusterId, now);
         }
     }
 
-    /// Adds the sender of a datagram if it proves that it is a node of the cluster. It may have joined
+    /// Handles a packet of another node. Returns false if it belongs to another life of the cluster.
+    fn of_node(&mut self, packet: &Packet<'_>, address: SocketAddr) -> bool {
+        let Packet { source: node, boot, format, .. } = *packet;
+        let (sender, is_greeting) =
+            (Sender { node, boot, format, address }, packet.kind == PacketKind::Introduction);
+        if is_greeting && packet.number == DUPLICATE {
+            return true;
+        }
+        match self.peers.screen(&sender, is_greeting, self.groups.now()) {
+            Screened::Foreign => return false,
+            _ if is_greeting => match Greeting::decode(packet) {
+                Ok(greeting) => self.peers.greeted(&sender, greeting),
+                Err(reason) => self.drops.count(reason.into()),
+            },
+            Screened::Undecided => {}
+            Screened::Ours => {
+                let at = self.links.binary_search_by_key(&node, |link| link.node);
+                let link = &mut self.links[at.expect("there are keys only for links and clients")];
+                let (groups, mut malformed) = (&mut self.groups, 0);
+                link.inbox.receive(packet, &mut self.drops, |frame| match frame.envelope(packet) {
+                    Ok(envelope) => groups.message(envelope),
+                    Err(_) => malformed += 1,
+                });
+                link.inbox.repair(&mut link.packer);
+                (0..malformed).for_each(|_| self.drops.count(Dropped::Malformed));
+            }
+        }
+        true
+    }
+
+    /// Adds the sender of a datagram if it proves that it has the secret of the nodes. It may have joined
     /// while this node was away, and all nodes that this one knows may be gone. Returns whether the sender
     /// was added.
-    fn add_sender(&mut self, datagram: &[u8], from: SocketAddr) -> bool {
+    fn add_sender(&mut self, datagram: &[u8]) -> bool {
         let sender = Packet::unknown_source(datagram, &self.keys);
-        sender.into_iter().for_each(|node| self.add_peer(node, from));
+        sender.into_iter().for_each(|node| self.add_link(node));
         sender.is_some()
     }
 
-    /// Logs a warning, once for each peer, if a datagram from its address was dropped because the
-    /// files of the two nodes may differ. Otherwise both would wait for each other without a reason
-    /// in their logs.
-    fn warn_of_peer(&mut self, from: SocketAddr, reason: Dropped) {
-        let check = match reason {
-            Dropped::Version => "check that both run the same version of quorate-node",
-            Dropped::Cluster => "check that both have the same cluster file",
-            Dropped::Destination => "check the addresses in its cluster file",
-            Dropped::Tag => "check that both have the same cluster.secret",
-            _ => return,
-        };
-        let peer = self.peers.iter_mut().find(|peer| peer.address == from && !peer.is_reported);
-        if let Some(peer) = peer {
-            peer.is_reported = true;
-            let reason = reason.name();
-            warn!(peer = peer.node.0, reason, "dropped a datagram of a node; {check}");
+    /// Handles a datagram that is not an authentic packet for this node. If the files of the two ends may
+    /// differ, both get the reason; otherwise they would wait for each other without one.
+    fn dropped(&mut self, datagram: &[u8], from: SocketAddr, reason: Dropped) {
+        let now = self.groups.now();
+        if let Ok(Notice { mismatch, node, boot }) = Notice::decode(datagram)
+            && boot == self.process.boot
+            && self.links.iter().any(|link| link.node == node)
+        {
+            return self.refusals.refused_by(node, mismatch, now);
+        }
+        debug!(%from, reason = reason.name(), bytes = datagram.len(), "dropped a datagram");
+        self.drops.count(reason);
+        if let Some(mismatch) = Mismatch::of(reason)
+            && Format::number_of(datagram).is_some()
+        {
+            self.refusals.refuse((datagram, from), self.peers.at(from), mismatch, now);
         }
     }
 
     /// Runs the replicas. After an error the node must stop.
     pub fn act(&mut self) -> io::Result<()> {
-        while let Some(record) = self.recorder.result()? {
-            self.admission.written(record);
-            for (founder, disk) in self.admission.recorded() {
+        let now = self.groups.now();
+        while let Some(stored) = self.recorder.result()? {
+            self.peers.admission.written(stored);
+            for (founder, disk) in self.peers.admission.recorded() {
                 self.groups.identify(founder, disk);
             }
         }
-        self.admission.act(self.groups.now())?;
-        self.groups.take_part(|members| self.admission.takes_part_in(members));
-        if let Some(record) = self.admission.take_write() {
-            self.recorder.give((Some(record), self.groups.synced()));
+        if self.peers.misses_a_member(now) {
+            self.refresher.start(now);
+        }
+        while let Some((node, addresses)) = self.refresher.result() {
+            self.add_link(node);
+            self.peers.set_written(node, addresses);
+        }
+        let random = || getrandom::u32().expect("the start has drawn random numbers, too");
+        self.peers.act(now, random, || self.groups.is_connected());
+        self.groups.take_part(|members| self.peers.admission.takes_part_in(members));
+        if let Some(stored) = self.peers.admission.take_write() {
+            self.recorder.give((Some(stored), self.groups.synced()));
         }
         self.copies.tidy(&mut self.groups);
         self.groups.act()?;
@@ -254,23 +277,26 @@ impl Driver {
 
     /// Whether the node must stop, because its data directory is an older copy after all.
     pub fn is_superseded(&self) -> bool {
-        self.admission.is_superseded()
+        self.peers.admission.is_superseded()
     }
 
     /// Sends the output of this turn.
     pub fn send(&mut self, socket: &mut Socket) {
-        let Driver { groups, peers, clients, admission, .. } = self;
-        // A member without a known address cannot be reached.
-        let at = |peers: &[Peer], node| peers.binary_search_by_key(&node, |peer| peer.node).ok();
-        admission.send(&self.keys, self.process.boot, groups.now(), |node, datagram| {
-            if let Some(at) = at(peers, node) {
-                socket.send_one(peers[at].address, datagram);
-            }
+        let Driver { groups, peers, links, clients, keys, process, .. } = self;
+        let mut datagram = Vec::new();
+        peers.send(groups.now(), |Outgoing { to, address, greeting, format, is_duplicate }| {
+            let number = if is_duplicate { DUPLICATE } else { 0 };
+            greeting.encode(keys, to, (format, process.boot, number), &mut datagram);
+            socket.send_one(address, &datagram);
         });
         groups.drain(
             |envelope| {
-                if let Some(at) = at(peers, envelope.to) {
-                    let packed = peers[at].packer.message(envelope);
+                // A member without a known address cannot be reached.
+                if let Ok(at) = links.binary_search_by_key(&envelope.to, |link| link.node)
+                    && let Some((_, format)) = peers.route(envelope.to)
+                {
+                    links[at].packer.set_format(format);
+                    let packed = links[at].packer.message(envelope);
                     packed.expect("replicas limit the size of messages");
                 }
             },
@@ -284,13 +310,15 @@ impl Driver {
             },
         );
         let run_max = socket.run_max();
-        for Peer { address, packer, .. } in peers.iter_mut().filter(|p| !p.packer.is_empty()) {
-            packer.seal(run_max).for_each(|run| socket.send(*address, &run));
+        for Link { node, packer, .. } in links.iter_mut().filter(|link| !link.packer.is_empty()) {
+            let (route, runs) = (peers.route(*node), packer.seal(run_max));
+            runs.zip(route.iter().cycle()).for_each(|(run, (to, _))| socket.send(*to, &run));
         }
         clients.flush(run_max, |address, run| socket.send(address, run));
         for (address, datagram) in self.challenges.drain(..) {
             socket.send_one(address, &datagram);
         }
+        self.refusals.send(|address, datagram| socket.send_one(address, datagram));
         self.traffic = socket.traffic;
     }
 
@@ -299,12 +327,23 @@ impl Driver {
         self.clients.has_replies()
     }
 
-    /// Handles a client's packet.
-    fn requests(&mut self, packet: &Packet<'_>, from: SocketAddr) {
-        let client_count = self.clients.count();
-        let Some(place) = self.admit(packet, from) else { return };
-        let Driver { process, service, admission, groups, copies, report, drops, .. } = self;
-        let (reassembly, mut responder) = self.clients.at(place);
+    /// Handles a client's packet. Returns false if the client belongs to another life of the cluster.
+    fn requests(&mut self, packet: &Packet<'_>, from: SocketAddr) -> bool {
+        let (client_count, cluster_id) = (self.clients.count(), self.peers.admission.cluster_id());
+        let format = match packet.format {
+            Format::Four { cluster_id: theirs, .. } if ClusterId::differ(cluster_id, theirs) => {
+                return false;
+            }
+            Format::Three if packet.token != Some(Token::OFFER) => Format::Three,
+            _ => Format::of(cluster_id),
+        };
+        let Some(place) = self.admit(packet, from, format) else { return true };
+        let Driver { process, service, peers, groups, copies, report, drops, .. } = self;
+        let (admission, (reassembly, mut responder)) = (&peers.admission, self.clients.at(place));
+        // All nodes of a cluster must renumber alike, and those of format 3 do not.
+        let is_renumbered = format == Format::Three && cluster_id != Some(ClusterId::UNNAMED);
+        responder.set_format(format, is_renumbered);
+        let mut is_first = true;
         for frame in packet.frames() {
             let request = match reassembly.whole(packet.boot, frame) {
                 Ok(Some(frame)) => frame.request().map_err(Dropped::from),
@@ -320,6 +359,9 @@ impl Driver {
             };
             let mut forward = |body: Body<'_>| match service.find(group, &body, groups) {
                 Ok(at) => {
+                    if std::mem::take(&mut is_first) {
+                        responder.announce(packet.format, client, group);
+                    }
                     groups.request(at, responder.register(client), number, body);
                     None
                 }
@@ -327,7 +369,10 @@ impl Driver {
             };
             let response = match body {
                 RequestBody::Read(key) => forward(Body::Read(key)),
-                RequestBody::Write(entry) => forward(Body::Write(entry)),
+                RequestBody::Write(entry) => {
+                    let renumbered = is_renumbered.then(|| renumbered(entry, client)).flatten();
+                    forward(Body::Write(renumbered.as_deref().unwrap_or(entry)))
+                }
                 RequestBody::Route(key) => Some(service.route(key, groups)),
                 RequestBody::HandOver(to) => {
                     Some((group, ResponseBody::Redirect(groups.hand_over_to(group, to))))
@@ -360,11 +405,12 @@ impl Driver {
             }
         }
         self.clients.settle(place);
+        true
     }
 
     /// Verifies the address of a client's packet. Returns the place of the client, or none if the
-    /// packet is dropped.
-    fn admit(&mut self, packet: &Packet<'_>, from: SocketAddr) -> Option<usize> {
+    /// packet is dropped. `format`: that of a challenge.
+    fn admit(&mut self, packet: &Packet<'_>, from: SocketAddr, format: Format) -> Option<usize> {
         // Above zero: see `Tokens::token`.
         let now_us = 1 + self.process.started.elapsed().as_micros() as u64;
         let Driver { keys, process, datagram_bytes, tokens, clients, .. } = self;
@@ -381,7 +427,7 @@ impl Driver {
         if reason == Dropped::Unverified {
             debug!(%from, "challenged a client at an address not verified yet");
             let (token, mut datagram) = (tokens.token(from, now_us), Vec::new());
-            challenge(keys, process.boot, token, packet.number, &mut datagram);
+            challenge_in(format, keys, process.boot, token, packet.number, &mut datagram);
             self.challenges.push((from, datagram));
         }
         None

@@ -1,12 +1,13 @@
 //! The replicas of this node, their timers, and the disk they share.
 
+use super::recovery::{self, Handling};
 use super::saver::{Order, Saved, Saver, Saves};
 use super::space::{Space, Usage};
 use super::timers::Timers;
 use crate::kv::{Reply, Store};
 use crate::protocol::{
-    Answer, Ballot, Body, DiskId, Envelope, GroupId, Index, Input, Members, Message, NodeId,
-    Outcome, Output, Refusal, Replica, Request, Roster, Synced, Unsynced,
+    Answer, Body, DiskId, Envelope, GroupId, Input, Members, NodeId, Output, Refusal, Replica,
+    Request, Roster, Synced, Timer, Unsynced,
 };
 use crate::wal::{Position, Wal, WriteNumber};
 use std::collections::VecDeque;
@@ -116,7 +117,7 @@ impl Groups {
 
     /// Ends the recovery of each replica if `may` returns true for its members, by the input that
     /// its start is durable. From then on it votes and serves. During recovery it has no vote and
-    /// knows no leader: see [`Groups::catches_up`].
+    /// knows no leader: see [`recovery`].
     pub fn take_part(&mut self, may: impl Fn(&Members) -> bool) {
         let Groups { groups, recovering, .. } = self;
         let may = |at: &mut usize| may(&groups[*at].replica.config().members);
@@ -204,41 +205,23 @@ impl Groups {
         if let Some(at) = self.position(envelope.group) {
             let Envelope { group, from, message: what, .. } = &envelope;
             trace!(group = group.0, from = from.0, %what, "received");
-            if !self.recovering.contains(&at) || self.catches_up(at, &envelope) {
-                self.step(at, Input::Message(envelope));
+            let Group { replica, output, synced, .. } = &mut self.groups[at];
+            let (synced, handling) = match self.recovering.contains(&at) {
+                true => (*synced, recovery::receive(replica, &envelope, output)),
+                false => (*synced, Handling::Step),
+            };
+            match handling {
+                Handling::Done => return self.touch(at),
+                Handling::WakeAndStep => self.step(at, Input::Synced(synced)),
+                Handling::Step => {}
             }
+            self.step(at, Input::Message(envelope));
         }
     }
 
-    /// Whether a replica in recovery handles a message. The members that it knows may be gone, so that they
-    /// never accept this node. So it searches for later members: it requests the history of each replica
-    /// that sends a heartbeat, and pulls the decided entries if they are of a later roster.
-    fn catches_up(&mut self, at: usize, Envelope { from, message, .. }: &Envelope) -> bool {
-        let Group { replica, output, synced, .. } = &mut self.groups[at];
-        match message {
-            Message::HeartbeatRequest { .. } => {
-                let config = replica.config();
-                // No log is that long, so the reply is an offer.
-                let (from_index, end) = (Index::ZERO, Index(1 << 48));
-                let (ballot, accepted_ballot) = (Ballot::NONE, Ballot::NONE);
-                let message = Message::Pull { ballot, accepted_ballot, from: from_index, end };
-                let (group, disk) = (config.group, config.disk);
-                let (to, from) = (*from, config.node);
-                output.messages.push(Envelope { group, from, disk, to, message });
-                self.touch(at);
-                false
-            }
-            Message::AcceptSync { ballot, .. } if !ballot.is_raised() => {
-                let is_later = ballot.roster() > replica.roster_number();
-                if is_later {
-                    let synced = *synced;
-                    self.step(at, Input::Synced(synced));
-                }
-                is_later
-            }
-            Message::Pulled { .. } | Message::SnapshotPiece { .. } => true,
-            _ => false,
-        }
+    /// Whether all replicas take part and reach a quorum.
+    pub fn is_connected(&self) -> bool {
+        self.recovering.is_empty() && self.iter().all(|group| group.replica.status().connected)
     }
 
     /// Handles a request for the group at position `at`. Others may follow in this turn. `client`:
@@ -276,6 +259,10 @@ impl Groups {
     pub fn act(&mut self) -> io::Result<()> {
         while let Some((at, timer)) = self.timers.fire(self.now) {
             self.step(at, Input::Timeout(timer));
+            if timer == Timer::Heartbeat && self.recovering.contains(&at) {
+                let Group { replica, output, .. } = &mut self.groups[at];
+                recovery::tick(replica, output);
+            }
         }
         while let Some(Saved { group, index, image, restored }) = self.saver.result()? {
             debug!(group = group.0, index = index.0, bytes = image.size_bytes(), "snapshot saved");
@@ -350,16 +337,14 @@ impl Groups {
             *is_touched = false;
             for envelope in output.messages.drain(..) {
                 let Envelope { to, message: what, .. } = &envelope;
-                let is_vote = !matches!(what, Message::Pull { .. } | Message::SnapshotPull { .. });
-                if is_recovering && is_vote {
+                if is_recovering && !recovery::may_send(what) {
                     continue;
                 }
                 trace!(group = id.0, to = to.0, %what, "sent");
                 send(&envelope);
             }
-            let may_reply = |answer: &Answer<Reply>| {
-                !is_recovering || matches!(answer.outcome, Outcome::Redirect(_))
-            };
+            let may_reply =
+                |answer: &Answer<Reply>| !is_recovering || recovery::may_answer(&answer.outcome);
             output.answers.drain(..).filter(may_reply).for_each(|answer| reply(*id, answer));
             let named = || replica.status().snapshot;
             saves.order(*id, output.saves.drain(..), named, |order| self.saver.give(order));

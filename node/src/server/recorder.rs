@@ -1,7 +1,7 @@
 //! Writes the identity file in a thread, so that requests do not wait for a sync.
 
 use super::worker::Worker;
-use crate::identity::{DataDir, Record};
+use crate::identity::{DataDir, Stored};
 use crate::storage::Disk;
 use crate::wal::{Position, Waker};
 use std::io::{
@@ -16,25 +16,25 @@ use tracing::warn;
 const FULL: Duration = Duration::from_secs(1);
 
 /// A thread that replaces the content of the identity file, and returns it once it is durable. Each
-/// order contains the position up to which the log is durable. Without a record, only this position
+/// order contains the position up to which the log is durable. Without a content, only this position
 /// changes.
-pub type Recorder = Worker<(Option<Record>, Position), Record>;
+pub type Recorder = Worker<(Option<Stored>, Position), Stored>;
 
 /// Starts the thread, which keeps the directory locked.
 pub fn start(mut dir: DataDir<Disk>, wake: Waker) -> io::Result<Recorder> {
-    Worker::start("identity", wake, move |(record, log): (Option<Record>, Position)| {
-        let mut record = record.unwrap_or_else(|| dir.record().clone());
-        record.log = Some(log);
-        write(&mut dir, &record).map(|()| Some(record))
+    Worker::start("identity", wake, move |(stored, log): (Option<Stored>, Position)| {
+        let mut stored = stored.unwrap_or_else(|| dir.stored().clone());
+        stored.record.log = Some(log);
+        write(&mut dir, &stored).map(|()| Some(stored))
     })
 }
 
 /// Replaces the identity file. While the disk is full, it keeps its content, and the node goes on: it would
 /// stop if the log had no room, but without client writes the log needs none.
-fn write(dir: &mut DataDir<Disk>, record: &Record) -> io::Result<()> {
+fn write(dir: &mut DataDir<Disk>, stored: &Stored) -> io::Result<()> {
     let mut is_reported = false;
     loop {
-        match dir.write(record.clone()) {
+        match dir.store(stored.clone()) {
             Err(error) if matches!(error.kind(), StorageFull | QuotaExceeded) => {
                 if !std::mem::replace(&mut is_reported, true) {
                     warn!(%error, "the disk is full: this node stops at the next write");

@@ -12,12 +12,13 @@ mod read_only;
 use super::failure::Failure;
 use crate::backup::{self, Writer};
 use crate::cli::{Salvage, counted};
-use crate::identity::{self, Identity, Record};
+use crate::identity::{self, Identity, Record, Stored};
 use crate::kv::Store;
 use crate::protocol::{
     Ballot, Contradiction, Durable, GroupId, Index, State, StateMachine, Summary,
 };
 use crate::wal::{self, Options};
+use crate::wire::ClusterId;
 use crate::{formats, migration};
 use read_only::ReadOnly;
 use std::collections::{BTreeMap, BTreeSet};
@@ -39,6 +40,7 @@ pub struct Salvaged {
 struct Copy<'a> {
     path: &'a Path,
     record: Record,
+    cluster_id: Option<ClusterId>,
     groups: BTreeMap<GroupId, Durable>,
     _lock: Option<File>,
 }
@@ -47,18 +49,19 @@ impl Copy<'_> {
     fn open(path: &Path) -> Result<Copy<'_>, Failure> {
         formats::refuse_later(path)?;
         let _lock = identity::lock_for_reading(path).map_err(Failure::Dir)?;
-        let record = match identity::read(&ReadOnly, path) {
+        let Stored { record, cluster_id, .. } = match identity::read(&ReadOnly, path) {
             Err(refused @ identity::Refused::Format(..)) => {
                 let record = migration::read_identity(&ReadOnly, path)?;
                 let record = record.ok_or(Failure::Dir(refused))?;
                 let groups = migration::read_log(&ReadOnly, path, &record)?;
-                return Ok(Copy { path, record, groups, _lock });
+                let cluster_id = Some(ClusterId::UNNAMED);
+                return Ok(Copy { path, record, cluster_id, groups, _lock });
             }
             read => read.map_err(Failure::Dir)?,
         };
         let options = Options::new(record.node(), record.log);
         let groups = wal::read_groups(&ReadOnly, path, options).map_err(Failure::Log)?;
-        Ok(Copy { path, record, groups, _lock })
+        Ok(Copy { path, record, cluster_id, groups, _lock })
     }
 
     fn identity(&self) -> &Identity {
@@ -124,7 +127,10 @@ pub fn salvage(
             return Err(Failure::Dir(refused));
         }
         let is_foreign = |other: &&Copy<'_>| {
-            copy.has_other_founders_than(other) || copy.has_other_entries_than(other)
+            // Clusters of releases without ids differ only in their disks and entries.
+            ClusterId::differ(copy.cluster_id, other.cluster_id)
+                || copy.has_other_founders_than(other)
+                || copy.has_other_entries_than(other)
         };
         if let Some(other) = copies[..at].iter().find(is_foreign) {
             let found = format!("another cluster with the name {name}");

@@ -3,9 +3,23 @@
 use super::groups::Groups;
 use crate::config::{Cluster, ID_MAX};
 use crate::placement::Table;
-use crate::protocol::{Body, DiskId, GroupId, Malformed, Member, NodeId, Roster};
-use crate::wire::{Command, Reply, ResponseBody};
-use std::net::SocketAddr;
+use crate::protocol::{Body, DiskId, GroupId, Malformed, Member, Roster};
+use crate::wire::{Command, Reply, ResponseBody, SessionId};
+
+/// Returns a command with numbers that no other client uses. For clients of format 3 in a cluster with an id.
+///
+/// Such a client cannot name its cluster. If it has a session from an earlier life of the cluster, another
+/// client may own that session now, and the store would take the commands of one for retries of the other.
+/// With distant numbers, the one with the lower numbers loses the session instead, and opens another.
+pub fn renumbered(entry: &[u8], client: u64) -> Option<Vec<u8>> {
+    let mut command = Command::decode(entry).ok().filter(|it| it.session != SessionId::NONE)?;
+    let offset = client >> 1;
+    command.number = command.number.saturating_add(offset);
+    command.acknowledged = command.acknowledged.saturating_add(offset);
+    let mut renumbered = Vec::with_capacity(entry.len());
+    command.encode(&mut renumbered);
+    Some(renumbered)
+}
 
 /// Finds replicas by the lookup table and the cluster file.
 pub struct Service {
@@ -17,11 +31,6 @@ impl Service {
     /// Creates the service of a node in this cluster.
     pub fn new(cluster: &Cluster) -> Service {
         Service { table: Table::new(cluster), cluster: cluster.clone() }
-    }
-
-    /// Returns the address of a node in the cluster file; none if the file does not name it.
-    pub fn address(&self, node: NodeId) -> Option<SocketAddr> {
-        self.cluster.node(node).ok().map(|node| node.address)
     }
 
     /// Returns the position of the replica that handles a request to `group`. If there is none,

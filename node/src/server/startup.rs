@@ -4,11 +4,12 @@ use super::admission::Admission;
 use super::driver::Driver;
 use super::failure::Failure;
 use super::groups::{Group, Groups};
+use super::peers::Peers;
 use super::status::Process;
 use super::timers::Timers;
 use super::{format, recorder, saver};
 use crate::cli::{Member, Run};
-use crate::config::{Cluster, Secret};
+use crate::config::{Cluster, Secret, is_unresolved};
 use crate::identity::{self, DataDir, Identity, Record};
 use crate::kv::Store;
 use crate::placement::Table;
@@ -24,28 +25,45 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tracing::{info, warn};
 
-/// Reads the cluster file. `listen`: the address of this node, if it differs from the file.
+/// Reads the cluster file. Also returns the address to bind: `listen`, or else the one in the file.
 pub fn load(
     member: &Member,
     listen: Option<SocketAddr>,
-) -> Result<(Cluster, Option<Secret>), Failure> {
+) -> Result<(Cluster, Option<Secret>, SocketAddr), Failure> {
     let (mut cluster, secret) = Cluster::load_for_node(&member.cluster).map_err(Failure::Config)?;
     if let Some(address) = listen {
-        cluster.check_address(address).map_err(Failure::Config)?;
-        cluster.place(member.id, address);
+        cluster.check_listen(address).map_err(Failure::Config)?;
+        if !address.ip().is_unspecified() || cluster.node(member.id).is_err() {
+            cluster.place(member.id, address);
+        }
     }
-    Ok((cluster, secret))
+    let own = cluster.node(member.id).map_err(Failure::Config)?.address;
+    let all = format!("--listen 0.0.0.0:{}", own.port());
+    if listen.is_none() && is_unresolved(own) {
+        let remedy = format!(", or start the node with {all}");
+        return Err(Failure::Config(cluster.unresolved(member.id, &remedy)));
+    }
+    let address = listen.unwrap_or(own);
+    for node in cluster.all_nodes().filter(|node| node.id != member.id) {
+        if is_unresolved(node.address) {
+            warn!("{}", cluster.unresolved(node.id, ". This node keeps trying"));
+        } else if address.ip().is_loopback() && !node.address.ip().is_loopback() {
+            // Many systems resolve their own name to a loopback address.
+            warn!("{} cannot reach this node at {address}; start it with {all}", node.id);
+        }
+    }
+    Ok((cluster, secret, address))
 }
 
 /// Opens the data directory, and recovers or creates its content. `waker` wakes the loop;
-/// `kernel_drops` counts the drops at its socket.
+/// `bound` is the address of its socket, at which `kernel_drops` counts the drops.
 pub fn open(
     member: &Member,
     run: &Run,
     cluster: &Cluster,
     secret: Option<&Secret>,
     waker: Arc<mio::Waker>,
-    kernel_drops: KernelDrops,
+    (bound, kernel_drops): (SocketAddr, KernelDrops),
 ) -> Result<Driver, Failure> {
     let wake = || -> Waker {
         let waker = waker.clone();
@@ -99,13 +117,13 @@ pub fn open(
     let secret = secret.map_or(&[][..], |secret| secret.bytes());
     let (data, started) = (member.data.clone(), Instant::now());
     let address = cluster.node(member.id).map_err(Failure::Config)?.address;
-    let process = Process { node: member.id, address, boot, data, kernel_drops, started };
+    let process = Process { node: member.id, address, bound, boot, data, kernel_drops, started };
     let others = cluster.nodes.iter().map(|node| node.id).filter(|id| *id != member.id);
-    let members = groups.members();
     let wait = Duration::from_millis(cluster.timing.election_ms());
-    let admission = Admission::new(dir.record().clone(), others, members, wait);
+    let admission = Admission::new(dir.stored().clone(), others, wait, started);
+    let peers = Peers::new(admission, boot, wait, started);
     let recorder = recorder::start(dir, wake()).map_err(thread)?;
-    Ok(Driver::new(process, cluster, secret, token_key, admission, recorder, groups))
+    Ok(Driver::new(process, cluster, secret, token_key, peers, recorder, groups))
 }
 
 /// Opens the data directory. If it is empty and the cluster already serves, the node joins as a guest.

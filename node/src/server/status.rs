@@ -3,6 +3,8 @@
 //! | field | |
 //! |---|---|
 //! | `node`, `boot` | its id; its number of starts |
+//! | `cluster_id` | the id of its cluster, or null until the cluster has formed or has listed this node |
+//! | `wire_format` | the highest wire format that it reads |
 //! | `disk`, `disks` | the number of its data directory; those recorded for other nodes, by id |
 //! | `waits_for` | before this node takes part: members that have not replied since it started |
 //! | `rejected_by` | members that know it by another disk, or a later version of its data directory |
@@ -38,7 +40,7 @@ use crate::identity::DiskId;
 use crate::protocol::{Member, NodeId, Refusal, Roster, StateMachine, Status};
 use crate::snapshot;
 use crate::socket::{KernelDrops, Traffic};
-use crate::wire::{Drops, MESSAGE_BYTES_MAX};
+use crate::wire::{Drops, Format, MESSAGE_BYTES_MAX};
 use serde_json::{Map, Value, json};
 use std::fs;
 use std::net::SocketAddr;
@@ -55,7 +57,10 @@ const GROUPS_BYTES_MAX: usize = MESSAGE_BYTES_MAX - (8 << 10);
 /// The identity and start of this process.
 pub struct Process {
     pub node: NodeId,
+    /// The address at which others reach the node, as far as it knows.
     pub address: SocketAddr,
+    /// The address of its socket.
+    pub bound: SocketAddr,
     /// The disk of the node and its number of starts: see [`DiskId::boot`].
     pub boot: u64,
     /// The directory of the log and the snapshots.
@@ -94,6 +99,8 @@ pub fn report(
     json!({
         "node": node.0,
         "boot": DiskId::starts(*boot),
+        "cluster_id": admission.cluster_id().map(|id| id.to_string()),
+        "wire_format": Format::LATEST,
         "disk": admission.disk().to_string(),
         "disks": disks,
         "waits_for": ids(admission.silent()),
@@ -159,6 +166,7 @@ pub fn members(
         "members": members.list().iter().map(member).collect::<Vec<Value>>(),
         "refused": refused,
         "disk": replica.config().disk.to_string(),
+        "cluster_id": admission.cluster_id().map(|id| id.to_string()),
         "is_founder": admission.is_founder(),
         "leads": status.leads.is_some() && status.connected,
         "connected": status.connected,

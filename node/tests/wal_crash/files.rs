@@ -150,8 +150,8 @@ fn data_directory_of_another_node_or_program_is_refused() {
         fs::write(&file, damaged).expect("writable");
         open(&main).map(|_| ()).expect_err("damaged");
     }
-    fs::write(&file, text.replace("format 5", "format 6")).expect("writable");
-    let expected = format!("{}: found format 6, expected format 5", file.display());
+    fs::write(&file, text.replace("format 6", "format 7")).expect("writable");
+    let expected = format!("{}: found format 7, expected format 6", file.display());
     assert!(line(open(&main)).starts_with(&format!("{expected}; a later release wrote it")));
     fs::remove_file(&file).expect("there");
     fs::write(path.join("wal-0000000000000007.log"), "").expect("writable");

@@ -3,25 +3,27 @@
 use super::*;
 use crate::identity::Identity;
 use crate::random::Random;
-use crate::wire::Packet;
 
 struct Member {
     node: NodeId,
-    keys: Keys,
     /// The identity file.
-    file: Record,
+    file: Stored,
     admission: Admission,
     takes_part: bool,
 }
 
 impl Member {
-    fn new(node: NodeId, nodes: &[NodeId]) -> Member {
+    fn new(node: NodeId) -> Member {
         let disk = crate::identity::random_disk().expect("a number");
-        let file = Record::founder(Identity::new("test", node, "some nodes"), disk);
-        let admission = Admission::new(file.clone(), [].into_iter(), Vec::new(), Duration::ZERO);
-        let keys = Keys::new(b"", 0, node, nodes.iter().copied());
-        Member { node, keys, file, admission, takes_part: false }
+        let file = Stored::new(Record::founder(Identity::new("test", node, "some nodes"), disk));
+        let admission =
+            Admission::new(file.clone(), [].into_iter(), Duration::ZERO, Instant::now());
+        Member { node, file, admission, takes_part: false }
     }
+}
+
+fn random_bits() -> u32 {
+    getrandom::u32().expect("a number")
 }
 
 /// Members, and the links that work, in one direction each.
@@ -31,15 +33,18 @@ struct Cluster {
     links: BTreeSet<(NodeId, NodeId)>,
     /// The members of the only group.
     listed: Members,
+    /// The clock of each member.
+    now: Vec<Instant>,
 }
 
 impl Cluster {
     /// Nodes that have never run.
     fn new(count: u16) -> Cluster {
         let nodes: Vec<NodeId> = (1..=count).map(NodeId).collect();
-        let members = nodes.iter().map(|node| Member::new(*node, &nodes)).collect();
+        let members = nodes.iter().map(|node| Member::new(*node)).collect();
         let (links, listed) = (BTreeSet::new(), Members::new(nodes.clone()));
-        let mut cluster = Cluster { nodes, members, links, listed };
+        let mut cluster =
+            Cluster { now: vec![Instant::now(); nodes.len()], nodes, members, links, listed };
         cluster.link_all();
         (0..usize::from(count)).for_each(|at| cluster.restart(at));
         cluster
@@ -69,18 +74,20 @@ impl Cluster {
 
     fn restart(&mut self, at: usize) {
         let (member, nodes) = (&mut self.members[at], self.nodes.iter().copied());
-        member.file.renew().expect("a number");
+        member.file.record.renew().expect("a number");
         let peers = nodes.clone().filter(|node| *node != member.node);
-        let groups = vec![self.listed.clone()];
-        member.admission = Admission::new(member.file.clone(), peers, groups, Duration::ZERO);
+        member.admission =
+            Admission::new(member.file.clone(), peers, Duration::ZERO, Instant::now());
+        member.admission.set_members(vec![self.listed.clone()]);
         member.takes_part = false;
     }
 
     /// Runs one turn of a member. `arrives`: whether its next datagram is not lost.
     fn turn(&mut self, at: usize, mut arrives: impl FnMut() -> bool) {
-        let Member { node, keys, file, admission, takes_part } = &mut self.members[at];
-        let (node, now) = (*node, admission.next_introduction + REPEAT);
-        admission.act(now).expect("a number");
+        let Member { node, file, admission, takes_part } = &mut self.members[at];
+        self.now[at] = self.now[at].max(Instant::now()) + REPEAT;
+        let (node, now) = (*node, self.now[at]);
+        admission.act(now, random_bits);
         *takes_part |= admission.takes_part_in(&self.listed);
         *takes_part &= !admission.is_superseded();
         if let Some(record) = admission.take_write() {
@@ -88,14 +95,13 @@ impl Cluster {
             admission.written(record);
         }
         let mut sent = Vec::new();
-        let boot = admission.disk().boot(1);
-        admission.send(keys, boot, now, |to, datagram| sent.push((to, datagram.to_vec())));
-        for (to, datagram) in sent {
-            if self.links.contains(&(node, to)) && arrives() {
-                let Member { keys, admission, .. } = &mut self.members[usize::from(to.0) - 1];
-                let packet = Packet::open(&datagram, keys).expect("authentic");
-                let introduction = Introduction::decode(&packet).expect("an introduction");
-                admission.receive(packet.source, packet.boot, introduction);
+        let (boot, cluster_id) = (admission.disk().boot(1), admission.cluster_id());
+        admission.send(now, |to, introduction| sent.push((to, introduction)));
+        for (to, introduction) in sent {
+            let admission = &mut self.members[usize::from(to.0) - 1].admission;
+            let is_ours = !ClusterId::differ(cluster_id, admission.cluster_id());
+            if self.links.contains(&(node, to)) && arrives() && is_ours {
+                admission.receive((node, boot, cluster_id), introduction);
             }
         }
     }
@@ -111,7 +117,7 @@ impl Cluster {
     /// has the members before.
     fn list(&mut self, voters: &[usize]) {
         let listed = self.members.iter().enumerate().map(|(at, Member { node, file, .. })| {
-            let (node, disk, votes) = (*node, file.disk, voters.contains(&at));
+            let (node, disk, votes) = (*node, file.record.disk, voters.contains(&at));
             crate::protocol::Member { node, disk, votes, address: None }
         });
         let listed = Members::of(listed.collect()).expect("sorted");
@@ -125,7 +131,7 @@ impl Cluster {
     fn replace(&mut self, at: usize) {
         let Member { node, file, .. } = &mut self.members[at];
         let disk = crate::identity::random_disk().expect("a number");
-        *file = Record::joining(Identity::new("test", *node, "some nodes"), disk);
+        *file = Stored::new(Record::joining(Identity::new("test", *node, "some nodes"), disk));
         self.restart(at);
     }
 
@@ -193,7 +199,7 @@ fn replaced_member_restarts_while_another_group_lists_the_disk_before() {
 fn replaced_disk_that_runs_again_does_not_disturb_the_new_one() {
     let mut cluster = Cluster::new(3);
     cluster.form();
-    let mut old = Member::new(NodeId(3), &cluster.nodes);
+    let mut old = Member::new(NodeId(3));
     old.file = cluster.members[2].file.clone();
     cluster.replace(2);
     // In all groups.
@@ -213,6 +219,59 @@ fn replaced_disk_that_runs_again_does_not_disturb_the_new_one() {
         cluster.run(&[2], 1);
     }
     assert!(cluster.members[2].takes_part && !old.takes_part);
+}
+
+#[test]
+fn founders_agree_on_an_id_that_no_other_life_has() {
+    let id = |old: Option<usize>| {
+        let mut cluster = Cluster::new(3);
+        if let Some(old) = old {
+            cluster.members[old].file.cluster_id = Some(ClusterId::UNNAMED);
+            cluster.restart(old);
+        }
+        cluster.form();
+        let id = cluster.members[0].file.cluster_id;
+        assert!(cluster.members.iter().all(|member| member.file.cluster_id == id));
+        id.expect("the cluster has formed")
+    };
+    assert!(ClusterId::differ(Some(id(None)), Some(id(None))));
+    assert_eq!([0, 2].map(|old| id(Some(old))), [ClusterId::UNNAMED; 2]);
+}
+
+#[test]
+fn founder_of_an_earlier_life_does_not_keep_a_new_cluster_from_forming() {
+    let (mut earlier, mut cluster) = (Cluster::new(3), Cluster::new(3));
+    earlier.form();
+    earlier.restart(2);
+    mem::swap(&mut cluster.members[2], &mut earlier.members[2]);
+    cluster.run(&[0, 1, 2], 10);
+    assert_eq!(cluster.members[0].admission.rejecting(), [NodeId(3)]);
+    assert!(cluster.members.iter().all(|member| !member.takes_part));
+    mem::swap(&mut cluster.members[2], &mut earlier.members[2]);
+    cluster.form();
+    assert_eq!(cluster.members[0].admission.rejecting(), []);
+}
+
+#[test]
+fn older_copy_stops_when_the_only_member_that_knew_the_original_replies_late() {
+    // The random bits of the two versions compare either way.
+    for turns_alone in (0..40).map(|run| [3, 2_000][run % 2]) {
+        let mut cluster = Cluster::new(3);
+        cluster.form();
+        let copy = cluster.members[2].file.clone();
+        cluster.links.retain(|(a, b)| ![a.0, b.0].contains(&2));
+        cluster.restart(2);
+        cluster.run(&[0, 2], 10);
+        cluster.members[2].file = copy;
+        cluster.link_all();
+        cluster.links.retain(|(a, b)| ![a.0, b.0].contains(&1));
+        cluster.restart(2);
+        cluster.run(&[1, 2], turns_alone);
+        cluster.link_all();
+        cluster.run(&[2, 0, 1], 10);
+        assert!(!cluster.members[2].takes_part);
+        assert_eq!(cluster.members[2].admission.rejecting(), [NodeId(1)]);
+    }
 }
 
 #[test]

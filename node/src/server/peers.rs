@@ -1,0 +1,269 @@
+//! The other nodes, as this one knows them: which belong to its cluster, where they run, which wire format
+//! they use, and whether they admit this node. No socket, file or clock: the node and the simulator both
+//! drive this type.
+//!
+//! A driver passes each authentic packet of a node to [`Peers::screen`], and greetings on to
+//! [`Peers::greeted`]. Then it calls [`Peers::act`], writes what [`Admission::take_write`] returns, and
+//! sends what [`Peers::send`] produces.
+
+use super::addresses::{Addresses, Echo};
+use super::admission::Admission;
+use crate::protocol::{DiskId, Member, Members, NodeId};
+use crate::wire::{ClusterId, Format, Greeting, Probe};
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::time::{Duration, Instant};
+use tracing::info;
+
+/// The time without a packet after which the address of a member may have changed.
+const SILENCE: Duration = Duration::from_secs(1);
+
+/// All other nodes.
+#[derive(Clone)]
+pub struct Peers {
+    /// Decides when this node takes part.
+    pub admission: Admission,
+    peers: BTreeMap<NodeId, Peer>,
+    /// The members of all groups of this node, each with every disk that a group lists for it.
+    members: Vec<Member>,
+    /// The members whose addresses a roster lists, by ascending id.
+    listed: Vec<(NodeId, SocketAddr)>,
+    boot: u64,
+    started: Instant,
+    /// The time between two probes of an address.
+    interval: Duration,
+    next_probe: Instant,
+    /// Echoes and first probes that wait to be sent.
+    waiting: Vec<Outgoing>,
+}
+
+#[derive(Clone, Default)]
+struct Peer {
+    addresses: Addresses,
+    /// Whether the node uses format 4; none until it has introduced itself.
+    has_format_4: Option<bool>,
+    /// The time of its last packet.
+    heard: Option<Instant>,
+}
+
+/// The sender of an authentic packet of a node.
+#[derive(Clone, Copy, Debug)]
+pub struct Sender {
+    /// The source of the packet.
+    pub node: NodeId,
+    /// Its disk and its number of starts.
+    pub boot: u64,
+    /// The format of the packet, with the sender's cluster id.
+    pub format: Format,
+    /// The source address of the datagram.
+    pub address: SocketAddr,
+}
+
+/// What to do with the messages of a sender.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Screened {
+    /// The sender belongs to this cluster: pass its messages to the replicas.
+    Ours,
+    /// One of the two nodes does not know its cluster yet: handle only greetings.
+    Undecided,
+    /// The sender belongs to another life of the cluster: drop the packet.
+    Foreign,
+}
+
+/// A greeting to be sent.
+#[derive(Clone, Copy, Debug)]
+#[allow(missing_docs, reason = "the names describe the fields")]
+pub struct Outgoing {
+    pub to: NodeId,
+    pub address: SocketAddr,
+    pub greeting: Greeting,
+    pub format: Format,
+    /// Whether the same greeting is also sent in format 4.
+    pub is_duplicate: bool,
+}
+
+impl Peers {
+    /// Creates the peers of a starting node, without addresses. `interval`: an election timeout.
+    pub fn new(admission: Admission, boot: u64, interval: Duration, now: Instant) -> Peers {
+        Peers {
+            admission,
+            peers: BTreeMap::new(),
+            members: Vec::new(),
+            listed: Vec::new(),
+            boot,
+            started: now,
+            interval,
+            next_probe: now,
+            waiting: Vec::new(),
+        }
+    }
+
+    /// Sets the addresses that the cluster file has for a node.
+    pub fn set_written(&mut self, node: NodeId, addresses: Vec<SocketAddr>) {
+        if node != self.admission.node() {
+            self.peers.entry(node).or_default().addresses.set_written(addresses);
+        }
+    }
+
+    /// Sets the members of each group that has a replica on this node.
+    pub fn set_members(&mut self, groups: Vec<Members>) {
+        self.members = groups.iter().flat_map(Members::list).copied().collect();
+        let listed = self.members.iter().filter_map(|member| Some((member.node, member.address?)));
+        let listed: BTreeMap<NodeId, SocketAddr> = listed.collect();
+        self.members.sort();
+        self.members.dedup();
+        for Member { node, .. } in &self.members {
+            if *node != self.admission.node() {
+                let addresses = &mut self.peers.entry(*node).or_default().addresses;
+                addresses.set_listed(listed.get(node).copied());
+            }
+        }
+        self.listed = listed.into_iter().collect();
+        self.admission.set_members(groups);
+    }
+
+    /// Returns the members whose addresses a roster lists, by ascending id. Clients may not know them.
+    pub fn listed(&self) -> &[(NodeId, SocketAddr)] {
+        &self.listed
+    }
+
+    /// Returns the address and the format for messages to a node; none if it cannot be reached yet.
+    pub fn route(&self, node: NodeId) -> Option<(SocketAddr, Format)> {
+        let (peer, cluster_id) = (self.peers.get(&node)?, self.admission.cluster_id()?);
+        let is_old = cluster_id == ClusterId::UNNAMED && peer.has_format_4 != Some(true);
+        let format = if is_old { Format::Three } else { Format::of(Some(cluster_id)) };
+        Some((peer.addresses.current()?, format))
+    }
+
+    /// Returns a node that may run at this address.
+    pub fn at(&self, address: SocketAddr) -> Option<NodeId> {
+        self.peers.iter().find(|(_, peer)| peer.addresses.contains(address)).map(|(node, _)| *node)
+    }
+
+    /// Whether a member has been silent for so long that its host name may have another address by now.
+    pub fn misses_a_member(&self, now: Instant) -> bool {
+        let is_silent = |peer: &Peer| now > peer.heard.unwrap_or(self.started) + SILENCE;
+        self.members.iter().filter_map(|member| self.peers.get(&member.node)).any(is_silent)
+    }
+
+    /// Checks the sender of a packet, and learns its address. `is_greeting`: whether the packet is one.
+    pub fn screen(&mut self, sender: &Sender, is_greeting: bool, now: Instant) -> Screened {
+        let (ours, theirs) = (self.admission.cluster_id(), sender.format.cluster_id());
+        if ClusterId::differ(ours, theirs) {
+            return Screened::Foreign;
+        }
+        let peer = self.peers.entry(sender.node).or_default();
+        peer.heard = Some(now);
+        // A node with format 4 sends messages in format 3 until it knows the format of this one.
+        if is_greeting || sender.format != Format::Three {
+            peer.has_format_4 = Some(sender.format != Format::Three);
+        }
+        if peer.addresses.see(sender.address) {
+            self.probe(sender.node, false, now);
+        }
+        if !is_greeting {
+            self.admission.meet(sender.node, now);
+        }
+        if ours.is_some() && ours == theirs { Screened::Ours } else { Screened::Undecided }
+    }
+
+    /// Handles a greeting whose sender [`Peers::screen`] has not found foreign.
+    pub fn greeted(&mut self, sender: &Sender, greeting: Greeting) {
+        let Sender { node, boot, format, address } = *sender;
+        let Some(peer) = self.peers.get_mut(&node) else { return };
+        match greeting {
+            Greeting::Introduction(introduction) => {
+                self.admission.receive((node, boot, format.cluster_id()), introduction);
+            }
+            Greeting::Probe(probe) => {
+                // Either address may be the only one that works in this direction.
+                let current = peer.addresses.current().filter(|current| *current != address);
+                for address in current.into_iter().chain([address]) {
+                    self.enqueue(node, address, Greeting::Echo(probe));
+                }
+            }
+            Greeting::Echo(Probe { address, boot: own, sent_us }) if own == self.boot => {
+                let disks = [DiskId::of_boot(boot), DiskId::FOUNDER];
+                let is_it = |member: &Member| member.node == node && disks.contains(&member.disk);
+                let is_listed = self.members.iter().any(is_it);
+                let Some(sent) = self.started.checked_add(Duration::from_micros(sent_us)) else {
+                    return;
+                };
+                if peer.addresses.echoed(address, Echo { sent, is_listed }, self.interval) {
+                    info!(peer = node.0, %address, "reaches the node at another address");
+                    self.admission.introduce_at_once();
+                }
+            }
+            Greeting::Echo(_) => {}
+        }
+    }
+
+    /// Advances admission, and probes addresses. `random`: see [`Admission::act`]. `is_connected`: whether
+    /// all replicas of this node reach a quorum. If not, the node also probes nodes that it does not know as
+    /// members: they may be later ones, which do not know its address.
+    pub fn act(
+        &mut self,
+        now: Instant,
+        random: impl FnOnce() -> u32,
+        is_connected: impl FnOnce() -> bool,
+    ) {
+        self.admission.act(now, random);
+        if now < self.next_probe {
+            return;
+        }
+        self.next_probe = now + self.interval;
+        let is_connected = is_connected();
+        for node in self.peers.keys().copied().collect::<Vec<NodeId>>() {
+            let is_member = self.members.iter().any(|member| member.node == node);
+            if is_member || !is_connected {
+                self.probe(node, !is_member, now);
+            }
+        }
+    }
+
+    /// Passes the greetings that are due to `send`.
+    pub fn send(&mut self, now: Instant, mut send: impl FnMut(Outgoing)) {
+        self.waiting.drain(..).for_each(&mut send);
+        let cluster_id = self.admission.cluster_id();
+        let may_be_old = cluster_id.is_none_or(|id| id == ClusterId::UNNAMED);
+        self.admission.send(now, |to, introduction| {
+            let Some(peer) = self.peers.get(&to) else { return };
+            let Some(address) = peer.addresses.current() else { return };
+            let greeting = Greeting::Introduction(introduction);
+            let new = Outgoing {
+                to,
+                address,
+                greeting,
+                format: Format::of(cluster_id),
+                is_duplicate: false,
+            };
+            if !may_be_old || peer.has_format_4 != Some(false) {
+                send(new);
+            }
+            if may_be_old && peer.has_format_4 != Some(true) {
+                send(Outgoing { format: Format::Three, is_duplicate: true, ..new });
+            }
+        });
+    }
+
+    /// Probes the addresses of a node that are in doubt; with `always`, even if it has only one.
+    fn probe(&mut self, node: NodeId, always: bool, now: Instant) {
+        let peer = &self.peers[&node];
+        if peer.has_format_4 == Some(false) {
+            return;
+        }
+        let sent_us = now.duration_since(self.started).as_micros() as u64;
+        for address in peer.addresses.to_probe(always, now, self.interval) {
+            self.enqueue(
+                node,
+                address,
+                Greeting::Probe(Probe { address, boot: self.boot, sent_us }),
+            );
+        }
+    }
+
+    fn enqueue(&mut self, to: NodeId, address: SocketAddr, greeting: Greeting) {
+        let format = Format::of(self.admission.cluster_id());
+        self.waiting.push(Outgoing { to, address, greeting, format, is_duplicate: false });
+    }
+}
