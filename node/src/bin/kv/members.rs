@@ -16,9 +16,11 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use node::cli::{MemberCommand, counted};
-use node::client::{Cause, Cluster, Completion, Done, Outcome, Pipeline, Request, Secret};
+use node::client::{
+    Cause, Cluster, Completion, Done, Mismatch, Outcome, Pipeline, Request, Secret,
+};
 use node::protocol::{DiskId, Member, Members, Roster};
-use node::wire::{GroupId, NodeId};
+use node::wire::{ClusterId, GroupId, NodeId};
 use serde::Deserialize;
 use serde_json::json;
 
@@ -114,6 +116,8 @@ struct View {
     members: Vec<Listed>,
     refused: Option<Refused>,
     disk: String,
+    /// None until the node knows its cluster, and from a release without cluster ids.
+    cluster_id: Option<String>,
     is_founder: bool,
     leads: bool,
     /// Whether the node exchanges messages with a majority of the members.
@@ -174,6 +178,11 @@ struct Operator<'a> {
     start_timeout: Duration,
     /// The nodes whose addresses the operator gave. Those in the roster may be out of date.
     moved: Vec<NodeId>,
+    /// For nodes whose addresses in the cluster file and in the roster differ: the one that is not in
+    /// `cluster`. Either may be out of date, or out of reach from here.
+    alternatives: BTreeMap<NodeId, SocketAddr>,
+    /// The reasons for which nodes have refused the latest request to them.
+    mismatches: BTreeMap<NodeId, Mismatch>,
     /// Whether a change of this command is in force.
     has_changed: bool,
     /// Whether any node has replied to this command.
@@ -193,6 +202,8 @@ impl Operator<'_> {
             timeout: kv.timeout,
             start_timeout: kv.timeout,
             moved: Vec::new(),
+            alternatives: BTreeMap::new(),
+            mismatches: BTreeMap::new(),
             has_changed: false,
             has_reply: false,
             unresponsive: BTreeMap::new(),
@@ -205,35 +216,69 @@ impl Operator<'_> {
     /// that did not reply to a recent request, unless no other node replies.
     fn ask(&mut self, group: GroupId) -> Result<Views, Stop> {
         // Only a later roster changes an address again. Otherwise two nodes could alternate forever.
-        let mut known = None;
+        let (mut known, mut tried) = (None, BTreeSet::new());
         loop {
             self.unresponsive.retain(|_, since| since.elapsed() < SILENCE);
             let nodes = self.cluster.all_nodes().map(|node| node.id);
             let nodes: Vec<NodeId> =
                 nodes.filter(|node| !self.unresponsive.contains_key(node)).collect();
             let requests = nodes.iter().map(|node| (*node, &b""[..]));
-            let views = self.send(group, requests)?;
+            let mut views = self.send(group, requests)?;
+            self.leave_out_strangers(&mut views);
             if views.is_empty() {
                 self.unresponsive.clear();
             }
             let latest = views.values().max_by_key(|view| view.roster);
-            let latest = latest.filter(|view| Some(view.roster) > known);
-            known = latest.map(|view| view.roster);
-            let mut is_complete = true;
-            for Member { node, address, .. } in latest.map(View::members).unwrap_or_default() {
-                if let Some(address) = address
-                    && !self.moved.contains(&node)
-                    && self.cluster.node(node).map_or(true, |node| node.address != address)
-                {
-                    self.cluster.place(node, address);
-                    self.unresponsive.remove(&node);
-                    is_complete = false;
+            let listed = latest.map(View::members).unwrap_or_default();
+            let roster = latest.map(|view| view.roster);
+            let is_later = roster > known;
+            known = known.max(roster);
+            let mut moves = Vec::new();
+            for member @ Member { node, address, .. } in listed {
+                let placed = self.cluster.node(node).ok().map(|node| node.address);
+                let alternative = self.alternatives.get(&node).copied();
+                let is_new =
+                    |address: &SocketAddr| ![placed, alternative].contains(&Some(*address));
+                // A node that runs on another disk may be the one that was replaced, or its replacement.
+                let has_failed = match views.contains_key(&node) {
+                    true => placed != address,
+                    false => nodes.contains(&node),
+                };
+                let retry = alternative.filter(|_| has_failed && !tried.contains(&node));
+                let next = address.filter(|address| is_later && is_new(address)).or(retry);
+                if views_of(&views, &member).is_none() && !self.moved.contains(&node) {
+                    moves.extend(next.map(|next| (node, placed, next)));
                 }
             }
-            if is_complete {
+            if moves.is_empty() {
                 return Ok(views);
             }
+            for (node, placed, next) in moves {
+                self.alternatives.extend(placed.map(|placed| (node, placed)));
+                self.cluster.place(node, next);
+                self.unresponsive.remove(&node);
+                tried.insert(node);
+            }
         }
+    }
+
+    /// Removes the views of nodes from another life of the cluster than that of the leader, or else of most
+    /// nodes. Their rosters may have higher numbers.
+    fn leave_out_strangers(&mut self, views: &mut Views) {
+        let weight = |view: &View| {
+            let same = views.values().filter(|other| other.cluster_id == view.cluster_id);
+            (same.clone().any(|other| other.leads), same.count())
+        };
+        let named = views.values().filter(|view| view.cluster_id.is_some());
+        let Some(ours) = named.max_by_key(|view| weight(view)).cloned() else { return };
+        views.retain(|node, view| {
+            let is_ours = match (&view.cluster_id, ours.cluster_id.as_deref()) {
+                (None, ours) => view.roster == 0 || ours == Some(&ClusterId::UNNAMED.to_string()),
+                (theirs, _) => *theirs == ours.cluster_id,
+            };
+            self.mismatches.extend((!is_ours).then_some((*node, Mismatch::ClusterId)));
+            is_ours
+        });
     }
 
     /// Sends a request about the members to some nodes, and waits for their replies.
@@ -252,7 +297,12 @@ impl Operator<'_> {
                 continue;
             };
             let node = NodeId(tag as u16);
-            let is_silent = outcome == Outcome::Indeterminate(Cause::NoReply);
+            let cause =
+                if let Outcome::Indeterminate(cause) = outcome { Some(cause) } else { None };
+            let mismatch = cause.and_then(Cause::mismatch);
+            self.mismatches.remove(&node);
+            self.mismatches.extend(mismatch.map(|mismatch| (node, mismatch)));
+            let is_silent = cause == Some(Cause::NoReply) || mismatch.is_some();
             self.has_reply |= !is_silent;
             if is_silent {
                 self.unresponsive.insert(node, Instant::now());
@@ -280,12 +330,14 @@ impl Operator<'_> {
                 return Ok((views, leader, view));
             }
             if Instant::now() >= until {
-                let why = match views.is_empty() {
-                    true => {
+                let why = match (views.is_empty(), self.mismatches.values().next()) {
+                    (true, Some(mismatch)) => Cause::from(*mismatch).to_string(),
+                    (true, None) => {
                         "no node replies; start the nodes, or check that this cluster file names their cluster \
                          and the current address of a member"
+                            .to_owned()
                     }
-                    false => "no node leads; see: kv status",
+                    (false, _) => "no node leads; see: kv status".to_owned(),
                 };
                 return Err(Stop::unknown(format!("group {}: {why}", group.0)));
             }
@@ -545,8 +597,15 @@ impl Operator<'_> {
         let directory = if keeps_disk { "" } else { " with an empty directory" };
         let listen = address.map_or(String::new(), |address| format!(" --listen {address}"));
         let (id, file) = (node.0, self.cluster.file.display());
+        let problem = match self.mismatches.get(&node) {
+            None => "",
+            Some(Mismatch::ClusterId) => {
+                ", whose data is from an earlier life of the cluster; stop it"
+            }
+            Some(_) => ", which has other cluster files or another release; stop it, correct that",
+        };
         format!(
-            "{node}; start it{directory}: quorate-node --id {id}{listen} --cluster {file} --data DIR"
+            "{node}{problem}; start it{directory}: quorate-node --id {id}{listen} --cluster {file} --data DIR"
         )
     }
 
