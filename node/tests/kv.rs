@@ -1,11 +1,15 @@
 //! The program `kv` against a real node: its output and exit codes.
 
+#[path = "kv/addresses.rs"]
+mod addresses;
 #[path = "kv/backups.rs"]
 mod backups;
 #[path = "kv/console.rs"]
 mod console;
 #[path = "kv/health.rs"]
 mod health;
+#[path = "kv/lives.rs"]
+mod lives;
 #[path = "kv/space.rs"]
 mod space;
 #[path = "kv/values.rs"]
@@ -88,8 +92,13 @@ fn launch(dir: &Path, file: &str, id: &str, flags: &[&str]) -> Process {
 }
 
 fn kv(dir: &Path, words: &[&str]) -> Command {
+    kv_of(&dir.join("cluster.json"), words)
+}
+
+/// As [`kv`], with any cluster file.
+fn kv_of(file: &Path, words: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_kv"));
-    command.arg("--cluster").arg(dir.join("cluster.json")).args(words).stdin(Stdio::null());
+    command.arg("--cluster").arg(file).args(words).stdin(Stdio::null());
     command
 }
 
@@ -132,9 +141,9 @@ fn status_has_the_documented_fields() {
     let (code, text, _) = ran(kv(dir.path(), &["status", "--json"]));
     assert_eq!(code, Some(0));
     let status: Value = serde_json::from_str(&text).expect("one object");
-    let expected = "boot bytes_in bytes_out clients disk disks drops groups groups_left_out log \
+    let expected = "boot bytes_in bytes_out clients cluster_id disk disks drops groups groups_left_out log \
                     log_lines_dropped node packets_in packets_out packets_unsent rejected_by sync \
-                    uptime_ms waits_for";
+                    uptime_ms waits_for wire_format";
     assert_eq!(names(&status).join(" "), expected);
     let expected = "accepted accepted_ballot applied ballot connected decided digest first group \
                     keys leader phase promised sessions snapshot snapshot_bytes suspects votes";
@@ -347,16 +356,19 @@ fn member_that_does_not_reach_the_others_is_not_ready() {
     let [_one, _two, three] = ["1", "2", "3"].map(|id| start(dir.path(), id));
     assert_eq!(ran(kv(dir.path(), &["put", "k", "v"])).0, Some(0));
     drop(three);
-    // Its cluster file has wrong addresses, but `kv` reaches it.
-    let ((mut file, _), (_sockets, wrong)) = (cluster_file(dir.path()), free_addresses::<2>());
+    // It has moved, and its cluster file has wrong addresses of the others. Only `kv` reaches it.
+    let ((mut file, _), ([_one, _two, own], wrong)) = (cluster_file(dir.path()), free_addresses());
+    drop(own);
+    file["nodes"][2]["address"] = wrong[2].as_str().into();
+    std::fs::write(dir.path().join("kv.json"), file.to_string()).expect("it is ours");
     for (at, address) in wrong.into_iter().enumerate() {
         file["nodes"][at]["address"] = address.into();
     }
     std::fs::write(dir.path().join("wrong.json"), file.to_string()).expect("it is ours");
     let _three = launch(dir.path(), "wrong.json", "3", &[]);
-    let line = waiting(kv(dir.path(), &["member", "list", "--wait"]));
+    let line = waiting(kv_of(&dir.path().join("kv.json"), &["member", "list", "--wait"]));
     assert!(line.starts_with("waiting for n3: does not reach a majority"), "{line}");
-    let (_, text, _) = ran(kv(dir.path(), &["member", "list"]));
+    let (_, text, _) = ran(kv_of(&dir.path().join("kv.json"), &["member", "list"]));
     assert!(text.contains("2 up") && text.contains("does not reach a majority"), "{text}");
 }
 

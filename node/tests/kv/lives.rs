@@ -1,0 +1,147 @@
+//! Nodes and clients of another cluster, or of an earlier life of this one, are refused with the reason.
+
+use super::addresses::{add, client, done};
+use super::*;
+use node::client::{Cause, Failure, Mismatch};
+use node::wire::{self, CLIENT, Keys, Operation, Packer, Packet, Reply, ResponseBody, SessionId};
+
+/// Stops the only founder, and formats and starts it again.
+fn format_again(dir: &Path, node: Process) -> Process {
+    drop(node);
+    std::fs::remove_dir_all(dir.join("data/1")).expect("it is ours");
+    serving(dir)
+}
+
+/// A client as release e7f1d74 had it: it uses wire format 3, and has a session.
+struct OldClient {
+    socket: UdpSocket,
+    keys: Keys,
+    packer: Packer,
+    client: u64,
+    number: u64,
+}
+
+impl OldClient {
+    fn new(dir: &Path, client: u64) -> OldClient {
+        let (cluster, secret) = Cluster::load(&dir.join("cluster.json")).expect("valid");
+        let keys = Keys::new(secret.expect("one").bytes(), cluster.tag(), CLIENT, [NodeId(1)]);
+        let socket = UdpSocket::bind("127.0.0.1:0").expect("a free port");
+        socket.connect(cluster.nodes[0].address).expect("loopback");
+        socket.set_read_timeout(Some(Duration::from_secs(60))).expect("a timeout");
+        let packer = Packer::new(&keys, NodeId(1), client, 0, wire::DATAGRAM_BYTES);
+        OldClient { socket, keys, packer, client, number: 0 }
+    }
+
+    fn run(&mut self, command: wire::Command<'_>) -> Reply {
+        let (mut entry, mut datagram) = (Vec::new(), [0; 2_000]);
+        command.encode(&mut entry);
+        loop {
+            self.number += 1;
+            let (client, number, body) =
+                (self.client, self.number, wire::RequestBody::Write(&entry));
+            let request = wire::Request { client, number, group: GroupId(0), body };
+            self.packer.request(&request).expect("small");
+            self.packer.seal(1).for_each(|run| _ = self.socket.send(run.contents));
+            let size_bytes = self.socket.recv(&mut datagram).expect("a reply");
+            assert_eq!(datagram[..4], *b"QRT\x03");
+            let packet = Packet::open(&datagram[..size_bytes], &self.keys).expect("authentic");
+            packet.token.into_iter().for_each(|token| self.packer.present(token));
+            let response = packet.frames().next().map(|frame| frame.response().expect("sound"));
+            if let Some(ResponseBody::Reply(reply)) = response.map(|response| response.body) {
+                return reply;
+            }
+        }
+    }
+
+    fn put(&mut self, session: SessionId, key: &[u8]) -> Reply {
+        let operation = Operation::Put { key, value: b"v" };
+        self.run(wire::Command { session, number: 1, acknowledged: 0, operation })
+    }
+}
+
+#[test]
+fn client_of_an_earlier_life_is_refused_and_its_write_is_not_acknowledged() {
+    let temporary = cluster(1);
+    let dir = temporary.path();
+    let node = serving(dir);
+    let mut old = client(dir, 3_000);
+    while old.put(b"k", b"1") != Outcome::Ok(()) {}
+    let _node = format_again(dir, node);
+    // This client gets the session that the old one had.
+    let mut new = client(dir, 60_000);
+    (0..2).for_each(|_| assert_eq!(new.put(b"other", b"1"), Outcome::Ok(())));
+    let (Outcome::Fail(Failure::NotSent(cause)) | Outcome::Indeterminate(cause)) =
+        old.put(b"k", b"2")
+    else {
+        panic!("the write was not refused");
+    };
+    assert_eq!(cause.mismatch(), Some(Mismatch::ClusterId));
+    assert_eq!(new.get(b"k"), Outcome::Fail(Failure::Missing));
+}
+
+#[test]
+fn client_of_format_3_with_the_session_of_another_loses_no_write() {
+    let temporary = cluster(1);
+    let dir = temporary.path();
+    let _node = serving(dir);
+    for (owner, stranger) in [(1 << 40, 1 << 50), (1 << 51, 1 << 41)] {
+        let [mut owner, mut stranger] = [owner, stranger].map(|client| OldClient::new(dir, client));
+        let Reply::Opened(session) = owner.run(wire::Command::OPEN) else { panic!("no session") };
+        assert_eq!(owner.put(session, b"first"), Reply::Put);
+        let key = format!("second of {}", stranger.client);
+        let expected = match stranger.put(session, key.as_bytes()) {
+            Reply::Put => Some(0),
+            Reply::Expired => Some(1),
+            other => panic!("{other}"),
+        };
+        assert_eq!(ran(kv(dir, &["get", &key])).0, expected);
+    }
+}
+
+#[test]
+fn node_of_an_earlier_life_does_not_overwrite_the_cluster() {
+    let temporary = cluster(1);
+    let dir = temporary.path();
+    let one = serving(dir);
+    let (two, address) = add(dir, "2");
+    done(dir, &["put", "k", "old"]);
+    drop(two);
+    let _one = format_again(dir, one);
+    done(dir, &["put", "k", "new"]);
+    let _two = launch(dir, "cluster.json", "2", &["--listen", &address]);
+    let status = || serde_json::from_str::<Value>(&done(dir, &["status", "1", "--json"]));
+    while status().expect("JSON")["drops"]["cluster"].as_u64().expect("a count") < 20 {}
+    assert_eq!(done(dir, &["get", "k"]), "new\n");
+    let (code, _, error) = ran(kv(dir, &["member", "add", &address, "--start-timeout-s", "0"]));
+    assert!(code == Some(1) && error.contains("earlier life of the cluster"), "{error}");
+}
+
+#[test]
+fn client_with_other_files_gets_the_reason_instead_of_a_timeout() {
+    let (ours, theirs) = (cluster(1), cluster(1));
+    let _node = serving(ours.path());
+    let (mut file, _) = cluster_file(ours.path());
+    let mut refused = |name: &str, id: u16, expected: &str| {
+        (file["cluster"], file["joined"]) = (name.into(), json!([]));
+        let address = std::mem::replace(&mut file["nodes"][0]["address"], json!("none.invalid:1"));
+        match id {
+            1 => file["nodes"][0]["address"] = address,
+            _ => file["joined"] = json!([{"id": id, "address": address}]),
+        }
+        std::fs::write(theirs.path().join("cluster.json"), file.to_string()).expect("it is ours");
+        for words in [&["put", "k", "v"][..], &["get", "k"], &["member", "list"], &["health"]] {
+            let is_explained = (0..10).any(|_| {
+                let (code, text, error) =
+                    ran(kv(theirs.path(), &[&["--timeout-ms", "500"], words].concat()));
+                assert_ne!(code, Some(0));
+                // A busy machine may take longer than the timeout.
+                (text + &error).contains(expected)
+            });
+            assert!(is_explained, "{words:?} does not print {expected:?}");
+        }
+    };
+    refused("local", 1, "the nodes have another secret; copy client.secret");
+    refused("other", 1, "a cluster with another name");
+    refused("local", 2, "another node runs at the address");
+    assert_eq!(Cause::NoReply.mismatch(), None);
+}
