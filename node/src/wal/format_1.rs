@@ -12,7 +12,7 @@
 use super::format::{self, Bad, CHECKPOINT, Header, Item};
 use super::options::{Options, Position};
 use super::refused::Refused;
-use super::replay::{self, Items, Layout};
+use super::replay::{self, Layout, Taken};
 use super::segments;
 use crate::bytes::Reader;
 use crate::fields::entries;
@@ -87,7 +87,7 @@ pub fn write_replacement<S: Storage>(
 }
 
 /// Decodes the record at the start of `bytes`. A checkpoint becomes a copy and a checkpoint.
-fn take(bytes: &[u8]) -> Result<(Items, usize), Bad> {
+fn take(bytes: &[u8]) -> Result<Taken, Bad> {
     let (group, kind, content) = format::frame(bytes)?;
     let items = match kind {
         CHECKPOINT => checkpoint(group, content).map(|items| items.map(Some)),

@@ -29,12 +29,12 @@ pub struct Found {
 pub struct Layout {
     /// The version in the header.
     pub version: u16,
-    /// Decodes the record at the start of some bytes; also returns its size.
-    pub take: fn(&[u8]) -> Result<(Items, usize), Bad>,
+    /// Decodes the record at the start of some bytes.
+    pub take: fn(&[u8]) -> Result<Taken, Bad>,
 }
 
-/// The items that one record stands for.
-pub type Items = [Option<Item>; 2];
+/// The items that one record stands for, and its size.
+pub type Taken = ([Option<Item>; 2], usize);
 
 impl Layout {
     pub const CURRENT: Layout = Layout {
