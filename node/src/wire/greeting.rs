@@ -38,7 +38,7 @@ pub struct Probe {
 }
 
 impl Greeting {
-    /// Replaces `datagram` with a packet for `to`. `number`: zero, or [`DUPLICATE`].
+    /// Replaces `datagram` with a packet for `to`. `number`: zero, or `DUPLICATE`.
     /// Panics if `keys` has no key for `to`.
     pub fn encode(
         self,
