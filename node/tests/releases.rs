@@ -34,15 +34,13 @@ fn keys(json: &Value, path: &str) -> BTreeSet<String> {
 fn assert_flags_are_accepted(release: &str) {
     for line in pinned(release, "flags.txt").lines() {
         let mut words = line.split(' ');
-        // An unknown flag or value before the last word is reported first, and nothing runs. `kv`
-        // refuses `--help` where it may be meant as a key.
-        let (program, last) = match words.next() {
-            Some("kv") => (env!("CARGO_BIN_EXE_kv"), "--the-end"),
-            _ => (env!("CARGO_BIN_EXE_quorate-node"), "--help"),
-        };
-        let output = Command::new(program).args(words).arg(last).output().expect("it runs");
-        let is_read = text(&output).starts_with("error: unexpected argument '--the-end'");
-        assert!(is_read || output.status.success(), "{line}: {}", text(&output));
+        let mut command = Command::new(match words.next() {
+            Some("kv") => env!("CARGO_BIN_EXE_kv"),
+            _ => env!("CARGO_BIN_EXE_quorate-node"),
+        });
+        // An unknown flag or value before `--help` is still an error.
+        let output = command.args(words).arg("--help").output().expect("it runs");
+        assert!(output.status.success(), "{line}: {}", text(&output));
     }
 }
 
