@@ -3,7 +3,8 @@
 //! actual ones; `ONLY=NAME` runs one scenario.
 //!
 //! A line that starts with `#` is a comment. Commands start at the margin, and their trace is
-//! indented below them. `given` before a command hides its trace; `;` separates commands.
+//! indented below them. `given` before a command hides its trace; `;` separates commands;
+//! `repeat 5:` before them executes them five times.
 //!
 //! ```text
 //! cluster 3 [OPTION=VALUE]..   creates nodes with empty disks. Options: snapshot-every,

@@ -16,7 +16,8 @@ pub struct Play {
 const PATIENCE_TICKS: u32 = 60;
 
 impl Play {
-    /// Executes a line, in which `;` separates commands. Returns its trace.
+    /// Executes a line, in which `;` separates commands. After `repeat 5:`, they are executed five
+    /// times. Returns the trace.
     pub fn run(&mut self, line: &str) -> Result<Vec<String>, Failure> {
         let (muted, commands) = match line.strip_prefix("given ") {
             Some(commands) => (true, commands),
@@ -25,7 +26,10 @@ impl Play {
         if let Some(cluster) = &mut self.cluster {
             cluster.trace.muted = muted;
         }
-        let played = commands.split(';').try_for_each(|command| self.run_one(command, muted));
+        let repeated = commands.strip_prefix("repeat ").and_then(|rest| rest.split_once(':'));
+        let (times, commands) = repeated.unwrap_or(("1", commands));
+        let mut all = (0..number::<u32>(times)?).flat_map(|_| commands.split(';'));
+        let played = all.try_for_each(|command| self.run_one(command, muted));
         let lines = self.cluster.as_mut().map(|cluster| std::mem::take(&mut cluster.trace.lines));
         let lines = lines.unwrap_or_default();
         played.map_err(|why| format!("{why}, after\n{}", lines.join("\n"))).map(|()| lines)
