@@ -52,6 +52,9 @@ enum Bridge<M> {
     Fetching(Box<Fetch>),
     /// The snapshot is being saved.
     Saving(Saving<M>),
+    /// The snapshot at this index is of no use any more, but is still being saved. The next one is
+    /// pulled only afterwards: otherwise a disk that hangs would let images pile up in memory.
+    Outdated(Index),
     /// The snapshot is durable.
     Saved(Pulled<M>),
 }
@@ -212,6 +215,9 @@ impl<M: StateMachine> Adoption<M> {
         let (bridge, is_later) = match kept {
             _ if from >= first => (Bridge::NotNeeded, false),
             kept if kept.index().is_some_and(is_useful) => (kept, is_history),
+            Bridge::Saving(Saving { index, .. }) | Bridge::Outdated(index) => {
+                (Bridge::Outdated(index), is_history)
+            }
             _ => (Bridge::Fetching(Fetch::from(source)), is_history),
         };
         let wanted = Adoption { ballot, source, accepted_ballot, from, end, ..Adoption::none() };
@@ -219,7 +225,7 @@ impl<M: StateMachine> Adoption<M> {
         match &mut self.bridge {
             Bridge::Fetching(fetch) => fetch.holder = source,
             Bridge::Saved(_) => self.close_gap(),
-            Bridge::Saving(_) | Bridge::NotNeeded => {}
+            Bridge::Saving(_) | Bridge::Outdated(_) | Bridge::NotNeeded => {}
         }
         self.pull(config, out);
     }
@@ -266,6 +272,7 @@ impl<M: StateMachine> Adoption<M> {
                 let pull = Message::SnapshotPull { accepted_ballot, index, offset };
                 out.send(config, fetch.holder, pull);
             }
+            Bridge::Outdated(_) => {}
             Bridge::NotNeeded | Bridge::Saved(_) if from == end => {}
             Bridge::NotNeeded | Bridge::Saved(_) => {
                 let pull = Message::Pull { ballot, accepted_ballot, from, end };
@@ -364,6 +371,12 @@ impl<M: StateMachine> Adoption<M> {
     /// Handles the report that `image` is durable. If it is the pulled one, the adoption continues
     /// with the entries after it.
     pub fn saved(&mut self, config: &Config, index: Index, image: &Image, out: &mut Output<M>) {
+        if self.bridge == Bridge::Outdated(index) {
+            (self.bridge, self.silent_ticks) = (Bridge::Fetching(Fetch::from(self.source)), 0);
+            if self.is_under_way() {
+                self.pull(config, out);
+            }
+        }
         let Bridge::Saving(saving) = &mut self.bridge else { return };
         if saving.index != index {
             return;
@@ -414,7 +427,7 @@ impl<M: StateMachine> Adoption<M> {
             }
             self.pull(config, out);
         }
-        matches!(self.bridge, Bridge::Saving(_)) || self.silent_ticks < GIVE_UP_TICKS
+        self.is_saving() || self.silent_ticks < GIVE_UP_TICKS
     }
 
     /// Whether the source has trimmed the next entries to pull. `first`: where the log of `node` starts
@@ -427,7 +440,7 @@ impl<M: StateMachine> Adoption<M> {
 
     /// Whether a pulled snapshot is being saved.
     pub fn is_saving(&self) -> bool {
-        matches!(self.bridge, Bridge::Saving(_))
+        matches!(self.bridge, Bridge::Saving(_) | Bridge::Outdated(_))
     }
 
     fn is_complete(&self) -> bool {
@@ -462,7 +475,7 @@ impl<M> Bridge<M> {
     /// The number of entries that the snapshot covers, if known.
     fn index(&self) -> Option<Index> {
         match self {
-            Bridge::NotNeeded => None,
+            Bridge::NotNeeded | Bridge::Outdated(_) => None,
             Bridge::Fetching(fetch) => fetch.image.map(|(index, ..)| index),
             Bridge::Saving(saving) => Some(saving.index),
             Bridge::Saved(pulled) => Some(pulled.index),
