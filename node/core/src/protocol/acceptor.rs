@@ -172,6 +172,11 @@ impl Acceptor {
         ticks
     }
 
+    /// The number of pending writes.
+    pub fn unsynced_count(&self) -> usize {
+        self.unsynced.len()
+    }
+
     /// The number of the oldest pending write.
     fn oldest_unsynced(&self) -> Option<u64> {
         let later = self.unsynced.len().checked_sub(1)?;

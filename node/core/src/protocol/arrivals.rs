@@ -5,7 +5,9 @@ use alloc::boxed::Box;
 
 use super::ballot::{Ballot, Index, NodeId};
 use super::election::View;
-use super::interface::{Image, Input, Origin, Outcome, Output, Request, StateMachine, Synced};
+use super::interface::{
+    Body, Image, Input, Origin, Outcome, Output, Request, StateMachine, Synced,
+};
 use super::message::{Envelope, Message, Report};
 use super::sequence_paxos::Role;
 use super::sequence_paxos::follower::Follower;
@@ -56,6 +58,9 @@ impl<M: StateMachine> Replica<M> {
                 if !ballot.is_raised() =>
             {
                 self.history_offered((from, ballot, promised), (end, first), out);
+            }
+            Message::Pull { from: start, end, .. } if start == end => {
+                self.snapshots.keep(from, start, self.election.round().number);
             }
             Message::Pull { ballot, accepted_ballot, from: start, end } => {
                 self.pull(from, (ballot, accepted_ballot), (start, end), out);
@@ -215,6 +220,7 @@ impl<M: StateMachine> Replica<M> {
             return;
         }
         self.snapshots.entries_pulled(self.election.round().number);
+        self.snapshots.copies.entries_pulled(to, from);
         let mut index = from;
         for piece in 1..=compaction::PIECES_PER_PULL {
             if index == end {
@@ -262,6 +268,12 @@ impl<M: StateMachine> Replica<M> {
         let connected = self.election.is_connected();
         match &mut self.role {
             Role::Leader(leader) if connected => {
+                if let Body::Write(entry) = request.body
+                    && !self.snapshots.copies.admit(&self.config, &self.acceptor.log, entry.len())
+                {
+                    let origin = Origin { client: request.client, number: request.number };
+                    return out.answer(origin, Outcome::Busy);
+                }
                 leader.request(&self.config, &self.acceptor, request, out);
             }
             Role::Leader(_) | Role::Follower(_) | Role::Recover => {
@@ -275,8 +287,11 @@ impl<M: StateMachine> Replica<M> {
     }
 
     pub(super) fn synced(&mut self, synced: Synced) {
-        let before = self.acceptor.durable;
+        let (before, pending) = (self.acceptor.durable, self.acceptor.unsynced_count());
         self.acceptor.synced(synced);
+        if self.acceptor.unsynced_count() < pending {
+            self.write_watch.completed();
+        }
         match &mut self.role {
             Role::Recover => self.role = Role::Follower(Box::new(Follower::greeting())),
             Role::Follower(follower) => follower.synced(before, &self.acceptor),

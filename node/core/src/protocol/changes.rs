@@ -226,7 +226,7 @@ impl<M: StateMachine> Replica<M> {
         out: &mut Output<M>,
     ) {
         // A full log must be trimmed first. The offer is repeated.
-        let is_full = self.snapshots.is_saving() && self.acceptor.is_full(&self.config);
+        let is_full = self.lacks_room();
         let is_late = ballot.roster() <= self.acceptor.promised.roster();
         if is_full || is_late || end <= self.acceptor.decided {
             return;

@@ -8,13 +8,12 @@
 //! The log is trimmed at most up to a durable snapshot, and not while a follower still pulls an
 //! older snapshot: the entries after that one would be gone, and the follower would start again
 //! forever. Each tick checks whether the follower is still pulling, because without writes there is
-//! no newer snapshot that would trim the log. A log near its limit is trimmed even so: otherwise
-//! the leader would have to reject writes. Then the follower starts again with a newer snapshot. So
-//! it catches up only if the entries that are written while it pulls fit into the log: by default,
-//! about 300 MB. A snapshot may become durable before the entries that it
-//! covers; the record that puts it into effect is written after them.
+//! no newer snapshot that would trim the log. A log near its limit keeps only what a copy needs that
+//! advances: see `copies.rs`. A snapshot may become durable before the entries that it covers; the
+//! record that puts it into effect is written after them.
 
 use super::ballot::{Ballot, Index, NodeId};
+use super::copies::{Copies, SILENT_TICKS};
 use super::interface::{Config, Content, Image, Output, Save, State, StateMachine};
 use super::log::Log;
 use super::message::Message;
@@ -28,6 +27,7 @@ pub(super) struct Snapshots {
     pinned: Option<Snapshot>,
     /// The snapshot of this replica's state that is being saved.
     saving: Option<Index>,
+    pub copies: Copies,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -40,9 +40,6 @@ struct Snapshot {
     is_lost: bool,
 }
 
-/// The number of ticks for which a snapshot counts as being pulled after its last piece was sent.
-const PIN_TICKS: u64 = 100;
-
 /// The maximum number of pieces sent for one pull. The next pull acknowledges them.
 pub(super) const PIECES_PER_PULL: usize = 8;
 /// The maximum number of bytes sent for one pull. They fit the default buffer of a socket, on Linux
@@ -54,7 +51,7 @@ impl Snapshots {
     /// is one.
     pub fn recover(index: Index, image: Option<Image>) -> Snapshots {
         let newest = image.map(|image| Snapshot::new(index, image));
-        Snapshots { newest, pinned: None, saving: None }
+        Snapshots { newest, ..Snapshots::default() }
     }
 
     /// The number of entries that the newest durable snapshot covers.
@@ -127,17 +124,23 @@ impl Snapshots {
     /// that a follower still pulls, less some entries for followers that lag a little.
     pub fn needed_from(&mut self, config: &Config, log: &Log, now: u64) -> Index {
         let crowded = log.size_bytes() >= config.log_bytes_max / 4 * 3;
-        self.pinned.take_if(|pinned| crowded || !pinned.is_in_use(now));
-        let end = self.pinned.as_ref().map_or(self.index(), |pinned| pinned.index);
+        let is_copied = |index| self.copies.starts(config, log).any(|from| from == index);
+        self.pinned.take_if(|pinned| crowded && !is_copied(pinned.index) || !pinned.is_in_use(now));
+        let pinned = self.pinned.as_ref().filter(|_| !crowded);
+        let end = pinned.map_or(self.index(), |pinned| pinned.index);
         let keep = Index(end.0.saturating_sub(config.keep));
         let few_bytes = log.within_bytes(end.max(log.first()), config.snapshot_bytes);
-        keep.max(few_bytes.min(end))
+        self.copies.starts(config, log).fold(keep.max(few_bytes.min(end)), Index::min)
     }
 
     /// Makes `image` the newest snapshot, and keeps an older one that a peer still pulls.
     pub fn replace(&mut self, index: Index, image: Image, now: u64) {
         let before = self.newest.replace(Snapshot::new(index, image));
-        let candidates = [self.pinned.take(), before];
+        let mut candidates = [self.pinned.take(), before];
+        // A peer that is stuck goes on pulling, and must not displace one that advances.
+        candidates.sort_by_key(|held| {
+            held.as_ref().is_some_and(|held| self.copies.is_overtaken(held.index))
+        });
         self.pinned = candidates.into_iter().flatten().find(|snapshot| snapshot.is_in_use(now));
     }
 
@@ -148,6 +151,15 @@ impl Snapshots {
             if snapshot.is_in_use(now) {
                 snapshot.pulled = Some(now);
             }
+        }
+    }
+
+    /// Keeps the entries from `from` on, and the snapshot before them, for a copy from `source`.
+    pub fn keep(&mut self, source: NodeId, from: Index, now: u64) {
+        self.copies.relayed(source, from);
+        let mut held = [&mut self.pinned, &mut self.newest].into_iter().flatten();
+        if let Some(snapshot) = held.find(|snapshot| snapshot.index == from) {
+            snapshot.pulled = Some(now);
         }
     }
 
@@ -168,11 +180,16 @@ impl Snapshots {
         snapshot.pulled = Some(now);
         let Snapshot { index: held, ref image, .. } = *snapshot;
         let (digest, size_bytes) = (image.digest(), image.size_bytes() as u64);
+        let count = (PULL_BYTES_MAX / config.message_bytes).clamp(1, PIECES_PER_PULL);
+        let pull_bytes = (count * config.message_bytes) as u64;
+        // A peer that does not name the snapshot has received nothing of it, and perhaps never will.
+        if index == Some(held) {
+            self.copies.snapshot_pulled(to, (held, offset), size_bytes.div_ceil(pull_bytes));
+        }
         if offset >= size_bytes {
             return;
         }
-        let count = (PULL_BYTES_MAX / config.message_bytes).clamp(1, PIECES_PER_PULL);
-        let end = size_bytes.min(offset + (count * config.message_bytes) as u64);
+        let end = size_bytes.min(offset + pull_bytes);
         let Some(bytes) = image.part(offset as usize..end as usize) else {
             snapshot.is_lost = true;
             return;
@@ -203,7 +220,7 @@ impl Snapshot {
     }
 
     fn is_in_use(&self, now: u64) -> bool {
-        !self.is_lost && self.pulled.is_some_and(|tick| now - tick < PIN_TICKS)
+        !self.is_lost && self.pulled.is_some_and(|tick| now - tick < SILENT_TICKS)
     }
 }
 

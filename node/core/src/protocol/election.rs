@@ -15,10 +15,11 @@
 //!   every other quorum contains a follower that sees it. A partition that leaves the leader
 //!   connected therefore causes no election.
 //! - A replica whose disk does not complete a write neither leads nor replies: it can promise and
-//!   accept nothing, so it must not count towards a quorum.
+//!   accept nothing, so it must not count towards a quorum. See `watchdog.rs`.
 //! - A replica that lacks much of the log waits for one election timeout, so that a connected
 //!   replica with that part of the log can lead. Then it raises its ballot anyway, because it may
-//!   be the only replica that reaches a quorum. A drained replica waits likewise.
+//!   be the only replica that reaches a quorum. A drained replica waits likewise, and so does one
+//!   that its disk hinders.
 //! - A replica that pulls the history of a later roster does not raise its ballot: see
 //!   [`Standing::pulls_history`].
 
@@ -83,6 +84,9 @@ pub(super) struct Standing {
     /// Whether the replica's disk has not completed a write for a long time. Such a replica could
     /// not lead.
     pub stalled: bool,
+    /// Whether the replica has a slow disk, or takes no entry until a snapshot is saved. It leads only
+    /// if no other one can.
+    pub hindered: bool,
     /// Whether the replica pulls the decided entries of a later roster. A new leader would have to
     /// step down for them, and all replicas that promise to follow it start to pull again. So a
     /// majority of an earlier roster would never have a long history.
@@ -189,7 +193,7 @@ impl Election {
         let replied = (0..).zip(&alive).filter(|(_, view)| view.is_some());
         let reached: NodeSet = replied.map(|(peer, _)| peer).chain(config.voter()).collect();
         let has_quorum = config.members.is_quorum(reached);
-        self.stalled = standing.stalled;
+        let was_stalled = core::mem::replace(&mut self.stalled, standing.stalled);
         self.connected = has_quorum && !self.stalled;
         if !self.connected && self.ballot > standing.promised {
             // The ballot was raised, but not yet elected. Later, it could depose an active leader.
@@ -216,6 +220,10 @@ impl Election {
             // The peers have just become reachable again, so the leader's latest reply is old.
             self.grace_ticks = GRACE_TICKS;
         }
+        if was_stalled && self.leader.is_raised() {
+            // The leader may need this replica for its quorum, and must first get a reply from it.
+            self.grace_ticks = 2 * GRACE_TICKS + 1;
+        }
         let connected = alive.iter().flatten().filter(|view| view.connected);
         // A peer that follows a higher ballot does not lead under its own, but still reports it.
         let candidates = connected.clone().filter(|view| view.ballot >= view.leader);
@@ -230,7 +238,7 @@ impl Election {
             return None;
         }
         let deposed = !self.sees_leader && !peer_sees_leader;
-        let yields = connected.clone().any(|view| view.ahead || self.drained);
+        let yields = connected.clone().any(|view| view.ahead || self.drained || standing.hindered);
         // While there is a leader, no replica that lacks much of the log takes the lead back.
         if !deposed && (!self.fails_back(config, standing, &alive) || yields) {
             self.yield_ticks = 0;
@@ -403,6 +411,7 @@ mod tests {
         leads: false,
         caught_up: true,
         stalled: false,
+        hindered: false,
         pulls_history: false,
     };
 

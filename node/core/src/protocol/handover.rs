@@ -1,5 +1,6 @@
-//! Handing over a leadership: because an operator requests another leader, or because this node is
-//! about to stop or was removed. Without a handover, the group would wait for an election timeout.
+//! Handing over a leadership: because an operator requests another leader, because this node is
+//! about to stop or was removed, or because its log is full. Without a handover, the group would wait
+//! for an election timeout.
 //!
 //! The leader sends one hint, [`Message::Lead`], to a voter, which then raises its ballot as if it had
 //! been elected. A voter may do that at any time, so safety does not depend on the hint. A replica
@@ -75,6 +76,19 @@ impl<M: StateMachine> Replica<M> {
         }
     }
 
+    /// Sends the hint, at each tick, if the log has been full for some time. A successor whose log is
+    /// full as well ignores it, so the successors take turns.
+    pub(super) fn hand_over_if_blocked(&self, out: &mut Output<M>) {
+        if self.is_full()
+            && let Some(turn) =
+                self.election.round().number.checked_rem(self.successors().count() as u64)
+            && let Some((_, node)) = self.successors().nth(turn as usize)
+        {
+            let message = Message::Lead { ballot: self.acceptor.promised, lasting: false };
+            out.send(&self.config, node, message);
+        }
+    }
+
     /// Handles the hint of a leader of the previous roster.
     pub(super) fn lead_new_roster(&mut self, out: &mut Output<M>) {
         if !self.election.leader().is_raised() && !self.is_drained() {
@@ -95,7 +109,7 @@ impl<M: StateMachine> Replica<M> {
     }
 
     fn take_over(&mut self, lasting: bool, out: &mut Output<M>) {
-        if self.election.is_connected() && self.votes() {
+        if self.election.is_connected() && self.votes() && !self.is_blocked() {
             let ballot = self.election.appoint(&self.config, lasting);
             self.become_leader(ballot, out);
         }

@@ -3,14 +3,11 @@
 use alloc::vec::Vec;
 
 use super::Replica;
-use super::ballot::{Index, NodeId, Round};
+use super::ballot::{Ballot, Index, NodeId, Round};
 use super::election::{Standing, View};
 use super::interface::{Output, StateMachine, Suspicion, Timer};
 use super::message::{Leading, Message};
 use super::sequence_paxos::Role;
-
-/// The number of election timeouts without a completed write after which a disk counts as stalled.
-const STALLED_TIMEOUTS: u32 = 4;
 
 impl<M: StateMachine> Replica<M> {
     /// Starts a heartbeat round, and a leadership if this replica is elected.
@@ -24,8 +21,12 @@ impl<M: StateMachine> Replica<M> {
             Role::Leader(_) | Role::Recover => (false, false),
         };
         let promised = self.acceptor.promised;
-        let stalled = self.acceptor.stalled_ticks() > STALLED_TIMEOUTS * self.config.election_ticks;
-        let standing = Standing { promised, leads, caught_up, stalled, pulls_history };
+        let blocked = self.is_blocked();
+        let is_stranded = blocked && leads && self.successor().is_none();
+        let hangs = self.write_watch.tick(&self.config, self.acceptor.stalled_ticks());
+        let stalled = self.save_watch.tick(&self.config, blocked, is_stranded) || hangs;
+        let hindered = blocked || self.write_watch.is_slow();
+        let standing = Standing { promised, leads, caught_up, stalled, hindered, pulls_history };
         if let Some(ballot) = self.election.tick(&self.config, standing) {
             self.become_leader(ballot, out);
         }
@@ -43,12 +44,26 @@ impl<M: StateMachine> Replica<M> {
             let complete = self.acceptor.complete();
             out.send(&self.config, node, Message::HeartbeatRequest { round, complete, leading });
         }
+        self.hand_over_if_blocked(out);
+        self.keep_for_copies(out);
         self.trim_log(false, out);
         // While a snapshot is being saved, there may be no other write that shows whether the disk
         // hangs.
         let saving = self.snapshots.is_saving()
             || self.adoption().is_some_and(|(adoption, _)| adoption.is_saving());
         self.acceptor.record_decided(saving, out);
+    }
+
+    /// Requests from all peers that they keep the entries that are still to be copied from here.
+    fn keep_for_copies(&mut self, out: &mut Output<M>) {
+        let (config, log, copies) = (&self.config, &self.acceptor.log, &mut self.snapshots.copies);
+        copies.tick(config, log);
+        let is_member = config.members.position(config.node).is_some();
+        let Some(from) = copies.next_request(config, log).filter(|_| is_member) else { return };
+        let (ballot, accepted_ballot) = (self.acceptor.promised, Ballot::NONE);
+        for (_, node) in config.peers().filter(|(_, node)| !copies.is_pulled_by(*node)) {
+            out.send(config, node, Message::Pull { ballot, accepted_ballot, from, end: from });
+        }
     }
 
     pub(super) fn heartbeat_request(
@@ -59,8 +74,11 @@ impl<M: StateMachine> Replica<M> {
         leading: Option<Leading>,
         out: &mut Output<M>,
     ) {
+        let ahead = self.acceptor.decided_since(complete) > self.config.window_bytes;
+        // A removed node gets no entries after the history that it has pulled.
+        let lags = ahead && self.config.members.position(from).is_some();
+        self.snapshots.copies.heartbeat(from, complete, lags);
         if let Some(View { ballot, leader, connected, sees_leader, .. }) = self.election.view() {
-            let ahead = self.acceptor.decided_since(complete) > self.config.window_bytes;
             let reply =
                 Message::HeartbeatReply { round, ballot, leader, connected, sees_leader, ahead };
             out.send(&self.config, from, reply);
@@ -69,6 +87,7 @@ impl<M: StateMachine> Replica<M> {
             && let Some((follower, acceptor, _)) = self.follow(from, leading.ballot, out)
         {
             follower.heartbeat(acceptor, leading);
+            self.save_watch.heartbeat(&self.config, leading);
         }
     }
 

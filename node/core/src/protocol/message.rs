@@ -106,7 +106,8 @@ pub enum Message {
         /// Whether no preferred replica shall take the lead back.
         lasting: bool,
     },
-    /// Replica with an incomplete log → source: requests the entries `from..end`.
+    /// Replica with an incomplete log → source: requests the entries `from..end`. With an empty range,
+    /// source → its peers: requests that they keep the entries from `from` on.
     Pull {
         /// The ballot of the leader for which the sender completes its log.
         ballot: Ballot,

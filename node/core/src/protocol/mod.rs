@@ -19,8 +19,8 @@
 //! [`crate::memory`] is a node with a simulated disk: an example, and a base for simulations and tests.
 //!
 //! Reading order: `message.rs`, `durable.rs`, this file, `arrivals.rs`, `sequence_paxos/`,
-//! `heartbeat.rs`, `election.rs`, `handover.rs`, `reads.rs`, `compaction.rs`, `changes.rs`; and
-//! `invariants.rs`, which is the specification.
+//! `heartbeat.rs`, `election.rs`, `handover.rs`, `watchdog.rs`, `reads.rs`, `compaction.rs`,
+//! `copies.rs`, `changes.rs`; and `invariants.rs`, which is the specification.
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -30,6 +30,7 @@ mod arrivals;
 mod ballot;
 mod changes;
 mod compaction;
+mod copies;
 mod durable;
 mod election;
 mod entries;
@@ -44,6 +45,7 @@ mod message;
 mod reads;
 mod roster;
 mod sequence_paxos;
+mod watchdog;
 
 pub use ballot::{Ballot, DiskId, GroupId, Index, Member, Members, NodeId, NodeSet, Round};
 pub use durable::{Contradiction, Durable, Record, Summary};
@@ -67,6 +69,7 @@ use interface::LOGS_MAX;
 use sequence_paxos::Role;
 use sequence_paxos::adoption::{Adopted, Pulled};
 use sequence_paxos::leader::Phase;
+use watchdog::{SaveWatch, WriteWatch};
 
 /// The protocol state of one node in one replication group. [`Replica::step`] processes its inputs.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -82,6 +85,8 @@ pub struct Replica<M> {
     state: State<M>,
     applied: Index,
     snapshots: Snapshots,
+    write_watch: WriteWatch,
+    save_watch: SaveWatch,
     /// How many leaderships a ballot in a message may be above the highest known one. Messages with
     /// higher ballots are ignored.
     leap: u64,
@@ -181,6 +186,8 @@ impl<M: StateMachine> Replica<M> {
             state,
             applied: index,
             snapshots: Snapshots::recover(index, image),
+            write_watch: WriteWatch::default(),
+            save_watch: SaveWatch::default(),
             leap: arrivals::LEAP,
             config,
         };
@@ -273,6 +280,19 @@ impl<M: StateMachine> Replica<M> {
         self.config.voter().is_some()
     }
 
+    /// Whether the log has been full for an election timeout, because a snapshot is still being saved.
+    #[doc(hidden)]
+    pub fn is_full(&self) -> bool {
+        self.save_watch.is_overdue(&self.config) && self.lacks_room()
+    }
+
+    /// Whether this replica leads, and slows its clients down so that a copy to a peer can end.
+    #[doc(hidden)]
+    pub fn slows_writes(&self) -> bool {
+        matches!(self.role, Role::Leader(_))
+            && self.snapshots.copies.slows_writes(&self.config, &self.acceptor.log)
+    }
+
     /// The accepted entries.
     pub fn log(&self) -> &Log {
         &self.acceptor.log
@@ -285,9 +305,10 @@ impl<M: StateMachine> Replica<M> {
 
     /// Completes a step: writes, sends, decides and applies whatever the new state allows.
     fn settle(&mut self, out: &mut Output<M>) {
+        let is_full = self.lacks_room();
         let adopted = match &mut self.role {
             Role::Follower(follower) => follower.complete(&self.acceptor),
-            Role::Leader(leader) => leader.prepare(&self.config, &mut self.acceptor, out),
+            Role::Leader(leader) => leader.prepare(&self.config, &mut self.acceptor, is_full, out),
             Role::Recover => return,
         };
         match adopted {
@@ -368,6 +389,24 @@ impl<M: StateMachine> Replica<M> {
         if let Role::Leader(leader) = &mut self.role {
             leader.reads.answer(&self.state.machine, self.applied, out);
         }
+    }
+
+    /// Whether the log is full until the snapshot that is being saved trims it.
+    fn lacks_room(&self) -> bool {
+        self.snapshots.is_saving() && self.acceptor.is_full(&self.config)
+    }
+
+    /// Whether this replica takes no entry until a snapshot is saved, its own or a pulled one.
+    fn is_blocked(&self) -> bool {
+        let adoption = match &self.role {
+            Role::Follower(follower) => Some(&follower.adoption),
+            Role::Leader(leader) => match &leader.phase {
+                Phase::Prepare(prepare) => Some(&prepare.adoption),
+                Phase::Accept(_) => None,
+            },
+            Role::Recover => None,
+        };
+        self.lacks_room() || adoption.is_some_and(|adoption| adoption.is_saving())
     }
 
     fn is_outstanding(&self) -> bool {

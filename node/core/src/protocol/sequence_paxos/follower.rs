@@ -91,8 +91,9 @@ impl<M: StateMachine> Follower<M> {
             return;
         }
         let from = if acceptor.is_synchronised() { accepted } else { from.max(acceptor.decided) };
-        if saving && acceptor.is_full(config) && first <= from && end > accepted {
-            // Otherwise a full log would grow with each change of leader. The leader repeats the offer.
+        if saving && acceptor.is_full(config) && end > accepted {
+            // Otherwise a full log would grow with each change of leader, or clients would be slowed down
+            // for a copy that this disk cannot save. The leader repeats the offer.
             return;
         }
         let (source, accepted_ballot) = (ballot.node, ballot);

@@ -52,11 +52,12 @@ impl<M: StateMachine> Leader<M> {
     // --- Prepare -------------------------------------------------------------------------------
 
     /// Sends the prepare messages once this replica's own promise is durable. Returns the adopted
-    /// log once it is complete.
+    /// log once it is complete. `is_full`: whether the log must be trimmed before it may grow.
     pub fn prepare(
         &mut self,
         config: &Config,
         acceptor: &mut Acceptor,
+        is_full: bool,
         out: &mut Output<M>,
     ) -> Option<Adopted<M>> {
         let Phase::Prepare(prepare) = &mut self.phase else { return None };
@@ -69,7 +70,7 @@ impl<M: StateMachine> Leader<M> {
             }
         }
         if !prepare.adoption.is_under_way() {
-            prepare.adopt_best(config, self.ballot, acceptor, out);
+            prepare.adopt_best(config, self.ballot, acceptor, is_full, out);
         }
         prepare.adoption.finish()
     }

@@ -57,6 +57,7 @@ impl<M: StateMachine> Prepare<M> {
         config: &Config,
         ballot: Ballot,
         acceptor: &Acceptor,
+        is_full: bool,
         out: &mut Output<M>,
     ) {
         let promised = (0..).zip(&self.promises).filter(|(_, report)| report.is_some());
@@ -87,6 +88,10 @@ impl<M: StateMachine> Prepare<M> {
             end: best.accepted.max(from),
             first: if peer == me { own.first } else { best.first },
         };
+        if is_full && offer.end > own.accepted {
+            // Otherwise a full log would grow with each election that this replica wins.
+            return;
+        }
         self.adoption.begin(config, offer, out);
     }
 
