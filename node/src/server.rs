@@ -30,6 +30,7 @@ pub(crate) mod peers;
 mod recorder;
 pub(crate) mod recovery;
 mod refusals;
+mod room;
 mod salvage;
 mod saver;
 mod service;

@@ -145,8 +145,8 @@ fn status_has_the_documented_fields() {
                     log_lines_dropped node packets_in packets_out packets_unsent rejected_by sync \
                     uptime_ms waits_for wire_format";
     assert_eq!(names(&status).join(" "), expected);
-    let expected = "accepted accepted_ballot applied ballot connected decided digest first group \
-                    keys leader phase promised sessions snapshot snapshot_bytes suspects votes";
+    let expected = "accepted accepted_ballot applied ballot connected decided digest first full \
+                    group keys leader phase promised sessions snapshot snapshot_bytes suspects votes";
     assert_eq!(names(&status["groups"][0]).join(" "), expected);
     assert_eq!(names(&status["log"]), ["bytes", "segments"]);
     assert_eq!(names(&status["sync"]), ["count", "max_us", "p50_us", "p99_us"]);

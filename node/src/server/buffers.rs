@@ -15,7 +15,7 @@
 //! | writes that are not decided | | `undecided_bytes_max` | *busy* |
 //! | reads that are not confirmed | | `undecided_bytes_max` | *busy* |
 //! | results in sessions | 8 KiB | 32 MiB | *overfull*, until the client acknowledges some |
-//! | entries of the log | | `log_bytes_max` | *busy*, until a snapshot covers some |
+//! | entries of the log | | `log_bytes_max` | *busy*, until a snapshot covers some or another node leads |
 //! | the map | | the memory of the machine | the node ends |
 //! | images being saved, sent or received | | the map and the sessions, each | they take turns |
 //!

@@ -1,6 +1,7 @@
 //! The replicas of this node, their timers, and the disk they share.
 
 use super::recovery::{self, Handling};
+use super::room::Room;
 use super::saver::{Order, Saved, Saver, Saves};
 use super::space::{Space, Usage};
 use super::timers::Timers;
@@ -57,6 +58,8 @@ pub struct Group {
     logged: &'static str,
     /// The number of the roster that was last logged.
     roster: u32,
+    /// What was last logged about the room in the log.
+    room: Room,
 }
 
 impl Group {
@@ -65,7 +68,8 @@ impl Group {
         let id = replica.config().group;
         let (is_touched, expects_more, logged) = (true, false, "");
         let (roster, saves) = (replica.roster_number(), Saves::default());
-        Group { id, replica, output, saves, synced, is_touched, expects_more, logged, roster }
+        let room = Room::default();
+        Group { id, replica, output, saves, synced, is_touched, expects_more, logged, roster, room }
     }
 
     pub fn replica(&self) -> &Replica<Store> {
@@ -333,8 +337,9 @@ impl Groups {
             if enabled!(Level::DEBUG) {
                 self.groups[at].log_role();
             }
-            let Group { id, replica, output, saves, is_touched, .. } = &mut self.groups[at];
+            let Group { id, replica, output, saves, is_touched, room, .. } = &mut self.groups[at];
             *is_touched = false;
+            room.log_changes(replica);
             for envelope in output.messages.drain(..) {
                 let Envelope { to, message: what, .. } = &envelope;
                 if is_recovering && !recovery::may_send(what) {

@@ -26,6 +26,7 @@
 //! | `connected` | whether a quorum replies |
 //! | `promised`, `accepted_ballot` | the ballots of the promise and of the latest accepted write |
 //! | `first` | the first entry in the log |
+//! | `full` | whether the log takes no more entries until a snapshot is saved |
 //! | `snapshot`, `snapshot_bytes` | entries covered by the newest durable snapshot; size of its file |
 //! | `applied`, `decided`, `accepted` | numbers of entries |
 //! | `digest` | hash of the map and the sessions: equal on replicas with equal `applied` |
@@ -188,6 +189,7 @@ fn of_group(group: &Group, data: &Path) -> Value {
         "ballot": leader.to_string(),
         "promised": promised.to_string(),
         "accepted_ballot": accepted_ballot.to_string(),
+        "full": replica.is_full(),
         "first": status.first.0,
         "snapshot": status.snapshot.0,
         // Without a snapshot there is no such file.

@@ -38,6 +38,7 @@ pub fn table(statuses: &Statuses) -> String {
     let mut text = aligned(&rows);
     for (node, status) in statuses {
         text += &status.as_ref().map_or(String::new(), |status| not_voting(*node, status));
+        text += &status.as_ref().map_or(String::new(), |status| full_logs(*node, status));
     }
     if statuses.values().any(is_rejected) && statuses.values().all(is_without_entries) {
         text += "no node has entries yet: stop all nodes, remove their data directories, and format each \
@@ -75,6 +76,18 @@ fn not_voting(node: NodeId, status: &Value) -> String {
             format!("{node} does not vote: it is a learner, or not a member; see: kv member list\n")
         }
         _ => String::new(),
+    }
+}
+
+/// Returns in how many groups the log of a node is full, and what to do; empty if there is none.
+fn full_logs(node: NodeId, status: &Value) -> String {
+    let replicas = status["groups"].as_array().into_iter().flatten();
+    match replicas.filter(|replica| replica["full"] == true).count() as u64 {
+        0 => String::new(),
+        count => format!(
+            "{node} takes no writes in {}: its log is full until a snapshot is saved; check its disk\n",
+            node::cli::counted(count, "group")
+        ),
     }
 }
 
@@ -142,7 +155,8 @@ struct Group {
     /// Number of keys, as reported by the replica that has applied the most entries.
     keys: u64,
     sessions: u64,
-    /// The newest snapshot: the number of entries that it covers, and its size in bytes.
+    /// The snapshot of the leader, or else of the replica that has applied the most entries: the number
+    /// of entries that it covers, and its size in bytes.
     snapshot: (u64, u64),
     suspects: BTreeSet<u64>,
 }
@@ -168,7 +182,9 @@ fn groups(statuses: &Statuses) -> Vec<Group> {
             if is_furthest {
                 (group.keys, group.sessions) = (number("keys"), number("sessions"));
             }
-            group.snapshot = group.snapshot.max((number("snapshot"), number("snapshot_bytes")));
+            if leads(replica) || is_furthest && group.leader.is_none() {
+                group.snapshot = (number("snapshot"), number("snapshot_bytes"));
+            }
             let followed = replica["leader"].as_u64().and_then(|id| u16::try_from(id).ok());
             if leads(replica) {
                 group.leader = Some(*node);
@@ -314,6 +330,18 @@ group  leader  decided  lag       keys  sessions  snapshot   suspected
         alone["groups"][0]["connected"] = json!(false);
         let text = table(&[(NodeId(1), Ok(alone))].into());
         assert!(text.contains(" 0 of 1 ") && text.contains("\n0      none "), "{text}");
+    }
+
+    #[test]
+    fn leader_that_saves_no_snapshot_is_shown_without_one() {
+        let mut statuses = statuses(1);
+        let Some(Ok(leader)) = statuses.get_mut(&NodeId(1)) else { panic!("n1 replied") };
+        let replica = &mut leader["groups"][0];
+        (replica["snapshot"], replica["full"], replica["applied"]) =
+            (json!(0), json!(true), json!(80));
+        let text = table(&statuses);
+        assert!(text.contains("\nn1 takes no writes in 1 group: its log is full"), "{text}");
+        assert!(!text.contains("50, 12 kB") && !text.contains("n2 takes"), "{text}");
     }
 
     #[test]
