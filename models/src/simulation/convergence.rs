@@ -1,6 +1,5 @@
 //! The convergence phase: the nemesis stops, and clients continue. Every operation must succeed in time,
-//! - while some faults last: links stay cut and a disk finishes no write, but one healthy node reaches
-//!   a healthy majority;
+//! - while some faults last: see `lasting.rs`;
 //! - just after all faults have ended, while replicas catch up;
 //! - without faults, even while a preferred replica takes back the lead, and again after a quiet time.
 //!
@@ -9,65 +8,32 @@
 use super::client::Client;
 use super::node::Node;
 use super::oracle::Violation;
-use super::plan::Fault;
 use super::queue::Event;
 use super::world::World;
 use node::kv::Command;
 use node::protocol::{Index, Replica};
 
-/// The longest acceptable operation while some faults last, in election timeouts.
-const LASTING_TIMEOUTS_MAX: u64 = 15;
 /// The longest acceptable operation, and lag of a replica, just after all faults have ended, in
 /// election timeouts.
-const HEALED_TIMEOUTS_MAX: u64 = 10;
+pub(super) const HEALED_TIMEOUTS_MAX: u64 = 10;
 /// The longest acceptable operation, and lag of a replica, when no fault is near, in election
 /// timeouts.
 const STEADY_TIMEOUTS_MAX: u64 = 4;
 /// The time for a preferred replica to take back the lead, in election timeouts.
 const FAIL_BACK_TIMEOUTS: u64 = 6;
+/// The longest time for which a leader may slow its clients down for a copy that does not advance, in
+/// ticks.
+const SLOWED_TICKS_MAX: u64 = 2_000;
 /// The longest delay of a message, and of a write to disk, without faults.
 const FAST_US: u64 = 300;
 /// Datagrams that are lost even on a healthy network, per mille.
 const HEALED_LOSS: u64 = 10;
 
 impl World {
-    /// Ends the fault phase. Then injects faults that a majority must tolerate forever, and checks
-    /// that clients still get replies.
-    pub(super) fn tolerate_lasting_faults(&mut self) -> Result<(), Violation> {
-        self.end_faults()?;
-        // A new cluster accepts requests only after all its nodes have met.
-        self.wait(HEALED_TIMEOUTS_MAX, |world| {
-            (!world.has_formed()).then_some("a node does not know all others")
-        })?;
-        if self.plan.changes_members() {
-            // An unfinished change could still replace the majority that these faults must leave.
-            return Ok(());
-        }
-        let nodes = self.plan.nodes;
-        let up = self.nodes.iter().filter(|node| node.is_healthy()).count();
-        let spare = up.saturating_sub(self.plan.limits.members.quorum());
-        if spare > 0 && self.random.bool() {
-            let stuck = self.random.usize(0..nodes);
-            self.nodes[stuck].stuck_disk = true;
-            self.tally.effective(Fault::StuckDisk);
-            self.tally.injected(Fault::StuckDisk);
-            self.note(|| format!("nemesis: the disk of n{} is stuck", stuck + 1));
-        }
-        let all = (0..nodes * nodes).map(|pair| (pair / nodes, pair % nodes));
-        let cuts: Vec<_> =
-            all.filter(|(a, b)| a != b).filter(|_| self.random.u8(0..10) < 3).collect();
-        if self.random.bool() && self.has_hub(&cuts) {
-            self.note(|| format!("nemesis: cuts the links {cuts:?}, with nodes counted from 0"));
-            self.cut(Fault::LinkGraph, |a, b| cuts.contains(&(a, b)));
-        }
-        self.tally.lasting_faults_us_max = self.serve(1, LASTING_TIMEOUTS_MAX, false)?;
-        Ok(())
-    }
-
     /// Ends all faults and restarts all nodes that can restart. Then the cluster must converge.
     pub(super) fn converge(&mut self) -> Result<(), Violation> {
         self.note(|| "nemesis: heals everything".to_string());
-        self.nodes.iter_mut().for_each(|node| node.stuck_disk = false);
+        self.repair_disks()?;
         self.end_faults()?;
         self.links.heal(50..FAST_US, HEALED_LOSS);
         self.tally.recovery_us_max = self.serve(HEALED_TIMEOUTS_MAX, HEALED_TIMEOUTS_MAX, true)?;
@@ -80,7 +46,7 @@ impl World {
         let steady_timeouts = if preferred { FAIL_BACK_TIMEOUTS } else { 1 };
         let steady_us = self.serve(steady_timeouts, STEADY_TIMEOUTS_MAX, true)?;
         let quiet_timeouts = self.random.u64(1..20);
-        self.run_until(self.queue.now_us() + quiet_timeouts * self.plan.election_timeout_us())?;
+        self.run_until(self.queue.now_us() + quiet_timeouts * self.plan.deadline_unit_us())?;
         let again_us = self.serve(1, STEADY_TIMEOUTS_MAX, true)?;
         self.tally.steady_us_max = steady_us.max(again_us);
         self.wait(STEADY_TIMEOUTS_MAX, World::missing)?;
@@ -89,7 +55,7 @@ impl World {
     }
 
     /// Heals links and nodes. Stuck disks stay stuck.
-    fn end_faults(&mut self) -> Result<(), Violation> {
+    pub(super) fn end_faults(&mut self) -> Result<(), Violation> {
         self.converging = true;
         self.links.heal(50..FAST_US, 0);
         (self.plan.sync_us, self.plan.save_us) = (50..FAST_US, 100..1_000);
@@ -112,42 +78,37 @@ impl World {
         self.plan.known.retain(|at| nodes[*at].replica().is_some());
     }
 
-    /// Whether some healthy node reaches a majority of healthy nodes in both directions.
-    fn has_hub(&self, cuts: &[(usize, usize)]) -> bool {
-        let healthy = |at: usize| self.nodes[at].is_healthy() && !self.nodes[at].stuck_disk;
-        let linked = |a: usize, b: usize| !cuts.contains(&(a, b)) && !cuts.contains(&(b, a));
-        let all = 0..self.plan.nodes;
-        all.clone().filter(|hub| healthy(*hub)).any(|hub| {
-            let reached = all.clone().filter(|node| healthy(*node) && linked(hub, *node));
-            reached.count() >= self.plan.limits.members.quorum()
-        })
-    }
-
     /// Lets clients continue for `timeouts` election timeouts. Fails if an operation takes more
     /// than `timeouts_max`, or, with `all_follow`, if a replica lacks an entry for longer than
-    /// that. Returns the longest time that a client waited.
-    fn serve(
+    /// that. Returns the longest time that a client waited, since the leader last slowed clients down.
+    pub(super) fn serve(
         &mut self,
         timeouts: u64,
         timeouts_max: u64,
         all_follow: bool,
     ) -> Result<u64, Violation> {
-        let (started_us, timeout_us) = (self.queue.now_us(), self.plan.election_timeout_us());
+        let (started_us, timeout_us) = (self.queue.now_us(), self.plan.deadline_unit_us());
         let until_us = started_us + timeouts * timeout_us;
-        self.clients.iter_mut().for_each(|client| client.continue_until(until_us));
-        (0..self.clients.len()).for_each(|client| self.rest(client));
+        self.continue_clients(until_us);
         // The number of decided entries after each election timeout.
         let (mut decided, mut longest_us) = (Vec::new(), 0);
+        let mut slowed_us = started_us;
         loop {
             for _ in 0..16 {
                 self.next()?;
             }
             let now_us = self.queue.now_us();
+            if self.nodes.iter().filter_map(Node::replica).any(Replica::slows_writes) {
+                slowed_us = now_us;
+                if now_us > until_us + SLOWED_TICKS_MAX * self.plan.tick_us {
+                    return Err(self.describe("a copy slows clients down without end"));
+                }
+            }
             let waiting = self.clients.iter().filter_map(|client| client.waiting_since()).min();
             match waiting {
-                None if now_us >= until_us => return Ok(longest_us),
+                None if now_us >= until_us && now_us > slowed_us => return Ok(longest_us),
                 None => {}
-                Some(since_us) => longest_us = longest_us.max(now_us - since_us.max(started_us)),
+                Some(since_us) => longest_us = longest_us.max(now_us - since_us.max(slowed_us)),
             }
             if longest_us > timeouts_max * timeout_us {
                 return Err(self.late(timeouts_max, "a client still waits for a reply"));
@@ -163,13 +124,19 @@ impl World {
         }
     }
 
+    /// Lets clients start operations until `until_us`.
+    pub(super) fn continue_clients(&mut self, until_us: u64) {
+        self.clients.iter_mut().for_each(|client| client.continue_until(until_us));
+        (0..self.clients.len()).for_each(|client| self.rest(client));
+    }
+
     /// Runs until `missing` returns `None`, for at most `timeouts_max` election timeouts.
-    fn wait(
+    pub(super) fn wait(
         &mut self,
         timeouts_max: u64,
         missing: impl Fn(&World) -> Option<&'static str>,
     ) -> Result<(), Violation> {
-        let until_us = self.queue.now_us() + timeouts_max * self.plan.election_timeout_us();
+        let until_us = self.queue.now_us() + timeouts_max * self.plan.deadline_unit_us();
         while let Some(missing) = missing(self) {
             if self.queue.now_us() > until_us {
                 return Err(self.late(timeouts_max, missing));
@@ -245,7 +212,7 @@ impl World {
         self.describe(&format!("after {timeouts_max} election timeouts, {what}"))
     }
 
-    fn describe(&self, what: &str) -> Violation {
+    pub(super) fn describe(&self, what: &str) -> Violation {
         let state = |(at, node): (usize, &Node)| match node.replica() {
             Some(_) if node.has_lost_its_disk() => format!("\n  n{}: wiped", at + 1),
             Some(replica) => format!("\n  n{}: {:?}", at + 1, replica.status()),

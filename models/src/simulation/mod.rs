@@ -6,6 +6,7 @@ mod client;
 mod convergence;
 mod disk;
 mod disk_numbers;
+mod lasting;
 mod nemesis;
 mod network;
 mod node;

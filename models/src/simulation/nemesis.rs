@@ -73,7 +73,11 @@ impl World {
                 self.nodes[victim].failing_sync_us = Some(for_us);
                 Ok(())
             }
-            Fault::StuckDisk | Fault::LinkGraph => unreachable!("not drawn in the fault phase"),
+            Fault::StuckDisk
+            | Fault::LinkGraph
+            | Fault::SlowSyncs
+            | Fault::StuckSave
+            | Fault::SlowSaves => unreachable!("not drawn in the fault phase"),
             Fault::SlowDisk => {
                 self.nodes[victim].slow_disk_until_us = self.queue.now_us() + for_us;
                 Ok(())

@@ -2,6 +2,7 @@
 
 use super::disk::Disk;
 use super::disk_numbers::Label;
+use super::lasting::Ailment;
 use super::plan::Fault;
 use super::queue::Event;
 use fastrand::Rng;
@@ -33,8 +34,8 @@ pub struct Node {
     /// The current pause, if it has not delayed an event yet.
     pub(super) unnoticed_pause: Option<Fault>,
     pub(super) slow_disk_until_us: u64,
-    /// Whether the disk completes no write.
-    pub(super) stuck_disk: bool,
+    /// The lasting fault of the disk; none if it is healthy.
+    pub(super) ailment: Option<Ailment>,
     /// How long the node stays down after its next sync, which fails; none if that sync succeeds.
     pub(super) failing_sync_us: Option<u64>,
     /// The rate of the clock in percent; none if it is correct.

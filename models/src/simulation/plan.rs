@@ -126,10 +126,16 @@ pub enum Fault {
     StuckDisk,
     /// In the convergence phase: some links are cut, in one or both directions.
     LinkGraph,
+    /// In the convergence phase: some disks stay slow, also within the majority, and the leader crashes.
+    SlowSyncs,
+    /// In the convergence phase: one node finishes no snapshot.
+    StuckSave,
+    /// In the convergence phase: one node takes long for each snapshot, while clients write fast.
+    SlowSaves,
 }
 
 impl Fault {
-    pub const ALL: [Fault; 27] = [
+    pub const ALL: [Fault; 30] = [
         Fault::Crash,
         Fault::CrashLeader,
         Fault::CrashAtWrite,
@@ -157,6 +163,9 @@ impl Fault {
         Fault::HandOver,
         Fault::StuckDisk,
         Fault::LinkGraph,
+        Fault::SlowSyncs,
+        Fault::StuckSave,
+        Fault::SlowSaves,
     ];
 
     /// The name in the printed table.
@@ -189,6 +198,9 @@ impl Fault {
             Fault::HandOver => "leadership handed over",
             Fault::StuckDisk => "lasting: stuck disk",
             Fault::LinkGraph => "lasting: links cut",
+            Fault::SlowSyncs => "lasting: slow disks",
+            Fault::StuckSave => "lasting: snapshot never ends",
+            Fault::SlowSaves => "lasting: slow snapshots",
         }
     }
 }
@@ -236,6 +248,9 @@ impl Plan {
             let special = [
                 Fault::StuckDisk,
                 Fault::LinkGraph,
+                Fault::SlowSyncs,
+                Fault::StuckSave,
+                Fault::SlowSaves,
                 Fault::Change,
                 Fault::Replace,
                 Fault::HandOver,
@@ -280,14 +295,14 @@ impl Plan {
         let mut random = Rng::with_seed(random.get_seed());
         let changes = !random.bool() || always_changes;
         let mut plan = if changes { plan.with_changes(&mut random) } else { plan };
-        // A replica can only catch up if the log has room for the entries written while it pulls a
-        // snapshot, see `compaction`.
+        // A snapshot must arrive within the deadlines of the convergence phase.
         let sessions_bytes = plan.sessions.sessions_max as usize * SESSION_BYTES;
         let state_bytes = usize::from(plan.keys) * plan.value_bytes + sessions_bytes;
         plan.limits.message_bytes = plan.limits.message_bytes.max(state_bytes / PIECES_MAX);
         if random.u8(0..4) == 0 {
             plan.faults.push((Fault::HandOver, random.u32(1..12)));
         }
+        plan.limits.election_ticks = *choose(&mut random, &[2, 3, 4, 4, 4, 4, 5, 8]);
         plan
     }
 
@@ -322,6 +337,12 @@ impl Plan {
     /// An election timeout, by an exact clock.
     pub fn election_timeout_us(&self) -> u64 {
         self.tick_us * u64::from(self.limits.election_ticks)
+    }
+
+    /// The unit of deadlines: an election timeout, but at least the default one, because many waits of
+    /// the protocol take a fixed number of ticks.
+    pub fn deadline_unit_us(&self) -> u64 {
+        self.tick_us * u64::from(self.limits.election_ticks.max(4))
     }
 }
 

@@ -130,28 +130,33 @@ impl World {
         }
     }
 
-    /// Crashes a node and gives it a new disk, if no change is under way and the other disks are a
-    /// quorum.
-    pub(super) fn replace_disk(&mut self, victim: usize, for_us: u64) -> Result<(), Violation> {
-        let Roster { number, members } = self.roster();
+    /// Whether no node has led in the latest roster, or a log ends with the stop-sign of a later one.
+    pub(super) fn may_change(&self) -> bool {
+        let number = self.roster().number;
         let ends_sealed = |log: &Log| {
             log.first() < log.accepted()
                 && Roster::of_entry(log.get(Index(log.accepted().0 - 1)))
                     .is_some_and(|next| next.number > number)
         };
-        let changing = self.nodes.iter().any(|node| {
-            ends_sealed(node.memory.disk.durable.log())
-                || node.replica().is_some_and(|replica| ends_sealed(replica.log()))
-        });
+        self.led != number
+            || self.nodes.iter().any(|node| {
+                ends_sealed(node.memory.disk.durable.log())
+                    || node.replica().is_some_and(|replica| ends_sealed(replica.log()))
+            })
+    }
+
+    /// Crashes a node and gives it a new disk, if no change is under way and the other disks are a
+    /// quorum.
+    pub(super) fn replace_disk(&mut self, victim: usize, for_us: u64) -> Result<(), Violation> {
+        let members = self.roster().members;
         let has_disk = |(position, member): &(usize, &Member)| {
             let at = usize::from(member.node.0) - 1;
             members.votes(*position) && at != victim && self.nodes[at].disk_id == member.disk
         };
         let left = members.list().iter().enumerate().filter(has_disk);
         let left = left.map(|(position, _)| position).collect();
-        let is_done = self.led == number && self.leader().is_some();
-        if changing
-            || !is_done
+        if self.may_change()
+            || self.leader().is_none()
             || !members.is_quorum(left)
             || !self.has_formed()
             || self.nodes[victim].replica().is_none()

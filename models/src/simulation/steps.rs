@@ -3,6 +3,7 @@
 use super::client::{Recorded, Step};
 use super::disk::Disk;
 use super::disk_numbers::DiskNumbers;
+use super::lasting::Ailment;
 use super::network::Links;
 use super::oracle::Violation;
 use super::plan::Fault;
@@ -64,6 +65,11 @@ impl World {
             let delay = self.random.u64(0..=2 * took_us);
             self.queue.after(delay, Event::CrashAtWrite { node: at, incarnation, down_us });
         }
+        if let Some(Ailment::SlowSyncs(sync_us)) = node.ailment {
+            // All writes that arrive during a sync share the next one.
+            let busy_us = node.synced_at_us.saturating_sub(now_us);
+            took_us = if busy_us > sync_us { busy_us } else { busy_us + sync_us };
+        }
         // Writes become durable in order, even if a later one is faster.
         node.synced_at_us = node.synced_at_us.max(now_us + took_us);
         node.memory.disk.unsynced.push_back(write);
@@ -73,7 +79,10 @@ impl World {
     fn save(&mut self, at: usize, save: Save<Store>) {
         self.tally.snapshots_taken += 1;
         let (index, image, incarnation) = (save.index, save.image(), self.nodes[at].incarnation);
-        let took_us = self.random.u64(self.plan.save_us.clone());
+        let took_us = match self.nodes[at].ailment {
+            Some(Ailment::SlowSaves(save_us)) => save_us,
+            _ => self.random.u64(self.plan.save_us.clone()),
+        };
         self.queue.after(took_us, Event::Saved { node: at, incarnation, index, image });
     }
 

@@ -308,7 +308,7 @@ impl World {
             _ => return Some(event),
         };
         let paused = &mut self.nodes[node];
-        if paused.stuck_disk && matches!(event, Event::Synced { .. } | Event::Saved { .. }) {
+        if paused.ailment.is_some_and(|ailment| ailment.holds_back(&event)) {
             paused.mailbox.push(event);
             return None;
         }
