@@ -37,6 +37,8 @@ const BRIEF_TICKS: u64 = 16;
 const SHORT_FRACTION: u64 = 64;
 /// The bytes that a leader takes in a tick when it starts to slow down: by default, 5 MB a second.
 const PACE_BYTES: u64 = 128 << 10;
+/// Writes up to this size have a credit of their own, so that they do not wait behind large ones.
+const SMALL_BYTES_MAX: usize = 1 << 10;
 /// A small log gets a lower pace, at which its room would last for this number of ticks.
 const PACE_TICKS_MIN: u64 = 16;
 
@@ -53,8 +55,9 @@ pub(super) struct Copies {
     has_requested: bool,
     /// The number of copies in a row that were given up before their peers had saved the snapshot.
     given_up: u32,
-    /// The bytes that the leader may still take in this tick; negative after a larger write.
-    credit_bytes: i64,
+    /// The bytes of small writes, and of large ones, that the leader may still take in this tick;
+    /// negative after a write that exceeded them.
+    credit_bytes: [i64; 2],
 }
 
 impl PartialEq for Copies {
@@ -151,7 +154,7 @@ impl Copies {
         let first_bytes = u128::from(PACE_BYTES).min(all_bytes / u128::from(PACE_TICKS_MIN));
         let pace_bytes =
             (first_bytes * room_bytes.min(all_bytes).pow(2)).div_ceil(all_bytes.pow(2));
-        self.credit_bytes = self.credit_bytes.min(0) + pace_bytes as i64;
+        self.credit_bytes = self.credit_bytes.map(|credit| credit.min(0) + pace_bytes as i64);
     }
 
     /// The first entry that the peers should keep for the copies from this replica. After the last copy,
@@ -193,9 +196,10 @@ impl Copies {
         if !self.slows_writes(config, log) {
             return true;
         }
-        let has_credit = self.credit_bytes > 0;
+        let credit_bytes = &mut self.credit_bytes[usize::from(size_bytes > SMALL_BYTES_MAX)];
+        let has_credit = *credit_bytes > 0;
         if has_credit {
-            self.credit_bytes -= size_bytes as i64;
+            *credit_bytes -= size_bytes as i64;
         }
         has_credit
     }
@@ -218,4 +222,23 @@ fn can_keep(config: &Config, log: &Log, from: Index) -> bool {
 /// followers that trim later.
 fn ceiling_bytes(config: &Config) -> u64 {
     config.log_bytes_max - config.log_bytes_max / 8
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::ballot::{GroupId, Members};
+    use super::super::entries::Entries;
+    use super::*;
+
+    #[test]
+    fn small_write_does_not_wait_behind_large_ones() {
+        let config = Config::new(GroupId(0), NodeId(1), Members::new([1, 2].map(NodeId)));
+        let config = Config { log_bytes_max: 16_000, ..config };
+        let (mut copies, mut log) = (Copies::default(), Log::default());
+        log.append(Entries::of([[0; 8_000].as_slice()]));
+        copies.entries_pulled(NodeId(2), Index::ZERO);
+        copies.tick(&config, &log);
+        let admitted = [2_000, 2_000, 10].map(|bytes| copies.admit(&config, &log, bytes));
+        assert_eq!(admitted, [true, false, true]);
+    }
 }
