@@ -15,9 +15,9 @@
 //! are down, and n4 and n5 reach only the leader n3. If n4 restarts, n3 passes its introduction on to
 //! n5, and the reply back. To both ends this looks like a slow link, so it changes no rule.
 //!
-//! **Guests** joined a running cluster and are not listed as members. They have no vote, so they take part
-//! once half of the members have replied, unless one of these knows a later version of their directory. A
-//! change of members that lists the disk of a guest makes the others record it.
+//! **Guests** joined a running cluster and are not listed as members. They have no vote, and learn the id of the
+//! cluster only when a change of members lists their disk, which makes the others record it. One that was listed
+//! earlier takes part once half of the members have replied, unless these know a later version of its directory.
 //!
 //! **An only voter** has no peers that could refuse an older copy of its directory, made before others joined.
 //! So it first waits for an election timeout, in which later members reach it, and introduces itself to them.
@@ -87,6 +87,8 @@ struct Peer {
     /// As `reported`, but only from a directory that this node accepts in turn, and the disk of that one.
     records: Option<Known>,
     recorder: DiskId,
+    /// Until when an only voter waits for an introduction of this peer, which no group lists.
+    awaited_until: Option<Instant>,
     is_known: bool,
     takes_part: bool,
     /// The members that get the reply to the peer's introductions: the peer itself, or those that
@@ -107,6 +109,7 @@ impl Default for Peer {
             reported: None,
             records: None,
             recorder: DiskId::FOUNDER,
+            awaited_until: None,
             is_known: false,
             takes_part: false,
             reply_to: BTreeSet::new(),
@@ -183,8 +186,9 @@ impl Admission {
     /// that no group lists: they may be later members, and know a later version of its directory.
     pub fn meet(&mut self, node: NodeId, now: Instant) {
         if self.wanted.record.is_admitted && !self.takes_part && !self.peers.contains_key(&node) {
-            self.peers.insert(node, Peer::default());
-            (self.next_introduction, self.alone_from) = (None, now + REPLY_MAX);
+            let awaited_until = Some(now + REPLY_MAX);
+            self.peers.insert(node, Peer { awaited_until, ..Peer::default() });
+            self.next_introduction = None;
         }
     }
 
@@ -216,6 +220,7 @@ impl Admission {
             }
         };
         let Some(peer) = self.peers.get_mut(&node) else { return };
+        peer.awaited_until = None;
         if introduction.wants_reply {
             peer.reply_to.insert(sender);
         }
@@ -298,7 +303,10 @@ impl Admission {
             );
         }
         let remedy = match has_served {
-            true => "",
+            true if self.cluster_id().is_some() => "",
+            true => {
+                ". If you meant to format the whole cluster again, empty and format that node, too"
+            }
             false => {
                 ". If the cluster has never served, stop all nodes, remove their data directories, and \
                  format each again: quorate-node format --id ID --cluster FILE --data DIR"
@@ -323,7 +331,9 @@ impl Admission {
             self.wanted.cluster_id = Some(self.wanted.id_of_founders());
             self.is_changed = true;
         }
-        self.may_be_alone |= now >= self.alone_from;
+        let is_awaited = |peer: &Peer| peer.awaited_until.is_some_and(|until| now < until);
+        self.may_be_alone =
+            self.may_be_alone || now >= self.alone_from && !self.peers.values().any(is_awaited);
         if self.wanted.record.next != self.wanted.record.version {
             if self.groups.iter().any(|members| self.is_accepted(members)) {
                 self.wanted.advance();
