@@ -49,6 +49,16 @@ impl Addresses {
         self.all().any(|known| known == address)
     }
 
+    /// Whether several addresses are known.
+    pub fn has_choice(&self) -> bool {
+        self.all().any(|address| Some(address) != self.current)
+    }
+
+    /// Returns when a probe last reached the listed disk at the address in use.
+    pub fn confirmed(&self) -> Option<Instant> {
+        self.echo.filter(|echo| echo.is_listed).map(|echo| echo.sent)
+    }
+
     /// Sets the address in the roster. A new one is used at once: the cluster has just decided on it.
     pub fn set_listed(&mut self, listed: Option<SocketAddr>) {
         if std::mem::replace(&mut self.listed, listed) != listed {
@@ -80,7 +90,7 @@ impl Addresses {
     /// Returns the addresses to probe now: none if there is no choice, unless `always` is set; otherwise the
     /// one in use, and the others if that one is in doubt. `interval`: the time between two calls.
     pub fn to_probe(&self, always: bool, now: Instant, interval: Duration) -> Vec<SocketAddr> {
-        if !always && self.all().all(|address| Some(address) == self.current) {
+        if !always && !self.has_choice() {
             return Vec::new();
         }
         let is_good = |echo: Echo| echo.is_listed && now <= echo.sent + MISSED_MAX * interval;

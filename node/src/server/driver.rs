@@ -203,6 +203,7 @@ impl Driver {
                     Ok(envelope) => groups.message(envelope),
                     Err(_) => malformed += 1,
                 });
+                link.packer.set_format(format);
                 link.inbox.repair(&mut link.packer);
                 (0..malformed).for_each(|_| self.drops.count(Dropped::Malformed));
             }

@@ -78,7 +78,7 @@ pub struct Outgoing {
     pub address: SocketAddr,
     pub greeting: Greeting,
     pub format: Format,
-    /// Whether the same greeting is also sent in format 4.
+    /// Whether the greeting is for a node without format 4. Any other drops it, and gets one in format 4.
     pub is_duplicate: bool,
 }
 
@@ -140,9 +140,14 @@ impl Peers {
         self.peers.iter().find(|(_, peer)| peer.addresses.contains(address)).map(|(node, _)| *node)
     }
 
-    /// Whether a member has been silent for so long that its host name may have another address by now.
+    /// Whether a member has been silent for so long that it may have another address by now. One that sends
+    /// from an unknown address, but receives no probe, counts as silent.
     pub fn misses_a_member(&self, now: Instant) -> bool {
-        let is_silent = |peer: &Peer| now > peer.heard.unwrap_or(self.started) + SILENCE;
+        let is_silent = |peer: &Peer| {
+            let last =
+                if peer.addresses.has_choice() { peer.addresses.confirmed() } else { peer.heard };
+            now > last.unwrap_or(self.started) + SILENCE
+        };
         self.members.iter().filter_map(|member| self.peers.get(&member.node)).any(is_silent)
     }
 
@@ -185,7 +190,9 @@ impl Peers {
             Greeting::Echo(Probe { address, boot: own, sent_us }) if own == self.boot => {
                 let disks = [DiskId::of_boot(boot), DiskId::FOUNDER];
                 let is_it = |member: &Member| member.node == node && disks.contains(&member.disk);
-                let is_listed = self.members.iter().any(is_it);
+                // While a cluster forms, its disks are not known. A node that has an id is of an earlier life.
+                let is_ours = format.cluster_id() == self.admission.cluster_id();
+                let is_listed = is_ours && self.members.iter().any(is_it);
                 let Some(sent) = self.started.checked_add(Duration::from_micros(sent_us)) else {
                     return;
                 };
@@ -265,5 +272,80 @@ impl Peers {
     fn enqueue(&mut self, to: NodeId, address: SocketAddr, greeting: Greeting) {
         let format = Format::of(self.admission.cluster_id());
         self.waiting.push(Outgoing { to, address, greeting, format, is_duplicate: false });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::identity::{Identity, Record, Stored};
+
+    const PEER: NodeId = NodeId(2);
+    const INTERVAL: Duration = Duration::from_millis(100);
+
+    fn address(host: u8) -> SocketAddr {
+        ([10, 0, 0, host], 7001).into()
+    }
+
+    /// Returns a founder whose cluster has not formed. Its file names the other one at address 2.
+    fn founder(now: Instant) -> Peers {
+        let stored = Stored::new(Record::founder(Identity::new("c", NodeId(1), ""), DiskId(1)));
+        let admission = Admission::new(stored, [PEER].into_iter(), INTERVAL, now);
+        let mut peers = Peers::new(admission, 1, INTERVAL, now);
+        peers.set_written(PEER, vec![address(2)]);
+        peers.set_members(vec![Members::new([NodeId(1), PEER])]);
+        peers
+    }
+
+    /// Runs for two seconds. `running`: the senders, and whether each receives probes. Returns the time, and
+    /// the address of the last introduction.
+    fn run(
+        peers: &mut Peers,
+        mut now: Instant,
+        running: &[(Sender, bool)],
+    ) -> (Instant, SocketAddr) {
+        let mut introduced = None;
+        for _ in 0..20 {
+            now += INTERVAL;
+            running.iter().for_each(|(sender, _)| _ = peers.screen(sender, true, now));
+            peers.act(now, || 7, || false);
+            let mut sent = Vec::new();
+            peers.send(now, |outgoing| sent.push(outgoing));
+            for Outgoing { address, greeting, .. } in sent {
+                let receiver =
+                    running.iter().find(|(it, receives)| it.address == address && *receives);
+                match (greeting, receiver) {
+                    (Greeting::Probe(probe), Some((it, _))) => {
+                        peers.greeted(it, Greeting::Echo(probe))
+                    }
+                    (Greeting::Introduction(_), _) => introduced = Some(address),
+                    _ => {}
+                }
+            }
+        }
+        (now, introduced.expect("the founder waits for the other"))
+    }
+
+    fn sender(host: u8, cluster_id: u64) -> Sender {
+        let (boot, format) = (DiskId(host.into()).boot(1), Format::of(ClusterId::new(cluster_id)));
+        Sender { node: PEER, boot, format, address: address(host) }
+    }
+
+    #[test]
+    fn founder_of_an_earlier_life_does_not_hide_the_new_one() {
+        let now = Instant::now();
+        let (mut peers, old, new) = (founder(now), (sender(9, 77), true), (sender(2, 0), true));
+        let (now, _) = run(&mut peers, now, &[old]);
+        assert_eq!(run(&mut peers, now, &[old, new]).1, address(2));
+    }
+
+    #[test]
+    fn member_that_is_heard_but_not_reached_is_looked_up() {
+        for (host, receives, is_missed) in [(2, true, false), (9, true, false), (9, false, true)] {
+            let now = Instant::now();
+            let mut peers = founder(now);
+            let (now, _) = run(&mut peers, now, &[(sender(host, 0), receives)]);
+            assert_eq!(peers.misses_a_member(now), is_missed);
+        }
     }
 }

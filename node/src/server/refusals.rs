@@ -92,7 +92,8 @@ fn explain(mismatch: Mismatch) -> (&'static str, &'static str) {
         Mismatch::ClusterId => (
             "cluster-id",
             "the two belong to different clusters with the same files, because the cluster was formatted \
-             again. Stop the one that is left from before; to use such a node again, empty its data directory",
+             again. Stop the one that is left from before; to use such a node again, empty its data directory. \
+             A node of an earlier release must be upgraded first",
         ),
     }
 }
