@@ -102,7 +102,7 @@
 //!   [`identity`](crate::identity).
 //! - A client's address is unverified until the client returns the token that was sent to it
 //!   ([`Tokens`]). An unverified address receives one challenge per packet and nothing else. Every
-//!   request is at least as large as a challenge, because it has room for the token. So a node
+//!   well-formed request is at least as large as a challenge, because it has room for the token. So a node
 //!   cannot be used to flood another machine.
 //! - The packet numbers of a client are tracked from each new token on, because several clients may
 //!   use the same address one after another, or return after the node has forgotten the address. In

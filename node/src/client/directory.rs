@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
-use crate::wire::{ClusterId, Format, NodeId, ResponseBody, members_digest};
+use crate::wire::{ClusterId, Format, NodeId, Reply, ResponseBody, members_digest};
 
 /// After this time without a packet, the client tries another address of the node.
 const SILENCE_MAX: Duration = Duration::from_millis(200);
@@ -106,6 +106,7 @@ impl Directory {
         }
         match body {
             // Any node redirects, even one that was forgotten long ago. Only a leader has results.
+            ResponseBody::Reply(Reply::Malformed) => {}
             ResponseBody::Reply(_) => self.cluster_id = self.cluster_id.or(format.cluster_id()),
             ResponseBody::Joined { nodes, .. } => {
                 entry.digest = members_digest(nodes);
@@ -156,7 +157,6 @@ impl Entry {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::wire::Reply;
     use std::collections::BTreeSet;
 
     const NODE: NodeId = NodeId(1);

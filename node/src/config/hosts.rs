@@ -197,7 +197,7 @@ impl Refresher {
             for (node, host) in read(&file, tag) {
                 let (is_name, sender) = (host.ip().is_none(), sender.clone());
                 let resolve = move || drop(sender.send((node, host.clone(), host.resolve())));
-                // A name that takes long must not delay the others.
+                // A name that takes long must not delay the others of this lookup.
                 if is_name { drop(thread::Builder::new().spawn(resolve)) } else { resolve() }
             }
         };

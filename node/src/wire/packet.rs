@@ -49,8 +49,8 @@ pub struct Packet<'a> {
 }
 
 impl<'a> Packet<'a> {
-    /// Verifies and decodes a datagram. Fails unless it is an authentic packet for us; never reply
-    /// to one that is not. A node's packet must then pass the peer's [`Inbox`](super::Inbox), and a
+    /// Verifies and decodes a datagram. Fails unless it is an authentic packet for us; any other
+    /// gets at most a notice. A node's packet must then pass the peer's [`Inbox`](super::Inbox), and a
     /// request [`Tokens::verify`](super::Tokens::verify).
     pub fn open(datagram: &'a [u8], keys: &Keys) -> Result<Packet<'a>, Dropped> {
         let mut from = Reader(datagram);
@@ -71,6 +71,10 @@ impl<'a> Packet<'a> {
         }
         if destination != keys.node {
             return Err(Dropped::Destination);
+        }
+        // A later release may protect its packets in another way. Then their tag proves nothing.
+        if format != Format::Three && reserved != 0 {
+            return Err(Dropped::Version);
         }
         let key = &keys.link(source).ok_or(Dropped::Source)?.inbound;
         let sealed = &datagram[..format.header_bytes() + frames.len()];
