@@ -117,6 +117,21 @@ fn node_of_an_earlier_life_does_not_overwrite_the_cluster() {
 }
 
 #[test]
+fn member_with_another_secret_is_not_listed_as_down() {
+    let (temporary, other) = (cluster(3), cluster(1));
+    let dir = temporary.path();
+    let [_one, _two, three] = ["1", "2", "3"].map(|id| start(dir, id));
+    done(dir, &["member", "list", "--wait"]);
+    drop(three);
+    let (mut file, _) = cluster_file(dir);
+    file["secret_file"] = json!(other.path().join("cluster.secret"));
+    std::fs::write(dir.join("other.json"), file.to_string()).expect("it is ours");
+    let _three = launch(dir, "other.json", "3", &[]);
+    // A busy machine may take longer than the timeout.
+    assert!((0..10).any(|_| done(dir, &["member", "list"]).contains(": has other cluster files")));
+}
+
+#[test]
 fn client_with_other_files_gets_the_reason_instead_of_a_timeout() {
     let (ours, theirs) = (cluster(1), cluster(1));
     let _node = serving(ours.path());

@@ -116,7 +116,8 @@ struct View {
     members: Vec<Listed>,
     refused: Option<Refused>,
     disk: String,
-    /// None until the node knows its cluster, and from a release without cluster ids.
+    /// None until the node knows its cluster.
+    #[serde(default = "unnamed")]
     cluster_id: Option<String>,
     is_founder: bool,
     leads: bool,
@@ -153,6 +154,11 @@ impl View {
     fn member(&self, node: NodeId) -> Option<Member> {
         self.members().into_iter().find(|member| member.node == node)
     }
+}
+
+/// Returns the cluster id of a node whose release has none.
+fn unnamed() -> Option<String> {
+    Some(ClusterId::UNNAMED.to_string())
 }
 
 fn disk_of(digits: &str) -> DiskId {
@@ -272,10 +278,7 @@ impl Operator<'_> {
         let named = views.values().filter(|view| view.cluster_id.is_some());
         let Some(ours) = named.max_by_key(|view| weight(view)).cloned() else { return };
         views.retain(|node, view| {
-            let is_ours = match (&view.cluster_id, ours.cluster_id.as_deref()) {
-                (None, ours) => view.roster == 0 || ours == Some(&ClusterId::UNNAMED.to_string()),
-                (theirs, _) => *theirs == ours.cluster_id,
-            };
+            let is_ours = view.cluster_id.is_none() || view.cluster_id == ours.cluster_id;
             self.mismatches.extend((!is_ours).then_some((*node, Mismatch::ClusterId)));
             is_ours
         });
@@ -600,7 +603,7 @@ impl Operator<'_> {
         let problem = match self.mismatches.get(&node) {
             None => "",
             Some(Mismatch::ClusterId) => {
-                ", whose data is from an earlier life of the cluster; stop it"
+                ", which is of an earlier life of the cluster or an earlier release; stop it"
             }
             Some(_) => ", which has other cluster files or another release; stop it, correct that",
         };

@@ -4,6 +4,7 @@ use std::fmt::Write;
 use std::time::{Duration, Instant};
 
 use node::cli::counted;
+use node::client::Mismatch;
 use node::protocol::Member;
 use node::wire::{GroupId, NodeId};
 use serde_json::{Value, json};
@@ -40,7 +41,7 @@ impl Operator<'_> {
                     Some(member @ Member { node, .. }) if wait => {
                         self.wait_because(format!(
                             "waiting for {node}{}",
-                            remedy(&led.0, &member, true)
+                            self.remedy(&led.0, &member, true)
                         ));
                     }
                     _ => break led,
@@ -74,6 +75,18 @@ impl Operator<'_> {
         Ok(Report { text, json, has_content: true })
     }
 
+    /// As [`remedy`], unless the member replies, but does not belong to this cluster.
+    fn remedy(&self, views: &Views, member: &Member, has_leader: bool) -> String {
+        match self.mismatches.get(&member.node) {
+            None => remedy(views, member, has_leader),
+            Some(Mismatch::ClusterId) => {
+                ": runs in another life of the cluster; find out which has your data before you replace it"
+                    .to_owned()
+            }
+            Some(_) => format!(": has other cluster files or another release; see: kv status {}", member.node.0),
+        }
+    }
+
     fn rows(&self, views: &Views, leader: Option<NodeId>, view: &View) -> Vec<Row> {
         let row = |member: Member| {
             let Member { node, disk, votes, .. } = member;
@@ -84,7 +97,7 @@ impl Operator<'_> {
                 false => "learner",
             };
             let entries = own.map(|view| view.accepted);
-            let note = format!("{disk}{}", remedy(views, &member, leader.is_some()));
+            let note = format!("{disk}{}", self.remedy(views, &member, leader.is_some()));
             let address = address.map_or("-".to_owned(), |address| address.to_string());
             Row {
                 value: json!({
