@@ -5,7 +5,7 @@ pub use crate::client::directory::Directory;
 pub use crate::client::search::{Search, Step};
 pub use crate::identity::stored::Stored;
 pub use crate::server::admission::Admission;
-pub use crate::server::clients::announcement;
+pub use crate::server::clients::{announcement, redirect};
 pub use crate::server::peers::{Outgoing, Peers, Screened, Sender};
 
 /// The rules for a replica that may not vote yet.

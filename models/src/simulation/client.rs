@@ -1,28 +1,33 @@
-//! Simulated clients. Each client is sequential, has a session, retries at any node until it gets a
+//! Simulated clients. Each client is sequential, has a session, searches the leader until it gets a
 //! reply or gives up, and records its operations.
 
+use super::exchange::{Request, Response};
 use super::plan::Plan;
+use super::seeker::{File, Seeker};
 use checker::check::{self, Operation, Seen};
 use fastrand::Rng;
+use node::internal;
 use node::kv::{self, Command, Reply};
-use node::protocol::Outcome;
 use node::session::SessionId;
+use node::wire::ResponseBody;
 
 /// An action on a key, whose value is none if the key is missing.
 type Action = check::Action<Option<u64>>;
 
 /// One client. After an indeterminate operation, it continues as a new process.
+#[derive(Clone)]
 pub struct Client {
+    /// Identifies the client in its requests, until it restarts.
+    own: u64,
     /// The process in the history.
     process: u64,
     session: SessionId,
     number: u64,
     /// The operation in progress.
     pending: Option<Pending>,
-    /// The position of the node to which the next request goes.
-    target: usize,
-    /// Whether a retry is scheduled, because a node was busy or redirected the client.
-    pausing: bool,
+    seeker: Seeker,
+    /// The number of waits so far. A timeout applies only to its own wait.
+    waits: u64,
     /// Whether the client sends a request to the same node several times before it tries another
     /// one.
     stubborn: bool,
@@ -30,10 +35,13 @@ pub struct Client {
     until_us: Option<u64>,
 }
 
+#[derive(Clone)]
 struct Pending {
     /// The id of the operation, unique for this client.
     id: u64,
     attempts: u32,
+    /// The time at which the client gives up.
+    deadline_us: u64,
     kind: Kind,
     entry: Vec<u8>,
     invoked: u64,
@@ -47,32 +55,28 @@ enum Kind {
 
 /// What the simulation must do next for a client.
 pub enum Step {
-    /// Send a request, and retry after a timeout.
-    Send {
-        /// The position of the node.
-        target: usize,
-        /// The id of the operation.
-        id: u64,
-        /// The number of the attempt. A timeout applies only to its own attempt.
-        attempt: u32,
-        /// Whether the request is a read.
-        read: bool,
-        /// The log entry of a write, or the query of a read.
-        body: Vec<u8>,
-    },
+    /// Send the request, if there is one, and report the timeout `attempt` after `for_us`.
+    Wait { request: Option<Request>, for_us: u64, attempt: u64 },
     /// The client pauses, then starts the next operation.
     Rest,
-    /// Retry soon: the node was busy or redirected the client.
-    Retry,
     /// The client waits.
     Idle,
 }
 
+impl Step {
+    /// Whether the step sends a request.
+    pub fn sends(&self) -> bool {
+        matches!(self, Step::Wait { request: Some(_), .. })
+    }
+}
+
+/// The time limit of an operation that is never given up.
+const ENDLESS_US: u64 = 1 << 40;
 /// The number of times that a stubborn client tries the same node.
 const STUBBORN_ATTEMPTS: u32 = 4;
 
 /// Generates numbers that are unique in a run.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Counter(u64);
 
 impl Counter {
@@ -87,17 +91,47 @@ pub type Recorded = (u8, Operation<Option<u64>>);
 
 impl Client {
     /// A client without a session.
-    pub fn new(process: u64, stubborn: bool) -> Client {
+    pub fn new(process: u64, stubborn: bool, seeker: Seeker) -> Client {
         Client {
+            own: process,
             process,
             session: SessionId::NONE,
             number: 0,
             pending: None,
-            target: 0,
-            pausing: false,
+            seeker,
+            waits: 0,
             stubborn,
             until_us: None,
         }
+    }
+
+    /// The number that identifies this client in its requests.
+    pub fn number(&self) -> u64 {
+        self.own
+    }
+
+    /// Lets the running client read a cluster file.
+    pub fn read_file(&mut self, file: &File, now_us: u64) {
+        self.seeker.read(file, now_us);
+    }
+
+    /// Starts the program of the client again, with this cluster file or else its last one. Returns the
+    /// operation in progress, as [`Client::retire`] does.
+    pub fn restart(
+        &mut self,
+        file: Option<&File>,
+        now_us: u64,
+        ids: &mut Counter,
+    ) -> Option<Recorded> {
+        (self.own, self.seeker) = (ids.next(), self.seeker.restarted(file, now_us));
+        self.session = SessionId::NONE;
+        self.retire(ids)
+    }
+
+    /// Lets the client know exactly the nodes in `file`. An operation in progress continues there.
+    pub fn inform(&mut self, file: &File, plan: &Plan, now_us: u64) -> Step {
+        self.seeker = self.seeker.with_only(file, now_us);
+        self.search(plan, None, now_us)
     }
 
     /// Starts the convergence phase: the client continues until `until_us`, and never gives up.
@@ -108,7 +142,7 @@ impl Client {
     /// Describes the operation in progress, for messages; none if the client is idle.
     pub fn waits_for(&self) -> Option<String> {
         let Pending { id, attempts, invoked, .. } = self.pending.as_ref()?;
-        let target = self.target + 1;
+        let target = self.seeker.target()? + 1;
         Some(format!("#{id} waits since {invoked} us; attempt {attempts} went to n{target}"))
     }
 
@@ -123,9 +157,7 @@ impl Client {
             return Step::Idle;
         }
         let (id, value) = (ids.next(), ids.next());
-        if random.u64(0..1000) < plan.switch_node {
-            self.target = plan.known[random.usize(0..plan.known.len())];
-        }
+        let first = random.choice(&plan.known).filter(|_| random.u64(0..1000) < plan.switch_node);
         let (kind, entry) = match self.session {
             SessionId::NONE => (Kind::Open, encode(&Command::OPEN)),
             session => {
@@ -134,66 +166,86 @@ impl Client {
                 (Kind::On(key, action), self.encode(session, key, &action, plan.value_bytes))
             }
         };
-        self.pending = Some(Pending { id, attempts: 0, kind, entry, invoked: now });
-        self.send(plan, None, random)
+        self.pending = Some(Pending { id, attempts: 0, deadline_us: 0, kind, entry, invoked: now });
+        self.search(plan, first.copied(), now)
     }
 
-    /// Sends the request, for the first time or again. `hint`: the position of the node to try.
-    pub fn send(&mut self, plan: &Plan, hint: Option<usize>, random: &mut Rng) -> Step {
-        self.pausing = false;
+    /// Starts a search for the operation in progress, if there is one. `first`: see [`Seeker::start`].
+    fn search(&mut self, plan: &Plan, first: Option<usize>, now_us: u64) -> Step {
         let Some(pending) = &mut self.pending else { return Step::Idle };
-        let stays = self.stubborn && !pending.attempts.is_multiple_of(STUBBORN_ATTEMPTS);
-        if pending.attempts > 0 && !stays {
-            self.target = hint.unwrap_or_else(|| plan.known[random.usize(0..plan.known.len())]);
-        }
-        pending.attempts += 1;
-        Step::Send {
-            target: self.target,
-            id: pending.id,
-            attempt: pending.attempts,
-            read: matches!(pending.kind, Kind::On(_, Action::Read(_))),
-            body: pending.entry.clone(),
-        }
+        let limit_us = match self.until_us {
+            Some(_) => ENDLESS_US,
+            None => plan.client_timeout_us * u64::from(plan.attempts_max),
+        };
+        pending.deadline_us = now_us + limit_us;
+        self.seeker.start(first, (plan.client_timeout_us, limit_us), now_us);
+        self.wait(true, now_us)
     }
 
-    /// Handles a timeout: tries another node, or gives up. `attempt`: the id of the operation, and
-    /// the attempt that timed out.
+    /// Waits as long as the search says. `sends`: whether to send the request first.
+    fn wait(&mut self, sends: bool, now_us: u64) -> Step {
+        let pending = self.pending.as_mut().expect("only an operation waits");
+        let route = sends.then(|| self.seeker.route(now_us)).flatten();
+        let request = route.map(|(node, address, format)| {
+            let is_read = matches!(pending.kind, Kind::On(_, Action::Read(_)));
+            let (client, id, body) = (self.own, pending.id, pending.entry.clone());
+            Request { node, address, format, client, id, is_read, body }
+        });
+        pending.attempts += u32::from(sends);
+        self.waits += 1;
+        Step::Wait { request, for_us: self.seeker.wait_us(now_us), attempt: self.waits }
+    }
+
+    /// Handles the end of the wait `attempt`: tries a node, or gives up.
     pub fn handle_timeout(
         &mut self,
         plan: &Plan,
-        attempt: (u64, u32),
+        attempt: u64,
+        now_us: u64,
         ids: &mut Counter,
-        random: &mut Rng,
     ) -> (Step, Option<Recorded>) {
-        let current = |pending: &&mut Pending| (pending.id, pending.attempts) == attempt;
-        let Some(pending) = self.pending.as_mut().filter(current) else {
+        let Some(pending) = self.pending.as_ref().filter(|_| attempt == self.waits) else {
             return (Step::Idle, None);
         };
-        if pending.attempts < plan.attempts_max || self.until_us.is_some() {
-            return (self.send(plan, None, random), None);
+        if now_us >= pending.deadline_us {
+            return match self.until_us {
+                Some(_) => (self.search(plan, None, now_us), None),
+                None => (Step::Rest, self.retire(ids)),
+            };
         }
-        (Step::Rest, self.retire(ids))
+        if self.stubborn && !pending.attempts.is_multiple_of(STUBBORN_ATTEMPTS) {
+            let limits = (plan.client_timeout_us, pending.deadline_us - now_us);
+            self.seeker.start(self.seeker.target(), limits, now_us);
+        } else {
+            self.seeker.time_out(now_us);
+        }
+        (self.wait(true, now_us), None)
     }
 
-    /// Handles a reply, which may belong to an earlier operation.
-    pub fn handle_reply(
+    /// Handles a response, which may belong to an earlier operation.
+    pub fn handle_response(
         &mut self,
-        (id, outcome): (u64, Outcome<Reply>),
+        Response { from, id, body, .. }: Response,
         now: u64,
         ids: &mut Counter,
     ) -> Result<(Step, Option<Recorded>), String> {
-        let Some(pending) = self.pending.as_ref().filter(|pending| pending.id == id) else {
+        let pending = self.pending.as_ref().filter(|pending| pending.id == id);
+        let Some(body) = body.filter(|body| self.seeker.learn(from, body, now)) else {
+            // The user of a refused client starts it again.
+            return Ok(match pending {
+                Some(_) => (Step::Rest, self.restart(None, now, ids)),
+                None => (Step::Idle, None),
+            });
+        };
+        let Some(pending) = pending else {
+            if let (0, ResponseBody::Joined { nodes, .. }) = (id, body) {
+                self.seeker.add(nodes.into_iter().map(|(node, _)| node).collect());
+            }
             return Ok((Step::Idle, None));
         };
-        let reply = match outcome {
-            Outcome::Reply(reply) => reply,
-            // If every copy of this reply caused a retry, the number of messages would grow without
-            // end.
-            Outcome::Redirect(_) | Outcome::Busy if self.pausing => return Ok((Step::Idle, None)),
-            Outcome::Redirect(_) | Outcome::Busy => {
-                self.pausing = true;
-                return Ok((Step::Retry, None));
-            }
+        let reply = match (self.seeker.handle(from.0, &body, now), body) {
+            (internal::Step::Done, ResponseBody::Reply(reply)) => reply,
+            (step, _) => return Ok((self.wait(step == internal::Step::Send, now), None)),
         };
         if reply == Reply::Expired {
             return Ok((Step::Rest, self.retire(ids)));

@@ -5,13 +5,18 @@
 //!
 //! Finally, many writes at once must be decided at full speed, and all replicas must agree.
 
+use super::border::position;
 use super::client::Client;
+use super::exchange::Request;
 use super::node::Node;
 use super::oracle::Violation;
+use super::plan::Fault;
 use super::queue::Event;
+use super::seeker::WAIT_US_MAX;
 use super::world::World;
 use node::kv::Command;
 use node::protocol::{Index, Replica};
+use node::wire::Format;
 
 /// The longest acceptable operation, and lag of a replica, just after all faults have ended, in
 /// election timeouts.
@@ -24,6 +29,8 @@ const FAIL_BACK_TIMEOUTS: u64 = 6;
 /// The longest time for which a leader may slow its clients down for a copy that does not advance, in
 /// ticks.
 const SLOWED_TICKS_MAX: u64 = 2_000;
+/// The time for which an only voter may wait for a node that could know a later version of its directory.
+const ALONE_US_MAX: u64 = 2_000_000;
 /// The longest delay of a message, and of a write to disk, without faults.
 const FAST_US: u64 = 300;
 /// Datagrams that are lost even on a healthy network, per mille.
@@ -39,7 +46,7 @@ impl World {
         self.tally.recovery_us_max = self.serve(HEALED_TIMEOUTS_MAX, HEALED_TIMEOUTS_MAX, true)?;
         // Without loss, every request gets a reply, so clients need no retries.
         self.links.heal(50..FAST_US, 0);
-        if self.members().count() == self.plan.nodes {
+        if self.members().count() == self.plan.nodes && !self.has_moves() {
             self.plan.client_timeout_us = u64::from(u32::MAX);
         }
         let preferred = self.plan.priorities.iter().any(|priority| *priority > 0);
@@ -67,15 +74,42 @@ impl World {
             self.resume(node);
             self.restart(node)?;
         }
-        self.forget_stopped_nodes();
-        Ok(())
+        // The operator corrects the cluster files of the clients.
+        let (file, now_us) =
+            (self.file_of(self.roster().members.iter().map(position)), self.queue.now_us());
+        self.clients.iter_mut().for_each(|client| client.read_file(&file, now_us));
+        self.forget_stopped_nodes()
     }
 
-    /// Lets clients send requests only to running nodes. They draw the next node at random, and could
-    /// take very long to find the only one that runs.
-    pub(super) fn forget_stopped_nodes(&mut self) {
+    /// Lets the first client know exactly the running members, and their addresses. Its deadlines measure
+    /// the cluster alone. The other clients get more time, because they must find the leader first.
+    pub(super) fn forget_stopped_nodes(&mut self) -> Result<(), Violation> {
         let nodes = &self.nodes;
         self.plan.known.retain(|at| nodes[*at].replica().is_some());
+        let running = (0..self.plan.nodes).filter(|at| nodes[*at].is_healthy());
+        let file = self.file_of(running);
+        let step = self.clients[0].inform(&file, &self.plan, self.queue.now_us());
+        self.carry_on(0, step, None)
+    }
+
+    /// Whether the cluster has one voter, which still waits for the reply of a former member.
+    fn only_voter_waits(&self) -> bool {
+        let waits = |node: &Node| {
+            let is_alone = |it: &Replica<_>| it.votes() && it.config().members.quorum() == 1;
+            !node.takes_part() && node.replica().is_some_and(is_alone)
+        };
+        self.nodes.iter().any(waits)
+    }
+
+    fn has_moves(&self) -> bool {
+        self.plan.faults.iter().any(|(fault, _)| *fault == Fault::Move)
+    }
+
+    /// Returns the time in which a client tries all addresses at which no member runs.
+    fn search_us(&self) -> u64 {
+        let useless = self.plan.nodes - self.members().count();
+        let rounds = if self.has_moves() { 3 * self.plan.nodes } else { useless };
+        2 * rounds as u64 * WAIT_US_MAX
     }
 
     /// Lets clients continue for `timeouts` election timeouts. Fails if an operation takes more
@@ -92,7 +126,7 @@ impl World {
         self.continue_clients(until_us);
         // The number of decided entries after each election timeout.
         let (mut decided, mut longest_us) = (Vec::new(), 0);
-        let mut slowed_us = started_us;
+        let (mut slowed_us, search_us) = (started_us, self.search_us());
         loop {
             for _ in 0..16 {
                 self.next()?;
@@ -104,11 +138,18 @@ impl World {
                     return Err(self.describe("a copy slows clients down without end"));
                 }
             }
-            let waiting = self.clients.iter().filter_map(|client| client.waiting_since()).min();
+            if now_us < started_us + ALONE_US_MAX && self.only_voter_waits() {
+                slowed_us = now_us;
+            }
+            let since = |(at, client): (usize, &Client)| {
+                let extra_us = if at == 0 { 0 } else { search_us };
+                Some((client.waiting_since()?.max(slowed_us) + extra_us).min(now_us))
+            };
+            let waiting = self.clients.iter().enumerate().filter_map(since).min();
             match waiting {
                 None if now_us >= until_us && now_us > slowed_us => return Ok(longest_us),
                 None => {}
-                Some(since_us) => longest_us = longest_us.max(now_us - since_us.max(slowed_us)),
+                Some(since_us) => longest_us = longest_us.max(now_us - since_us),
             }
             if longest_us > timeouts_max * timeout_us {
                 return Err(self.late(timeouts_max, "a client still waits for a reply"));
@@ -193,8 +234,10 @@ impl World {
         let count = (room_bytes / bytes).min(limits.undecided_max).min(400) / 2;
         let turns = 2 + count * bytes / limits.window_bytes.max(bytes);
         for _ in 0..count {
-            let (id, body) = (self.ids.next(), entry.clone());
-            self.queue.after(0, Event::Request { node: leader, client: 0, id, read: false, body });
+            let (id, body, address) = (self.ids.next(), entry.clone(), self.nodes[leader].address);
+            let (format, client, is_read) = (Format::of(None), 0, false);
+            let request = Request { node: leader, address, format, client, id, is_read, body };
+            self.queue.after(0, Event::Request(request));
         }
         let goal = Index(self.oracle.decided_count() + count);
         let until_us = self.queue.now_us() + turns * 3 * FAST_US;
@@ -215,7 +258,10 @@ impl World {
     pub(super) fn describe(&self, what: &str) -> Violation {
         let state = |(at, node): (usize, &Node)| match node.replica() {
             Some(_) if node.has_lost_its_disk() => format!("\n  n{}: wiped", at + 1),
-            Some(replica) => format!("\n  n{}: {:?}", at + 1, replica.status()),
+            Some(replica) => {
+                let waits = if node.takes_part() { "" } else { "not admitted, " };
+                format!("\n  n{}: {waits}{}, {:?}", at + 1, replica.roster(), replica.status())
+            }
             None => format!("\n  n{}: down", at + 1),
         };
         let states: String = self.nodes.iter().enumerate().map(state).collect();

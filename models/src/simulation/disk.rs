@@ -1,14 +1,14 @@
-//! The parts of a simulated disk that [`node::memory::Disk`] lacks: a number, torn records and flipped
+//! The parts of a simulated disk that [`node::memory::Disk`] lacks: an identity file, torn records and flipped
 //! bits. A torn record is lost, and a node refuses to start with a corrupt one. This assumes that
 //! checksums detect both, which `node/tests/wal_crash` tests on real files.
 
-use super::disk_numbers::DiskNumbers;
+use node::internal::Stored;
 
 /// The disk of one node, except for its records and snapshots.
-#[derive(Default)]
+#[derive(Clone)]
 pub struct Disk {
-    /// The number of this disk, and those of the peers' disks.
-    pub numbers: DiskNumbers,
+    /// The content of the identity file.
+    pub identity: Stored,
     /// The number of records on the disk.
     pub records: usize,
     /// Whether the last crash left a part of another record.
@@ -17,4 +17,11 @@ pub struct Disk {
     pub damaged: bool,
     /// The flipped bit, if it is in a record and not in the snapshot.
     pub corrupt: Option<String>,
+}
+
+impl Disk {
+    /// Creates a formatted disk.
+    pub fn new(identity: Stored) -> Disk {
+        Disk { identity, records: 0, torn: false, damaged: false, corrupt: None }
+    }
 }

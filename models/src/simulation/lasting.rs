@@ -39,17 +39,15 @@ impl Ailment {
     pub fn holds_back(self, event: &Event) -> bool {
         matches!(
             (self, event),
-            (Ailment::Stuck, Event::Synced { .. })
+            (Ailment::Stuck, Event::Synced { .. } | Event::Recorded { .. })
                 | (Ailment::Stuck | Ailment::StuckSave, Event::Saved { .. })
         )
     }
 }
 
 impl World {
-    /// Ends the fault phase. Then injects faults that a majority must tolerate forever, and checks
-    /// that clients still get replies.
+    /// Injects faults that a majority must tolerate forever, and checks that clients still get replies.
     pub(super) fn tolerate_lasting_faults(&mut self) -> Result<(), Violation> {
-        self.end_faults()?;
         // A new cluster accepts requests only after all its nodes have met.
         self.wait(HEALED_TIMEOUTS_MAX, |world| {
             (!world.has_formed()).then_some("a node does not know all others")
@@ -194,7 +192,7 @@ impl World {
     }
 
     /// The positions of the voters of the latest roster that are running and have their disks.
-    fn voter_positions(&self) -> Vec<usize> {
+    pub(super) fn voter_positions(&self) -> Vec<usize> {
         let members = self.roster().members;
         let votes = |node| members.position(node).is_some_and(|at| members.votes(at));
         let nodes = self.members().map(|replica| replica.config().node);

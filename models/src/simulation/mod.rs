@@ -1,20 +1,24 @@
 //! The simulator runs whole clusters in virtual time. A seed determines a run down to the last
 //! step. Reading order: `plan.rs` draws the parameters of a run, `world.rs` runs it, `network.rs`,
-//! `disk.rs`, `client.rs` and `nemesis.rs` are its parts, `oracle.rs` checks it.
+//! `disk.rs`, `border.rs`, `client.rs` and `nemesis.rs` are its parts, `oracle.rs` checks it.
 
+mod border;
 mod client;
 mod convergence;
 mod disk;
-mod disk_numbers;
+mod exchange;
 mod lasting;
+mod majorities;
 mod nemesis;
 mod network;
 mod node;
+mod operator;
 mod oracle;
 mod partial;
 mod plan;
 mod queue;
 mod rosters;
+mod seeker;
 mod steps;
 mod tally;
 mod trace;

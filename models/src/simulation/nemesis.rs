@@ -1,12 +1,12 @@
 //! The nemesis: draws faults, injects them, ends them.
 
-use super::disk_numbers::Label;
+use super::border::{Content, Datagram};
 use super::network::Active;
 use super::oracle::Violation;
 use super::plan::Fault;
 use super::queue::Event;
 use super::world::World;
-use node::protocol::{Envelope, Input, Message, Replica};
+use node::protocol::{Input, Message, Replica};
 
 /// The maximum number of replies kept for each node.
 const COPIES_MAX: usize = 200;
@@ -58,6 +58,7 @@ impl World {
                 Ok(())
             }
             Fault::WipeQuorum => self.shrink_quorum(for_us),
+            Fault::Move => self.move_node(victim, for_us),
             Fault::Change => self.draw_members(),
             Fault::Replace => self.replace_disk(victim, for_us),
             Fault::HandOver => {
@@ -77,7 +78,11 @@ impl World {
             | Fault::LinkGraph
             | Fault::SlowSyncs
             | Fault::StuckSave
-            | Fault::SlowSaves => unreachable!("not drawn in the fault phase"),
+            | Fault::SlowSaves
+            | Fault::Majority
+            | Fault::MoveCluster
+            | Fault::FormatAgain
+            | Fault::OlderCopy => unreachable!("not drawn in the fault phase"),
             Fault::SlowDisk => {
                 self.nodes[victim].slow_disk_until_us = self.queue.now_us() + for_us;
                 Ok(())
@@ -119,30 +124,33 @@ impl World {
     }
 
     /// Keeps copies of some replies, to deliver them again after several changes of leader.
-    pub(super) fn keep_copy(&mut self, to: usize, envelope: &Envelope, label: Label) {
-        let reply = matches!(
-            envelope.message,
-            Message::Confirmed { .. }
-                | Message::Accepted { .. }
-                | Message::Promise(_)
-                | Message::Hello(_)
-                | Message::HeartbeatReply { .. }
-        );
+    pub(super) fn keep_copy(&mut self, datagram: &Datagram) {
+        let reply = match &datagram.content {
+            Content::Message(envelope) => matches!(
+                envelope.message,
+                Message::Confirmed { .. }
+                    | Message::Accepted { .. }
+                    | Message::Promise(_)
+                    | Message::Hello(_)
+                    | Message::HeartbeatReply { .. }
+            ),
+            Content::Greeting(_) => true,
+        };
         if !reply || self.converging || self.plan.network.replay == 0 || self.random.u8(0..8) > 0 {
             return;
         }
-        let old_replies = &mut self.nodes[to].old_replies;
+        let old_replies = &mut self.nodes[datagram.to.0].old_replies;
         if old_replies.len() == COPIES_MAX {
             old_replies.swap_remove(self.random.usize(0..COPIES_MAX));
         }
-        old_replies.push((envelope.clone(), label));
+        old_replies.push(datagram.clone());
     }
 
     /// Delivers old replies to a leader again, while it may be deposed.
     fn replay_replies(&mut self, leader: usize, within_us: u64) {
-        for (envelope, label) in &self.nodes[leader].old_replies {
+        for datagram in &self.nodes[leader].old_replies {
             let late_us = self.random.u64(0..within_us);
-            self.queue.after(late_us, Event::Deliver(envelope.clone(), *label));
+            self.queue.after(late_us, Event::Deliver(datagram.clone()));
             self.tally.replayed += 1;
         }
     }
@@ -212,7 +220,12 @@ impl World {
         Ok(())
     }
 
-    fn pause(&mut self, victim: usize, fault: Fault, for_us: u64) -> Result<(), Violation> {
+    pub(super) fn pause(
+        &mut self,
+        victim: usize,
+        fault: Fault,
+        for_us: u64,
+    ) -> Result<(), Violation> {
         let node = &mut self.nodes[victim];
         node.paused_until_us = self.queue.now_us() + for_us;
         node.unnoticed_pause = Some(fault);
@@ -270,7 +283,7 @@ impl World {
 
     fn wipe(&mut self, victim: usize) {
         self.nodes[victim].wiped = true;
-        self.format(victim);
+        self.format(victim, true);
     }
 
     /// The first half of [`Fault::WipeQuorum`]: crashes nodes until the leader has a bare quorum.

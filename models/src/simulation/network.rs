@@ -6,6 +6,7 @@ use fastrand::Rng;
 use std::ops::Range;
 
 /// The links between all ordered pairs of nodes, and their current faults.
+#[derive(Clone)]
 pub struct Links {
     nodes: usize,
     links: Vec<Link>,
@@ -21,6 +22,7 @@ struct Link {
 }
 
 /// A current fault of links.
+#[derive(Clone)]
 pub struct Active {
     /// The number by which the nemesis ends the fault.
     pub id: u64,

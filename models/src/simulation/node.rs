@@ -1,25 +1,32 @@
 //! A simulated node: a node in memory, and its clock.
 
+use super::border::{Border, Datagram};
 use super::disk::Disk;
-use super::disk_numbers::Label;
 use super::lasting::Ailment;
 use super::plan::Fault;
 use super::queue::Event;
+use super::seeker::File;
 use fastrand::Rng;
 use node::kv::Store;
 use node::memory;
-use node::protocol::{DiskId, Envelope, Image, Replica};
+use node::protocol::{DiskId, Image, Replica};
+use std::net::SocketAddr;
 
 /// A simulated node. Its disk survives crashes.
-#[derive(Default)]
+#[derive(Clone)]
 pub struct Node {
     pub(super) memory: memory::Node<Store>,
     pub(super) disk: Disk,
     /// Whether the node has lost its disk, without a new one that may vote.
     pub(super) wiped: bool,
-    /// The id under which rosters list the disk: [`DiskId::FOUNDER`] for the first disk of a
-    /// founder.
-    pub(super) disk_id: DiskId,
+    /// None while the node is down, and until its start is durable.
+    pub(super) border: Option<Border>,
+    pub(super) address: SocketAddr,
+    /// Its copy of the cluster file.
+    pub(super) file: File,
+    /// Whether the node is left from an earlier life of the cluster. It runs, but counts as down in all
+    /// checks.
+    pub(super) is_former: bool,
     /// Whether the node was removed and shut down forever.
     pub(super) gone: bool,
     /// Counts starts and stops, so that events from before a crash do not reach the restarted node.
@@ -30,7 +37,7 @@ pub struct Node {
     /// Events that wait for the end of a pause.
     pub(super) mailbox: Vec<Event>,
     /// Copies of replies that the node has received, for later replay.
-    pub(super) old_replies: Vec<(Envelope, Label)>,
+    pub(super) old_replies: Vec<Datagram>,
     /// The current pause, if it has not delayed an event yet.
     pub(super) unnoticed_pause: Option<Fault>,
     pub(super) slow_disk_until_us: u64,
@@ -48,9 +55,50 @@ pub struct Node {
 }
 
 impl Node {
-    /// The replica, unless the node is down.
+    /// Creates a node that has never run.
+    pub(super) fn new(disk: Disk, address: SocketAddr, file: File) -> Node {
+        Node {
+            memory: memory::Node::default(),
+            disk,
+            wiped: false,
+            border: None,
+            address,
+            file,
+            is_former: false,
+            gone: false,
+            incarnation: 0,
+            armed: [false; 2],
+            paused_until_us: 0,
+            mailbox: Vec::new(),
+            old_replies: Vec::new(),
+            unnoticed_pause: None,
+            slow_disk_until_us: 0,
+            ailment: None,
+            failing_sync_us: None,
+            clock_percent: None,
+            crash_at_write_us: None,
+            synced_at_us: 0,
+        }
+    }
+
+    /// The replica, unless the node is down or of an earlier life.
     pub(super) fn replica(&self) -> Option<&Replica<Store>> {
-        self.memory.replica.as_ref()
+        self.memory.replica.as_ref().filter(|_| !self.is_former)
+    }
+
+    /// Whether the node runs, in any life of the cluster.
+    pub(super) fn is_up(&self) -> bool {
+        self.memory.replica.is_some()
+    }
+
+    /// Whether the node runs, and admission has let its replica take part.
+    pub(super) fn takes_part(&self) -> bool {
+        self.border.as_ref().is_some_and(Border::takes_part)
+    }
+
+    /// The number of the node's disk.
+    pub(super) fn disk_id(&self) -> DiskId {
+        self.disk.identity.record.disk
     }
 
     /// Whether the node can never take part again.
@@ -58,7 +106,7 @@ impl Node {
         self.wiped || self.disk.damaged
     }
 
-    /// Whether the node is running and takes part.
+    /// Whether the node is running and has its disk.
     pub(super) fn is_healthy(&self) -> bool {
         self.replica().is_some() && !self.has_lost_its_disk()
     }

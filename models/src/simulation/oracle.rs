@@ -12,7 +12,7 @@ use std::hash::Hasher;
 pub type Violation = String;
 
 /// Everything that any replica ever decided, even if it has crashed since.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Oracle {
     /// A hash of each decided entry, with the ballot of the first replica that knew it was decided.
     /// The entry was chosen under that ballot or a lower one.

@@ -11,7 +11,7 @@ use std::ops::Range;
 pub struct Plan {
     /// The number of nodes, including those that are not founders.
     pub nodes: usize,
-    /// The positions of the nodes that clients try.
+    /// The positions of the nodes at which clients may start an operation.
     pub known: Vec<usize>,
     /// The election priority of each node.
     pub priorities: Vec<u8>,
@@ -39,9 +39,9 @@ pub struct Plan {
     pub reads: u64,
     /// A client's pause between operations.
     pub think_us: Range<u64>,
-    /// The time after which a client without a reply tries another node.
+    /// The time after which a client without a reply first tries another node.
     pub client_timeout_us: u64,
-    /// The number of attempts after which a client gives up. The outcome is then indeterminate.
+    /// The number of such timeouts after which a client gives up. The outcome is then indeterminate.
     pub attempts_max: u32,
     /// The faults that the nemesis injects, each with its weight.
     pub faults: Vec<(Fault, u32)>,
@@ -122,6 +122,8 @@ pub enum Fault {
     Replace,
     /// Requests that the leader hands over to a certain node, or drains it.
     HandOver,
+    /// Moves a node to another address, with its disk. Only some cluster files are corrected.
+    Move,
     /// In the convergence phase: one disk finishes no write.
     StuckDisk,
     /// In the convergence phase: some links are cut, in one or both directions.
@@ -132,10 +134,18 @@ pub enum Fault {
     StuckSave,
     /// In the convergence phase: one node takes long for each snapshot, while clients write fast.
     SlowSaves,
+    /// In the convergence phase: all nodes but a majority stay down.
+    Majority,
+    /// At the end: all members are exchanged while the clients keep running.
+    MoveCluster,
+    /// At the end: the founders are formatted again while other nodes and clients keep running.
+    FormatAgain,
+    /// At the end: a node starts from an older copy of its data directory.
+    OlderCopy,
 }
 
 impl Fault {
-    pub const ALL: [Fault; 30] = [
+    pub const ALL: [Fault; 35] = [
         Fault::Crash,
         Fault::CrashLeader,
         Fault::CrashAtWrite,
@@ -161,11 +171,16 @@ impl Fault {
         Fault::Change,
         Fault::Replace,
         Fault::HandOver,
+        Fault::Move,
         Fault::StuckDisk,
         Fault::LinkGraph,
         Fault::SlowSyncs,
         Fault::StuckSave,
         Fault::SlowSaves,
+        Fault::Majority,
+        Fault::MoveCluster,
+        Fault::FormatAgain,
+        Fault::OlderCopy,
     ];
 
     /// The name in the printed table.
@@ -201,6 +216,11 @@ impl Fault {
             Fault::SlowSyncs => "lasting: slow disks",
             Fault::StuckSave => "lasting: snapshot never ends",
             Fault::SlowSaves => "lasting: slow snapshots",
+            Fault::Move => "another address",
+            Fault::Majority => "lasting: only a majority",
+            Fault::MoveCluster => "last: all members exchanged",
+            Fault::FormatAgain => "last: formatted again",
+            Fault::OlderCopy => "last: older copy of a directory",
         }
     }
 }
@@ -245,17 +265,8 @@ impl Plan {
         for fault in Fault::ALL {
             let rare =
                 matches!(fault, Fault::Wipe | Fault::WipeQuorum | Fault::FlipBit | Fault::CrashAll);
-            let special = [
-                Fault::StuckDisk,
-                Fault::LinkGraph,
-                Fault::SlowSyncs,
-                Fault::StuckSave,
-                Fault::SlowSaves,
-                Fault::Change,
-                Fault::Replace,
-                Fault::HandOver,
-            ];
-            if !special.contains(&fault) && random.bool() {
+            // The faults from `Change` on are drawn below, or come after the fault phase.
+            if fault < Fault::Change && random.bool() {
                 let often = matches!(fault, Fault::Depose | Fault::InvertPartition);
                 let weight = if often { 4..12 } else { 1..8 };
                 faults.push((fault, if rare { 1 } else { random.u32(weight) }));
@@ -301,6 +312,9 @@ impl Plan {
         plan.limits.message_bytes = plan.limits.message_bytes.max(state_bytes / PIECES_MAX);
         if random.u8(0..4) == 0 {
             plan.faults.push((Fault::HandOver, random.u32(1..12)));
+        }
+        if random.u8(0..3) == 0 {
+            plan.faults.push((Fault::Move, random.u32(1..8)));
         }
         plan.limits.election_ticks = *choose(&mut random, &[2, 3, 4, 4, 4, 4, 5, 8]);
         plan

@@ -1,23 +1,24 @@
 //! The event queue, which determines virtual time.
 
-use super::disk_numbers::Label;
-use node::kv::Reply;
-use node::protocol::{Envelope, Image, Index, Outcome, Timer};
+use super::border::Datagram;
+use super::exchange::{Request, Response};
+use node::protocol::{Image, Index, Timer};
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 /// An event in virtual time.
 #[allow(missing_docs, reason = "the names describe the fields")]
+#[derive(Clone)]
 pub enum Event {
-    Deliver(Envelope, Label),
+    Deliver(Datagram),
     Timeout { node: usize, incarnation: u64, timer: Timer },
     Synced { node: usize, incarnation: u64 },
     Saved { node: usize, incarnation: u64, index: Index, image: Image },
-    Request { node: usize, client: usize, id: u64, read: bool, body: Vec<u8> },
-    Reply { client: usize, id: u64, outcome: Outcome<Reply> },
+    Recorded { node: usize, incarnation: u64 },
+    Request(Request),
+    Response(Response),
     NextOperation(usize),
-    Retry { client: usize, hint: Option<usize> },
-    ClientTimeout { client: usize, id: u64, attempt: u32 },
+    ClientTimeout { client: usize, attempt: u64 },
     NextFault,
     CrashAtWrite { node: usize, incarnation: u64, down_us: u64 },
     EndFault(u64),
@@ -30,6 +31,7 @@ pub enum Event {
 }
 
 /// Events in order of time; at equal times, in order of scheduling.
+#[derive(Clone)]
 pub struct Queue<E> {
     /// The time of each event (64 bits), the count of `scheduled` (32) and the slot in `events` (32).
     /// Unlike a tuple, one number is compared without branches.

@@ -1,14 +1,14 @@
 //! Changes of members: the nemesis draws new members, replaces disks, and shuts down those that are no
 //! longer members.
 
+use super::border::node_at;
 use super::node::Node;
+use super::operator::address;
 use super::oracle::Violation;
 use super::plan::Fault;
 use super::queue::Event;
 use super::world::World;
-use node::protocol::{
-    Config, DiskId, Index, Input, Log, Member, Members, Refusal, Replica, Roster,
-};
+use node::protocol::{Index, Input, Log, Member, Members, Refusal, Roster};
 
 /// The number of times that a change is requested before it is given up.
 const ATTEMPTS_MAX: u32 = 12;
@@ -16,9 +16,20 @@ const ATTEMPTS_MAX: u32 = 12;
 impl World {
     /// The latest roster that a running node has entered.
     pub(super) fn roster(&self) -> Roster {
-        let rosters = self.nodes.iter().filter_map(Node::replica).map(Replica::roster);
-        let founders = Roster { number: 0, members: self.plan.limits.members.clone() };
-        rosters.max_by_key(|roster| roster.number).unwrap_or(founders)
+        let replicas = self.nodes.iter().filter_map(Node::replica);
+        let latest = replicas.max_by_key(|replica| replica.roster_number());
+        match latest.filter(|replica| replica.roster_number() > 0) {
+            Some(replica) => replica.roster(),
+            None => Roster { number: 0, members: self.founders.clone() },
+        }
+    }
+
+    /// Takes the current disks of the founders for those of the first roster.
+    pub(super) fn record_founders(&mut self) {
+        self.founders = self.plan.limits.members.clone();
+        for at in 0..self.founders.count() {
+            self.founders.identify(node_at(at), self.nodes[at].disk_id());
+        }
     }
 
     /// Draws the voters of the next roster, from one to seven.
@@ -41,13 +52,22 @@ impl World {
     ) -> Result<(), Violation> {
         let leader = self.leader().filter(|_| attempts < ATTEMPTS_MAX);
         let Some(at) = leader else { return Ok(()) };
-        let member = |at: usize, votes: bool| {
-            let (Config { node, .. }, disk) = (self.plan.config(at), self.nodes[at].disk_id);
-            Member { node, disk, votes, address: None }
-        };
         let replica = self.nodes[at].replica().expect("it leads");
         let Roster { number, members } = replica.roster();
-        let wanted: Vec<Member> = voters.iter().map(|at| member(*at, true)).collect();
+        let member = |at: &usize| {
+            let (node, disk, own) =
+                (node_at(*at), self.nodes[*at].disk_id(), self.nodes[*at].address);
+            // As with `kv member`: a member keeps its listed address, and a founder that has not moved has none.
+            let is_known = *at < self.founders.count() && own == address(*at, 0);
+            let listed = members.position_of_disk(node, disk).map(|at| members.list()[at].address);
+            Member {
+                node,
+                disk,
+                votes: true,
+                address: listed.unwrap_or((!is_known).then_some(own)),
+            }
+        };
+        let wanted: Vec<Member> = voters.iter().map(member).collect();
         let next = |members| Roster {
             number: number + 1,
             members: Members::of(members).expect("sorted, with a voter"),
@@ -83,7 +103,7 @@ impl World {
     /// done, as for an operator: nodes that are no longer members may be shut down at once. The new
     /// leader may crash at that moment, too. Fails if the new voters still need the removed nodes.
     pub(super) fn notice_leader(&mut self, at: usize) -> Result<(), Violation> {
-        let replica = self.nodes[at].replica().expect("it has just taken a step");
+        let Some(replica) = self.nodes[at].replica() else { return Ok(()) };
         let number = replica.roster_number();
         if number <= self.led || replica.status().leads.is_none() {
             return Ok(());
@@ -101,16 +121,13 @@ impl World {
         self.tally.effective(Fault::Change);
         self.plan.known = replica.roster().members.iter().map(|id| usize::from(id.0) - 1).collect();
         let (all, crashes) = (self.random.bool(), self.random.u8(0..4) == 0);
-        // Founders that have not met all others would wait forever for one that is shut down. Real members
-        // pass introductions on.
-        let has_formed = self.has_formed();
         for node in (0..self.plan.nodes).filter(|at| !self.plan.known.contains(at)) {
-            if (all || self.random.bool()) && has_formed {
+            if all || self.random.bool() {
                 self.queue.after(0, Event::ShutDown(node));
             }
         }
         if self.converging {
-            self.forget_stopped_nodes();
+            self.forget_stopped_nodes()?;
         }
         if crashes && !self.converging {
             self.tally.injected(Fault::CrashAtWrite);
@@ -120,9 +137,9 @@ impl World {
         Ok(())
     }
 
-    /// Shuts down a removed node forever.
+    /// Shuts down a node forever.
     pub(super) fn shut_down(&mut self, at: usize) -> Result<(), Violation> {
-        self.note(|| format!("nemesis: shuts down n{}, which was removed", at + 1));
+        self.note(|| format!("nemesis: shuts down n{} forever", at + 1));
         self.nodes[at].gone = true;
         match self.nodes[at].replica().is_some() {
             true => self.crash(at),
@@ -151,7 +168,7 @@ impl World {
         let members = self.roster().members;
         let has_disk = |(position, member): &(usize, &Member)| {
             let at = usize::from(member.node.0) - 1;
-            members.votes(*position) && at != victim && self.nodes[at].disk_id == member.disk
+            members.votes(*position) && at != victim && self.nodes[at].disk_id() == member.disk
         };
         let left = members.list().iter().enumerate().filter(has_disk);
         let left = left.map(|(position, _)| position).collect();
@@ -164,8 +181,7 @@ impl World {
             return Ok(());
         }
         self.crash(victim)?;
-        self.format(victim);
-        self.nodes[victim].disk_id = DiskId(self.ids.next() as u32);
+        self.format(victim, false);
         self.tally.effective(Fault::Replace);
         self.queue.after(for_us, Event::Restart(victim));
         Ok(())

@@ -1,37 +1,42 @@
-//! The steps of nodes and clients in the world, and their effects on it.
+//! The steps, starts and stops of nodes, and their effects on the world.
 
-use super::client::{Recorded, Step};
+use super::border::node_at;
 use super::disk::Disk;
-use super::disk_numbers::DiskNumbers;
 use super::lasting::Ailment;
-use super::network::Links;
+use super::node::Node;
 use super::oracle::Violation;
 use super::plan::Fault;
 use super::queue::Event;
+use super::seeker::File;
 use super::world::World;
-use node::kv::{Reply, Store};
+use node::identity::{self, DiskId, Identity};
+use node::internal::Stored;
+use node::kv::Store;
 use node::memory;
-use node::protocol::{Answer, Config, Envelope, Input, Outcome, Record, Save, Timer, Write};
+use node::protocol::{Input, Record, Save, Timer, Write};
+use std::net::SocketAddr;
 
 impl World {
     /// Passes an input to a replica, and carries out the output.
     pub(super) fn step(&mut self, at: usize, input: Input<'_>) -> Result<(), Violation> {
         let node = &mut self.nodes[at];
-        if node.replica().is_none() {
+        if !node.is_up() {
             return Ok(());
         }
         self.trace.input(self.queue.now_us(), at, &input);
         let stepped = node.memory.step(input, &mut self.output);
         let (before, after) = stepped.map_err(|broken| format!("n{}: {broken}", at + 1))?;
-        let replica = node.replica().expect("it has just taken a step");
-        self.oracle.check_step(replica, &before, &after, self.output.elected)?;
+        if let Some(replica) = node.replica() {
+            self.oracle.check_step(replica, &before, &after, self.output.elected)?;
+        }
+        self.notice_members(at);
         self.notice_leader(at)?;
         self.carry_out(at);
         Ok(())
     }
 
     /// Carries out the output of a step as a driver does, after the oracle has checked it.
-    fn carry_out(&mut self, at: usize) {
+    pub(super) fn carry_out(&mut self, at: usize) {
         let mut output = std::mem::take(&mut self.output);
         self.tally.elections += u64::from(output.elected.take().is_some());
         self.tally.suspicions += output.suspicions.drain(..).count() as u64;
@@ -40,7 +45,7 @@ impl World {
         }
         output.saves.drain(..).for_each(|save| self.save(at, save));
         output.timers.drain(..).for_each(|timer| self.arm(at, timer));
-        output.answers.drain(..).for_each(|answer| self.answer(answer));
+        output.answers.drain(..).for_each(|answer| self.answer(at, answer));
         output.messages.drain(..).for_each(|envelope| self.send(at, envelope));
         self.output = output;
     }
@@ -92,7 +97,7 @@ impl World {
         let write = node.memory.disk.sync().map_err(|broken| format!("n{}: {broken}", at + 1))?;
         let write = write.expect("a sync follows a write");
         node.disk.records += write.records.len();
-        self.step(at, Input::Synced(write.unsynced.synced()))
+        self.synced(at, write.unsynced.synced())
     }
 
     fn arm(&mut self, at: usize, timer: Timer) {
@@ -110,44 +115,34 @@ impl World {
         self.queue.after(period_us + jitter_us, Event::Timeout { node: at, incarnation, timer });
     }
 
-    fn send(&mut self, at: usize, envelope: Envelope) {
-        let (to, now_us) = (usize::from(envelope.to.0) - 1, self.queue.now_us());
-        let (random, tally, queue) = (&mut self.random, &mut self.tally, &mut self.queue);
-        let message = (envelope, self.nodes[at].disk.numbers.label(to));
-        self.links.send((at, to), message, now_us, random, tally, |delay, (envelope, label)| {
-            queue.after(delay, Event::Deliver(envelope, label));
-        });
-    }
-
-    fn answer(&mut self, answer: Answer<node::kv::Reply>) {
-        // Replies to clients can be lost, too.
-        if self.loses_client_datagram() {
-            return;
-        }
-        let delay_us = self.random.u64(self.plan.network.delay_us.clone());
-        let (client, id, outcome) = (answer.client as usize, answer.number, answer.outcome);
-        self.queue.after(delay_us, Event::Reply { client, id, outcome });
-    }
-
     // --- Starting and stopping -----------------------------------------------------------------
 
-    /// Gives a node a newly formatted disk.
-    pub(super) fn format(&mut self, at: usize) {
-        let number = self.ids.next();
-        let founders = self.plan.limits.members.count();
-        let numbers = DiskNumbers::new(number, at, self.plan.nodes, founders);
+    /// Creates the node at a position, with a newly formatted disk.
+    pub(super) fn new_node(&mut self, at: usize, address: SocketAddr, file: &File) -> Node {
+        Node::new(self.new_disk(at, at < self.founders.count()), address, file.clone())
+    }
+
+    /// Gives a node a newly formatted disk. `is_founder`: whether it is formatted for a new cluster.
+    pub(super) fn format(&mut self, at: usize, is_founder: bool) {
         self.nodes[at].memory.disk = memory::Disk::default();
-        self.nodes[at].disk = Disk { numbers, ..Disk::default() };
+        self.nodes[at].disk = self.new_disk(at, is_founder);
+    }
+
+    fn new_disk(&mut self, at: usize, is_founder: bool) -> Disk {
+        let record = if is_founder { identity::Record::founder } else { identity::Record::joining };
+        let identity = Identity::new("simulated", node_at(at), "");
+        Disk::new(Stored::new(record(identity, DiskId(self.ids.next() as u32))))
     }
 
     /// Starts a node from its disk, unless it is running. The node must reject a damaged disk, and
     /// accept any other.
     pub(super) fn restart(&mut self, at: usize) -> Result<(), Violation> {
         let node = &mut self.nodes[at];
-        if node.replica().is_some() || node.gone {
+        if node.is_up() || node.gone {
             return Ok(());
         }
-        let config = Config { disk: node.disk_id, ..self.plan.config(at) };
+        let mut config = self.plan.config(at);
+        node.disk.identity.configure(&mut config);
         let initial = Store::with_limits(self.plan.sessions);
         let output = &mut self.output;
         let started = if let Some(corrupt) = &node.disk.corrupt {
@@ -180,7 +175,9 @@ impl World {
         let replica = node.memory.replica.as_ref().expect("it has just started");
         let now_us = self.queue.now_us();
         self.trace.note(now_us, || format!("n{} restarts: {:?}", at + 1, replica.status()));
-        self.oracle.check_start(replica)?;
+        if !node.is_former {
+            self.oracle.check_start(replica)?;
+        }
         self.carry_out(at);
         Ok(())
     }
@@ -197,9 +194,14 @@ impl World {
     }
 
     /// Stops a node. Only the first `kept` unsynced records survive.
-    fn stop_replica(&mut self, at: usize, kept: usize) -> Result<(), Violation> {
+    pub(super) fn stop_replica(&mut self, at: usize, kept: usize) -> Result<(), Violation> {
         self.sweep()?;
         let node = &mut self.nodes[at];
+        if let Some(written) = node.border.take().and_then(|border| border.writing)
+            && self.random.bool()
+        {
+            node.disk.identity = written;
+        }
         node.memory.crash(kept).map_err(|broken| format!("n{}: {broken}", at + 1))?;
         node.disk.records += kept;
         node.incarnation += 1;
@@ -232,79 +234,5 @@ impl World {
         if node.paused_until_us <= self.queue.now_us() {
             node.mailbox.drain(..).for_each(|event| self.queue.after(0, event));
         }
-    }
-}
-
-impl World {
-    pub(super) fn deliver_reply(
-        &mut self,
-        client: usize,
-        id: u64,
-        outcome: Outcome<Reply>,
-    ) -> Result<(), Violation> {
-        let hint = match &outcome {
-            Outcome::Redirect(Some(node)) => Some(usize::from(node.0) - 1),
-            Outcome::Redirect(None) | Outcome::Busy | Outcome::Reply(_) => None,
-        };
-        self.note(|| match &outcome {
-            Outcome::Reply(reply) => format!("c{client} <- #{id} {reply}"),
-            Outcome::Redirect(Some(node)) => format!("c{client} <- #{id} redirect to {node}"),
-            Outcome::Redirect(None) => format!("c{client} <- #{id} redirect"),
-            Outcome::Busy => format!("c{client} <- #{id} busy"),
-        });
-        let expired = matches!(outcome, Outcome::Reply(Reply::Expired));
-        self.tally.expired += u64::from(expired);
-        let now = self.queue.now_us();
-        let (step, recorded) =
-            self.clients[client].handle_reply((id, outcome), now, &mut self.ids)?;
-        if matches!(step, Step::Retry) {
-            let pause = self.random.u64(100..5_000);
-            self.queue.after(pause, Event::Retry { client, hint });
-        }
-        self.carry_on(client, step, recorded)
-    }
-
-    /// Carries out the next step of a client, and adds its operation to the history.
-    pub(super) fn carry_on(
-        &mut self,
-        client: usize,
-        step: Step,
-        recorded: Option<Recorded>,
-    ) -> Result<(), Violation> {
-        if let Some((_, operation)) = &recorded {
-            self.tally.indeterminate += u64::from(operation.completed.is_none());
-        }
-        self.oracle.history.extend(recorded);
-        match step {
-            Step::Send { target, id, attempt, read, body } => {
-                let timeout_us = self.plan.client_timeout_us;
-                self.queue.after(timeout_us, Event::ClientTimeout { client, id, attempt });
-                let late_us = Links::replay_delay_us(&self.plan.network, &mut self.random);
-                if let Some(late_us) = late_us.filter(|_| !self.converging) {
-                    let body = body.clone();
-                    self.queue
-                        .after(late_us, Event::Request { node: target, client, id, read, body });
-                }
-                if !self.loses_client_datagram() {
-                    let delay = self.random.u64(self.plan.network.delay_us.clone());
-                    self.queue
-                        .after(delay, Event::Request { node: target, client, id, read, body });
-                }
-            }
-            Step::Rest => self.rest(client),
-            Step::Retry | Step::Idle => {}
-        }
-        Ok(())
-    }
-
-    /// Schedules the next operation of a client.
-    pub(super) fn rest(&mut self, client: usize) {
-        let think = self.random.u64(self.plan.think_us.clone());
-        self.queue.after(think, Event::NextOperation(client));
-    }
-
-    /// Draws whether a datagram between a client and a node is lost.
-    pub(super) fn loses_client_datagram(&mut self) -> bool {
-        self.random.u64(0..1000) < self.plan.network.loss && !self.converging
     }
 }

@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 use std::hash::{Hash, Hasher};
 
 /// The last steps of a run, and a hash of all of them.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Trace {
     hasher: WordHasher,
     lines: VecDeque<String>,

@@ -1,18 +1,23 @@
 //! One simulated cluster with its clients and its nemesis, in virtual time.
 
-use super::client::{Client, Counter, Step};
+use super::border::node_at;
+use super::client::{Client, Counter};
 use super::network::{Active, Links};
 use super::node::Node;
+use super::operator::address;
 use super::oracle::{Oracle, Violation};
 use super::plan::{Fault, Plan};
 use super::queue::{Event, Queue};
+use super::seeker::{File, Seeker};
 use super::tally::Tally;
 use super::trace::Trace;
 use fastrand::Rng;
 use node::kv::Store;
-use node::protocol::{Ballot, Body, Config, DiskId, Input, NodeId, Output, Replica, Request};
+use node::protocol::{Ballot, Config, DiskId, Input, Member, Members, Output, Replica, Timer};
+use std::time::Instant;
 
 /// The state of a run.
+#[derive(Clone)]
 pub struct World {
     pub(super) plan: Plan,
     pub(super) random: Rng,
@@ -25,6 +30,10 @@ pub struct World {
     pub(super) tally: Tally,
     pub(super) trace: Trace,
     pub(super) output: Output<Store>,
+    /// The instant that stands for time zero. Only differences to it are used.
+    pub(super) epoch: Instant,
+    /// The members of the first roster, with their disks.
+    pub(super) founders: Members,
     /// The latest roster in which a node has led.
     pub(super) led: u32,
     /// Whether the fault phase is over.
@@ -45,15 +54,15 @@ impl World {
     pub fn new(mut plan: Plan, mut random: Rng, traced_until_us: u64) -> World {
         let founders = plan.limits.members.count();
         plan.known = (0..founders).collect();
-        let disk_id = |at| if at < founders { DiskId::FOUNDER } else { DiskId(at as u32 + 1) };
-        let node = |at| Node { disk_id: disk_id(at), ..Node::default() };
-        let nodes = (0..plan.nodes).map(node).collect();
+        let (file, epoch): (File, _) =
+            ((0..founders).map(|at| (node_at(at), address(at, 0))).collect(), Instant::now());
         let links = Links::new(plan.nodes, plan.network.clone());
         let mut ids = Counter::default();
-        let clients = (0..plan.clients).map(|_| Client::new(ids.next(), random.bool())).collect();
-        World {
+        let client = |_| Client::new(ids.next(), random.bool(), Seeker::new(&file, epoch, 0));
+        let clients = (0..plan.clients).map(client).collect();
+        let mut world = World {
             queue: Queue::new(),
-            nodes,
+            nodes: Vec::new(),
             links,
             clients,
             ids,
@@ -61,12 +70,18 @@ impl World {
             tally: Tally::default(),
             trace: Trace::new(traced_until_us),
             output: Output::default(),
+            epoch,
+            founders: plan.limits.members.clone(),
             led: 0,
             converging: false,
             never_formed: false,
             plan,
             random,
-        }
+        };
+        let nodes = (0..world.plan.nodes).map(|at| world.new_node(at, address(at, 0), &file));
+        world.nodes = nodes.collect();
+        world.record_founders();
+        world
     }
 
     /// Runs the fault phase, in which no invariant may break, then the convergence phase, in which
@@ -77,21 +92,29 @@ impl World {
         self.queue.after(first, Event::NextFault);
         self.run_until(self.plan.fault_phase_us)?;
         if !self.never_formed {
+            self.end_faults()?;
+            self.try_each_majority()?;
             self.tolerate_lasting_faults()?;
             self.converge()?;
+            self.finale()?;
         }
+        self.check_history()?;
+        Ok(self.tally())
+    }
+
+    /// Ends the operations in progress, and checks and forgets all operations so far.
+    pub(super) fn check_history(&mut self) -> Result<(), Violation> {
         for client in &mut self.clients {
             self.oracle.history.extend(client.retire(&mut self.ids));
         }
-        let mut tally = self.tally();
-        tally.histories_undecided = u64::from(self.oracle.check_history()?);
-        Ok(tally)
+        self.tally.operations += self.oracle.history.len() as u64;
+        self.tally.histories_undecided += u64::from(self.oracle.check_history()?);
+        Ok(())
     }
 
     /// Starts all nodes and clients.
     pub fn start(&mut self) -> Result<(), Violation> {
         for node in 0..self.plan.nodes {
-            self.format(node);
             let late_us = if node == 0 { self.plan.late_us } else { 0 };
             self.queue.after(late_us, Event::Restart(node));
         }
@@ -144,7 +167,7 @@ impl World {
     /// The counts so far.
     pub fn tally(&self) -> Tally {
         let (virtual_us, decided) = (self.queue.now_us(), self.oracle.decided_count());
-        let operations = self.oracle.history.len() as u64;
+        let operations = self.tally.operations + self.oracle.history.len() as u64;
         Tally { seeds: 1, virtual_us, decided, operations, ..self.tally.clone() }
     }
 
@@ -163,11 +186,13 @@ impl World {
         self.members().filter(|replica| replica.votes())
     }
 
-    /// Whether every founder takes part, because all founders have recorded each other's disks. Lost
-    /// disks do not count.
+    /// Whether some founder knows that all have recorded each other's disks, and half of them have recorded
+    /// that. Then no founder is needed any more.
     pub(super) fn has_formed(&self) -> bool {
-        let mut nodes = self.nodes.iter().filter(|node| !node.has_lost_its_disk());
-        nodes.all(|node| node.disk_id != DiskId::FOUNDER || node.disk.numbers.takes_part())
+        let founders = &self.nodes[..self.founders.count()];
+        let knows = |node: &&Node| node.disk.identity.record.is_admitted;
+        founders.iter().filter(knows).count() >= self.founders.quorum()
+            || self.oracle.decided_count() > 0
     }
 
     /// The position of the node that leads under the highest ballot.
@@ -198,24 +223,18 @@ impl World {
 
     fn happen(&mut self, event: Event) -> Result<(), Violation> {
         match event {
-            Event::Deliver(envelope, label) => {
-                let position = |node: NodeId| usize::from(node.0) - 1;
-                let (from, to) = (position(envelope.from), position(envelope.to));
-                self.keep_copy(to, &envelope, label);
-                let node = &mut self.nodes[to];
-                // A disk that is not a founder's is checked by the roster.
-                let by_roster = [envelope.disk, node.disk_id] != [DiskId::FOUNDER; 2];
-                let admitted = by_roster || node.disk.numbers.admits(from, label);
-                match node.replica().is_some() && admitted {
-                    true => self.step(to, Input::Message(envelope)),
-                    false => Ok(()),
-                }
-            }
+            Event::Deliver(datagram) => self.deliver(datagram),
             Event::Timeout { node, incarnation, timer }
                 if incarnation == self.nodes[node].incarnation =>
             {
                 self.nodes[node].armed[timer as usize] = false;
-                self.step(node, Input::Timeout(timer))
+                self.step(node, Input::Timeout(timer))?;
+                if timer == Timer::Heartbeat { self.tick(node) } else { Ok(()) }
+            }
+            Event::Recorded { node, incarnation }
+                if incarnation == self.nodes[node].incarnation =>
+            {
+                self.recorded(node)
             }
             Event::Synced { node, incarnation } if incarnation == self.nodes[node].incarnation => {
                 if let Some(down_us) = self.nodes[node].failing_sync_us {
@@ -229,37 +248,23 @@ impl World {
                 self.nodes[node].memory.disk.store(index, image.clone());
                 self.step(node, Input::SnapshotSaved { index, image })
             }
-            Event::Timeout { .. } | Event::Synced { .. } | Event::Saved { .. } => Ok(()),
-            Event::Request { node, client, id, read, body } => {
-                let request = match read {
-                    true => Body::Read(&body),
-                    false => Body::Write(&body),
-                };
-                // In the fault phase, some requests announce another one that never follows.
-                let more = !self.converging && self.random.u8(0..8) == 0;
-                let client = client as u64;
-                let request = Request { client, number: id, body: request, more };
-                self.step(node, Input::Request(request))
-            }
-            Event::Reply { client, id, outcome } => self.deliver_reply(client, id, outcome),
+            Event::Timeout { .. }
+            | Event::Recorded { .. }
+            | Event::Synced { .. }
+            | Event::Saved { .. } => Ok(()),
+            Event::Request(request) => self.requested(request),
+            Event::Response(response) => self.responded(response),
             Event::NextOperation(client) => {
                 let now = self.queue.now_us();
                 let step =
                     self.clients[client].start(&self.plan, now, &mut self.ids, &mut self.random);
                 self.carry_on(client, step, None)
             }
-            Event::Retry { client, hint } => {
-                let step = self.clients[client].send(&self.plan, hint, &mut self.random);
-                self.carry_on(client, step, None)
-            }
-            Event::ClientTimeout { client, id, attempt } => {
-                let (step, recorded) = self.clients[client].handle_timeout(
-                    &self.plan,
-                    (id, attempt),
-                    &mut self.ids,
-                    &mut self.random,
-                );
-                self.tally.retries += u64::from(matches!(step, Step::Send { .. }));
+            Event::ClientTimeout { client, attempt } => {
+                let now_us = self.queue.now_us();
+                let (step, recorded) =
+                    self.clients[client].handle_timeout(&self.plan, attempt, now_us, &mut self.ids);
+                self.tally.retries += u64::from(step.sends());
                 self.carry_on(client, step, recorded)
             }
             Event::NextFault
@@ -300,11 +305,12 @@ impl World {
     /// Holds back an event for a paused node or of a stuck disk. Returns all other events.
     fn wait_while_paused(&mut self, event: Event) -> Option<Event> {
         let node = match &event {
-            Event::Deliver(envelope, _) => usize::from(envelope.to.0) - 1,
+            Event::Deliver(datagram) => datagram.to.0,
+            Event::Request(request) => request.node,
             Event::Timeout { node, .. }
             | Event::Synced { node, .. }
             | Event::Saved { node, .. }
-            | Event::Request { node, .. } => *node,
+            | Event::Recorded { node, .. } => *node,
             _ => return Some(event),
         };
         let paused = &mut self.nodes[node];
@@ -313,7 +319,7 @@ impl World {
             return None;
         }
         let resumes_us = paused.paused_until_us;
-        if resumes_us <= self.queue.now_us() || paused.replica().is_none() {
+        if resumes_us <= self.queue.now_us() || !paused.is_up() {
             return Some(event);
         }
         if let Some(fault) = paused.unnoticed_pause.take() {
@@ -325,9 +331,13 @@ impl World {
 
     /// Checks all nodes together.
     pub(super) fn sweep(&self) -> Result<(), Violation> {
-        let replicas: Vec<_> = self.nodes.iter().filter_map(Node::replica).collect();
-        let disks = self.nodes.iter().map(|node| (node.disk_id, &node.memory.disk.durable));
-        let disks: Vec<_> = disks.collect();
+        let mut replicas: Vec<_> = self.nodes.iter().filter_map(Node::replica).collect();
+        // The oracle takes the members of a roster from the first replica, which should know all their disks.
+        let is_unknown = |member: &Member| member.disk == DiskId::FOUNDER;
+        replicas.sort_by_key(|replica| replica.config().members.list().iter().any(is_unknown));
+        let current = self.nodes.iter().filter(|node| !node.is_former);
+        let disks: Vec<_> =
+            current.map(|node| (node.disk_id(), &node.memory.disk.durable)).collect();
         self.oracle.sweep(&replicas, &disks)
     }
 

@@ -1,7 +1,7 @@
 //! The whole content of the identity file, and its text.
 
 use super::{DiskId, FILE, FORMAT, Identity, Known, Record, Refused, Version};
-use crate::protocol::NodeId;
+use crate::protocol::{Config, NodeId};
 use crate::storage::{self, Storage};
 use crate::wal::Position;
 use crate::wire::{ClusterId, first_word};
@@ -29,6 +29,16 @@ impl Stored {
     /// Returns the content for a new directory.
     pub fn new(record: Record) -> Stored {
         Stored { record, cluster_id: None, earlier: Vec::new() }
+    }
+
+    /// Sets the disk of a replica of this directory, and those of the founders as far as they are recorded.
+    pub fn configure(&self, config: &mut Config) {
+        let Record { disk, peers, is_founder, .. } = &self.record;
+        config.disk = *disk;
+        if *is_founder {
+            config.members.identify(config.node, *disk);
+        }
+        peers.iter().for_each(|(node, known)| config.members.identify(*node, known.disk));
     }
 
     /// Makes the next version the current one.

@@ -227,6 +227,14 @@ impl Clients {
     }
 }
 
+/// Returns a redirect to `leader`, with the addresses `joined` if there are any.
+pub fn redirect(leader: Option<NodeId>, joined: &[(NodeId, SocketAddr)]) -> ResponseBody {
+    match joined {
+        [] => ResponseBody::Redirect(leader),
+        nodes => ResponseBody::Joined { leader, nodes: nodes.to_vec() },
+    }
+}
+
 /// Returns the addresses `joined` as a response, if the format of a request shows that its client lacks them.
 /// `digest`: their digest.
 pub fn announcement(
@@ -235,8 +243,7 @@ pub fn announcement(
     digest: u32,
 ) -> Option<ResponseBody> {
     let lacks = matches!(asked, Format::Four { members, .. } if members != digest);
-    (lacks && !joined.is_empty())
-        .then(|| ResponseBody::Joined { leader: None, nodes: joined.to_vec() })
+    (lacks && !joined.is_empty()).then(|| redirect(None, joined))
 }
 
 fn reassembly_of_one() -> Reassembly {
@@ -298,10 +305,8 @@ impl Responder<'_> {
             // Another client has taken the session. This reply makes the client open a new one.
             response.body = ResponseBody::Reply(Reply::Expired);
         }
-        if let ResponseBody::Redirect(leader) = response.body
-            && !replies.joined.is_empty()
-        {
-            response.body = ResponseBody::Joined { leader, nodes: replies.joined.clone() };
+        if let ResponseBody::Redirect(leader) = response.body {
+            response.body = redirect(leader, &replies.joined);
         }
         if packer.is_empty() {
             replies.waiting.push(*place);

@@ -10,7 +10,7 @@ use super::timers::Timers;
 use super::{format, recorder, saver};
 use crate::cli::{Member, Run};
 use crate::config::{Cluster, Secret, is_unresolved};
-use crate::identity::{self, DataDir, Identity, Record};
+use crate::identity::{self, DataDir, Identity};
 use crate::kv::Store;
 use crate::placement::Table;
 use crate::protocol::{Config, Durable, Index, Output, Replica, Unsynced};
@@ -169,12 +169,7 @@ fn start(
     images: &Images<Disk>,
     wal: &mut Wal,
 ) -> Result<Started, Failure> {
-    let Record { disk, peers, is_founder, .. } = dir.record();
-    config.disk = *disk;
-    if *is_founder {
-        config.members.identify(config.node, *disk);
-    }
-    peers.iter().for_each(|(node, known)| config.members.identify(*node, known.disk));
+    dir.stored().configure(&mut config);
     let (group, mut output) = (config.group, Output::default());
     let replica = match durable {
         // A new node has sent nothing before its first write was durable.

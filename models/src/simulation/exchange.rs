@@ -1,0 +1,148 @@
+//! The datagrams between clients and nodes: requests, responses, and the timeouts of their attempts.
+
+use super::border::node_at;
+use super::client::{Recorded, Step};
+use super::network::Links;
+use super::oracle::Violation;
+use super::queue::Event;
+use super::world::World;
+use node::internal::{self, recovery};
+use node::kv::Reply;
+use node::protocol::{Answer, Body, Input, NodeId, Outcome};
+use node::wire::{ClusterId, Format, ResponseBody};
+use std::net::SocketAddr;
+
+/// A request on its way to a node.
+#[derive(Clone)]
+pub struct Request {
+    pub node: usize,
+    /// The address to which the client has sent it.
+    pub address: SocketAddr,
+    pub format: Format,
+    /// The number of the client: see [`Client::number`](super::client::Client::number).
+    pub client: u64,
+    pub id: u64,
+    pub is_read: bool,
+    /// The log entry of a write, or the query of a read.
+    pub body: Vec<u8>,
+}
+
+/// A response on its way to a client.
+#[derive(Clone)]
+pub struct Response {
+    /// The sender, its address, and the format of its packet.
+    pub from: (NodeId, SocketAddr, Format),
+    pub client: u64,
+    /// The id of the request; zero for an announcement.
+    pub id: u64,
+    /// None if the node refuses the client, because it is of another life of the cluster.
+    pub body: Option<ResponseBody>,
+}
+
+impl World {
+    /// Handles a request that has arrived at the host of a node.
+    pub(super) fn requested(&mut self, request: Request) -> Result<(), Violation> {
+        let Request { node: at, address, format, client, id, is_read, body } = request;
+        let node = &self.nodes[at];
+        let Some(border) = node.border.as_ref().filter(|_| node.address == address) else {
+            return Ok(());
+        };
+        if ClusterId::differ(border.peers.admission.cluster_id(), format.cluster_id()) {
+            self.respond(at, (client, id), None);
+            return Ok(());
+        }
+        let listed = border.peers.listed();
+        if let Some(announcement) = internal::announcement(format, listed, border.digest) {
+            self.respond(at, (client, 0), Some(announcement));
+        }
+        let body = if is_read { Body::Read(&body) } else { Body::Write(&body) };
+        // In the fault phase, some requests announce another one that never follows.
+        let more = !self.converging && self.random.u8(0..8) == 0;
+        self.step(at, Input::Request(node::protocol::Request { client, number: id, body, more }))
+    }
+
+    /// Sends the answer of a replica, if it may give it.
+    pub(super) fn answer(&mut self, at: usize, answer: Answer<Reply>) {
+        let Some(border) = &self.nodes[at].border else { return };
+        if border.takes_part() || recovery::may_answer(&answer.outcome) {
+            let body = match answer.outcome {
+                Outcome::Reply(reply) => ResponseBody::Reply(reply),
+                Outcome::Redirect(leader) => internal::redirect(leader, border.peers.listed()),
+                Outcome::Busy => ResponseBody::Busy,
+            };
+            self.respond(at, (answer.client, answer.number), Some(body));
+        }
+    }
+
+    fn respond(&mut self, at: usize, (client, id): (u64, u64), body: Option<ResponseBody>) {
+        if self.loses_client_datagram() {
+            return;
+        }
+        let node = &self.nodes[at];
+        let cluster_id = node.border.as_ref().and_then(|it| it.peers.admission.cluster_id());
+        let from = (node_at(at), node.address, Format::of(cluster_id));
+        let delay_us = self.random.u64(self.plan.network.delay_us.clone());
+        self.queue.after(delay_us, Event::Response(Response { from, client, id, body }));
+    }
+
+    /// Handles a response that has arrived at a client.
+    pub(super) fn responded(&mut self, response: Response) -> Result<(), Violation> {
+        let Some(at) = self.clients.iter().position(|it| it.number() == response.client) else {
+            return Ok(());
+        };
+        let Response { from: (node, ..), id, body, .. } = &response;
+        self.note(|| match body {
+            Some(ResponseBody::Reply(reply)) => format!("c{at} <- {node} #{id} {reply}"),
+            Some(other) => format!("c{at} <- {node} #{id} {other:?}"),
+            None => format!("c{at} <- {node} #{id} another cluster"),
+        });
+        self.tally.expired += u64::from(*body == Some(ResponseBody::Reply(Reply::Expired)));
+        let now_us = self.queue.now_us();
+        let (step, recorded) = self.clients[at].handle_response(response, now_us, &mut self.ids)?;
+        self.carry_on(at, step, recorded)
+    }
+
+    /// Carries out the next step of a client, and adds its operation to the history.
+    pub(super) fn carry_on(
+        &mut self,
+        client: usize,
+        step: Step,
+        recorded: Option<Recorded>,
+    ) -> Result<(), Violation> {
+        if let Some((_, operation)) = &recorded {
+            self.tally.indeterminate += u64::from(operation.completed.is_none());
+        }
+        self.oracle.history.extend(recorded);
+        match step {
+            Step::Wait { request, for_us, attempt } => {
+                self.queue.after(for_us, Event::ClientTimeout { client, attempt });
+                request.into_iter().for_each(|request| self.request(request));
+            }
+            Step::Rest => self.rest(client),
+            Step::Idle => {}
+        }
+        Ok(())
+    }
+
+    fn request(&mut self, request: Request) {
+        let late_us = Links::replay_delay_us(&self.plan.network, &mut self.random);
+        if let Some(late_us) = late_us.filter(|_| !self.converging) {
+            self.queue.after(late_us, Event::Request(request.clone()));
+        }
+        if !self.loses_client_datagram() {
+            let delay_us = self.random.u64(self.plan.network.delay_us.clone());
+            self.queue.after(delay_us, Event::Request(request));
+        }
+    }
+
+    /// Schedules the next operation of a client.
+    pub(super) fn rest(&mut self, client: usize) {
+        let think = self.random.u64(self.plan.think_us.clone());
+        self.queue.after(think, Event::NextOperation(client));
+    }
+
+    /// Draws whether a datagram between a client and a node is lost.
+    fn loses_client_datagram(&mut self) -> bool {
+        self.random.u64(0..1000) < self.plan.network.loss && !self.converging
+    }
+}
