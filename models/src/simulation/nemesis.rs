@@ -59,6 +59,7 @@ impl World {
             }
             Fault::WipeQuorum => self.shrink_quorum(for_us),
             Fault::Move => self.move_node(victim, for_us),
+            Fault::Absence => self.stop_voter(victim),
             Fault::Change => self.draw_members(),
             Fault::Replace => self.replace_disk(victim, for_us),
             Fault::HandOver => {

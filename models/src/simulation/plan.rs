@@ -124,6 +124,8 @@ pub enum Fault {
     HandOver,
     /// Moves a node to another address, with its disk. Only some cluster files are corrected.
     Move,
+    /// Stops a voter for the rest of the fault phase, so that it misses changes of members.
+    Absence,
     /// In the convergence phase: one disk finishes no write.
     StuckDisk,
     /// In the convergence phase: some links are cut, in one or both directions.
@@ -145,7 +147,7 @@ pub enum Fault {
 }
 
 impl Fault {
-    pub const ALL: [Fault; 35] = [
+    pub const ALL: [Fault; 36] = [
         Fault::Crash,
         Fault::CrashLeader,
         Fault::CrashAtWrite,
@@ -172,6 +174,7 @@ impl Fault {
         Fault::Replace,
         Fault::HandOver,
         Fault::Move,
+        Fault::Absence,
         Fault::StuckDisk,
         Fault::LinkGraph,
         Fault::SlowSyncs,
@@ -217,6 +220,7 @@ impl Fault {
             Fault::StuckSave => "lasting: snapshot never ends",
             Fault::SlowSaves => "lasting: slow snapshots",
             Fault::Move => "another address",
+            Fault::Absence => "absence during changes",
             Fault::Majority => "lasting: only a majority",
             Fault::MoveCluster => "last: all members exchanged",
             Fault::FormatAgain => "last: formatted again",
@@ -328,6 +332,9 @@ impl Plan {
         let loses_disk = [Fault::Wipe, Fault::WipeQuorum, Fault::FlipBit];
         self.faults.retain(|(fault, _)| !loses_disk.contains(fault));
         self.faults.extend([(Fault::Change, random.u32(4..20)), (Fault::Replace, 2)]);
+        if random.u8(0..3) == 0 {
+            self.faults.push((Fault::Absence, 8));
+        }
         self
     }
 

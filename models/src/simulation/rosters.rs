@@ -137,6 +137,17 @@ impl World {
         Ok(())
     }
 
+    /// Stops a voter until the faults end, once in a run, if the other voters are a quorum.
+    pub(super) fn stop_voter(&mut self, victim: usize) -> Result<(), Violation> {
+        let voters = self.voter_positions();
+        if !voters.contains(&victim) || voters.len() < 3 || self.leader().is_none() {
+            return Ok(());
+        }
+        self.plan.faults.retain(|(fault, _)| *fault != Fault::Absence);
+        self.tally.effective(Fault::Absence);
+        self.crash(victim)
+    }
+
     /// Shuts down a node forever.
     pub(super) fn shut_down(&mut self, at: usize) -> Result<(), Violation> {
         self.note(|| format!("nemesis: shuts down n{} forever", at + 1));
