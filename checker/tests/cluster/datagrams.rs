@@ -8,8 +8,9 @@ use node::client::{self, Outcome, Secret};
 use node::identity::{Known, Version};
 use node::protocol::{Ballot, DiskId, Message};
 use node::wire::{
-    CLIENT, Command, DATAGRAM_BYTES, DATAGRAM_BYTES_MAX, Dropped, Envelope, GroupId, Introduction,
-    Keys, NodeId, Operation, Packer, Packet, Request, RequestBody, ResponseBody, SessionId,
+    CLIENT, Command, DATAGRAM_BYTES, DATAGRAM_BYTES_MAX, Dropped, Envelope, Format, Greeting,
+    GroupId, Introduction, Keys, NodeId, Operation, Packer, Packet, Request, RequestBody,
+    ResponseBody, SessionId,
 };
 
 use crate::harness::{Cluster, eventually, random, size};
@@ -232,7 +233,9 @@ fn introductions_from_unknown_disks_are_ignored_and_logged_once() {
             is_founder: true,
             relay: None,
         };
-        introduction.encode(&keys, to, disk.boot(1), &mut datagram);
+        // A disk that was formatted later has no cluster id.
+        let header = (Format::of(None), disk.boot(1), 0);
+        Greeting::Introduction(introduction).encode(&keys, to, header, &mut datagram);
         caller.send(&datagram);
         // The node handles each in its own turn.
         assert_eq!(cluster.status(to)["disks"], disks);

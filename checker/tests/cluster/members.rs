@@ -190,6 +190,10 @@ fn removed_nodes_log_the_remedy() {
     cluster.nodes.kill(one);
     cluster.nodes.kill(two);
     cluster.launch(&[one]);
+    // Until it takes part, it would introduce itself to node 3.
+    eventually("node 1 serves", || {
+        (cluster.client().put(b"k", b"v") == Outcome::Ok(())).then_some(())
+    });
     start_at(&cluster, three, address(&cluster, 3));
     cluster.wait_for_log(three, "this node is cut off or was removed");
 }

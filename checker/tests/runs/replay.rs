@@ -132,7 +132,9 @@ fn unusable_replay_prints_one_line() {
         test
     };
     let step = "/schedule/steps/0";
-    replay(&changed("/version", json!("0.0.1")), &["test.json", "version 0.0.1"]);
+    let mut later = changed("/version", json!("9.0.0"));
+    later["format"] = json!(2);
+    replay(&later, &["test.json", "found format 2", "version 9.0.0"]);
     replay(&json!({}), &["test.json", "no version"]);
     replay(&changed("/seed", json!(null)), &["test.json", "null"]);
     replay(&changed("/nodes", json!(4)), &["schedule.steps[0]", "each node from 1 to 4"]);
