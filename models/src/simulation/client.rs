@@ -106,7 +106,7 @@ impl Client {
     }
 
     /// The number that identifies this client in its requests.
-    pub fn number(&self) -> u64 {
+    pub fn own(&self) -> u64 {
         self.own
     }
 

@@ -19,7 +19,7 @@ pub struct Request {
     /// The address to which the client has sent it.
     pub address: SocketAddr,
     pub format: Format,
-    /// The number of the client: see [`Client::number`](super::client::Client::number).
+    /// The number of the client: see [`Client::own`](super::client::Client::own).
     pub client: u64,
     pub id: u64,
     pub is_read: bool,
@@ -87,7 +87,7 @@ impl World {
 
     /// Handles a response that has arrived at a client.
     pub(super) fn responded(&mut self, response: Response) -> Result<(), Violation> {
-        let Some(at) = self.clients.iter().position(|it| it.number() == response.client) else {
+        let Some(at) = self.clients.iter().position(|it| it.own() == response.client) else {
             return Ok(());
         };
         let Response { from: (node, ..), id, body, .. } = &response;
