@@ -119,6 +119,11 @@ impl World {
             }
         }
         self.continue_clients(u64::MAX);
+        // Admission takes syncs of identity files, which show a replica nothing about its disk.
+        self.wait(LASTING_TIMEOUTS_MAX + SYNCS_MAX * timeouts, |world| {
+            let waits = |at: &usize| world.nodes[*at].is_up() && !world.nodes[*at].takes_part();
+            voters.iter().any(waits).then_some("slow disks have not admitted a node")
+        })?;
         let known_us = self.queue.now_us() + SYNCS_UNTIL_KNOWN * timeouts * unit_us;
         for _ in 0..3 {
             let decided = self.decided_count();

@@ -83,7 +83,8 @@ impl World {
             | Fault::Majority
             | Fault::MoveCluster
             | Fault::FormatAgain
-            | Fault::OlderCopy => unreachable!("not drawn in the fault phase"),
+            | Fault::OlderCopy
+            | Fault::Return => unreachable!("not drawn in the fault phase"),
             Fault::SlowDisk => {
                 self.nodes[victim].slow_disk_until_us = self.queue.now_us() + for_us;
                 Ok(())

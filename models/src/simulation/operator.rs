@@ -1,5 +1,5 @@
 //! What operators do to a cluster. During the faults, nodes get other addresses. After it has converged, the
-//! cluster may move to other nodes, be formatted again, or get an older copy of a data directory.
+//! cluster may move to other nodes, be formatted again, or get back removed nodes or an older copy of a directory.
 
 use super::border::{node_at, position};
 use super::convergence::HEALED_TIMEOUTS_MAX;
@@ -54,6 +54,7 @@ impl World {
             0 => self.move_cluster(),
             1 => self.format_again(),
             2 => self.start_older_copy(),
+            3 | 4 => self.revive_removed_nodes(),
             _ => Ok(()),
         }
     }
@@ -79,6 +80,28 @@ impl World {
         old.into_iter().try_for_each(|at| self.shut_down(at))?;
         self.forget_stopped_nodes()?;
         self.tally.effective(Fault::MoveCluster);
+        self.serve(1, HEALED_TIMEOUTS_MAX, false).map(|_| ())
+    }
+
+    /// Starts the nodes that were removed and shut down, as a reboot of their hosts would. They know only
+    /// earlier rosters. Then starts new clients, whose cluster file names all nodes.
+    fn revive_removed_nodes(&mut self) -> Result<(), Violation> {
+        let removed: Vec<usize> = (0..self.plan.nodes).filter(|at| self.nodes[*at].gone).collect();
+        if removed.is_empty() {
+            return Ok(());
+        }
+        self.tally.injected(Fault::Return);
+        self.tally.effective(Fault::Return);
+        for at in removed {
+            self.nodes[at].gone = self.random.u8(0..4) == 0;
+            self.restart(at)?;
+        }
+        self.plan.switch_node = 0;
+        let (file, now_us) = (self.file_of(0..self.plan.nodes), self.queue.now_us());
+        for client in &mut self.clients {
+            self.oracle.history.extend(client.restart(Some(&file), now_us, &mut self.ids));
+        }
+        self.forget_stopped_nodes()?;
         self.serve(1, HEALED_TIMEOUTS_MAX, false).map(|_| ())
     }
 

@@ -144,10 +144,12 @@ pub enum Fault {
     FormatAgain,
     /// At the end: a node starts from an older copy of its data directory.
     OlderCopy,
+    /// At the end: removed nodes run again, and new clients start.
+    Return,
 }
 
 impl Fault {
-    pub const ALL: [Fault; 36] = [
+    pub const ALL: [Fault; 37] = [
         Fault::Crash,
         Fault::CrashLeader,
         Fault::CrashAtWrite,
@@ -184,6 +186,7 @@ impl Fault {
         Fault::MoveCluster,
         Fault::FormatAgain,
         Fault::OlderCopy,
+        Fault::Return,
     ];
 
     /// The name in the printed table.
@@ -224,6 +227,7 @@ impl Fault {
             Fault::Majority => "lasting: only a majority",
             Fault::MoveCluster => "last: all members exchanged",
             Fault::FormatAgain => "last: formatted again",
+            Fault::Return => "last: removed nodes return",
             Fault::OlderCopy => "last: older copy of a directory",
         }
     }
