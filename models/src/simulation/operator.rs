@@ -92,17 +92,25 @@ impl World {
         }
         self.tally.injected(Fault::Return);
         self.tally.effective(Fault::Return);
-        for at in removed {
-            self.nodes[at].gone = self.random.u8(0..4) == 0;
+        removed.into_iter().for_each(|at| self.nodes[at].gone = self.random.u8(0..4) == 0);
+        // After a restart, the members no longer reply to the removed nodes.
+        for at in 0..self.plan.nodes {
+            if self.nodes[at].is_up() {
+                self.crash(at)?;
+            }
             self.restart(at)?;
         }
-        self.plan.switch_node = 0;
-        let (file, now_us) = (self.file_of(0..self.plan.nodes), self.queue.now_us());
-        for client in &mut self.clients {
-            self.oracle.history.extend(client.restart(Some(&file), now_us, &mut self.ids));
+        let file = self.file_of(0..self.plan.nodes);
+        for _ in 0..3 {
+            let now_us = self.queue.now_us();
+            for client in &mut self.clients {
+                self.oracle.history.extend(client.restart(Some(&file), now_us, &mut self.ids));
+            }
+            (self.plan.known, self.plan.switch_node) = ((0..self.plan.nodes).collect(), 1_000);
+            self.forget_stopped_nodes()?;
+            self.serve(1, 2 * HEALED_TIMEOUTS_MAX, false)?;
         }
-        self.forget_stopped_nodes()?;
-        self.serve(1, HEALED_TIMEOUTS_MAX, false).map(|_| ())
+        Ok(())
     }
 
     /// Requests changes until exactly `voters` are the members.
