@@ -92,14 +92,18 @@ impl World {
         }
         self.tally.injected(Fault::Return);
         self.tally.effective(Fault::Return);
-        removed.into_iter().for_each(|at| self.nodes[at].gone = self.random.u8(0..4) == 0);
         // After a restart, the members no longer reply to the removed nodes.
+        let members: Vec<usize> = self.roster().members.iter().map(position).collect();
         for at in 0..self.plan.nodes {
             if self.nodes[at].is_up() {
                 self.crash(at)?;
             }
-            self.restart(at)?;
         }
+        members.into_iter().try_for_each(|at| self.restart(at))?;
+        self.forget_stopped_nodes()?;
+        self.serve(1, 2 * HEALED_TIMEOUTS_MAX, false)?;
+        removed.into_iter().for_each(|at| self.nodes[at].gone = false);
+        (0..self.plan.nodes).try_for_each(|at| self.restart(at))?;
         let file = self.file_of(0..self.plan.nodes);
         for _ in 0..3 {
             let now_us = self.queue.now_us();
