@@ -120,13 +120,14 @@ fn refuse_doubtful_help(words: &[OsString]) -> Option<clap::Error> {
     let (name, operands) = after_options(words.get(1..)?).split_first()?;
     let name = WITH_FREE_OPERANDS.into_iter().find(|known| name == known)?;
     let is_help = |word: &OsString| word == "-h" || word == "--help";
-    match after_options(operands) {
+    // No command has more than three operands, so more words that are all options cannot stand for them.
+    let options = operands.strip_prefix(&[OsString::from("--absent")]).unwrap_or(operands);
+    if operands.len() > 3 && matches!(after_options(options), [last] if is_help(last)) {
+        return None;
+    }
+    match operands {
         [only] if is_help(only) => None,
-        [flag, rest @ ..]
-            if flag == "--absent" && matches!(after_options(rest), [it] if is_help(it)) =>
-        {
-            None
-        }
+        [flag, last] if name == "cas" && flag == "--absent" && is_help(last) => None,
         _ => Some(clap::Error::raw(
             ErrorKind::UnknownArgument,
             format!(
