@@ -132,17 +132,32 @@ impl World {
             })?;
         }
         self.run_until(known_us)?;
-        let until_us = self.queue.now_us() + timeouts * unit_us;
+        // A disk near the limit learns only when a write first waits for two syncs, which may be late.
+        for stalls in 0.. {
+            if !self.stalls_within(timeouts * unit_us)? {
+                break;
+            }
+            if stalls == voters.len() {
+                return Err(self.describe("a disk that is only slow still counts as stalled"));
+            }
+            self.run_until(self.queue.now_us() + 2 * timeouts * unit_us)?;
+        }
+        self.continue_clients(0);
+        Ok(())
+    }
+
+    /// Runs until a replica with a slow disk is not connected, at most for `for_us`. Returns whether one is not.
+    fn stalls_within(&mut self, for_us: u64) -> Result<bool, Violation> {
+        let until_us = self.queue.now_us() + for_us;
         while self.queue.now_us() < until_us {
             self.run_until(self.queue.now_us() + self.plan.tick_us)?;
             let is_slow = |node: &&Node| node.ailment.is_some();
             let mut slow = self.nodes.iter().filter(is_slow).filter_map(Node::replica);
             if slow.any(|replica| !replica.status().connected) {
-                return Err(self.describe("a disk that is only slow still counts as stalled"));
+                return Ok(true);
             }
         }
-        self.continue_clients(0);
-        Ok(())
+        Ok(false)
     }
 
     /// Slows down the snapshots of `victim`, so that it falls behind fast clients and needs a copy. The
