@@ -161,8 +161,8 @@ fn lead(socket: &UdpSocket, followers: &[SocketAddr]) -> io::Result<()> {
     }
 }
 
-/// Calls `once` with 0, 1, 2 and so on until `time` has passed. The first tenth of the time is not
-/// recorded.
+/// Calls `once` with 0, 1, 2 and so on until `time` has passed and a call was recorded. The first tenth
+/// of the time is not recorded.
 fn each(
     time: Duration,
     times_ns: &mut Histogram<u64>,
@@ -171,7 +171,7 @@ fn each(
     let started = Instant::now();
     for number in 0.. {
         let before = started.elapsed();
-        if before >= time {
+        if before >= time && !times_ns.is_empty() {
             break;
         }
         once(number)?;
@@ -185,6 +185,13 @@ fn each(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn call_is_recorded_even_if_the_time_is_over() {
+        let mut times = times_ns();
+        each(Duration::ZERO, &mut times, |_| Ok(())).expect("no call fails");
+        assert_eq!(times.len(), 1);
+    }
 
     #[test]
     fn echo_and_sync_are_measured_for_any_number_of_nodes() {
