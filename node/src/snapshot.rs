@@ -91,7 +91,7 @@ impl<S: Storage> Images<S> {
     }
 
     /// Writes an image for [`Images::save`] and [`Images::save_if_read`]. `rests`: whether to pause
-    /// after each piece, so that the log can use the disk.
+    /// after each piece, so that the log can use the disk, and to drop the piece from the cache.
     fn write<T>(
         &self,
         group: GroupId,
@@ -109,6 +109,10 @@ impl<S: Storage> Images<S> {
             if written.is_ok() {
                 written = file.write(piece);
                 let busy = *written.as_ref().unwrap_or(&Duration::ZERO);
+                if rests && !busy.is_zero() {
+                    // The next piece reuses these pages. Fresh ones cost more than the write itself.
+                    written = file.drop_cache().map(|()| busy);
+                }
                 thread::sleep(rest(busy, !rests || self.is_urgent.load(Ordering::Relaxed)));
             }
         });

@@ -1,8 +1,11 @@
 //! The file operations of a node. A node uses [`Disk`]; tests use a simulated disk that fails,
 //! fills up, and loses unsynced data in a crash, in any order.
 
+mod appender;
+
 use crate::protocol::ImageBytes;
 use crate::{identity, snapshot, wal};
+use appender::Appender;
 use std::borrow::Cow;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, ErrorKind};
@@ -43,6 +46,12 @@ pub trait Storage: Clone + Send + 'static {
     fn open(&self, path: &Path) -> io::Result<Self::File>;
     /// Writes all of `bytes` at `offset`. After an error it is unknown what was written.
     fn write_at(&self, file: &mut Self::File, bytes: &[u8], offset: u64) -> io::Result<()>;
+    /// As [`Storage::write_at`], for bytes that are synced next and not read soon. The file must have
+    /// only zeros from `offset` on. It may grow by further zeros, less than 4 KiB.
+    #[doc(hidden)]
+    fn append_at(&self, file: &mut Self::File, bytes: &[u8], offset: u64) -> io::Result<()> {
+        self.write_at(file, bytes, offset)
+    }
     /// Truncates the file, or extends it by zeros that take no space yet.
     fn set_len(&self, file: &mut Self::File, size_bytes: u64) -> io::Result<()>;
     /// Makes the content and size of a file durable.
@@ -141,6 +150,11 @@ impl<S: Storage> NewFile<S> {
         Ok(unfinished(&self.dir, &self.name))
     }
 
+    /// Frees the memory in which the operating system keeps the durable bytes.
+    pub(crate) fn drop_cache(&mut self) -> io::Result<()> {
+        self.storage.drop_cache(&mut self.file)
+    }
+
     /// Removes the file if it is not finished.
     pub fn discard(&mut self) {
         // If this fails, only a useless file remains.
@@ -177,6 +191,16 @@ pub struct Disk;
 pub struct DiskFile {
     file: File,
     path: PathBuf,
+    /// Continues the last write, if that was an append.
+    appender: Option<Appender>,
+    /// Whether the file system may support an appender.
+    may_append: bool,
+}
+
+impl DiskFile {
+    fn new(file: File, path: &Path) -> DiskFile {
+        DiskFile { file, path: path.to_owned(), appender: None, may_append: true }
+    }
 }
 
 /// A part of a file, which is read when it is needed.
@@ -252,7 +276,7 @@ impl Storage for Disk {
         checksums: Vec<u32>,
     ) -> io::Result<Arc<dyn ImageBytes>> {
         let file = File::open(path).map_err(failed("cannot be opened", path))?;
-        let file = DiskFile { file, path: path.to_owned() };
+        let file = DiskFile::new(file, path);
         Ok(Arc::new(FilePart { file, part, checksums, is_reported: AtomicBool::new(false) }))
     }
 
@@ -261,21 +285,35 @@ impl Storage for Disk {
         // Only the owner may read keys and values.
         options.write(true).create(true).truncate(true).mode(0o600);
         let file = options.open(path).map_err(failed("cannot be created", path))?;
-        Ok(DiskFile { file, path: path.to_owned() })
+        Ok(DiskFile::new(file, path))
     }
 
     fn open(&self, path: &Path) -> io::Result<DiskFile> {
         let file = OpenOptions::new().write(true).open(path);
         let file = file.map_err(failed("cannot be opened", path))?;
-        Ok(DiskFile { file, path: path.to_owned() })
+        Ok(DiskFile::new(file, path))
     }
 
     fn write_at(&self, file: &mut DiskFile, bytes: &[u8], offset: u64) -> io::Result<()> {
+        file.appender = None;
         let written = file.file.write_all_at(bytes, offset);
         written.map_err(failed("cannot be written", &file.path))
     }
 
+    fn append_at(&self, file: &mut DiskFile, bytes: &[u8], offset: u64) -> io::Result<()> {
+        let open = || file.may_append.then(|| Appender::open(&file.path, offset).ok()).flatten();
+        let Some(mut appender) = file.appender.take().filter(|it| it.end() == offset).or_else(open)
+        else {
+            file.may_append = false;
+            return self.write_at(file, bytes, offset);
+        };
+        appender.append(bytes).map_err(failed("cannot be written", &file.path))?;
+        file.appender = Some(appender);
+        Ok(())
+    }
+
     fn set_len(&self, file: &mut DiskFile, size_bytes: u64) -> io::Result<()> {
+        file.appender = None;
         file.file.set_len(size_bytes).map_err(failed("cannot be resized", &file.path))
     }
 

@@ -116,7 +116,10 @@ impl<S: Storage> Segments<S> {
         format::put_mark(self.header.salt, self.synced, batch);
         batch.copy_within(end.., 0);
         batch.truncate(end);
-        self.storage.write_at(&mut self.file, batch, self.offset)?;
+        match self.options.sync {
+            SyncMode::Always => self.storage.append_at(&mut self.file, batch, self.offset)?,
+            SyncMode::Os => self.storage.write_at(&mut self.file, batch, self.offset)?,
+        }
         self.offset += batch.len() as u64;
         self.oldest = oldest;
         if self.options.sync == SyncMode::Os {
