@@ -21,7 +21,7 @@
 
 use alloc::vec::Vec;
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeSet, VecDeque};
 
 use imbl::OrdMap;
 
@@ -51,15 +51,15 @@ impl Default for Limits {
 }
 
 /// The open sessions and the results that each remembers.
-/// Invariant: `by_use` is the inverse of every session's `last_used`; `live` and each session's
-/// results are within `limits`; `digest` is the digest of the limits, the sessions and their
+/// Invariant: the sessions differ in `last_used`, and `newest` is the highest; `live` and each
+/// session's results are within `limits`; `digest` is the digest of the limits, the sessions and their
 /// results.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Sessions {
     digest: Digest,
     limits: Limits,
     live: OrdMap<SessionId, Session>,
-    by_use: OrdMap<Index, SessionId>,
+    newest: Option<Index>,
 }
 
 /// A session of a client. Invariant: `acknowledged` is lower than the number of every result.
@@ -67,8 +67,8 @@ pub struct Sessions {
 struct Session {
     last_used: Index,
     acknowledged: u64,
-    /// The replies by command number, without their values.
-    results: BTreeMap<u64, Reply>,
+    /// The replies without their values, by ascending command number.
+    results: VecDeque<(u64, Reply)>,
 }
 
 impl Sessions {
@@ -78,18 +78,18 @@ impl Sessions {
         let mut digest = Digest::default();
         let fingerprint = Fingerprint::of(Kind::Limits).number(limits.sessions_max.into());
         digest.add(fingerprint.number(limits.results_max.into()));
-        Sessions { digest, limits, live: OrdMap::new(), by_use: OrdMap::new() }
+        Sessions { digest, limits, live: OrdMap::new(), newest: None }
     }
 
     /// Opens a session for the entry at `index`. If the table is full, evicts the least recently
     /// used session. Panics unless `index` is above that of every earlier entry (a caller bug).
     pub fn open(&mut self, index: Index) -> SessionId {
-        self.assert_in_order(index);
+        advance(&mut self.newest, index);
         if self.live.len() >= self.limits.sessions_max as usize {
             self.evict();
         }
         let id = SessionId(index.0 + 1);
-        self.insert(id, Session { last_used: index, acknowledged: 0, results: BTreeMap::new() });
+        self.insert(id, Session { last_used: index, acknowledged: 0, results: VecDeque::new() });
         id
     }
 
@@ -104,17 +104,18 @@ impl Sessions {
         (number, acknowledged): (u64, u64),
         execute: impl FnOnce() -> Reply,
     ) -> Reply {
-        if !self.live.contains_key(&id) {
+        let Some(session) = self.live.get_mut(&id) else {
             return Reply::Expired;
-        }
-        self.touch(index, id, acknowledged);
-        let session = self.live.get_mut(&id).expect("found above, and touch evicts no session");
+        };
+        advance(&mut self.newest, index);
+        session.touch(index, id, acknowledged, &mut self.digest);
         if number <= session.acknowledged {
             return Reply::Forgotten;
         }
-        if let Some(first) = session.results.get(&number) {
-            return first.clone();
-        }
+        let at = match session.find(number) {
+            Ok(at) => return session.results[at].1.clone(),
+            Err(at) => at,
+        };
         if session.results.len() >= self.limits.results_max as usize {
             return Reply::Overfull;
         }
@@ -122,7 +123,7 @@ impl Sessions {
         assert!(reply.is_result(), "an operation that ran has a result");
         let kept = reply.without_value();
         self.digest.add(fingerprint_of_result(id, number, &kept));
-        session.results.insert(number, kept);
+        session.results.insert(at, (number, kept));
         reply
     }
 
@@ -169,7 +170,7 @@ impl Sessions {
         let limits = Limits { sessions_max: from.u32()?, results_max: from.u32()? };
         ensure(limits.sessions_max > 0 && limits.results_max > 0)?;
         let mut sessions = Sessions::new(limits);
-        let mut latest = SessionId::NONE;
+        let (mut latest, mut uses) = (SessionId::NONE, BTreeSet::new());
         for _ in 0..within(limits.sessions_max, from.u32()?)? {
             let id = SessionId(from.u64()?);
             let session = Session::decode(from, limits, has_values)?;
@@ -177,7 +178,7 @@ impl Sessions {
             // The last use must be covered by the image; otherwise the next entry would be applied
             // twice.
             ensure(session.last_used < index)?;
-            ensure(!sessions.by_use.contains_key(&session.last_used))?;
+            ensure(uses.insert(session.last_used))?;
             sessions.insert(id, session);
             latest = id;
         }
@@ -186,50 +187,48 @@ impl Sessions {
 
     fn insert(&mut self, id: SessionId, session: Session) {
         self.digest.add(session.fingerprint(id));
-        for (&number, reply) in &session.results {
-            self.digest.add(fingerprint_of_result(id, number, reply));
+        for (number, reply) in &session.results {
+            self.digest.add(fingerprint_of_result(id, *number, reply));
         }
-        self.by_use.insert(session.last_used, id);
+        self.newest = self.newest.max(Some(session.last_used));
         self.live.insert(id, session);
     }
 
-    /// Marks an open session as used at `index`, and forgets its acknowledged results.
-    fn touch(&mut self, index: Index, id: SessionId, acknowledged: u64) {
-        self.assert_in_order(index);
-        let session = self.live.get_mut(&id).expect("the caller found it");
-        self.digest.remove(session.fingerprint(id));
-        self.by_use.remove(&session.last_used);
-        self.by_use.insert(index, id);
-        session.last_used = index;
-        // A delayed copy of an older command carries an older acknowledgement.
-        session.acknowledged = session.acknowledged.max(acknowledged);
-        self.digest.add(session.fingerprint(id));
-        while let Some(first) = session.results.first_entry()
-            && *first.key() <= session.acknowledged
-        {
-            self.digest.remove(fingerprint_of_result(id, *first.key(), first.get()));
-            first.remove();
-        }
-    }
-
-    fn assert_in_order(&self, index: Index) {
-        let newest = self.by_use.get_max();
-        let later = newest.is_none_or(|(newest, _)| index > *newest);
-        assert!(later, "entries are applied in log order, each once");
-    }
-
+    /// Searches all sessions. An order by use would cost every command more than this costs the few
+    /// that open a session.
     fn evict(&mut self) {
-        let &(last_used, id) = self.by_use.get_min().expect("a full table is not empty");
-        self.by_use.remove(&last_used);
-        let session = self.live.remove(&id).expect("each id in `by_use` is live");
+        let oldest = self.live.iter().min_by_key(|(_, session)| session.last_used);
+        let id = *oldest.expect("a full table is not empty").0;
+        let session = self.live.remove(&id).expect("found above");
         self.digest.remove(session.fingerprint(id));
-        for (&number, reply) in &session.results {
-            self.digest.remove(fingerprint_of_result(id, number, reply));
+        for (number, reply) in &session.results {
+            self.digest.remove(fingerprint_of_result(id, *number, reply));
         }
     }
 }
 
 impl Session {
+    /// Marks the session as used at `index`, and forgets its acknowledged results.
+    fn touch(&mut self, index: Index, id: SessionId, acknowledged: u64, digest: &mut Digest) {
+        digest.remove(self.fingerprint(id));
+        self.last_used = index;
+        // A delayed copy of an older command carries an older acknowledgement.
+        self.acknowledged = self.acknowledged.max(acknowledged);
+        digest.add(self.fingerprint(id));
+        let is_known = |(number, _): &mut (u64, Reply)| *number <= self.acknowledged;
+        while let Some((number, reply)) = self.results.pop_front_if(is_known) {
+            digest.remove(fingerprint_of_result(id, number, &reply));
+        }
+    }
+
+    /// Returns the position of the result of command `number`, or else the position to insert it at.
+    fn find(&self, number: u64) -> Result<usize, usize> {
+        match self.results.back() {
+            Some((last, _)) if *last < number => Err(self.results.len()),
+            _ => self.results.binary_search_by_key(&number, |(number, _)| *number),
+        }
+    }
+
     /// The fingerprint of a session without its results. The results have their own fingerprints,
     /// so that the cost of a command does not depend on their number.
     fn fingerprint(&self, id: SessionId) -> Fingerprint {
@@ -243,17 +242,22 @@ impl Session {
         has_values: bool,
     ) -> Result<Session, Malformed> {
         let (last_used, acknowledged) = (Index(from.u64()?), from.u64()?);
-        let mut results = BTreeMap::new();
+        let mut results = VecDeque::new();
         let mut latest = acknowledged;
         for _ in 0..within(limits.results_max, from.u32()?)? {
             let number = from.u64()?;
             let reply = Reply::decode(if has_values { from.bytes()? } else { from.take(1)? })?;
             ensure(number > latest && reply.is_result())?;
-            results.insert(number, reply.without_value());
+            results.push_back((number, reply.without_value()));
             latest = number;
         }
         Ok(Session { last_used, acknowledged, results })
     }
+}
+
+/// Records `index` as the newest entry that used a session.
+fn advance(newest: &mut Option<Index>, index: Index) {
+    assert!(newest.replace(index) < Some(index), "entries are applied in log order, each once");
 }
 
 fn fingerprint_of_result(id: SessionId, number: u64, reply: &Reply) -> Fingerprint {
