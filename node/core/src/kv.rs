@@ -30,12 +30,15 @@ use self::tree::Tree;
 use crate::bytes::{Reader, put_bytes};
 pub use crate::command::{Command, Operation, Reply};
 use crate::digest::{Digest, Fingerprint, Kind};
-use crate::protocol::{Index, Malformed, StateMachine};
+use crate::protocol::{Body, Index, Malformed, StateMachine};
 use crate::session::{Limits, Sessions};
 
 const IMAGE_VERSION: u8 = 2;
 /// Version 1, in which each result contains its value, and the digest covers these values.
 const IMAGE_WITH_VALUES: u8 = 1;
+
+/// A map with this many keys mostly stays in the cache of the processor.
+const CACHED_KEYS_MAX: usize = 50_000;
 
 /// The map and its sessions. A clone copies no keys or values, so a copy of a million keys takes as
 /// little time as one of a single key.
@@ -130,6 +133,15 @@ impl StateMachine for Store {
     /// Returns the value of a key. The query consists of the key alone.
     fn query(&self, query: &[u8]) -> Reply {
         self.map.pairs.get(query).map_or(Reply::NotFound, |value| Reply::Found(value.shared()))
+    }
+
+    fn prefetch<'a>(&self, bodies: impl Iterator<Item = Body<'a>>) {
+        if self.key_count() > CACHED_KEYS_MAX {
+            self.map.pairs.prefetch(bodies.filter_map(|body| match body {
+                Body::Read(key) => Some(key),
+                Body::Write(entry) => Command::decode(entry).ok()?.operation.key_and_values().0,
+            }));
+        }
     }
 
     fn digest(&self) -> u64 {

@@ -24,6 +24,12 @@ impl From<&[u8]> for Key {
     }
 }
 
+impl Key {
+    pub fn is_short(&self) -> bool {
+        matches!(self, Key::Short { .. })
+    }
+}
+
 impl Deref for Key {
     type Target = [u8];
 
@@ -33,4 +39,40 @@ impl Deref for Key {
             Key::Long(bytes) => bytes,
         }
     }
+}
+
+/// A key to search for. Comparing it with a short key takes a few instructions.
+#[derive(Clone, Copy)]
+pub(super) struct Probe<'a> {
+    pub key: &'a [u8],
+    rank: (u128, u64),
+}
+
+impl<'a> Probe<'a> {
+    pub fn new(key: &'a [u8]) -> Probe<'a> {
+        let (mut bytes, size_bytes) = ([0; SHORT_BYTES_MAX], key.len().min(SHORT_BYTES_MAX));
+        bytes[..size_bytes].copy_from_slice(&key[..size_bytes]);
+        Probe { key, rank: rank(&bytes, size_bytes as u8) }
+    }
+
+    /// Whether this key is `other`, or follows it.
+    #[inline]
+    pub fn is_from(&self, other: &Key) -> bool {
+        match other {
+            // If a long key starts with a short one, their ranks may be equal.
+            Key::Short { size_bytes, bytes } => {
+                let other = rank(bytes, *size_bytes);
+                (other.0 < self.rank.0) | ((other.0 == self.rank.0) & (other.1 <= self.rank.1))
+            }
+            Key::Long(bytes) => **bytes <= *self.key,
+        }
+    }
+}
+
+/// Returns numbers that are ordered as short keys are. `bytes`: the key, followed by zeros.
+#[inline]
+fn rank(bytes: &[u8; SHORT_BYTES_MAX], size_bytes: u8) -> (u128, u64) {
+    let (high, low) = (bytes.first_chunk(), bytes.last_chunk());
+    let (high, low) = high.zip(low).expect("a short key has more than 16 bytes");
+    (u128::from_be_bytes(*high), u64::from_be_bytes(*low) << 8 | u64::from(size_bytes))
 }

@@ -94,6 +94,22 @@ impl Leaf {
         hashes.position(|(at, other)| *other == hash && self.pair(at).0 == key)
     }
 
+    /// Reads from each cache line of the leaf, without its pairs. The result has no meaning.
+    pub fn touch(&self) -> usize {
+        let [first, .., last] = self.starts;
+        self.count
+            + self.small.len()
+            + usize::from(first ^ last)
+            + usize::from(self.hashes[CAPACITY - 1])
+    }
+
+    /// Returns the encoded small pair that probably has `key`, without reading it.
+    pub fn candidate(&self, key: &[u8]) -> Option<&[u8]> {
+        let hash = hash(key);
+        let at = self.hashes[..self.count].iter().position(|other| *other == hash)?;
+        Some(&self.small[self.range(at)])
+    }
+
     /// Returns the number of keys that are less than `key`.
     pub fn rank(&self, key: &[u8]) -> usize {
         let (mut low, mut high) = (0, self.count);

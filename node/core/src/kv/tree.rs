@@ -6,9 +6,10 @@
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use core::hint::black_box;
 use core::{fmt, iter, mem};
 
-use super::key::Key;
+use super::key::{Key, Probe};
 use super::leaf::{self, Leaf, NewValue, Value};
 
 /// The most pairs of a leaf, and children of a branch.
@@ -55,7 +56,7 @@ impl Tree {
     /// Sets the value of `key`. If it has one, passes that to `replaced` first.
     pub fn set(&mut self, key: &[u8], value: impl NewValue, replaced: impl FnOnce(&[u8])) {
         self.count += 1;
-        let right = Arc::make_mut(&mut self.root).set(key, value, true, |old| {
+        let right = Arc::make_mut(&mut self.root).set(Probe::new(key), value, true, |old| {
             self.count -= 1;
             replaced(old);
         });
@@ -72,11 +73,44 @@ impl Tree {
         };
         removed(value.bytes());
         self.count -= 1;
-        Arc::make_mut(&mut self.root).remove(key);
+        Arc::make_mut(&mut self.root).remove(Probe::new(key));
         if let Node::Branch(children) = &*self.root
             && let [only] = &children[..]
         {
             self.root = only.node.clone();
+        }
+    }
+
+    /// Loads the pairs of the first keys into the cache of the processor. It searches for them level by
+    /// level, so that the processor waits for the memory of all of them at the same time.
+    pub fn prefetch<'a>(&self, keys: impl Iterator<Item = &'a [u8]>) {
+        let mut searches: Vec<_> = keys.map(|key| (Probe::new(key), &*self.root)).collect();
+        while let Some((_, Node::Branch(_))) = searches.first() {
+            for (probe, node) in &mut searches {
+                let Node::Branch(children) = node else { unreachable!("leaves have one depth") };
+                *node = &children[position(children, *probe)].node;
+            }
+            for (_, node) in &searches {
+                black_box(match node {
+                    Node::Leaf(leaf) => leaf.touch(),
+                    Node::Branch(children) => children.len(),
+                });
+            }
+            for (_, node) in &searches {
+                if let Node::Branch(children) = node {
+                    black_box(children.iter().step_by(2).filter(|it| it.from.is_short()).count());
+                }
+            }
+        }
+        let places: Vec<&[u8]> = searches
+            .iter()
+            .filter_map(|(probe, node)| match node {
+                Node::Leaf(leaf) => leaf.candidate(probe.key),
+                Node::Branch(_) => None,
+            })
+            .collect();
+        for place in places {
+            black_box((place.first().copied(), place.last().copied()));
         }
     }
 
@@ -101,7 +135,7 @@ impl Tree {
 
     /// Returns the leaf to which `key` belongs, and the lower bound of the next leaf.
     fn leaf(&self, key: &[u8]) -> (&Leaf, Option<&Key>) {
-        let (mut node, mut next) = (&*self.root, None);
+        let (mut node, mut next, key) = (&*self.root, None, Probe::new(key));
         loop {
             match node {
                 Node::Leaf(leaf) => return (leaf, next),
@@ -149,11 +183,12 @@ impl Node {
     /// `is_last`: whether no node has greater keys.
     fn set(
         &mut self,
-        key: &[u8],
+        probe: Probe<'_>,
         value: impl NewValue,
         is_last: bool,
         replaced: impl FnOnce(&[u8]),
     ) -> Option<Child> {
+        let key = probe.key;
         match self {
             Node::Leaf(leaf) => {
                 if let Some(at) = leaf.find(key) {
@@ -169,10 +204,10 @@ impl Node {
                 }
             }
             Node::Branch(children) => {
-                let at = position(children, key);
+                let at = position(children, probe);
                 let is_last = is_last && at + 1 == children.len();
                 let child = Arc::make_mut(&mut children[at].node);
-                let right = child.set(key, value, is_last, replaced)?;
+                let right = child.set(probe, value, is_last, replaced)?;
                 children.insert(at + 1, right);
             }
         }
@@ -180,9 +215,9 @@ impl Node {
     }
 
     /// Removes `key`, which must be present.
-    fn remove(&mut self, key: &[u8]) {
+    fn remove(&mut self, key: Probe<'_>) {
         match self {
-            Node::Leaf(leaf) => leaf.remove(leaf.find(key).expect("the caller has found the key")),
+            Node::Leaf(leaf) => leaf.remove(leaf.find(key.key).expect("the caller has found it")),
             Node::Branch(children) => {
                 let at = position(children, key);
                 let child = Arc::make_mut(&mut children[at].node);
@@ -212,8 +247,8 @@ impl Node {
 }
 
 /// Returns the position of the child to which `key` belongs.
-fn position(children: &[Child], key: &[u8]) -> usize {
-    children[1..].partition_point(|child| *child.from <= *key)
+fn position(children: &[Child], key: Probe<'_>) -> usize {
+    children[1..].partition_point(|child| key.is_from(&child.from))
 }
 
 /// Joins the child at `at` with the one before it, and splits the result evenly if it is too large.
@@ -335,6 +370,7 @@ mod tests {
             for step in 0..10_000 {
                 let mut key = key(&mut random);
                 twins.check_pairs_from(&key, 40);
+                twins.tree.prefetch([&key[..], &[], &[255; 30]].into_iter());
                 if random.below(100) < removals_percent {
                     let present = twins.expected.range(key.clone()..).next();
                     if let Some((present, _)) = present.filter(|_| random.below(8) > 0) {

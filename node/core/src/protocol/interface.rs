@@ -26,6 +26,9 @@ pub trait StateMachine: Clone + Eq + Hash + fmt::Debug {
     fn apply(&mut self, index: Index, entry: &[u8]) -> Self::Reply;
     /// Executes a read, which changes nothing.
     fn query(&self, query: &[u8]) -> Self::Reply;
+    /// Announces a few entries or queries that follow, so that their memory can be loaded together.
+    #[doc(hidden)]
+    fn prefetch<'a>(&self, _bodies: impl Iterator<Item = Body<'a>>) {}
     /// A hash of the state: equal states have equal digests.
     fn digest(&self) -> u64;
     /// Passes the encoded state to `put` in consecutive pieces. Equal states have equal bytes.
@@ -34,6 +37,9 @@ pub trait StateMachine: Clone + Eq + Hash + fmt::Debug {
     /// can be applied next. All other bytes are malformed.
     fn decode(image: &[u8], index: Index) -> Result<Self, Malformed>;
 }
+
+/// The most entries or queries of one [`StateMachine::prefetch`].
+pub(super) const PREFETCH_MAX: usize = 64;
 
 /// The replicated state: the state machine, and the roster in force.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

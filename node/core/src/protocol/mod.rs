@@ -65,7 +65,7 @@ use acceptor::Acceptor;
 use compaction::Snapshots;
 use election::Election;
 use failure_detector::Detector;
-use interface::LOGS_MAX;
+use interface::{LOGS_MAX, PREFETCH_MAX};
 use sequence_paxos::Role;
 use sequence_paxos::adoption::{Adopted, Pulled};
 use sequence_paxos::leader::Phase;
@@ -358,6 +358,10 @@ impl<M: StateMachine> Replica<M> {
             }
             let boundary = (applied.0 + 1).checked_next_multiple_of(self.config.snapshot_every);
             let end = self.acceptor.decided.min(Index(boundary.unwrap_or(u64::MAX)));
+            let end = end.min(applied.plus(PREFETCH_MAX));
+            if end.since(applied) > 1 {
+                self.state.machine.prefetch(log.iter(applied, end).map(Body::Write));
+            }
             let mut room_bytes = self.snapshots.room_bytes(&self.config, log, applied);
             let mut next = None;
             for entry in log.iter(applied, end) {

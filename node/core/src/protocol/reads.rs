@@ -13,8 +13,9 @@
 use alloc::vec::Vec;
 
 use super::ballot::{Ballot, Index, NodeSet, Round};
-use super::interface::{Config, Origin, Outcome, Output, StateMachine};
+use super::interface::{Body, Config, Origin, Outcome, Output, PREFETCH_MAX, StateMachine};
 use super::message::Message;
+use crate::bytes::Reader;
 use alloc::collections::VecDeque;
 
 /// The pending reads of a leader, in one queue: first those that are confirmed and wait for the
@@ -41,6 +42,12 @@ struct Read {
     query_bytes: usize,
     /// The number of entries that must be applied before the read is executed.
     index: Index,
+}
+
+impl Read {
+    fn query<'a>(&self, queries: &mut Reader<'a>) -> &'a [u8] {
+        queries.take(self.query_bytes).expect("each read has its query")
+    }
 }
 
 impl Reads {
@@ -107,16 +114,24 @@ impl Reads {
 
     /// Executes the confirmed reads for which `applied` entries are enough.
     pub fn answer<M: StateMachine>(&mut self, machine: &M, applied: Index, out: &mut Output<M>) {
-        let mut start = 0;
-        while self.confirmed > 0
-            && let Some(read) = self.reads.pop_front_if(|read| read.index <= applied)
-        {
-            let query = &self.queries[start..start + read.query_bytes];
-            out.answer(read.origin, Outcome::Reply(machine.query(query)));
-            start += read.query_bytes;
-            self.confirmed -= 1;
+        let mut rest = Reader(&self.queries);
+        loop {
+            let ready = self.reads.iter().take(self.confirmed.min(PREFETCH_MAX));
+            let count = ready.take_while(|read| read.index <= applied).count();
+            match count {
+                0 => break,
+                1 => {}
+                _ => {
+                    let (mut ahead, reads) = (Reader(rest.0), self.reads.iter().take(count));
+                    machine.prefetch(reads.map(|read| Body::Read(read.query(&mut ahead))));
+                }
+            }
+            for read in self.reads.drain(..count) {
+                out.answer(read.origin, Outcome::Reply(machine.query(read.query(&mut rest))));
+            }
+            self.confirmed -= count;
         }
-        self.queries.drain(..start);
+        self.queries.drain(..self.queries.len() - rest.0.len());
     }
 
     /// The requests of all pending reads, which must be redirected when the leadership ends.
