@@ -7,8 +7,8 @@ use super::space::{Space, Usage};
 use super::timers::Timers;
 use crate::kv::{Reply, Store};
 use crate::protocol::{
-    Answer, Body, DiskId, Envelope, GroupId, Input, Members, NodeId, Output, Refusal, Replica,
-    Request, Roster, Synced, Timer, Unsynced,
+    Answer, Body, DiskId, Envelope, GroupId, Index, Input, Members, Message, NodeId, Output,
+    Refusal, Replica, Request, Roster, Synced, Timer, Unsynced,
 };
 use crate::wal::{Position, Wal, WriteNumber};
 use std::collections::VecDeque;
@@ -54,6 +54,8 @@ pub struct Group {
     is_touched: bool,
     /// Whether the replica has received a request after which more may follow in this turn.
     expects_more: bool,
+    /// A decision that came with entries in this turn: see [`postpone_decision`].
+    decision: Option<Envelope>,
     /// The role that was last logged.
     logged: &'static str,
     /// The number of the roster that was last logged.
@@ -68,8 +70,20 @@ impl Group {
         let id = replica.config().group;
         let (is_touched, expects_more, logged) = (true, false, "");
         let (roster, saves) = (replica.roster_number(), Saves::default());
-        let room = Room::default();
-        Group { id, replica, output, saves, synced, is_touched, expects_more, logged, roster, room }
+        let (room, decision) = (Room::default(), None);
+        Group {
+            id,
+            replica,
+            output,
+            saves,
+            synced,
+            is_touched,
+            expects_more,
+            decision,
+            logged,
+            roster,
+            room,
+        }
     }
 
     pub fn replica(&self) -> &Replica<Store> {
@@ -205,7 +219,7 @@ impl Groups {
     }
 
     /// Handles a message of a peer. Drops it if this node has no replica of the group.
-    pub fn message(&mut self, envelope: Envelope) {
+    pub fn message(&mut self, mut envelope: Envelope) {
         if let Some(at) = self.position(envelope.group) {
             let Envelope { group, from, message: what, .. } = &envelope;
             trace!(group = group.0, from = from.0, %what, "received");
@@ -218,6 +232,9 @@ impl Groups {
                 Handling::Done => return self.touch(at),
                 Handling::WakeAndStep => self.step(at, Input::Synced(synced)),
                 Handling::Step => {}
+            }
+            if let Some(decision) = postpone_decision(&mut envelope) {
+                self.groups[at].decision = Some(decision);
             }
             self.step(at, Input::Message(envelope));
         }
@@ -283,7 +300,7 @@ impl Groups {
         // Without a background thread, a write is durable when it returns, and the messages that
         // depend on it are sent in this turn. The loop ends because a replica does not write
         // forever in response to its own writes.
-        while self.write()? {}
+        while self.write()? | self.decide() {}
         while let Some((group, needed)) = self.wal.snapshot_named()? {
             self.saver.give(Order::Retire(group, needed));
         }
@@ -404,6 +421,19 @@ impl Groups {
         }
     }
 
+    /// Passes the postponed decisions to the replicas. Returns whether there were any.
+    fn decide(&mut self) -> bool {
+        let mut has_decided = false;
+        for place in 0..self.touched.len() {
+            let at = self.touched[place];
+            if let Some(decision) = self.groups[at].decision.take() {
+                self.step(at, Input::Message(decision));
+                has_decided = true;
+            }
+        }
+        has_decided
+    }
+
     /// Writes pending records, and reports durable writes to the replicas. Returns whether there were
     /// any, because then the replicas may have more to write.
     fn write(&mut self) -> io::Result<bool> {
@@ -432,4 +462,13 @@ impl Groups {
         }
         Ok(has_progress)
     }
+}
+
+/// Splits an *accept* into one that decides nothing, and the *decide* that is returned. So a follower
+/// hands new entries to its disk first, and applies the earlier ones while the disk works.
+fn postpone_decision(envelope: &mut Envelope) -> Option<Envelope> {
+    let Message::Accept { ballot, decided, .. } = &mut envelope.message else { return None };
+    let message =
+        Message::Decide { ballot: *ballot, decided: std::mem::replace(decided, Index::ZERO) };
+    Some(Envelope { message, ..*envelope })
 }
