@@ -23,6 +23,9 @@ const PARTIAL_MAX: usize = 64;
 const BURST: usize = 32;
 /// The pause after a burst, in which a node can read it.
 const BURST_PAUSE: Duration = Duration::from_millis(1);
+/// How long there are such pauses after a request was repeated. They limit a client to 35 MB/s, and a
+/// node with a large buffer needs none.
+const PACED: Duration = Duration::from_secs(60);
 
 /// After this time without a packet from a node, the client assumes that the node has restarted and
 /// no longer accepts its token.
@@ -54,6 +57,8 @@ pub(super) struct Link {
     datagram_bytes: usize,
     /// Datagrams of large messages sent since the last pause.
     in_burst: usize,
+    /// When a request was last repeated, perhaps because a burst was too large.
+    repeated: Option<Instant>,
 }
 
 struct Peer {
@@ -112,6 +117,7 @@ impl Link {
             peers: Vec::new(),
             datagram_bytes,
             in_burst: 0,
+            repeated: None,
         };
         for node in cluster.all_nodes() {
             let written = [node.address].into_iter().filter(|address| !is_unresolved(*address));
@@ -207,16 +213,23 @@ impl Link {
         }
         peer.packer.request(request).expect("submit checked the sizes");
         if is_long {
-            for run in peer.packer.seal(BURST.min(self.socket.run_max())) {
+            let is_paced = self.repeated.is_some_and(|at| now < at + PACED);
+            let run_max = self.socket.run_max().min(if is_paced { BURST } else { usize::MAX });
+            for run in peer.packer.seal(run_max) {
                 self.socket.send(address, &run);
                 self.in_burst += run.contents.len().div_ceil(run.datagram_bytes);
-                if self.in_burst >= BURST {
+                if is_paced && self.in_burst >= BURST {
                     thread::sleep(BURST_PAUSE);
                     self.in_burst = 0;
                 }
             }
         }
         peer.token.is_some()
+    }
+
+    /// Notes that a request is sent again. Large requests are then sent with pauses for a while.
+    pub fn note_repetition(&mut self, now: Instant) {
+        self.repeated = Some(now);
     }
 
     /// Sends the packed requests. A failure to send counts as a lost datagram.

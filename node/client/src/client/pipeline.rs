@@ -23,6 +23,12 @@ use crate::wire::NodeId;
 /// Longer timeouts count as this long: 34 years. The clock cannot represent the end of every duration.
 const TIMEOUT_MAX: Duration = Duration::from_secs(1 << 30);
 
+/// The number of batches into which the requests in flight are split. With one, the client, the nodes
+/// and their disks would take turns.
+const BATCHES: usize = 4;
+/// The fewest requests that are sent while completions wait.
+const BATCH_MIN: usize = 16;
+
 /// A client with many requests in flight. Requests are sent and
 /// replies received only within [`Pipeline::poll`].
 ///
@@ -36,8 +42,7 @@ const TIMEOUT_MAX: Duration = Duration::from_secs(1 << 30);
 ///     pipeline.submit(number, Request::Put { key: &number.to_le_bytes(), value: b"v" });
 /// }
 /// while pipeline.in_flight() > 0 {
-///     // Poll returns all completions it has before it sends: requests submitted meanwhile
-///     // share datagrams.
+///     // Requests that are submitted while completions are ready share datagrams.
 ///     let Some(completion) = pipeline.poll(Duration::from_secs(1)) else { continue };
 ///     let Completion { tag, outcome, latency } = completion;
 ///     match outcome {
@@ -70,8 +75,8 @@ impl Pipeline {
         Ok(Pipeline { link, requests, in_flight: 0 })
     }
 
-    /// Submits a request. The next [`Pipeline::poll`] that has no completion ready sends it. The
-    /// completion will carry `tag`.
+    /// Submits a request. It is sent at the latest by the next [`Pipeline::poll`] that has no
+    /// completion ready. The completion will carry `tag`.
     /// Panics on a node that the cluster does not have, and on more than a million requests in
     /// flight.
     pub fn submit(&mut self, tag: u64, request: Request<'_>) {
@@ -82,6 +87,10 @@ impl Pipeline {
 
     /// Returns the next completion; blocks for at most `timeout`, also if nothing is in flight.
     pub fn poll(&mut self, timeout: Duration) -> Option<Completion> {
+        if self.requests.unsent() >= (self.in_flight / BATCHES).max(BATCH_MIN) {
+            self.requests.send(&mut self.link);
+            self.link.flush();
+        }
         let completion = self.requests.completion().or_else(|| self.wait(timeout))?;
         self.in_flight -= 1;
         Some(completion)

@@ -162,6 +162,11 @@ impl Requests {
         }
     }
 
+    /// Returns the number of requests that are due.
+    pub fn unsent(&self) -> usize {
+        self.to_send.len()
+    }
+
     /// Packs the requests that are due.
     pub fn send(&mut self, link: &mut Link) {
         if self.to_send.is_empty() {
@@ -177,6 +182,9 @@ impl Requests {
             {
                 let body = kind.body(bytes, search.is_guess());
                 let request = wire::Request { client: self.client, number, group, body };
+                if pending.sent_count > 0 && search.has_timed_out() {
+                    link.note_repetition(now);
+                }
                 let has_token = link.send(search.target(), &request, now);
                 let is_query = matches!(body, RequestBody::Route(_));
                 pending.sent_count += u32::from(has_token && !is_query);

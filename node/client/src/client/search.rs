@@ -120,6 +120,11 @@ impl Search {
         self.is_guess
     }
 
+    /// Whether a node has failed to reply in time, and has not replied since.
+    pub fn has_timed_out(&self) -> bool {
+        self.unresponsive.is_some()
+    }
+
     /// Returns when to call [`Search::time_out`]; never later than the deadline.
     pub fn until(&self) -> Instant {
         self.until
