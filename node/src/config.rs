@@ -95,15 +95,7 @@ pub fn init_with(init: &Init, requires_encryption: bool) -> Result<PathBuf, Erro
 /// it holds this secret.
 #[doc(hidden)]
 pub fn write_client_secret(file: &Path, to: Option<&Path>) -> Result<PathBuf, Error> {
-    let (cluster, secret) = Cluster::load_for_node(file)?;
-    let Some((of_nodes, secret)) = cluster.secret_file.zip(secret) else {
-        return Err(Error::new(
-            file,
-            "secret_file",
-            "missing",
-            "clients of this cluster need no secret",
-        ));
-    };
+    let (of_nodes, secret) = secret_of_nodes(file, "clients of this cluster need no secret")?;
     let path = to.map_or_else(|| of_nodes.with_file_name(CLIENT_SECRET_FILE), Path::to_owned);
     let secret = secret.for_clients();
     let is_same = |found: Secret| found.bytes() == secret.bytes();
@@ -118,6 +110,15 @@ pub fn write_client_secret(file: &Path, to: Option<&Path>) -> Result<PathBuf, Er
             Err(Error::new(&path, "", found, "remove it, or choose another file with --to"))
         }
     }
+}
+
+/// Returns the secret of the nodes, and its file. `remedy`: for a cluster without one.
+fn secret_of_nodes(file: &Path, remedy: &str) -> Result<(PathBuf, Secret), Error> {
+    let (cluster, secret) = Cluster::load_for_node(file)?;
+    cluster
+        .secret_file
+        .zip(secret)
+        .ok_or_else(|| Error::new(file, "secret_file", "missing", remedy))
 }
 
 /// Returns one port per node. Ports above 65535 are refused by [`Cluster::parse`].

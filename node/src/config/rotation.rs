@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use clap::ValueEnum;
 
-use super::{CLIENT_SECRET_FILE, Cluster, Error, Secret, create};
+use super::{CLIENT_SECRET_FILE, Error, Secret, create, secret_of_nodes};
 
 /// A step of the change of a secret. All nodes must have loaded one step before any gets the next.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
@@ -23,15 +23,7 @@ pub enum Step {
 /// Changes the secrets of the cluster in `file`. Returns the paths of the changed files, and a line about the
 /// secrets, so that a repeated or a skipped step does not go unnoticed.
 pub fn rotate(file: &Path, step: Step) -> Result<(Vec<PathBuf>, String), Error> {
-    let (cluster, secret) = Cluster::load_for_node(file)?;
-    let Some((path, secret)) = cluster.secret_file.zip(secret) else {
-        return Err(Error::new(
-            file,
-            "secret_file",
-            "missing",
-            "this cluster has no secret to change",
-        ));
-    };
+    let (path, secret) = secret_of_nodes(file, "this cluster has no secret to change")?;
     let next = match (step, secret.second()) {
         (Step::Add, None) => {
             let failed =

@@ -2,7 +2,7 @@
 
 use super::clients::Clients;
 use super::copies::Copies;
-use super::gate::Gate;
+use super::gate::{Gate, peer_of};
 use super::groups::Groups;
 use super::peers::{Outgoing, Peers, Screened, Sender};
 use super::recorder::Recorder;
@@ -102,6 +102,7 @@ impl Driver {
             driver.peers.set_written(node.id, written.collect());
             driver.add_link(node.id);
         }
+        driver.peers.set_encrypts_all(driver.gate.requires_encryption());
         driver.update_members();
         driver
     }
@@ -121,6 +122,7 @@ impl Driver {
     /// Uses and accepts other secrets from now on.
     pub fn replace_secret(&mut self, secret: Secret) {
         self.gate.replace(secret, self.groups.now());
+        self.peers.set_encrypts_all(self.gate.requires_encryption());
         self.links.iter_mut().for_each(|link| link.packer.set_keys(self.gate.keys()));
     }
 
@@ -184,23 +186,18 @@ impl Driver {
         datagram: &[u8],
         from: SocketAddr,
     ) {
-        let (now, peer) = (self.groups.now(), Some(packet.source).filter(|it| *it != CLIENT));
+        let (now, peer) = (self.groups.now(), peer_of(packet));
         if !self.gate.admits((packet, secret), from, now) {
             self.drops.count(Dropped::Version);
             return self.refusals.refuse((datagram, from), peer, Mismatch::Encryption, now);
         }
-        let challenged = self.challenges.len();
         let is_ours = match packet.kind {
             PacketKind::Node | PacketKind::Introduction => self.of_node(packet, from),
-            PacketKind::Request => self.requests((packet, secret), from),
+            PacketKind::Request => self.requests((packet, secret), (datagram, from)),
             PacketKind::Response | PacketKind::Challenge => {
                 return self.drops.count(Dropped::Malformed);
             }
         };
-        // A malformed request can be smaller than a challenge, which must not amplify it.
-        if self.challenges.get(challenged).is_some_and(|(_, reply)| reply.len() > datagram.len()) {
-            self.challenges.pop();
-        }
         if !is_ours {
             self.drops.count(Dropped::Cluster);
             self.refusals.refuse((datagram, from), peer, Mismatch::ClusterId, now);
@@ -315,7 +312,6 @@ impl Driver {
     pub fn send(&mut self, socket: &mut Socket) {
         let Driver { groups, peers, links, clients, gate, process, .. } = self;
         let (keys, mut datagram) = (gate.keys(), Vec::new());
-        peers.set_encrypts_all(gate.requires_encryption());
         peers.send(groups.now(), |Outgoing { to, address, greeting, format, is_duplicate }| {
             let number = if is_duplicate { DUPLICATE } else { 0 };
             greeting.encode(keys, to, (format, process.boot, number), &mut datagram);
@@ -361,7 +357,11 @@ impl Driver {
 
     /// Handles a client's packet. Returns false if the client belongs to another life of the cluster.
     /// `secret`: the position of its secret, which the replies get, too.
-    fn requests(&mut self, (packet, secret): (&Packet<'_>, usize), from: SocketAddr) -> bool {
+    fn requests(
+        &mut self,
+        (packet, secret): (&Packet<'_>, usize),
+        received: (&[u8], SocketAddr),
+    ) -> bool {
         let (client_count, cluster_id) = (self.clients.count(), self.peers.admission.cluster_id());
         let format = match packet.format {
             Format::Four { cluster_id: theirs, .. } if ClusterId::differ(cluster_id, theirs) => {
@@ -370,7 +370,7 @@ impl Driver {
             Format::Three if packet.token != Some(Token::OFFER) => Format::Three,
             _ => Format::of(cluster_id),
         };
-        let Some(place) = self.admit(packet, from, (format, secret)) else { return true };
+        let Some(place) = self.admit(packet, received, (format, secret)) else { return true };
         let Driver { process, service, peers, groups, copies, report, drops, gate, .. } = self;
         let (admission, (reassembly, mut responder)) = (&peers.admission, self.clients.at(place));
         // All nodes of a cluster must renumber alike, and those of format 3 do not.
@@ -448,7 +448,7 @@ impl Driver {
     fn admit(
         &mut self,
         packet: &Packet<'_>,
-        from: SocketAddr,
+        (received, from): (&[u8], SocketAddr),
         (format, secret): (Format, usize),
     ) -> Option<usize> {
         // Above zero: see `Tokens::token`.
@@ -469,7 +469,10 @@ impl Driver {
             debug!(%from, "challenged a client at an address not verified yet");
             let (token, mut datagram) = (tokens.token(from, now_us), Vec::new());
             challenge_in(format, keys, process.boot, token, packet.number, &mut datagram);
-            self.challenges.push((from, datagram));
+            // A malformed request can be smaller than a challenge, which must not amplify it.
+            if datagram.len() <= received.len() {
+                self.challenges.push((from, datagram));
+            }
         }
         None
     }

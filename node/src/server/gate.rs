@@ -61,8 +61,7 @@ impl Gate {
             false => Some(Unusual::Unencrypted),
         };
         let second = (secret > 0).then_some(Unusual::SecondSecret);
-        let peer = Some(packet.source).filter(|source| *source != CLIENT);
-        self.senders.see(origin(peer, from), unencrypted.into_iter().chain(second), now);
+        self.senders.see(origin(peer_of(packet), from), unencrypted.into_iter().chain(second), now);
         unencrypted != Some(Unusual::Refused)
     }
 
@@ -81,6 +80,11 @@ impl Gate {
         report.insert("secrets_age_ms".into(), age_ms.into());
         report.into()
     }
+}
+
+/// Returns the node that sent a packet; none for a client.
+pub fn peer_of(packet: &Packet<'_>) -> Option<NodeId> {
+    Some(packet.source).filter(|source| *source != CLIENT)
 }
 
 fn origin(peer: Option<NodeId>, from: SocketAddr) -> Origin {
