@@ -14,6 +14,12 @@ pub fn put_bytes(image: &mut Vec<u8>, bytes: &[u8]) {
     image.extend_from_slice(bytes);
 }
 
+/// Appends a count to `image`, as a `u32`. Panics on a higher one.
+pub(crate) fn put_count(image: &mut Vec<u8>, count: usize) {
+    let count = u32::try_from(count).expect("counts are within limits of 32 bits");
+    image.extend_from_slice(&count.to_le_bytes());
+}
+
 /// Reads values from the start of a byte slice, and keeps the rest. A read beyond the end fails.
 pub struct Reader<'a>(pub &'a [u8]);
 
@@ -36,6 +42,24 @@ impl<'a> Reader<'a> {
     /// Reads an integer of 8 bytes.
     pub fn u64(&mut self) -> Result<u64, Malformed> {
         self.array().map(u64::from_le_bytes)
+    }
+
+    /// Reads a signed integer of 8 bytes.
+    pub(crate) fn i64(&mut self) -> Result<i64, Malformed> {
+        self.array().map(i64::from_le_bytes)
+    }
+
+    /// Reads a byte that is 0 or 1.
+    pub(crate) fn flag(&mut self) -> Result<bool, Malformed> {
+        [false, true].get(usize::from(self.u8()?)).copied().ok_or(Malformed)
+    }
+
+    /// Reads a count, and that many items. Allocates only for the items that it has read.
+    pub(crate) fn list<T>(
+        &mut self,
+        mut item: impl FnMut(&mut Reader<'a>) -> Result<T, Malformed>,
+    ) -> Result<Vec<T>, Malformed> {
+        (0..self.u32()?).map(|_| item(self)).collect()
     }
 
     /// Reads a length and a string of that many bytes.

@@ -6,26 +6,32 @@
 //!
 //! | bytes | field |
 //! |---|---|
-//! | 1 | version, now 2 |
+//! | 1 | version: 2 at level 1, and 3 at level 2 |
 //! | 8, then each | number of pairs; key, value, each a `u32` length and its bytes; keys ascend |
 //! | 4, 4 | limits: sessions, results of a session |
 //! | 4, then each | number of sessions; id, last used, acknowledged, 8 each; ids ascend; followed by |
-//! | 4, then each | number of its results; number, 8; tag of the reply, 1; numbers ascend |
+//! | 4, then each | number of its results; number, 8; tag of the reply, 1; a receipt, if it is one; numbers ascend |
+//! | ... | in version 3, the state of [level 2](mvcc); each value above then starts with its stamp |
 //! | 8 | digest of the state |
 //!
 //! Version 1 has complete replies instead of tags, each as a `u32` length and its bytes. It can
 //! still be read.
 
 mod key;
+mod keys;
 mod leaf;
+#[doc(hidden)]
+pub mod mvcc;
 mod tree;
 
 use alloc::vec::Vec;
 
-use alloc::sync::Arc;
+use alloc::boxed::Box;
 use core::hash::{Hash, Hasher};
 
+use self::keys::Keys;
 use self::leaf::NewValue;
+use self::mvcc::{Upgrade, View};
 use self::tree::Tree;
 use crate::bytes::{Reader, put_bytes};
 pub use crate::command::{Command, Operation, Reply};
@@ -34,6 +40,7 @@ use crate::protocol::{Body, Index, Malformed, StateMachine};
 use crate::session::{Limits, Sessions};
 
 const IMAGE_VERSION: u8 = 2;
+const IMAGE_OF_LEVEL_2: u8 = 3;
 /// Version 1, in which each result contains its value, and the digest covers these values.
 const IMAGE_WITH_VALUES: u8 = 1;
 
@@ -46,6 +53,8 @@ const CACHED_KEYS_MAX: usize = 50_000;
 pub struct Store {
     map: Map,
     sessions: Sessions,
+    /// None at level 1.
+    mvcc: Option<Box<mvcc::State>>,
 }
 
 /// Invariant: `digest` is the digest of `pairs`, and `size_bytes` their size in an image.
@@ -60,7 +69,7 @@ impl Store {
     /// Creates an empty map with the given session limits. Tests and simulations use low limits, to
     /// reach them soon. All replicas of a group need the same limits. Panics on a limit of zero.
     pub fn with_limits(limits: Limits) -> Store {
-        Store { map: Map::default(), sessions: Sessions::new(limits) }
+        Store { map: Map::default(), sessions: Sessions::new(limits), mvcc: None }
     }
 
     /// The number of keys.
@@ -71,9 +80,9 @@ impl Store {
     /// Appends the pairs from key `from` on to `page`, in order and encoded as in an image, until the
     /// page has at least `size_bytes`.
     pub fn put_page(&self, from: &[u8], size_bytes: usize, page: &mut Vec<u8>) {
-        for (key, value) in self.map.pairs.pairs_from(from) {
+        for (key, stored) in self.map.pairs.pairs_from(from) {
             put_bytes(page, key);
-            put_bytes(page, value);
+            put_bytes(page, keys::value(stored, self.mvcc.is_some()));
             if page.len() >= size_bytes {
                 break;
             }
@@ -84,12 +93,46 @@ impl Store {
     #[doc(hidden)]
     pub fn image_bytes(&self) -> u64 {
         // The version, the number of pairs, and the digest.
-        1 + 8 + 8 + self.map.size_bytes + self.sessions.image_bytes()
+        let of_level_2 = self.mvcc.as_ref().map_or(0, |state| state.image_bytes());
+        1 + 8 + 8 + self.map.size_bytes + self.sessions.image_bytes() + of_level_2
+    }
+
+    /// The size of the keys and values in an image.
+    #[doc(hidden)]
+    pub fn pairs_bytes(&self) -> u64 {
+        self.map.size_bytes
+    }
+
+    /// The level: 1, or 2 after an [`Upgrade`].
+    #[doc(hidden)]
+    pub fn level(&self) -> u8 {
+        1 + u8::from(self.mvcc.is_some())
+    }
+
+    /// Returns the reads of level 2; none at level 1.
+    #[doc(hidden)]
+    pub fn view(&self) -> Option<View<'_>> {
+        self.mvcc.as_deref().map(|state| View { pairs: &self.map.pairs, state })
     }
 
     /// The number of open sessions.
     pub fn session_count(&self) -> usize {
         self.sessions.count()
+    }
+
+    /// Applies an upgrade or, after it, a command of level 2. Before it, such a command is malformed, as it
+    /// is for programs that know only level 1.
+    fn apply_at_level_2(&mut self, index: Index, entry: &[u8]) -> Option<Reply> {
+        let Store { map, sessions, mvcc } = self;
+        if let Ok(upgrade) = Upgrade::decode(entry) {
+            let state = mvcc.get_or_insert_with(|| mvcc::State::upgrade(map, upgrade).into());
+            return Some(mvcc::Receipt::of_barrier(index.plus(1), state.revision()).encode());
+        }
+        let state = mvcc.as_mut()?;
+        let mvcc::Command { session, number, acknowledged, operation } =
+            mvcc::Command::decode(entry).ok()?;
+        let run = || state.run(map, index, &operation).encode();
+        Some(sessions.once(index, session, (number, acknowledged), run))
     }
 }
 
@@ -111,28 +154,47 @@ impl StateMachine for Store {
 
     fn apply(&mut self, index: Index, entry: &[u8]) -> Reply {
         let Ok(command) = Command::decode(entry) else {
-            return Reply::Malformed;
+            return self.apply_at_level_2(index, entry).unwrap_or(Reply::Malformed);
         };
         let Command { session, number, acknowledged, operation } = command;
-        let Store { map, sessions } = self;
+        let Store { map, sessions, mvcc } = self;
+        let mut keys = Keys { map, mvcc: mvcc.as_deref_mut() };
         let mut once = |execute: &mut dyn FnMut() -> Reply| {
             sessions.once(index, session, (number, acknowledged), execute)
         };
         match operation {
             Operation::Open => Reply::Opened(sessions.open(index)),
-            Operation::Put { key, value } => once(&mut || map.put(key, value)),
+            Operation::Put { key, value } => once(&mut || keys.put(key, value)),
             Operation::Cas { key, old, new } => {
                 let mut first = None;
-                let reply = once(&mut || first.insert(map.cas(key, old, new)).clone());
-                first.unwrap_or_else(|| map.cas_again(reply, (key, old, new)))
+                let reply = once(&mut || first.insert(keys.cas(key, old, new)).clone());
+                first.unwrap_or_else(|| keys.cas_again(reply, (key, old, new)))
             }
-            Operation::Delete { key } => once(&mut || map.delete(key)),
+            Operation::Delete { key } => once(&mut || keys.delete(key)),
         }
     }
 
     /// Returns the value of a key. The query consists of the key alone.
     fn query(&self, query: &[u8]) -> Reply {
-        self.map.pairs.get(query).map_or(Reply::NotFound, |value| Reply::Found(value.shared()))
+        let found = |stored| Reply::Found(keys::for_reply(stored, self.mvcc.is_some()));
+        self.map.pairs.get(query).map_or(Reply::NotFound, found)
+    }
+
+    fn cost(&self, entry: &[u8], limit: u64) -> u64 {
+        let Some(state) = &self.mvcc else {
+            return Upgrade::decode(entry).map_or(0, |_| u64::MAX);
+        };
+        let own = (entry.len() / mvcc::BYTES_PER_COST) as u64;
+        own.saturating_add(match Command::decode(entry) {
+            Ok(command) => state
+                .cost_of_key(&self.map, command.operation.key_and_values().0.unwrap_or_default()),
+            Err(Malformed) => mvcc::Command::decode(entry)
+                .map_or(0, |it| state.cost(&self.map, &it.operation, limit)),
+        })
+    }
+
+    fn is_read_at_followers(&self) -> bool {
+        self.mvcc.is_some()
     }
 
     fn prefetch<'a>(&self, bodies: impl Iterator<Item = Body<'a>>) {
@@ -145,15 +207,17 @@ impl StateMachine for Store {
     }
 
     fn digest(&self) -> u64 {
-        self.map.digest.and(self.sessions.digest()).value()
+        let of_level_2 = self.mvcc.as_ref().map(|state| state.digest()).unwrap_or_default();
+        self.map.digest.and(self.sessions.digest()).and(of_level_2).value()
     }
 
     fn encode(&self, put: &mut dyn FnMut(&[u8])) {
-        put(&[IMAGE_VERSION]);
+        put(&[if self.mvcc.is_some() { IMAGE_OF_LEVEL_2 } else { IMAGE_VERSION }]);
         self.map.encode(put);
         let mut sessions = Vec::new();
         self.sessions.encode(&mut sessions);
         put(&sessions);
+        self.mvcc.iter().for_each(|state| state.encode(put));
         put(&self.digest().to_le_bytes());
     }
 
@@ -161,11 +225,14 @@ impl StateMachine for Store {
         let mut from = Reader(image);
         let version = from.u8()?;
         let has_values = version == IMAGE_WITH_VALUES;
-        if version != IMAGE_VERSION && !has_values {
+        if ![IMAGE_WITH_VALUES, IMAGE_VERSION, IMAGE_OF_LEVEL_2].contains(&version) {
             return Err(Malformed);
         }
         let map = Map::decode(&mut from)?;
-        let store = Store { map, sessions: Sessions::decode(&mut from, index, has_values)? };
+        let sessions = Sessions::decode(&mut from, index, has_values)?;
+        let mvcc =
+            (version == IMAGE_OF_LEVEL_2).then(|| mvcc::State::decode(&mut from, &map, index));
+        let store = Store { mvcc: mvcc.transpose()?.map(Box::new), map, sessions };
         // The digest of version 1 covers values that were dropped here, so it cannot be compared.
         // The snapshot file has its own checksum.
         if from.u64()? != store.digest() && !has_values {
@@ -176,49 +243,11 @@ impl StateMachine for Store {
 }
 
 impl Map {
-    fn put(&mut self, key: &[u8], value: &[u8]) -> Reply {
-        self.set(key, value);
-        Reply::Put
-    }
-
-    fn cas(&mut self, key: &[u8], old: Option<&[u8]>, new: &[u8]) -> Reply {
-        self.difference(key, old).unwrap_or_else(|| {
-            let new: Arc<[u8]> = new.into();
-            self.set(key, new.clone());
-            Reply::Swapped(new)
-        })
-    }
-
-    /// The reply to a repeated swap. `first`: the result that the session remembers, without its
-    /// value. A failed swap is compared again, so the client gets the current value. This is
-    /// correct, because the client is still waiting for the reply.
-    fn cas_again(&self, first: Reply, (key, old, new): (&[u8], Option<&[u8]>, &[u8])) -> Reply {
-        match first {
-            Reply::Swapped(_) => Reply::Swapped(new.into()),
-            Reply::NotFound | Reply::Mismatch(_) => {
-                self.difference(key, old).unwrap_or(Reply::Unswapped)
-            }
-            refusal => refusal,
-        }
-    }
-
-    /// The reply to a swap that fails because the value of `key` is not `old`. None if it is.
-    fn difference(&self, key: &[u8], old: Option<&[u8]>) -> Option<Reply> {
-        match (self.pairs.get(key), old) {
-            (None, Some(_)) => Some(Reply::NotFound),
-            (Some(current), old) if old != Some(current.bytes()) => {
-                Some(Reply::Mismatch(current.shared()))
-            }
-            _ => None,
-        }
-    }
-
-    fn delete(&mut self, key: &[u8]) -> Reply {
+    fn remove(&mut self, key: &[u8]) {
         self.pairs.remove(key, |value| {
             self.digest.remove(fingerprint_of_pair(key, value));
             self.size_bytes -= pair_bytes(key, value);
         });
-        Reply::Deleted
     }
 
     fn set(&mut self, key: &[u8], value: impl NewValue) {
@@ -264,6 +293,7 @@ mod tests {
     use super::*;
     use crate::random::Random;
     use crate::session::SessionId;
+    use alloc::sync::Arc;
 
     /// An index that is higher than that of every entry in these tests.
     const LATE: Index = Index(1 << 20);

@@ -25,10 +25,11 @@ use alloc::collections::{BTreeSet, VecDeque};
 
 use imbl::OrdMap;
 
-use crate::bytes::Reader;
+use crate::bytes::{Reader, put_count};
 use crate::command::Reply;
 pub use crate::command::SessionId;
 use crate::digest::{Digest, Fingerprint, Kind};
+use crate::kv::mvcc::Receipt;
 use crate::protocol::{Index, Malformed};
 
 /// The size limits of the table. They are part of the replicated state: replicas with different
@@ -67,7 +68,7 @@ pub struct Sessions {
 struct Session {
     last_used: Index,
     acknowledged: u64,
-    /// The replies without their values, by ascending command number.
+    /// The replies by ascending command number. Only receipts keep their values.
     results: VecDeque<(u64, Reply)>,
 }
 
@@ -120,8 +121,7 @@ impl Sessions {
             return Reply::Overfull;
         }
         let reply = execute();
-        assert!(reply.is_result(), "an operation that ran has a result");
-        let kept = reply.without_value();
+        let kept = remembered(&reply).expect("an operation that ran has a result");
         self.digest.add(fingerprint_of_result(id, number, &kept));
         session.results.insert(at, (number, kept));
         reply
@@ -139,8 +139,9 @@ impl Sessions {
 
     /// The number of bytes that `encode` appends.
     pub(crate) fn image_bytes(&self) -> u64 {
-        let results: usize = self.live.values().map(|session| session.results.len()).sum();
-        (3 * 4 + self.live.len() * (3 * 8 + 4) + results * (8 + 1)) as u64
+        let results = self.live.values().flat_map(|session| &session.results);
+        let results_bytes: usize = results.map(|(_, reply)| 8 + 1 + reply.value().len()).sum();
+        (3 * 4 + self.live.len() * (3 * 8 + 4) + results_bytes) as u64
     }
 
     /// Appends the limits, the number of sessions, and each session in order of its id.
@@ -155,7 +156,7 @@ impl Sessions {
             put_count(image, session.results.len());
             for (number, reply) in &session.results {
                 image.extend_from_slice(&number.to_le_bytes());
-                image.push(reply.tag());
+                reply.encode(image);
             }
         }
     }
@@ -246,9 +247,13 @@ impl Session {
         let mut latest = acknowledged;
         for _ in 0..within(limits.results_max, from.u32()?)? {
             let number = from.u64()?;
-            let reply = Reply::decode(if has_values { from.bytes()? } else { from.take(1)? })?;
-            ensure(number > latest && reply.is_result())?;
-            results.push_back((number, reply.without_value()));
+            let reply = match Reply::decode(if has_values { from.bytes()? } else { from.take(1)? })?
+            {
+                Reply::Found(_) if !has_values => Reply::Found(from.take(Receipt::BYTES)?.into()),
+                reply => reply,
+            };
+            ensure(number > latest)?;
+            results.push_back((number, remembered(&reply).ok_or(Malformed)?));
             latest = number;
         }
         Ok(Session { last_used, acknowledged, results })
@@ -262,12 +267,16 @@ fn advance(newest: &mut Option<Index>, index: Index) {
 
 fn fingerprint_of_result(id: SessionId, number: u64, reply: &Reply) -> Fingerprint {
     let head = Fingerprint::of(Kind::Result).number(id.0).number(number);
-    head.number(reply.tag().into())
+    let head = head.number(reply.tag().into());
+    if reply.value().is_empty() { head } else { head.bytes(reply.value()) }
 }
 
-fn put_count(image: &mut Vec<u8>, count: usize) {
-    let count = u32::try_from(count).expect("counts are within limits of 32 bits");
-    image.extend_from_slice(&count.to_le_bytes());
+/// Returns what a session remembers of a reply; none if it is not the result of a command.
+fn remembered(reply: &Reply) -> Option<Reply> {
+    match reply {
+        Reply::Found(receipt) if receipt.len() == Receipt::BYTES => Some(reply.clone()),
+        _ => reply.is_result().then(|| reply.without_value()),
+    }
 }
 
 fn within(limit: u32, count: u32) -> Result<u32, Malformed> {

@@ -2,7 +2,11 @@
 //! copying it changes no reference count.
 
 use alloc::sync::Arc;
+use core::cmp::Ordering;
+use core::fmt;
 use core::ops::Deref;
+
+use crate::bytes::Text;
 
 /// With its length and the tag of the enum, such a key is as large as a long one: 24 bytes.
 pub(super) const SHORT_BYTES_MAX: usize = 22;
@@ -38,6 +42,32 @@ impl Deref for Key {
             Key::Short { size_bytes, bytes } => &bytes[..usize::from(*size_bytes)],
             Key::Long(bytes) => bytes,
         }
+    }
+}
+
+impl PartialEq for Key {
+    fn eq(&self, other: &Key) -> bool {
+        **self == **other
+    }
+}
+
+impl Eq for Key {}
+
+impl PartialOrd for Key {
+    fn partial_cmp(&self, other: &Key) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl Ord for Key {
+    fn cmp(&self, other: &Key) -> Ordering {
+        (**self).cmp(other)
+    }
+}
+
+impl fmt::Debug for Key {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}", Text(self))
     }
 }
 

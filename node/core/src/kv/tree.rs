@@ -49,8 +49,21 @@ impl Tree {
     }
 
     pub fn get(&self, key: &[u8]) -> Option<Value<'_>> {
+        self.pair(key).map(|(_, value)| value)
+    }
+
+    /// As [`Tree::get`], with the key as the tree stores it.
+    pub fn pair(&self, key: &[u8]) -> Option<(&[u8], Value<'_>)> {
         let (leaf, _) = self.leaf(key);
-        leaf.find(key).map(|at| leaf.pair(at).1)
+        leaf.find(key).map(|at| leaf.pair(at))
+    }
+
+    /// The number of keys from `from` on, and below `to` if there is one, which must not be less than `from`.
+    pub fn count_between(&self, from: &[u8], to: Option<&[u8]>) -> usize {
+        let last = to.map(|to| (self.leaf(to).0, to));
+        let is_before = |leaf: &&Leaf| last.is_none_or(|(last, _)| !core::ptr::eq(*leaf, last));
+        let whole: usize = self.leaves_from(from).take_while(is_before).map(Leaf::count).sum();
+        whole + last.map_or(0, |(last, to)| last.rank(to)) - self.leaf(from).0.rank(from)
     }
 
     /// Sets the value of `key`. If it has one, passes that to `replaced` first.
@@ -116,11 +129,18 @@ impl Tree {
 
     /// Returns the pairs from key `from` on, in order.
     pub fn pairs_from(&self, from: &[u8]) -> impl Iterator<Item = (&[u8], &[u8])> {
+        self.values_from(from).map(|(key, value)| (key, value.bytes()))
+    }
+
+    /// As [`Tree::pairs_from`], with values that can be shared.
+    pub fn values_from<'a>(
+        &'a self,
+        from: &[u8],
+    ) -> impl Iterator<Item = (&'a [u8], Value<'a>)> + use<'a> {
         let mut skipped = self.leaf(from).0.rank(from);
-        let pairs = self.leaves_from(from).flat_map(move |leaf| {
+        self.leaves_from(from).flat_map(move |leaf| {
             (mem::take(&mut skipped)..leaf.count()).map(move |at| leaf.pair(at))
-        });
-        pairs.map(|(key, value)| (key, value.bytes()))
+        })
     }
 
     /// Passes the pairs to `put`, in order and encoded as in an image.
@@ -128,7 +148,7 @@ impl Tree {
         self.leaves_from(&[]).for_each(|leaf| leaf.encode(put));
     }
 
-    fn leaves_from(&self, from: &[u8]) -> impl Iterator<Item = &Leaf> {
+    fn leaves_from<'a>(&'a self, from: &[u8]) -> impl Iterator<Item = &'a Leaf> + use<'a> {
         let next = |(_, next): &(_, Option<&Key>)| next.map(|next| self.leaf(next));
         iter::successors(Some(self.leaf(from)), next).map(|(leaf, _)| leaf)
     }
@@ -379,6 +399,13 @@ mod tests {
                     twins.remove(&key);
                 } else {
                     twins.set(&key, &value(&mut random, &key));
+                }
+                if step % 50 == 0 {
+                    let to = self::key(&mut random).max(key.clone());
+                    let expected = twins.expected.range(key.clone()..to.clone()).count();
+                    assert_eq!(twins.tree.count_between(&key, Some(&to)), expected);
+                    let expected = twins.expected.range(key.clone()..).count();
+                    assert_eq!(twins.tree.count_between(&key, None), expected);
                 }
                 if step % 1_000 == 0 {
                     copies.push(twins.clone());

@@ -29,6 +29,16 @@ pub trait StateMachine: Clone + Eq + Hash + fmt::Debug {
     /// Announces a few entries or queries that follow, so that their memory can be loaded together.
     #[doc(hidden)]
     fn prefetch<'a>(&self, _bodies: impl Iterator<Item = Body<'a>>) {}
+    /// Estimates the time to apply an entry, in about microseconds. May stop counting above `limit`.
+    #[doc(hidden)]
+    fn cost(&self, _entry: &[u8], _limit: u64) -> u64 {
+        0
+    }
+    /// Whether clients wait for the state of followers, which must then learn each decision at once.
+    #[doc(hidden)]
+    fn is_read_at_followers(&self) -> bool {
+        false
+    }
     /// A hash of the state: equal states have equal digests.
     fn digest(&self) -> u64;
     /// Passes the encoded state to `put` in consecutive pieces. Equal states have equal bytes.

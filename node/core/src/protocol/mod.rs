@@ -20,7 +20,7 @@
 //!
 //! Reading order: `message.rs`, `durable.rs`, this file, `arrivals.rs`, `sequence_paxos/`,
 //! `heartbeat.rs`, `election.rs`, `handover.rs`, `watchdog.rs`, `reads.rs`, `compaction.rs`,
-//! `copies.rs`, `changes.rs`; and `invariants.rs`, which is the specification.
+//! `copies.rs`, `changes.rs`, `offload.rs`; and `invariants.rs`, which is the specification.
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -42,6 +42,7 @@ mod interface;
 pub mod invariants;
 mod log;
 mod message;
+mod offload;
 mod reads;
 mod roster;
 mod sequence_paxos;
@@ -66,6 +67,7 @@ use compaction::Snapshots;
 use election::Election;
 use failure_detector::Detector;
 use interface::{LOGS_MAX, PREFETCH_MAX};
+use offload::Offload;
 use sequence_paxos::Role;
 use sequence_paxos::adoption::{Adopted, Pulled};
 use sequence_paxos::leader::Phase;
@@ -84,6 +86,7 @@ pub struct Replica<M> {
     /// The state after the `applied` entries.
     state: State<M>,
     applied: Index,
+    offload: Offload,
     snapshots: Snapshots,
     write_watch: WriteWatch,
     save_watch: SaveWatch,
@@ -185,6 +188,7 @@ impl<M: StateMachine> Replica<M> {
             detectors: vec![Detector::new(0); config.members.count()],
             state,
             applied: index,
+            offload: Offload::default(),
             snapshots: Snapshots::recover(index, image),
             write_watch: WriteWatch::default(),
             save_watch: SaveWatch::default(),
@@ -321,6 +325,9 @@ impl<M: StateMachine> Replica<M> {
                 leader.seal_batch(&mut self.acceptor, out);
                 leader.decide(&self.config, &mut self.acceptor);
                 leader.send_accepts(&self.config, &self.acceptor, &self.detectors, out);
+                if self.state.machine.is_read_at_followers() {
+                    leader.send_decisions(&self.config, &self.acceptor, out);
+                }
                 leader.reads.start_round(&self.config, out);
             }
             Role::Follower(follower) => follower.settle(&self.config, &self.acceptor, out),
@@ -348,7 +355,7 @@ impl<M: StateMachine> Replica<M> {
 
     /// Applies decided entries to the state, replies to their clients, and takes snapshots.
     fn apply(&mut self, out: &mut Output<M>) {
-        loop {
+        'entries: loop {
             let (applied, log) = (self.applied, &self.acceptor.log);
             if self.snapshots.is_due(&self.config, log, applied) {
                 self.snapshots.take(applied, &self.state, out);
@@ -359,7 +366,7 @@ impl<M: StateMachine> Replica<M> {
             let boundary = (applied.0 + 1).checked_next_multiple_of(self.config.snapshot_every);
             let end = self.acceptor.decided.min(Index(boundary.unwrap_or(u64::MAX)));
             let end = end.min(applied.plus(PREFETCH_MAX));
-            if end.since(applied) > 1 {
+            if end.since(applied) > 1 && !self.offload.waits_at(applied) {
                 self.state.machine.prefetch(log.iter(applied, end).map(Body::Write));
             }
             let mut room_bytes = self.snapshots.room_bytes(&self.config, log, applied);
@@ -369,6 +376,9 @@ impl<M: StateMachine> Replica<M> {
                 if next.is_some() {
                     self.applied = self.applied.plus(1);
                     break;
+                }
+                if self.offload.leaves(&self.state.machine, (self.applied, entry), &self.acceptor) {
+                    break 'entries;
                 }
                 let reply = self.state.machine.apply(self.applied, entry);
                 if let Role::Leader(leader) = &mut self.role

@@ -288,6 +288,20 @@ impl<M: StateMachine> Leader<M> {
         }
     }
 
+    /// Sends the decided index to each follower that has entries to apply, and got it with no accept.
+    pub fn send_decisions(&mut self, config: &Config, acceptor: &Acceptor, out: &mut Output<M>) {
+        let (ballot, decided) = (self.ballot, acceptor.decided);
+        for (peer, node) in config.peers() {
+            let progress = &mut self.peers[peer];
+            if progress.stage == Stage::Accepting
+                && progress.decided_sent < decided.min(progress.next)
+            {
+                progress.decided_sent = decided;
+                out.send(config, node, Message::Decide { ballot, decided });
+            }
+        }
+    }
+
     /// Renews the offer to a follower that pulled entries which were trimmed since.
     pub fn offer_again(
         &mut self,

@@ -1,0 +1,206 @@
+//! The commands of level 2, and their encoding as log entries.
+//!
+//! A command starts like one of level 1: its tag, 1 byte, then session, number and acknowledged, 8 each.
+//! Numbers have 8 bytes and counts 4; a byte string follows its length.
+//!
+//! | tag | operation | fields |
+//! |---|---|---|
+//! | 16 | transaction | see `txn.rs` |
+//! | 17 | compact | revision |
+//! | 18, 19, 20 | grant, renew, revoke | lease, and for a grant its seconds |
+//! | 21 | expire | lease, index of its last renewal |
+//! | 22 | part | bytes, up to the end |
+//! | 23 | join | count, then the index of each part. Together they are a tag and its fields |
+//! | 24 | advance | revision; 1 byte, whether the map must be empty |
+//! | 25 | load | count, then each key, stamp and value |
+
+use alloc::vec::Vec;
+
+use super::{
+    KEY_BYTES_MAX, LEVEL_MAX, LeaseId, PART_BYTES_MAX, REVISION_MAX, Revision, Stamp, Txn,
+};
+use crate::bytes::{Reader, put_bytes, put_count};
+use crate::command::SessionId;
+use crate::protocol::{Entries, Index, Malformed};
+
+/// Sent in place of a command, this is a linearizable read of nothing. Its
+/// [receipt](super::Receipt::of_barrier) names the entries that a replica must apply to be current.
+pub const BARRIER: &[u8] = b"\0barrier";
+
+/// The entry that raises a store to level 2. It has no session, because a second one has no effect.
+///
+/// A program that knows only level 1 would skip it and diverge. So messages and records that contain it
+/// are marked in a way that such a program refuses.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct Upgrade {
+    /// The size of the history of each replica.
+    pub history_bytes: u64,
+}
+
+/// A command of level 2, borrowed from its log entry. The numbers are as in [`crate::command::Command`].
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Command<'a> {
+    pub session: SessionId,
+    pub number: u64,
+    pub acknowledged: u64,
+    pub operation: Operation<'a>,
+}
+
+/// An operation of level 2.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub enum Operation<'a> {
+    Txn(Txn<'a>),
+    /// Refuses reads and new watches of lower revisions from now on.
+    Compact(Revision),
+    Grant {
+        lease: LeaseId,
+        ttl_s: u64,
+    },
+    Renew(LeaseId),
+    /// Removes a lease and its keys.
+    Revoke(LeaseId),
+    /// Revokes a lease, unless it was renewed after the entry at this index.
+    Expire {
+        lease: LeaseId,
+        renewed_at: Index,
+    },
+    /// Stores a piece of a large operation, under the index of this entry.
+    Part(&'a [u8]),
+    /// Runs the operation that these parts form, and removes them.
+    Join(Vec<Index>),
+    /// For a restore: raises the revision, at least to this one, and compacts all before it.
+    Advance {
+        revision: Revision,
+        if_empty: bool,
+    },
+    /// For a restore: adds absent keys with their compacted stamps, without a revision or an event. Leaves
+    /// out those whose lease has ended.
+    Load(Vec<(&'a [u8], Stamp, &'a [u8])>),
+}
+
+impl Upgrade {
+    /// No command and no stop-sign starts with these bytes.
+    const TAG: &[u8] = b"\0upgrade";
+
+    /// Encodes the tag, the level in 1 byte, and the size of the history.
+    pub fn encode(&self) -> Vec<u8> {
+        [Upgrade::TAG, &[LEVEL_MAX], &self.history_bytes.to_le_bytes()].concat()
+    }
+
+    pub fn decode(entry: &[u8]) -> Result<Upgrade, Malformed> {
+        let mut from = Reader(entry.strip_prefix(Upgrade::TAG).ok_or(Malformed)?);
+        let (level, history_bytes) = (from.u8()?, from.u64()?);
+        from.end()?;
+        if level == LEVEL_MAX { Ok(Upgrade { history_bytes }) } else { Err(Malformed) }
+    }
+
+    /// Whether one of `entries` is an upgrade.
+    pub fn is_among(entries: &Entries) -> bool {
+        entries.iter().any(|entry| entry.starts_with(Upgrade::TAG))
+    }
+}
+
+impl<'a> Command<'a> {
+    /// Appends the command to `entry`.
+    pub fn encode(&self, entry: &mut Vec<u8>) {
+        let mut operation = Vec::new();
+        self.operation.encode(&mut operation);
+        Command::wrap(&operation, (self.session, self.number, self.acknowledged), entry);
+    }
+
+    /// Appends the command with this encoded operation to `entry`.
+    pub fn wrap(operation: &[u8], ticket: (SessionId, u64, u64), entry: &mut Vec<u8>) {
+        let (SessionId(session), number, acknowledged) = ticket;
+        entry.push(operation[0]);
+        entry.extend_from_slice(
+            [session, number, acknowledged].map(u64::to_le_bytes).as_flattened(),
+        );
+        entry.extend_from_slice(&operation[1..]);
+    }
+
+    /// Decodes what `encode` writes. Reads of a transaction keep only their revision.
+    pub fn decode(entry: &'a [u8]) -> Result<Command<'a>, Malformed> {
+        let mut from = Reader(entry);
+        let tag = from.u8()?;
+        let (session, number, acknowledged) = (SessionId(from.u64()?), from.u64()?, from.u64()?);
+        Ok(Command { session, number, acknowledged, operation: Operation::read(tag, from)? })
+    }
+}
+
+impl<'a> Operation<'a> {
+    /// Appends the tag and the fields to `bytes`.
+    pub fn encode(&self, bytes: &mut Vec<u8>) {
+        let mut head = |tag: u8, numbers: &[i64]| {
+            bytes.push(tag);
+            numbers.iter().for_each(|number| bytes.extend_from_slice(&number.to_le_bytes()));
+        };
+        match self {
+            Operation::Txn(txn) => {
+                head(16, &[]);
+                txn.encode(bytes);
+            }
+            Operation::Compact(revision) => head(17, &[*revision]),
+            Operation::Grant { lease, ttl_s } => head(18, &[lease.0, *ttl_s as i64]),
+            Operation::Renew(lease) => head(19, &[lease.0]),
+            Operation::Revoke(lease) => head(20, &[lease.0]),
+            Operation::Expire { lease, renewed_at } => head(21, &[lease.0, renewed_at.0 as i64]),
+            Operation::Part(part) => {
+                head(22, &[]);
+                bytes.extend_from_slice(part);
+            }
+            Operation::Join(parts) => {
+                head(23, &[]);
+                put_count(bytes, parts.len());
+                parts.iter().for_each(|part| bytes.extend_from_slice(&part.0.to_le_bytes()));
+            }
+            Operation::Advance { revision, if_empty } => {
+                head(24, &[*revision]);
+                bytes.push(u8::from(*if_empty));
+            }
+            Operation::Load(pairs) => {
+                head(25, &[]);
+                put_count(bytes, pairs.len());
+                for (key, stamp, value) in pairs {
+                    put_bytes(bytes, key);
+                    bytes.extend_from_slice(&stamp.encode());
+                    put_bytes(bytes, value);
+                }
+            }
+        }
+    }
+
+    /// Decodes what `encode` writes.
+    pub fn decode(bytes: &'a [u8]) -> Result<Operation<'a>, Malformed> {
+        let mut from = Reader(bytes);
+        Operation::read(from.u8()?, from)
+    }
+
+    fn read(tag: u8, mut from: Reader<'a>) -> Result<Operation<'a>, Malformed> {
+        let lease = |from: &mut Reader<'_>| from.i64().map(LeaseId);
+        let operation =
+            match tag {
+                16 => Operation::Txn(Txn::decode(&mut from)?),
+                17 => Operation::Compact(from.i64()?),
+                18 => Operation::Grant { lease: lease(&mut from)?, ttl_s: from.u64()? },
+                19 => Operation::Renew(lease(&mut from)?),
+                20 => Operation::Revoke(lease(&mut from)?),
+                21 => Operation::Expire { lease: lease(&mut from)?, renewed_at: from.index()? },
+                22 => Operation::Part(from.rest()),
+                23 => Operation::Join(from.list(Reader::index)?),
+                24 => Operation::Advance { revision: from.i64()?, if_empty: from.flag()? },
+                25 => Operation::Load(from.list(|from| {
+                    Ok((from.bytes()?, Stamp::decode(&from.array()?), from.bytes()?))
+                })?),
+                _ => return Err(Malformed),
+            };
+        from.end()?;
+        let is_legal = match &operation {
+            Operation::Grant { lease, .. } => *lease != LeaseId::NONE,
+            Operation::Part(part) => part.len() <= PART_BYTES_MAX,
+            Operation::Advance { revision, .. } => *revision <= REVISION_MAX,
+            Operation::Load(pairs) => pairs.iter().all(|(key, ..)| key.len() <= KEY_BYTES_MAX),
+            _ => true,
+        };
+        if is_legal { Ok(operation) } else { Err(Malformed) }
+    }
+}

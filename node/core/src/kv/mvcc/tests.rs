@@ -1,0 +1,376 @@
+mod model;
+mod random;
+
+use std::vec::Vec;
+
+use super::*;
+use crate::command::{self, Reply, SessionId};
+use crate::kv::Store;
+use crate::protocol::{Index, StateMachine};
+use crate::random::Random;
+use model::Model;
+
+/// A store with one session, and the number of its entries.
+#[derive(Clone)]
+struct Client {
+    store: Store,
+    applied: u64,
+}
+
+impl Client {
+    fn at_level_1() -> Client {
+        let mut client = Client { store: Store::default(), applied: 0 };
+        client.native(command::Operation::Open);
+        client
+    }
+
+    fn new(history_bytes: u64) -> Client {
+        let mut client = Client::at_level_1();
+        client.apply(&Upgrade { history_bytes }.encode());
+        client
+    }
+
+    fn apply(&mut self, entry: &[u8]) -> Reply {
+        self.applied += 1;
+        self.store.apply(Index(self.applied - 1), entry)
+    }
+
+    fn native(&mut self, operation: command::Operation<'_>) -> Reply {
+        let (mut entry, number) = (Vec::new(), self.applied + 1);
+        command::Command { session: SessionId(1), number, acknowledged: self.applied, operation }
+            .encode(&mut entry);
+        self.apply(&entry)
+    }
+
+    fn entry(&self, operation: Operation<'_>) -> Vec<u8> {
+        let (mut entry, number) = (Vec::new(), self.applied + 1);
+        Command {
+            session: SessionId(1),
+            number,
+            acknowledged: number.saturating_sub(4),
+            operation,
+        }
+        .encode(&mut entry);
+        entry
+    }
+
+    fn run(&mut self, operation: Operation<'_>) -> Receipt {
+        Receipt::decode(self.apply(&self.entry(operation)).value()).unwrap()
+    }
+
+    fn put(&mut self, key: &[u8], value: &[u8], lease: i64) -> Receipt {
+        self.run(Operation::Txn(Txn::of(Step::Put(Put {
+            key,
+            value,
+            lease: LeaseId(lease),
+            ..Put::default()
+        }))))
+    }
+
+    fn view(&self) -> View<'_> {
+        self.store.view().unwrap()
+    }
+
+    fn image(&self) -> Vec<u8> {
+        let mut image = Vec::new();
+        self.store.encode(&mut |bytes| image.extend_from_slice(bytes));
+        image
+    }
+
+    fn restarted(&self) -> Client {
+        Client { store: Store::decode(&self.image(), Index(self.applied)).unwrap(), ..*self }
+    }
+}
+
+const ALL: Span<'static> = Span { key: b"\0", end: b"\0" };
+
+/// Runs one random operation on both. Returns it with its receipt and reply, if it is a transaction that ran.
+fn step(
+    random: &mut Random,
+    client: &mut Client,
+    model: &mut Model,
+) -> Option<(Txn<'static>, Receipt, TxnReply)> {
+    let (lease, now) = (random::lease(random), model.revision());
+    match random.below(16) {
+        0 => {
+            let is_new = model.leases.insert(lease, 5).is_none();
+            assert_eq!(client.run(Operation::Grant { lease, ttl_s: 5 }).result.is_ok(), is_new);
+        }
+        1 => assert_eq!(
+            client.run(Operation::Renew(lease)).count,
+            model.leases.get(&lease).copied().unwrap_or(0)
+        ),
+        2 => assert_eq!(client.run(Operation::Revoke(lease)).result.map(drop), model.revoke(lease)),
+        3 => {
+            let revision = random::revision(random, now);
+            let is_legal = (model.floor + 1..=now).contains(&revision);
+            assert_eq!(client.run(Operation::Compact(revision)).result.is_ok(), is_legal);
+            model.floor = if is_legal { revision } else { model.floor };
+        }
+        4 => {
+            let Put { key, value, .. } = random::put(random);
+            assert_eq!(client.native(command::Operation::Put { key, value }), Reply::Put);
+            model.txn(&Txn::of(Step::Put(Put { key, value, ..Put::default() }))).unwrap();
+            assert_eq!(client.store.query(key), Reply::Found(value.into()));
+        }
+        5 => {
+            let key = random::span(random).key;
+            assert_eq!(client.native(command::Operation::Delete { key }), Reply::Deleted);
+            model
+                .txn(&Txn::of(Step::Delete(Delete { span: Span::of(key), returns_old: false })))
+                .unwrap();
+        }
+        _ => {
+            let txn = random::txn(random, now);
+            let (expected, entry) = (model.txn(&txn), client.entry(Operation::Txn(txn.clone())));
+            let reply = client.apply(&entry);
+            assert_eq!(client.apply(&entry), reply, "a retry has the same receipt");
+            let receipt = Receipt::decode(reply.value()).unwrap();
+            assert_eq!(
+                receipt.result,
+                expected.as_ref().map(|it| it.succeeded).map_err(|it| *it),
+                "{txn:?}"
+            );
+            assert_eq!((receipt.before, receipt.after), (now, model.revision()));
+            return Some((txn, receipt, expected.ok()?));
+        }
+    }
+    None
+}
+
+#[test]
+fn store_agrees_with_a_model_that_keeps_every_revision() {
+    let mut random = Random::seeded();
+    let (mut client, mut model, mut ran) = (Client::new(HISTORY_BYTES), Model::new(), Vec::new());
+    for _ in 0..4_000 {
+        ran.extend(step(&mut random, &mut client, &mut model));
+        let view = client.view();
+        assert!(view.pairs(ALL).eq(model.map().values().cloned()));
+        for (id, lease) in view.leases_from(Index::ZERO) {
+            assert!(
+                lease.keys().eq(model
+                    .map()
+                    .values()
+                    .filter(|it| it.stamp().lease == id)
+                    .map(Pair::key))
+            );
+        }
+        // Also after later writes and compactions.
+        for (txn, receipt, expected) in ran.iter().rev().step_by(5).take(3) {
+            assert_eq!(view.reply(txn, receipt, usize::MAX).as_ref(), Some(expected), "{txn:?}");
+        }
+        let txn = random::txn(&mut random, model.revision());
+        if !txn.may_write() {
+            assert_eq!(view.read(&txn, usize::MAX), model.txn(&txn).map(Some), "{txn:?}");
+        }
+    }
+    assert!(model.revision() > 1_000);
+}
+
+#[test]
+fn state_does_not_depend_on_the_history() {
+    let mut random = Random::seeded();
+    let (mut client, mut model, mut rebuilt) = (Client::new(3_000), Model::new(), [0, 0]);
+    for _ in 0..2_000 {
+        let mut restarted = client.restarted();
+        assert_eq!(
+            (&restarted.store, restarted.store.image_bytes()),
+            (&client.store, client.image().len() as u64)
+        );
+        let entry = client.entry(Operation::Txn(random::txn(&mut random, model.revision())));
+        let mut other = client.clone();
+        assert_eq!(restarted.apply(&entry), other.apply(&entry));
+        assert_eq!(
+            (restarted.store.digest(), restarted.image()),
+            (other.store.digest(), other.image())
+        );
+        if let Some((txn, receipt, expected)) = step(&mut random, &mut client, &mut model) {
+            let reply = client.restarted().view().reply(&txn, &receipt, usize::MAX);
+            rebuilt[usize::from(reply.is_some())] += 1;
+            assert!(reply.is_none_or(|reply| reply == expected), "{txn:?}");
+        }
+        let (size_bytes, size_bytes_max) = client.view().history_bytes();
+        assert!(size_bytes <= size_bytes_max || client.view().oldest() == client.view().revision());
+    }
+    assert!(rebuilt[0] > 0 && rebuilt[1] > rebuilt[0], "{rebuilt:?}");
+}
+
+#[test]
+fn watch_gets_each_event_once_in_whole_revisions_or_ends() {
+    let mut random = Random::seeded();
+    let (mut client, mut model, mut ended, mut received) = (Client::new(4_000), Model::new(), 0, 0);
+    let mut watch = Watch::new(ALL, 1);
+    for _ in 0..6_000 {
+        step(&mut random, &mut client, &mut model);
+        if random.below(6) > 0 {
+            continue;
+        }
+        let from = watch.next();
+        let Ok(events) = watch.events(&client.view(), random.below(3_000) as usize + 1) else {
+            assert!(from < client.view().oldest());
+            (watch, ended) = (Watch::new(random::span(&mut random), model.revision()), ended + 1);
+            watch.omits_deletes = random.below(4) == 0;
+            continue;
+        };
+        let changes = (from..watch.next())
+            .flat_map(|at| model.revisions[at as usize - 1].1.iter().map(move |it| (at, it)));
+        let is_watched = |it: &Change| {
+            watch.span().contains(it.key()) && (it.new.is_some() || !watch.omits_deletes)
+        };
+        assert!(
+            events
+                .iter()
+                .map(|it| (it.revision, &it.change))
+                .eq(changes.filter(|(_, it)| is_watched(it)))
+        );
+        received += events.len();
+    }
+    assert!(ended > 0 && received > 100, "{ended}, {received}");
+}
+
+#[test]
+fn commands_of_level_2_touch_nothing_at_level_1() {
+    let mut client = Client::at_level_1();
+    client.native(command::Operation::Put { key: b"k", value: b"v" });
+    let (before, entry) =
+        (client.image(), client.entry(Operation::Grant { lease: LeaseId(1), ttl_s: 1 }));
+    assert_eq!([client.apply(&entry), client.apply(BARRIER)], [Reply::Malformed, Reply::Malformed]);
+    assert_eq!((client.image(), before[0]), (before, 2));
+    client.apply(&Upgrade { history_bytes: 1 }.encode());
+    let stamp = Stamp { created: 1, modified: 1, version: 1, lease: LeaseId::NONE };
+    assert_eq!(client.view().get(b"k"), Some(Pair::new(b"k", stamp, b"v")));
+    let upgraded = client.image();
+    client.apply(&Upgrade { history_bytes: 2 }.encode());
+    assert_eq!((client.image(), upgraded[0]), (upgraded, 3), "a second upgrade has no effect");
+}
+
+#[test]
+fn damaged_image_is_refused_and_damaged_command_never_panics() {
+    let mut random = Random::seeded();
+    let (mut client, mut model) = (Client::new(HISTORY_BYTES), Model::new());
+    (0..200).for_each(|_| _ = step(&mut random, &mut client, &mut model));
+    client.run(Operation::Part(b"part"));
+    let image = client.image();
+    for _ in 0..5_000 {
+        assert!(Store::decode(&random.damaged(&image), Index(1 << 20)).is_err());
+    }
+    for _ in 0..5_000 {
+        let entry =
+            client.entry(Operation::Txn(random::txn(&mut random, client.view().revision())));
+        let damaged = [&entry[..25], &random.damaged(&entry[25..])].concat();
+        client.store.cost(&damaged, 10);
+        client.apply(&damaged);
+    }
+    assert_eq!(client.restarted().store, client.store);
+}
+
+#[test]
+fn join_runs_its_parts_once_unless_one_is_gone() {
+    let (mut client, value, mut operation) = (Client::new(1), vec![7; 200_000], Vec::new());
+    Operation::Txn(Txn::of(Step::Put(Put { key: b"k", value: &value, ..Put::default() })))
+        .encode(&mut operation);
+    let send = |client: &mut Client| {
+        let indexes = operation
+            .chunks(PART_BYTES_MAX)
+            .map(|it| Index(client.run(Operation::Part(it)).applied.0 - 1));
+        Operation::Join(indexes.collect())
+    };
+    let displaced = send(&mut client);
+    (0..170).for_each(|_| _ = send(&mut client));
+    assert_eq!(client.run(displaced).result, Err(Refusal::PartsGone));
+    let join = send(&mut client);
+    let mut client = client.restarted();
+    assert_eq!(client.run(join.clone()).after, 2);
+    assert_eq!(client.run(join).result, Err(Refusal::PartsGone));
+    assert_eq!(client.view().get(b"k").unwrap().value(), value);
+    assert_eq!(client.store.query(b"k").value().len(), (64 << 10) + 1, "too large for a reply");
+}
+
+#[test]
+fn lease_ends_after_its_time_unless_a_renewal_comes_first() {
+    let (mut client, lease, mut timers) = (Client::new(1), LeaseId(7), Timers::default());
+    client.run(Operation::Grant { lease, ttl_s: 2 });
+    client.put(b"k", b"v", 7);
+    timers.observe(&client.view());
+    timers.advance(2_000);
+    assert_eq!(
+        (timers.left_ms(lease), timers.expiries(&client.view(), true, 9)),
+        (Some(0), vec![])
+    );
+    timers.advance(1);
+    assert_eq!(timers.expiries(&client.view(), false, 9), [], "a follower waits");
+    let late = timers.expiries(&client.view(), true, 9).pop().unwrap();
+    client.run(Operation::Renew(lease));
+    assert_eq!(client.run(late).result, Err(Refusal::NoLease));
+    timers.observe(&client.view());
+    timers.advance(3_001);
+    let due = timers.expiries(&client.view(), false, 9).pop().unwrap();
+    assert_eq!((client.run(due).count, client.view().get(b"k")), (1, None));
+    timers.observe(&client.view());
+    assert_eq!(timers.left_ms(lease), None);
+}
+
+#[test]
+fn restore_keeps_stamps_and_compacts_all_before() {
+    let mut client = Client::new(HISTORY_BYTES);
+    let stamp = Stamp { created: 5, modified: 9, version: 2, lease: LeaseId::NONE };
+    let load = || {
+        Operation::Load(vec![
+            (b"a", stamp, b"1"),
+            (b"b", Stamp { lease: LeaseId(1), ..stamp }, b"2"),
+        ])
+    };
+    assert_eq!(
+        client.run(load()).result,
+        Err(Refusal::Malformed),
+        "its revisions are in the future"
+    );
+    assert_eq!(client.run(Operation::Advance { revision: 100, if_empty: true }).after, 100);
+    assert_eq!((client.run(load()).count, client.run(load()).result), (1, Err(Refusal::NotEmpty)));
+    assert_eq!(client.view().get(b"a"), Some(Pair::new(b"a", stamp, b"1")));
+    assert_eq!(
+        client.run(Operation::Advance { revision: 200, if_empty: true }).result,
+        Err(Refusal::NotEmpty)
+    );
+    assert_eq!(client.run(Operation::Advance { revision: 0, if_empty: false }).after, 101);
+    assert_eq!(Watch::new(ALL, 100).events(&client.view(), 1), Err(Compacted(101)));
+    assert_eq!(Watch::new(ALL, 101).events(&client.restarted().view(), 1), Ok(vec![]));
+}
+
+#[test]
+fn cost_counts_keys_and_bytes_and_stops_at_the_limit() {
+    let mut client = Client::new(200_000);
+    (0..3_000u32).for_each(|key| _ = client.put(&key.to_be_bytes(), b"v", 0));
+    client.put(b"large", &vec![0; 1 << 20], 0);
+    let delete = |span| Operation::Txn(Txn::of(Step::Delete(Delete { span, returns_old: false })));
+    let cost = |client: &Client, span, limit| client.store.cost(&client.entry(delete(span)), limit);
+    assert!(cost(&client, Span::of(b"none"), 9_999) < 5);
+    assert!((512..520).contains(&cost(&client, Span::of(b"large"), 9_999)));
+    assert!(cost(&client, ALL, 9_999) > 3_512 && cost(&client, ALL, 100) == 101);
+    client.run(delete(ALL));
+    assert!(cost(&client, Span::of(b"none"), 9_999) > 3_000, "the next write frees that revision");
+}
+
+#[test]
+fn transaction_is_validated_as_in_etcd() {
+    let put = |key| Step::Put(Put { key, ..Put::default() });
+    let delete = |key, end| Step::Delete(Delete { span: Span { key, end }, returns_old: false });
+    let check = |success: Vec<Step<'_>>| Txn { success, ..Txn::default() }.validate(4).err();
+    let either =
+        |one, other| Step::Txn(Txn { success: vec![one], failure: vec![other], ..Txn::default() });
+    assert_eq!(check(vec![put(b"a"), put(b"a")]), Some(Invalid::DuplicateKey));
+    assert_eq!(check(vec![put(b"b"), delete(b"a", b"c")]), Some(Invalid::DuplicateKey));
+    assert_eq!(check(vec![either(put(b"a"), put(b"b")), put(b"b")]), Some(Invalid::DuplicateKey));
+    assert_eq!(
+        check(vec![either(put(b"a"), put(b"a")), delete(b"b", b"c"), delete(b"b", b"")]),
+        None
+    );
+    assert_eq!(
+        [check(vec![put(b"")]), check(vec![put(b"12345")])],
+        [Some(Invalid::EmptyKey), Some(Invalid::LongKey)]
+    );
+    let reads = |count| vec![Step::Range(Range { span: ALL, ..Range::default() }); count];
+    assert_eq!([check(reads(128)), check(reads(129))], [None, Some(Invalid::TooManySteps)]);
+    let nested = |count| vec![Step::Txn(Txn { success: reads(count), ..Txn::default() })];
+    assert_eq!([check(nested(127)), check(nested(128))], [None, Some(Invalid::TooManySteps)]);
+}

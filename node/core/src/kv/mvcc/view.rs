@@ -1,0 +1,279 @@
+//! Reads of a store at level 2: of its keys, now and earlier, and the full replies to its receipts.
+
+use alloc::vec::Vec;
+
+use super::super::tree::Tree;
+use super::{
+    Change, Delete, Found, Lease, LeaseId, Pair, Put, Range, Receipt, Refusal, Revision, Span,
+    State, Step, Txn,
+};
+use crate::protocol::Index;
+
+/// A store at level 2, for reading.
+#[derive(Clone, Copy)]
+pub struct View<'a> {
+    pub(in super::super) pairs: &'a Tree,
+    pub(in super::super) state: &'a State,
+}
+
+/// The reply to a transaction.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct TxnReply {
+    /// Whether the compares held.
+    pub succeeded: bool,
+    /// The reply to each step of the branch that ran, with the revision after that step.
+    pub steps: Vec<(Revision, StepReply)>,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum StepReply {
+    Range(Found),
+    /// The pair that was replaced, if there was one and the step returns it.
+    Put(Option<Pair>),
+    /// `old`: empty unless the step returns the pairs.
+    Delete {
+        count: u64,
+        old: Vec<Pair>,
+    },
+    Txn(TxnReply),
+}
+
+/// A transaction that runs again, on a copy of the map.
+struct Replay<'a> {
+    view: View<'a>,
+    /// The map before the transaction, and its revision.
+    start: (&'a Tree, Revision),
+    /// The map after the steps so far, if one has changed it.
+    changed: Option<Tree>,
+    /// The bytes of pairs that the reply may still get.
+    room_bytes: usize,
+}
+
+impl<'a> View<'a> {
+    pub fn revision(&self) -> Revision {
+        self.state.revision()
+    }
+
+    /// The revision of the latest compaction, or -1.
+    pub fn floor(&self) -> Revision {
+        self.state.floor
+    }
+
+    /// The lowest revision at which a watch can start here. It differs between replicas.
+    pub fn oldest(&self) -> Revision {
+        self.state.history.first().max(self.floor())
+    }
+
+    /// Returns the changes of a revision, if the history has them, even below the floor.
+    pub fn changes(&self, revision: Revision) -> Option<&'a [Change]> {
+        self.state.history.changes(revision)
+    }
+
+    /// The size of the history, and its limit.
+    pub fn history_bytes(&self) -> (u64, u64) {
+        (self.state.history.size_bytes(), self.state.history.size_bytes_max)
+    }
+
+    pub fn get(&self, key: &[u8]) -> Option<Pair> {
+        self.pairs.pair(key).map(Pair::of)
+    }
+
+    /// Returns the current pairs of a span, in order.
+    pub fn pairs(&self, span: Span<'a>) -> impl Iterator<Item = Pair> + use<'a> {
+        span.pairs(self.pairs).map(Pair::of)
+    }
+
+    pub fn lease(&self, id: LeaseId) -> Option<&'a Lease> {
+        self.state.leases.get(id)
+    }
+
+    pub fn lease_count(&self) -> usize {
+        self.state.leases.count()
+    }
+
+    /// Returns the leases that were granted or renewed from the entry at `index` on, in that order.
+    pub fn leases_from(
+        &self,
+        index: Index,
+    ) -> impl Iterator<Item = (LeaseId, &'a Lease)> + use<'a> {
+        self.state.leases.renewed_from(index)
+    }
+
+    /// Whether [`View::read`] or [`View::reply`] looks at no more than about `limit` keys and changes.
+    /// `before`: the revision on which the transaction runs.
+    pub fn is_quick(&self, txn: &Txn<'_>, before: Revision, limit: usize) -> bool {
+        let mut room = limit;
+        let revisions = lowest_revision(txn).min(before).saturating_add(1)..=self.revision();
+        for changes in revisions.rev().map_while(|revision| self.changes(revision)) {
+            room = room.saturating_sub(1 + changes.len());
+            if room == 0 {
+                return false;
+            }
+        }
+        let keys = |span: Span<'_>, room| match span.end {
+            [] => 1,
+            _ => 1 + span.pairs(self.pairs).take(room).count(),
+        };
+        txn.visit_spans(&mut |span| room = room.saturating_sub(keys(span, room)));
+        room > 0
+    }
+
+    /// Runs a transaction that does not write. `Ok(None)`: its pairs have more than `bytes_max`.
+    pub fn read(&self, txn: &Txn<'_>, bytes_max: usize) -> Result<Option<TxnReply>, Refusal> {
+        assert!(!txn.may_write(), "a write needs the log");
+        let mut steps = Vec::new();
+        txn.choose(self.pairs, &mut steps);
+        steps.iter().try_for_each(|step| match step {
+            Step::Range(range) => self.state.check_revision(range.revision),
+            _ => Ok(()),
+        })?;
+        let start = (self.pairs, self.revision());
+        Replay { view: *self, start, changed: None, room_bytes: bytes_max }.run(txn)
+    }
+
+    /// Rebuilds the reply to a transaction that has run. None if this replica lacks the history for that,
+    /// or if its pairs have more than `bytes_max`.
+    pub fn reply(&self, txn: &Txn<'_>, receipt: &Receipt, bytes_max: usize) -> Option<TxnReply> {
+        txn.plain_reply(receipt).or_else(|| {
+            let pairs = self.at(receipt.before, txn)?;
+            let start = (&pairs, receipt.before);
+            Replay { view: *self, start, changed: None, room_bytes: bytes_max }.run(txn).ok()?
+        })
+    }
+
+    /// Returns a map that is as it was at `revision`, at least in the spans of `txn`.
+    fn at(&self, revision: Revision, txn: &Txn<'_>) -> Option<Tree> {
+        if !(self.state.history.first() - 1..=self.revision()).contains(&revision) {
+            return None;
+        }
+        let (mut pairs, mut spans) = (self.pairs.clone(), Vec::new());
+        txn.visit_spans(&mut |span| spans.push(span));
+        // Undoing a change takes about as long as comparing its key with this many spans.
+        let is_needed =
+            |key: &[u8]| spans.len() > 64 || spans.iter().any(|span| span.contains(key));
+        for later in (revision + 1..=self.revision()).rev() {
+            for change in self.changes(later)?.iter().rev().filter(|change| is_needed(change.key()))
+            {
+                match &change.old {
+                    Some(old) => pairs.set(old.key(), old.stored.clone(), |_| ()),
+                    None => pairs.remove(change.key(), |_| ()),
+                }
+            }
+        }
+        Some(pairs)
+    }
+}
+
+impl Txn<'_> {
+    /// Returns the reply if the receipt alone determines it: the branch that ran has only puts and at most
+    /// one delete, and returns no pairs.
+    pub fn plain_reply(&self, receipt: &Receipt) -> Option<TxnReply> {
+        let succeeded = receipt.result.ok()?;
+        let (mut revision, mut count) = (receipt.before, Some(receipt.count));
+        let branch = if succeeded { &self.success } else { &self.failure };
+        let steps = branch.iter().map(|step| {
+            let (changes, reply) = match step {
+                Step::Put(Put { returns_old: false, .. }) => (true, StepReply::Put(None)),
+                Step::Delete(Delete { returns_old: false, .. }) => {
+                    let count = count.take()?;
+                    (count > 0, StepReply::Delete { count, old: Vec::new() })
+                }
+                _ => return None,
+            };
+            revision = if changes { receipt.after } else { revision };
+            Some((revision, reply))
+        });
+        Some(TxnReply { succeeded, steps: steps.collect::<Option<_>>()? })
+    }
+}
+
+impl TxnReply {
+    /// The size of the pairs in the reply.
+    pub fn size_bytes(&self) -> usize {
+        self.steps.iter().map(|(_, step)| step.size_bytes()).sum()
+    }
+}
+
+impl StepReply {
+    fn size_bytes(&self) -> usize {
+        let pairs = match self {
+            StepReply::Range(Found { pairs, .. }) | StepReply::Delete { old: pairs, .. } => {
+                &pairs[..]
+            }
+            StepReply::Put(old) => old.as_slice(),
+            StepReply::Txn(nested) => return nested.size_bytes(),
+        };
+        pairs.iter().map(Pair::size_bytes).sum()
+    }
+}
+
+impl Replay<'_> {
+    /// `Ok(None)`: the reply is too large.
+    fn run(&mut self, txn: &Txn<'_>) -> Result<Option<TxnReply>, Refusal> {
+        let (succeeded, branch) = txn.branch(self.start.0);
+        let mut steps = Vec::with_capacity(branch.len());
+        for step in branch {
+            let reply = match step {
+                Step::Range(range) => StepReply::Range(self.read(range)?),
+                Step::Put(put) => self.put(put),
+                Step::Delete(delete) => self.delete(delete),
+                Step::Txn(nested) => match self.run(nested)? {
+                    Some(reply) => StepReply::Txn(reply),
+                    None => return Ok(None),
+                },
+            };
+            if !matches!(step, Step::Txn(_)) {
+                let Some(room_bytes) = self.room_bytes.checked_sub(reply.size_bytes()) else {
+                    return Ok(None);
+                };
+                self.room_bytes = room_bytes;
+            }
+            steps.push((self.start.1 + Revision::from(self.changed.is_some()), reply));
+        }
+        Ok(Some(TxnReply { succeeded, steps }))
+    }
+
+    fn read(&self, range: &Range<'_>) -> Result<Found, Refusal> {
+        match range.revision {
+            ..=0 => Ok(range.read(self.pairs())),
+            revision if revision == self.start.1 => Ok(range.read(self.start.0)),
+            revision => {
+                let pairs = self.view.at(revision, &Txn::of(Step::Range(*range)));
+                Ok(range.read(&pairs.ok_or(Refusal::Compacted)?))
+            }
+        }
+    }
+
+    fn put(&mut self, put: &Put<'_>) -> StepReply {
+        let (new, old) = put.written(self.pairs(), self.start.1 + 1);
+        self.pairs_mut().set(put.key, new.stored, |_| ());
+        StepReply::Put(old.filter(|_| put.returns_old))
+    }
+
+    fn delete(&mut self, delete: &Delete<'_>) -> StepReply {
+        let old: Vec<Pair> = delete.span.pairs(self.pairs()).map(Pair::of).collect();
+        old.iter().for_each(|pair| self.pairs_mut().remove(pair.key(), |_| ()));
+        StepReply::Delete {
+            count: old.len() as u64,
+            old: if delete.returns_old { old } else { Vec::new() },
+        }
+    }
+
+    fn pairs(&self) -> &Tree {
+        self.changed.as_ref().unwrap_or(self.start.0)
+    }
+
+    fn pairs_mut(&mut self) -> &mut Tree {
+        self.changed.get_or_insert_with(|| self.start.0.clone())
+    }
+}
+
+/// The lowest revision that a read of `txn` names.
+fn lowest_revision(txn: &Txn<'_>) -> Revision {
+    let named = txn.success.iter().chain(&txn.failure).filter_map(|step| match step {
+        Step::Range(range) => Some(range.revision).filter(|revision| *revision > 0),
+        Step::Txn(nested) => Some(lowest_revision(nested)),
+        Step::Put(_) | Step::Delete(_) => None,
+    });
+    named.min().unwrap_or(Revision::MAX)
+}

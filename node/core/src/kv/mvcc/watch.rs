@@ -1,0 +1,105 @@
+//! A watch is a cursor into the history. Nothing is queued for it, so a slow one costs no memory: it falls
+//! out of the history and ends.
+
+use alloc::vec::Vec;
+
+use super::{Change, Pair, Revision, Span, View};
+
+/// The most changes that one call of [`Watch::events`] looks at, besides the rest of a revision.
+const SCANNED_MAX: usize = 20_000;
+
+/// The keys and kinds of changes that a client watches, and how far it has got.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct Watch {
+    key: Vec<u8>,
+    end: Vec<u8>,
+    pub omits_puts: bool,
+    pub omits_deletes: bool,
+    /// Whether events have the pair that was replaced or deleted.
+    pub returns_old: bool,
+    /// The first revision whose events were not returned yet.
+    next: Revision,
+    /// Whether the start was compared with the floor. A later compaction does not end the watch.
+    has_started: bool,
+}
+
+/// A change that a watch reports.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Event {
+    pub revision: Revision,
+    pub change: Change,
+}
+
+/// The watch has ended, because its next events are gone. One could start at this revision.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct Compacted(pub Revision);
+
+impl Watch {
+    /// Watches all changes in a span, from revision `start` on.
+    pub fn new(Span { key, end }: Span<'_>, start: Revision) -> Watch {
+        Watch {
+            key: key.into(),
+            end: end.into(),
+            omits_puts: false,
+            omits_deletes: false,
+            returns_old: false,
+            next: start.max(1),
+            has_started: false,
+        }
+    }
+
+    /// For a watch that starts at the present: a compaction before its first events does not end it.
+    pub fn ignore_floor(&mut self) {
+        self.has_started = true;
+    }
+
+    pub fn span(&self) -> Span<'_> {
+        Span { key: &self.key, end: &self.end }
+    }
+
+    /// The first revision whose events were not returned yet.
+    pub fn next(&self) -> Revision {
+        self.next
+    }
+
+    pub fn matches(&self, change: &Change) -> bool {
+        let is_omitted = if change.new.is_some() { self.omits_puts } else { self.omits_deletes };
+        !is_omitted && self.span().contains(change.key())
+    }
+
+    /// Returns the next events, of whole revisions, until they have `bytes_max`. They may be none although
+    /// more follow: call it again while `next` is not above the revision of `view`.
+    pub fn events(&mut self, view: &View<'_>, bytes_max: usize) -> Result<Vec<Event>, Compacted> {
+        if !core::mem::replace(&mut self.has_started, true) && self.next < view.floor() {
+            return Err(Compacted(view.oldest()));
+        }
+        let (mut events, mut size_bytes, mut scanned) = (Vec::new(), 0, 0);
+        while self.next <= view.revision() && size_bytes < bytes_max && scanned < SCANNED_MAX {
+            let changes = view.changes(self.next).ok_or_else(|| Compacted(view.oldest()))?;
+            for change in changes.iter().filter(|change| self.matches(change)) {
+                size_bytes += self.size_bytes(change);
+                events.push(Event { revision: self.next, change: change.clone() });
+            }
+            scanned += changes.len();
+            self.next += 1;
+        }
+        Ok(events)
+    }
+
+    /// The size of the event for a change.
+    pub fn size_bytes(&self, change: &Change) -> usize {
+        let old = change.old.as_ref().filter(|_| self.returns_old).map_or(0, Pair::size_bytes);
+        old + change.new.as_ref().map_or(change.key().len(), Pair::size_bytes)
+    }
+
+    /// Skips the revisions before `next`. The caller has checked that none of their changes matches.
+    pub fn skip_to(&mut self, next: Revision) {
+        self.next = self.next.max(next);
+    }
+
+    /// Whether a client may be told that it has all events up to `revision`. It resumes after that
+    /// revision, so this is false for a watch that starts even later.
+    pub fn has_reached(&self, revision: Revision) -> bool {
+        self.next == revision + 1
+    }
+}
