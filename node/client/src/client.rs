@@ -24,6 +24,7 @@ pub mod directory;
 mod link;
 mod outcome;
 mod pipeline;
+mod proposer;
 mod request;
 mod requests;
 #[doc(hidden)]
@@ -43,6 +44,8 @@ pub use crate::wire::Mismatch;
 use crate::wire::NodeId;
 pub use outcome::{Cause, Failure, Outcome};
 pub use pipeline::Pipeline;
+#[doc(hidden)]
+pub use proposer::{Proposer, Unfinished};
 pub use request::{Done, Page, Request, Route};
 pub use requests::Completion;
 

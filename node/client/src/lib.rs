@@ -20,4 +20,4 @@ pub mod wire;
 
 #[cfg(test)]
 use quorate_core::session;
-use quorate_core::{bytes, command, protocol};
+use quorate_core::{bytes, command, kv, protocol};

@@ -11,7 +11,7 @@ use socket2::{Domain, Protocol, SockRef, Type};
 use std::fs;
 use std::io::{self, IoSliceMut};
 use std::net::{IpAddr, SocketAddr};
-use std::os::fd::AsRawFd;
+use std::os::fd::{AsFd, AsRawFd, OwnedFd};
 use std::os::unix::fs::MetadataExt;
 use std::time::Duration;
 use tracing::warn;
@@ -97,6 +97,11 @@ impl Socket {
     /// Registers the socket for events.
     pub fn register(&mut self, registry: &Registry, token: Token) -> io::Result<()> {
         registry.register(&mut self.socket, token, Interest::READABLE)
+    }
+
+    /// Returns another descriptor of the socket, for an event loop of the caller.
+    pub(crate) fn descriptor(&self) -> io::Result<OwnedFd> {
+        self.socket.as_fd().try_clone_to_owned()
     }
 
     /// Records that datagrams are waiting. To be called for each event of the registry.

@@ -51,10 +51,10 @@
 //! | promise, hello | 2, 3 | promised ballot, accepted ballot, accepted 8, decided 8, first 8 |
 //! | nack | 4 | promised ballot |
 //! | accept-sync | 5 | ballot, adopted ballot, from 8, end 8, first 8 |
-//! | accept | 6 | ballot, index 8, decided 8, count 4, the end of each entry 4, entries * |
+//! | accept | 6 | ballot, index 8, decided 8, count 4, the end of each entry 4, entries *; flag 2: one is an upgrade |
 //! | accepted, decide | 7, 8 | ballot, index 8 |
 //! | pull | 9 | ballot, accepted ballot, from 8, end 8 |
-//! | pulled | 10 | ballot, accepted ballot, index 8, entries as above *; flag 1: last |
+//! | pulled | 10 | ballot, accepted ballot, index 8, entries as above *; flags 1: last, 2: as above |
 //! | snapshot-pull | 11 | accepted ballot, offset 8; flag 1: index 8 |
 //! | snapshot-piece | 12 | accepted ballot, index 8, size 8, digest 8, offset 8, bytes *; flag 1: last |
 //! | confirm, confirmed | 13, 14 | ballot, round |
@@ -71,7 +71,7 @@
 //! | *request, challenge* | | |
 //! | token | 32 | time of creation 8, hash 8; if the client has none, zero, or time 0 and the text `format 4` |
 //! | *request* | | *each begins with client 8, number 8* |
-//! | write | 33 | entry * |
+//! | write | 33 | entry *; or a barrier, which is handled as a read |
 //! | read | 34 | key * |
 //! | status | 35 | |
 //! | route | 36 | key * |

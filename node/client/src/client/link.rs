@@ -59,6 +59,8 @@ pub(super) struct Link {
     in_burst: usize,
     /// When a request was last repeated, perhaps because a burst was too large.
     repeated: Option<Instant>,
+    /// False if the caller limits the large requests in flight, and must never be blocked.
+    pub may_pause: bool,
 }
 
 struct Peer {
@@ -118,6 +120,7 @@ impl Link {
             datagram_bytes,
             in_burst: 0,
             repeated: None,
+            may_pause: true,
         };
         for node in cluster.all_nodes() {
             let written = [node.address].into_iter().filter(|address| !is_unresolved(*address));
@@ -179,6 +182,7 @@ impl Link {
     /// Panics on a node that the cluster does not have, and on a key or value above the limits.
     pub fn send(&mut self, node: NodeId, request: &Request<'_>, now: Instant) -> bool {
         self.follow_secret(None, now);
+        let is_paced = self.may_pause && self.has_repeated(now);
         let at = self.peers.binary_search_by_key(&node, |peer| peer.node);
         let peer = &mut self.peers[at.expect("requests go only to nodes of the cluster")];
         if now > *self.lost_since.get_or_insert(now) + LOST_MAX {
@@ -213,7 +217,6 @@ impl Link {
         }
         peer.packer.request(request).expect("submit checked the sizes");
         if is_long {
-            let is_paced = self.repeated.is_some_and(|at| now < at + PACED);
             let run_max = self.socket.run_max().min(if is_paced { BURST } else { usize::MAX });
             for run in peer.packer.seal(run_max) {
                 self.socket.send(address, &run);
@@ -230,6 +233,16 @@ impl Link {
     /// Notes that a request is sent again. Large requests are then sent with pauses for a while.
     pub fn note_repetition(&mut self, now: Instant) {
         self.repeated = Some(now);
+    }
+
+    /// Whether a request was repeated lately.
+    pub fn has_repeated(&self, now: Instant) -> bool {
+        self.repeated.is_some_and(|at| now < at + PACED)
+    }
+
+    /// Returns the socket, for a caller that waits for it.
+    pub fn socket(&mut self) -> &mut Socket {
+        &mut self.socket
     }
 
     /// Sends the packed requests. A failure to send counts as a lost datagram.

@@ -119,7 +119,7 @@ impl Pipeline {
     fn wait(&mut self, timeout: Duration) -> Option<Completion> {
         let until = Instant::now() + timeout.min(TIMEOUT_MAX);
         loop {
-            self.turn();
+            self.requests.exchange(&mut self.link);
             let completion = self.requests.completion();
             if completion.is_some() {
                 return completion;
@@ -134,17 +134,5 @@ impl Pipeline {
                 return None;
             }
         }
-    }
-
-    /// Sends, receives, and checks the timeouts.
-    fn turn(&mut self) {
-        let Pipeline { link, requests, .. } = self;
-        requests.send(link);
-        link.flush();
-        let now = Instant::now();
-        link.receive(now, |node, event| requests.handle_event(node, event, now));
-        requests.check_time(now);
-        requests.send(link);
-        link.flush();
     }
 }

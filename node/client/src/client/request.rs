@@ -13,8 +13,6 @@ use crate::wire::{
 /// The largest command that is sent to a node that probably does not lead. It fits into a datagram.
 const GUESS_BYTES_MAX: usize = 1_000;
 
-const ENCODED_HERE: &str = "this client encoded it";
-
 /// A request to a cluster.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[allow(missing_docs, reason = "the names of the fields describe them")]
@@ -102,6 +100,10 @@ pub(super) enum Kind {
     Index,
     /// A page of the copy with this index.
     Page(u64),
+    /// A command of level 2.
+    Operation,
+    /// A barrier or an upgrade. It has a receipt, but needs no session.
+    Plain,
     /// Open a session. Sent by the client itself when commands wait for one.
     Open,
 }
@@ -184,7 +186,7 @@ impl Kind {
 
     /// Whether the request needs a session.
     pub fn is_command(self) -> bool {
-        matches!(self, Kind::Put | Kind::Cas | Kind::Delete)
+        matches!(self, Kind::Put | Kind::Cas | Kind::Delete | Kind::Operation)
     }
 
     /// Whether a redirect is the result of the request, and not a reason to send it again.
@@ -197,13 +199,19 @@ impl Kind {
     pub fn body(self, bytes: &[u8], is_guess: bool) -> RequestBody<'_> {
         match self {
             _ if is_guess && self.is_command() && bytes.len() > GUESS_BYTES_MAX => {
-                let Command { operation, .. } = Command::decode(bytes).expect(ENCODED_HERE);
-                RequestBody::Route(operation.key_and_values().0.unwrap_or_default())
+                // Commands of level 2 are for the only group, so any key will do.
+                let key =
+                    Command::decode(bytes).ok().and_then(|it| it.operation.key_and_values().0);
+                RequestBody::Route(key.unwrap_or_default())
             }
             Kind::Get => RequestBody::Read(bytes),
-            Kind::Put | Kind::Cas | Kind::Delete | Kind::Open | Kind::Index => {
-                RequestBody::Write(bytes)
-            }
+            Kind::Put
+            | Kind::Cas
+            | Kind::Delete
+            | Kind::Open
+            | Kind::Index
+            | Kind::Operation
+            | Kind::Plain => RequestBody::Write(bytes),
             Kind::HandOver(to) => RequestBody::HandOver(to),
             Kind::Page(index) => RequestBody::Page { index, from: bytes },
             Kind::Route => RequestBody::Route(bytes),
@@ -229,9 +237,10 @@ impl Kind {
         let is_first = is_first || !self.is_command();
         let outcome = match (self, body) {
             (Kind::Open, ResponseBody::Reply(Reply::Opened(id))) => return Meaning::Opened(id),
-            (Kind::Get, ResponseBody::Reply(Reply::Found(value))) => {
-                Outcome::Ok(Done::Found(value))
-            }
+            (
+                Kind::Get | Kind::Operation | Kind::Plain,
+                ResponseBody::Reply(Reply::Found(value)),
+            ) => Outcome::Ok(Done::Found(value)),
             (Kind::Put, ResponseBody::Reply(Reply::Put)) => Outcome::Ok(Done::Put),
             (Kind::Cas, ResponseBody::Reply(Reply::Swapped(value))) => {
                 Outcome::Ok(Done::Swapped(value))
@@ -286,12 +295,9 @@ impl Kind {
     }
 }
 
-/// Writes the session and numbers of `ticket` into an encoded command. Panics if `entry` is not a
-/// command. `spare`: a buffer that is overwritten.
-pub(super) fn set_ticket(entry: &mut Vec<u8>, ticket: Ticket, spare: &mut Vec<u8>) {
-    let Ticket { session, number, acknowledged } = ticket;
-    let Command { operation, .. } = Command::decode(entry).expect(ENCODED_HERE);
-    spare.clear();
-    Command { session, number, acknowledged, operation }.encode(spare);
-    std::mem::swap(entry, spare);
+/// Writes the session and numbers of `ticket` into an encoded command, of either level.
+pub(super) fn set_ticket(entry: &mut [u8], Ticket { session, number, acknowledged }: Ticket) {
+    let numbers = [session.0, number, acknowledged].map(u64::to_le_bytes);
+    // They follow the tag.
+    entry[1..][..size_of_val(&numbers)].copy_from_slice(numbers.as_flattened());
 }

@@ -162,9 +162,33 @@ impl Requests {
         }
     }
 
+    /// Adds a request of level 2. `encode` appends it to a buffer; a command without its session.
+    pub fn submit_encoded(
+        &mut self,
+        tag: u64,
+        kind: Kind,
+        now: Instant,
+        encode: impl FnOnce(&mut Vec<u8>),
+    ) {
+        let place = self.place(tag, kind, GroupId(0), now);
+        encode(&mut self.pending[place].bytes);
+        self.start(place, now);
+    }
+
     /// Returns the number of requests that are due.
     pub fn unsent(&self) -> usize {
         self.to_send.len()
+    }
+
+    /// Sends, receives, and checks the timeouts.
+    pub fn exchange(&mut self, link: &mut Link) {
+        self.send(link);
+        link.flush();
+        let now = Instant::now();
+        link.receive(now, |node, event| self.handle_event(node, event, now));
+        self.check_time(now);
+        self.send(link);
+        link.flush();
     }
 
     /// Packs the requests that are due.
@@ -421,7 +445,7 @@ impl Requests {
                 waiting.push_front((place, number));
                 return self.open_session(group, now);
             };
-            set_ticket(&mut pending.bytes, ticket, &mut self.spare);
+            set_ticket(&mut pending.bytes, ticket);
             pending.ticket = Some(ticket);
             self.send_to_group(place, now);
         }

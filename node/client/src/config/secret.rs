@@ -23,6 +23,8 @@ pub struct Secret {
     pub(super) requires_encryption: bool,
     /// The `secret_file` of the cluster file, if the secret was found through it.
     pub(super) origin: Option<PathBuf>,
+    /// Whether this secret of the clients follows `origin` itself, whatever `client.secret` has.
+    follows_nodes: bool,
 }
 
 /// The programs that share a secret.
@@ -51,7 +53,14 @@ impl Secret {
     }
 
     fn of(bytes: [u8; Secret::SIZE_BYTES], holder: Holder) -> Secret {
-        Secret { bytes, holder, second: None, requires_encryption: false, origin: None }
+        Secret {
+            bytes,
+            holder,
+            second: None,
+            requires_encryption: false,
+            origin: None,
+            follows_nodes: false,
+        }
     }
 
     /// Returns the bytes of this secret, and those of the second one if there is one.
@@ -91,8 +100,19 @@ impl Secret {
         // A pipe cannot be read twice.
         let files = [origin.to_owned(), origin.with_file_name(super::CLIENT_SECRET_FILE)];
         let are_files = files.iter().all(|file| file.is_file() || !file.exists());
-        let bytes = are_files.then(|| of_clients(origin, origin).ok())??.bytes;
+        let read = || match self.follows_nodes {
+            true => Secret::read(origin, origin, Holder::Nodes).map(|secret| secret.for_clients()),
+            false => of_clients(origin, origin),
+        };
+        let bytes = are_files.then(read)?.ok()?.bytes;
         Some(Secret { bytes, ..self.clone() })
+    }
+
+    /// As [`Secret::for_clients`], for a client within a node. It follows a change of the nodes' secret, even
+    /// if the host has an outdated `client.secret`.
+    #[doc(hidden)]
+    pub fn for_own_clients(&self) -> Secret {
+        Secret { follows_nodes: true, ..self.for_clients() }
     }
 
     /// Derives the secret of the clients. Panics if this is not the secret of the nodes.

@@ -5,6 +5,7 @@ use super::frame::{Frame, kind};
 use super::packet::Packet;
 use crate::bytes::Reader;
 use crate::fields::{Writer, entries, flag};
+use crate::kv::mvcc::Upgrade;
 use crate::protocol::{DiskId, Envelope, Malformed, Message};
 use std::ops::Range;
 
@@ -19,6 +20,8 @@ const SEES_LEADER: u8 = 2;
 const AHEAD: u8 = 4;
 /// Flag: no preferred replica takes the lead back from the receiver.
 const LASTING: u8 = 1;
+/// Flag: one of the entries is an [`Upgrade`]. A program that would skip it drops the message instead.
+const UPGRADES: u8 = 2;
 
 /// Appends `message` to `bytes`, as the content of a frame. Returns the frame's kind and flags.
 pub(crate) fn encode(message: &Message, bytes: &mut Vec<u8>) -> (u8, u8) {
@@ -32,9 +35,11 @@ pub(crate) fn encode(message: &Message, bytes: &mut Vec<u8>) -> (u8, u8) {
             let to = to.ballot(ballot).ballot(adopted_ballot).index(from).index(end).index(first);
             (kind::ACCEPT_SYNC, 0, to)
         }
-        Message::Accept { ballot, index, entries, decided } => {
-            (kind::ACCEPT, 0, to.ballot(ballot).index(index).index(decided).entries(entries))
-        }
+        Message::Accept { ballot, index, entries, decided } => (
+            kind::ACCEPT,
+            flag(Upgrade::is_among(entries), UPGRADES),
+            to.ballot(ballot).index(index).index(decided).entries(entries),
+        ),
         Message::Accepted { ballot, accepted } => {
             (kind::ACCEPTED, 0, to.ballot(ballot).index(accepted))
         }
@@ -47,7 +52,7 @@ pub(crate) fn encode(message: &Message, bytes: &mut Vec<u8>) -> (u8, u8) {
         }
         Message::Pulled { ballot, accepted_ballot, index, entries, last } => {
             let to = to.ballot(ballot).ballot(accepted_ballot).index(index).entries(entries);
-            (kind::PULLED, flag(*last, LAST), to)
+            (kind::PULLED, flag(*last, LAST) | flag(Upgrade::is_among(entries), UPGRADES), to)
         }
         Message::SnapshotPull { accepted_ballot, index, offset } => {
             let to = index.iter().fold(to.ballot(accepted_ballot).u64(*offset), Writer::index);
@@ -103,7 +108,9 @@ pub(crate) fn decode(kind: u8, flags: u8, content: &[u8]) -> Result<Message, Mal
     let mut from = Reader(content);
     let from = &mut from;
     let known_flags = match kind {
-        kind::PULLED | kind::SNAPSHOT_PIECE => LAST,
+        kind::ACCEPT => UPGRADES,
+        kind::PULLED => LAST | UPGRADES,
+        kind::SNAPSHOT_PIECE => LAST,
         kind::SNAPSHOT_PULL => INDEXED,
         kind::LEAD => LASTING,
         kind::HEARTBEAT => LEADING,
@@ -181,6 +188,12 @@ pub(crate) fn decode(kind: u8, flags: u8, content: &[u8]) -> Result<Message, Mal
         },
         _ => return Err(Malformed),
     };
+    if let Message::Accept { entries, .. } | Message::Pulled { entries, .. } = &message
+        && has(UPGRADES)
+        && !Upgrade::is_among(entries)
+    {
+        return Err(Malformed);
+    }
     from.end().map(|()| message)
 }
 
