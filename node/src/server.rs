@@ -9,7 +9,7 @@
 //!             └── Input::Synced, SnapshotSaved ┘  other threads write, and wake the loop
 //! ```
 //! One thread owns everything except the disk and standard error, which the threads `wal`,
-//! `snapshots`, `identity` and `log` write. Everything that arrived during a turn is handled
+//! `snapshots`, `identity` and `log` write, and costly entries, which the thread `apply` applies. Everything that arrived during a turn is handled
 //! together in the next one, so batches grow with the load: fewer datagrams, fewer syncs.
 //!
 //! Reading order: this file, `driver.rs` (the parts of a turn), `groups.rs` (the replicas and their
@@ -18,6 +18,7 @@
 
 mod addresses;
 pub(crate) mod admission;
+mod applier;
 mod buffers;
 pub(crate) mod clients;
 mod copies;
@@ -28,6 +29,7 @@ mod format;
 mod gate;
 mod groups;
 mod logging;
+mod observed;
 pub(crate) mod peers;
 mod recorder;
 pub(crate) mod recovery;
@@ -46,6 +48,8 @@ mod worker;
 pub use failure::Failure;
 pub use format::format;
 pub use logging::start as start_logging;
+#[doc(hidden)]
+pub use observed::Observed;
 pub use salvage::{Salvaged, salvage};
 
 use crate::cli::{Member, Run};
@@ -115,11 +119,36 @@ impl Server {
 
     /// Runs until SIGTERM or SIGINT. Then hands over all leaderships, unless there is a second signal,
     /// and syncs and closes the log.
-    pub fn run(mut self) -> Result<(), Failure> {
+    pub fn run(self) -> Result<(), Failure> {
+        self.serve(|_| ())
+    }
+
+    /// As [`Server::run`]. Calls `observe` in each turn, before the replies of that turn are sent. It must not
+    /// block.
+    #[doc(hidden)]
+    pub fn run_with(self, mut observe: impl FnMut(Observed<'_>)) -> Result<(), Failure> {
+        self.serve(|driver| {
+            observe(Observed::of(driver.groups.at(0).replica(), driver.cluster_id()))
+        })
+    }
+
+    /// Adds the URLs at which this node serves etcd's API to its status.
+    #[doc(hidden)]
+    pub fn advertise(&mut self, client_urls: Vec<String>) {
+        self.driver.process.client_urls = client_urls;
+    }
+
+    /// Returns the cluster, with the address of this node.
+    #[doc(hidden)]
+    pub fn cluster(&self) -> &Cluster {
+        &self.cluster
+    }
+
+    fn serve(mut self, mut observe: impl FnMut(&Driver)) -> Result<(), Failure> {
         let disk = |error| Failure::Machine("stopped, the disk failed", error);
         let mut departure: Option<Departure> = None;
         loop {
-            self.turn().map_err(disk)?;
+            self.turn(&mut observe).map_err(disk)?;
             if self.driver.is_superseded() {
                 return Err(Failure::Superseded);
             }
@@ -145,13 +174,14 @@ impl Server {
     }
 
     /// Handles the received datagrams, runs the replicas, and sends their output.
-    fn turn(&mut self) -> io::Result<()> {
+    fn turn(&mut self, observe: impl FnOnce(&Driver)) -> io::Result<()> {
         let Server { socket, driver, .. } = self;
         let started = Instant::now();
         driver.start_turn(started);
         socket.receive(|datagram, from| driver.datagram(datagram, from));
         let received = started.elapsed();
         driver.act()?;
+        observe(driver);
         let acted = started.elapsed();
         driver.send(socket);
         if started.elapsed() > SLOW {

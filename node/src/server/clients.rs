@@ -80,6 +80,8 @@ struct Caller {
     link: usize,
     address: SocketAddr,
     client: u64,
+    /// Whether the request is a barrier, which the replica handles as a read.
+    is_barrier: bool,
 }
 
 /// Sends replies to one client. Borrows everything from [`Clients`] except the reassembly.
@@ -167,13 +169,18 @@ impl Clients {
     /// number from [`Responder::register`]. `number`: the request number of the client.
     pub fn reply(&mut self, call: u64, number: u64, group: GroupId, body: ResponseBody) {
         let Some(caller) = self.replies.callers.of(call) else { return };
-        let Caller { link: place, address, client } = caller;
+        let Caller { link: place, address, client, .. } = caller;
         let link = &mut self.links[place];
         if link.address == address {
             let (replies, outbox) = (&mut self.replies, &mut link.outbox);
             let mut responder = Responder { replies, place, address, outbox };
             responder.give(Response { client, number, group, body });
         }
+    }
+
+    /// Whether the request with this number from [`Responder::register`] is a barrier.
+    pub fn is_barrier(&self, call: u64) -> bool {
+        self.replies.callers.of(call).is_some_and(|caller| caller.is_barrier)
     }
 
     /// Sends all small replies and some of the large ones. Sending all of them at once would keep
@@ -287,9 +294,9 @@ impl Responder<'_> {
     }
 
     /// Records a pending request of this client. Returns the number that [`Clients::reply`] needs.
-    pub fn register(&mut self, client: u64) -> u64 {
+    pub fn register(&mut self, client: u64, is_barrier: bool) -> u64 {
         let Responder { replies, place, address, .. } = self;
-        replies.callers.remember(Caller { link: *place, address: *address, client })
+        replies.callers.remember(Caller { link: *place, address: *address, client, is_barrier })
     }
 
     /// Sends a reply. A client that has used up its share of the buffer gets *busy* instead of a
@@ -376,7 +383,7 @@ mod tests {
     fn request(clients: &mut Clients, port: usize) -> u64 {
         let number = clients.clock;
         let place = admit(clients, port, 1 + port as u64, number).expect("a new packet");
-        clients.at(place).1.register(7)
+        clients.at(place).1.register(7, false)
     }
 
     fn sent(clients: &mut Clients) -> Vec<SocketAddr> {

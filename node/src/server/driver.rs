@@ -7,9 +7,10 @@ use super::groups::Groups;
 use super::peers::{Outgoing, Peers, Screened, Sender};
 use super::recorder::Recorder;
 use super::refusals::Refusals;
-use super::service::{Service, renumbered};
+use super::service::{self, Service, renumbered};
 use super::status::{self, Process};
 use crate::config::{Cluster, Refresher, Secret, is_unresolved};
+use crate::kv::mvcc::BARRIER;
 use crate::protocol::{Body, Index, Members, NodeId, Outcome};
 use crate::socket::{Socket, Traffic};
 use crate::wire::{
@@ -303,6 +304,11 @@ impl Driver {
         self.recorder.finish(LAST_RECORD)
     }
 
+    /// Returns the id of the cluster; none until it has formed.
+    pub fn cluster_id(&self) -> Option<ClusterId> {
+        self.peers.admission.cluster_id()
+    }
+
     /// Whether the node must stop, because its data directory is an older copy after all.
     pub fn is_superseded(&self) -> bool {
         self.peers.admission.is_superseded()
@@ -328,13 +334,16 @@ impl Driver {
                     packed.expect("replicas limit the size of messages");
                 }
             },
-            |group, given| {
+            |replica, given| {
                 let body = match given.outcome {
-                    Outcome::Reply(reply) => ResponseBody::Reply(reply),
+                    Outcome::Reply(_) if clients.is_barrier(given.client) => {
+                        service::barrier(replica)
+                    }
+                    Outcome::Reply(reply) => service::response(reply),
                     Outcome::Redirect(node) => ResponseBody::Redirect(node),
                     Outcome::Busy => ResponseBody::Busy,
                 };
-                clients.reply(given.client, given.number, group, body);
+                clients.reply(given.client, given.number, replica.config().group, body);
             },
         );
         let run_max = socket.run_max();
@@ -391,18 +400,20 @@ impl Driver {
                     continue;
                 }
             };
+            let is_barrier = body == RequestBody::Write(BARRIER);
             let mut forward = |body: Body<'_>| match service.find(group, &body, groups) {
                 Ok(at) => {
                     if std::mem::take(&mut is_first) {
                         responder.announce(packet.format, client, group);
                     }
-                    groups.request(at, responder.register(client), number, body);
+                    groups.request(at, responder.register(client, is_barrier), number, body);
                     None
                 }
                 Err(response) => Some(response),
             };
             let response = match body {
                 RequestBody::Read(key) => forward(Body::Read(key)),
+                RequestBody::Write(BARRIER) => forward(Body::Read(&[])),
                 RequestBody::Write(entry) => {
                     let renumbered = is_renumbered.then(|| renumbered(entry, client)).flatten();
                     forward(Body::Write(renumbered.as_deref().unwrap_or(entry)))

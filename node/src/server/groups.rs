@@ -1,5 +1,6 @@
 //! The replicas of this node, their timers, and the disk they share.
 
+use super::applier::{self, Applied, Applier, COST_PER_TURN};
 use super::recovery::{self, Handling};
 use super::room::Room;
 use super::saver::{Order, Saved, Saver, Saves};
@@ -30,6 +31,7 @@ pub struct Groups {
     timers: Timers,
     wal: Wal,
     saver: Saver,
+    applier: Applier,
     space: Space,
     /// Whether snapshots must be saved without pauses, because the logs are filling up.
     is_urgent: Arc<AtomicBool>,
@@ -56,6 +58,8 @@ pub struct Group {
     expects_more: bool,
     /// A decision that came with entries in this turn: see [`postpone_decision`].
     decision: Option<Envelope>,
+    /// The last entry that was given to the applier.
+    offloaded: Option<Index>,
     /// The role that was last logged.
     logged: &'static str,
     /// The number of the roster that was last logged.
@@ -66,7 +70,8 @@ pub struct Group {
 
 impl Group {
     /// Creates a group. The replica's first write must be durable.
-    pub fn new(replica: Replica<Store>, output: Output<Store>, synced: Synced) -> Group {
+    pub fn new(mut replica: Replica<Store>, output: Output<Store>, synced: Synced) -> Group {
+        replica.allow_cost(COST_PER_TURN);
         let id = replica.config().group;
         let (is_touched, expects_more, logged) = (true, false, "");
         let (roster, saves) = (replica.roster_number(), Saves::default());
@@ -80,6 +85,7 @@ impl Group {
             is_touched,
             expects_more,
             decision,
+            offloaded: None,
             logged,
             roster,
             room,
@@ -109,7 +115,7 @@ impl Groups {
         group_count: u32,
         timers: Timers,
         wal: Wal,
-        saver: Saver,
+        (saver, applier): (Saver, Applier),
         is_urgent: Arc<AtomicBool>,
     ) -> Groups {
         let mut positions = vec![None; group_count as usize];
@@ -125,6 +131,7 @@ impl Groups {
             timers,
             wal,
             saver,
+            applier,
             space: Space::new(Instant::now()),
             is_urgent,
             appended: Vec::new(),
@@ -292,6 +299,11 @@ impl Groups {
             restored.into_iter().for_each(|state| self.groups[at].replica.restored(index, state));
             self.step(at, Input::SnapshotSaved { index, image });
         }
+        while let Some(Applied { at, index, result }) = self.applier.result()? {
+            let Group { replica, output, .. } = &mut self.groups[at];
+            self.saver.give(Order::Drop(replica.applied_elsewhere(index, result, output)));
+            self.touch(at);
+        }
         self.settle();
         if self.space.is_due(self.now, self.wal.size().size_bytes) {
             self.free_space();
@@ -347,14 +359,22 @@ impl Groups {
     pub fn drain(
         &mut self,
         mut send: impl FnMut(&Envelope),
-        mut reply: impl FnMut(GroupId, Answer<Reply>),
+        mut reply: impl FnMut(&Replica<Store>, Answer<Reply>),
     ) {
         for at in self.touched.drain(..) {
             let is_recovering = self.recovering.contains(&at);
             if enabled!(Level::DEBUG) {
                 self.groups[at].log_role();
             }
-            let Group { id, replica, output, saves, is_touched, room, .. } = &mut self.groups[at];
+            let Group { id, replica, output, saves, is_touched, room, offloaded, .. } =
+                &mut self.groups[at];
+            replica.allow_cost(COST_PER_TURN);
+            if let Some((index, entry)) = replica.costly_entry()
+                && offloaded.replace(index) != Some(index)
+            {
+                let (entry, store) = (entry.to_vec(), replica.machine().clone());
+                self.applier.give(applier::Order { at, index, entry, store });
+            }
             *is_touched = false;
             room.log_changes(replica);
             for envelope in output.messages.drain(..) {
@@ -367,7 +387,7 @@ impl Groups {
             }
             let may_reply =
                 |answer: &Answer<Reply>| !is_recovering || recovery::may_answer(&answer.outcome);
-            output.answers.drain(..).filter(may_reply).for_each(|answer| reply(*id, answer));
+            output.answers.drain(..).filter(may_reply).for_each(|answer| reply(replica, answer));
             let named = || replica.status().snapshot;
             saves.order(*id, output.saves.drain(..), named, |order| self.saver.give(order));
             let replaced = output.replaced.take();

@@ -2,9 +2,11 @@
 
 use super::groups::Groups;
 use crate::config::{Cluster, ID_MAX};
+use crate::kv::Store;
+use crate::kv::mvcc::{self, PART_BYTES_MAX, Receipt, Upgrade};
 use crate::placement::Table;
-use crate::protocol::{Body, DiskId, GroupId, Malformed, Member, Roster};
-use crate::wire::{Command, Reply, ResponseBody, SessionId};
+use crate::protocol::{Body, DiskId, GroupId, Malformed, Member, Replica, Roster};
+use crate::wire::{Command, PAIR_BYTES_MAX, Reply, ResponseBody, SessionId};
 
 /// Returns a command with numbers that no other client uses. For clients of format 3 in a cluster with an id.
 ///
@@ -19,6 +21,20 @@ pub fn renumbered(entry: &[u8], client: u64) -> Option<Vec<u8>> {
     let mut renumbered = Vec::with_capacity(entry.len());
     command.encode(&mut renumbered);
     Some(renumbered)
+}
+
+/// Returns the response with a reply of the store. Only level 2 has values that no message can hold.
+pub fn response(reply: Reply) -> ResponseBody {
+    match reply.value().len() {
+        0..=PAIR_BYTES_MAX => ResponseBody::Reply(reply),
+        _ => ResponseBody::TooLarge { size_bytes_max: PAIR_BYTES_MAX as u32 },
+    }
+}
+
+/// Returns the response to a barrier, which `leader` has confirmed and executed as a read.
+pub fn barrier(leader: &Replica<Store>) -> ResponseBody {
+    let revision = leader.machine().view().map_or(0, |view| view.revision());
+    ResponseBody::Reply(Receipt::of_barrier(leader.status().applied, revision).encode())
 }
 
 /// Finds replicas by the lookup table and the cluster file.
@@ -45,6 +61,7 @@ impl Service {
             Body::Read(key) => (Some(*key), [&[][..]; 2]),
             Body::Write(entry) => match Command::decode(entry) {
                 Ok(command) => command.operation.key_and_values(),
+                Err(Malformed) if self.admits_at_level_2(entry) => (None, [&[][..]; 2]),
                 Err(Malformed) => return Err((group, ResponseBody::Reply(Reply::Malformed))),
             },
         };
@@ -82,6 +99,14 @@ impl Service {
         let next = Roster::of_entry(change).ok_or(Malformed)?;
         let can_join = next.members.list().iter().all(|member| self.can_join(member));
         if can_join { Ok(Some(next)) } else { Err(Malformed) }
+    }
+
+    /// Whether `entry` is an upgrade or a command of level 2, and the cluster can have that level: groups
+    /// share no order of revisions.
+    fn admits_at_level_2(&self, entry: &[u8]) -> bool {
+        let is_command =
+            || entry.len() <= PART_BYTES_MAX + 64 && mvcc::Command::decode(entry).is_ok();
+        self.cluster.group_count == 1 && (Upgrade::decode(entry).is_ok() || is_command())
     }
 
     /// Whether the nodes can reach a member, and distinguish it from one with another disk.

@@ -7,7 +7,7 @@ use super::groups::{Group, Groups};
 use super::peers::Peers;
 use super::status::Process;
 use super::timers::Timers;
-use super::{format, recorder, saver};
+use super::{applier, format, recorder, saver};
 use crate::cli::{Member, Run};
 use crate::config::{Cluster, Secret, is_unresolved};
 use crate::identity::{self, DataDir, Identity};
@@ -107,16 +107,27 @@ pub fn open(
     }
     let is_urgent = images.is_urgent.clone();
     let saver = saver::start(images, wake()).map_err(thread)?;
+    let applier = applier::start(wake()).map_err(thread)?;
     let random = |error: getrandom::Error| {
         Failure::Machine("no random numbers", io::Error::other(error.to_string()))
     };
     let timers = Timers::new(cluster.timing, replicas.len(), getrandom::u64().map_err(random)?);
-    let groups = Groups::new(replicas, cluster.group_count, timers, wal, saver, is_urgent);
+    let groups =
+        Groups::new(replicas, cluster.group_count, timers, wal, (saver, applier), is_urgent);
     let mut token_key = [0; blake3::KEY_LEN];
     getrandom::fill(&mut token_key).map_err(random)?;
     let (data, started) = (member.data.clone(), Instant::now());
     let address = cluster.node(member.id).map_err(Failure::Config)?.address;
-    let process = Process { node: member.id, address, bound, boot, data, kernel_drops, started };
+    let process = Process {
+        node: member.id,
+        address,
+        bound,
+        boot,
+        data,
+        kernel_drops,
+        started,
+        client_urls: Vec::new(),
+    };
     let others = cluster.nodes.iter().map(|node| node.id).filter(|id| *id != member.id);
     let wait = Duration::from_millis(cluster.timing.election_ms());
     let admission = Admission::new(dir.stored().clone(), others, wait, started);

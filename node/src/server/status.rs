@@ -5,6 +5,8 @@
 //! | `node`, `boot` | its id; its number of starts |
 //! | `cluster_id` | the id of its cluster, or null until the cluster has formed or has listed this node |
 //! | `wire_format` | the highest wire format that it reads |
+//! | `level_max` | the highest level of the store that it supports; missing if that is 1 |
+//! | `client_urls` | where it serves etcd's API; empty for `quorate-node` |
 //! | `disk`, `disks` | the number of its data directory; those recorded for other nodes, by id |
 //! | `waits_for` | before this node takes part: members that have not replied since it started |
 //! | `rejected_by` | members that know it by another disk, or a later version of its data directory |
@@ -36,6 +38,7 @@
 //! | `applied`, `decided`, `accepted` | numbers of entries |
 //! | `digest` | hash of the map and the sessions: equal on replicas with equal `applied` |
 //! | `keys`, `sessions` | numbers of keys and of open sessions |
+//! | `level`, `revision` | the level of the store; its revision, or null at level 1 |
 //! | `suspects` | peers that are suspected to have crashed |
 //! | `votes` | whether the node is a voter, with its current data directory |
 
@@ -43,6 +46,7 @@ use super::admission::Admission;
 use super::groups::{Group, Groups};
 use super::logging;
 use crate::identity::DiskId;
+use crate::kv::mvcc::LEVEL_MAX;
 use crate::protocol::{Member, NodeId, Refusal, Roster, StateMachine, Status};
 use crate::snapshot;
 use crate::socket::{KernelDrops, Traffic};
@@ -75,6 +79,8 @@ pub struct Process {
     pub kernel_drops: KernelDrops,
     /// The time at which the process started.
     pub started: Instant,
+    /// The URLs at which the process serves etcd's API.
+    pub client_urls: Vec<String>,
 }
 
 /// Returns the status of the node. `client_count`: the number of known client addresses.
@@ -107,6 +113,8 @@ pub fn report(
         "boot": DiskId::starts(*boot),
         "cluster_id": admission.cluster_id().map(|id| id.to_string()),
         "wire_format": Format::LATEST,
+        "level_max": LEVEL_MAX,
+        "client_urls": process.client_urls,
         "disk": admission.disk().to_string(),
         "disks": disks,
         "waits_for": ids(admission.silent()),
@@ -205,6 +213,8 @@ fn of_group(group: &Group, data: &Path) -> Value {
         "accepted": status.accepted.0,
         // As text, because not every JSON parser keeps 64 bits of a number.
         "digest": format!("{:016x}", replica.machine().digest()),
+        "level": replica.machine().level(),
+        "revision": replica.machine().view().map(|view| view.revision()),
         "keys": replica.machine().key_count(),
         "sessions": replica.machine().session_count(),
         "suspects": suspects,

@@ -28,10 +28,14 @@
 //!   9  mark         salt of the segment u64, durable bytes of the segment u64 (always group 0)
 //!  10  copy         index u64, count u32, entries
 //! ```
+//! If one of the entries is an upgrade to level 2, 128 is added to the kind. A program that would skip
+//! that entry refuses the log instead.
+//!
 //! Decoding is strict: each record has exactly one encoding, and everything else is refused.
 
 use crate::bytes::Reader;
 use crate::fields::{Writer, entries};
+use crate::kv::mvcc::Upgrade;
 use crate::protocol::{Ballot, Entries, GroupId, Index, Malformed, NodeId, Record, Summary};
 
 /// The version of the file format.
@@ -57,6 +61,7 @@ const TRIM: u8 = 7;
 pub(super) const CHECKPOINT: u8 = 8;
 const MARK: u8 = 9;
 const COPY: u8 = 10;
+const UPGRADES: u8 = 128;
 
 /// The header of a segment.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -162,8 +167,8 @@ pub fn put(group: GroupId, record: &Record, bytes: &mut Vec<u8>) {
         Record::Created { .. } => CREATED,
         Record::Boot(_) => BOOT,
         Record::Promise(_) => PROMISE,
-        Record::Append { .. } => APPEND,
-        Record::Sync { .. } => SYNC,
+        Record::Append { entries, .. } => marked(APPEND, entries),
+        Record::Sync { entries, .. } => marked(SYNC, entries),
         Record::Decided(_) => DECIDED,
         Record::Trim { .. } => TRIM,
     };
@@ -197,7 +202,7 @@ pub fn put_checkpoint(summary: &Summary, bytes: &mut Vec<u8>) {
 /// Appends a copy of `entries` to `bytes`. `index`: the position of the first one in the log of
 /// `group`.
 pub fn put_copy(group: GroupId, index: Index, entries: &Entries, bytes: &mut Vec<u8>) {
-    framed(group, COPY, bytes, |to| to.index(&index).entries(entries));
+    framed(group, marked(COPY, entries), bytes, |to| to.index(&index).entries(entries));
 }
 
 /// Appends a [mark](Item::Mark) to `bytes`.
@@ -255,6 +260,11 @@ fn framed(
     bytes[start + 4..start + GROUP_AT].copy_from_slice(&checksum.to_le_bytes());
 }
 
+/// Returns the kind of a record with these entries.
+fn marked(kind: u8, entries: &Entries) -> u8 {
+    if Upgrade::is_among(entries) { kind | UPGRADES } else { kind }
+}
+
 fn checksum_of(record: &[u8]) -> u32 {
     crc32c::crc32c_append(crc32c::crc32c(&record[..4]), &record[GROUP_AT..])
 }
@@ -262,7 +272,7 @@ fn checksum_of(record: &[u8]) -> u32 {
 pub(super) fn read(group: GroupId, kind: u8, content: &[u8]) -> Result<Item, Malformed> {
     let mut from = Reader(content);
     let from = &mut from;
-    let item = match kind {
+    let item = match kind & !UPGRADES {
         CREATED => Item::Record(group, Record::Created { group, node: from.node()? }),
         BOOT => Item::Record(group, Record::Boot(from.u64()?)),
         PROMISE => Item::Record(group, Record::Promise(ballot(from)?)),
@@ -300,6 +310,14 @@ pub(super) fn read(group: GroupId, kind: u8, content: &[u8]) -> Result<Item, Mal
         MARK if group == GroupId(0) => Item::Mark { salt: from.u64()?, synced: from.u64()? },
         _ => return Err(Malformed),
     };
+    let upgrades = || match &item {
+        Item::Record(_, Record::Append { entries, .. } | Record::Sync { entries, .. })
+        | Item::Copy(_, _, entries) => Upgrade::is_among(entries),
+        _ => false,
+    };
+    if kind & UPGRADES != 0 && !upgrades() {
+        return Err(Malformed);
+    }
     from.end().map(|()| item)
 }
 
