@@ -1,0 +1,17 @@
+//! The methods of etcd's API. Each is a function from the front and a request to a response, or from a
+//! stream of requests to one of responses.
+
+pub mod cluster;
+mod convert;
+pub mod election;
+pub mod kv;
+pub mod lease;
+pub mod lock;
+pub mod watch;
+
+use futures_util::stream::BoxStream;
+
+use crate::error::Result;
+
+/// The requests or the responses of a call.
+pub type Messages<T> = BoxStream<'static, Result<T>>;

@@ -1,0 +1,66 @@
+//! The members, the status of this node, and the maintenance that this store does not need.
+
+use std::sync::Arc;
+
+use node::protocol;
+
+use crate::error::{Error, Result};
+use crate::front::Front;
+use crate::proto::{Empty, HeaderResponse, Member, MemberListResponse, StatusResponse};
+
+/// The version of etcd that this node reports. With an earlier one, Kubernetes requests no progress, and so
+/// serves no consistent list from its cache.
+pub const VERSION: &str = "3.5.13";
+
+pub async fn members(front: Arc<Front>, _: Empty) -> Result<MemberListResponse> {
+    let roster = front.state().roster.clone().ok_or(Error::NoLeader)?;
+    front.members.statuses(&roster).await;
+    let member = |&protocol::Member { node, votes, address, .. }: &protocol::Member| Member {
+        id: node.0.into(),
+        name: node.to_string(),
+        peer_ur_ls: address
+            .or(front.members.address(node))
+            .map(|it| format!("udp://{it}"))
+            .into_iter()
+            .collect(),
+        client_ur_ls: front.members.urls(node),
+        is_learner: !votes,
+    };
+    let members = roster.members.list().iter().map(member).collect();
+    Ok(MemberListResponse { header: front.header(&front.state(), 0), members })
+}
+
+pub async fn status(front: Arc<Front>, _: Empty) -> Result<StatusResponse> {
+    let state = front.state();
+    let errors =
+        [(state.leader.is_none(), Error::NoLeader), (state.store.level() == 1, Error::NotUpgraded)];
+    let members = state.roster.iter().flat_map(|roster| roster.members.list());
+    // Clients divide by it.
+    let size_bytes = state.store.pairs_bytes().max(1) as i64;
+    Ok(StatusResponse {
+        header: front.header(&state, state.revision()),
+        version: VERSION.into(),
+        db_size: size_bytes,
+        db_size_in_use: size_bytes,
+        leader: state.leader.map_or(0, |leader| leader.0.into()),
+        raft_index: state.applied.0,
+        raft_applied_index: state.applied.0,
+        raft_term: state.round,
+        errors: errors
+            .into_iter()
+            .filter(|(holds, _)| *holds)
+            .map(|(_, error)| error.message())
+            .collect(),
+        is_learner: !members.into_iter().any(|member| member.node == front.node && member.votes),
+    })
+}
+
+/// Replies to Alarm and Defragment: there are no alarms, and no free pages.
+pub async fn nothing(front: Arc<Front>, _: Empty) -> Result<HeaderResponse> {
+    let state = front.state();
+    Ok(HeaderResponse { header: front.header(&state, state.revision()) })
+}
+
+pub async fn authenticate(_: Arc<Front>, _: Empty) -> Result<Empty> {
+    Err(Error::NoAuthentication)
+}

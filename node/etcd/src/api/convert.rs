@@ -1,0 +1,142 @@
+//! Converts between etcd's messages and the types of the store.
+
+use bytes::Bytes;
+use node::kv::mvcc::{
+    Compare, Delete, LeaseId, Pair, Put, Range, Refusal, Relation, Revision, SortOrder, SortTarget,
+    Span, Step, StepReply, Target, Txn, TxnReply,
+};
+
+use crate::error::{Error, Result};
+use crate::proto::compare::TargetUnion;
+use crate::proto::request_op::Request;
+use crate::proto::response_op::Response;
+use crate::proto::{
+    self, KeyValue, RequestOp, ResponseHeader, ResponseOp, TxnRequest, TxnResponse,
+};
+
+pub fn txn(request: &TxnRequest) -> Result<Txn<'_>> {
+    Ok(Txn {
+        compares: request.compare.iter().map(compare).collect::<Result<_>>()?,
+        success: request.success.iter().map(step).collect::<Result<_>>()?,
+        failure: request.failure.iter().map(step).collect::<Result<_>>()?,
+    })
+}
+
+/// Returns the response to a transaction. As in etcd, the headers of its steps have only a revision.
+pub fn txn_response(TxnReply { succeeded, steps }: TxnReply) -> TxnResponse {
+    let header = Some(ResponseHeader::default());
+    TxnResponse { header, succeeded, responses: steps.into_iter().map(step_response).collect() }
+}
+
+pub fn key_value(pair: Pair) -> KeyValue {
+    /// Shares the value of a pair.
+    struct Value(Pair);
+
+    impl AsRef<[u8]> for Value {
+        fn as_ref(&self) -> &[u8] {
+            self.0.value()
+        }
+    }
+
+    let stamp = pair.stamp();
+    KeyValue {
+        key: Bytes::copy_from_slice(pair.key()),
+        create_revision: stamp.created,
+        mod_revision: stamp.modified,
+        version: stamp.version,
+        lease: stamp.lease.0,
+        value: Bytes::from_owner(Value(pair)),
+    }
+}
+
+fn compare(compare: &proto::Compare) -> Result<Compare<'_>> {
+    let unknown = |field: &str| Error::Malformed(format!("a compare has an unknown {field}"));
+    let relations = [Relation::Equal, Relation::Greater, Relation::Less, Relation::NotEqual];
+    let relation = numbered(relations, compare.result).ok_or_else(|| unknown("result"))?;
+    // As in etcd, an operand for another target counts as missing, and a missing one as zero.
+    let target = match (compare.target, &compare.target_union) {
+        (0, Some(TargetUnion::Version(version))) => Target::Version(*version),
+        (1, Some(TargetUnion::CreateRevision(revision))) => Target::Created(*revision),
+        (2, Some(TargetUnion::ModRevision(revision))) => Target::Modified(*revision),
+        (3, Some(TargetUnion::Value(value))) => Target::Value(value),
+        (4, Some(TargetUnion::Lease(lease))) => Target::Lease(LeaseId(*lease)),
+        (target, _) => {
+            let zeros = [
+                Target::Version(0),
+                Target::Created(0),
+                Target::Modified(0),
+                Target::Value(&[]),
+                Target::Lease(LeaseId::NONE),
+            ];
+            numbered(zeros, target).ok_or_else(|| unknown("target"))?
+        }
+    };
+    Ok(Compare { span: Span { key: &compare.key, end: &compare.range_end }, relation, target })
+}
+
+fn step(step: &RequestOp) -> Result<Step<'_>> {
+    // That is etcd's error for an empty step.
+    Ok(match step.request.as_ref().ok_or(Refusal::NoKey)? {
+        Request::RequestRange(range) => Step::Range(self::range(range)?),
+        Request::RequestPut(put) => Step::Put(Put {
+            key: &put.key,
+            value: &put.value,
+            lease: LeaseId(put.lease),
+            keeps_value: put.ignore_value,
+            keeps_lease: put.ignore_lease,
+            returns_old: put.prev_kv,
+        }),
+        Request::RequestDeleteRange(delete) => {
+            let span = Span { key: &delete.key, end: &delete.range_end };
+            Step::Delete(Delete { span, returns_old: delete.prev_kv })
+        }
+        Request::RequestTxn(nested) => Step::Txn(txn(nested)?),
+    })
+}
+
+fn range(range: &proto::RangeRequest) -> Result<Range<'_>> {
+    use SortTarget::{Created, Key, Modified, Value, Version};
+    let orders = [SortOrder::None, SortOrder::Ascending, SortOrder::Descending];
+    Ok(Range {
+        span: Span { key: &range.key, end: &range.range_end },
+        revision: range.revision,
+        limit: range.limit,
+        order: numbered(orders, range.sort_order).ok_or(Error::SortOption)?,
+        target: numbered([Key, Version, Created, Modified, Value], range.sort_target)
+            .ok_or(Error::SortOption)?,
+        only_counts: range.count_only,
+        only_keys: range.keys_only,
+        modified: (range.min_mod_revision, range.max_mod_revision),
+        created: (range.min_create_revision, range.max_create_revision),
+    })
+}
+
+/// Returns the variant with this number in `etcd.proto`.
+fn numbered<T, const COUNT: usize>(variants: [T; COUNT], number: i32) -> Option<T> {
+    variants.into_iter().nth(number.try_into().ok()?)
+}
+
+fn step_response((revision, reply): (Revision, StepReply)) -> ResponseOp {
+    let header = Some(ResponseHeader { revision, ..ResponseHeader::default() });
+    let all = |pairs: Vec<Pair>| pairs.into_iter().map(key_value).collect();
+    let response = match reply {
+        StepReply::Range(found) => Response::ResponseRange(proto::RangeResponse {
+            header,
+            kvs: all(found.pairs),
+            more: found.has_more,
+            count: found.count as i64,
+        }),
+        StepReply::Put(old) => {
+            Response::ResponsePut(proto::PutResponse { header, prev_kv: old.map(key_value) })
+        }
+        StepReply::Delete { count, old } => {
+            Response::ResponseDeleteRange(proto::DeleteRangeResponse {
+                header,
+                deleted: count as i64,
+                prev_kvs: all(old),
+            })
+        }
+        StepReply::Txn(nested) => Response::ResponseTxn(txn_response(nested)),
+    };
+    ResponseOp { response: Some(response) }
+}

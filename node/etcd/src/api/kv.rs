@@ -1,0 +1,148 @@
+//! Reads and writes of keys. Each is a transaction.
+
+use std::sync::Arc;
+
+use node::kv::mvcc::{Invalid, LeaseId, Operation, Receipt, Refusal, Txn, TxnReply, View};
+use prost::Message;
+
+use super::convert;
+use crate::error::{Error, Result};
+use crate::front::{BUDGET_BYTES, Front, State};
+use crate::proto::request_op::Request;
+use crate::proto::response_op::Response;
+use crate::proto::{
+    CompactionRequest, DeleteRangeRequest, DeleteRangeResponse, HeaderResponse, PutRequest,
+    PutResponse, RangeRequest, RangeResponse, RequestOp, TxnRequest, TxnResponse,
+};
+
+/// The largest request that writes, as in etcd.
+const REQUEST_BYTES_MAX: usize = 1536 << 10;
+/// A read of more keys and changes runs in another thread, so that it delays no other call.
+const QUICK_MAX: usize = 2_000;
+
+pub async fn range(front: Arc<Front>, mut request: RangeRequest) -> Result<RangeResponse> {
+    request.revision = request.revision.max(0);
+    let mut whole = txn(front, of_step(Request::RequestRange(request))).await?;
+    let Response::ResponseRange(step) = only_step(&mut whole) else {
+        unreachable!("it was a range")
+    };
+    Ok(RangeResponse { header: whole.header, ..step })
+}
+
+pub async fn put(front: Arc<Front>, request: PutRequest) -> Result<PutResponse> {
+    let lease = LeaseId(request.lease);
+    let is_missing = || lease != LeaseId::NONE && front.state().view().lease(lease).is_none();
+    let mut whole = match txn(front.clone(), of_step(Request::RequestPut(request))).await {
+        // Outside of a transaction, etcd checks the lease first.
+        Err(Error::Refused(Refusal::NoKey)) if is_missing() => Err(Refusal::NoLease.into()),
+        result => result,
+    }?;
+    let Response::ResponsePut(step) = only_step(&mut whole) else { unreachable!("it was a put") };
+    Ok(PutResponse { header: whole.header, ..step })
+}
+
+pub async fn delete_range(
+    front: Arc<Front>,
+    request: DeleteRangeRequest,
+) -> Result<DeleteRangeResponse> {
+    let mut whole = txn(front, of_step(Request::RequestDeleteRange(request))).await?;
+    let Response::ResponseDeleteRange(step) = only_step(&mut whole) else {
+        unreachable!("it was a delete")
+    };
+    Ok(DeleteRangeResponse { header: whole.header, ..step })
+}
+
+pub async fn txn(front: Arc<Front>, request: TxnRequest) -> Result<TxnResponse> {
+    let txn = convert::txn(&request)?;
+    txn.validate(front.key_bytes_max).map_err(|invalid| match invalid {
+        Invalid::LongKey => Error::LongKey(front.key_bytes_max),
+        invalid => Error::Invalid(invalid),
+    })?;
+    if !txn.may_write() {
+        return read(&front, (&request, &txn)).await;
+    }
+    if request.encoded_len() > REQUEST_BYTES_MAX {
+        return Err(Error::LargeRequest);
+    }
+    let operation = Operation::Txn(txn);
+    let (receipt, state) = front.propose(&operation).await?;
+    let Operation::Txn(txn) = &operation else { unreachable!("it was made above") };
+    receipt.result?;
+    let header = front.header(&state, receipt.after);
+    let reply = match txn.plain_reply(&receipt) {
+        Some(reply) => reply,
+        None => rebuild(&front, (&request, txn), receipt, state).await?,
+    };
+    Ok(TxnResponse { header, ..convert::txn_response(reply) })
+}
+
+pub async fn compact(front: Arc<Front>, request: CompactionRequest) -> Result<HeaderResponse> {
+    let (receipt, state) = front.propose(&Operation::Compact(request.revision)).await?;
+    receipt.result?;
+    Ok(HeaderResponse { header: front.header(&state, receipt.after) })
+}
+
+/// Returns the transaction that consists of one step.
+pub(super) fn of_step(step: Request) -> TxnRequest {
+    TxnRequest { success: vec![RequestOp { request: Some(step) }], ..TxnRequest::default() }
+}
+
+fn only_step(response: &mut TxnResponse) -> Response {
+    response.responses.pop().and_then(|step| step.response).expect("each step has a response")
+}
+
+/// Whether all steps are reads that accept an old state, and there is one.
+fn is_serializable(request: &TxnRequest) -> bool {
+    let mut steps =
+        request.success.iter().chain(&request.failure).map(|step| &step.request).peekable();
+    steps.peek().is_some()
+        && steps.all(|step| matches!(step, Some(Request::RequestRange(it)) if it.serializable))
+}
+
+async fn read(front: &Front, txn @ (request, _): (&TxnRequest, &Txn<'_>)) -> Result<TxnResponse> {
+    let state = match is_serializable(request) {
+        true => front.local().await?,
+        false => front.confirmed().await?,
+    };
+    let (revision, free_bytes) = (state.revision(), front.budget.free_bytes());
+    let header = front.header(&state, revision);
+    let reply =
+        on_view(txn, state, revision, move |view, txn| view.read(txn, free_bytes)).await??;
+    // The client can wait for other replies to leave, but not for a larger budget.
+    let reply = reply.ok_or(if free_bytes > BUDGET_BYTES / 8 * 7 {
+        Error::LargeReply
+    } else {
+        Error::Busy
+    })?;
+    Ok(TxnResponse { header, ..convert::txn_response(reply) })
+}
+
+/// Returns the full reply to a transaction that has run. Without the history for that, its outcome counts as
+/// unknown: any other error would claim that it did not run.
+async fn rebuild(
+    front: &Front,
+    txn: (&TxnRequest, &Txn<'_>),
+    receipt: Receipt,
+    state: Arc<State>,
+) -> Result<TxnReply> {
+    let state = front.reach(receipt.applied, state).await?;
+    let reply = on_view(txn, state, receipt.before, move |view, txn| {
+        view.reply(txn, &receipt, BUDGET_BYTES)
+    });
+    reply.await.ok().flatten().ok_or(Error::TimedOut)
+}
+
+/// Calls `read`; in another thread if it may take long. `before`: the revision on which the transaction runs.
+async fn on_view<T: Send + 'static>(
+    (request, txn): (&TxnRequest, &Txn<'_>),
+    state: Arc<State>,
+    before: i64,
+    read: impl FnOnce(View<'_>, &Txn<'_>) -> T + Send + 'static,
+) -> Result<T> {
+    if state.view().is_quick(txn, before, QUICK_MAX) {
+        return Ok(read(state.view(), txn));
+    }
+    let request = request.clone();
+    let work = move || Ok(read(state.view(), &convert::txn(&request)?));
+    tokio::task::spawn_blocking(work).await.unwrap_or(Err(Error::Stopped))
+}

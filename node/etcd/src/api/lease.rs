@@ -1,0 +1,79 @@
+//! Leases. Grants, renewals and revocations are entries of the log.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use futures_util::{StreamExt, TryStreamExt};
+use node::kv::mvcc::{LeaseId, Operation, Refusal};
+use node::protocol::Index;
+
+use super::Messages;
+use crate::error::{Error, Result};
+use crate::front::Front;
+use crate::proto::{
+    self, Empty, HeaderResponse, LeaseGrantRequest, LeaseLeasesResponse, LeaseResponse,
+    LeaseTimeToLiveRequest, LeaseTimeToLiveResponse,
+};
+
+/// The shortest and the longest lease, as in etcd with its default timing.
+const TTL_S_MIN: i64 = 2;
+const TTL_S_MAX: i64 = 9_000_000_000;
+/// The most renewals of one stream in flight. A client renews all its leases over one stream.
+const RENEWALS_MAX: usize = 128;
+
+pub async fn grant(front: Arc<Front>, request: LeaseGrantRequest) -> Result<LeaseResponse> {
+    if request.ttl > TTL_S_MAX {
+        return Err(Error::LongLease);
+    }
+    let ttl = request.ttl.max(TTL_S_MIN);
+    loop {
+        let id = if request.id == 0 { fastrand::i64(1..) } else { request.id };
+        let (receipt, state) =
+            front.propose(&Operation::Grant { lease: LeaseId(id), ttl_s: ttl as u64 }).await?;
+        if receipt.result != Err(Refusal::LeaseExists) || id == request.id {
+            receipt.result?;
+            return Ok(LeaseResponse { header: front.header(&state, receipt.after), id, ttl });
+        }
+    }
+}
+
+pub async fn revoke(front: Arc<Front>, lease: proto::LeaseId) -> Result<HeaderResponse> {
+    let (receipt, state) = front.propose(&Operation::Revoke(LeaseId(lease.id))).await?;
+    receipt.result?;
+    Ok(HeaderResponse { header: front.header(&state, receipt.after) })
+}
+
+pub fn keep_alive(
+    front: Arc<Front>,
+    requests: Messages<proto::LeaseId>,
+) -> Messages<LeaseResponse> {
+    requests.map_ok(move |lease| renew(front.clone(), lease)).try_buffered(RENEWALS_MAX).boxed()
+}
+
+/// An unknown lease has -1 seconds.
+pub async fn time_to_live(
+    front: Arc<Front>,
+    request: LeaseTimeToLiveRequest,
+) -> Result<LeaseTimeToLiveResponse> {
+    let (state, id) = (front.confirmed().await?, request.id);
+    let header = front.header(&state, state.revision());
+    let Some(lease) = state.view().lease(LeaseId(id)) else {
+        return Ok(LeaseTimeToLiveResponse { header, id, ttl: -1, ..Default::default() });
+    };
+    let keys = lease.keys().take_while(|_| request.keys).map(Bytes::copy_from_slice).collect();
+    let ttl = front.expiry.left(&state, LeaseId(id)).as_secs() as i64;
+    Ok(LeaseTimeToLiveResponse { header, id, ttl, granted_ttl: lease.ttl_s as i64, keys })
+}
+
+pub async fn list(front: Arc<Front>, _: Empty) -> Result<LeaseLeasesResponse> {
+    let state = front.confirmed().await?;
+    let leases =
+        state.view().leases_from(Index::ZERO).map(|(id, _)| proto::LeaseId { id: id.0 }).collect();
+    Ok(LeaseLeasesResponse { header: front.header(&state, state.revision()), leases })
+}
+
+/// An unknown lease has zero seconds.
+async fn renew(front: Arc<Front>, proto::LeaseId { id }: proto::LeaseId) -> Result<LeaseResponse> {
+    let (receipt, state) = front.propose(&Operation::Renew(LeaseId(id))).await?;
+    Ok(LeaseResponse { header: front.header(&state, receipt.after), id, ttl: receipt.count as i64 })
+}

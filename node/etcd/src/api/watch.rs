@@ -1,0 +1,326 @@
+//! A stream of watches. It reads the history when its client is ready for more, and queues almost nothing.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::future::pending;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::{FutureExt, StreamExt, stream};
+use node::kv::mvcc::{self, Compacted, Revision, Span, Watch};
+use tokio::time::{Instant, sleep, sleep_until};
+
+use super::{Messages, convert};
+use crate::error::Result;
+use crate::front::{BUDGET_BYTES, Front, Reserved, State, Subscription};
+use crate::proto::event::EventType;
+use crate::proto::watch_create_request::FilterType;
+use crate::proto::watch_request::RequestUnion;
+use crate::proto::{Event, KeyValue, WatchCreateRequest, WatchRequest, WatchResponse};
+
+/// The size of the events that a stream prepares at a time. A revision is never split.
+const BATCH_BYTES: usize = 1 << 20;
+/// The memory of an event, besides its pairs.
+const EVENT_BYTES: usize = 256;
+/// The memory of a watch, besides the copies of its keys.
+const WATCH_BYTES: usize = 512;
+/// The time between notifications of a quiet watch. With them, its client can resume within the history.
+const NOTIFY_INTERVAL: Duration = Duration::from_secs(5);
+/// The pause of a stream that waits for memory, or for a revision that concerns none of its watches.
+const PAUSE: Duration = Duration::from_millis(50);
+/// The id in a response that concerns all watches, or none.
+const NO_WATCH: i64 = -1;
+
+/// Invariant: a watch that is not `behind` has no event up to the state that the subscription returned last.
+struct Stream {
+    front: Arc<Front>,
+    /// None after the client has closed its half, which does not end the watches.
+    requests: Option<Messages<WatchRequest>>,
+    subscription: Subscription,
+    watches: BTreeMap<i64, Entry>,
+    next_id: i64,
+    /// The ids of the watches that may have events. Those of cancelled ones may be among them.
+    behind: VecDeque<i64>,
+    outbox: VecDeque<WatchResponse>,
+    /// The memory of the events in `outbox`.
+    reserved: Option<Reserved>,
+    /// The number of progress requests without a response.
+    progress_requests: usize,
+    /// When quiet watches are notified next; none until one has asked for that.
+    notify_at: Option<Instant>,
+}
+
+struct Entry {
+    watch: Watch,
+    is_behind: bool,
+    wants_progress: bool,
+    /// Whether it had no event since the last notification was due.
+    is_quiet: bool,
+    _reserved: Reserved,
+}
+
+pub fn watch(front: Arc<Front>, requests: Messages<WatchRequest>) -> Messages<WatchResponse> {
+    let stream = Stream {
+        subscription: front.watchers.subscribe(),
+        front,
+        requests: Some(requests),
+        watches: BTreeMap::new(),
+        next_id: 0,
+        behind: VecDeque::new(),
+        outbox: VecDeque::new(),
+        reserved: None,
+        progress_requests: 0,
+        notify_at: None,
+    };
+    let next = |mut stream: Box<Stream>| async { Ok(Some((stream.next().await?, stream))) };
+    stream::try_unfold(Box::new(stream), next).boxed()
+}
+
+/// Returns the responses of one watch, for a lock or an election.
+pub(super) fn single(front: Arc<Front>, create: WatchCreateRequest) -> Messages<WatchResponse> {
+    let request = WatchRequest { request_union: Some(RequestUnion::CreateRequest(create)) };
+    watch(front, stream::iter([Ok(request)]).boxed())
+}
+
+impl Stream {
+    async fn next(&mut self) -> Result<WatchResponse> {
+        loop {
+            if let Some(response) = self.outbox.pop_front() {
+                return Ok(response);
+            }
+            self.reserved = None;
+            // One request for each batch, so that neither can hold up the other.
+            if let Some(request) = next_request(&mut self.requests).now_or_never() {
+                self.handle(request?).await?;
+            }
+            if self.front.budget.used_bytes() > BUDGET_BYTES / 2 && self.outbox.is_empty() {
+                // The other half is for requests, however many clients do not read their events.
+                sleep(PAUSE).await;
+                continue;
+            }
+            self.collect();
+            if self.outbox.is_empty() {
+                self.wait().await?;
+            }
+        }
+    }
+
+    async fn wait(&mut self) -> Result<()> {
+        if !self.behind.is_empty() {
+            tokio::task::yield_now().await;
+            return Ok(());
+        }
+        let until = (self.progress_requests > 0).then(|| Instant::now() + PAUSE).or(self.notify_at);
+        let timer = async {
+            match until {
+                Some(until) => sleep_until(until).await,
+                None => pending().await,
+            }
+        };
+        tokio::select! {
+            biased;
+            () = self.subscription.concerned() => Ok(()),
+            request = next_request(&mut self.requests) => self.handle(request?).await,
+            () = timer => Ok(()),
+        }
+    }
+
+    async fn handle(&mut self, request: WatchRequest) -> Result<()> {
+        let state = self.front.local().await?;
+        let header = self.front.header(&state, state.revision());
+        let response = match request.request_union {
+            Some(RequestUnion::CreateRequest(create)) => {
+                match self.create(create, state.revision()) {
+                    Ok(watch_id) => WatchResponse { watch_id, created: true, ..Default::default() },
+                    Err(cancel_reason) => WatchResponse {
+                        watch_id: NO_WATCH,
+                        created: true,
+                        canceled: true,
+                        cancel_reason,
+                        ..Default::default()
+                    },
+                }
+            }
+            Some(RequestUnion::CancelRequest(cancel)) if self.remove(cancel.watch_id) => {
+                WatchResponse { watch_id: cancel.watch_id, canceled: true, ..Default::default() }
+            }
+            Some(RequestUnion::ProgressRequest(_)) => {
+                self.progress_requests += 1;
+                return Ok(());
+            }
+            Some(RequestUnion::CancelRequest(_)) | None => return Ok(()),
+        };
+        self.outbox.push_back(WatchResponse { header, ..response });
+        Ok(())
+    }
+
+    /// Adds a watch, and returns its id. `revision`: the current one.
+    fn create(
+        &mut self,
+        create: WatchCreateRequest,
+        revision: Revision,
+    ) -> std::result::Result<i64, String> {
+        let key = if create.key.is_empty() { &[0][..] } else { &create.key };
+        let span = Span { key, end: &create.range_end };
+        if !span.contains(key) {
+            return Err("mvcc: watcher range is empty".into());
+        }
+        if create.watch_id != 0 && self.watches.contains_key(&create.watch_id) {
+            return Err("mvcc: duplicate watch ID provided on the WatchStream".into());
+        }
+        let id = match create.watch_id {
+            0 => (self.next_id..)
+                .find(|id| !self.watches.contains_key(id))
+                .expect("the number of watches is limited"),
+            id => id,
+        };
+        let reserved = self.front.budget.reserve(WATCH_BYTES + 3 * (key.len() + span.end.len()));
+        let added =
+            reserved.and_then(|reserved| self.subscription.add(id, span).map(|()| reserved));
+        let _reserved = added.map_err(|error| error.message())?;
+        if create.watch_id == 0 {
+            self.next_id = id + 1;
+        }
+        let mut watch = Watch::new(
+            span,
+            if create.start_revision == 0 { revision + 1 } else { create.start_revision },
+        );
+        watch.omits_puts = create.filters.contains(&FilterType::Noput.into());
+        watch.omits_deletes = create.filters.contains(&FilterType::Nodelete.into());
+        watch.returns_old = create.prev_kv;
+        if create.start_revision == 0 {
+            watch.ignore_floor();
+        }
+        let wants_progress = create.progress_notify;
+        if wants_progress {
+            self.notify_at.get_or_insert_with(|| Instant::now() + NOTIFY_INTERVAL);
+        }
+        self.watches.insert(
+            id,
+            Entry { watch, is_behind: true, wants_progress, is_quiet: true, _reserved },
+        );
+        self.behind.push_back(id);
+        Ok(id)
+    }
+
+    fn remove(&mut self, id: i64) -> bool {
+        self.subscription.remove(id);
+        self.watches.remove(&id).is_some()
+    }
+
+    /// Puts the next events into the outbox, and then the progress, if all watches have caught up.
+    fn collect(&mut self) {
+        let state = self.subscription.take(|id, revision| {
+            if let Some(entry) = self.watches.get_mut(&id).filter(|entry| !entry.is_behind) {
+                entry.watch.skip_to(revision);
+                entry.is_behind = true;
+                self.behind.push_back(id);
+            }
+        });
+        let mut size_bytes = 0;
+        for _ in 0..self.behind.len() {
+            let Some(id) = self.behind.pop_front_if(|_| size_bytes < BATCH_BYTES) else { break };
+            size_bytes += self.collect_events(id, &state, BATCH_BYTES - size_bytes);
+        }
+        self.reserved = (size_bytes > 0).then(|| self.front.budget.count(size_bytes));
+        if self.notify_at.is_some_and(|at| at <= Instant::now()) {
+            self.notify_at = Some(Instant::now() + NOTIFY_INTERVAL);
+            self.notify_quiet(&state);
+        }
+        let revision = state.revision();
+        if self.progress_requests > 0
+            && self.behind.is_empty()
+            && self.watches.values_mut().all(|it| it.reaches(revision))
+        {
+            self.progress_requests -= 1;
+            self.outbox.push_back(self.response(&state, revision, NO_WATCH));
+        }
+    }
+
+    /// Puts the next events of one watch into the outbox. Returns their size.
+    fn collect_events(&mut self, id: i64, state: &State, bytes_max: usize) -> usize {
+        let Some(entry) = self.watches.get_mut(&id) else { return 0 };
+        let events = match entry.watch.events(&state.view(), bytes_max) {
+            Ok(events) => events,
+            Err(Compacted(compact_revision)) => {
+                self.remove(id);
+                let response = self.response(state, state.revision(), id);
+                self.outbox.push_back(WatchResponse {
+                    canceled: true,
+                    compact_revision,
+                    ..response
+                });
+                return 0;
+            }
+        };
+        entry.is_behind = entry.watch.next() <= state.revision();
+        if entry.is_behind {
+            self.behind.push_back(id);
+        }
+        if events.is_empty() {
+            return 0;
+        }
+        entry.is_quiet = false;
+        let size_bytes =
+            events.iter().map(|event| EVENT_BYTES + entry.watch.size_bytes(&event.change)).sum();
+        let events = events.into_iter().map(|it| event(it, entry.watch.returns_old)).collect();
+        // Some clients resume after the revision in the header, so it must not overtake the events.
+        let revision = entry.watch.next() - 1;
+        self.outbox.push_back(WatchResponse { events, ..self.response(state, revision, id) });
+        size_bytes
+    }
+
+    fn notify_quiet(&mut self, state: &State) {
+        let revision = state.revision();
+        let header = self.front.header(state, revision);
+        for (id, entry) in self.watches.iter_mut().filter(|(_, entry)| entry.wants_progress) {
+            if std::mem::replace(&mut entry.is_quiet, true) && entry.reaches(revision) {
+                self.outbox.push_back(WatchResponse {
+                    header,
+                    watch_id: *id,
+                    ..Default::default()
+                });
+            }
+        }
+    }
+
+    fn response(&self, state: &State, revision: Revision, watch_id: i64) -> WatchResponse {
+        WatchResponse { header: self.front.header(state, revision), watch_id, ..Default::default() }
+    }
+}
+
+impl Entry {
+    /// Whether the client may be told that it has all events up to the latest `revision`.
+    fn reaches(&mut self, revision: Revision) -> bool {
+        if !self.is_behind {
+            self.watch.skip_to(revision + 1);
+        }
+        self.watch.has_reached(revision)
+    }
+}
+
+/// Waits for the next request; forever after the last one.
+async fn next_request(requests: &mut Option<Messages<WatchRequest>>) -> Result<WatchRequest> {
+    if let Some(open) = requests {
+        match open.next().await {
+            Some(request) => return request,
+            None => *requests = None,
+        }
+    }
+    pending().await
+}
+
+fn event(mvcc::Event { revision, change }: mvcc::Event, returns_old: bool) -> Event {
+    let (kind, kv) = match change.new {
+        Some(new) => (EventType::Put, convert::key_value(new)),
+        None => {
+            let key = Bytes::copy_from_slice(change.key());
+            (EventType::Delete, KeyValue { key, mod_revision: revision, ..KeyValue::default() })
+        }
+    };
+    Event {
+        r#type: kind.into(),
+        kv: Some(kv),
+        prev_kv: change.old.filter(|_| returns_old).map(convert::key_value),
+    }
+}

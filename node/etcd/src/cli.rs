@@ -1,0 +1,129 @@
+//! The command line. No file is opened here.
+
+use std::ffi::OsString;
+use std::fmt;
+use std::path::PathBuf;
+
+use clap::error::ErrorKind;
+use clap::{ArgAction, Args, CommandFactory, FromArgMatches, Parser};
+use http::Uri;
+use node::cli::{Member, Run, Stop};
+
+const AFTER_HELP: &str = "\
+Examples:
+  quorate-etcd                 one node on 127.0.0.1:2379, with its data in default.quorate
+  quorate-etcd --id 1 --cluster cluster.json --data n1 --listen-client-urls http://127.0.0.1:2379
+                               a node of a cluster from `quorate-node init` and `quorate-node format`
+
+Exit codes:
+  0    stopped by SIGTERM or SIGINT
+  1    the node cannot start or continue
+  254  bad arguments, certificates or a bad cluster file";
+
+/// Run a node of Quorate that also serves version 3 of etcd's API, as gRPC and as JSON
+///
+/// Without --id, --cluster and --data, it runs a cluster of one node. Otherwise it is `quorate-node` with a
+/// port for etcd's clients; both programs use the same files, and can be mixed in a cluster. The cluster
+/// must have one group. A new cluster serves at once, and any other after `kv upgrade`.
+#[derive(Debug, Parser)]
+#[command(name = "quorate-etcd", version, after_help = AFTER_HELP)]
+pub struct Plan {
+    #[command(flatten)]
+    pub member: Option<Member>,
+    /// The directory of a cluster of one node; created if it is missing
+    #[arg(long, value_name = "DIR", default_value = "default.quorate", conflicts_with = "Member")]
+    pub data_dir: PathBuf,
+    #[command(flatten)]
+    pub run: Run,
+    /// Where to serve clients, separated by commas. Port 0 takes a free port, which the log names
+    #[arg(long, value_name = "URLS", value_delimiter = ',', value_parser = Url::parse)]
+    #[arg(default_value = "http://127.0.0.1:2379")]
+    pub listen_client_urls: Vec<Url>,
+    /// Where clients reach this node, for the list of members [default: as it listens]
+    #[arg(long, value_name = "URLS", value_delimiter = ',', value_parser = Url::parse)]
+    pub advertise_client_urls: Vec<Url>,
+    /// Where to serve only /metrics and the checks of health, as well
+    #[arg(long, value_name = "URLS", value_delimiter = ',', value_parser = Url::parse)]
+    pub listen_metrics_urls: Vec<Url>,
+    #[command(flatten)]
+    pub tls: Tls,
+    /// Serve other machines without client certificates: all that reach the port can read and write
+    #[arg(long)]
+    pub insecure: bool,
+}
+
+/// The files for `https` URLs.
+#[derive(Clone, Debug, Args)]
+pub struct Tls {
+    /// The certificate of this node, followed by its chain, as PEM. It is read again when it changes
+    #[arg(long, value_name = "FILE", requires = "key_file")]
+    pub cert_file: Option<PathBuf>,
+    /// The private key of that certificate, as PEM
+    #[arg(long, value_name = "FILE", requires = "cert_file")]
+    pub key_file: Option<PathBuf>,
+    /// Require a client certificate from one of these authorities, as PEM. It gives all rights
+    #[arg(long, value_name = "FILE", requires = "cert_file")]
+    pub trusted_ca_file: Option<PathBuf>,
+    /// Refuse to start without --trusted-ca-file
+    #[arg(long, action = ArgAction::Set, num_args = 0..=1, require_equals = true, value_name = "BOOL")]
+    #[arg(default_value_t = false, default_missing_value = "true", hide_default_value = true)]
+    #[arg(hide_possible_values = true, requires_if("true", "trusted_ca_file"))]
+    pub client_cert_auth: bool,
+}
+
+/// An `http` or `https` URL with a port, and without a path.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Url {
+    pub has_tls: bool,
+    /// A name or an address; one of IPv6 in brackets.
+    pub host: String,
+    pub port: u16,
+}
+
+impl Url {
+    pub fn parse(text: &str) -> Result<Url, &'static str> {
+        const EXPECTED: &str = "expected http://HOST:PORT or https://HOST:PORT";
+        let uri: Uri = text.trim().parse().map_err(|_| EXPECTED)?;
+        match (uri.scheme_str(), uri.host(), uri.port_u16(), uri.path()) {
+            (Some(scheme @ ("http" | "https")), Some(host), Some(port), "/")
+                if !host.is_empty() =>
+            {
+                Ok(Url { has_tls: scheme == "https", host: host.to_owned(), port })
+            }
+            _ => Err(EXPECTED),
+        }
+    }
+
+    /// The host, without brackets.
+    pub fn name(&self) -> &str {
+        self.host.trim_matches(['[', ']'])
+    }
+}
+
+impl fmt::Display for Url {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "http{}://{}:{}", if self.has_tls { "s" } else { "" }, self.host, self.port)
+    }
+}
+
+/// Parses the command line, including the program's name.
+pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, Stop> {
+    const OF_MEMBER: [&str; 3] = ["id", "cluster", "data"];
+    let all_or_none = |grammar: clap::Command, name| {
+        grammar.mut_arg(name, |flag| {
+            flag.required(false).requires_all(OF_MEMBER.into_iter().filter(|it| *it != name))
+        })
+    };
+    let grammar = OF_MEMBER.into_iter().fold(Plan::command(), all_or_none);
+    let plan = Plan::from_arg_matches(&grammar.try_get_matches_from(arguments)?)?;
+    let has_tls =
+        plan.listen_client_urls.iter().chain(&plan.listen_metrics_urls).any(|url| url.has_tls);
+    let conflict = match (has_tls, plan.tls.cert_file.is_some()) {
+        (true, false) => "an https URL needs --cert-file and --key-file",
+        (false, true) => {
+            "--cert-file has no effect, because no URL of --listen-client-urls starts with https"
+        }
+        _ => return Ok(plan),
+    };
+    Err(clap::Error::raw(ErrorKind::ArgumentConflict, conflict).into())
+}

@@ -1,0 +1,151 @@
+//! The errors of the API. Clients compare their texts, so those that etcd has are etcd's, with its codes.
+
+use node::client::Unfinished;
+use node::kv::mvcc::{Invalid, Refusal};
+use tonic::{Code, Status};
+
+/// The result of a call.
+pub type Result<T> = std::result::Result<T, Error>;
+
+/// Why a call has failed.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Error {
+    Invalid(Invalid),
+    Refused(Refusal),
+    /// A put has a key of more than this many bytes.
+    LongKey(usize),
+    SortOption,
+    LongLease,
+    LargeRequest,
+    /// A message of more than the limit of the transport.
+    LargeMessage,
+    LargeReply,
+    /// The request did not run, because the node is at one of its limits.
+    Busy,
+    /// The request did not run.
+    NoLeader,
+    /// The outcome of a write is unknown.
+    TimedOut,
+    Stopped,
+    /// The cluster is at level 1.
+    NotUpgraded,
+    NoAuthentication,
+    /// The method with this path is not served.
+    Unsupported(String),
+    /// The request cannot be decoded, for this reason.
+    Malformed(String),
+    /// An error of locks and elections, which etcd reports without a code.
+    Unknown(&'static str),
+    /// The stream of requests has failed.
+    Transport(Code, String),
+}
+
+impl Error {
+    /// Returns the error for a request that cannot be decoded. Only transactions can be nested.
+    pub fn of_decoding(error: &dyn std::error::Error) -> Error {
+        let text = error.to_string();
+        match text.contains("recursion limit") {
+            true => Error::Invalid(Invalid::TooManySteps),
+            false => Error::Malformed(format!(
+                "malformed request: {}",
+                text.chars().take(200).collect::<String>()
+            )),
+        }
+    }
+
+    pub fn code(&self) -> Code {
+        match self {
+            Error::Refused(Refusal::Compacted | Refusal::Future) | Error::LongLease => {
+                Code::OutOfRange
+            }
+            Error::Refused(Refusal::NoLease) => Code::NotFound,
+            Error::Refused(Refusal::LeaseExists | Refusal::NotEmpty)
+            | Error::NotUpgraded
+            | Error::NoAuthentication => Code::FailedPrecondition,
+            Error::Invalid(_)
+            | Error::Refused(Refusal::NoKey | Refusal::Malformed)
+            | Error::LongKey(_)
+            | Error::SortOption
+            | Error::LargeRequest
+            | Error::Malformed(_) => Code::InvalidArgument,
+            Error::LargeMessage
+            | Error::LargeReply
+            | Error::Busy
+            | Error::Refused(Refusal::PartsGone) => Code::ResourceExhausted,
+            Error::NoLeader | Error::TimedOut | Error::Stopped => Code::Unavailable,
+            Error::Unsupported(_) => Code::Unimplemented,
+            Error::Unknown(_) => Code::Unknown,
+            Error::Transport(code, _) => *code,
+        }
+    }
+
+    pub fn message(&self) -> String {
+        let text = match self {
+            Error::Invalid(Invalid::TooManySteps) => "too many operations in txn request",
+            Error::Invalid(Invalid::EmptyKey) => "key is not provided",
+            Error::Invalid(Invalid::ValueGiven) => "value is provided",
+            Error::Invalid(Invalid::LeaseGiven) => "lease is provided",
+            Error::Invalid(Invalid::DuplicateKey) => "duplicate key given in txn request",
+            Error::Refused(Refusal::Compacted) => "mvcc: required revision has been compacted",
+            Error::Refused(Refusal::Future) => "mvcc: required revision is a future revision",
+            Error::Refused(Refusal::NoLease) => "requested lease not found",
+            Error::Refused(Refusal::NoKey) => "key not found",
+            Error::Refused(Refusal::LeaseExists) => "lease already exists",
+            Error::Refused(Refusal::NotEmpty | Refusal::Malformed) => "invalid request",
+            Error::SortOption => "invalid sort option",
+            Error::LongLease => "too large lease TTL",
+            Error::LargeRequest | Error::Invalid(Invalid::LongKey) => "request is too large",
+            Error::Busy | Error::Refused(Refusal::PartsGone) => "too many requests",
+            Error::NoLeader => "no leader",
+            Error::TimedOut => "request timed out",
+            Error::Stopped => "server stopped",
+            Error::NoAuthentication => "authentication is not enabled",
+            Error::LongKey(bytes) => {
+                return format!(
+                    "a key has more than {bytes} bytes; shorten it, or raise limits.key_bytes in the cluster file"
+                );
+            }
+            Error::LargeMessage => {
+                return "grpc: received message larger than max (2097152)".into();
+            }
+            Error::LargeReply => {
+                return "the reply has more than 512 MiB; read the keys in pages, with a limit"
+                    .into();
+            }
+            Error::NotUpgraded => {
+                return "the cluster is at level 1, which has no revisions; run: kv upgrade".into();
+            }
+            Error::Unsupported(path) => {
+                let path: String = path.chars().take(80).collect();
+                return format!(
+                    "quorate-etcd does not serve {path}; use kv member, kv leader and kv backup to manage the \
+                     cluster, and client certificates instead of users"
+                );
+            }
+            Error::Malformed(text) | Error::Transport(_, text) => return text.clone(),
+            Error::Unknown(text) => return (*text).into(),
+        };
+        format!("etcdserver: {text}")
+    }
+}
+
+impl From<Error> for Status {
+    fn from(error: Error) -> Status {
+        Status::new(error.code(), error.message())
+    }
+}
+
+impl From<Refusal> for Error {
+    fn from(refusal: Refusal) -> Error {
+        Error::Refused(refusal)
+    }
+}
+
+impl From<Unfinished> for Error {
+    fn from(unfinished: Unfinished) -> Error {
+        match unfinished {
+            Unfinished::NotRun(_) => Error::NoLeader,
+            Unfinished::Unknown(_) => Error::TimedOut,
+        }
+    }
+}

@@ -1,0 +1,194 @@
+//! What all calls share: the latest state of the node, and the way to the leader.
+//!
+//! A write is proposed to the leader, also if that is this node, and is repeated until it has a receipt.
+//! A linearizable read waits for a barrier. Both then wait until this node has applied the entries that
+//! the receipt names, and read its state.
+
+mod budget;
+mod expiry;
+mod members;
+mod pump;
+mod state;
+mod upgrade;
+mod watchers;
+
+use std::io;
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+use node::client::Proposer;
+use node::config::{Cluster, Secret};
+use node::kv::mvcc::{JOINED_BYTES_MAX, Operation, Receipt, Revision};
+use node::protocol::{Index, NodeId};
+use tokio::sync::{mpsc, oneshot, watch};
+use tokio::time::{Instant, sleep, timeout};
+
+pub use budget::{BUDGET_BYTES, Budget, Reserved};
+use expiry::Expiry;
+pub use members::Members;
+use pump::{Order, Request};
+pub use state::{Mailbox, State};
+pub use watchers::{Subscription, Watchers};
+
+use crate::error::{Error, Result};
+use crate::proto::ResponseHeader;
+
+/// The time for which a request is repeated, as in etcd.
+const TIMEOUT: Duration = Duration::from_secs(7);
+/// What a request counts in the budget while it waits for the leader, besides its bytes.
+const WAITING_BYTES: usize = 512;
+
+pub struct Front {
+    pub node: NodeId,
+    pub key_bytes_max: usize,
+    pub budget: Budget,
+    pub members: Members,
+    pub watchers: Watchers,
+    pub expiry: Expiry,
+    /// Each connection holds a receiver, so the sender also notices when the last one has ended.
+    pub condition: watch::Sender<Condition>,
+    mailbox: Mailbox,
+    state: Mutex<Arc<State>>,
+    orders: mpsc::UnboundedSender<Order>,
+}
+
+/// Whether streams may continue.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Condition {
+    Serving,
+    /// The node has had no leader for seconds, so its state may be old.
+    CutOff,
+    Stopped,
+}
+
+impl Front {
+    /// Starts the tasks of the front. `urls`: where this node serves clients.
+    pub fn start(
+        cluster: &Cluster,
+        secret: Option<Secret>,
+        (node, urls): (NodeId, Vec<String>),
+        mailbox: &Mailbox,
+    ) -> io::Result<Arc<Front>> {
+        let proposer = Proposer::connect(cluster, secret.as_ref(), TIMEOUT)?;
+        let (state, (orders, received)) = (Arc::new(State::default()), mpsc::unbounded_channel());
+        let front = Arc::new(Front {
+            node,
+            key_bytes_max: cluster.limits.key_bytes,
+            budget: Budget::default(),
+            members: Members::new(cluster, secret, (node, urls)),
+            watchers: Watchers::new(state.clone()),
+            expiry: Expiry::new(),
+            condition: watch::Sender::new(Condition::Serving),
+            mailbox: mailbox.clone(),
+            state: Mutex::new(state),
+            orders,
+        });
+        pump::start(front.clone(), proposer, received)?;
+        tokio::spawn(expiry::run(front.clone()));
+        tokio::spawn(members::run(front.clone()));
+        tokio::spawn(upgrade::run(front.clone()));
+        Ok(front)
+    }
+
+    /// Ends all streams and connections, and waits for them for at most `grace`.
+    pub async fn stop(&self, grace: Duration) {
+        self.condition.send_replace(Condition::Stopped);
+        let _ = self.orders.send(Order::Stop);
+        let _ = timeout(grace, self.condition.closed()).await;
+    }
+
+    /// Returns the latest state of this node. It may be old, or at level 1.
+    pub fn state(&self) -> Arc<State> {
+        locked(&self.state).clone()
+    }
+
+    /// The time since the last turn of the node's loop.
+    pub fn silence(&self) -> Duration {
+        self.mailbox.silence()
+    }
+
+    /// Returns the header of a response.
+    pub fn header(&self, state: &State, revision: Revision) -> Option<ResponseHeader> {
+        let (cluster_id, member_id) = (state.cluster_id, self.node.0.into());
+        Some(ResponseHeader { cluster_id, member_id, revision, raft_term: state.round })
+    }
+
+    /// Returns the latest state of this node at level 2. Waits if the node or the cluster is just starting.
+    pub async fn local(&self) -> Result<Arc<State>> {
+        let state = self.state();
+        if state.store.level() > 1 { Ok(state) } else { Box::pin(self.await_upgrade()).await }
+    }
+
+    /// Returns a state at level 2 that has every write that was acknowledged before this call.
+    pub async fn confirmed(&self) -> Result<Arc<State>> {
+        self.local().await?;
+        self.barrier().await
+    }
+
+    /// Runs an operation exactly once. Returns its receipt, and a state that has its effect unless this
+    /// node lags: see [`Front::reach`].
+    pub async fn propose(&self, operation: &Operation<'_>) -> Result<(Receipt, Arc<State>)> {
+        let mut encoded = Vec::with_capacity(128);
+        operation.encode(&mut encoded);
+        if encoded.len() > JOINED_BYTES_MAX {
+            return Err(Error::LargeRequest);
+        }
+        self.local().await?;
+        let size_bytes = encoded.len();
+        self.request(Request::Operation(encoded), size_bytes).await
+    }
+
+    /// Returns `state` if it has `applied` entries, and otherwise waits for one that has.
+    pub async fn reach(&self, applied: Index, state: Arc<State>) -> Result<Arc<State>> {
+        if state.applied >= applied {
+            return Ok(state);
+        }
+        drop(state);
+        let reached = async {
+            loop {
+                let (_, state) = self.request(Request::Applied(applied), 0).await?;
+                if state.applied >= applied {
+                    return Ok(state);
+                }
+            }
+        };
+        // A write has run by now, so no error may claim otherwise.
+        Box::pin(timeout(TIMEOUT, reached))
+            .await
+            .unwrap_or(Err(Error::TimedOut))
+            .map_err(|_| Error::TimedOut)
+    }
+
+    /// As [`Front::confirmed`], at any level.
+    pub async fn barrier(&self) -> Result<Arc<State>> {
+        let (receipt, state) = self.request(Request::Barrier, 0).await?;
+        self.reach(receipt.applied, state).await
+    }
+
+    async fn request(&self, request: Request, size_bytes: usize) -> Result<(Receipt, Arc<State>)> {
+        let reserved = self.budget.reserve(WAITING_BYTES + size_bytes)?;
+        let (reply, replied) = oneshot::channel();
+        let _ =
+            self.orders.send(Order::Request(request, pump::Caller { reply, _reserved: reserved }));
+        replied.await.unwrap_or(Err(Error::TimedOut))
+    }
+
+    async fn await_upgrade(&self) -> Result<Arc<State>> {
+        let deadline = Instant::now() + TIMEOUT;
+        loop {
+            let state = self.barrier().await?;
+            if state.store.level() > 1 {
+                return Ok(state);
+            }
+            if !upgrade::is_new(&state) || Instant::now() > deadline {
+                return Err(Error::NotUpgraded);
+            }
+            sleep(Duration::from_millis(20)).await;
+        }
+    }
+}
+
+/// Locks a mutex. None is ever poisoned, because a panic ends the program.
+pub fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().expect("a panic ends the program")
+}

@@ -1,0 +1,207 @@
+//! The task that exchanges datagrams with the leader, takes the states of the node, and wakes the callers.
+
+use std::collections::{BTreeMap, HashMap};
+use std::io;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use node::client::{Proposer, Unfinished};
+use node::kv::mvcc::{Receipt, Upgrade};
+use node::protocol::Index;
+use tokio::io::Interest;
+use tokio::net::UdpSocket;
+use tokio::sync::{mpsc, oneshot};
+use tokio::time::sleep_until;
+
+use super::{Front, Reserved, State, locked};
+use crate::error::{Error, Result};
+
+/// How long a caller with a receipt waits for this node to apply its entry. After that, a write whose reply
+/// needs no state succeeds although the node lags.
+const PATIENCE: Duration = Duration::from_secs(1);
+/// The most barriers in flight. Further reads wait, and share the next one.
+const BARRIERS_MAX: usize = 2;
+
+pub enum Order {
+    Request(Request, Caller),
+    /// The node has stopped, so no further state will come.
+    Stop,
+}
+
+pub enum Request {
+    /// An encoded operation.
+    Operation(Vec<u8>),
+    Upgrade(Upgrade),
+    Barrier,
+    /// Only wait for this many entries.
+    Applied(Index),
+}
+
+pub struct Caller {
+    pub reply: oneshot::Sender<Result<(Receipt, Arc<State>)>>,
+    /// The request takes memory even if its client has left.
+    pub _reserved: Reserved,
+}
+
+struct Pump {
+    front: Arc<Front>,
+    state: Arc<State>,
+    proposer: Proposer,
+    /// The last tag of a request, or number of a waiting caller.
+    count: u64,
+    writes: HashMap<u64, Caller>,
+    barriers: Vec<(u64, Vec<Caller>)>,
+    /// Reads that arrived after the last barrier was sent.
+    reads: Vec<Caller>,
+    /// Callers that wait for this node to apply entries, with the end of their patience.
+    waiting: BTreeMap<(Index, u64), (Caller, Receipt, Instant)>,
+    patience: Duration,
+}
+
+pub fn start(
+    front: Arc<Front>,
+    mut proposer: Proposer,
+    orders: mpsc::UnboundedReceiver<Order>,
+) -> io::Result<()> {
+    let socket = UdpSocket::from_std(proposer.descriptor()?.into())?;
+    let pump = Pump {
+        state: front.state(),
+        front,
+        proposer,
+        count: 0,
+        writes: HashMap::new(),
+        barriers: Vec::new(),
+        reads: Vec::new(),
+        waiting: BTreeMap::new(),
+        patience: PATIENCE,
+    };
+    tokio::spawn(pump.run(socket, orders));
+    Ok(())
+}
+
+impl Pump {
+    async fn run(mut self, socket: UdpSocket, mut orders: mpsc::UnboundedReceiver<Order>) {
+        let mailbox = self.front.mailbox.clone();
+        let mut timer = Box::pin(sleep_until(Instant::now().into()));
+        loop {
+            let mut is_readable = false;
+            tokio::select! {
+                biased;
+                _ = socket.readable() => {
+                    // Clears the readiness. The proposer reads all datagrams below.
+                    let _ = socket.try_io(Interest::READABLE, || Err::<(), _>(io::ErrorKind::WouldBlock.into()));
+                    is_readable = true;
+                }
+                Some(order) = orders.recv() => {
+                    self.take(order);
+                    // The other calls that are ready can then share the datagrams.
+                    tokio::task::yield_now().await;
+                }
+                () = mailbox.posted() => {}
+                () = &mut timer => {}
+            }
+            while let Ok(order) = orders.try_recv() {
+                self.take(order);
+            }
+            let next = self.turn(is_readable);
+            if let Some(state) = mailbox.take() {
+                self.publish(Arc::new(state));
+            }
+            let next = self.wake().into_iter().fold(next, Instant::min).into();
+            if timer.is_elapsed() || next < timer.deadline() {
+                timer.as_mut().reset(next);
+            }
+        }
+    }
+
+    fn take(&mut self, order: Order) {
+        let Order::Request(request, caller) = order else {
+            self.patience = Duration::ZERO;
+            return self.waiting.values_mut().for_each(|(.., until)| *until = Instant::now());
+        };
+        self.count += 1;
+        match request {
+            Request::Operation(operation) => self.proposer.propose(self.count, operation),
+            Request::Upgrade(upgrade) => self.proposer.upgrade(self.count, upgrade),
+            Request::Barrier => return self.reads.push(caller),
+            Request::Applied(_) if self.patience.is_zero() => return caller.fail(Error::Stopped),
+            Request::Applied(applied) => return self.wait(caller, Receipt::of_barrier(applied, 0)),
+        }
+        self.writes.insert(self.count, caller);
+    }
+
+    /// Sends and receives. Returns when to do that again.
+    fn turn(&mut self, mut is_readable: bool) -> Instant {
+        loop {
+            if self.may_send_barrier() {
+                self.count += 1;
+                self.proposer.barrier(self.count);
+                self.barriers.push((self.count, std::mem::take(&mut self.reads)));
+            }
+            let next = self.proposer.turn(std::mem::take(&mut is_readable));
+            while let Some((tag, result)) = self.proposer.finished() {
+                self.finish(tag, result);
+            }
+            if !self.may_send_barrier() {
+                return next;
+            }
+        }
+    }
+
+    fn may_send_barrier(&self) -> bool {
+        !self.reads.is_empty() && self.barriers.len() < BARRIERS_MAX
+    }
+
+    fn finish(&mut self, tag: u64, result: std::result::Result<Receipt, Unfinished>) {
+        let barrier = self.barriers.iter().position(|(sent, _)| *sent == tag);
+        let readers = barrier.map(|at| self.barriers.swap_remove(at).1).unwrap_or_default();
+        for caller in self.writes.remove(&tag).into_iter().chain(readers) {
+            match result {
+                Ok(receipt) => self.wait(caller, receipt),
+                Err(unfinished) => caller.fail(unfinished.into()),
+            }
+        }
+    }
+
+    fn wait(&mut self, caller: Caller, receipt: Receipt) {
+        if receipt.applied <= self.state.applied {
+            return caller.succeed(receipt, &self.state);
+        }
+        self.count += 1;
+        self.waiting.insert(
+            (receipt.applied, self.count),
+            (caller, receipt, Instant::now() + self.patience),
+        );
+    }
+
+    /// The watchers come first, so that a watch that starts after a reply is not behind that reply.
+    fn publish(&mut self, state: Arc<State>) {
+        self.front.watchers.publish(state.clone());
+        *locked(&self.front.state) = state.clone();
+        self.state = state;
+    }
+
+    /// Replies to the callers that need not wait any more. Returns when the patience of the next one ends.
+    fn wake(&mut self) -> Option<Instant> {
+        let now = Instant::now();
+        loop {
+            let first = self.waiting.first_entry()?;
+            let &(_, receipt, until) = first.get();
+            if receipt.applied > self.state.applied && until > now {
+                return Some(until);
+            }
+            first.remove().0.succeed(receipt, &self.state);
+        }
+    }
+}
+
+impl Caller {
+    fn succeed(self, receipt: Receipt, state: &Arc<State>) {
+        // Its client may have left.
+        let _ = self.reply.send(Ok((receipt, state.clone())));
+    }
+
+    fn fail(self, error: Error) {
+        let _ = self.reply.send(Err(error));
+    }
+}

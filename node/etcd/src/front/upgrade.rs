@@ -1,0 +1,58 @@
+//! Raises a new cluster to level 2. Any other one waits for `kv upgrade`, because there is no way back.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use node::kv::mvcc::{HISTORY_BYTES, LEVEL_MAX, Upgrade};
+use node::protocol::NodeId;
+use tokio::time::sleep;
+use tracing::{info, warn};
+
+use super::pump::Request;
+use super::{Front, State};
+
+const PAUSE: Duration = Duration::from_millis(250);
+
+/// Whether no client has ever written to the cluster.
+pub(super) fn is_new(state: &State) -> bool {
+    state.store.key_count() == 0 && state.store.session_count() == 0
+}
+
+pub(super) async fn run(front: Arc<Front>) {
+    let mut warned = String::new();
+    while front.state().store.level() == 1 {
+        if let Some(obstacle) = attempt(&front).await.filter(|obstacle| *obstacle != warned) {
+            warn!("serves no keys yet, because the cluster is at level 1: {obstacle}");
+            warned = obstacle;
+        }
+        sleep(PAUSE).await;
+    }
+    if !warned.is_empty() {
+        info!("the cluster is at level 2");
+    }
+}
+
+/// Proposes the upgrade if the cluster is new. Otherwise returns the obstacle, if one is known.
+async fn attempt(front: &Front) -> Option<String> {
+    let confirmed = front.barrier().await;
+    let state = confirmed.clone().unwrap_or_else(|_| front.state());
+    let roster = state.roster.as_ref().filter(|_| state.store.level() == 1)?;
+    if !is_new(&state) {
+        return Some("it has been in use; when all nodes run this release, run: kv upgrade".into());
+    }
+    let statuses = front.members.statuses(roster).await;
+    let is_old = |node: &NodeId| {
+        statuses.get(node).is_some_and(|it| it["level_max"].as_u64() < Some(LEVEL_MAX.into()))
+    };
+    if let Some(node) = roster.members.iter().find(is_old) {
+        return Some(format!("{node} runs an earlier release; start it with this one"));
+    }
+    // Without a leader, the node itself logs what it waits for.
+    confirmed.ok()?;
+    if let Some(node) = roster.members.iter().find(|node| !statuses.contains_key(node)) {
+        return Some(format!("{node} does not reply; start it"));
+    }
+    front.request(Request::Upgrade(Upgrade { history_bytes: HISTORY_BYTES }), 0).await.ok()?;
+    info!("raised the new cluster to level 2");
+    None
+}

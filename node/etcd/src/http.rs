@@ -1,0 +1,16 @@
+//! Serves the API as gRPC and as JSON, and the checks of health, on one port.
+
+mod body;
+mod call;
+mod grpc;
+mod health;
+mod json;
+mod listener;
+mod routes;
+mod tls;
+
+pub use listener::{Listener, Scope};
+pub use tls::Tls;
+
+type Request = http::Request<hyper::body::Incoming>;
+type Response = http::Response<tonic::body::Body>;

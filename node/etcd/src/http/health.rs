@@ -1,0 +1,59 @@
+//! The pages beside the API: the version, and the checks of health.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use http::StatusCode;
+use serde_json::json;
+use tokio::time::timeout;
+
+use super::{Request, Response, json};
+use crate::api::cluster::VERSION;
+use crate::error::{Error, Result};
+use crate::front::Front;
+
+/// A node is alive if its loop has turned within this time. The longest heartbeat is 10 s.
+const ALIVE: Duration = Duration::from_secs(15);
+/// The time for a barrier in a check. Probes usually wait for a few seconds.
+const READY: Duration = Duration::from_secs(2);
+
+pub async fn respond(front: Arc<Front>, request: Request) -> Response {
+    let is_local = request
+        .uri()
+        .query()
+        .is_some_and(|query| query.split('&').any(|it| it == "serializable=true"));
+    match request.uri().path() {
+        "/version" => {
+            json::value(StatusCode::OK, &json!({"etcdserver": VERSION, "etcdcluster": "3.5.0"}))
+        }
+        "/livez" => plain(alive(&front)),
+        "/readyz" => plain(ready(&front).await),
+        "/health" => match if is_local { alive(&front) } else { ready(&front).await } {
+            Ok(()) => json::value(StatusCode::OK, &json!({"health": "true", "reason": ""})),
+            Err(error) => json::value(
+                StatusCode::SERVICE_UNAVAILABLE,
+                &json!({"health": "false", "reason": error.message()}),
+            ),
+        },
+        _ => json::text(StatusCode::NOT_FOUND, "404 page not found\n"),
+    }
+}
+
+fn alive(front: &Front) -> Result<()> {
+    if front.silence() < ALIVE {
+        Ok(())
+    } else {
+        Err(Error::Unknown("the loop of the node does not turn"))
+    }
+}
+
+async fn ready(front: &Front) -> Result<()> {
+    timeout(READY, front.confirmed()).await.unwrap_or(Err(Error::NoLeader)).map(drop)
+}
+
+fn plain(result: Result<()>) -> Response {
+    match result {
+        Ok(()) => json::text(StatusCode::OK, "ok\n"),
+        Err(error) => json::text(StatusCode::SERVICE_UNAVAILABLE, format!("{}\n", error.message())),
+    }
+}

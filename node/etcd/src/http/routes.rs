@@ -1,0 +1,89 @@
+//! The table of paths.
+
+use std::sync::Arc;
+
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+use http::{Method, StatusCode, header};
+
+use super::call::Call;
+use super::{Request, Response, Scope, grpc, health, json};
+use crate::api::{cluster, election, kv, lease, lock, watch};
+use crate::error::Error;
+use crate::front::Front;
+
+/// A method of the API.
+struct Route {
+    /// Its path for gRPC.
+    grpc: &'static str,
+    /// Its paths for JSON, after the version.
+    json: &'static [&'static str],
+    serve: fn(Call) -> BoxFuture<'static, Response>,
+}
+
+const fn route(
+    grpc: &'static str,
+    json: &'static [&'static str],
+    serve: fn(Call) -> BoxFuture<'static, Response>,
+) -> Route {
+    Route { grpc, json, serve }
+}
+
+#[rustfmt::skip]
+static ROUTES: [Route; 23] = [
+    route("/etcdserverpb.KV/Range", &["kv/range"], |call| call.unary(kv::range)),
+    route("/etcdserverpb.KV/Put", &["kv/put"], |call| call.unary(kv::put)),
+    route("/etcdserverpb.KV/Txn", &["kv/txn"], |call| call.unary(kv::txn)),
+    route("/etcdserverpb.KV/DeleteRange", &["kv/deleterange"], |call| call.unary(kv::delete_range)),
+    route("/etcdserverpb.KV/Compact", &["kv/compaction"], |call| call.unary(kv::compact)),
+    route("/etcdserverpb.Watch/Watch", &["watch"], |call| call.streaming(watch::watch)),
+    route("/etcdserverpb.Lease/LeaseGrant", &["lease/grant"], |call| call.unary(lease::grant)),
+    route("/etcdserverpb.Lease/LeaseRevoke", &["lease/revoke", "kv/lease/revoke"], |call| call.unary(lease::revoke)),
+    route("/etcdserverpb.Lease/LeaseKeepAlive", &["lease/keepalive"], |call| call.streaming(lease::keep_alive)),
+    route("/etcdserverpb.Lease/LeaseTimeToLive", &["lease/timetolive", "kv/lease/timetolive"], |call| call.unary(lease::time_to_live)),
+    route("/etcdserverpb.Lease/LeaseLeases", &["lease/leases", "kv/lease/leases"], |call| call.unary(lease::list)),
+    route("/etcdserverpb.Cluster/MemberList", &["cluster/member/list"], |call| call.unary(cluster::members)),
+    route("/etcdserverpb.Maintenance/Status", &["maintenance/status"], |call| call.unary(cluster::status)),
+    route("/etcdserverpb.Maintenance/Alarm", &["maintenance/alarm"], |call| call.unary(cluster::nothing)),
+    route("/etcdserverpb.Maintenance/Defragment", &["maintenance/defragment"], |call| call.unary(cluster::nothing)),
+    route("/etcdserverpb.Auth/Authenticate", &["auth/authenticate"], |call| call.unary(cluster::authenticate)),
+    route("/v3lockpb.Lock/Lock", &["lock/lock"], |call| call.waiting(lock::lock)),
+    route("/v3lockpb.Lock/Unlock", &["lock/unlock"], |call| call.unary(lock::unlock)),
+    route("/v3electionpb.Election/Campaign", &["election/campaign"], |call| call.waiting(election::campaign)),
+    route("/v3electionpb.Election/Proclaim", &["election/proclaim"], |call| call.unary(election::proclaim)),
+    route("/v3electionpb.Election/Leader", &["election/leader"], |call| call.unary(election::leader)),
+    route("/v3electionpb.Election/Observe", &["election/observe"], |call| call.streaming(election::observe)),
+    route("/v3electionpb.Election/Resign", &["election/resign"], |call| call.unary(election::resign)),
+];
+
+pub fn respond(front: Arc<Front>, scope: Scope, request: Request) -> BoxFuture<'static, Response> {
+    let ready = |response: Response| std::future::ready(response).boxed();
+    // A web page in the user's browser can reach a port on the loopback address.
+    if request.headers().contains_key(header::ORIGIN) {
+        return ready(json::text(
+            StatusCode::FORBIDDEN,
+            "requests from web pages are refused; send no Origin header\n",
+        ));
+    }
+    let (path, is_grpc) = (request.uri().path(), grpc::is_grpc(&request));
+    let versioned =
+        ["/v3/", "/v3beta/", "/v3alpha/"].into_iter().find_map(|prefix| path.strip_prefix(prefix));
+    if scope == Scope::Metrics || !is_grpc && versioned.is_none() {
+        return health::respond(front, request).boxed();
+    }
+    let is_it = |route: &&Route| {
+        if is_grpc {
+            route.grpc == path
+        } else {
+            versioned.is_some_and(|it| route.json.contains(&it))
+        }
+    };
+    match ROUTES.iter().find(is_it) {
+        None if is_grpc => ready(grpc::failure(Error::Unsupported(path.to_owned()))),
+        None => ready(json::failure(&Error::Unsupported(path.to_owned()))),
+        Some(_) if request.method() != Method::POST => {
+            ready(json::text(StatusCode::METHOD_NOT_ALLOWED, "use POST\n"))
+        }
+        Some(route) => (route.serve)(Call { front, request, is_grpc }),
+    }
+}

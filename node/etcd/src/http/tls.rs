@@ -1,0 +1,154 @@
+//! The certificates of the node and of its clients. New connections use the files as they are now.
+
+use std::net::SocketAddr;
+use std::path::Path;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+use std::{fs, io};
+
+use tokio::net::TcpStream;
+use tokio_rustls::TlsAcceptor;
+use tokio_rustls::rustls::crypto::ring;
+use tokio_rustls::rustls::pki_types::pem::PemObject;
+use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use tokio_rustls::rustls::server::WebPkiClientVerifier;
+use tokio_rustls::rustls::{RootCertStore, ServerConfig};
+use tokio_rustls::server::TlsStream;
+use tracing::{info, warn};
+
+use crate::cli;
+use crate::front::locked;
+
+/// The least time between two looks at the files, and between two warnings about clients.
+const INTERVAL: Duration = Duration::from_secs(1);
+
+pub struct Tls {
+    files: cli::Tls,
+    loaded: Mutex<Loaded>,
+    warned: Mutex<Option<Instant>>,
+}
+
+struct Loaded {
+    acceptor: TlsAcceptor,
+    /// The contents of the files at the last look, and its time.
+    contents: Contents,
+    checked: Instant,
+}
+
+/// The certificate, the key and the authorities; each the text of its file, or why that cannot be read.
+type Contents = [Option<Result<Vec<u8>, String>>; 3];
+
+impl Tls {
+    /// Reads the files; none if there are none. An error is a line for the user.
+    pub fn load(files: &cli::Tls) -> Result<Option<Tls>, String> {
+        if files.cert_file.is_none() {
+            return Ok(None);
+        }
+        let contents = read(files);
+        let loaded =
+            Loaded { acceptor: acceptor(files, &contents)?, contents, checked: Instant::now() };
+        Ok(Some(Tls { files: files.clone(), loaded: Mutex::new(loaded), warned: Mutex::new(None) }))
+    }
+
+    pub(super) async fn accept(
+        &self,
+        stream: TcpStream,
+        from: SocketAddr,
+    ) -> io::Result<TlsStream<TcpStream>> {
+        self.current().accept(stream).await.inspect_err(|error| {
+            let mut warned = locked(&self.warned);
+            // A check of the port sends nothing.
+            if error.kind() == io::ErrorKind::InvalidData && warned.is_none_or(|at| at.elapsed() > INTERVAL) {
+                *warned = Some(Instant::now());
+                warn!(%from, "refused a client: {error}; it needs https, and the certificates that this node trusts");
+            }
+        })
+    }
+
+    fn current(&self) -> TlsAcceptor {
+        let mut loaded = locked(&self.loaded);
+        if loaded.checked.elapsed() > INTERVAL {
+            let contents = read(&self.files);
+            if contents != loaded.contents {
+                match acceptor(&self.files, &contents) {
+                    Ok(acceptor) => {
+                        info!("read the certificates again");
+                        loaded.acceptor = acceptor;
+                    }
+                    Err(error) => warn!("keeps the earlier certificates: {error}"),
+                }
+            }
+            (loaded.contents, loaded.checked) = (contents, Instant::now());
+        }
+        loaded.acceptor.clone()
+    }
+}
+
+fn read(files: &cli::Tls) -> Contents {
+    let read = |file: &Path| match fs::read(file) {
+        Ok(text) => Ok(text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&text).to_vec()),
+        Err(error) => Err(format!(
+            "{}: cannot be read: {error}; check the path and its rights",
+            file.display()
+        )),
+    };
+    [&files.cert_file, &files.key_file, &files.trusted_ca_file]
+        .map(|file| file.as_deref().map(read))
+}
+
+fn acceptor(files: &cli::Tls, contents: &Contents) -> Result<TlsAcceptor, String> {
+    let [chain, key, authorities] =
+        [(&files.cert_file, 0), (&files.key_file, 1), (&files.trusted_ca_file, 2)].map(
+            |(file, at)| {
+                file.as_deref()
+                    .zip(contents[at].clone())
+                    .map(|(file, text)| text.map(|text| (file, text)))
+            },
+        );
+    let ((chain_file, chain), (key_file, key)) =
+        (chain.expect("checked by load")?, key.expect("required by clap")?);
+    let key = PrivateKeyDer::from_pem_slice(&key).map_err(|error| {
+        format!(
+            "{}: no private key: {error}; use a PEM file without a password",
+            key_file.display()
+        )
+    })?;
+    #[allow(deprecated, reason = "ring has no post-quantum key exchange, but the node links it anyway")]
+    let provider = Arc::new(ring::default_provider());
+    let builder =
+        ServerConfig::builder_with_provider(provider.clone()).with_safe_default_protocol_versions();
+    let builder = builder.expect("ring supports TLS 1.2 and 1.3");
+    let builder = match authorities.transpose()? {
+        None => builder.with_no_client_auth(),
+        Some((file, text)) => {
+            let unusable = |error: &dyn std::fmt::Display| {
+                format!("{}: {error}; use the certificates of authorities", file.display())
+            };
+            let mut roots = RootCertStore::empty();
+            certificates(file, &text)?
+                .into_iter()
+                .try_for_each(|it| roots.add(it))
+                .map_err(|error| unusable(&error))?;
+            let verifier = WebPkiClientVerifier::builder_with_provider(roots.into(), provider)
+                .build()
+                .map_err(|error| unusable(&error))?;
+            builder.with_client_cert_verifier(verifier)
+        }
+    };
+    let mut config = builder.with_single_cert(certificates(chain_file, &chain)?, key).map_err(|error| {
+        let (chain_file, key_file) = (chain_file.display(), key_file.display());
+        format!("{chain_file} and {key_file}: {error}; use a certificate of X.509 version 3, and its own key")
+    })?;
+    config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
+    Ok(Arc::new(config).into())
+}
+
+fn certificates(file: &Path, text: &[u8]) -> Result<Vec<CertificateDer<'static>>, String> {
+    match CertificateDer::pem_slice_iter(text).collect::<Result<Vec<_>, _>>() {
+        Ok(found) if !found.is_empty() => Ok(found),
+        _ => Err(format!(
+            "{}: no certificate; use a PEM file, with a line BEGIN CERTIFICATE",
+            file.display()
+        )),
+    }
+}

@@ -1,0 +1,43 @@
+//! The program `quorate-etcd`: a node that also serves version 3 of etcd's API.
+//!
+//! ```text
+//!   clients ─► http ─► api ─► front ── Proposer, UDP ──► the leader, here or elsewhere
+//!                               ▲ a clone of the store after each turn       │ log
+//!                             the node, in the main thread ◄─────────────────┘
+//! ```
+//! 1. [`front`] proposes writes, confirms reads, and keeps the latest state of the node.
+//! 2. [`api`] has one function for each method of etcd.
+//! 3. [`http`] accepts connections, and calls these functions for gRPC and for JSON.
+
+mod api;
+mod cli;
+mod error;
+mod front;
+mod http;
+mod proto;
+mod single;
+mod start;
+
+use std::io::{self, Write};
+use std::process::ExitCode;
+
+use tracing::level_filters::LevelFilter;
+
+fn main() -> ExitCode {
+    let plan = match cli::parse(std::env::args_os()) {
+        Ok(plan) => plan,
+        Err(stop) => return stop.report(),
+    };
+    // Dropped last, so that the reason for a failure still reaches the log.
+    let _log = node::server::start_logging(&plan.run);
+    match start::run(&plan) {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(start::Failure { message, code }) => {
+            tracing::error!("{message}");
+            if plan.run.log == LevelFilter::OFF {
+                let _ = writeln!(io::stderr(), "{message}");
+            }
+            ExitCode::from(code)
+        }
+    }
+}

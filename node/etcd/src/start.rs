@@ -1,0 +1,167 @@
+//! Starts the node and its front, and stops both.
+
+use std::sync::Arc;
+use std::time::Duration;
+use std::{io, panic, process, thread};
+
+use node::cli::{BAD_ARGUMENTS, Member};
+use node::config::Cluster;
+use node::server::{self, Server};
+use tracing::{info, warn};
+
+use crate::cli::{Plan, Url};
+use crate::front::{Front, Mailbox};
+use crate::http::{Listener, Scope, Tls};
+use crate::single;
+
+/// How long calls may still run after the node has stopped.
+const GRACE: Duration = Duration::from_secs(1);
+/// The most threads for long reads, and for reading files.
+const BLOCKING_THREADS_MAX: usize = 4;
+
+/// Why the program ends, and its exit code.
+pub struct Failure {
+    pub message: String,
+    pub code: u8,
+}
+
+impl Failure {
+    pub fn arguments(message: String) -> Failure {
+        Failure { message, code: BAD_ARGUMENTS }
+    }
+
+    pub fn machine(message: String) -> Failure {
+        Failure { message, code: 1 }
+    }
+}
+
+impl From<server::Failure> for Failure {
+    fn from(failure: server::Failure) -> Failure {
+        Failure { message: failure.to_string(), code: failure.code() }
+    }
+}
+
+/// Runs until SIGTERM or SIGINT.
+pub fn run(plan: &Plan) -> Result<(), Failure> {
+    // All that can be wrong on the command line comes before the first change of a file.
+    let tls = Tls::load(&plan.tls).map_err(Failure::arguments)?.map(Arc::new);
+    let listeners = bind(plan, tls.as_ref())?;
+    let member = match &plan.member {
+        Some(member) => member.clone(),
+        None => single::open(&plan.data_dir, plan.listen_client_urls[0].port)?,
+    };
+    let secret = check_cluster(&member)?;
+    let of_node = |failure: server::Failure| Failure {
+        message: format!("{failure}{}", failure.remedy(member.id)),
+        code: failure.code(),
+    };
+    let mut server = Server::open(&member, &plan.run).map_err(of_node)?;
+    let urls = advertised(plan, &listeners, server.cluster(), &member);
+    server.advertise(urls.clone());
+
+    end_at_a_panic();
+    let machine = |error: io::Error| Failure::machine(format!("cannot serve clients: {error}"));
+    // The node and its disk need processors, too.
+    let workers = thread::available_parallelism().map_or(1, |count| (count.get() / 2).clamp(1, 8));
+    let mut runtime = tokio::runtime::Builder::new_multi_thread();
+    runtime.worker_threads(workers).max_blocking_threads(BLOCKING_THREADS_MAX).thread_name("front");
+    let runtime = runtime.enable_all().build().map_err(machine)?;
+    let (mut mailbox, entered) = (Mailbox::default(), runtime.enter());
+    let front =
+        Front::start(server.cluster(), secret, (member.id, urls), &mailbox).map_err(machine)?;
+    for listener in listeners {
+        info!(url = %listener.url, "serves {}", listener.scope);
+        listener.serve(front.clone()).map_err(machine)?;
+    }
+    drop(entered);
+
+    let stopped = server.run_with(|observed| mailbox.post(&observed));
+    runtime.block_on(front.stop(GRACE));
+    runtime.shutdown_background();
+    stopped.map_err(of_node)
+}
+
+fn bind(plan: &Plan, tls: Option<&Arc<Tls>>) -> Result<Vec<Listener>, Failure> {
+    let of_clients = plan.listen_client_urls.iter().map(|url| (url, Scope::Clients));
+    let mut listeners = Vec::new();
+    for (url, scope) in
+        of_clients.chain(plan.listen_metrics_urls.iter().map(|url| (url, Scope::Metrics)))
+    {
+        let addresses = Listener::resolve(url).map_err(|error| {
+            Failure::arguments(format!(
+                "{url}: {error}; use an address of this machine, or 0.0.0.0"
+            ))
+        })?;
+        let is_local = addresses.iter().all(|address| address.ip().to_canonical().is_loopback());
+        let is_guarded = url.has_tls && plan.tls.trusted_ca_file.is_some();
+        if scope == Scope::Clients && !is_local && !is_guarded && !plan.insecure {
+            return Err(Failure::arguments(format!(
+                "{url}: any machine that reaches this port could read and write all keys; use https with \
+                 --cert-file, --key-file and --trusted-ca-file, or allow it with --insecure"
+            )));
+        }
+        let bound = Listener::bind(url, &addresses, scope, tls.filter(|_| url.has_tls).cloned());
+        listeners.extend(bound.map_err(|error| {
+            let remedy = match error.kind() {
+                io::ErrorKind::AddrInUse => "stop the program that has it, or choose another port",
+                _ => "use an address of this machine, or 0.0.0.0",
+            };
+            Failure::machine(format!(
+                "{url}: cannot be bound: {error}; {remedy} in {}",
+                scope.flag()
+            ))
+        })?);
+    }
+    Ok(listeners)
+}
+
+/// Refuses a cluster that cannot serve etcd's API. Returns the secret of its clients.
+fn check_cluster(member: &Member) -> Result<Option<node::config::Secret>, Failure> {
+    let (cluster, secret) =
+        Cluster::load_for_node(&member.cluster).map_err(server::Failure::Config)?;
+    if cluster.group_count > 1 {
+        return Err(Failure::arguments(format!(
+            "{}: the cluster has {} groups, which share no order of revisions; run quorate-node, or restore a \
+             backup into a cluster with one group",
+            member.cluster.display(),
+            cluster.group_count
+        )));
+    }
+    if secret.as_ref().is_some_and(|secret| !secret.requires_encryption()) {
+        warn!(
+            "the cluster accepts unencrypted datagrams; set \"encryption\": \"required\" in the cluster file"
+        );
+    }
+    Ok(secret.map(|secret| secret.for_own_clients()))
+}
+
+/// Returns the URLs for the list of members. Instead of all addresses, they name the node's own.
+fn advertised(
+    plan: &Plan,
+    listeners: &[Listener],
+    cluster: &Cluster,
+    member: &Member,
+) -> Vec<String> {
+    if !plan.advertise_client_urls.is_empty() {
+        return plan.advertise_client_urls.iter().map(Url::to_string).collect();
+    }
+    let own = cluster.node(member.id).expect("the node has started").address.ip();
+    let own = if own.is_ipv6() { format!("[{own}]") } else { own.to_string() };
+    let of_clients = listeners.iter().filter(|listener| listener.scope == Scope::Clients);
+    let named = of_clients.map(|Listener { url, .. }| match url.name() {
+        "0.0.0.0" | "::" => Url { host: own.clone(), ..url.clone() }.to_string(),
+        _ => url.to_string(),
+    });
+    let mut urls: Vec<String> = named.collect();
+    urls.dedup();
+    urls
+}
+
+/// A panic in a task would leave a node that votes, and serves no client.
+fn end_at_a_panic() {
+    let report = panic::take_hook();
+    panic::set_hook(Box::new(move |panic| {
+        report(panic);
+        process::exit(101);
+    }));
+}
