@@ -1,5 +1,6 @@
 //! Serves the API as gRPC and as JSON, and the checks of health, on one port.
 
+mod authority;
 mod body;
 mod call;
 mod grpc;

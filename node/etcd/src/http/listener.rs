@@ -17,6 +17,7 @@ use tokio::sync::Semaphore;
 use tokio::time::{sleep, timeout};
 use tracing::{debug, warn};
 
+use super::authority::Lenient;
 use super::{Tls, routes};
 use crate::cli::Url;
 use crate::front::{Condition, Front};
@@ -173,7 +174,8 @@ async fn exchange(
         let response = routes::respond(front.clone(), scope, request);
         async { Ok::<_, Infallible>(response.await) }
     });
-    let mut connection = pin!(builder.serve_connection(TokioIo::new(stream), service));
+    let mut connection =
+        pin!(builder.serve_connection(TokioIo::new(Lenient::new(stream)), service));
     tokio::select! {
         biased;
         ended = connection.as_mut() => return ended.map_err(io::Error::other),

@@ -113,7 +113,10 @@ fn acceptor(files: &cli::Tls, contents: &Contents) -> Result<TlsAcceptor, String
             key_file.display()
         )
     })?;
-    #[allow(deprecated, reason = "ring has no post-quantum key exchange, but the node links it anyway")]
+    #[allow(
+        deprecated,
+        reason = "ring has no post-quantum key exchange, but the node links it anyway"
+    )]
     let provider = Arc::new(ring::default_provider());
     let builder =
         ServerConfig::builder_with_provider(provider.clone()).with_safe_default_protocol_versions();
