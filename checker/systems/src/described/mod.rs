@@ -2,7 +2,7 @@
 
 use std::io;
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{Command, ExitStatus};
 use std::sync::{Arc, Mutex, Once};
 use std::thread;
@@ -97,15 +97,13 @@ impl Described {
         let ids: Vec<NodeId> = (1..=nodes).map(NodeId).collect();
         let (hosts, proxy) = cluster::create_hosts(&ids, &dir, has_disks, seed)?;
         let description = source.checked();
-        let beside = std::env::current_exe().ok();
-        let beside = beside.as_deref().and_then(Path::parent).unwrap_or(Path::new("/"));
         let names = Names {
             nodes,
             roles: description.roles.clone(),
             token: format!("{:016x}", fastrand::u64(..)),
             here: source.unpack(&dir)?,
             cwd: source.cwd.to_string_lossy().into_owned(),
-            beside: beside.to_string_lossy().into_owned(),
+            beside: template::beside(),
             set: description.set.clone(),
         };
         let mistakes = Arc::default();

@@ -6,7 +6,7 @@ use serde::Deserialize;
 use toml::Spanned;
 
 use super::Source;
-use super::template::{Names, quote_text};
+use super::template::{Names, beside, quote_text};
 
 /// Something that a system needs. It has `program`, or `python`, or `name` and `test`.
 #[derive(Clone, Debug, Deserialize)]
@@ -64,6 +64,7 @@ impl Source {
             nodes: description.nodes,
             here: self.here().to_string(),
             cwd: self.cwd.to_string_lossy().into_owned(),
+            beside: beside(),
             set: description.set.clone(),
             ..Names::default()
         };

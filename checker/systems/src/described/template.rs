@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use minijinja::value::ValueKind;
 use minijinja::{Environment, ErrorKind, UndefinedBehavior, Value, context};
@@ -105,6 +106,13 @@ impl Names {
         };
         environment().render_str(&without_false_comments(template), values)
     }
+}
+
+/// The directory that contains the program of the checker.
+pub(super) fn beside() -> String {
+    let program = std::env::current_exe().ok();
+    let dir = program.as_deref().and_then(Path::parent).unwrap_or(Path::new("/"));
+    dir.to_string_lossy().into_owned()
 }
 
 /// Checks the syntax and the names of a template. `set`: the known settings. An error contains the
