@@ -8,7 +8,7 @@
 #   SEED   the first seed; by default 1
 #   SEEDS  number of seeds of every row, of which two thirds must find a finding; by default as above
 #   JOBS   number of rows that run side by side; by default 1
-#   BIN    directory with the program checker; by default a release build of this checkout
+#   BIN    directory with the programs checker, quorate-etcd and quorate-node; by default a release build of this checkout
 #   STORE  directory for the results; by default store/systems-TIME. Runs that it has already are not repeated
 # If etcd or Redis is missing, it is unpacked from packages of Debian into target/systems, without root and
 # without starting a service. For any other system, the checker prints the command that installs it.
@@ -41,7 +41,7 @@ done < <(grep -v '^#' scripts/systems.tsv)
 
 export CARGO_TARGET_DIR="${CARGO_TARGET_DIR:-$PWD/target}"
 if [ -z "$checker" ]; then
-    cargo build --quiet --release --bins -p checker
+    cargo build --quiet --release --bins --workspace
     checker=$CARGO_TARGET_DIR/release/checker
 fi
 store="${STORE:-store/systems-$(date +%Y%m%dT%H%M%S)}"

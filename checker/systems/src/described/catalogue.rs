@@ -32,6 +32,7 @@ pub(super) const ALL: &[Entry] = &[
     Entry { name: "etcd", text: include_str!("etcd.toml"), companions: &[] },
     Entry { name: "redis", text: include_str!("redis.toml"), companions: &[] },
     Entry { name: "postgres", text: include_str!("postgres.toml"), companions: &[] },
+    entry!("quorate-etcd"),
     entry!("postgres-replica"),
     entry!("valkey"),
     entry!("consul", "checker_protocol.py", "consul_client.py"),
@@ -118,6 +119,7 @@ mod tests {
     fn stale_reads_are_documented_only_with_a_weak_setting() {
         for (name, weak) in [
             ("etcd", "reads=serializable"),
+            ("quorate-etcd", "reads=serializable"),
             ("consul", "reads=stale"),
             ("galera", "sync_wait=0"),
             ("mongodb", "read_concern=local"),
