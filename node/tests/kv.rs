@@ -10,6 +10,8 @@ mod console;
 mod encryption;
 #[path = "kv/health.rs"]
 mod health;
+#[path = "kv/levels.rs"]
+mod levels;
 #[path = "kv/lives.rs"]
 mod lives;
 #[path = "kv/space.rs"]
@@ -148,12 +150,13 @@ fn status_has_the_documented_fields() {
     let (code, text, _) = ran(kv(dir.path(), &["status", "--json"]));
     assert_eq!(code, Some(0));
     let status: Value = serde_json::from_str(&text).expect("one object");
-    let expected = "boot bytes_in bytes_out clients cluster_id disk disks drops encryption groups groups_left_out log \
-                    log_lines_dropped node packets_in packets_out packets_unsent rejected_by sync \
-                    uptime_ms waits_for wire_format";
+    let expected = "boot bytes_in bytes_out client_urls clients cluster_id disk disks drops encryption groups \
+                    groups_left_out level_max log log_lines_dropped node packets_in packets_out \
+                    packets_unsent rejected_by sync uptime_ms waits_for wire_format";
     assert_eq!(names(&status).join(" "), expected);
     let expected = "accepted accepted_ballot applied ballot connected decided digest first full \
-                    group keys leader phase promised sessions snapshot snapshot_bytes suspects votes";
+                    group keys leader level phase promised revision sessions snapshot snapshot_bytes \
+                    suspects votes";
     assert_eq!(names(&status["groups"][0]).join(" "), expected);
     assert_eq!(names(&status["log"]), ["bytes", "segments"]);
     assert_eq!(names(&status["sync"]), ["count", "max_us", "p50_us", "p99_us"]);

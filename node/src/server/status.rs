@@ -186,6 +186,8 @@ pub fn members(
         "leads": status.leads.is_some() && status.connected,
         "connected": status.connected,
         "accepted": status.accepted.0,
+        "level_max": LEVEL_MAX,
+        "revision": replica.machine().view().map(|view| view.revision()),
     })
 }
 

@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use clap::error::ErrorKind;
 use clap::{Arg, ArgAction, ArgMatches, CommandFactory, FromArgMatches, value_parser};
 use node::cli::{self, Command, KvOptions, KvPlan};
+use node::kv::mvcc::HISTORY_BYTES;
 
 const HEALTH: &str = "\
 Reads one key in each group. The leader replies only after a majority has
@@ -17,6 +18,20 @@ which nodes are down. Nothing is written.
 Exit codes:
   0    every group serves
   1    at least one group has not served the read within --timeout-ms
+  254  bad arguments or a bad cluster file";
+
+const UPGRADE: &str = "\
+Level 2 adds what quorate-etcd needs: revisions, transactions, watches and leases.
+The keys stay, and the cluster continues to serve. It must have one group, and all
+members, learners too, must reply and run this release.
+
+There is no way back: nodes of earlier releases cannot follow afterwards. Run
+`kv backup` first. To repeat the command does no harm.
+
+Exit codes:
+  0    the cluster is at level 2
+  1    refused: nothing has changed; names each member that prevents it
+  2    outcome unknown, because the leader did not reply in time; repeat the command
   254  bad arguments or a bad cluster file";
 
 const PUT_USAGE: &str = "kv put [OPTIONS] KEY VALUE\n       kv put [OPTIONS] KEY --file PATH";
@@ -40,6 +55,7 @@ pub enum Task {
     Basic(Command),
     PutFile { key: OsString, file: PathBuf },
     Health,
+    Upgrade { history_bytes: Option<u64> },
 }
 
 impl Task {
@@ -93,18 +109,36 @@ fn grammar() -> clap::Command {
         .help("Take the value from this file, byte for byte; - is standard input");
     let health =
         clap::Command::new("health").about("Check that every group serves").after_help(HEALTH);
+    let history = Arg::new("history_bytes")
+        .long("history-bytes")
+        .value_name("N")
+        .value_parser(value_parser!(u64).range(1 << 10..=1 << 40))
+        .help(format!(
+            "The memory of each node for the latest changes, which watches and reads of earlier \
+             revisions need; it cannot change later [default: {HISTORY_BYTES}]"
+        ));
+    let upgrade = clap::Command::new("upgrade")
+        .about("Raise the cluster to level 2, for quorate-etcd; there is no way back")
+        .arg(history)
+        .after_help(UPGRADE);
     let with_file = |put: clap::Command| {
         put.mut_arg("value", |value| value.required(false).required_unless_present("file"))
             .arg(file)
             .override_usage(PUT_USAGE)
     };
-    KvPlan::command().arg(keep_going).mut_subcommand("put", with_file).subcommand(health)
+    KvPlan::command()
+        .arg(keep_going)
+        .mut_subcommand("put", with_file)
+        .subcommands([health, upgrade])
 }
 
 fn task(matches: &ArgMatches) -> Result<Option<Task>, clap::Error> {
     Ok(Some(match matches.subcommand() {
         None => return Ok(None),
         Some(("health", _)) => Task::Health,
+        Some(("upgrade", upgrade)) => {
+            Task::Upgrade { history_bytes: upgrade.get_one("history_bytes").copied() }
+        }
         Some(("put", put)) if put.contains_id("file") => Task::PutFile {
             key: put.get_one("key").cloned().expect("it is required"),
             file: put.get_one("file").cloned().expect("it is present"),

@@ -8,6 +8,7 @@ mod health;
 mod leader;
 mod members;
 mod status;
+mod upgrade;
 mod value;
 
 use std::collections::BTreeMap;
@@ -148,19 +149,23 @@ impl Kv {
                 Err(stop) => print_report(Err(stop), json),
             },
             Task::Health => self.health(json).map(Exit::Code),
+            Task::Upgrade { history_bytes } => print_report(self.upgrade(*history_bytes), json),
         }
     }
 
     fn run_basic(&mut self, command: &Command, json: bool) -> Result<Exit, Stop> {
-        let client = &mut self.client;
+        let (client, limits) = (&mut self.client, self.cluster.limits);
         match command {
             Command::Member { command, start_timeout_s } => print_report(
                 members::run(command, Duration::from_secs(*start_timeout_s), self),
                 json,
             ),
-            Command::Get { key } => print_outcome(client.get(key.as_bytes()), json, |value| {
-                Output::Value(value.to_vec())
-            }),
+            Command::Get { key } => match client.get(key.as_bytes()) {
+                got if !json && value::is_stored_too_large(&got, &limits, key, [b"", b""]) => {
+                    print_report(Err(value::too_large("get")), json)
+                }
+                got => print_outcome(got, json, |value| Output::Value(value.to_vec())),
+            },
             Command::Put { key, value } => {
                 value::warn_if_like_flag(value);
                 let put = client.put(key.as_bytes(), value.as_bytes());
@@ -173,6 +178,10 @@ impl Kv {
                     None => (None, old),
                 };
                 let swapped = client.cas(key.as_bytes(), old, new.as_bytes());
+                let values = [old.unwrap_or_default(), new.as_bytes()];
+                if !json && value::is_stored_too_large(&swapped, &limits, key, values) {
+                    return print_report(Err(value::too_large("txn")), json);
+                }
                 print_outcome(swapped, json, |_| Output::Done)
             }
             Command::Delete { key } => {

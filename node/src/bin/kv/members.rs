@@ -5,6 +5,7 @@
 //! repeated command does no harm. Groups are changed one after another.
 
 mod add;
+mod levels;
 mod list;
 mod remove;
 mod replace;
@@ -124,6 +125,11 @@ struct View {
     /// Whether the node exchanges messages with a majority of the members.
     connected: bool,
     accepted: u64,
+    /// The highest level that the program of the node supports; zero for one that knows no levels.
+    #[serde(default)]
+    level_max: u8,
+    /// None at level 1.
+    revision: Option<i64>,
 }
 
 #[derive(Clone, Deserialize)]
@@ -530,6 +536,7 @@ impl Operator<'_> {
                     missing.push(self.start(*node, address, listed.is_some() && !replaces));
                     continue;
                 };
+                levels::check(*node, running, &view)?;
                 let disk = disk_of(&running.disk);
                 if listed.is_some_and(|member| member.disk == disk) {
                     continue;

@@ -52,6 +52,24 @@ pub fn table(statuses: &Statuses) -> String {
         let _ = writeln!(text, "\n{} groups, {} in trouble", groups.len(), in_trouble.len());
         text += &of_groups(&in_trouble[..in_trouble.len().min(GROUPS_MAX)]);
     }
+    text + &level(statuses)
+}
+
+/// Returns the level and the revision of the cluster, and the nodes whose programs lack that level. Empty if
+/// no node knows levels.
+fn level(statuses: &Statuses) -> String {
+    let replied = statuses.iter().filter_map(|(node, status)| Some((node, status.as_ref().ok()?)));
+    let highest =
+        |field: &str| replied.clone().filter_map(|(_, it)| it["groups"][0][field].as_u64()).max();
+    let Some(level) = highest("level") else { return String::new() };
+    let revision = highest("revision").map_or(String::new(), |it| format!(", revision {it}"));
+    let mut text = format!("\nlevel {level}{revision}\n");
+    for (node, _) in replied.filter(|(_, it)| it["level_max"].as_u64().unwrap_or(1) < level) {
+        let _ = writeln!(
+            text,
+            "{node} cannot follow: it runs an earlier release, which lacks level {level}; start it with this one"
+        );
+    }
     text
 }
 
@@ -367,6 +385,19 @@ group  leader  decided  lag       keys  sessions  snapshot   suspected
         (first["rejected_by"], first["waits_for"]) = (json!([]), json!([]));
         first["groups"][0]["votes"] = json!(false);
         assert!(table(&statuses).contains("\nn1 does not vote: it is a learner, or not a member"));
+    }
+
+    #[test]
+    fn level_is_shown_with_the_nodes_that_lack_it() {
+        let mut statuses = statuses(1);
+        let Some(Ok(first)) = statuses.get_mut(&NodeId(1)) else { panic!("n1 replied") };
+        (first["level_max"], first["groups"][0]["level"]) = (json!(2), json!(1));
+        assert!(table(&statuses).ends_with("\n\nlevel 1\n"));
+        let Some(Ok(first)) = statuses.get_mut(&NodeId(1)) else { panic!("n1 replied") };
+        (first["groups"][0]["level"], first["groups"][0]["revision"]) = (json!(2), json!(17));
+        let text = table(&statuses);
+        assert!(text.contains("\nlevel 2, revision 17\nn2 cannot follow: "), "{text}");
+        assert_eq!(text.matches("cannot follow").count(), 1, "{text}");
     }
 
     #[test]

@@ -1,10 +1,14 @@
-//! Values from files: `kv put KEY --file PATH`.
+//! Values from files, as in `kv put KEY --file PATH`, and values that are too large for `kv`.
 
 use std::ffi::OsStr;
 use std::fs::File;
 use std::io::{self, Read};
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
+
+use node::client::{Failure, Outcome};
+use node::config::Limits;
+use node::wire::PAIR_BYTES_MAX;
 
 use super::arguments::is_stream;
 use super::{Stop, complain};
@@ -23,6 +27,26 @@ pub fn read(file: &Path, bytes_max: usize) -> Result<Vec<u8>, Stop> {
             file.display()
         ))
     })
+}
+
+/// Whether a request with this key and these values has failed because of the size of the stored value.
+/// Only etcd's API writes such values.
+pub fn is_stored_too_large<T>(
+    outcome: &Outcome<T>,
+    limits: &Limits,
+    key: &OsStr,
+    values: [&[u8]; 2],
+) -> bool {
+    matches!(outcome, Outcome::Fail(Failure::TooLarge { size_bytes_max: PAIR_BYTES_MAX }))
+        && limits.exceeded(key.as_bytes(), values).is_none()
+}
+
+/// Returns the failure for such a value. `command`: the command of etcdctl that can handle it.
+pub fn too_large(command: &str) -> Stop {
+    Stop::failed(format!(
+        "too large: the key has a value of more than {PAIR_BYTES_MAX} bytes, the limit of kv; use: \
+         etcdctl {command}"
+    ))
 }
 
 /// Warns if a value was probably meant as the flag. It stays a value, as scripts expect.

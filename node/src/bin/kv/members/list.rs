@@ -10,7 +10,7 @@ use node::wire::{GroupId, NodeId};
 use serde_json::{Value, json};
 
 use super::super::{Report, Stop, status};
-use super::{Operator, View, Views, views_of};
+use super::{Operator, View, Views, levels, views_of};
 
 impl Operator<'_> {
     /// Lists the members of each group.
@@ -130,6 +130,10 @@ fn remedy(views: &Views, member: &Member, has_leader: bool) -> String {
         true => format!("run: kv member replace {}", node.0),
         false => "see: quorate-node salvage --help".to_owned(),
     };
+    let is_too_old = |own: &View| views.values().any(|other| levels::is_too_old(own, other));
+    if views.get(&node).is_some_and(is_too_old) {
+        return ": runs an earlier release, which lacks level 2; start it with this one".to_owned();
+    }
     match views_of(views, member) {
         Some(View { connected: true, .. }) => String::new(),
         Some(_) => format!(": does not reach a majority; see the log of {node}"),

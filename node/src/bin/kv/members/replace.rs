@@ -9,7 +9,7 @@ use node::config::Node;
 use node::wire::{GroupId, NodeId};
 
 use super::super::{INDETERMINATE, Report, Stop};
-use super::{Operator, report, views_of};
+use super::{Operator, levels, report, views_of};
 
 impl Operator<'_> {
     /// Lists the disk on which `node` runs now, and `address` if it moves, in each of `groups`.
@@ -113,6 +113,7 @@ impl Operator<'_> {
             } else if members[at].address == Some(address) {
                 break;
             } else {
+                levels::check(node, &views[&node], &view)?;
                 members[at].address = Some(address);
                 self.change(group, &view, members)?;
             }

@@ -1,0 +1,70 @@
+//! Checks that the programs of the members support the level of the store.
+
+use node::kv::mvcc::{LEVEL_MAX, Revision};
+use node::protocol::Member;
+use node::wire::{GroupId, NodeId};
+
+use super::super::{Kv, Stop};
+use super::{Operator, View, Views, views_of};
+
+impl Kv {
+    /// Fails unless each member of the only group, even a learner, replies and supports level 2.
+    pub fn check_members_for_upgrade(&self) -> Result<(), Stop> {
+        let mut operator = Operator::new(self);
+        let (views, _, view) = operator.led(GroupId(0)).map_err(unchanged)?;
+        let obstacles = |views: &Views| -> Vec<String> {
+            view.members().iter().filter_map(|member| obstacle(views, member)).collect()
+        };
+        if obstacles(&views).is_empty() {
+            return Ok(());
+        }
+        // `views` leaves out nodes that missed one recent request.
+        operator.unresponsive.clear();
+        match obstacles(&operator.ask(GroupId(0))?).join("; ") {
+            none if none.is_empty() => Ok(()),
+            all => Err(Stop::refused(format!("all members must support level 2, but {all}"))),
+        }
+    }
+
+    /// Returns the revision that the leader of the only group reports; none at level 1.
+    pub fn revision_of_leader(&self) -> Result<Option<Revision>, Stop> {
+        Ok(Operator::new(self).led(GroupId(0)).map_err(unchanged)?.2.revision)
+    }
+}
+
+/// Whether the program of `node` lacks the level that the store of `leader` has.
+pub(super) fn is_too_old(node: &View, leader: &View) -> bool {
+    leader.revision.is_some() && node.level_max < LEVEL_MAX
+}
+
+/// Fails if `node`, which has the view `own`, could not follow `leader`.
+pub(super) fn check(node: NodeId, own: &View, leader: &View) -> Result<(), Stop> {
+    match is_too_old(own, leader) {
+        true => Err(Stop::refused(format!(
+            "{node} runs an earlier release, which cannot follow a cluster at level 2; start it with this \
+             release, and repeat this command"
+        ))),
+        false => Ok(()),
+    }
+}
+
+/// Returns why a member prevents the upgrade, and the remedy.
+fn obstacle(views: &Views, member: &Member) -> Option<String> {
+    let (node, id) = (member.node, member.node.0);
+    match views_of(views, member) {
+        Some(view) if view.level_max >= LEVEL_MAX => None,
+        Some(_) => Some(format!("{node} runs an earlier release: restart it with this one")),
+        None if views.contains_key(&node) => {
+            Some(format!("{node} runs on another disk: run `kv member replace {id}`"))
+        }
+        None => Some(format!("{node} does not reply: start it, or run `kv member remove {id}`")),
+    }
+}
+
+/// Turns the unknown outcome of a search for the leader into a failure, because nothing was sent.
+fn unchanged(stop: Stop) -> Stop {
+    match stop.why.as_deref().and_then(|why| why.strip_prefix("outcome unknown: ")) {
+        Some(why) => Stop::failed(why),
+        None => stop,
+    }
+}

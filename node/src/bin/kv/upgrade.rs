@@ -1,0 +1,80 @@
+//! `kv upgrade`: raises a cluster to level 2.
+
+use node::client::{Cause, Proposer, Unfinished};
+use node::kv::mvcc::{HISTORY_BYTES, LEVEL_MAX, Receipt, Revision, Upgrade};
+use serde_json::json;
+
+use super::{Kv, Report, Stop};
+
+impl Kv {
+    /// Raises the level, unless that was done before. `history_bytes`: none for the default.
+    pub fn upgrade(&self, history_bytes: Option<u64>) -> Result<Report, Stop> {
+        let (revision, is_raised) = self.reach_level_2(history_bytes.unwrap_or(HISTORY_BYTES))?;
+        let text = match (is_raised, history_bytes) {
+            (true, _) => {
+                "the cluster is at level 2; there is no way back to level 1 or to an earlier release"
+            }
+            (false, None) => "the cluster is already at level 2; nothing has changed",
+            (false, Some(_)) => {
+                "the cluster is already at level 2; nothing has changed, not even the size of its history"
+            }
+        };
+        let json = json!({"level": LEVEL_MAX, "revision": revision, "changed": is_raised});
+        Ok(Report::done(text.to_owned(), json))
+    }
+
+    /// Returns the revision at level 2, and whether the cluster was at level 1 before.
+    pub fn reach_level_2(&self, history_bytes: u64) -> Result<(Revision, bool), Stop> {
+        if self.cluster.group_count > 1 {
+            return Err(Stop::refused(format!(
+                "level 2 needs one group, but the cluster has {}, which share no order of revisions; use a \
+                 cluster with one group, and move the keys there with kv backup and kv restore",
+                self.cluster.group_count
+            )));
+        }
+        if let Some(revision) = self.revision()? {
+            return Ok((revision, false));
+        }
+        self.check_members_for_upgrade()?;
+        let mut proposer = self.proposer()?;
+        proposer.upgrade(0, Upgrade { history_bytes });
+        match self.receipt(&mut proposer) {
+            Ok(receipt) => Ok((receipt.after, true)),
+            Err(Unfinished::NotRun(why)) => Err(Stop::refused(format!("{why}; see: kv status"))),
+            Err(Unfinished::Unknown(why)) => {
+                Err(Stop::unknown(format!("{why}; see kv status, and repeat this command")))
+            }
+        }
+    }
+
+    /// Returns the current revision of the cluster; none at level 1.
+    pub fn revision(&self) -> Result<Option<Revision>, Stop> {
+        if self.cluster.group_count > 1 {
+            return Ok(None);
+        }
+        let mut proposer = self.proposer()?;
+        proposer.barrier(0);
+        match self.receipt(&mut proposer) {
+            Ok(receipt) => Ok(Some(receipt.after).filter(|revision| *revision > 0)),
+            // An earlier release has no barriers. One of its nodes may be left in a cluster at level 2.
+            Err(Unfinished::Unknown(Cause::UnexpectedReply)) => self.revision_of_leader(),
+            Err(Unfinished::NotRun(why) | Unfinished::Unknown(why)) => Err(Stop::failed(format!(
+                "the leader of group 0 does not reply: {why}; see kv status"
+            ))),
+        }
+    }
+
+    /// Creates a client for the commands of level 2.
+    pub fn proposer(&self) -> Result<Proposer, Stop> {
+        Ok(Proposer::connect(&self.cluster, self.secret.as_ref(), self.timeout)?)
+    }
+
+    /// Waits for the next result of `proposer`, which must have a request in flight.
+    pub fn receipt(&self, proposer: &mut Proposer) -> Result<Receipt, Unfinished> {
+        loop {
+            if let Some((_, result)) = proposer.poll(self.timeout) {
+                return result;
+            }
+        }
+    }
+}
