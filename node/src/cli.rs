@@ -92,6 +92,9 @@ pub enum NodeCommand {
     /// Run a node, and warn that it writes no trace to this file.
     #[command(skip)]
     RunWithTrace(Member, Run, PathBuf),
+    /// Run a node that serves its metrics at this address. The file is that of `RunWithTrace`.
+    #[command(skip)]
+    RunWithMetrics(Member, Run, SocketAddr, Option<PathBuf>),
 }
 
 /// The data directories to save, and the backup to write.
@@ -349,6 +352,10 @@ pub fn node(arguments: impl IntoIterator<Item = OsString>) -> Result<NodePlan, S
         NodeCommand::Plan(plan) => Ok(plan),
         NodeCommand::RunWithTrace(member, run, _) => Ok(NodePlan::Run(member, run)),
         NodeCommand::InitUnencrypted(init) => Ok(NodePlan::Init(init)),
+        NodeCommand::RunWithMetrics(..) => {
+            let why = "only the program quorate-node has the flag --metrics";
+            Err(clap::Error::raw(ErrorKind::UnknownArgument, why).into())
+        }
         NodeCommand::ClientSecret { .. } | NodeCommand::Secret { .. } => {
             let why = "only the program quorate-node has the commands client-secret and secret";
             Err(clap::Error::raw(ErrorKind::InvalidSubcommand, why).into())
@@ -368,7 +375,7 @@ pub fn node_command_line(
     let line = <NodeLine as clap::CommandFactory>::command();
     let matches =
         line.mut_subcommand("init", |init| init.arg(flag)).try_get_matches_from(arguments)?;
-    let NodeLine { member, run, trace, command } =
+    let NodeLine { member, run, metrics, trace, command } =
         clap::FromArgMatches::from_arg_matches(&matches)?;
     if let Some(NodeCommand::Plan(NodePlan::Init(init))) = &command
         && matches.subcommand_matches("init").is_some_and(|init| init.get_flag(FLAG))
@@ -377,9 +384,10 @@ pub fn node_command_line(
     }
     Ok(command.unwrap_or_else(|| {
         let member = member.expect("without a command, clap requires these flags");
-        match trace {
-            Some(file) => NodeCommand::RunWithTrace(member, run, file),
-            None => NodeCommand::Plan(NodePlan::Run(member, run)),
+        match (metrics, trace) {
+            (Some(address), trace) => NodeCommand::RunWithMetrics(member, run, address, trace),
+            (None, Some(file)) => NodeCommand::RunWithTrace(member, run, file),
+            (None, None) => NodeCommand::Plan(NodePlan::Run(member, run)),
         }
     }))
 }
@@ -405,6 +413,9 @@ struct NodeLine {
     member: Option<Member>,
     #[command(flatten)]
     run: Run,
+    /// Serve /metrics for Prometheus at HOST:PORT, by HTTP without authentication [default: off]
+    #[arg(long, value_name = "ADDRESS", value_parser = config::address_argument)]
+    metrics: Option<SocketAddr>,
     /// Has no effect; scripts for d4d5065 pass it.
     #[arg(long, value_name = "FILE", hide = true)]
     trace: Option<PathBuf>,

@@ -35,6 +35,8 @@ pub mod identity;
 #[doc(hidden)]
 pub mod internal;
 #[doc(hidden)]
+pub mod metrics;
+#[doc(hidden)]
 pub mod migration;
 #[cfg(test)]
 #[allow(dead_code, reason = "the tests of other crates use the rest")]

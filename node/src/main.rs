@@ -2,9 +2,11 @@
 
 use node::cli::{self, BAD_ARGUMENTS, Member, NodeCommand, NodePlan, Run, Salvage};
 use node::config;
-use node::server::{self, Salvaged, Server};
+use node::metrics::Endpoint;
+use node::server::{self, Failure, Salvaged, Server};
 use serde_json::json;
 use std::io::{self, Write};
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use tracing::level_filters::LevelFilter;
@@ -19,7 +21,7 @@ fn main() -> ExitCode {
             NodePlan::Init(plan) => report_files(config::init_with(&plan, true).map(|file| [file])),
             NodePlan::Format { member, join } => format(&member, join),
             NodePlan::Salvage(plan) => salvage(&plan),
-            NodePlan::Run(member, plan) => run(&member, &plan, None),
+            NodePlan::Run(member, plan) => run(&member, &plan, None, None),
         },
         Ok(NodeCommand::ClientSecret { cluster, to }) => {
             report_files(config::write_client_secret(&cluster, to.as_deref()).map(|file| [file]))
@@ -33,7 +35,10 @@ fn main() -> ExitCode {
                 files
             }))
         }
-        Ok(NodeCommand::RunWithTrace(member, plan, file)) => run(&member, &plan, Some(&file)),
+        Ok(NodeCommand::RunWithTrace(member, plan, file)) => run(&member, &plan, None, Some(&file)),
+        Ok(NodeCommand::RunWithMetrics(member, plan, address, file)) => {
+            run(&member, &plan, Some(address), file.as_deref())
+        }
     }
 }
 
@@ -100,14 +105,14 @@ fn salvage(plan: &Salvage) -> ExitCode {
     result.map_or_else(|(_, code)| ExitCode::from(code), |_| ExitCode::SUCCESS)
 }
 
-fn run(member: &Member, plan: &Run, trace: Option<&Path>) -> ExitCode {
+fn run(member: &Member, plan: &Run, metrics: Option<SocketAddr>, trace: Option<&Path>) -> ExitCode {
     // Dropped last, so that the reason for a failure still reaches the log.
     let _log = server::start_logging(plan);
     if let Some(file) = trace {
         let file = file.display();
         tracing::warn!("--trace writes nothing to {file}; to log each message, use --log trace");
     }
-    match Server::open(member, plan).and_then(Server::run) {
+    match open(member, plan, metrics).and_then(Server::run) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
             let message = format!("{failure}{}", failure.remedy(member.id));
@@ -119,4 +124,21 @@ fn run(member: &Member, plan: &Run, trace: Option<&Path>) -> ExitCode {
             ExitCode::from(failure.code())
         }
     }
+}
+
+fn open(member: &Member, plan: &Run, metrics: Option<SocketAddr>) -> Result<Server, Failure> {
+    let Some(address) = metrics else { return Server::open(member, plan) };
+    let failed = |error: io::Error| {
+        let remedy = match error.kind() {
+            io::ErrorKind::AddrInUse => "stop the program that has it, or choose another port",
+            _ => "use an address of this machine, or 0.0.0.0, and a port from 1024",
+        };
+        Failure::Machine("--metrics", io::Error::other(format!("{address}: {error}; {remedy}")))
+    };
+    // First, so that a wrong address changes no file.
+    let endpoint = Endpoint::bind(address).map_err(failed)?;
+    let mut server = Server::open(member, plan)?;
+    let served = endpoint.serve(server.probe());
+    served.map_err(|error| Failure::Machine("cannot serve metrics", error))?;
+    Ok(server)
 }

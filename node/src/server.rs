@@ -28,14 +28,17 @@ mod failure;
 mod format;
 mod gate;
 mod groups;
+mod leaders;
 mod logging;
 mod observed;
 pub(crate) mod peers;
+pub(crate) mod probe;
 mod recorder;
 pub(crate) mod recovery;
 mod refusals;
 mod room;
 mod salvage;
+mod sample;
 mod saver;
 mod senders;
 mod service;
@@ -60,6 +63,7 @@ use departure::Departure;
 use driver::Driver;
 use mio::net::UnixStream;
 use mio::{Events, Interest, Poll, Token, Waker};
+use probe::{Probe, Sampler};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM, SIGXFSZ};
 use std::io::{self, Read};
@@ -84,6 +88,8 @@ pub struct Server {
     socket: Socket,
     driver: Driver,
     cluster: Cluster,
+    waker: Arc<Waker>,
+    sampler: Option<Sampler>,
     /// Becomes readable on SIGTERM and SIGINT.
     _signals: UnixStream,
     /// Becomes readable on SIGHUP.
@@ -104,7 +110,7 @@ impl Server {
         let mut socket = Socket::bind(address).map_err(|error| Failure::Bind(address, error))?;
         socket.register(poll.registry(), SOCKET).map_err(machine("cannot wait for datagrams"))?;
         let (secret, waker, drops) = (secret.as_ref(), Arc::new(waker), socket.kernel_drops());
-        let driver = startup::open(member, run, &cluster, secret, waker, (address, drops))?;
+        let driver = startup::open(member, run, &cluster, secret, waker.clone(), (address, drops))?;
         let boot = DiskId::starts(driver.process.boot);
         info!(node = member.id.0, cluster = cluster.name, %address, boot, "started");
         if let Some(bytes) = socket.capped_buffer_bytes() {
@@ -114,7 +120,17 @@ impl Server {
             );
         }
         let events = Events::with_capacity(64);
-        Ok(Server { poll, events, socket, driver, cluster, _signals, hangups })
+        Ok(Server {
+            poll,
+            events,
+            socket,
+            driver,
+            cluster,
+            waker,
+            sampler: None,
+            _signals,
+            hangups,
+        })
     }
 
     /// Runs until SIGTERM or SIGINT. Then hands over all leaderships, unless there is a second signal,
@@ -136,6 +152,15 @@ impl Server {
     #[doc(hidden)]
     pub fn advertise(&mut self, client_urls: Vec<String>) {
         self.driver.process.client_urls = client_urls;
+    }
+
+    /// Returns the probe for the metrics of this node. An earlier one stops working.
+    #[doc(hidden)]
+    pub fn probe(&mut self) -> Probe {
+        let (probe, sampler) =
+            probe::connect(&self.driver.process, &self.cluster.name, self.waker.clone());
+        self.sampler = Some(sampler);
+        probe
     }
 
     /// Returns the cluster, with the address of this node.
@@ -175,7 +200,7 @@ impl Server {
 
     /// Handles the received datagrams, runs the replicas, and sends their output.
     fn turn(&mut self, observe: impl FnOnce(&Driver)) -> io::Result<()> {
-        let Server { socket, driver, .. } = self;
+        let Server { socket, driver, sampler, .. } = self;
         let started = Instant::now();
         driver.start_turn(started);
         socket.receive(|datagram, from| driver.datagram(datagram, from));
@@ -184,6 +209,7 @@ impl Server {
         observe(driver);
         let acted = started.elapsed();
         driver.send(socket);
+        sampler.iter().for_each(|sampler| sampler.serve(|| driver.sample()));
         if started.elapsed() > SLOW {
             debug!(?received, ?acted, sent = ?started.elapsed(), "slow turn");
         }

@@ -214,6 +214,11 @@ impl<S: Storage> Wal<S> {
         self.writer.syncs()
     }
 
+    /// As [`Wal::sync_times`], for the metrics.
+    pub(crate) fn sync_histogram(&self) -> crate::metrics::Histogram {
+        self.writer.sync_histogram()
+    }
+
     /// Writes what was appended, waits until it is durable, and writes a mark that covers the whole
     /// log. Returns the end of the log.
     pub fn close(mut self) -> io::Result<Position> {

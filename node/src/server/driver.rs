@@ -7,6 +7,7 @@ use super::groups::Groups;
 use super::peers::{Outgoing, Peers, Screened, Sender};
 use super::recorder::Recorder;
 use super::refusals::Refusals;
+use super::sample::Sample;
 use super::service::{self, Service, renumbered};
 use super::status::{self, Process};
 use crate::config::{Cluster, Refresher, Secret, is_unresolved};
@@ -307,6 +308,11 @@ impl Driver {
     /// Returns the id of the cluster; none until it has formed.
     pub fn cluster_id(&self) -> Option<ClusterId> {
         self.peers.admission.cluster_id()
+    }
+
+    /// Returns the numbers for the metrics.
+    pub fn sample(&mut self) -> Sample {
+        Sample::of(&mut self.groups, &self.gate, (self.traffic, self.drops), self.clients.count())
     }
 
     /// Whether the node must stop, because its data directory is an older copy after all.

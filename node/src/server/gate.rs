@@ -70,6 +70,11 @@ impl Gate {
         self.senders.add(origin(peer, from), Unusual::UnknownSecret, now);
     }
 
+    /// See [`Senders::counts`].
+    pub fn unusual_counts(&self) -> Vec<(&'static str, u64)> {
+        self.senders.counts()
+    }
+
     /// Returns the field `encryption` of the status.
     pub fn report(&self, now: Instant) -> Value {
         let mut report = self.senders.report(now);

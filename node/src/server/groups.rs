@@ -1,6 +1,7 @@
 //! The replicas of this node, their timers, and the disk they share.
 
 use super::applier::{self, Applied, Applier, COST_PER_TURN};
+use super::leaders::Leaders;
 use super::recovery::{self, Handling};
 use super::room::Room;
 use super::saver::{Order, Saved, Saver, Saves};
@@ -66,6 +67,7 @@ pub struct Group {
     roster: u32,
     /// What was last logged about the room in the log.
     room: Room,
+    leaders: Leaders,
 }
 
 impl Group {
@@ -89,11 +91,16 @@ impl Group {
             logged,
             roster,
             room,
+            leaders: Leaders::default(),
         }
     }
 
     pub fn replica(&self) -> &Replica<Store> {
         &self.replica
+    }
+
+    pub fn leaders(&self) -> Leaders {
+        self.leaders
     }
 
     /// Logs a change of role. Called only with debug logging, because it computes a status in each
@@ -169,6 +176,11 @@ impl Groups {
             }
         }
         is_changed
+    }
+
+    /// Updates [`Group::leaders`] of all groups, ahead of their heartbeats.
+    pub fn update_leaders(&mut self) {
+        self.groups.iter_mut().for_each(|group| group.leaders.update(&group.replica));
     }
 
     /// Sets the disk of a founder in all replicas: see [`Replica::identify`].
@@ -287,9 +299,12 @@ impl Groups {
     pub fn act(&mut self) -> io::Result<()> {
         while let Some((at, timer)) = self.timers.fire(self.now) {
             self.step(at, Input::Timeout(timer));
-            if timer == Timer::Heartbeat && self.recovering.contains(&at) {
-                let Group { replica, output, .. } = &mut self.groups[at];
-                recovery::tick(replica, output);
+            if timer == Timer::Heartbeat {
+                let Group { replica, output, leaders, .. } = &mut self.groups[at];
+                leaders.update(replica);
+                if self.recovering.contains(&at) {
+                    recovery::tick(replica, output);
+                }
             }
         }
         while let Some(Saved { group, index, image, restored }) = self.saver.result()? {

@@ -75,6 +75,11 @@ impl Senders {
         self.recent.retain(|(_, of, _)| *of != kind);
     }
 
+    /// Returns the name and the count of each kind.
+    pub fn counts(&self) -> Vec<(&'static str, u64)> {
+        Unusual::ALL.map(|(kind, name)| (name, self.counts[kind as usize])).into()
+    }
+
     /// Returns the count and the recent senders of each kind.
     pub fn report(&self, now: Instant) -> Map<String, Value> {
         let of_kind = |(kind, name): (Unusual, &str)| {

@@ -1,5 +1,6 @@
 //! Durations of the syncs of the log.
 
+use crate::metrics;
 use hdrhistogram::Histogram;
 use std::time::Duration;
 
@@ -8,8 +9,8 @@ const LONGEST_US: u64 = 60_000_000;
 /// The precision of the histogram. With two digits, times are exact to 1%, and it takes 30 KiB.
 const SIGNIFICANT_DIGITS: u8 = 2;
 
-/// The durations of all syncs so far.
-pub(super) struct Syncs(Histogram<u64>);
+/// The durations of all syncs so far: for percentiles, and in the buckets of the metrics.
+pub(super) struct Syncs(Histogram<u64>, metrics::Histogram);
 
 /// Percentiles of the durations of syncs, in microseconds. All zero if there were none.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -27,7 +28,10 @@ pub struct SyncTimes {
 impl Default for Syncs {
     fn default() -> Syncs {
         let histogram = Histogram::new_with_bounds(1, LONGEST_US, SIGNIFICANT_DIGITS);
-        Syncs(histogram.expect("the bounds are ascending, and 2 digits are allowed"))
+        Syncs(
+            histogram.expect("the bounds are ascending, and 2 digits are allowed"),
+            metrics::Histogram::new(),
+        )
     }
 }
 
@@ -36,10 +40,15 @@ impl Syncs {
     pub fn record(&mut self, time: Duration) {
         let time_us = u64::try_from(time.as_micros()).unwrap_or(LONGEST_US);
         self.0.saturating_record(time_us);
+        self.1.record(time);
+    }
+
+    pub fn histogram(&self) -> metrics::Histogram {
+        self.1.clone()
     }
 
     pub fn times(&self) -> SyncTimes {
-        let Syncs(histogram) = self;
+        let Syncs(histogram, _) = self;
         SyncTimes {
             count: histogram.len(),
             p50_us: histogram.value_at_quantile(0.5),

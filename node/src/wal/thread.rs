@@ -117,6 +117,11 @@ impl<S: Storage> Writer<S> {
         self.thread.as_ref().map(|_| self.shared.lock().syncs.times())
     }
 
+    /// As [`Self::syncs`], for the metrics; empty if there is no thread.
+    pub fn sync_histogram(&self) -> crate::metrics::Histogram {
+        self.thread.as_ref().map(|_| self.shared.lock().syncs.histogram()).unwrap_or_default()
+    }
+
     /// Writes pending batches and a last mark. Returns the end of the log.
     pub fn close(mut self) -> io::Result<Position> {
         let committer = self.stop();
