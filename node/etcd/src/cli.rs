@@ -2,6 +2,7 @@
 
 use std::ffi::OsString;
 use std::fmt;
+use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use clap::error::ErrorKind;
@@ -45,6 +46,9 @@ pub struct Plan {
     /// Where to serve only /metrics and the checks of health, as well
     #[arg(long, value_name = "URLS", value_delimiter = ',', value_parser = Url::parse)]
     pub listen_metrics_urls: Vec<Url>,
+    /// The flag of quorate-node for --listen-metrics-urls http://HOST:PORT
+    #[arg(long, value_name = "ADDRESS", value_parser = node::config::address_argument)]
+    metrics: Option<SocketAddr>,
     #[command(flatten)]
     pub tls: Tls,
     /// Serve other machines without client certificates: all that reach the port can read and write
@@ -115,7 +119,15 @@ pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, Stop
         })
     };
     let grammar = OF_MEMBER.into_iter().fold(Plan::command(), all_or_none);
-    let plan = Plan::from_arg_matches(&grammar.try_get_matches_from(arguments)?)?;
+    let mut plan = Plan::from_arg_matches(&grammar.try_get_matches_from(arguments)?)?;
+    plan.listen_metrics_urls.extend(plan.metrics.map(|address| {
+        let host = if address.is_ipv6() {
+            format!("[{}]", address.ip())
+        } else {
+            address.ip().to_string()
+        };
+        Url { has_tls: false, host, port: address.port() }
+    }));
     let has_tls =
         plan.listen_client_urls.iter().chain(&plan.listen_metrics_urls).any(|url| url.has_tls);
     let conflict = match (has_tls, plan.tls.cert_file.is_some()) {

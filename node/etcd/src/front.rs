@@ -19,6 +19,7 @@ use std::time::Duration;
 use node::client::Proposer;
 use node::config::{Cluster, Secret};
 use node::kv::mvcc::{JOINED_BYTES_MAX, Operation, Receipt, Revision};
+use node::metrics::Probe;
 use node::protocol::{Index, NodeId};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep, timeout};
@@ -45,6 +46,7 @@ pub struct Front {
     pub members: Members,
     pub watchers: Watchers,
     pub expiry: Expiry,
+    pub probe: Probe,
     /// Each connection holds a receiver, so the sender also notices when the last one has ended.
     pub condition: watch::Sender<Condition>,
     mailbox: Mailbox,
@@ -68,6 +70,7 @@ impl Front {
         secret: Option<Secret>,
         (node, urls): (NodeId, Vec<String>),
         mailbox: &Mailbox,
+        probe: Probe,
     ) -> io::Result<Arc<Front>> {
         let proposer = Proposer::connect(cluster, secret.as_ref(), TIMEOUT)?;
         let (state, (orders, received)) = (Arc::new(State::default()), mpsc::unbounded_channel());
@@ -78,6 +81,7 @@ impl Front {
             members: Members::new(cluster, secret, (node, urls)),
             watchers: Watchers::new(state.clone()),
             expiry: Expiry::new(),
+            probe,
             condition: watch::Sender::new(Condition::Serving),
             mailbox: mailbox.clone(),
             state: Mutex::new(state),

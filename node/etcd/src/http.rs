@@ -7,6 +7,8 @@ mod grpc;
 mod health;
 mod json;
 mod listener;
+mod meter;
+mod metrics;
 mod routes;
 mod tls;
 

@@ -67,8 +67,9 @@ pub fn run(plan: &Plan) -> Result<(), Failure> {
     runtime.worker_threads(workers).max_blocking_threads(BLOCKING_THREADS_MAX).thread_name("front");
     let runtime = runtime.enable_all().build().map_err(machine)?;
     let (mut mailbox, entered) = (Mailbox::default(), runtime.enter());
-    let front =
-        Front::start(server.cluster(), secret, (member.id, urls), &mailbox).map_err(machine)?;
+    let probe = server.probe();
+    let front = Front::start(server.cluster(), secret, (member.id, urls), &mailbox, probe)
+        .map_err(machine)?;
     for listener in listeners {
         info!(url = %listener.url, "serves {}", listener.scope);
         listener.serve(front.clone()).map_err(machine)?;

@@ -60,6 +60,12 @@ impl Watchers {
         })))
     }
 
+    /// Returns the numbers of watches and of their streams.
+    pub fn counts(&self) -> (usize, usize) {
+        let registry = locked(&self.0);
+        (registry.watch_count, registry.streams.len())
+    }
+
     pub fn subscribe(&self) -> Subscription {
         let (mut registry, wake) = (locked(&self.0), Arc::<Notify>::default());
         registry.last_stream += 1;

@@ -8,6 +8,7 @@ use futures_util::{FutureExt, StreamExt, TryStreamExt, stream};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use super::meter::Meter;
 use super::{Request, Response, grpc, json};
 use crate::api::Messages;
 use crate::error::{Error, Result};
@@ -25,6 +26,7 @@ pub struct Call {
     pub front: Arc<Front>,
     pub request: Request,
     pub is_grpc: bool,
+    pub meter: &'static Meter,
 }
 
 impl Call {
@@ -37,6 +39,7 @@ impl Call {
         self,
         method: impl FnOnce(Arc<Front>, In) -> Served + Send + 'static,
     ) -> BoxFuture<'static, Response> {
+        let metered = self.meter.call();
         let served = async move {
             let (front, is_grpc) = (self.front.clone(), self.is_grpc);
             let result = async {
@@ -48,7 +51,9 @@ impl Call {
                 };
                 method(front.clone(), request).await
             };
-            match (result.await, is_grpc) {
+            let result = result.await;
+            metered.end(result.as_ref().err());
+            match (result, is_grpc) {
                 (Ok(response), true) => {
                     grpc::responses(stream::iter([Ok(response)]), &front.budget)
                 }
@@ -84,10 +89,11 @@ impl Call {
         method: fn(Arc<Front>, Messages<In>) -> Messages<Out>,
     ) -> BoxFuture<'static, Response> {
         let admitted = self.admit().and_then(|()| self.front.budget.reserve(2 * CALL_BYTES));
-        let (interruption, Call { front, request, is_grpc }) = (self.interruption(), self);
+        let (interruption, Call { front, request, is_grpc, meter }) = (self.interruption(), self);
         let reserved = match admitted {
             Ok(reserved) => reserved,
             Err(error) => {
+                meter.count(error.code());
                 return ready(if is_grpc { grpc::failure(error) } else { json::failure(&error) })
                     .boxed();
             }
@@ -100,14 +106,16 @@ impl Call {
         };
         let mut responses = method(front, requests).take_until(interruption.boxed());
         // Ends after the first error.
-        let mut reserved = Some(reserved);
+        let mut reserved = Some((reserved, meter.stream()));
         let responses = stream::poll_fn(move |context| {
             if reserved.is_none() {
                 return None.into();
             }
             let next = std::task::ready!(responses.try_poll_next_unpin(context));
             let next = next.or_else(|| responses.take_result().map(Err));
-            reserved.take_if(|_| !matches!(next, Some(Ok(_))));
+            if let Some((_, metered)) = reserved.take_if(|_| !matches!(next, Some(Ok(_)))) {
+                metered.end(next.as_ref().and_then(|result| result.as_ref().err()));
+            }
             next.into()
         });
         ready(if is_grpc {

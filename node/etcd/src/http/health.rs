@@ -1,4 +1,4 @@
-//! The pages beside the API: the version, and the checks of health.
+//! The pages beside the API: the version, the metrics, and the checks of health.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,7 +7,7 @@ use http::StatusCode;
 use serde_json::json;
 use tokio::time::timeout;
 
-use super::{Request, Response, json};
+use super::{Request, Response, json, metrics};
 use crate::api::cluster::VERSION;
 use crate::error::{Error, Result};
 use crate::front::Front;
@@ -26,6 +26,7 @@ pub async fn respond(front: Arc<Front>, request: Request) -> Response {
         "/version" => {
             json::value(StatusCode::OK, &json!({"etcdserver": VERSION, "etcdcluster": "3.5.0"}))
         }
+        "/metrics" => metrics::respond(front).await,
         "/livez" => plain(alive(&front)),
         "/readyz" => plain(ready(&front).await),
         "/health" => match if is_local { alive(&front) } else { ready(&front).await } {

@@ -113,6 +113,10 @@ impl fmt::Display for Scope {
     }
 }
 
+pub fn connection_count() -> usize {
+    CONNECTIONS_MAX - CONNECTIONS.available_permits()
+}
+
 async fn accept(socket: &TcpListener, front: &Arc<Front>, scope: Scope, tls: Option<Arc<Tls>>) {
     let mut has_warned = false;
     loop {

@@ -7,6 +7,7 @@ use futures_util::future::BoxFuture;
 use http::{Method, StatusCode, header};
 
 use super::call::Call;
+use super::meter::Meter;
 use super::{Request, Response, Scope, grpc, health, json};
 use crate::api::{cluster, election, kv, lease, lock, watch};
 use crate::error::Error;
@@ -19,6 +20,7 @@ struct Route {
     /// Its paths for JSON, after the version.
     json: &'static [&'static str],
     serve: fn(Call) -> BoxFuture<'static, Response>,
+    meter: Meter,
 }
 
 const fn route(
@@ -26,7 +28,7 @@ const fn route(
     json: &'static [&'static str],
     serve: fn(Call) -> BoxFuture<'static, Response>,
 ) -> Route {
-    Route { grpc, json, serve }
+    Route { grpc, json, serve, meter: Meter::new() }
 }
 
 #[rustfmt::skip]
@@ -56,6 +58,15 @@ static ROUTES: [Route; 23] = [
     route("/v3electionpb.Election/Resign", &["election/resign"], |call| call.unary(election::resign)),
 ];
 
+/// The calls of all methods that are not served.
+static OTHERS: Meter = Meter::new();
+
+/// Returns the name of each method, and its calls.
+pub fn meters() -> impl Iterator<Item = (&'static str, &'static Meter)> {
+    let name = |route: &Route| route.grpc.rsplit('/').next().unwrap_or_default();
+    ROUTES.iter().map(move |route| (name(route), &route.meter)).chain([("other", &OTHERS)])
+}
+
 pub fn respond(front: Arc<Front>, scope: Scope, request: Request) -> BoxFuture<'static, Response> {
     let ready = |response: Response| std::future::ready(response).boxed();
     // A web page in the user's browser can reach a port on the loopback address.
@@ -79,11 +90,14 @@ pub fn respond(front: Arc<Front>, scope: Scope, request: Request) -> BoxFuture<'
         }
     };
     match ROUTES.iter().find(is_it) {
-        None if is_grpc => ready(grpc::failure(Error::Unsupported(path.to_owned()))),
-        None => ready(json::failure(&Error::Unsupported(path.to_owned()))),
+        None => {
+            let error = Error::Unsupported(path.to_owned());
+            OTHERS.count(error.code());
+            ready(if is_grpc { grpc::failure(error) } else { json::failure(&error) })
+        }
         Some(_) if request.method() != Method::POST => {
             ready(json::text(StatusCode::METHOD_NOT_ALLOWED, "use POST\n"))
         }
-        Some(route) => (route.serve)(Call { front, request, is_grpc }),
+        Some(route) => (route.serve)(Call { front, request, is_grpc, meter: &route.meter }),
     }
 }

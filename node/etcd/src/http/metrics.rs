@@ -1,0 +1,70 @@
+//! The page `/metrics`: the metrics of the node, and those of its front.
+
+use std::sync::Arc;
+
+use http::{HeaderValue, StatusCode, header};
+use node::metrics::{CONTENT_TYPE, Kind, Page};
+use tokio::sync::Mutex;
+use tokio::task::spawn_blocking;
+
+use super::{Response, body, json, listener, routes};
+use crate::front::{BUDGET_BYTES, Front};
+
+/// One scrape at a time, so that the other blocking threads stay free for long reads.
+static SCRAPE: Mutex<()> = Mutex::const_new(());
+
+pub async fn respond(front: Arc<Front>) -> Response {
+    let (scrape, probed) = (SCRAPE.lock().await, front.clone());
+    let written = spawn_blocking(move || {
+        let _scrape = scrape;
+        let mut page = probed.probe.page_for_etcd().map_err(|error| error.to_string())?;
+        write_front(&mut page, &probed);
+        write_calls(&mut page);
+        Ok(page.into_text())
+    });
+    match written.await.unwrap_or_else(|_| Err("the node is stopping".to_owned())) {
+        Ok(text) => {
+            let mut response =
+                json::text(StatusCode::OK, body::counted(text.into(), &front.budget));
+            response
+                .headers_mut()
+                .insert(header::CONTENT_TYPE, HeaderValue::from_static(CONTENT_TYPE));
+            response
+        }
+        Err(why) => json::text(StatusCode::SERVICE_UNAVAILABLE, why + "\n"),
+    }
+}
+
+fn write_front(page: &mut Page, front: &Front) {
+    let (state, (watches, streams)) = (front.state(), front.watchers.counts());
+    let (leases, oldest, (history_bytes, history_bytes_max)) = state
+        .store
+        .view()
+        .map_or((0, 0, (0, 0)), |view| (view.lease_count(), view.oldest(), view.history_bytes()));
+    page.gauge("quorate_etcd_connections", "Open connections.", listener::connection_count());
+    page.gauge("quorate_etcd_watch_streams", "Open streams of watches.", streams);
+    page.gauge("quorate_etcd_watches", "Watches in all streams.", watches);
+    page.gauge("quorate_etcd_leases", "Leases in the store.", leases);
+    let help = "The lowest revision at which a watch can start on this node.";
+    page.gauge("quorate_etcd_oldest_revision", help, oldest);
+    page.gauge("quorate_etcd_history_bytes", "Size of the history.", history_bytes);
+    page.gauge("quorate_etcd_history_max_bytes", "Limit for the history.", history_bytes_max);
+    let help = "Memory of unfinished requests and unread replies.";
+    page.gauge("quorate_etcd_budget_used_bytes", help, front.budget.used_bytes());
+    page.gauge("quorate_etcd_budget_max_bytes", "Limit for that memory.", BUDGET_BYTES);
+}
+
+fn write_calls(page: &mut Page) {
+    let help = "Calls and streams that have ended, as gRPC or as JSON.";
+    let mut family = page.family(Kind::Counter, "quorate_etcd_requests_total", help);
+    for (method, meter) in routes::meters() {
+        for (code, count) in meter.counts() {
+            family.add(&[("method", &method), ("code", &code)], count);
+        }
+    }
+    let help = "Time from the headers of a call to its result; without streams.";
+    let mut family = page.family(Kind::Histogram, "quorate_etcd_request_duration_seconds", help);
+    for (method, meter) in routes::meters().filter(|(_, meter)| !meter.durations.is_empty()) {
+        family.add_histogram(&[("method", &method)], &meter.durations);
+    }
+}
