@@ -1,0 +1,203 @@
+//! Scrapes a node, and compares its metrics with the manual and the alert rules. The tests of both
+//! programs use it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{self, BufRead, BufReader, Read, Write};
+use std::net::TcpStream;
+use std::process::{Child, Command, Stdio};
+use std::thread;
+use std::time::{Duration, Instant};
+
+const MANUAL: &str = include_str!("../../../docs/metrics.md");
+const RULES: &str = include_str!("../../../scripts/alerts.yml");
+const DEADLINE: Duration = Duration::from_secs(120);
+
+/// A running node, which is killed when this is dropped.
+pub struct Node {
+    child: Child,
+    /// The addresses in its log, up to that of the metrics.
+    pub addresses: Vec<String>,
+}
+
+/// The text of `/metrics`.
+pub struct Page(pub String);
+
+/// The values of each label of each metric.
+type Families<'a> = BTreeMap<&'a str, BTreeMap<&'a str, BTreeSet<&'a str>>>;
+
+impl Node {
+    /// Starts a node with `--metrics` at a free port.
+    pub fn start(command: &mut Command) -> Node {
+        command.args(["--metrics", "127.0.0.1:0"]).stdin(Stdio::null()).stderr(Stdio::piped());
+        let mut node = Node { child: command.spawn().expect("it runs"), addresses: Vec::new() };
+        let mut log = BufReader::new(node.child.stderr.take().expect("it is piped"));
+        let mut text = String::new();
+        while !text.contains("serves metrics") {
+            assert!(log.read_line(&mut text).expect("text") > 0, "the node ended:\n{text}");
+        }
+        thread::spawn(move || io::copy(&mut log, &mut io::sink()));
+        let urls = text.split_whitespace().filter_map(|word| word.strip_prefix("url=http://"));
+        node.addresses = urls.map(str::to_owned).collect();
+        node
+    }
+
+    /// Scrapes until `is_reached`.
+    pub fn page_when(&self, is_reached: impl Fn(&Page) -> bool) -> Page {
+        let deadline = Instant::now() + DEADLINE;
+        loop {
+            let address = self.addresses.last().expect("the log names it");
+            let response = exchange(address, b"GET /metrics HTTP/1.0\r\n\r\n");
+            let (head, body) = response.split_once("\r\n\r\n").expect("a response");
+            let page = Page(body.to_owned());
+            if head.contains(" 200 OK") && is_reached(&page) {
+                assert!(head.contains(": text/plain; version=0.0.4; charset=utf-8"), "{head}");
+                return page;
+            }
+            assert!(Instant::now() < deadline, "{response}");
+            thread::sleep(Duration::from_millis(20));
+        }
+    }
+}
+
+impl Drop for Node {
+    fn drop(&mut self) {
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}
+
+impl Page {
+    /// Returns the value of a series, which is written as on the page.
+    pub fn value(&self, series: &str) -> f64 {
+        let value = self.0.lines().find_map(|line| line.strip_prefix(series)?.strip_prefix(' '));
+        value.unwrap_or_else(|| panic!("no {series} in:\n{}", self.0)).parse().expect("a number")
+    }
+
+    /// Checks the conventions, the manual and the rules. `has_front`: whether it is `quorate-etcd`.
+    pub fn check(&self, has_front: bool) {
+        let (of_both, _) = MANUAL.split_once("## Metrics of quorate-etcd").expect("a heading");
+        let mut documented = documented(if has_front { MANUAL } else { of_both });
+        let mut families = self.families();
+        // A cluster of one node has no series of this metric.
+        families
+            .entry("quorate_peer_is_suspected")
+            .and_modify(|labels| _ = labels.entry("peer").or_default());
+        for (name, labels) in &families {
+            let labels = labels.keys().copied().filter(|label| *label != "le").collect();
+            assert_eq!(documented.remove(name), Some(labels), "{name} in docs/metrics.md");
+        }
+        assert!(documented.is_empty(), "in docs/metrics.md, but not exported: {documented:?}");
+        let rules: Vec<&str> = RULES.split("- alert: ").skip(1).collect();
+        assert!(!rules.is_empty());
+        for rule in rules.iter().filter(|rule| has_front || !rule.starts_with("QuorateEtcd")) {
+            check_rule(rule, &families);
+        }
+        promtool(&["check", "metrics"], &self.0);
+    }
+
+    fn families(&self) -> Families<'_> {
+        let (mut families, mut series) = (Families::new(), BTreeSet::new());
+        for family in self.0.split("# HELP ").skip(1) {
+            let (mut lines, name) =
+                (family.lines().skip(1), family.split(' ').next().expect("a name"));
+            let (kind, suffixes): (_, &[&str]) = match name {
+                _ if name.ends_with("_total") => ("counter", &[""]),
+                _ if name.ends_with("_duration_seconds") => {
+                    ("histogram", &["_bucket", "_sum", "_count"])
+                }
+                _ => ("gauge", &[""]),
+            };
+            assert_eq!(lines.next(), Some(&*format!("# TYPE {name} {kind}")));
+            let mut labels = BTreeMap::<&str, BTreeSet<&str>>::new();
+            for line in lines {
+                let (id, value) = line.rsplit_once(' ').expect("a value");
+                assert!(value.parse::<f64>().is_ok() && series.insert(id), "{line}");
+                let (own, pairs) = id.split_once('{').unwrap_or((id, ""));
+                assert!(own.strip_prefix(name).is_some_and(|it| suffixes.contains(&it)), "{line}");
+                for (label, value) in pairs.split(',').filter_map(|pair| pair.split_once('=')) {
+                    labels.entry(label).or_default().insert(value.trim_matches(['"', '}']));
+                }
+            }
+            assert!(families.insert(name, labels).is_none(), "{name} is listed twice");
+        }
+        families
+    }
+}
+
+/// Sends bytes, and returns all that arrives until the connection ends.
+pub fn exchange(address: &str, request: &[u8]) -> String {
+    let (mut stream, mut response) = (connect(address), String::new());
+    stream.write_all(request).expect("the node reads");
+    stream.read_to_string(&mut response).expect("the node responds");
+    response
+}
+
+pub fn connect(address: &str) -> TcpStream {
+    let stream = TcpStream::connect(address).expect("the node listens");
+    stream.set_read_timeout(Some(DEADLINE)).expect("it is not zero");
+    stream
+}
+
+/// Runs promtool, if it is installed.
+pub fn promtool(arguments: &[&str], input: &str) {
+    let Ok(mut child) = Command::new("promtool").args(arguments).stdin(Stdio::piped()).spawn()
+    else {
+        println!("skipped: promtool {} (apt-get install prometheus)", arguments[..2].join(" "));
+        return;
+    };
+    child.stdin.take().expect("it is piped").write_all(input.as_bytes()).expect("it reads");
+    assert!(child.wait().expect("it is our child").success(), "promtool {arguments:?}");
+}
+
+/// Returns the metrics in the tables of the manual, with their labels.
+fn documented(manual: &str) -> BTreeMap<&str, BTreeSet<&str>> {
+    let (_, tables) = manual.split_once("## Metrics of both programs").expect("a heading");
+    let mut metrics = BTreeMap::new();
+    for row in tables.lines().filter(|line| line.starts_with("| `")) {
+        let mut cells = row.split('|').skip(1).map(|cell| cell.split('`').skip(1).step_by(2));
+        let (names, labels) = (cells.next().expect("names"), cells.next().expect("labels"));
+        metrics.extend(names.map(|name| (name, labels.clone().collect())));
+    }
+    metrics
+}
+
+/// Checks that each word in the expression of a rule is part of the language, an exported metric, or a
+/// label of its metrics; and that the values of labels and the labels in the summary exist.
+fn check_rule(rule: &str, families: &Families<'_>) {
+    const LANGUAGE: &str =
+        "by count group_left histogram_quantile increase max offset on rate sum up without";
+    let field =
+        |name: &str| rule.lines().find_map(|line| line.trim().strip_prefix(name)).expect("a field");
+    let pieces: Vec<&str> = field("expr: ").split('"').collect();
+    let mut used: Vec<&str> = pieces.iter().copied().step_by(2).flat_map(words).collect();
+    used.extend(field("summary: ").split("$labels.").skip(1).filter_map(|rest| words(rest).next()));
+    let family = |word: &str| {
+        let histogram = word.strip_suffix("_bucket").and_then(|name| families.get(name));
+        families.get(word).or(histogram.filter(|labels| labels.contains_key("le")))
+    };
+    let metrics: Vec<_> = used.iter().filter_map(|word| family(word)).collect();
+    assert!(!metrics.is_empty() || used.contains(&"up"), "no exported metric in {rule}");
+    let is_of_target = |label: &str| label == "job" || label == "instance";
+    for word in &used {
+        let is_label =
+            !metrics.is_empty() && metrics.iter().all(|labels| labels.contains_key(word));
+        let is_known = words(LANGUAGE).any(|it| it == *word) || family(word).is_some();
+        assert!(
+            is_known || is_label || is_of_target(word),
+            "{word} is not exported, but used by {rule}"
+        );
+    }
+    for pair in pieces.chunks(2) {
+        let [code, values] = pair else { break };
+        let label = words(code).last().expect("a label precedes a value");
+        for value in values.split('|').filter(|_| !is_of_target(label)) {
+            let exists = metrics.iter().all(|labels| labels[label].contains(value));
+            assert!(exists, "{label}={value} is not exported, but used by {rule}");
+        }
+    }
+}
+
+fn words(code: &str) -> impl Iterator<Item = &str> {
+    let words = code.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+    words.filter(|word| word.starts_with(char::is_alphabetic))
+}

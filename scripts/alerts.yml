@@ -1,0 +1,83 @@
+# Alert rules of Prometheus for Quorate; docs/metrics.md shows how to load them. They expect one job for each
+# cluster, with a name that starts with "quorate".
+groups:
+  - name: quorate
+    rules:
+      - alert: QuorateNodeDown
+        expr: up{job=~"quorate.*"} == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not reply. Read its log, and start it; if its disk is lost, run kv member replace."
+
+      - alert: QuorateNoLeader
+        expr: count without (group) (quorate_has_leader == 0) > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has no leader in {{ $value }} of its groups. Run kv member list, and start or reconnect the members that do not reply."
+
+      - alert: QuoratePeerSuspected
+        expr: count by (job, peer) (quorate_peer_is_suspected == 1) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Nodes of {{ $labels.job }} get no datagrams from n{{ $labels.peer }}. Start it, or check its UDP port and its secret; if it is gone, run kv member replace."
+
+      - alert: QuorateNodeHasNoVote
+        expr: count without (group) (quorate_is_voter == 0) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not vote. Run kv member list, and finish its kv member replace or add; stop it if it was removed."
+
+      # A start counts as one change, and a restart of the preferred leader as two.
+      - alert: QuorateLeaderChangesOften
+        expr: max without (group) (increase(quorate_leader_changes_total[15m])) > 6
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} sees frequent elections. Check the disks and the network; for a slow network, raise timing in the cluster file."
+
+      # Nodes are scraped at different moments, so the comparison is with an earlier time.
+      - alert: QuorateNodeLags
+        expr: count without (group) (quorate_applied_entries < on (job, group) group_left () max by (job, group) (quorate_decided_entries offset 1m)) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is more than a minute behind. Check its disk and its network, and restart no other node until kv member list --wait returns."
+
+      - alert: QuorateSyncsAreSlow
+        expr: histogram_quantile(0.99, rate(quorate_sync_duration_seconds_bucket[5m])) > 0.25
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Syncs of {{ $labels.instance }} are slow enough to delay writes and cause elections. Give it a disk of its own; until then, run kv leader drain."
+
+      - alert: QuorateDiskIsAlmostFull
+        expr: quorate_disk_available_bytes < 0.1 * quorate_disk_size_bytes
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} stops when its disk is full. Make room, but never delete single files of its data directory."
+
+      - alert: QuorateLogIsFull
+        expr: count without (group) (quorate_log_is_full == 1) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} takes no writes until it has saved a snapshot. Read its log, and check its disk."
+
+      - alert: QuorateUnencryptedDatagrams
+        expr: rate(quorate_unusual_datagrams_total{kind="unencrypted"}[5m]) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} accepts unencrypted datagrams. Upgrade the senders that kv status names, and then require encryption in the cluster file."
+
+      - alert: QuorateEtcdRequestsFail
+        expr: sum without (method, code) (rate(quorate_etcd_requests_total{code=~"Unavailable|ResourceExhausted"}[5m])) > 0.05 * sum without (method, code) (rate(quorate_etcd_requests_total[5m]))
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} fails more than 5 % of its calls. Run kv health; if the cluster serves, reduce the load or the size of replies."
