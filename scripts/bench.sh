@@ -2,14 +2,17 @@
 # Measures a cluster of three nodes on this machine, and prints a table: puts and gets, with few and many
 # in flight, with and without syncs, and the hardware minimum. Then prints a comparison as Markdown: with
 # etcd if that is installed, with large values, and with a million keys.
-# Usage: bench.sh [--compare] [SECONDS]
+# Usage: bench.sh [--compare | --etcd] [SECONDS]
 #   SECONDS         the time for each measurement, by default 5
 #   --compare       only the comparison
+#   --etcd          only quorate-etcd beside etcd, both through gRPC: speed, watchers, failed writes while
+#                   leaders are killed; and its memory, and the deletion of a million keys
 # Environment:
 #   BIN=DIR         measure the checker and quorate-node in DIR, instead of building them
 #   BEFORE=DIR      put the programs in DIR beside them in the comparison
 #   ROUNDS=N        the rounds of the comparison, by default 3
 #   LARGE_ROUNDS=N  how many of them include a million keys, which take long to write; by default 1
+#   KILLS=N         how often --etcd kills the leader, by default 10
 # The data is in CARGO_TARGET_DIR, by default target. Needs cargo and jq, and an otherwise idle machine.
 set -euo pipefail
 case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
@@ -19,12 +22,12 @@ refuse() {
     exit 254
 }
 
-only_compare='' numbers=()
+only='' numbers=()
 for argument; do
-    if [ "$argument" = --compare ]; then only_compare=1; else numbers+=("$argument"); fi
+    case $argument in --compare) only=compare ;; --etcd) only=compare_grpc ;; *) numbers+=("$argument") ;; esac
 done
 seconds=${numbers[0]-5} rounds=${ROUNDS:-3} large_rounds=${LARGE_ROUNDS:-1}
-[[ $seconds =~ ^[1-9][0-9]*$ && ${#numbers[@]} -le 1 ]] || refuse "usage: bench.sh [--compare] [SECONDS]"
+[[ $seconds =~ ^[1-9][0-9]*$ && ${#numbers[@]} -le 1 ]] || refuse "usage: bench.sh [--compare | --etcd] [SECONDS]"
 for name in ROUNDS LARGE_ROUNDS; do
     [[ ${!name:-1} =~ ^[1-9][0-9]*$ ]] || refuse "bench.sh: $name is '${!name}'; set it to a whole number from 1"
 done
@@ -37,10 +40,12 @@ bin=${BIN:+$(realpath "$BIN")} before=${BEFORE:+$(realpath "$BEFORE")}
 
 cd "$(dirname "$0")/.."
 target=${CARGO_TARGET_DIR:-$PWD/target}
-[ -n "$bin" ] || cargo build --quiet --release -p node -p checker
+[ -n "$bin" ] || cargo build --quiet --release -p node -p checker -p quorate-etcd
 bin=${bin:-$target/release}
 # shellcheck source=scripts/bench/compare.sh
 source scripts/bench/compare.sh
+# shellcheck source=scripts/bench/grpc.sh
+source scripts/bench/grpc.sh
 mkdir -p "$target"
 # In the target directory, because the directory for temporary files may be in memory.
 store=$(mktemp -d "$target/bench-XXXXXX")
@@ -49,8 +54,8 @@ trap 'trap "" INT TERM; stop_all; rm -rf "$store"' EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
 
-if [ -n "$only_compare" ]; then
-    compare
+if [ -n "$only" ]; then
+    "$only"
     exit
 fi
 

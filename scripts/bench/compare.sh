@@ -7,7 +7,7 @@ warm_up=0.5 keys=10000 many_keys=1000000 small_bytes=32
 loads=("single put 1 $small_bytes" "put put 256 $small_bytes" "get get 256 $small_bytes"
     "1kB put 64 1000" "16kB put 64 16000")
 generator=$target/etcd-load/release/etcd-load
-etcd_version='' etcd_members='' etcd_processes=()
+etcd_version='' etcd_members='' etcd_processes=() etcd_ports=()
 
 # --- Processes -----------------------------------------------------------------------------------
 
@@ -43,21 +43,33 @@ find_etcd() {
     fi
 }
 
-start_etcd() { # starts three members, and gives each key a value
-    local ports i peer client peers=''
-    mapfile -t ports < <("$generator" ports 6)
-    for i in 0 1 2; do peers+=${peers:+,}e$i=http://127.0.0.1:${ports[i + 3]}; done
-    etcd_members=''
-    for i in 0 1 2; do
-        client=127.0.0.1:${ports[i]} peer=127.0.0.1:${ports[i + 3]}
-        etcd_members+=${etcd_members:+,}$client
+start_member() { # start_member SYSTEM POSITION: starts etcd or quorate-etcd, on its earlier data if it has any
+    local i=$2 client=http://127.0.0.1:${etcd_ports[$2]} peer=http://127.0.0.1:${etcd_ports[$2 + 3]} at peers=''
+    if [ "$1" = etcd ]; then
+        for at in 0 1 2; do peers+=${peers:+,}e$at=http://127.0.0.1:${etcd_ports[at + 3]}; done
         # Variables named ETCD_* would configure it. Large values soon exceed the default quota.
         env -i "$(command -v etcd)" --name "e$i" --data-dir "$store/etcd/$i" --initial-cluster "$peers" \
-            --listen-client-urls "http://$client" --advertise-client-urls "http://$client" \
-            --listen-peer-urls "http://$peer" --initial-advertise-peer-urls "http://$peer" \
-            --quota-backend-bytes $((8 << 30)) --logger zap --log-level error &>"$store/etcd-$i.log" &
-        etcd_processes+=("$!")
-    done
+            --listen-client-urls "$client" --advertise-client-urls "$client" \
+            --listen-peer-urls "$peer" --initial-advertise-peer-urls "$peer" \
+            --quota-backend-bytes $((8 << 30)) --logger zap --log-level error &>>"$store/etcd-$i.log" &
+    else
+        "$bin/quorate-etcd" --id $((i + 1)) --cluster "$store/etcd/cluster.json" --data "$store/etcd/$i" \
+            --listen-client-urls "$client" &>>"$store/etcd-$i.log" &
+    fi
+    etcd_processes[i]=$!
+}
+
+start_etcd() { # start_etcd SYSTEM: starts three members that serve etcd's API, and gives each key a value
+    local i
+    mapfile -t etcd_ports < <("$generator" ports 6)
+    etcd_members=127.0.0.1:${etcd_ports[0]},127.0.0.1:${etcd_ports[1]},127.0.0.1:${etcd_ports[2]}
+    if [ "$1" = quorate ]; then
+        "$bin/quorate-node" init --nodes 3 --dir "$store/etcd" >/dev/null
+        for i in 0 1 2; do
+            "$bin/quorate-node" format --id $((i + 1)) --cluster "$store/etcd/cluster.json" --data "$store/etcd/$i" >/dev/null
+        done
+    fi
+    for i in 0 1 2; do start_member "$1" "$i"; done
     await "$generator" fill "$etcd_members" "$keys" "$small_bytes" || {
         tail -q -n 1 "$store"/etcd-?.log >&2
         stop_etcd
@@ -145,7 +157,7 @@ compare() { # prints the table as Markdown, and each result as JSON on standard 
     find_etcd
     for ((round = 0; round < rounds; round++)); do
         echo "round $((round + 1)) of $rounds" >&2
-        [ -z "$etcd_version" ] || start_etcd
+        [ -z "$etcd_version" ] || start_etcd etcd
         systems=(quorate ${before:+before} ${etcd_version:+etcd})
         for load in "${loads[@]}"; do
             read -r -a words <<<"$load"
@@ -157,5 +169,5 @@ compare() { # prints the table as Markdown, and each result as JSON on standard 
         systems=(quorate ${before:+before})
         for i in "${!systems[@]}"; do measure_many_keys "${systems[(i + round) % ${#systems[@]}]}"; done
     done
-    jq -r -s --arg etcd "$etcd_version" --arg seconds "$seconds" -f scripts/bench/table.jq "$store/results"
+    jq -r -s -L scripts/bench --arg etcd "$etcd_version" --arg seconds "$seconds" -f scripts/bench/table.jq "$store/results"
 }

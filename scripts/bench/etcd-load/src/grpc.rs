@@ -1,12 +1,13 @@
-//! Unary gRPC calls over HTTP/2 without TLS, and as much of protobuf as they need.
+//! gRPC calls over HTTP/2 without TLS, and as much of protobuf as they need.
 
 use std::fmt;
 use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use bytes::Bytes;
-use h2::client::{Builder, SendRequest};
+use bytes::{Buf, Bytes, BytesMut};
+use h2::client::{Builder, ResponseFuture, SendRequest};
+use h2::{RecvStream, SendStream};
 use http::{HeaderMap, Request, StatusCode, Uri};
 use tokio::net::TcpStream;
 
@@ -17,7 +18,7 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 const WINDOW_BYTES: u32 = 1 << 30;
 
 /// A flag for compression and a length precede each message.
-const PREFIX_BYTES: usize = 5;
+pub const PREFIX_BYTES: usize = 5;
 
 /// Why a call did not succeed.
 #[derive(Debug)]
@@ -54,13 +55,29 @@ pub struct Method {
     uri: Uri,
 }
 
+/// A call with many replies.
+pub struct Stream {
+    _requests: SendStream<Bytes>,
+    replies: RecvStream,
+    received: BytesMut,
+}
+
 impl Method {
     /// Opens a connection for calls of `path`, such as `/etcdserverpb.KV/Put`.
     pub async fn connect(server: SocketAddr, path: &str) -> Result<Method, Failure> {
+        Method::with_window(server, path, WINDOW_BYTES).await
+    }
+
+    /// As [`Method::connect`]. The server may send `window_bytes` of a call before they are read.
+    pub async fn with_window(
+        server: SocketAddr,
+        path: &str,
+        window_bytes: u32,
+    ) -> Result<Method, Failure> {
         let socket = TcpStream::connect(server).await.map_err(Failure::Socket)?;
         socket.set_nodelay(true).map_err(Failure::Socket)?;
         let (sender, connection) = Builder::new()
-            .initial_window_size(WINDOW_BYTES)
+            .initial_window_size(window_bytes)
             .initial_connection_window_size(WINDOW_BYTES)
             .handshake(socket)
             .await?;
@@ -76,7 +93,17 @@ impl Method {
         reply.unwrap_or(Err(Failure::Unexpected("no reply in time")))
     }
 
-    async fn exchange(&mut self, message: Bytes) -> Result<Bytes, Failure> {
+    /// Starts a call with these requests, each made by [`encode`], and leaves it open.
+    pub async fn open(&mut self, messages: Bytes) -> Result<Stream, Failure> {
+        let (response, _requests) = self.send(messages, false).await?;
+        Ok(Stream { _requests, replies: response.await?.into_body(), received: BytesMut::new() })
+    }
+
+    async fn send(
+        &mut self,
+        messages: Bytes,
+        is_last: bool,
+    ) -> Result<(ResponseFuture, SendStream<Bytes>), Failure> {
         let request = Request::post(self.uri.clone())
             .header("content-type", "application/grpc")
             .header("te", "trailers")
@@ -84,7 +111,12 @@ impl Method {
             .expect("the headers are valid");
         std::future::poll_fn(|context| self.sender.poll_ready(context)).await?;
         let (response, mut stream) = self.sender.send_request(request, false)?;
-        stream.send_data(message, true)?;
+        stream.send_data(messages, is_last)?;
+        Ok((response, stream))
+    }
+
+    async fn exchange(&mut self, message: Bytes) -> Result<Bytes, Failure> {
+        let (response, _) = self.send(message, true).await?;
         let (head, mut body) = response.await?.into_parts();
         if head.status != StatusCode::OK {
             return Err(Failure::Http(head.status));
@@ -107,6 +139,26 @@ impl Method {
     }
 }
 
+impl Stream {
+    /// Waits for the next reply.
+    pub async fn reply(&mut self) -> Result<Bytes, Failure> {
+        loop {
+            if let Some(([_, length @ ..], rest)) =
+                self.received.split_first_chunk::<PREFIX_BYTES>()
+                && let length = u32::from_be_bytes(*length) as usize
+                && length <= rest.len()
+            {
+                self.received.advance(PREFIX_BYTES);
+                return Ok(self.received.split_to(length).freeze());
+            }
+            let piece =
+                self.replies.data().await.ok_or(Failure::Unexpected("a stream has ended"))??;
+            self.replies.flow_control().release_capacity(piece.len())?;
+            self.received.extend_from_slice(&piece);
+        }
+    }
+}
+
 fn check_status(headers: &HeaderMap) -> Result<(), Failure> {
     let text = |name| headers.get(name).and_then(|value| value.to_str().ok());
     match text("grpc-status") {
@@ -120,7 +172,7 @@ fn check_status(headers: &HeaderMap) -> Result<(), Failure> {
 }
 
 /// Returns a message with its prefix. The numbers of the fields must be below 16.
-fn encode(strings: &[(u8, &[u8])]) -> Bytes {
+pub fn encode(strings: &[(u8, &[u8])]) -> Bytes {
     let bytes_max: usize = strings.iter().map(|(_, string)| 6 + string.len()).sum();
     let mut message = Vec::with_capacity(PREFIX_BYTES + bytes_max);
     message.resize(PREFIX_BYTES, 0);
@@ -148,22 +200,26 @@ pub enum Field<'a> {
 
 /// Returns the field that the numbers in `path` lead to, through nested messages. `None` if it is
 /// absent, or follows a field that is neither a varint nor delimited.
-pub fn field<'a>(mut message: &'a [u8], path: &[u64]) -> Option<Field<'a>> {
+pub fn field<'a>(message: &'a [u8], path: &[u64]) -> Option<Field<'a>> {
     let (&number, inner) = path.split_first()?;
-    loop {
-        let (tag, integer) = (varint(&mut message)?, varint(&mut message)?);
-        let value = match tag & 7 {
-            0 => Field::Integer(integer),
-            2 => Field::Bytes(message.split_off(..integer as usize)?),
-            _ => return None,
-        };
-        match value {
-            _ if tag >> 3 != number => {}
-            _ if inner.is_empty() => return Some(value),
-            Field::Bytes(nested) => return field(nested, inner),
-            Field::Integer(_) => return None,
-        }
+    match fields(message, number).next()? {
+        value if inner.is_empty() => Some(value),
+        Field::Bytes(nested) => field(nested, inner),
+        Field::Integer(_) => None,
     }
+}
+
+/// Returns all values of a field of a message.
+pub fn fields(mut message: &[u8], number: u64) -> impl Iterator<Item = Field<'_>> {
+    let all = std::iter::from_fn(move || {
+        let (tag, integer) = (varint(&mut message)?, varint(&mut message)?);
+        match tag & 7 {
+            0 => Some((tag >> 3, Field::Integer(integer))),
+            2 => Some((tag >> 3, Field::Bytes(message.split_off(..integer as usize)?))),
+            _ => None,
+        }
+    });
+    all.filter(move |(found, _)| *found == number).map(|(_, value)| value)
 }
 
 fn varint(bytes: &mut &[u8]) -> Option<u64> {

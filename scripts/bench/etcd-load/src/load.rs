@@ -122,6 +122,16 @@ impl Client {
     }
 }
 
+/// Deletes all keys of the load with one request, and returns their number.
+pub async fn clear(server: SocketAddr) -> Result<u64, Failure> {
+    let mut delete = Method::connect(server, "/etcdserverpb.KV/DeleteRange").await?;
+    // DeleteRangeResponse.deleted
+    match field(&delete.call(&[(1, b"bench-"), (2, b"bench.")]).await?, &[2]) {
+        Some(Field::Integer(deleted)) => Ok(deleted),
+        _ => Ok(0),
+    }
+}
+
 /// Whether the member at `server` leads its cluster.
 pub async fn leads(server: SocketAddr) -> Result<bool, Failure> {
     let mut status = Method::connect(server, "/etcdserverpb.Maintenance/Status").await?;

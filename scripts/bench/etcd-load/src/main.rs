@@ -1,6 +1,7 @@
 //! The load of `checker bench` for etcd. `scripts/bench.sh` builds and runs it.
 //!
-//! All operations go to the leader, as those of Quorate's client do, which saves etcd a hop.
+//! All operations go to the leader, as those of Quorate's client do, which saves etcd a hop. With one
+//! address, they go there.
 
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::num::NonZero;
@@ -10,11 +11,14 @@ use std::time::{Duration, Instant};
 
 mod grpc;
 mod load;
+mod watch;
 
 use load::{Client, Operation};
 
 const USAGE: &str = "usage: etcd-load ports COUNT | fill ADDRESS,... KEYS VALUE_BYTES \
-                     | put|get ADDRESS,... KEYS VALUE_BYTES IN_FLIGHT WARM_UP_S DURATION_S";
+                     | put|get ADDRESS,... KEYS VALUE_BYTES IN_FLIGHT WARM_UP_S DURATION_S \
+                     | leader ADDRESS,... | watch ADDRESS,... WATCHERS PUTS | clear ADDRESS \
+                     | quiet ADDRESS STREAMS WATCHES_EACH | stuck ADDRESS STREAMS";
 
 const ELECTION_TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -67,8 +71,42 @@ async fn run(arguments: &[&str]) -> Result<(), Error> {
             client.load(keys, in_flight, warm_up).await;
             measure(&client, keys, in_flight, duration).await
         }
+        ["leader", members] => leader(members).await.map(|leader| println!("{leader}")),
+        ["watch", members, watchers, puts] => {
+            let (all, leader) = (addresses(members)?, leader(members).await?);
+            let latencies = watch::latencies(&all, leader, count(watchers)?, count(puts)?).await?;
+            println!("{{{}}}", percentiles(latencies));
+            Ok(())
+        }
+        ["clear", member] => {
+            Ok(load::clear(parse(member)?).await.map(|deleted| println!("{deleted}"))?)
+        }
+        ["quiet", member, streams, each] => {
+            hold(watch::quiet(parse(member)?, count(streams)?, count(each)?).await?).await
+        }
+        ["stuck", member, streams] => {
+            hold(watch::stuck(parse(member)?, count(streams)?).await?).await
+        }
         _ => Err(Error::Usage),
     }
+}
+
+/// Keeps streams open until the program is ended.
+async fn hold(streams: Vec<grpc::Stream>) -> Result<(), Error> {
+    println!("{} streams are open", streams.len());
+    std::future::pending().await
+}
+
+fn addresses(members: &str) -> Result<Vec<SocketAddr>, Error> {
+    members.split(',').map(parse).collect()
+}
+
+/// Returns two fields of a JSON object. Panics without a latency.
+fn percentiles(mut latencies: Vec<Duration>) -> String {
+    latencies.sort_unstable();
+    let [p50, p99] =
+        [50, 99].map(|percent| latencies[(latencies.len() - 1) * percent / 100].as_micros());
+    format!(r#""p50_us":{p50},"p99_us":{p99}"#)
 }
 
 fn parse<T: FromStr>(text: &str) -> Result<T, Error> {
@@ -87,7 +125,10 @@ fn print_ports(count: u64) -> Result<(), Error> {
 
 /// Waits until all `members` reply and one of them leads, and returns that one.
 async fn leader(members: &str) -> Result<SocketAddr, Error> {
-    let members = members.split(',').map(parse).collect::<Result<Vec<SocketAddr>, _>>()?;
+    let members = addresses(members)?;
+    if let [only] = members[..] {
+        return Ok(only);
+    }
     let started = Instant::now();
     loop {
         let mut found = Err("no member leads".to_string());
@@ -111,7 +152,7 @@ async fn leader(members: &str) -> Result<SocketAddr, Error> {
 /// Prints one JSON object. Only operations that succeeded count for the rate and the latencies.
 async fn measure(client: &Client, keys: u64, in_flight: u64, time: Duration) -> Result<(), Error> {
     let started = Instant::now();
-    let mut tally = client.load(keys, in_flight, time).await;
+    let tally = client.load(keys, in_flight, time).await;
     let (ok, not_ok) = (tally.latencies.len(), tally.not_ok);
     let per_second = ok as f64 / started.elapsed().as_secs_f64();
     if let Some(failure) = tally.first_failure {
@@ -120,10 +161,10 @@ async fn measure(client: &Client, keys: u64, in_flight: u64, time: Duration) -> 
     if ok == 0 {
         return Err(Error::Failed("no operation succeeded".into()));
     }
-    tally.latencies.sort_unstable();
-    let [p50, p99] = [50, 99].map(|percent| tally.latencies[(ok - 1) * percent / 100].as_micros());
+    let (longest_us, percentiles) =
+        (tally.latencies.iter().max().map_or(0, Duration::as_micros), percentiles(tally.latencies));
     println!(
-        r#"{{"ok":{ok},"not_ok":{not_ok},"per_second":{per_second:.1},"p50_us":{p50},"p99_us":{p99}}}"#
+        r#"{{"ok":{ok},"not_ok":{not_ok},"per_second":{per_second:.1},{percentiles},"max_us":{longest_us}}}"#
     );
     Ok(())
 }
