@@ -149,7 +149,7 @@ fi
 # --- The whole gate ------------------------------------------------------------------------------
 
 # The test programs that start real nodes, and mostly wait for them.
-waiting='^(runs|cluster|manual|kv|server)-'
+waiting='^(runs|cluster|manual|kv|server|etcd)-'
 
 build() { # builds all programs and tests, and lists the directory and the path of each test program
     cargo test --quiet --locked --workspace --no-run --message-format json-render-diagnostics >"$logs/built"

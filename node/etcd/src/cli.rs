@@ -9,6 +9,7 @@ use clap::error::ErrorKind;
 use clap::{ArgAction, Args, CommandFactory, FromArgMatches, Parser};
 use http::Uri;
 use node::cli::{Member, Run, Stop};
+use node::kv::mvcc::HISTORY_BYTES;
 
 const AFTER_HELP: &str = "\
 Examples:
@@ -51,6 +52,9 @@ pub struct Plan {
     metrics: Option<SocketAddr>,
     #[command(flatten)]
     pub tls: Tls,
+    /// For a new cluster: the size of the history, which serves watches and reads of earlier revisions
+    #[arg(long, value_name = "N", default_value_t = HISTORY_BYTES)]
+    pub history_bytes: u64,
     /// Serve other machines without client certificates: all that reach the port can read and write
     #[arg(long)]
     pub insecure: bool,

@@ -18,7 +18,7 @@ use std::time::Duration;
 
 use node::client::Proposer;
 use node::config::{Cluster, Secret};
-use node::kv::mvcc::{JOINED_BYTES_MAX, Operation, Receipt, Revision};
+use node::kv::mvcc::{JOINED_BYTES_MAX, Operation, Receipt, Revision, Upgrade};
 use node::metrics::Probe;
 use node::protocol::{Index, NodeId};
 use tokio::sync::{mpsc, oneshot, watch};
@@ -90,8 +90,12 @@ impl Front {
         pump::start(front.clone(), proposer, received)?;
         tokio::spawn(expiry::run(front.clone()));
         tokio::spawn(members::run(front.clone()));
-        tokio::spawn(upgrade::run(front.clone()));
         Ok(front)
+    }
+
+    /// Starts the task that raises a new cluster to level 2.
+    pub fn upgrade_if_new(self: &Arc<Front>, upgrade: Upgrade) {
+        tokio::spawn(upgrade::run(self.clone(), upgrade));
     }
 
     /// Ends all streams and connections, and waits for them for at most `grace`.

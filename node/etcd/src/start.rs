@@ -6,6 +6,7 @@ use std::{io, panic, process, thread};
 
 use node::cli::{BAD_ARGUMENTS, Member};
 use node::config::Cluster;
+use node::kv::mvcc::Upgrade;
 use node::server::{self, Server};
 use tracing::{info, warn};
 
@@ -70,6 +71,7 @@ pub fn run(plan: &Plan) -> Result<(), Failure> {
     let probe = server.probe();
     let front = Front::start(server.cluster(), secret, (member.id, urls), &mailbox, probe)
         .map_err(machine)?;
+    front.upgrade_if_new(Upgrade { history_bytes: plan.history_bytes });
     for listener in listeners {
         info!(url = %listener.url, "serves {}", listener.scope);
         listener.serve(front.clone()).map_err(machine)?;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use node::kv::mvcc::{HISTORY_BYTES, LEVEL_MAX, Upgrade};
+use node::kv::mvcc::{LEVEL_MAX, Upgrade};
 use node::protocol::NodeId;
 use tokio::time::sleep;
 use tracing::{info, warn};
@@ -18,10 +18,12 @@ pub(super) fn is_new(state: &State) -> bool {
     state.store.key_count() == 0 && state.store.session_count() == 0
 }
 
-pub(super) async fn run(front: Arc<Front>) {
+pub(super) async fn run(front: Arc<Front>, upgrade: Upgrade) {
     let mut warned = String::new();
     while front.state().store.level() == 1 {
-        if let Some(obstacle) = attempt(&front).await.filter(|obstacle| *obstacle != warned) {
+        if let Some(obstacle) =
+            attempt(&front, upgrade).await.filter(|obstacle| *obstacle != warned)
+        {
             warn!("serves no keys yet, because the cluster is at level 1: {obstacle}");
             warned = obstacle;
         }
@@ -33,7 +35,7 @@ pub(super) async fn run(front: Arc<Front>) {
 }
 
 /// Proposes the upgrade if the cluster is new. Otherwise returns the obstacle, if one is known.
-async fn attempt(front: &Front) -> Option<String> {
+async fn attempt(front: &Front, upgrade: Upgrade) -> Option<String> {
     let confirmed = front.barrier().await;
     let state = confirmed.clone().unwrap_or_else(|_| front.state());
     let roster = state.roster.as_ref().filter(|_| state.store.level() == 1)?;
@@ -52,7 +54,7 @@ async fn attempt(front: &Front) -> Option<String> {
     if let Some(node) = roster.members.iter().find(|node| !statuses.contains_key(node)) {
         return Some(format!("{node} does not reply; start it"));
     }
-    front.request(Request::Upgrade(Upgrade { history_bytes: HISTORY_BYTES }), 0).await.ok()?;
+    front.request(Request::Upgrade(upgrade), 0).await.ok()?;
     info!("raised the new cluster to level 2");
     None
 }

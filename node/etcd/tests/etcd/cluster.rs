@@ -1,0 +1,173 @@
+//! Starts and stops nodes.
+
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Output};
+use std::time::{Duration, Instant};
+
+use node::cli::Member;
+use node::config::{self, Init};
+use node::protocol::NodeId;
+use rustix::process::{Pid, Signal, kill_process};
+use tempfile::TempDir;
+
+use crate::client::Client;
+use crate::proto::{Empty, StatusResponse};
+
+pub const ANY_PORT: [&str; 2] = ["--listen-client-urls", "http://127.0.0.1:0"];
+
+/// A process that ends with the test.
+pub struct Node {
+    pub child: Child,
+    pub port: u16,
+    log: PathBuf,
+}
+
+pub struct Cluster {
+    pub nodes: Vec<Node>,
+    pub dir: TempDir,
+    flags: Vec<String>,
+}
+
+/// Waits until `condition` returns something.
+pub async fn eventually<T>(what: &str, mut condition: impl AsyncFnMut() -> Option<T>) -> T {
+    let deadline = Instant::now() + Duration::from_secs(120);
+    loop {
+        if let Some(found) = condition().await {
+            return found;
+        }
+        assert!(Instant::now() < deadline, "never: {what}");
+        tokio::time::sleep(Duration::from_millis(20)).await;
+    }
+}
+
+pub fn program(dir: &Path) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_quorate-etcd"));
+    command.current_dir(dir);
+    command
+}
+
+/// Runs a node that must refuse to start. Returns its exit code and its only line.
+pub fn refused(dir: &Path, flags: &[&str]) -> (i32, String) {
+    let Output { status, stderr, .. } = program(dir).args(flags).output().unwrap();
+    let text = String::from_utf8(stderr).unwrap();
+    assert_eq!(text.lines().count(), 1, "{text}");
+    (status.code().unwrap(), text)
+}
+
+impl Node {
+    pub async fn start(dir: &Path, flags: &[&str]) -> Node {
+        let log = tempfile::NamedTempFile::new_in(dir).unwrap().keep().unwrap().1;
+        let child = program(dir).args(flags).stderr(File::create(&log).unwrap()).spawn().unwrap();
+        let mut node = Node { child, port: 0, log };
+        node.port = eventually("the node serves", async || {
+            assert!(node.child.try_wait().unwrap().is_none(), "{}", node.log());
+            let log = node.log();
+            let line = log.split_inclusive('\n').find(|line| line.contains("serves clients"))?;
+            line.strip_suffix('\n')?.rsplit(':').next()?.parse().ok()
+        })
+        .await;
+        node
+    }
+
+    /// Starts a cluster of one node.
+    pub async fn single(flags: &[&str]) -> (Node, Client, TempDir) {
+        let dir = tempfile::tempdir().unwrap();
+        let node = Node::start(dir.path(), &[&ANY_PORT, flags].concat()).await;
+        let client = node.ready().await;
+        (node, client, dir)
+    }
+
+    pub fn log(&self) -> String {
+        fs::read_to_string(&self.log).unwrap()
+    }
+
+    pub fn signal(&self, signal: Signal) {
+        kill_process(Pid::from_child(&self.child), signal).unwrap();
+    }
+
+    /// Returns a client, once the node serves reads.
+    pub async fn ready(&self) -> Client {
+        let client = Client::connect(self.port).await;
+        eventually("a read succeeds", async || client.try_get("k").await.ok()).await;
+        client
+    }
+}
+
+impl Drop for Node {
+    fn drop(&mut self) {
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+        if std::thread::panicking() {
+            eprintln!("{}", fs::read_to_string(&self.log).unwrap_or_default());
+        }
+    }
+}
+
+impl Cluster {
+    /// Starts three new nodes, and returns a client of each.
+    pub async fn new(flags: &[&str]) -> (Cluster, Vec<Client>) {
+        let dir = tempfile::tempdir().unwrap();
+        let cluster = init(dir.path(), 1);
+        std::thread::scope(|scope| {
+            for id in 1..=3 {
+                let member = Member {
+                    id: NodeId(id),
+                    cluster: cluster.clone(),
+                    data: dir.path().join(format!("n{id}")),
+                };
+                scope.spawn(move || node::server::format(&member, false).unwrap());
+            }
+        });
+        let cluster = Cluster::start(dir, flags).await;
+        let clients = futures_util::future::join_all(cluster.nodes.iter().map(Node::ready)).await;
+        (cluster, clients)
+    }
+
+    /// Starts the nodes n1 to n3 in `dir`.
+    pub async fn start(dir: TempDir, flags: &[&str]) -> Cluster {
+        let mut cluster = Cluster {
+            nodes: Vec::new(),
+            dir,
+            flags: flags.iter().map(|it| it.to_string()).collect(),
+        };
+        for at in 0..3 {
+            cluster.nodes.push(cluster.node(at).await);
+        }
+        cluster
+    }
+
+    /// Kills the node at this position, and starts it again.
+    pub async fn restart(&mut self, at: usize) {
+        self.nodes[at].child.kill().unwrap();
+        self.nodes[at].child.wait().unwrap();
+        self.nodes[at] = self.node(at).await;
+    }
+
+    async fn node(&self, at: usize) -> Node {
+        let (id, data) = ((at + 1).to_string(), format!("n{}", at + 1));
+        let own = ["--id", &id, "--data", &data, "--cluster", "cluster.json"];
+        let flags: Vec<&str> =
+            own.into_iter().chain(ANY_PORT).chain(self.flags.iter().map(String::as_str)).collect();
+        Node::start(self.dir.path(), &flags).await
+    }
+}
+
+/// Writes the files of three nodes, and returns the cluster file.
+pub fn init(dir: &Path, group_count: u32) -> PathBuf {
+    let (dir, name) = (dir.to_owned(), "test".to_owned());
+    config::init_with(
+        &Init { nodes: 3, dir, group_count, replication: None, base_port: None, name },
+        true,
+    )
+    .unwrap()
+}
+
+/// Returns the position of the node that `client`'s node takes for the leader.
+pub async fn leader(client: &Client) -> usize {
+    eventually("there is a leader", async || {
+        let status: StatusResponse = client.call("Maintenance/Status", Empty {}).await.ok()?;
+        (status.leader as usize).checked_sub(1)
+    })
+    .await
+}

@@ -1,0 +1,111 @@
+//! Three nodes, of which some are killed or paused.
+
+use std::cell::Cell;
+use std::time::{Duration, Instant};
+
+use futures_util::future::join_all;
+use rustix::process::Signal;
+use tokio::time::timeout;
+use tonic::Code;
+
+use crate::client::{bytes, put, txn};
+use crate::cluster::{Cluster, leader};
+use crate::proto::request_op::Request;
+use crate::proto::*;
+
+#[tokio::test]
+async fn each_write_runs_once_while_leaders_are_killed() {
+    let ((mut cluster, clients), is_over) = (Cluster::new(&[]).await, Cell::new(false));
+    let own = (leader(&clients[0]).await + 1) % 3;
+    let (client, is_over) = (&clients[own], &is_over);
+    let writer = async |key: usize| {
+        let (value, mut count) = ("v".repeat([1, 5_000, 100_000][key % 3]), 0);
+        while !is_over.get() {
+            let request = PutRequest { prev_kv: true, ..put(&key.to_string(), &value) };
+            let response: PutResponse = client.call("KV/Put", request).await.unwrap();
+            assert_eq!(response.prev_kv.map_or(0, |old| old.version), count);
+            count += 1;
+        }
+        count
+    };
+    let killer = async {
+        for _ in 0..3 {
+            // The node that gets the writes stays, even if it has become the leader.
+            let at = Some(leader(client).await).filter(|at| *at != own).unwrap_or((own + 1) % 3);
+            cluster.restart(at).await;
+            cluster.nodes[at].ready().await;
+        }
+        is_over.set(true);
+    };
+    let (counts, ()) = tokio::join!(join_all((0..6).map(writer)), killer);
+    assert_eq!(client.put("last", "").await, counts.iter().sum::<i64>() + 2);
+}
+
+#[tokio::test]
+async fn node_that_is_cut_off_serves_only_serializable_reads() {
+    let (cluster, mut clients) = Cluster::new(&[]).await;
+    clients[2].requires_leader = true;
+    for round in ["1", "2", "3"] {
+        cluster.nodes[2].signal(Signal::STOP);
+        clients[0].put("k", round).await;
+        let resume = async { cluster.nodes[2].signal(Signal::CONT) };
+        assert_eq!(tokio::join!(clients[2].get("k"), resume).0.unwrap().value, round);
+    }
+    let mut watch = clients[2].watch(0).await;
+    cluster.nodes[..2].iter().for_each(|node| node.signal(Signal::KILL));
+    assert_eq!(
+        watch.next::<WatchResponse>().await,
+        Err((Code::Unavailable, "etcdserver: no leader".into()))
+    );
+    clients[2].requires_leader = false;
+    assert!(!matches!(
+        timeout(Duration::from_millis(300), clients[2].try_get("k")).await,
+        Ok(Ok(_))
+    ));
+    let local = RangeRequest { key: bytes("k"), serializable: true, ..Default::default() };
+    assert_eq!(
+        clients[2].call::<RangeResponse>("KV/Range", local).await.unwrap().kvs[0].value,
+        "3"
+    );
+}
+
+#[tokio::test]
+async fn lease_outlives_the_leader_and_then_ends_in_one_revision() {
+    let (cluster, clients) = Cluster::new(&[]).await;
+    let at = leader(&clients[0]).await;
+    let (client, started) = (&clients[(at + 1) % 3], Instant::now());
+    let lease = client.grant(5).await;
+    let leased = ["a", "b"].map(|key| Request::RequestPut(PutRequest { lease, ..put(key, "") }));
+    let revision =
+        client.call::<TxnResponse>("KV/Txn", txn(leased)).await.unwrap().header.unwrap().revision;
+    let mut watch = client.watch(revision + 1).await;
+    cluster.nodes[at].signal(Signal::KILL);
+    let events = watch.next::<WatchResponse>().await.unwrap().events;
+    assert!(started.elapsed() >= Duration::from_secs(5));
+    let deleted: Vec<_> =
+        events.into_iter().map(|it| (it.r#type, it.kv.unwrap().mod_revision)).collect();
+    assert_eq!(deleted, [(1, revision + 1); 2]);
+    let renewal: LeaseResponse =
+        client.call("Lease/LeaseKeepAlive", LeaseId { id: lease }).await.unwrap();
+    assert_eq!(renewal.ttl, 0);
+}
+
+#[tokio::test]
+async fn large_deletion_is_applied_everywhere_and_again_after_a_restart() {
+    let (mut cluster, clients) = Cluster::new(&[]).await;
+    for batch in 0..60 {
+        let puts =
+            txn((0..128).map(|key| Request::RequestPut(put(&format!("k{batch}/{key}"), "v"))));
+        clients[0].call::<TxnResponse>("KV/Txn", puts).await.unwrap();
+    }
+    let delete = DeleteRangeRequest { key: bytes("k"), range_end: bytes("l"), prev_kv: true };
+    let deleted = clients[1].call::<DeleteRangeResponse>("KV/DeleteRange", delete);
+    let (deleted, _) = tokio::join!(deleted, clients[2].put("other", ""));
+    assert_eq!(deleted.map(|it| (it.deleted, it.prev_kvs.len())), Ok((7_680, 7_680)));
+    cluster.restart(2).await;
+    for node in &cluster.nodes {
+        let all = RangeRequest { key: bytes("\0"), range_end: bytes("\0"), ..Default::default() };
+        let found: RangeResponse = node.ready().await.call("KV/Range", all).await.unwrap();
+        assert_eq!((found.count, found.header.unwrap().revision), (1, 63));
+    }
+}

@@ -1,0 +1,68 @@
+//! The services Lock and Election.
+
+use std::cell::Cell;
+
+use futures_util::future::join_all;
+use tonic::Code;
+
+use crate::client::{Call, Client, bytes};
+use crate::cluster::{Node, eventually};
+use crate::proto::*;
+
+/// Starts a campaign, and waits until its key exists.
+async fn campaign(client: &Client, value: &str) -> (Call, i64, String) {
+    let (lease, mut call) =
+        (client.grant(600).await, client.open("v3electionpb.Election/Campaign").await.unwrap());
+    call.send(CampaignRequest { name: bytes("e"), lease, value: bytes(value) }, true);
+    let key = format!("e/{lease:x}");
+    eventually("the candidate has a key", async || client.get(&key).await).await;
+    (call, lease, key)
+}
+
+#[tokio::test]
+async fn lock_has_one_holder_at_a_time() {
+    let ((_node, client, _dir), is_held) = (Node::single(&[]).await, Cell::new(false));
+    let hold = async |_| {
+        let request = LockRequest { name: bytes("l"), lease: client.grant(600).await };
+        let LockResponse { key, .. } = client.call("v3lockpb.Lock/Lock", request).await.unwrap();
+        assert!(!is_held.replace(true));
+        client.put("work", "").await;
+        is_held.set(false);
+        client.call::<HeaderResponse>("v3lockpb.Lock/Unlock", UnlockRequest { key }).await.unwrap();
+    };
+    join_all((0..8).map(hold)).await;
+    assert_eq!(client.get("work").await.unwrap().version, 8);
+}
+
+#[tokio::test]
+async fn election_passes_over_candidates_that_have_left() {
+    let (_node, client, _dir) = Node::single(&[]).await;
+    let mut observer = client.open("v3electionpb.Election/Observe").await.unwrap();
+    observer.send(LeaderRequest { name: bytes("e") }, true);
+    let mut observed = async || observer.next::<LeaderResponse>().await.unwrap().kv.unwrap().value;
+    let leader =
+        campaign(&client, "first").await.0.next::<CampaignResponse>().await.unwrap().leader;
+    assert_eq!(observed().await, "first");
+    let (cancelled, _, key) = campaign(&client, "cancelled").await;
+    let (mut expired, id, _) = campaign(&client, "expired").await;
+    let (mut last, ..) = campaign(&client, "last").await;
+    drop(cancelled);
+    eventually("the key of a cancelled call is deleted", async || {
+        client.get(&key).await.is_none().then_some(())
+    })
+    .await;
+    client.call::<HeaderResponse>("Lease/LeaseRevoke", LeaseId { id }).await.unwrap();
+    assert_eq!(expired.next::<CampaignResponse>().await.unwrap_err().0, Code::Unknown);
+
+    let proclamation = ProclaimRequest { leader: leader.clone(), value: bytes("again") };
+    let proclaim =
+        || client.call::<HeaderResponse>("v3electionpb.Election/Proclaim", proclamation.clone());
+    proclaim().await.unwrap();
+    client
+        .call::<HeaderResponse>("v3electionpb.Election/Resign", ResignRequest { leader })
+        .await
+        .unwrap();
+    last.next::<CampaignResponse>().await.unwrap();
+    assert_eq!([observed().await, observed().await], ["again", "last"]);
+    assert_eq!(proclaim().await.unwrap_err().1, "election: not leader");
+}

@@ -1,0 +1,12 @@
+//! The program `quorate-etcd`, as real processes, through gRPC and JSON.
+
+mod client;
+mod cluster;
+mod failures;
+mod input;
+mod locks;
+#[path = "../../src/proto.rs"]
+mod proto;
+mod start;
+mod tls;
+mod watches;

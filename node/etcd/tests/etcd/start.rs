@@ -1,0 +1,160 @@
+//! One node, an earlier release's cluster, and starts that are refused.
+
+use std::fs;
+use std::net::{TcpListener, UdpSocket};
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+use std::time::Duration;
+
+use node::client::{self, Outcome, Proposer};
+use node::kv::mvcc::Upgrade;
+use rustix::process::Signal;
+use serde_json::Value;
+use tonic::Code;
+
+use crate::client::{Client, bytes, http};
+use crate::cluster::{self, ANY_PORT, Cluster, Node, eventually, refused};
+use crate::proto::*;
+
+#[tokio::test]
+async fn single_node_keeps_its_keys_and_its_newest_revision() {
+    let (node, client, dir) = Node::single(&[]).await;
+    assert_eq!([client.put("k", "1").await, client.put("k", "2").await], [2, 3]);
+    drop(node);
+    let mut node = Node::start(dir.path(), &ANY_PORT).await;
+    let client = node.ready().await;
+    let mut watch = client.watch(3).await;
+    let event = watch.next::<WatchResponse>().await.unwrap().events.remove(0);
+    assert_eq!((event.kv, event.prev_kv.unwrap().value), (client.get("k").await, bytes("1")));
+    let members: MemberListResponse = client.call("Cluster/MemberList", Empty {}).await.unwrap();
+    assert_eq!(members.members[0].client_ur_ls, [format!("http://127.0.0.1:{}", node.port)]);
+    assert_eq!(
+        ["/livez", "/readyz", "/health"].map(|path| http(
+            node.port,
+            &format!("GET {path}"),
+            "",
+            ""
+        )
+        .0),
+        [200; 3]
+    );
+    let (code, line) = refused(dir.path(), &ANY_PORT);
+    assert!(code == 1 && line.contains("already running"), "{line}");
+
+    node.signal(Signal::TERM);
+    assert_eq!(
+        watch.next::<WatchResponse>().await,
+        Err((Code::Unavailable, "etcdserver: server stopped".into()))
+    );
+    assert_eq!(node.child.wait().unwrap().code(), Some(0));
+}
+
+#[tokio::test]
+async fn first_start_that_was_interrupted_is_repeated() {
+    let dir = tempfile::tempdir().unwrap();
+    fs::create_dir_all(dir.path().join("default.quorate/data")).unwrap();
+    for file in ["unfinished", "cluster.json"] {
+        fs::write(dir.path().join("default.quorate").join(file), "").unwrap();
+    }
+    assert_eq!(Node::start(dir.path(), &ANY_PORT).await.ready().await.put("k", "v").await, 2);
+}
+
+#[test]
+fn bad_start_gets_one_line_and_changes_no_file() {
+    let (dir, taken) = (tempfile::tempdir().unwrap(), TcpListener::bind("127.0.0.1:0").unwrap());
+    let taken = format!("http://{}", taken.local_addr().unwrap());
+    cluster::init(&dir.path().join("groups"), 4);
+    fs::create_dir_all(dir.path().join("old.etcd/member")).unwrap();
+    let [listen, any] = ANY_PORT;
+    let cases: [(&[&str], i32, &str); 9] = [
+        (&[listen, "127.0.0.1:0"], 254, "expected http://HOST:PORT"),
+        (&[listen, "http://0.0.0.0:0"], 254, "--insecure"),
+        (&[listen, "https://127.0.0.1:0"], 254, "needs --cert-file"),
+        (
+            &[listen, "https://127.0.0.1:0", "--cert-file=none", "--key-file=none"],
+            254,
+            "none: cannot be read",
+        ),
+        (&[listen, &taken], 1, "choose another port"),
+        (&[listen, any, "--client-cert-auth"], 254, "--trusted-ca-file"),
+        (&[listen, any, "--id=1"], 254, "--cluster"),
+        (&[listen, any, "--data-dir=old.etcd"], 254, "kv restore --from-etcd"),
+        (
+            &[listen, any, "--id=1", "--cluster=groups/cluster.json", "--data=n1"],
+            254,
+            "has 4 groups",
+        ),
+    ];
+    for (flags, expected, cause) in cases {
+        let (code, line) = refused(dir.path(), flags);
+        assert!(code == expected && line.contains(cause), "{flags:?}: {code}, {line}");
+    }
+    assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 2);
+}
+
+#[tokio::test]
+async fn cluster_of_e7f1d74_waits_for_its_upgrade_and_then_has_all_keys() {
+    let (dir, sample) =
+        (tempfile::tempdir().unwrap(), Path::new("../tests/releases/e7f1d74/cluster"));
+    copy(sample, dir.path());
+    let file = dir.path().join("cluster.json");
+    let mut text: Value = serde_json::from_slice(&fs::read(&file).unwrap()).unwrap();
+    let ports = [0, 1, 2].map(|_| UdpSocket::bind("127.0.0.1:0").unwrap());
+    for (at, port) in ports.into_iter().enumerate() {
+        text["nodes"][at]["address"] = port.local_addr().unwrap().to_string().into();
+    }
+    fs::write(&file, text.to_string()).unwrap();
+    let nodes = Cluster::start(dir, &[]).await;
+    let client = Client::connect(nodes.nodes[1].port).await;
+    let refusal = eventually("a refusal", async || {
+        client.try_get("k").await.err().filter(|it| it.0 != Code::Unavailable)
+    });
+    assert!(
+        matches!(refusal.await, (Code::FailedPrecondition, text) if text.contains("kv upgrade"))
+    );
+    eventually("a warning", async || nodes.nodes[1].log().contains("kv upgrade").then_some(()))
+        .await;
+
+    let ((cluster, secret), timeout) =
+        (client::Cluster::load(&file).unwrap(), Duration::from_secs(120));
+    let mut proposer = Proposer::connect(&cluster, secret.as_ref(), timeout).unwrap();
+    proposer.upgrade(0, Upgrade { history_bytes: 1 << 20 });
+    assert!(proposer.poll(2 * timeout).unwrap().1.is_ok());
+    let all = RangeRequest { key: bytes("\0"), range_end: bytes("\0"), ..Default::default() };
+    let found: RangeResponse = client.call("KV/Range", all).await.unwrap();
+    assert_eq!(
+        found.count as usize,
+        fs::read_to_string(sample.join("keys.tsv")).unwrap().lines().count()
+    );
+    let mut native = client::Client::connect(&cluster, secret.as_ref(), timeout).unwrap();
+    for kv in found.kvs {
+        assert_eq!(
+            (kv.mod_revision, kv.version, native.get(&kv.key)),
+            (1, 1, Outcome::Ok(kv.value[..].into()))
+        );
+    }
+    assert_eq!(native.put(b"native", b"v"), Outcome::Ok(()));
+    assert_eq!(client.get("native").await.unwrap().mod_revision, 2);
+}
+
+/// Copies a directory, and restores what git does not keep: private modes, and the zeros of logs.
+fn copy(from: &Path, to: &Path) {
+    fs::create_dir_all(to).unwrap();
+    for entry in fs::read_dir(from).unwrap().map(Result::unwrap) {
+        let (from, to) = (entry.path(), to.join(entry.file_name()));
+        if from.is_dir() {
+            copy(&from, &to);
+        } else {
+            fs::copy(from, &to)
+                .and_then(|_| fs::set_permissions(&to, fs::Permissions::from_mode(0o600)))
+                .unwrap();
+        }
+        if to.extension().is_some_and(|extension| extension == "log") {
+            fs::File::options()
+                .write(true)
+                .open(to)
+                .and_then(|file| file.set_len(64 << 20))
+                .unwrap();
+        }
+    }
+}
