@@ -23,6 +23,9 @@ use std::process::ExitCode;
 
 use tracing::level_filters::LevelFilter;
 
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 fn main() -> ExitCode {
     let plan = match cli::parse(std::env::args_os()) {
         Ok(plan) => plan,
