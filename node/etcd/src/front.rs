@@ -13,6 +13,7 @@ mod upgrade;
 mod watchers;
 
 use std::io;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -42,13 +43,18 @@ const WAITING_BYTES: usize = 512;
 pub struct Front {
     pub node: NodeId,
     pub key_bytes_max: usize,
+    /// The memory of requests, and of the replies to calls without streams.
     pub budget: Budget,
+    /// The memory of the responses of streams. Clients that do not read them cannot hold up requests.
+    pub events: Budget,
     pub members: Members,
     pub watchers: Watchers,
     pub expiry: Expiry,
     pub probe: Probe,
     /// Each connection holds a receiver, so the sender also notices when the last one has ended.
     pub condition: watch::Sender<Condition>,
+    /// Whether this process has had a confirmed state at level 2.
+    has_caught_up: AtomicBool,
     mailbox: Mailbox,
     state: Mutex<Arc<State>>,
     orders: mpsc::UnboundedSender<Order>,
@@ -78,11 +84,13 @@ impl Front {
             node,
             key_bytes_max: cluster.limits.key_bytes,
             budget: Budget::default(),
+            events: Budget::default(),
             members: Members::new(cluster, secret, (node, urls)),
             watchers: Watchers::new(state.clone()),
             expiry: Expiry::new(),
             probe,
             condition: watch::Sender::new(Condition::Serving),
+            has_caught_up: AtomicBool::new(false),
             mailbox: mailbox.clone(),
             state: Mutex::new(state),
             orders,
@@ -121,10 +129,13 @@ impl Front {
         Some(ResponseHeader { cluster_id, member_id, revision, raft_term: state.round })
     }
 
-    /// Returns the latest state of this node at level 2. Waits if the node or the cluster is just starting.
+    /// Returns the latest state of this node at level 2. After a start it first waits for a barrier, as
+    /// etcd does: while the node applies its log again, its revisions would go back.
     pub async fn local(&self) -> Result<Arc<State>> {
-        let state = self.state();
-        if state.store.level() > 1 { Ok(state) } else { Box::pin(self.await_upgrade()).await }
+        match self.has_caught_up.load(Ordering::Acquire) {
+            true => Ok(self.state()),
+            false => Box::pin(self.catch_up()).await,
+        }
     }
 
     /// Returns a state at level 2 that has every write that was acknowledged before this call.
@@ -181,11 +192,12 @@ impl Front {
         replied.await.unwrap_or(Err(Error::TimedOut))
     }
 
-    async fn await_upgrade(&self) -> Result<Arc<State>> {
+    async fn catch_up(&self) -> Result<Arc<State>> {
         let deadline = Instant::now() + TIMEOUT;
         loop {
             let state = self.barrier().await?;
             if state.store.level() > 1 {
+                self.has_caught_up.store(true, Ordering::Release);
                 return Ok(state);
             }
             if !upgrade::is_new(&state) || Instant::now() > deadline {

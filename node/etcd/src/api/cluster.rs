@@ -6,7 +6,9 @@ use node::protocol;
 
 use crate::error::{Error, Result};
 use crate::front::Front;
-use crate::proto::{Empty, HeaderResponse, Member, MemberListResponse, StatusResponse};
+use crate::proto::{
+    Empty, HeaderResponse, HealthCheckResponse, Member, MemberListResponse, StatusResponse,
+};
 
 /// The version of etcd that this node reports. With an earlier one, Kubernetes requests no progress, and so
 /// serves no consistent list from its cache.
@@ -59,6 +61,11 @@ pub async fn status(front: Arc<Front>, _: Empty) -> Result<StatusResponse> {
 pub async fn nothing(front: Arc<Front>, _: Empty) -> Result<HeaderResponse> {
     let state = front.state();
     Ok(HeaderResponse { header: front.header(&state, state.revision()) })
+}
+
+/// Replies *serving*, as etcd does whenever it accepts calls.
+pub async fn health(_: Arc<Front>, _: Empty) -> Result<HealthCheckResponse> {
+    Ok(HealthCheckResponse { status: 1 })
 }
 
 pub async fn authenticate(_: Arc<Front>, _: Empty) -> Result<Empty> {

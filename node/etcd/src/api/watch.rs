@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use super::{Messages, convert};
 use crate::error::Result;
-use crate::front::{BUDGET_BYTES, Front, Reserved, State, Subscription};
+use crate::front::{Front, Reserved, State, Subscription};
 use crate::proto::event::EventType;
 use crate::proto::watch_create_request::FilterType;
 use crate::proto::watch_request::RequestUnion;
@@ -20,6 +20,10 @@ use crate::proto::{Event, KeyValue, WatchCreateRequest, WatchRequest, WatchRespo
 
 /// The size of the events that a stream prepares at a time. A revision is never split.
 const BATCH_BYTES: usize = 1 << 20;
+/// While the unread events of all streams exceed the first size, a stream prepares one revision at a time.
+/// Above the second, it waits.
+const CROWDED_BYTES: usize = 128 << 20;
+const UNREAD_BYTES_MAX: usize = 256 << 20;
 /// The memory of an event, besides its pairs.
 const EVENT_BYTES: usize = 256;
 /// The memory of a watch, besides the copies of its keys.
@@ -93,8 +97,7 @@ impl Stream {
             if let Some(request) = next_request(&mut self.requests).now_or_never() {
                 self.handle(request?).await?;
             }
-            if self.front.budget.used_bytes() > BUDGET_BYTES / 2 && self.outbox.is_empty() {
-                // The other half is for requests, however many clients do not read their events.
+            if self.front.events.used_bytes() > UNREAD_BYTES_MAX && self.outbox.is_empty() {
                 sleep(PAUSE).await;
                 continue;
             }
@@ -218,11 +221,13 @@ impl Stream {
             }
         });
         let mut size_bytes = 0;
+        let bytes_max =
+            if self.front.events.used_bytes() > CROWDED_BYTES { 1 } else { BATCH_BYTES };
         for _ in 0..self.behind.len() {
-            let Some(id) = self.behind.pop_front_if(|_| size_bytes < BATCH_BYTES) else { break };
-            size_bytes += self.collect_events(id, &state, BATCH_BYTES - size_bytes);
+            let Some(id) = self.behind.pop_front_if(|_| size_bytes < bytes_max) else { break };
+            size_bytes += self.collect_events(id, &state, bytes_max - size_bytes);
         }
-        self.reserved = (size_bytes > 0).then(|| self.front.budget.count(size_bytes));
+        self.reserved = (size_bytes > 0).then(|| self.front.events.count(size_bytes));
         if self.notify_at.is_some_and(|at| at <= Instant::now()) {
             self.notify_at = Some(Instant::now() + NOTIFY_INTERVAL);
             self.notify_quiet(&state);

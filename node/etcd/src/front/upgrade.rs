@@ -32,6 +32,10 @@ pub(super) async fn run(front: Arc<Front>, upgrade: Upgrade) {
     if !warned.is_empty() {
         info!("the cluster is at level 2");
     }
+    // Also without a client, so that serializable reads work if the quorum is lost later.
+    while front.local().await.is_err() {
+        sleep(PAUSE).await;
+    }
 }
 
 /// Proposes the upgrade if the cluster is new. Otherwise returns the obstacle, if one is known.

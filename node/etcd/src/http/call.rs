@@ -7,6 +7,7 @@ use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt, TryStreamExt, stream};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use tokio::sync::Semaphore;
 
 use super::meter::Meter;
 use super::{Request, Response, grpc, json};
@@ -16,6 +17,8 @@ use crate::front::{Condition, Front};
 
 /// The memory of a call, besides its messages: the state of its stream, its task and its buffers.
 const CALL_BYTES: usize = 4 << 10;
+/// The most calls with streams. Each watch may have its own, beside those that renew leases.
+static STREAMS: Semaphore = Semaphore::const_new(120_000);
 
 /// A message of `etcd.proto`.
 pub trait Message: prost::Message + Default + Serialize + DeserializeOwned + 'static {}
@@ -88,7 +91,7 @@ impl Call {
         self,
         method: fn(Arc<Front>, Messages<In>) -> Messages<Out>,
     ) -> BoxFuture<'static, Response> {
-        let admitted = self.admit().and_then(|()| self.front.budget.reserve(2 * CALL_BYTES));
+        let admitted = self.admit().and_then(|()| STREAMS.try_acquire().map_err(|_| Error::Busy));
         let (interruption, Call { front, request, is_grpc, meter }) = (self.interruption(), self);
         let reserved = match admitted {
             Ok(reserved) => reserved,
@@ -104,6 +107,7 @@ impl Call {
         } else {
             json::requests(request, &budget)
         };
+        let budget = front.events.clone();
         let mut responses = method(front, requests).take_until(interruption.boxed());
         // Ends after the first error.
         let mut reserved = Some((reserved, meter.stream()));
@@ -134,7 +138,7 @@ impl Call {
 
     fn admit(&self) -> Result<()> {
         let condition = *self.front.condition.borrow();
-        refusal(condition, condition == Condition::CutOff && self.requires_leader())
+        refusal(condition, condition != Condition::Serving && self.requires_leader())
             .map_or(Ok(()), Err)
     }
 

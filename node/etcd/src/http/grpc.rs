@@ -1,14 +1,16 @@
 //! Requests and responses as gRPC.
 
+use std::convert::Infallible;
 use std::marker::PhantomData;
-use std::sync::Arc;
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
+use std::task::Poll;
 
 use futures_util::{Stream, StreamExt, TryStreamExt, stream};
-use http::{HeaderValue, header};
-use http_body_util::{BodyExt, StreamBody};
+use http::{HeaderMap, HeaderValue, header};
+use http_body::Frame;
+use http_body_util::StreamBody;
 use tonic::body::Body;
-use tonic::codec::{BufferSettings, DecodeBuf, Decoder, EncodeBody, EncodeBuf, Encoder, Streaming};
+use tonic::codec::{BufferSettings, DecodeBuf, Decoder, Streaming};
 use tonic::{Code, Status};
 
 use super::call::Message;
@@ -21,8 +23,10 @@ use crate::front::{Budget, Reserved, locked};
 const MESSAGE_BYTES_MAX: usize = 2 << 20;
 /// The size of the header of a message.
 const PREFIX_BYTES: usize = 5;
+/// Responses that are ready share a frame up to this size.
+const FRAME_BYTES: usize = 32 << 10;
 
-/// Encodes or decodes messages of one type.
+/// Decodes messages of one type.
 struct Codec<T>(PhantomData<fn() -> T>);
 
 pub fn is_grpc(request: &Request) -> bool {
@@ -56,21 +60,32 @@ pub fn requests<T: Message>(request: Request, budget: &Budget) -> Messages<T> {
     messages.inspect_ok(release).map_err(error).boxed()
 }
 
+/// Encodes the responses of a call, up to the first error. tonic's encoder would keep the memory of the
+/// largest message for as long as the stream is open.
 pub fn responses<T: Message>(
-    messages: impl Stream<Item = Result<T>> + Send + 'static,
+    messages: impl Stream<Item = Result<T>> + Send + Unpin + 'static,
     budget: &Budget,
 ) -> Response {
-    let encoded = EncodeBody::new_server(
-        Codec(PhantomData),
-        messages.map_err(Status::from),
-        None,
-        Default::default(),
-        None,
-    );
-    let budget = budget.clone();
-    let counted =
-        encoded.map_frame(move |frame| frame.map_data(|bytes| body::counted(bytes, &budget)));
-    let mut response = Response::new(Body::new(counted));
+    let (budget, mut messages, mut end) = (budget.clone(), Some(messages), None);
+    let frames = stream::poll_fn(move |context| {
+        let mut bytes = Vec::new();
+        while let Some(open) = messages.as_mut().filter(|_| bytes.len() < FRAME_BYTES) {
+            match open.poll_next_unpin(context) {
+                Poll::Ready(Some(Ok(message))) => put(&message, &mut bytes),
+                Poll::Ready(last) => {
+                    (messages, end) = (None, Some(trailers(last.and_then(Result::err))))
+                }
+                Poll::Pending if bytes.is_empty() => return Poll::Pending,
+                Poll::Pending => break,
+            }
+        }
+        let frame = match bytes.is_empty() {
+            true => end.take().map(Frame::trailers),
+            false => Some(Frame::data(body::counted(bytes.into(), &budget))),
+        };
+        Poll::Ready(frame.map(Ok::<_, Infallible>))
+    });
+    let mut response = Response::new(Body::new(StreamBody::new(frames)));
     response
         .headers_mut()
         .insert(header::CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
@@ -115,9 +130,20 @@ fn error(status: Status) -> Error {
     }
 }
 
-/// Small buffers, because each call has its own.
-fn buffers() -> BufferSettings {
-    BufferSettings::new(256, 32 << 10)
+fn put(message: &impl Message, bytes: &mut Vec<u8>) {
+    let size_bytes = message.encoded_len();
+    bytes.reserve(PREFIX_BYTES + size_bytes);
+    // Not compressed.
+    bytes.push(0);
+    bytes.extend_from_slice(&u32::try_from(size_bytes).unwrap_or(u32::MAX).to_be_bytes());
+    message.encode_raw(bytes);
+}
+
+fn trailers(error: Option<Error>) -> HeaderMap {
+    let mut trailers = HeaderMap::new();
+    let status = error.map_or_else(|| Status::ok(""), Status::from);
+    status.add_header(&mut trailers).expect("any message can be encoded");
+    trailers
 }
 
 impl<T: Message> Decoder for Codec<T> {
@@ -129,21 +155,7 @@ impl<T: Message> Decoder for Codec<T> {
     }
 
     fn buffer_settings(&self) -> BufferSettings {
-        buffers()
-    }
-}
-
-impl<T: Message> Encoder for Codec<T> {
-    type Item = T;
-    type Error = Status;
-
-    fn encode(&mut self, message: T, bytes: &mut EncodeBuf<'_>) -> std::result::Result<(), Status> {
-        bytes.reserve(message.encoded_len());
-        message.encode_raw(bytes);
-        Ok(())
-    }
-
-    fn buffer_settings(&self) -> BufferSettings {
-        buffers()
+        // Small, because each call has its own buffer.
+        BufferSettings::new(256, FRAME_BYTES)
     }
 }

@@ -52,6 +52,8 @@ fn write_front(page: &mut Page, front: &Front) {
     let help = "Memory of unfinished requests and unread replies.";
     page.gauge("quorate_etcd_budget_used_bytes", help, front.budget.used_bytes());
     page.gauge("quorate_etcd_budget_max_bytes", "Limit for that memory.", BUDGET_BYTES);
+    let help = "Memory of events that their clients have not read.";
+    page.gauge("quorate_etcd_unread_events_bytes", help, front.events.used_bytes());
 }
 
 fn write_calls(page: &mut Page) {

@@ -32,7 +32,7 @@ const fn route(
 }
 
 #[rustfmt::skip]
-static ROUTES: [Route; 23] = [
+static ROUTES: [Route; 24] = [
     route("/etcdserverpb.KV/Range", &["kv/range"], |call| call.unary(kv::range)),
     route("/etcdserverpb.KV/Put", &["kv/put"], |call| call.unary(kv::put)),
     route("/etcdserverpb.KV/Txn", &["kv/txn"], |call| call.unary(kv::txn)),
@@ -49,6 +49,7 @@ static ROUTES: [Route; 23] = [
     route("/etcdserverpb.Maintenance/Alarm", &["maintenance/alarm"], |call| call.unary(cluster::nothing)),
     route("/etcdserverpb.Maintenance/Defragment", &["maintenance/defragment"], |call| call.unary(cluster::nothing)),
     route("/etcdserverpb.Auth/Authenticate", &["auth/authenticate"], |call| call.unary(cluster::authenticate)),
+    route("/grpc.health.v1.Health/Check", &[], |call| call.unary(cluster::health)),
     route("/v3lockpb.Lock/Lock", &["lock/lock"], |call| call.waiting(lock::lock)),
     route("/v3lockpb.Lock/Unlock", &["lock/unlock"], |call| call.unary(lock::unlock)),
     route("/v3electionpb.Election/Campaign", &["election/campaign"], |call| call.waiting(election::campaign)),

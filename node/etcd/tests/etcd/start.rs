@@ -38,6 +38,10 @@ async fn single_node_keeps_its_keys_and_its_newest_revision() {
         .0),
         [200; 3]
     );
+    assert_eq!(
+        client.call("grpc.health.v1.Health/Check", Empty {}).await,
+        Ok(HealthCheckResponse { status: 1 })
+    );
     let (code, line) = refused(dir.path(), &ANY_PORT);
     assert!(code == 1 && line.contains("already running"), "{line}");
 
