@@ -10,7 +10,8 @@ pub struct Leaders {
     pub current: Option<NodeId>,
     /// The number of leaderships since the start, the first included.
     pub count: u64,
-    last: Option<Ballot>,
+    /// The ballot of the last leader, and the number of the roster when that ballot was first seen.
+    last: Option<(Ballot, u32)>,
 }
 
 impl Leaders {
@@ -23,8 +24,14 @@ impl Leaders {
         };
         let ballot = (status.connected && is_established).then_some(status.leader);
         self.current = ballot.map(|ballot| ballot.node);
-        if ballot.is_some() && ballot != self.last {
-            (self.last, self.count) = (ballot, self.count + 1);
+        if let Some(ballot) = ballot
+            && self.last.is_none_or(|(last, _)| last != ballot)
+        {
+            let roster = replica.roster_number();
+            // After a change of members, the leader continues with another ballot.
+            let continues =
+                |(last, before): (Ballot, u32)| last.node == ballot.node && before != roster;
+            self.count += u64::from(!self.last.replace((ballot, roster)).is_some_and(continues));
         }
     }
 }
