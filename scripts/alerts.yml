@@ -10,8 +10,9 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not reply. Read its log, and start it; if its disk is lost, run kv member replace."
 
+      # A node that was removed, or is not added yet, has no leader either.
       - alert: QuorateNoLeader
-        expr: count without (group) (quorate_has_leader == 0) > 0
+        expr: count without (group) (quorate_has_leader == 0 and quorate_is_voter == 1) > 0
         for: 30s
         labels: {severity: critical}
         annotations:

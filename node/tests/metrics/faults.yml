@@ -10,7 +10,8 @@ tests:
       - {series: 'quorate_peer_is_suspected{job="quorate",instance="good",peer="3"}', values: 0+0x70}
       - {series: 'quorate_peer_is_suspected{job="quorate",instance="bad",peer="3"}', values: 1+0x70}
       - {series: 'quorate_is_voter{job="quorate",instance="good",group="0"}', values: 1+0x70}
-      - {series: 'quorate_is_voter{job="quorate",instance="bad",group="0"}', values: 0+0x70}
+      - {series: 'quorate_is_voter{job="quorate",instance="bad",group="0"}', values: 1+0x70}
+      - {series: 'quorate_is_voter{job="quorate",instance="bad",group="1"}', values: 0+0x70}
       - {series: 'quorate_leader_changes_total{job="quorate",instance="good",group="0"}', values: 1+0x55 3+0x14}
       - {series: 'quorate_leader_changes_total{job="quorate",instance="bad",group="0"}', values: 0+1x70}
       - {series: 'quorate_decided_entries{job="quorate",instance="good",group="0"}', values: 0+1000x70}

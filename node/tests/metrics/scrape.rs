@@ -165,7 +165,7 @@ fn documented(manual: &str) -> BTreeMap<&str, BTreeSet<&str>> {
 /// label of its metrics; and that the values of labels and the labels in the summary exist.
 fn check_rule(rule: &str, families: &Families<'_>) {
     const LANGUAGE: &str =
-        "by count group_left histogram_quantile increase max offset on rate sum up without";
+        "and by count group_left histogram_quantile increase max offset on rate sum up without";
     let field =
         |name: &str| rule.lines().find_map(|line| line.trim().strip_prefix(name)).expect("a field");
     let pieces: Vec<&str> = field("expr: ").split('"').collect();
