@@ -1,15 +1,17 @@
-//! A naive store that keeps a whole map for every revision.
+//! A naive store that keeps a whole map for every revision. The simulator includes this file too.
 
 use std::collections::BTreeMap;
+use std::rc::Rc;
 use std::vec::Vec;
 
-use super::super::*;
+use super::*;
 
 pub type Map = BTreeMap<Vec<u8>, Pair>;
 
+#[derive(Clone)]
 pub struct Model {
     /// The map at each revision from 1, and the changes that led to it.
-    pub revisions: Vec<(Map, Vec<Change>)>,
+    pub revisions: Vec<Rc<(Map, Vec<Change>)>>,
     pub floor: Revision,
     pub leases: BTreeMap<LeaseId, u64>,
 }
@@ -50,7 +52,7 @@ impl Model {
 
     fn commit(&mut self, map: Map, changes: Vec<Change>) {
         if !changes.is_empty() {
-            self.revisions.push((map, changes));
+            self.revisions.push(Rc::new((map, changes)));
         }
     }
 

@@ -1,7 +1,6 @@
-//! Random transactions on a few keys.
+//! Random transactions on a few keys. The simulator includes this file too.
 
-use super::super::*;
-use crate::random::Random;
+use super::*;
 
 const LONG: &[u8] = &[b'c'; 150];
 const KEYS: [&[u8]; 7] = [b"a", b"a\0", b"ab", b"b", LONG, b"d", b"\xff"];
