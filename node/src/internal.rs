@@ -7,6 +7,7 @@ pub use crate::identity::stored::Stored;
 pub use crate::server::admission::Admission;
 pub use crate::server::clients::{announcement, redirect};
 pub use crate::server::peers::{Outgoing, Peers, Screened, Sender};
+pub use crate::server::service::barrier;
 
 /// The rules for a replica that may not vote yet.
 pub mod recovery {

@@ -41,7 +41,7 @@ mod salvage;
 mod sample;
 mod saver;
 mod senders;
-mod service;
+pub(crate) mod service;
 mod space;
 mod startup;
 mod status;

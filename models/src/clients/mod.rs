@@ -1,9 +1,12 @@
 //! Model of the store and its clients: PUT, CAS and GET on one key, retried at any leader.
 //! stateright's linearizability tester checks the results.
 //!
+//! At level 2, clients also read at any node after a barrier, renew a lease, and propose its expiry.
+//!
 //! When a search starts, n1 leads and every client has a session; a setup may follow. Not covered:
 //! evicted sessions, several keys, pipelined requests, clients that give up.
 
+mod level_2;
 mod register;
 mod searches;
 
@@ -15,7 +18,7 @@ use crate::cluster::{
     Action, ActiveNode, Bounds, Broken, Budget, Setup, Shared, Stepped, World, display,
 };
 use crate::diagram::{Event, draw};
-use node::kv::{Command, Operation, Reply, Store};
+use node::kv::{Command, Operation, Reply, Store, mvcc};
 use node::protocol::{Answer, Body, Input, NodeId, Outcome, Request};
 use node::session::SessionId;
 use register::{Call, Register, Response};
@@ -81,7 +84,7 @@ impl Model for StoreModel {
 
     fn init_states(&self) -> Vec<State> {
         let clients = vec![Client::default(); self.scripts.len()];
-        let tester = Shared::new(Tester::new(Register::default()));
+        let tester = Shared::new(Tester::new(self.register()));
         let world = self.setup.after(self.settled(), &self.bounds, &Store::default());
         vec![State { world, clients, tester }]
     }
@@ -97,8 +100,9 @@ impl Model for StoreModel {
             state.clients.iter().zip(self.scripts).enumerate()
         {
             let receive = |reply: &Reply| Step::Receive { client, reply: reply.clone() };
-            steps.extend(replies.iter().map(receive));
             let Some(call) = script.get(*done) else { continue };
+            let is_ready = |reply: &&Reply| !level_2::waits(&state.world, *call, reply);
+            steps.extend(replies.iter().filter(is_ready).map(receive));
             if *waiting && state.world.left.retries == 0 {
                 continue;
             }
@@ -117,10 +121,12 @@ impl Model for StoreModel {
         match step {
             Step::Cluster(action) => {
                 let stepped = state.world.next(&self.bounds, &Store::default(), &action)?;
-                Some(state.stepped(stepped))
+                Some(self.stepped(state, action.node(), stepped))
             }
             Step::Call { client, retry, call, node } => self.call(state, client, retry, call, node),
-            Step::Receive { client, reply } => Some(state.received(client, &reply)),
+            Step::Receive { client, reply } => {
+                Some(state.received(client, self.call_of(state, client)?, &reply))
+            }
         }
     }
 
@@ -181,11 +187,11 @@ impl StoreModel {
         let world = World::new(&bounds, &initial);
         let elected = world.next(&bounds, &initial, &Action::Elect(NodeId(1)));
         let mut world = settle(elected.expect("no replica leads yet").0);
-        for client in 0..self.scripts.len() {
-            let mut entry = Vec::new();
-            Command::OPEN.encode(&mut entry);
-            let opened = request(&world, &self.bounds, NodeId(1), (client, 0), Body::Write(&entry));
-            world = settle(opened.expect("n1 leads").0);
+        let mut open = Vec::new();
+        Command::OPEN.encode(&mut open);
+        for entry in vec![open; self.scripts.len()].into_iter().chain(self.entries_of_level_2()) {
+            let written = request(&world, &self.bounds, NodeId(1), (0, 0), Body::Write(&entry));
+            world = settle(written.expect("n1 leads").0);
         }
         World { network: Default::default(), left: self.bounds.budget, ..world }
     }
@@ -210,7 +216,7 @@ impl StoreModel {
         let number = state.clients[client].done as u64 + 1;
         let (mut old, mut new, mut entry) = ([0; 4], [0; 4], Vec::new());
         let operation = match call {
-            Call::Get => None,
+            Call::Get | Call::GetAt(_) | Call::Renew | Call::Expire => None,
             Call::Put(value) => {
                 Some(Operation::Put { key: KEY, value: value.encode_utf8(&mut new).as_bytes() })
             }
@@ -220,42 +226,54 @@ impl StoreModel {
                 new: to.encode_utf8(&mut new).as_bytes(),
             }),
         };
-        let body = match operation {
-            None => Body::Read(KEY),
-            Some(operation) => {
-                // A session id is the index of the entry that opened it, counted from one.
-                let session = SessionId(client as u64 + 1);
-                let acknowledged = number - 1;
+        // A session id is the index of the entry that opened it, counted from one.
+        let (session, acknowledged) = (SessionId(client as u64 + 1), number - 1);
+        let body = match (operation, self.operation_of_level_2(call)) {
+            (None, None) if call == Call::Get => Body::Read(KEY),
+            (None, None) => Body::Read(&[]),
+            (None, Some(operation)) => {
+                mvcc::Command { session, number, acknowledged, operation }.encode(&mut entry);
+                Body::Write(&entry)
+            }
+            (Some(operation), _) => {
                 Command { session, number, acknowledged, operation }.encode(&mut entry);
                 Body::Write(&entry)
             }
         };
         let stepped = request(&next.world, &self.bounds, node, (client, number), body)?;
-        Some(next.stepped(stepped))
+        Some(self.stepped(&next, node, stepped))
     }
-}
 
-impl State {
-    /// The state after a step of the cluster.
-    fn stepped(&self, (world, answers): Stepped<Store>) -> State {
-        let mut next = State { world, ..self.clone() };
+    /// The pending or next call of a client; none after its last one.
+    fn call_of(&self, state: &State, client: usize) -> Option<Call> {
+        self.scripts[client].get(state.clients[client].done).copied()
+    }
+
+    /// The state after a step of `node`.
+    fn stepped(&self, state: &State, node: NodeId, (world, answers): Stepped<Store>) -> State {
+        let mut next = State { world, ..state.clone() };
         for Answer { client, number, outcome } in answers {
-            let client = &mut next.clients[client as usize];
             // Redirects are ignored, because these clients know the leaders.
-            if let Outcome::Reply(reply) = outcome
-                && number == client.done as u64 + 1
-                && !client.replies.contains(&reply)
-            {
+            let reply = match (outcome, self.call_of(state, client as usize)) {
+                (Outcome::Reply(_), Some(Call::GetAt(_))) => level_2::barrier(&next.world, node),
+                (Outcome::Reply(reply), _) => reply,
+                _ => continue,
+            };
+            let client = &mut next.clients[client as usize];
+            if number == client.done as u64 + 1 && !client.replies.contains(&reply) {
                 client.replies.push(reply);
             }
         }
         next
     }
+}
 
-    fn received(&self, client: usize, reply: &Reply) -> State {
+impl State {
+    fn received(&self, client: usize, call: Call, reply: &Reply) -> State {
         let mut next = self.clone();
         let text = |bytes: &[u8]| bytes.first().map_or('?', |byte| char::from(*byte));
         let response = match reply {
+            _ if let Some(response) = level_2::response(&self.world, call, reply) => response,
             Reply::Put => Response::Put,
             Reply::Swapped(value) => Response::Swapped(text(value)),
             Reply::Found(value) | Reply::Mismatch(value) => Response::Value(text(value)),

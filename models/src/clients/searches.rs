@@ -1,14 +1,14 @@
 //! The searches of the store model: what its clients call, and what must be reachable.
 
-use super::register::Call;
-use super::{Client, ModelProperty, StoreModel};
+use super::register::{Call, Response};
+use super::{Client, ModelProperty, StoreModel, level_2};
 use crate::check::Control;
 use crate::cluster::Move::{Change, Exchange, Settle, Tick};
 use crate::cluster::{Bounds, Budget, NO_SETUP, Setup};
 use crate::overrides::Overrides;
 use crate::search::{Search, Size};
 use node::kv::{Command, Operation, Reply};
-use node::protocol::Message;
+use node::protocol::{Message, NodeId};
 
 /// Reachability goals of every search.
 fn served() -> Vec<ModelProperty> {
@@ -105,6 +105,38 @@ fn superseded() -> Vec<ModelProperty> {
     all
 }
 
+/// Reachability goals of searches with a read at a follower.
+fn barred() -> Vec<ModelProperty> {
+    let mut all = served();
+    all.push(ModelProperty::sometimes("a read waits for its node to catch up", |model, state| {
+        model.replies(state).any(|(call, reply)| level_2::waits(&state.world, call, reply))
+    }));
+    all.push(ModelProperty::sometimes("a read at a node finds the key", |model, state| {
+        model.may_receive(state, |call| matches!(call, Call::GetAt(_)), Response::Value('a'))
+    }));
+    all
+}
+
+/// Reachability goals of searches with a read at a follower, and a second leader.
+fn barred_and_deposed() -> Vec<ModelProperty> {
+    barred().into_iter().chain(deposed().into_iter().skip(served().len())).collect()
+}
+
+/// Reachability goals of searches in which a renewal races an expiry.
+fn raced() -> Vec<ModelProperty> {
+    let mut all = served();
+    all.push(ModelProperty::sometimes("a renewal makes the expiry void", |model, state| {
+        model.may_receive(state, |call| call == Call::Expire, Response::Lease(false))
+    }));
+    all.push(ModelProperty::sometimes("a renewal comes after the expiry", |model, state| {
+        model.may_receive(state, |call| call == Call::Renew, Response::Lease(false))
+    }));
+    all.push(ModelProperty::sometimes("a read finds that the key has expired", |model, state| {
+        model.may_receive(state, |call| matches!(call, Call::GetAt(_)), Response::Nothing)
+    }));
+    all
+}
+
 /// n1 has decided to continue with n4 and n5. Of the others, only n2 has accepted the stop-sign.
 const CONTINUED: Setup = Setup {
     summary: "n1 continued with n4 and n5",
@@ -160,6 +192,11 @@ pub fn searches(overrides: &Overrides) -> Vec<Search> {
     const PUT_GETS: &[&[Call]] = &[&[Call::Put('a')], &[Call::Get, Call::Get]];
     const PUT: &[&[Call]] = &[&[Call::Put('a')]];
     const SWAP: &[&[Call]] = &[&[Call::Put('a'), Call::Cas('a', 'b')], &[Call::Cas('a', 'c')]];
+    const PUT_GET_AT_3: &[&[Call]] = &[&[Call::Put('a')], &[Call::GetAt(NodeId(3))]];
+    // A client that has read the value at the leader must then read it at the follower.
+    const GETS_AT: &[&[Call]] = &[&[Call::Put('a')], &[Call::Get, Call::GetAt(NodeId(3))]];
+    // After a successful renewal, the key must still be there.
+    const RACE: &[&[Call]] = &[&[Call::Renew, Call::GetAt(NodeId(2))], &[Call::Expire]];
     vec![
         search(Size::Small, 431, bounds(3, 0, 0, 0), PUT_GET, served),
         search(Size::Small, 19_611, bounds(2, 0, 0, 1), TWICE, retried),
@@ -170,5 +207,9 @@ pub fn searches(overrides: &Overrides) -> Vec<Search> {
         search_after(CONTINUED, Size::Small, 559, continued, PUT_GET, superseded),
         search(Size::Small, 45_770, bounds(2, 0, 0, 1), SWAP, retried),
         search(Size::Small, 357_443, bounds(2, 1, 0, 1), TWICE, retried),
+        search(Size::Small, 11_521, bounds(3, 0, 0, 0), GETS_AT, barred),
+        search(Size::Small, 3_164, chained(bounds(3, 1, 0, 0)), PUT_GET_AT_3, barred_and_deposed),
+        search(Size::Small, 59_569, bounds(2, 0, 0, 1), RACE, raced),
+        search(Size::Small, 24_626, bounds(2, 1, 0, 0), RACE, raced),
     ]
 }

@@ -1,0 +1,115 @@
+//! The calls of level 2. A search that has one starts after the upgrade. If it has an expiry, the key starts
+//! with the value `a` and a lease.
+
+use super::register::{Call, Register, Response};
+use super::{KEY, State, StoreModel};
+use crate::cluster::World;
+use node::internal;
+use node::kv::mvcc::{
+    Command, HISTORY_BYTES, LeaseId, Operation, Put, Receipt, Step, Txn, Upgrade,
+};
+use node::kv::{self, Reply, Store};
+use node::protocol::{Index, NodeId};
+use node::session::SessionId;
+use node::wire::ResponseBody;
+
+const LEASE: LeaseId = LeaseId(1);
+
+impl StoreModel {
+    /// The key when the search starts.
+    pub(super) fn register(&self) -> Register {
+        if self.has_lease() { Register::leased('a') } else { Register::default() }
+    }
+
+    /// The entries that follow those that open the sessions of the clients.
+    pub(super) fn entries_of_level_2(&self) -> Vec<Vec<u8>> {
+        let mut entries = Vec::new();
+        if self.has_lease() || self.calls().any(|call| matches!(call, Call::GetAt(_))) {
+            entries.push(Upgrade { history_bytes: HISTORY_BYTES }.encode());
+        }
+        if self.has_lease() {
+            kv::Command::OPEN.encode(entries.push_mut(Vec::new()));
+            let session = SessionId(self.granted_at().0);
+            let put = Put { key: KEY, value: b"a", lease: LEASE, ..Put::default() };
+            let grant = Operation::Grant { lease: LEASE, ttl_s: 1 };
+            for (number, operation) in [(1, grant), (2, Operation::Txn(Txn::of(Step::Put(put))))] {
+                let command = Command { session, number, acknowledged: 0, operation };
+                command.encode(entries.push_mut(Vec::new()));
+            }
+        }
+        entries
+    }
+
+    /// The operation of a call that writes at level 2.
+    pub(super) fn operation_of_level_2(&self, call: Call) -> Option<Operation<'static>> {
+        match call {
+            Call::Renew => Some(Operation::Renew(LEASE)),
+            Call::Expire => Some(Operation::Expire { lease: LEASE, renewed_at: self.granted_at() }),
+            Call::Get | Call::GetAt(_) | Call::Put(_) | Call::Cas(..) => None,
+        }
+    }
+
+    /// The replies in transit, each with its call.
+    pub(super) fn replies<'a>(&self, state: &'a State) -> impl Iterator<Item = (Call, &'a Reply)> {
+        state.clients.iter().zip(self.scripts).flat_map(|(client, script)| {
+            client.replies.iter().map(|reply| (script[client.done], reply))
+        })
+    }
+
+    /// Whether a call that `is_meant` can get this response in the next step.
+    pub(super) fn may_receive(
+        &self,
+        state: &State,
+        is_meant: impl Fn(Call) -> bool,
+        wanted: Response,
+    ) -> bool {
+        self.replies(state).any(|(call, reply)| {
+            is_meant(call)
+                && !waits(&state.world, call, reply)
+                && response(&state.world, call, reply) == Some(wanted)
+        })
+    }
+
+    fn calls(&self) -> impl Iterator<Item = Call> {
+        self.scripts.iter().flat_map(|script| script.iter().copied())
+    }
+
+    fn has_lease(&self) -> bool {
+        self.calls().any(|call| call == Call::Expire)
+    }
+
+    /// The grant follows the sessions of the clients, the upgrade, and a session of its own.
+    fn granted_at(&self) -> Index {
+        Index(self.scripts.len() as u64 + 2)
+    }
+}
+
+/// The reply of a leader that has just confirmed a barrier.
+pub fn barrier(world: &World<Store>, leader: NodeId) -> Reply {
+    match internal::barrier(world.node(leader).replica.as_ref().expect("it has answered")) {
+        ResponseBody::Reply(receipt) => receipt,
+        other => unreachable!("a barrier has a receipt, not {other:?}"),
+    }
+}
+
+/// Whether `call` is a read whose node lacks entries that its barrier names.
+pub fn waits(world: &World<Store>, call: Call, reply: &Reply) -> bool {
+    let (Call::GetAt(node), Ok(receipt)) = (call, Receipt::decode(reply.value())) else {
+        return false;
+    };
+    let replica = world.node(node).replica.as_ref();
+    replica.is_none_or(|replica| replica.status().applied < receipt.applied)
+}
+
+/// The response to a call of level 2 with this receipt; none for other calls and replies.
+pub fn response(world: &World<Store>, call: Call, reply: &Reply) -> Option<Response> {
+    let receipt = Receipt::decode(reply.value()).ok()?;
+    match call {
+        Call::GetAt(node) => {
+            let pair = world.node(node).replica.as_ref()?.machine().view()?.get(KEY);
+            Some(pair.map_or(Response::Nothing, |pair| Response::Value(pair.value()[0].into())))
+        }
+        Call::Renew | Call::Expire => Some(Response::Lease(receipt.result.is_ok())),
+        Call::Get | Call::Put(_) | Call::Cas(..) => None,
+    }
+}
