@@ -40,7 +40,7 @@ use clap::{Args, Parser, Subcommand};
 use commands::{Check, Explore};
 use quorate_terminal::{BAD_ARGUMENTS, Stop, counted};
 use serde_json::json;
-use simulation::{Failed, Scenario, Tally};
+use simulation::{Always, Failed, Scenario, Tally};
 use std::collections::BTreeMap;
 use std::process::ExitCode;
 use std::time::Instant;
@@ -96,6 +96,10 @@ struct Simulate {
     /// Request changes of members in every seed [default: in half of the seeds].
     #[arg(long, conflicts_with = "scenario")]
     members: bool,
+    /// Upgrade to level 2, with transactions, watches and leases, in every seed [default: in half of
+    /// the seeds].
+    #[arg(long, conflicts_with = "scenario")]
+    upgrade: bool,
     /// Threads [default: one per core].
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=256))]
     jobs: Option<u16>,
@@ -200,9 +204,11 @@ impl Simulate {
     fn random_faults(&self) -> bool {
         let (started, mut tally) = (Instant::now(), Tally::default());
         let mut hashes = BTreeMap::new();
-        let arguments = if self.members { " --members" } else { "" };
-        let run = |seed, traced_until_us| simulation::run(seed, self.members, traced_until_us);
-        let clean = self.run_seeds(arguments, run, |seed, passed| {
+        let flags = [(self.members, " --members"), (self.upgrade, " --upgrade")];
+        let arguments: String = flags.iter().filter(|flag| flag.0).map(|flag| flag.1).collect();
+        let always = Always { changes_members: self.members, upgrades: self.upgrade };
+        let run = |seed, traced_until_us| simulation::run(seed, always, traced_until_us);
+        let clean = self.run_seeds(&arguments, run, |seed, passed| {
             tally.add(&passed.tally);
             hashes.insert(seed, passed.trace_hash);
         });

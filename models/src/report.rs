@@ -1,6 +1,6 @@
 //! Prints the results of a simulation: the verdict, its evidence, and how to repeat a failure.
 
-use crate::simulation::{Failed, Fault, Tally};
+use crate::simulation::{Case, Failed, Fault, Tally};
 use quorate_terminal::counted;
 use std::time::Duration;
 
@@ -51,6 +51,9 @@ pub fn table(tally: &Tally, took: Duration, jobs: usize) {
         let (injected, effective) = tally.faults.get(&fault).copied().unwrap_or_default();
         println!("  {:<34}{:>16}{:>16}", fault.name(), grouped(injected), grouped(effective));
     }
+    println!();
+    println!("  {:<34}{:>16}", "level 2", "count");
+    Case::ALL.into_iter().for_each(|(case, name)| row(name, grouped(tally.cases.get(case))));
     println!();
     println!("  {:<34}{:>16}", "datagrams", "count");
     row("sent", grouped(tally.sent));

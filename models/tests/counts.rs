@@ -100,6 +100,15 @@ fn members_option_affects_only_seeds_without_changes_of_members() {
 }
 
 #[test]
+fn simulator_meets_every_case_of_level_2() {
+    let (code, stdout) = result(models(&["simulate", "--seeds", "100", "--upgrade"]));
+    assert_eq!(code, 0, "{stdout}");
+    let (_, table) = stdout.split_once("  level 2 ").expect("a table");
+    let rows: Vec<&str> = table.lines().skip(1).take_while(|row| !row.is_empty()).collect();
+    assert!(!rows.is_empty() && rows.iter().all(|row| !row.ends_with(" 0")), "{stdout}");
+}
+
+#[test]
 fn bad_arguments_and_a_used_address_give_one_line() {
     let taken = std::net::TcpListener::bind("127.0.0.1:0").expect("some port is free");
     let address = taken.local_addr().expect("it is bound").to_string();

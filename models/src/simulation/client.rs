@@ -51,6 +51,8 @@ struct Pending {
 enum Kind {
     Open,
     On(u8, Action),
+    /// A request of level 2.
+    Call,
 }
 
 /// What the simulation must do next for a client.
@@ -59,6 +61,8 @@ pub enum Step {
     Wait { request: Option<Request>, for_us: u64, attempt: u64 },
     /// The client pauses, then starts the next operation.
     Rest,
+    /// The client has the reply to its [call](Client::call).
+    Replied(Reply),
     /// The client waits.
     Idle,
 }
@@ -153,21 +157,50 @@ impl Client {
 
     /// Starts the next operation, unless one is in progress or the client must not continue.
     pub fn start(&mut self, plan: &Plan, now: u64, ids: &mut Counter, random: &mut Rng) -> Step {
-        if self.pending.is_some() || self.until_us.is_some_and(|until_us| now >= until_us) {
+        if !self.may_start(now) {
             return Step::Idle;
         }
         let (id, value) = (ids.next(), ids.next());
-        let first = random.choice(&plan.known).filter(|_| random.u64(0..1000) < plan.switch_node);
+        let first = draw_node(plan, random);
         let (kind, entry) = match self.session {
             SessionId::NONE => (Kind::Open, encode(&Command::OPEN)),
-            session => {
+            _ => {
                 let key = random.u8(0..plan.keys);
                 let action = draw(value, plan.reads, random);
-                (Kind::On(key, action), self.encode(session, key, &action, plan.value_bytes))
+                (Kind::On(key, action), self.encode(key, &action, plan.value_bytes))
             }
         };
         self.pending = Some(Pending { id, attempts: 0, deadline_us: 0, kind, entry, invoked: now });
-        self.search(plan, first.copied(), now)
+        self.search(plan, first, now)
+    }
+
+    /// Whether the client has a session, and may start an operation.
+    pub fn may_call(&self, now_us: u64) -> bool {
+        self.session != SessionId::NONE && self.may_start(now_us)
+    }
+
+    /// Starts a request of level 2. If the client gives up, no step reports that.
+    pub fn call(
+        &mut self,
+        entry: Vec<u8>,
+        plan: &Plan,
+        now: u64,
+        ids: &mut Counter,
+        random: &mut Rng,
+    ) -> Step {
+        let (id, kind) = (ids.next(), Kind::Call);
+        self.pending = Some(Pending { id, attempts: 0, deadline_us: 0, kind, entry, invoked: now });
+        self.search(plan, draw_node(plan, random), now)
+    }
+
+    /// Returns the session, the number and the acknowledgement for the next command.
+    pub fn next_numbers(&mut self) -> (SessionId, u64, u64) {
+        self.number += 1;
+        (self.session, self.number, self.number - 1)
+    }
+
+    fn may_start(&self, now_us: u64) -> bool {
+        self.pending.is_none() && self.until_us.is_none_or(|until_us| now_us < until_us)
     }
 
     /// Starts a search for the operation in progress, if there is one. `first`: see [`Seeker::start`].
@@ -256,6 +289,10 @@ impl Client {
             return Ok((Step::Rest, None));
         }
         let action = match (&pending.kind, reply) {
+            (Kind::Call, reply) => {
+                self.pending = None;
+                return Ok((Step::Replied(reply), None));
+            }
             (Kind::Open, Reply::Opened(session)) => {
                 (self.session, self.number, self.pending) = (session, 0, None);
                 return Ok((Step::Rest, None));
@@ -291,15 +328,16 @@ impl Client {
         let process = std::mem::replace(&mut self.process, ids.next());
         self.session = SessionId::NONE;
         match kind {
-            Kind::Open | Kind::On(_, Action::Read(_)) => None,
+            Kind::Open | Kind::Call | Kind::On(_, Action::Read(_)) => None,
             Kind::On(key, action) => {
                 Some((key, Operation { process, invoked, completed: None, action }))
             }
         }
     }
 
-    fn encode(&mut self, session: SessionId, key: u8, action: &Action, width: usize) -> Vec<u8> {
-        let key = [b'k', b'0' + key];
+    fn encode(&mut self, key: u8, action: &Action, width: usize) -> Vec<u8> {
+        // These keys sort before all that transactions write, so the history has all their writes.
+        let key = [b'K', b'0' + key];
         let bytes =
             |value: &Option<u64>| value.map(|value| format!("{value:0width$}").into_bytes());
         let (old, new) = match action {
@@ -314,10 +352,14 @@ impl Client {
             (_, Some(new)) => kv::Operation::Put { key: &key, value: new },
             (_, None) => kv::Operation::Delete { key: &key },
         };
-        let acknowledged = self.number;
-        self.number += 1;
-        encode(&Command { session, number: self.number, acknowledged, operation })
+        let (session, number, acknowledged) = self.next_numbers();
+        encode(&Command { session, number, acknowledged, operation })
     }
+}
+
+/// Draws the position of the node at which an operation starts; none for the last leader.
+fn draw_node(plan: &Plan, random: &mut Rng) -> Option<usize> {
+    random.choice(&plan.known).filter(|_| random.u64(0..1000) < plan.switch_node).copied()
 }
 
 /// Draws an operation. `reads`: the chance of a read, per mille. Written values are unique, and

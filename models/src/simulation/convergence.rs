@@ -66,6 +66,7 @@ impl World {
         self.converging = true;
         self.links.heal(50..FAST_US, 0);
         (self.plan.sync_us, self.plan.save_us) = (50..FAST_US, 100..1_000);
+        self.plan.level_2.iter_mut().for_each(|level_2| level_2.apply_us = 50..FAST_US);
         (self.plan.think_us, self.plan.client_timeout_us) = (0..20_000, 20_000);
         for node in 0..self.plan.nodes {
             let healed = &mut self.nodes[node];

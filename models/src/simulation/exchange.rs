@@ -8,9 +8,13 @@ use super::queue::Event;
 use super::world::World;
 use node::internal::{self, recovery};
 use node::kv::Reply;
+use node::kv::mvcc::BARRIER;
 use node::protocol::{Answer, Body, Input, NodeId, Outcome};
 use node::wire::{ClusterId, Format, ResponseBody};
 use std::net::SocketAddr;
+
+/// Marks the number of a client while a replica handles its barrier.
+const IS_BARRIER: u64 = 1 << 63;
 
 /// A request on its way to a node.
 #[derive(Clone)]
@@ -55,7 +59,11 @@ impl World {
         if let Some(announcement) = internal::announcement(format, listed, border.digest) {
             self.respond(at, (client, 0), Some(announcement));
         }
-        let body = if is_read { Body::Read(&body) } else { Body::Write(&body) };
+        let (client, body) = match &body[..] {
+            BARRIER => (client | IS_BARRIER, Body::Read(&[])),
+            query if is_read => (client, Body::Read(query)),
+            entry => (client, Body::Write(entry)),
+        };
         // In the fault phase, some requests announce another one that never follows.
         let more = !self.converging && self.random.u8(0..8) == 0;
         self.step(at, Input::Request(node::protocol::Request { client, number: id, body, more }))
@@ -66,11 +74,14 @@ impl World {
         let Some(border) = &self.nodes[at].border else { return };
         if border.takes_part() || recovery::may_answer(&answer.outcome) {
             let body = match answer.outcome {
+                Outcome::Reply(_) if answer.client & IS_BARRIER != 0 => {
+                    internal::barrier(self.nodes[at].memory.replica.as_ref().expect("it answers"))
+                }
                 Outcome::Reply(reply) => ResponseBody::Reply(reply),
                 Outcome::Redirect(leader) => internal::redirect(leader, border.peers.listed()),
                 Outcome::Busy => ResponseBody::Busy,
             };
-            self.respond(at, (answer.client, answer.number), Some(body));
+            self.respond(at, (answer.client & !IS_BARRIER, answer.number), Some(body));
         }
     }
 
@@ -119,6 +130,7 @@ impl World {
                 request.into_iter().for_each(|request| self.request(request));
             }
             Step::Rest => self.rest(client),
+            Step::Replied(reply) => return self.replied(client, &reply),
             Step::Idle => {}
         }
         Ok(())

@@ -1,6 +1,7 @@
 //! The simulator runs whole clusters in virtual time. A seed determines a run down to the last
 //! step. Reading order: `plan.rs` draws the parameters of a run, `world.rs` runs it, `network.rs`,
 //! `disk.rs`, `border.rs`, `client.rs` and `nemesis.rs` are its parts, `oracle.rs` checks it.
+//! `level_2/` adds transactions, watches and leases.
 
 mod border;
 mod client;
@@ -8,6 +9,7 @@ mod convergence;
 mod disk;
 mod exchange;
 mod lasting;
+mod level_2;
 mod majorities;
 mod nemesis;
 mod network;
@@ -25,8 +27,8 @@ mod trace;
 mod world;
 
 pub use partial::Scenario;
-pub use plan::{Fault, Plan};
-pub use tally::Tally;
+pub use plan::{Always, Fault, Plan};
+pub use tally::{Case, Tally};
 pub use world::World;
 
 use crate::guard::guarded;
@@ -58,11 +60,11 @@ impl Failed {
     }
 }
 
-/// Runs one seed. `always_changes`: see [`Plan::draw`]. A failure contains the last steps before
+/// Runs one seed. A failure contains the last steps before
 /// `traced_until_us`.
-pub fn run(seed: u64, always_changes: bool, traced_until_us: u64) -> Result<Passed, Failed> {
+pub fn run(seed: u64, always: Always, traced_until_us: u64) -> Result<Passed, Failed> {
     let mut random = Rng::with_seed(seed);
-    let plan = Plan::draw(&mut random, always_changes);
+    let plan = Plan::draw(&mut random, always);
     let mut world = World::new(plan, random, traced_until_us);
     match guarded(|| world.run()) {
         Ok(tally) => Ok(Passed { tally, trace_hash: world.trace.hash() }),

@@ -3,6 +3,7 @@
 use super::border::{Border, Datagram};
 use super::disk::Disk;
 use super::lasting::Ailment;
+use super::level_2::Front;
 use super::plan::Fault;
 use super::queue::Event;
 use super::seeker::File;
@@ -21,6 +22,7 @@ pub struct Node {
     pub(super) wiped: bool,
     /// None while the node is down, and until its start is durable.
     pub(super) border: Option<Border>,
+    pub(super) front: Front,
     pub(super) address: SocketAddr,
     /// Its copy of the cluster file.
     pub(super) file: File,
@@ -62,6 +64,7 @@ impl Node {
             disk,
             wiped: false,
             border: None,
+            front: Front::default(),
             address,
             file,
             is_former: false,

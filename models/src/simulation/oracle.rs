@@ -1,5 +1,6 @@
 //! The oracle checks every step, and remembers everything that was ever decided.
 
+use super::level_2::Reference;
 use crate::hash::WordHasher;
 use node::kv::Store;
 use node::protocol::invariants::{self, Observed};
@@ -20,6 +21,8 @@ pub struct Oracle {
     /// The digest of the state, by the number of applied entries.
     digests: BTreeMap<Index, u64>,
     leaders: BTreeMap<Ballot, NodeId>,
+    /// None unless the run goes to level 2.
+    pub reference: Option<Reference>,
     /// The end of the last operation in the counterexample, if the history is invalid.
     pub contradiction_us: Option<u64>,
     /// The operations of all clients, each with its key.
@@ -43,7 +46,7 @@ impl Oracle {
             self.decided(replica, before.decided.max(after.first), after.decided)?;
         }
         if after.applied != before.applied {
-            self.applied(replica, after.applied)?;
+            self.applied(replica, before.applied, after.applied)?;
         }
         match elected {
             Some(ballot) => self.elected(replica, ballot),
@@ -55,7 +58,7 @@ impl Oracle {
     pub fn check_start(&mut self, replica: &Replica<Store>) -> Result<(), Violation> {
         let now = Observed::of(replica);
         self.decided(replica, now.first, now.decided)?;
-        self.applied(replica, now.applied)
+        self.applied(replica, now.applied, now.applied)
     }
 
     /// Checks the invariants of each replica and of each pair, and that every later leader has all
@@ -97,13 +100,15 @@ impl Oracle {
     fn decided(&mut self, of: &Replica<Store>, from: Index, to: Index) -> Result<(), Violation> {
         let (node, under) = (of.config().node, of.status().accepted_ballot);
         for (at, entry) in (from.0..to.0).zip(of.log().iter(from, to)) {
-            let entry = hash(entry);
             match self.chosen.get(at as usize) {
-                Some((chosen, _)) if *chosen == entry => {}
+                Some((chosen, _)) if *chosen == hash(entry) => {}
                 Some(_) => {
                     return Err(format!("{node} decides entry {at} differently than before"));
                 }
-                None if at as usize == self.chosen.len() => self.chosen.push((entry, under)),
+                None if at as usize == self.chosen.len() => {
+                    self.chosen.push((hash(entry), under));
+                    self.reference.iter_mut().for_each(|reference| reference.apply(entry));
+                }
                 None => {
                     return Err(format!(
                         "{node} decides entry {at}, but the entry before it is undecided"
@@ -114,18 +119,25 @@ impl Oracle {
         Ok(())
     }
 
-    fn applied(&mut self, replica: &Replica<Store>, applied: Index) -> Result<(), Violation> {
+    fn applied(
+        &mut self,
+        replica: &Replica<Store>,
+        before: Index,
+        applied: Index,
+    ) -> Result<(), Violation> {
         use node::protocol::StateMachine;
-        let digest = replica.machine().digest();
+        let (node, digest) = (replica.config().node, replica.machine().digest());
+        if let Some(reference) = &mut self.reference {
+            let is_first = !self.digests.contains_key(&applied);
+            let compared = reference.compare(replica.machine(), (before, applied), is_first);
+            compared.map_err(|wrong| format!("after {applied} entries, {node} has {wrong}"))?;
+        }
         let first = *self.digests.entry(applied).or_insert(digest);
         match first == digest {
             true => Ok(()),
-            false => {
-                let node = replica.config().node;
-                Err(format!(
-                    "after {applied} entries, the state of {node} differs from that of others"
-                ))
-            }
+            false => Err(format!(
+                "after {applied} entries, the state of {node} differs from that of others"
+            )),
         }
     }
 

@@ -1,7 +1,7 @@
 //! Measures the recovery from the three partial partitions of Omni-Paxos (EuroSys 2023, section 2):
 //! the time until a write is decided, and unnecessary changes of leader.
 
-use super::plan::{Fault, Network, Plan};
+use super::plan::{Always, Fault, Network, Plan};
 use super::world::World;
 use super::{Failed, Tally};
 use crate::guard::guarded;
@@ -48,7 +48,7 @@ impl Scenario {
 
     /// A healthy cluster under steady load. The seed determines the delays.
     fn plan(self, random: &mut Rng) -> Plan {
-        let mut plan = Plan::draw(random, false);
+        let mut plan = Plan::draw(random, Always::default());
         plan.nodes = if self == Scenario::Chained { 3 } else { 5 };
         plan.limits = Plan::limits(plan.nodes);
         // A short log, because the oracles compare whole logs.
@@ -60,7 +60,7 @@ impl Scenario {
         (plan.sync_us, plan.save_us) = (50..500, 500..5_000);
         plan.clients = 12;
         (plan.think_us, plan.client_timeout_us, plan.attempts_max) = (0..2_000, 10_000, u32::MAX);
-        (plan.faults, plan.late_us) = (vec![], 0);
+        (plan.faults, plan.late_us, plan.level_2) = (vec![], 0, None);
         plan
     }
 

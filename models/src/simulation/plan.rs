@@ -2,6 +2,7 @@
 //! runs have few faults, others have many. Times are microseconds of virtual time.
 
 use fastrand::Rng;
+use node::kv::mvcc::{Receipt, Stamp};
 use node::protocol::{Config, GroupId, Members, NodeId};
 use node::session::Limits;
 use std::ops::Range;
@@ -52,6 +53,29 @@ pub struct Plan {
     pub late_us: u64,
     /// The length of the fault phase.
     pub fault_phase_us: u64,
+    /// None if the cluster stays at level 1.
+    pub level_2: Option<Level2>,
+}
+
+/// The parameters of a run that goes to level 2.
+#[derive(Clone, Debug)]
+pub struct Level2 {
+    /// The time from which clients propose the upgrade.
+    pub from_us: u64,
+    pub history_bytes: u64,
+    /// Larger operations are sent in parts of this size.
+    pub part_bytes: usize,
+    /// The cost of the entries that a replica may apply in one step.
+    pub cost_per_turn: u64,
+    /// The duration of applying an entry in another thread.
+    pub apply_us: Range<u64>,
+}
+
+/// What every plan must have. Otherwise half of the plans have each.
+#[derive(Clone, Copy, Default)]
+pub struct Always {
+    pub changes_members: bool,
+    pub upgrades: bool,
 }
 
 /// How links behave. Chances are per mille.
@@ -237,10 +261,12 @@ impl Fault {
 const PIECES_MAX: usize = 160;
 /// The size of a session in a snapshot, with the reply to its last request.
 const SESSION_BYTES: usize = 28;
+/// The size of the keys of transactions in a snapshot, with some parts that were never joined.
+const LEVEL_2_BYTES: usize = 8_000;
 
 impl Plan {
-    /// Draws the plan of a seed. Members change in half of the plans, or in all with `always_changes`.
-    pub fn draw(random: &mut Rng, always_changes: bool) -> Plan {
+    /// Draws the plan of a seed.
+    pub fn draw(random: &mut Rng, always: Always) -> Plan {
         let nodes = *choose(random, &[1, 2, 3, 3, 3, 3, 3, 4, 4, 5, 5, 5, 7]);
         let mut limits = Plan::limits(nodes);
         // Large snapshots are sent in many pieces.
@@ -309,10 +335,11 @@ impl Plan {
             fault_for_us: range(random, 5_000..60_000, 50_000..1_500_000),
             late_us: if random.u8(0..16) == 0 { random.u64(0..2_000_000) } else { 0 },
             fault_phase_us: random.u64(1_000_000..8_000_000),
+            level_2: None,
         };
         // A separate generator draws the requests of operators, so that they change nothing else in a run.
         let mut random = Rng::with_seed(random.get_seed());
-        let changes = !random.bool() || always_changes;
+        let changes = !random.bool() || always.changes_members;
         let mut plan = if changes { plan.with_changes(&mut random) } else { plan };
         // A snapshot must arrive within the deadlines of the convergence phase.
         let sessions_bytes = plan.sessions.sessions_max as usize * SESSION_BYTES;
@@ -325,7 +352,23 @@ impl Plan {
             plan.faults.push((Fault::Move, random.u32(1..8)));
         }
         plan.limits.election_ticks = *choose(&mut random, &[2, 3, 4, 4, 4, 4, 5, 8]);
-        plan
+        if random.bool() || always.upgrades { plan.with_upgrade(&mut random) } else { plan }
+    }
+
+    /// Adds an upgrade to level 2, in the first half of the fault phase.
+    fn with_upgrade(mut self, random: &mut Rng) -> Plan {
+        self.level_2 = Some(Level2 {
+            from_us: random.u64(0..self.fault_phase_us / 2),
+            history_bytes: logarithmic(random, 100..100_000),
+            part_bytes: logarithmic(random, 64..1_000).min(self.limits.snapshot_bytes / 2) as usize,
+            cost_per_turn: logarithmic(random, 1..100),
+            apply_us: range(random, 20..300, 60..200_000),
+        });
+        let receipts_bytes = self.sessions.sessions_max as usize * Receipt::BYTES;
+        let added_bytes = usize::from(self.keys) * Stamp::BYTES + receipts_bytes + LEVEL_2_BYTES;
+        let message_bytes = self.limits.message_bytes + added_bytes / PIECES_MAX;
+        self.limits.message_bytes = message_bytes.min(self.limits.log_bytes_max as usize);
+        self
     }
 
     /// Adds changes of members, and up to three nodes that are not founders.

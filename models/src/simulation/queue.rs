@@ -2,6 +2,7 @@
 
 use super::border::Datagram;
 use super::exchange::{Request, Response};
+use super::level_2::Applied;
 use node::protocol::{Image, Index, Timer};
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -15,6 +16,8 @@ pub enum Event {
     Synced { node: usize, incarnation: u64 },
     Saved { node: usize, incarnation: u64, index: Index, image: Image },
     Recorded { node: usize, incarnation: u64 },
+    Applied { node: usize, incarnation: u64, applied: Box<Applied> },
+    Watch(usize),
     Request(Request),
     Response(Response),
     NextOperation(usize),

@@ -3,6 +3,7 @@
 use super::border::node_at;
 use super::disk::Disk;
 use super::lasting::Ailment;
+use super::level_2::Front;
 use super::node::Node;
 use super::oracle::Violation;
 use super::plan::Fault;
@@ -13,6 +14,7 @@ use node::identity::{self, DiskId, Identity};
 use node::internal::Stored;
 use node::kv::Store;
 use node::memory;
+use node::protocol::invariants::Observed;
 use node::protocol::{Input, Record, Save, Timer, Write};
 use std::net::SocketAddr;
 
@@ -25,14 +27,27 @@ impl World {
         }
         self.trace.input(self.queue.now_us(), at, &input);
         let stepped = node.memory.step(input, &mut self.output);
-        let (before, after) = stepped.map_err(|broken| format!("n{}: {broken}", at + 1))?;
-        if let Some(replica) = node.replica() {
+        self.stepped(at, stepped.map_err(|broken| format!("n{}: {broken}", at + 1))?)
+    }
+
+    /// Checks the step that a replica has taken, and carries out its output.
+    pub(super) fn stepped(
+        &mut self,
+        at: usize,
+        (before, after): (Observed, Observed),
+    ) -> Result<(), Violation> {
+        if let Some(replica) = self.nodes[at].replica() {
             self.oracle.check_step(replica, &before, &after, self.output.elected)?;
+        }
+        if let Some(reference) = &mut self.oracle.reference
+            && (before.decided, before.applied) != (after.decided, after.applied)
+        {
+            self.tally.cases.add_all(&std::mem::take(&mut reference.cases));
         }
         self.notice_members(at);
         self.notice_leader(at)?;
         self.carry_out(at);
-        Ok(())
+        self.serve_readers(at)
     }
 
     /// Carries out the output of a step as a driver does, after the oracle has checked it.
@@ -48,6 +63,7 @@ impl World {
         output.answers.drain(..).for_each(|answer| self.answer(at, answer));
         output.messages.drain(..).for_each(|envelope| self.send(at, envelope));
         self.output = output;
+        self.offload(at);
     }
 
     fn write(&mut self, at: usize, write: Write) {
@@ -171,7 +187,7 @@ impl World {
         let node = &mut self.nodes[at];
         self.tally.restarts += u64::from(node.incarnation > 0);
         node.incarnation += 1;
-        (node.armed, node.synced_at_us) = ([false; 2], 0);
+        (node.armed, node.synced_at_us, node.front) = ([false; 2], 0, Front::default());
         let replica = node.memory.replica.as_ref().expect("it has just started");
         let now_us = self.queue.now_us();
         self.trace.note(now_us, || format!("n{} restarts: {:?}", at + 1, replica.status()));

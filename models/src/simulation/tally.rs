@@ -41,6 +41,103 @@ pub struct Tally {
     pub steady_us_max: u64,
     /// For each fault: how often it was injected, and how often it had an effect.
     pub faults: BTreeMap<Fault, (u64, u64)>,
+    pub cases: Cases,
+}
+
+/// A situation at level 2 that the checks must meet. [`Case::ALL`] describes each.
+#[derive(Clone, Copy, Debug)]
+pub enum Case {
+    Upgrade,
+    UpgradeWithKeys,
+    Premature,
+    Revision,
+    Receipt,
+    Joined,
+    Repeated,
+    Compaction,
+    Reply,
+    ReplyAfterWrites,
+    ReplyLost,
+    Read,
+    ReadAtFollower,
+    ReadCompacted,
+    ReadWaited,
+    Event,
+    Batch,
+    Progress,
+    Resumed,
+    ResumedAhead,
+    WatchCompacted,
+    Renewal,
+    ExpiryProposed,
+    ExpiryOfFollower,
+    Expiry,
+    VoidExpiry,
+    Offloaded,
+    OffloadCrashed,
+    OffloadElection,
+    OffloadRoster,
+    OffloadSnapshot,
+}
+
+/// How often each case has happened.
+#[derive(Clone, Debug, Default)]
+pub struct Cases([u64; Case::ALL.len()]);
+
+impl Case {
+    /// All cases, each with its name in the printed table.
+    pub const ALL: [(Case, &str); 31] = [
+        (Case::Upgrade, "upgrades"),
+        (Case::UpgradeWithKeys, "  of a store with keys"),
+        (Case::Premature, "commands decided before them"),
+        (Case::Revision, "revisions compared at a replica"),
+        (Case::Receipt, "operations with a receipt"),
+        (Case::Joined, "  sent in parts"),
+        (Case::Repeated, "commands decided again"),
+        (Case::Compaction, "compactions"),
+        (Case::Reply, "replies rebuilt"),
+        (Case::ReplyAfterWrites, "  by undoing later writes"),
+        (Case::ReplyLost, "replies beyond the history"),
+        (Case::Read, "reads after a barrier"),
+        (Case::ReadAtFollower, "  at a follower"),
+        (Case::ReadCompacted, "  beyond the history"),
+        (Case::ReadWaited, "reads that found their node behind"),
+        (Case::Event, "events of watches"),
+        (Case::Batch, "responses that left events"),
+        (Case::Progress, "progress beyond the last event"),
+        (Case::Resumed, "watches resumed"),
+        (Case::ResumedAhead, "  at a node behind the client"),
+        (Case::WatchCompacted, "watches ended as compacted"),
+        (Case::Renewal, "leases granted or renewed"),
+        (Case::ExpiryProposed, "expiries proposed"),
+        (Case::ExpiryOfFollower, "  by a follower"),
+        (Case::Expiry, "leases expired"),
+        (Case::VoidExpiry, "expiries void after a renewal"),
+        (Case::Offloaded, "entries applied in a thread"),
+        (Case::OffloadCrashed, "  across a crash"),
+        (Case::OffloadElection, "  across an election"),
+        (Case::OffloadRoster, "  across a change of members"),
+        (Case::OffloadSnapshot, "  across a received snapshot"),
+    ];
+}
+
+impl Cases {
+    pub fn get(&self, case: Case) -> u64 {
+        self.0[case as usize]
+    }
+
+    pub fn count(&mut self, case: Case) {
+        self.add(case, true);
+    }
+
+    /// Adds a number, or one if a condition holds.
+    pub fn add(&mut self, case: Case, count: impl Into<u64>) {
+        self.0[case as usize] += count.into();
+    }
+
+    pub fn add_all(&mut self, other: &Cases) {
+        self.0.iter_mut().zip(other.0).for_each(|(mine, theirs)| *mine += theirs);
+    }
 }
 
 impl Tally {
@@ -63,6 +160,7 @@ impl Tally {
         self.lasting_faults_us_max = self.lasting_faults_us_max.max(*lasting_faults_us_max);
         self.recovery_us_max = self.recovery_us_max.max(*recovery_us_max);
         self.steady_us_max = self.steady_us_max.max(*steady_us_max);
+        self.cases.add_all(&other.cases);
         let mut theirs = other.clone();
         for (mine, theirs) in self.counts().into_iter().zip(theirs.counts()) {
             *mine += *theirs;

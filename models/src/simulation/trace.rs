@@ -1,7 +1,7 @@
 //! Records the steps of a run: always as a hash, and as text on request.
 
 use crate::hash::WordHasher;
-use node::kv::Command;
+use node::kv::{Command, mvcc};
 use node::protocol::{Body, Input, Request};
 use std::collections::VecDeque;
 use std::hash::{Hash, Hasher};
@@ -65,10 +65,13 @@ fn describe(at: usize, input: &Input<'_>) -> String {
         Input::Request(Request { client, number, body, .. }) => {
             let request = match body {
                 Body::Read(key) => format!("get {}", key.escape_ascii()),
-                Body::Write(entry) => match Command::decode(entry) {
-                    Ok(command) => command.to_string(),
-                    Err(error) => error.to_string(),
-                },
+                Body::Write(entry) => {
+                    match (Command::decode(entry), mvcc::Command::decode(entry)) {
+                        (Ok(command), _) => command.to_string(),
+                        (_, Ok(command)) => format!("{command:?}"),
+                        _ => entry.escape_ascii().to_string(),
+                    }
+                }
             };
             format!("c{client} -> n{node} #{number} {request}")
         }

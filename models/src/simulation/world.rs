@@ -2,6 +2,7 @@
 
 use super::border::node_at;
 use super::client::{Client, Counter};
+use super::level_2::Callers;
 use super::network::{Active, Links};
 use super::node::Node;
 use super::operator::address;
@@ -25,6 +26,7 @@ pub struct World {
     pub(super) nodes: Vec<Node>,
     pub(super) links: Links,
     pub(super) clients: Vec<Client>,
+    pub(super) callers: Callers,
     pub(super) ids: Counter,
     pub(super) oracle: Oracle,
     pub(super) tally: Tally,
@@ -65,6 +67,7 @@ impl World {
             nodes: Vec::new(),
             links,
             clients,
+            callers: Callers::default(),
             ids,
             oracle: Oracle::default(),
             tally: Tally::default(),
@@ -81,6 +84,7 @@ impl World {
         let nodes = (0..world.plan.nodes).map(|at| world.new_node(at, address(at, 0), &file));
         world.nodes = nodes.collect();
         world.record_founders();
+        world.start_callers();
         world
     }
 
@@ -96,6 +100,7 @@ impl World {
             self.try_each_majority()?;
             self.tolerate_lasting_faults()?;
             self.converge()?;
+            self.finish_calls()?;
             self.finale()?;
         }
         self.check_history()?;
@@ -229,7 +234,11 @@ impl World {
             {
                 self.nodes[node].armed[timer as usize] = false;
                 self.step(node, Input::Timeout(timer))?;
-                if timer == Timer::Heartbeat { self.tick(node) } else { Ok(()) }
+                if timer == Timer::Heartbeat {
+                    self.tick(node)?;
+                    self.count_lease_time(node)?;
+                }
+                Ok(())
             }
             Event::Recorded { node, incarnation }
                 if incarnation == self.nodes[node].incarnation =>
@@ -252,9 +261,16 @@ impl World {
             | Event::Recorded { .. }
             | Event::Synced { .. }
             | Event::Saved { .. } => Ok(()),
+            Event::Applied { node, incarnation, applied } => {
+                self.take_applied(node, incarnation, *applied)
+            }
+            Event::Watch(watcher) => self.poll_watch(watcher),
             Event::Request(request) => self.requested(request),
             Event::Response(response) => self.responded(response),
             Event::NextOperation(client) => {
+                if self.start_call(client)? {
+                    return Ok(());
+                }
                 let now = self.queue.now_us();
                 let step =
                     self.clients[client].start(&self.plan, now, &mut self.ids, &mut self.random);
@@ -310,6 +326,7 @@ impl World {
             Event::Timeout { node, .. }
             | Event::Synced { node, .. }
             | Event::Saved { node, .. }
+            | Event::Applied { node, .. }
             | Event::Recorded { node, .. } => *node,
             _ => return Some(event),
         };

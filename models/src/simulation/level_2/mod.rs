@@ -1,0 +1,71 @@
+//! Runs in which the cluster goes to level 2. Clients and nodes then also do what the front of
+//! `quorate-etcd` does, with the same functions of the core.
+//!
+//! ```text
+//!   calls.rs ── transactions, parts, barriers ──► log ──► replicas ◄── applier.rs: costly entries
+//!      ▲                                           │         ├──► reads.rs: replies from any node
+//!      └── expiries ── leases.rs                   ▼         └──► watches.rs
+//!                                            reference.rs: what all of them must see
+//! ```
+
+mod applier;
+mod calls;
+mod leases;
+mod naive;
+mod reads;
+mod reference;
+mod watches;
+
+pub use applier::Applied;
+pub use reference::Reference;
+
+use super::oracle::Violation;
+use super::world::World;
+use node::kv::mvcc::Operation;
+use node::protocol::Index;
+use std::collections::VecDeque;
+
+/// The state of all clients at level 2.
+#[derive(Clone, Default)]
+pub struct Callers {
+    /// The latest call of each client.
+    calls: Vec<Option<calls::Call>>,
+    /// Expiries that nodes have proposed, and that no client has sent yet.
+    expiries: VecDeque<Operation<'static>>,
+    watchers: Vec<watches::Watcher>,
+    /// The highest rate at which a node has counted the time of leases, in percent.
+    clock_percent_max: u64,
+}
+
+/// The state of one running node at level 2. A crash loses it.
+#[derive(Clone, Default)]
+pub struct Front {
+    /// The last entry that was given to the applier.
+    offloaded: Option<Index>,
+    readers: Vec<reads::Reader>,
+    clock: leases::Clock,
+}
+
+impl World {
+    /// Prepares the clients and the oracle, if the run goes to level 2.
+    pub(super) fn start_callers(&mut self) {
+        if self.plan.level_2.is_some() {
+            self.oracle.reference = Some(Reference::new(self.plan.sessions));
+            self.callers.calls = vec![None; self.plan.clients];
+            self.start_watchers();
+        }
+    }
+
+    /// Checks that a converged cluster ends its leases and completes its watches.
+    pub(super) fn finish_calls(&mut self) -> Result<(), Violation> {
+        if self.oracle.reference.is_none() {
+            return Ok(());
+        }
+        self.await_expiries()?;
+        self.complete_watches()
+    }
+
+    fn reference(&self) -> &Reference {
+        self.oracle.reference.as_ref().expect("only runs with a reference have calls")
+    }
+}
