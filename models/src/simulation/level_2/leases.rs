@@ -54,19 +54,18 @@ impl World {
         Ok(())
     }
 
-    /// Lets clients continue, without renewals, until no lease is left.
+    /// Lets one client continue, without renewals, until no lease is left. Several could evict each other's
+    /// sessions, and with them each expiry.
     pub(super) fn await_expiries(&mut self) -> Result<(), Violation> {
         // A follower waits a second longer, and a dropped expiry is repeated after a second.
         let leases_us = (TTL_S_MAX + 2) * 1_000_000 / SPEED;
-        let patience_us = leases_us + HEALED_TIMEOUTS_MAX * self.plan.deadline_unit_us();
-        let until_us = self.queue.now_us() + patience_us;
-        while self.reference().has_leases() {
-            if self.queue.now_us() > until_us {
-                return Err(self.describe("an abandoned lease does not end"));
-            }
-            self.serve(1, HEALED_TIMEOUTS_MAX, false)?;
-        }
-        Ok(())
+        let timeouts = leases_us.div_ceil(self.plan.deadline_unit_us()) + HEALED_TIMEOUTS_MAX;
+        self.clients[0].continue_until(u64::MAX);
+        self.rest(0);
+        self.wait(timeouts, |world| {
+            world.reference().has_leases().then_some("an abandoned lease has not ended")
+        })?;
+        self.serve(0, HEALED_TIMEOUTS_MAX, false).map(drop)
     }
 
     /// Fails unless the lease has lasted its seconds since the client sent the renewal, by the fastest
