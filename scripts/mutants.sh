@@ -17,9 +17,11 @@
 #     scenarios   node/core/tests/scenarios         disk    node/tests/wal_crash, with simulated disks
 #     simulate    models simulate                   models  models check --small
 #     run         checker run, with real processes  nodes   checker/tests/cluster, the tests in `Nodes:`
+#     releases    scripts/releases.sh, beside the programs of earlier releases
 #   Simulate:  the number of seeds; by default 2000
 #   Models:    the models to check; with --all, all of them
-#   Run:       arguments of `checker run`
+#   Releases:  the cases of scripts/releases.sh
+#   Run:       arguments of `checker run`, first the system if it is quorate-etcd
 #   Seeds:     the number of seeds to try with `checker run`, from 1 on; by default 4
 #
 # Unit tests do not count: they were written with the code and depend on it. The checks above only know
@@ -72,14 +74,15 @@ patched() { # patched NAME [--check | --reverse]: applies a patch, only checks t
 # assertions, which would stop a node before a client can observe the bug. All else is as in
 # `cargo test`, so that its builds of dependencies can be reused.
 profile=()
-for crate in quorate-{core,client,terminal,consistency,lab,harness,systems} node checker models; do
+for crate in quorate-{core,client,etcd,terminal,consistency,lab,harness,systems} node checker models; do
     for setting in debug=false debug-assertions=false; do
         profile+=(--config "profile.dev.package.$crate.$setting")
     done
 done
 
 build() { # build NAME ARGUMENTS...: builds programs and tests. Always selects the whole workspace: with
-    # another selection, cargo would rebuild dependencies with other features
+    # another selection, cargo would rebuild dependencies with other features. Cargo builds the programs
+    # of a crate together with one of its tests
     local name=$1
     shift
     progress "$name: building"
@@ -90,10 +93,6 @@ build() { # build NAME ARGUMENTS...: builds programs and tests. Always selects t
         unbuilt=1
         return 1
     }
-}
-
-build_programs() { # cargo builds the programs of a crate together with one of its tests
-    build "$1" --test scenarios --test counts --test server "${@:2}"
 }
 
 test_program() { # test_program TEST: prints the path of a test in the last build
@@ -114,9 +113,9 @@ build_reference() { # builds the programs of the unmodified code: a mutant must 
     local state
     state=$(cd "$tree" && find . -type f -print0 | sort -z | xargs -0 cat | cksum)
     [ "$(cat "$place/reference/state" 2>/dev/null)" != "$state" ] || return 0
-    build_programs 'unmodified code' --test runs || stop 255 'the unmodified code does not build'
+    build 'unmodified code' --test runs || stop 255 'the unmodified code does not build'
     mkdir -p "$place/reference"
-    cp "$place/target/debug/"{quorate-node,checker,models} "$place/reference/"
+    cp "$place/target/debug/checker" "$place/reference/"
     echo "$state" >"$place/reference/state"
 }
 
@@ -174,8 +173,20 @@ check_nodes() {
     failed_test
 }
 
+check_releases() {
+    build "$name" --test server || return 0
+    local cases code=0
+    read -ra cases <<<"$(field Releases)"
+    progress "$name: releases.sh ${cases[*]}"
+    rm -rf "$place/run" && mkdir -p "$place/run"
+    cp "$place/target/debug/"{quorate-node,kv} "$place/reference/checker" "$place/run/"
+    limited 600 env BIN="$place/run" TMPDIR="$place/run" "$root/scripts/releases.sh" "${cases[@]}" || code=$?
+    [ "$code" = 1 ] || return 0
+    finding=$(sed -n '/^releases.sh: failed; see /d; s/^releases.sh: //p' "$place/log" | head -n 1)
+}
+
 check_simulate() {
-    build_programs "$name" || return 0
+    build "$name" --test counts || return 0
     local seeds code=0
     seeds=$(field Simulate)
     progress "$name: simulate"
@@ -186,7 +197,7 @@ check_simulate() {
 }
 
 check_models() {
-    build_programs "$name" || return 0
+    build "$name" --test counts || return 0
     local model models code
     models=$(field Models)
     # The model `course` does not use the code of the node.
@@ -214,17 +225,21 @@ check_models() {
 }
 
 check_run() {
-    build_programs "$name" || return 0
+    build "$name" --test server || return 0
     local checker=$place/reference/checker run=$place/run code tries arguments
     # The checker contains the client under test.
     if grep -q '^+++ b/node/client/src/client' "$header"; then
-        build_programs "$name" --test runs || return 0
+        build "$name" --test runs || return 0
         checker=$place/target/debug/checker
     fi
     rm -rf "$run" && mkdir -p "$run"
     cp "$place/target/debug/"{quorate-node,kv} "$run/"
     cp "$checker" "$run/checker"
     read -ra arguments <<<"$(field Run)"
+    if [ "${arguments[0]-}" = quorate-etcd ]; then
+        build "$name" --test etcd || return 0
+        cp "$place/target/debug/quorate-etcd" "$run/"
+    fi
     tries=$(field Seeds)
     for ((try = 1; try <= ${tries:-4}; try++)); do
         progress "$name: checker run --seed $try ${arguments[*]}"
@@ -293,8 +308,8 @@ while [ $# -gt 0 ]; do
         --checks)
             checks=${2-}
             shift $(($# > 1))
-            [[ $checks =~ ^((scenarios|disk|nodes|simulate|models|run)(,|$))+$ ]] ||
-                stop 254 "--checks needs a list of scenarios, disk, nodes, simulate, models, run"
+            [[ $checks =~ ^((scenarios|disk|nodes|simulate|models|run|releases)(,|$))+$ ]] ||
+                stop 254 "--checks needs a list of scenarios, disk, nodes, simulate, models, run, releases"
             ;;
         -h | --help) sed -n '2,/^set /{/^set /d; s/^# \{0,1\}//; p}' "$0" && exit 0 ;;
         -*) stop 254 "unknown option $1; use --all, --checks, --control or --canary" ;;
@@ -326,7 +341,7 @@ for name in "${names[@]}"; do
 done
 : >"$place/models.tsv"
 warm
-[[ ${checks:-run} != *run* ]] || build_reference
+[[ ! ${checks:-run} =~ run|releases ]] || build_reference
 if [ -n "$control" ]; then
     printf 'Checks: scenarios simulate models disk run\nRun: --time-limit 20\nSeeds: 1\n' >"$place/none"
     try_mutant 'unmodified code' "$place/none"
