@@ -25,6 +25,8 @@ mod hostile;
 mod logs;
 #[path = "verify/models.rs"]
 mod models;
+#[path = "verify/watches.rs"]
+mod watches;
 
 /// The exit code and the output of the program.
 struct Output {
@@ -139,6 +141,7 @@ fn explanations_are_as_recorded() {
         "counter-invalid.jsonl",
         "bank-invalid.edn",
         "long-fork-invalid.edn",
+        "watch-lost-invalid.jsonl",
     ];
     for name in files {
         let output = timeless(&verify([name]).out);
@@ -195,7 +198,7 @@ fn invalid_history_is_refused_with_its_line() {
         (
             invoke.replace("write", "increment"),
             "1: f is \"increment\"; expected read, write, cas, delete, append, add, enqueue, dequeue, \
-             drain, acquire, release, transfer, broadcast, generate or txn",
+             drain, acquire, release, transfer, broadcast, generate, change, watch or txn",
         ),
         (
             [invoke, ok, r#"{"process":0,"type":"invoke","f":"add","value":1}"#].join("\n"),

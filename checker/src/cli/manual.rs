@@ -122,9 +122,10 @@ Examples:
 Other objects:
   Sets have add and read, counters too; what reads return shows which it is.
   Queues have enqueue, dequeue and drain, locks acquire and release, accounts
-  transfer {from, to, amount} and read. Maelstrom's broadcast and generate are
-  detected, too. For objects that promise less than linearizability, such as
-  set-full and total-queue, see --model; it accepts the names of elle-cli.
+  transfer {from, to, amount} and read, watched ranges change and watch.
+  Maelstrom's broadcast and generate are detected, too. For objects that promise
+  less than linearizability, such as set-full and total-queue, see --model; it
+  accepts the names of elle-cli.
 
 Transactions:
   A transaction is one operation whose value is a list of steps: append to a

@@ -18,7 +18,7 @@ pub(super) enum ModelName {
     Lacking(&'static str),
 }
 
-const FURTHER: [(FurtherModel, &str); 10] = [
+const FURTHER: [(FurtherModel, &str); 11] = [
     (FurtherModel::Weak(Weak::SetFull), "A set whose elements may appear late, but are not lost"),
     (FurtherModel::Weak(Weak::SetFinal), "A set of which only the last read counts"),
     (FurtherModel::Weak(Weak::Broadcast), "Broadcast messages, and read all of them in the end"),
@@ -32,6 +32,7 @@ const FURTHER: [(FurtherModel, &str); 10] = [
     ),
     (FurtherModel::Weak(Weak::PnCounter), "A counter of which only the final reads count"),
     (FurtherModel::Weak(Weak::UniqueIds), "Generate ids that all differ"),
+    (FurtherModel::Weak(Weak::Watch), "Changes with revisions, and streams that have all of them"),
     (FurtherModel::ListAppend, "Transactions that append to lists and read them"),
     (FurtherModel::RwRegister, "Transactions that write and read registers"),
     (FurtherModel::LongFork, "The same, by default at the level snapshot-isolation"),

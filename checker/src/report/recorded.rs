@@ -6,7 +6,7 @@ use hashbrown::HashSet;
 use crate::explain::{self, Explainer};
 use crate::history::objects::{Data, Done, Function, Workload};
 use crate::history::transactions::Outcome;
-use crate::history::{History, Operation, Rank, Shown, Value};
+use crate::history::{History, Operation, Rank, Shown, Value, watches};
 use crate::objects::Row;
 
 /// Number of elements of a large collection to print.
@@ -119,6 +119,11 @@ impl Recorded<'_> {
 
 /// The call of an operation on an object, and its result if it has one.
 fn describe(done: &Done, history: &History) -> (String, Option<String>) {
+    if history.events.workload == Some(Workload::Watch) {
+        let call = watches::Call::parse(done, &history.values).expect("the check has parsed it");
+        let [call, result] = call.describe();
+        return (call, Some(result));
+    }
     let call = match (history.events.workload, done.function) {
         (Some(Workload::UniqueIds), Function::Read) => String::from("generate"),
         (Some(Workload::Broadcast), Function::Add) => String::from("broadcast"),

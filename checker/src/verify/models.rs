@@ -41,6 +41,7 @@ pub(super) fn weak(plan: &Job, history: &History) -> Option<Weak> {
         (Some(FurtherModel::Weak(model)), ..) => Some(model),
         (None, None, Some(Workload::Broadcast)) => Some(Weak::Broadcast),
         (None, None, Some(Workload::UniqueIds)) => Some(Weak::UniqueIds),
+        (None, None, Some(Workload::Watch)) => Some(Weak::Watch),
         _ => None,
     }
 }
@@ -54,6 +55,7 @@ pub(super) fn check_fit(plan: &Job, history: &History) -> Result<(), ReadError> 
         return Ok(());
     };
     let wants_ids = further == Some(FurtherModel::Weak(Weak::UniqueIds));
+    let wants_watches = further == Some(FurtherModel::Weak(Weak::Watch));
     let (found, fits) = match &history.transactions {
         _ if history.counts.operations == 0 => return Ok(()),
         Some(_) if further.is_none() => {
@@ -79,10 +81,11 @@ pub(super) fn check_fit(plan: &Job, history: &History) -> Result<(), ReadError> 
             ("transactions on registers", fits)
         }
         None if history.events.workload == Some(Workload::UniqueIds) => ("unique ids", wants_ids),
+        None if history.events.workload == Some(Workload::Watch) => ("watches", wants_watches),
         None if history.objects.is_empty() => ("single operations on registers", further.is_none()),
         None => {
             let is_single = matches!(further, None | Some(FurtherModel::Weak(_)));
-            ("single operations on other objects", is_single && !wants_ids)
+            ("single operations on other objects", is_single && !wants_ids && !wants_watches)
         }
     };
     let why = format!("--model {name} does not fit this history, which has {found}; omit --model");

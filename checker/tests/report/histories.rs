@@ -253,3 +253,11 @@ fn file_with_another_purpose_is_refused_before_the_check() {
         assert_eq!(fs::read_dir(dir.path()).expect("a directory").count(), 2, "{arguments}");
     }
 }
+
+#[test]
+fn lost_event_is_drawn_with_the_other_changes() {
+    let page = page(include_str!("../histories/watch-lost-invalid.jsonl"), 1);
+    assert!(page.contains("got revision 19 without revision 17"));
+    let labels: Vec<&str> = bars(&page).into_iter().map(|bar| bar.1).collect();
+    assert!(labels.len() == 3 && labels[2].contains("change a=nil"), "{labels:?}");
+}

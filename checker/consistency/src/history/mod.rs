@@ -38,6 +38,8 @@ mod text;
 mod time;
 pub mod transactions;
 mod values;
+#[doc(hidden)]
+pub mod watches;
 mod window;
 
 use clients::Clients;

@@ -8,6 +8,7 @@
 //! transfer {from ACCOUNT, to ACCOUNT, amount NUMBER}     read -> {ACCOUNT BALANCE ...}
 //! broadcast MESSAGE   read -> [MESSAGE ...]     kept as a set
 //! generate -> ID                                kept as reads
+//! change WRITES       watch FROM                kept as adds and reads; see `watches`
 //! ```
 //! With keys, each value is a pair of key and value. Operations are kept as they were recorded,
 //! because only all of them together show the type of the object.
@@ -69,6 +70,9 @@ pub enum Workload {
     Broadcast,
     /// `generate` is kept as [`Function::Read`].
     UniqueIds,
+    /// `change` is kept as [`Function::Add`], and `watch` as [`Function::Read`]. The data of a
+    /// successful operation are its argument and its result.
+    Watch,
 }
 
 /// A value of an event.
@@ -125,9 +129,16 @@ impl Builder {
         })?;
         let workload = Workload::of(name);
         self.are_certain |= function != Function::Read || workload.is_some();
-        let had_ids = self.workload == Some(Workload::UniqueIds);
-        if self.counts.operations > 0 && had_ids != (workload == Some(Workload::UniqueIds)) {
-            return Err(format!("f is {name}, but a history with generate can have nothing else"));
+        for (sole, names) in
+            [(Workload::UniqueIds, "generate"), (Workload::Watch, "change and watch")]
+        {
+            if self.counts.operations > 0
+                && (self.workload == Some(sole)) != (workload == Some(sole))
+            {
+                return Err(format!(
+                    "f is {name}, but a history with {names} can have nothing else"
+                ));
+            }
         }
         self.workload = self.workload.or(workload);
         let open = self.open.remove(&process);
@@ -140,12 +151,13 @@ impl Builder {
             (Kind::Invoke, None) => {
                 let keys_are = &mut self.keys_are;
                 // A message may be a pair.
-                let is_whole = workload.is_some()
+                let is_whole = workload == Some(Workload::Broadcast)
                     && options.keyed == Keyed::Auto
                     && event.key == Datum::Nil
                     && function == Function::Add;
                 // A record may have its result here: two elements, or two balances.
                 let is_result = *keys_are == Some(KeysAre::Nowhere)
+                    && workload != Some(Workload::Watch)
                     && matches!(function, Function::Read | Function::Drain)
                     && matches!(event.value, Datum::List([_, last]) if *last != Datum::Nil);
                 let keyed = if is_whole || is_result { Keyed::No } else { options.keyed };
@@ -221,6 +233,11 @@ impl Builder {
                 self.keys[place].failed.push(open);
                 return Ok(());
             }
+            Kind::Ok if self.workload == Some(Workload::Watch) => {
+                let argument =
+                    if let Data::One(one) = open.action.data { one } else { Value::MISSING };
+                open.action.data = Data::Many(vec![argument, Data::value(&value, values)]);
+            }
             Kind::Ok if value != Datum::Nil => {
                 // Beside a key, the result of an acquire cannot be the name of the lock.
                 let has_token = open.action.function == Function::Acquire
@@ -291,7 +308,7 @@ fn is_empty(error: &Datum<'_>, value: &Datum<'_>) -> bool {
 pub(super) fn unknown(function: &str) -> String {
     format!(
         "f is {function:?}; expected read, write, cas, delete, append, add, enqueue, dequeue, drain, \
-         acquire, release, transfer, broadcast, generate or txn"
+         acquire, release, transfer, broadcast, generate, change, watch or txn"
     )
 }
 
@@ -330,6 +347,8 @@ impl Function {
         match Workload::of(name) {
             Some(Workload::Broadcast) => Some(Function::Add),
             Some(Workload::UniqueIds) => Some(Function::Read),
+            Some(Workload::Watch) if name == "change" => Some(Function::Add),
+            Some(Workload::Watch) => Some(Function::Read),
             None => Function::ALL.into_iter().find(|function| function.name() == name),
         }
     }
@@ -340,6 +359,7 @@ impl Workload {
         match function {
             "broadcast" => Some(Workload::Broadcast),
             "generate" => Some(Workload::UniqueIds),
+            "change" | "watch" => Some(Workload::Watch),
             _ => None,
         }
     }

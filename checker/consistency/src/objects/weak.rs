@@ -15,6 +15,7 @@ use crate::linearizability::{Bounds, Unproven};
 mod ids;
 mod queue;
 mod set;
+mod watch;
 
 /// What an object promises, if that is less than linearizability.
 #[doc(hidden)]
@@ -35,9 +36,11 @@ pub enum Weak {
     PnCounter,
     /// No id is generated twice.
     UniqueIds,
+    /// Watchers get all changes in the order of their revisions, but may lag.
+    Watch,
 }
 
-/// Numbers of elements or reads, by their fate. The names are Jepsen's.
+/// Numbers of elements or reads, by their fate. The names are Jepsen's, if it has the model.
 #[doc(hidden)]
 pub type Tally = BTreeMap<&'static str, u64>;
 
@@ -64,6 +67,7 @@ impl Weak {
             Weak::CounterBounds => "counter-bounds",
             Weak::PnCounter => "pn-counter",
             Weak::UniqueIds => "unique-ids",
+            Weak::Watch => "watch",
         }
     }
 
@@ -90,6 +94,7 @@ impl Weak {
             }
             Weak::TotalQueue => queue::check(history, &mut found)?,
             Weak::UniqueIds => ids::check(history, &mut found),
+            Weak::Watch => watch::check(history, &mut found)?,
             Weak::CounterBounds | Weak::PnCounter => {
                 return self.check_counter(history, values, Counter(initial), bounds);
             }

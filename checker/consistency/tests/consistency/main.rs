@@ -14,3 +14,4 @@ mod small;
 mod verify_awkward;
 mod verify_causes;
 mod verify_formats;
+mod watches;
