@@ -6,7 +6,7 @@ use std::sync::Once;
 use std::time::{Duration, Instant, SystemTime};
 use std::{env, fs, thread};
 
-const PROGRAMS: [&str; 2] = ["quorate-node", "kv"];
+const PROGRAMS: [&str; 3] = ["quorate-node", "kv", "quorate-etcd"];
 
 /// The path of a program of the node. Builds the programs only if they are missing or older than their
 /// sources, as after `cargo test -p checker`.
@@ -17,8 +17,11 @@ pub fn program(name: &str) -> PathBuf {
         // A test that was started without cargo uses the programs that are there.
         let Some(cargo) = env::var_os("CARGO") else { return };
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-        let sources = changed(&root.join("node")).max(changed(&root.join("Cargo.lock")));
-        let is_current = |name: &&str| changed(&checker.with_file_name(name)) > sources;
+        let common = changed(&root.join("node")).max(changed(&root.join("Cargo.lock")));
+        let is_current = |name: &&str| {
+            let own = (*name == "quorate-etcd").then(|| changed(&root.join("node/etcd")));
+            changed(&checker.with_file_name(name)) > common.max(own.flatten())
+        };
         if PROGRAMS.iter().all(is_current) {
             return;
         }
@@ -27,17 +30,25 @@ pub fn program(name: &str) -> PathBuf {
         // With another selection, cargo would build the dependencies again with other features.
         build.args(["build", "--quiet", "--workspace"]).args(is_release.then_some("--release"));
         build.args(PROGRAMS.iter().flat_map(|name| ["--bin", name]));
+        // Cargo sets these for a test. The build script of ring watches them, and would run again.
+        for (name, _) in env::vars_os() {
+            let text = name.to_string_lossy();
+            if text.starts_with("CARGO_PKG_") || text.starts_with("CARGO_MANIFEST_") {
+                build.env_remove(&name);
+            }
+        }
         assert!(build.status().expect("cargo runs").success(), "the programs are built");
     });
     checker.with_file_name(name)
 }
 
 /// The time of the latest change of a file, or of the sources of programs in a directory. `None` if
-/// there is no such file.
+/// there is no such file. Within `node`, leaves out `etcd`, on which the other programs do not depend.
 fn changed(path: &Path) -> Option<SystemTime> {
     let Ok(entries) = fs::read_dir(path) else { return fs::metadata(path).ok()?.modified().ok() };
     let is_source = |path: &PathBuf| {
-        let is_other = ["tests", "benches", "examples", "README.md"].map(|end| path.ends_with(end));
+        let is_other = ["tests", "benches", "examples", "README.md", "node/etcd"]
+            .map(|end| path.ends_with(end));
         !is_other.contains(&true)
     };
     let paths = entries.map(|entry| entry.expect("it is listed").path());
