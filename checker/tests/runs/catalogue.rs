@@ -1,4 +1,5 @@
-//! The built-in descriptions, as far as they need no server: what they need, and nodes for Maelstrom.
+//! The built-in descriptions, as far as they need no other server: what they need, `quorate-etcd`, and
+//! nodes for Maelstrom.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -58,6 +59,26 @@ impl Project {
 fn assert_ends(output: &Output, code: i32, words: &str) {
     let said = text(output);
     assert!(output.status.code() == Some(code) && said.contains(words), "{said}");
+}
+
+#[test]
+fn watchers_of_quorate_etcd_get_all_changes_although_nodes_are_killed() {
+    // This builds the programs beside the checker.
+    super::node();
+    let dir = tempfile::tempdir().expect("a directory");
+    let checker = |line: &str| {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_checker"));
+        command.current_dir(dir.path()).args(line.split(' ')).output().expect("it was built")
+    };
+    if !checker("doctor").status.success() {
+        eprintln!("skipped: a run of quorate-etcd, which needs a sandbox");
+        return;
+    }
+    let options = "--nemesis kill --time-limit 2 --rate 100 --keys 2 --seed 1";
+    assert_ends(&checker(&format!("run quorate-etcd --workload watch {options}")), 0, "valid · ");
+    assert_ends(&checker("verify store/latest"), 0, ", progress: ");
+    let report = fs::read_to_string(dir.path().join("store/latest/report.html")).expect("a report");
+    assert!(report.contains("<td>watch</td>"));
 }
 
 #[test]

@@ -281,7 +281,7 @@ fn client_program_is_tried_and_run_and_replayed_with_each_workload() {
     let dir = tempfile::tempdir().expect("a directory");
     let dir = dir.path();
     let Some(python) = super::systems::python(dir) else { return };
-    let workloads = ["queue", "counter", "bank", "lock", "rw-register"];
+    let workloads = ["queue", "counter", "bank", "lock", "rw-register", "watch"];
     let description = format!(
         "run = \"exec sleep 1000\"\nnodes = 1\nclient = [{python:?}, \"toy.py\"]\nworkloads = {workloads:?}\n\
          promises.rw-register = \"causal\""
@@ -293,7 +293,7 @@ fn client_program_is_tried_and_run_and_replayed_with_each_workload() {
         assert_says(dir, line, 0, why)
     };
     let tried = run("try toy.toml", "restarted n1");
-    for function in ["drain", "add", "transfer", "release", "txn"] {
+    for function in ["drain", "add", "transfer", "release", "txn", "watch"] {
         assert!(tried.contains(&format!("\n{function} ")), "{tried}");
     }
     for workload in workloads {
@@ -306,8 +306,10 @@ fn client_program_is_tried_and_run_and_replayed_with_each_workload() {
         let report = fs::read_to_string(dir.join("store/latest/report.html")).expect("a report");
         let function = mixes::named(workload).expect("a workload").functions()[0].name;
         assert!(report.contains(&format!("<td>{function}</td>")), "{workload}");
-        if workload == "lock" {
-            run("run --replay store/latest", " release");
+        match workload {
+            "lock" => drop(run("run --replay store/latest", " release")),
+            "watch" => drop(run("run --replay store/latest", " change")),
+            _ => {}
         }
     }
 }

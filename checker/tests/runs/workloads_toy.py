@@ -23,6 +23,15 @@ def transact(state: dict[str, Any], steps: list[list[Any]]) -> list[list[Any]]:
     return steps
 
 
+def change(log: list[list[Any]], writes: list[list[Any]]) -> list[Any]:
+    """Appends the events of one revision to the log of a range."""
+    revision = log[-1][0] + 1 if log else 1
+    values = {name: value for _, name, value in log}
+    done = [write for write in writes if write[1] or values.get(write[0])]
+    log.extend([revision, *write] for write in done)
+    return [revision, [name for name, value in done if value is None]]
+
+
 def perform(state: dict[str, Any], f: str, key: str, argument: Any) -> Any:
     """Returns the result of an operation on one key."""
     match WORKLOAD, f:
@@ -58,6 +67,11 @@ def perform(state: dict[str, Any], f: str, key: str, argument: Any) -> Any:
             return state["token"]
         case "lock", "release":
             del state[key]
+        case "watch", "change":
+            return change(state.setdefault(key, []), argument)
+        case "watch", "watch":
+            events = [event for event in state.get(key, []) if event[0] >= argument[0]]
+            return [["events", *events], ["progress", events[-1][0]]] if events else []
         case _:
             raise ValueError(f"{f} in the workload {WORKLOAD}")
     return argument

@@ -1,5 +1,6 @@
 //! Draws the operations of clients from a seed, and limits their rate.
 
+use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
@@ -15,8 +16,12 @@ use crate::lock::lock;
 pub struct SeenValues {
     values: Mutex<Vec<[Option<String>; 2]>>,
     rotation: Mutex<Rotation>,
+    cursors: Mutex<Cursors>,
     started: Instant,
 }
+
+/// The revision at which each watcher continues, by its key and its number.
+type Cursors = BTreeMap<(usize, usize), u64>;
 
 /// After this time, all clients move on to new lists and sets. Otherwise, reads would take ever
 /// longer, and the history would grow with the square of its duration.
@@ -27,7 +32,7 @@ impl SeenValues {
     pub fn new(keys: usize) -> SeenValues {
         let (values, rotation) =
             (Mutex::new(vec![[None, None]; keys]), Mutex::new(Rotation::new(keys)));
-        SeenValues { values, rotation, started: Instant::now() }
+        SeenValues { values, rotation, cursors: Mutex::default(), started: Instant::now() }
     }
 
     /// Notes that a client read or wrote `value`. `None`: it found no value.
@@ -46,6 +51,11 @@ impl SeenValues {
     /// The keys of transactions on registers.
     pub(super) fn rotation(&self) -> MutexGuard<'_, Rotation> {
         lock(&self.rotation)
+    }
+
+    /// The positions of the watchers.
+    pub(super) fn cursors(&self) -> MutexGuard<'_, Cursors> {
+        lock(&self.cursors)
     }
 
     /// Number of times that the clients have moved on to new lists and sets.

@@ -41,6 +41,11 @@ pub trait Request: Any + Debug + Send + Sync {
         completion
     }
 
+    /// The part of its completion that [`Mix::trial`](super::Mix::trial) can know in advance.
+    fn foreseeable(&self, completion: Completion) -> Completion {
+        completion
+    }
+
     /// The request that the same process must perform after this one has succeeded, and the time
     /// to wait before it.
     fn follow_up(&self) -> Option<(Duration, Box<dyn Request>)> {

@@ -60,3 +60,31 @@ fn lock_that_was_not_released_may_expire_at_any_time() {
     assert_eq!(acquire.settle(refused()), refused());
     assert_eq!(release.settle(refused()), Completion::Indeterminate(String::from("refused")));
 }
+
+#[test]
+fn watcher_continues_after_all_that_it_has_received() {
+    let mix = mixes::named("watch").expect("a workload");
+    let mut generator = Generator::new(Workload::Register, 7, 1, 1, true).with_mix(mix);
+    let seen_values = SeenValues::new(1);
+    for (messages, next) in [
+        (json!([]), 1),
+        (json!([["events", [4, "a", "0.1"], [5, "a", null]]]), 6),
+        (json!([["events", [7, "a", "0.2"]], ["progress", 9]]), 10),
+        (json!([["progress", 3]]), 10),
+        (json!([["compacted", 20]]), 20),
+    ] {
+        let reply = json!(["k0", messages]);
+        let starts = (0..30).map(|_| {
+            let watch = generator.request(&seen_values);
+            let completion = watch.parse(&reply).expect("a valid reply");
+            assert_eq!(watch.completed(&completion), reply);
+            watch.observe(&completion, &seen_values);
+            watch.invoked()[1][0].as_u64()
+        });
+        assert_eq!(starts.max(), Some(Some(next)), "{reply}");
+    }
+    let watch = generator.request(&seen_values);
+    for messages in [json!(null), json!([["events"]]), json!([["compacted", 2], ["progress", 2]])] {
+        assert_eq!(watch.parse(&json!(["k0", messages])), None, "{messages}");
+    }
+}

@@ -13,15 +13,27 @@ use crate::workload::{Action, Completion, Operation, Request};
 mod lock;
 mod queue;
 mod transactions;
+mod watch;
 
 pub(super) const CLIENT: super::BuiltIn = super::BuiltIn {
     name: "etcd",
     port: 2379,
-    workloads: &["register", "append", "set", "rw-register", "counter", "queue", "bank", "lock"],
+    workloads: &[
+        "register",
+        "append",
+        "set",
+        "rw-register",
+        "counter",
+        "queue",
+        "bank",
+        "lock",
+        "watch",
+    ],
     connect: |address, timeout, set| {
         let is_serializable = set.get("reads").is_some_and(|reads| reads == "serializable");
+        let requests_progress = set.get("progress").is_none_or(|progress| progress != "off");
         let locks = lock::Locks::new(has_fencing(set));
-        Ok(Box::new(Etcd { address, timeout, is_serializable, locks }))
+        Ok(Box::new(Etcd { address, timeout, is_serializable, requests_progress, locks }))
     },
     leads: Etcd::leads,
 };
@@ -32,6 +44,8 @@ pub(crate) struct Etcd {
     pub timeout: Duration,
     /// Whether a node answers reads from its own copy, which may be old.
     pub is_serializable: bool,
+    /// Whether watchers send progress requests.
+    requests_progress: bool,
     locks: lock::Locks,
 }
 
@@ -49,6 +63,8 @@ impl Connection for Etcd {
             self.queue(&request.name(), call)
         } else if let Some(call) = request.get() {
             self.lock(&request.name(), call)
+        } else if let Some(call) = request.get() {
+            self.watch(&request.name(), call)
         } else {
             Err(request.unsupported())
         };

@@ -1,6 +1,6 @@
 //! HTTP requests, each on its own connection, so that no late reply belongs to another request.
 
-use std::io::{self, Read, Write};
+use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream, ToSocketAddrs};
 use std::time::{Duration, Instant};
 
@@ -43,13 +43,79 @@ pub(crate) fn request(
 ) -> Result<Reply, Error> {
     let deadline = Instant::now() + timeout;
     let stream = TcpStream::connect_timeout(&to, timeout).map_err(Error::NotSent)?;
-    // With version 1.0, servers send the body in one piece and close the connection after it.
-    let request = format!(
-        "{method} {path} HTTP/1.0\r\nHost: {to}\r\nContent-Type: application/json\r\n\
-         Content-Length: {}\r\n\r\n{body}",
-        body.len()
-    );
+    let request = head(to, method, path, body.len()) + body;
     exchange(stream, &request, deadline).map_err(Error::NoReply)
+}
+
+/// A request whose body is sent in parts, while the lines of its reply are read.
+pub(crate) struct Stream {
+    reader: BufReader<TcpStream>,
+    /// The start of the next line.
+    partial: Vec<u8>,
+}
+
+impl Stream {
+    /// Sends the `first` part of a body that has `rest_bytes` more, and reads the head of the reply.
+    /// Fails unless its status is 200.
+    pub fn post(
+        to: SocketAddr,
+        path: &str,
+        first: &str,
+        rest_bytes: usize,
+        timeout: Duration,
+    ) -> io::Result<Stream> {
+        let deadline = Instant::now() + timeout;
+        let connection = TcpStream::connect_timeout(&to, timeout)?;
+        connection.set_nodelay(true)?;
+        let mut stream = Stream { reader: BufReader::new(connection), partial: Vec::new() };
+        stream.send(&(head(to, "POST", path, first.len() + rest_bytes) + first))?;
+        let mut reply = Vec::new();
+        while !reply.ends_with(b"\r\n\r\n") {
+            reply.extend(stream.line(deadline)?.ok_or(io::ErrorKind::TimedOut)?);
+        }
+        match status(&String::from_utf8_lossy(&reply)) {
+            Some(200) => Ok(stream),
+            Some(status) => Err(io::Error::other(format!("status {status}"))),
+            None => Err(io::Error::other("the reply is not HTTP")),
+        }
+    }
+
+    /// Sends the next part of the body.
+    pub fn send(&mut self, part: &str) -> io::Result<()> {
+        self.reader.get_mut().write_all(part.as_bytes())
+    }
+
+    /// Returns the next line; `None` if it is not complete at `deadline`. Fails at the end of the reply.
+    pub fn line(&mut self, deadline: Instant) -> io::Result<Option<Vec<u8>>> {
+        while !self.partial.ends_with(b"\n") {
+            let left = deadline.saturating_duration_since(Instant::now());
+            if left.is_zero() {
+                return Ok(None);
+            }
+            self.reader.get_ref().set_read_timeout(Some(left))?;
+            let mut received = match self.reader.fill_buf() {
+                Ok([]) => return Err(io::ErrorKind::UnexpectedEof.into()),
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => continue,
+                received => received?,
+            };
+            let size_bytes = received.read_until(b'\n', &mut self.partial)?;
+            self.reader.consume(size_bytes);
+        }
+        Ok(Some(std::mem::take(&mut self.partial)))
+    }
+}
+
+/// With version 1.0, servers send the body without chunks and close the connection after it.
+fn head(to: SocketAddr, method: &str, path: &str, body_bytes: usize) -> String {
+    format!(
+        "{method} {path} HTTP/1.0\r\nHost: {to}\r\nContent-Type: application/json\r\n\
+         Content-Length: {body_bytes}\r\n\r\n"
+    )
+}
+
+/// The status in the head of a reply.
+fn status(head: &str) -> Option<u16> {
+    head.strip_prefix("HTTP/1.")?.split(' ').nth(1)?.parse().ok()
 }
 
 fn exchange(mut stream: TcpStream, request: &str, deadline: Instant) -> io::Result<Reply> {
@@ -71,7 +137,7 @@ fn exchange(mut stream: TcpStream, request: &str, deadline: Instant) -> io::Resu
 fn parse(reply: &[u8]) -> Option<Reply> {
     let end = reply.windows(4).position(|part| part == b"\r\n\r\n")?;
     let head = str::from_utf8(&reply[..end]).ok()?;
-    let status = head.strip_prefix("HTTP/1.")?.split(' ').nth(1)?.parse().ok()?;
+    let status = status(head)?;
     let body = reply[end + 4..].to_vec();
     // A connection that breaks inside the body also ends the input.
     let length = head.lines().filter_map(|line| line.split_once(':'));

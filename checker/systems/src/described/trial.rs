@@ -222,7 +222,7 @@ fn perform(
         Some(Action::Cas { new, .. }) => format!("cas {key} to {new:?}"),
         _ => format!("{} {}", request.function().name, request.invoked()),
     };
-    match (client.request(0, request), expected) {
+    match (request.foreseeable(client.request(0, request)), expected) {
         (completion, None) if !completion.is_ok() => {
             Err(format!("{what}: {completion}; expected: ok"))
         }

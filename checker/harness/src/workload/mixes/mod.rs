@@ -8,6 +8,7 @@ pub mod queue;
 pub mod register;
 pub mod rw_register;
 pub mod set;
+pub mod watch;
 
 use serde::Deserialize;
 use serde_json::Value as Json;
@@ -28,6 +29,7 @@ pub const ALL: &[&dyn Mix] = &[
     &queue::Queue,
     &bank::Bank,
     &lock::Lock,
+    &watch::Watch,
 ];
 
 /// The workload with this name.
