@@ -1,19 +1,26 @@
 //! Backup files. They contain the pairs of all groups, but no sessions and no log, so a backup can be
-//! restored into a cluster with any number of nodes and groups.
+//! restored into a cluster with any number of nodes. Format 1 is that of level 1, and fits any number of
+//! groups; format 2 is that of level 2.
 //!
 //! ```text
 //!   offset  bytes
 //!        0      8  magic "QUOBACK\n"
-//!        8      2  version, 1; all numbers are little-endian
-//!       10         blocks, each: its size, 4, above zero; pairs; checksum, 4
+//!        8      2  version, 1 or 2; all numbers are little-endian
+//!       10         only in format 2: the revision, 8; number of leases, 4; each id and seconds, 8 and 8;
+//!                  checksum, 4
+//!                  blocks, each: its size, 4, above zero; pairs; checksum, 4
 //!                  the end: zero, 4; number of pairs, 8; checksum, 4
 //! ```
 //! A pair is a key and a value, each after its size, 4. Each checksum is the CRC32C of everything before
-//! it, so a lost or moved block is noticed like a damaged one.
+//! it, so a lost or moved block is noticed like a damaged one. In format 2, each value starts with
+//! its stamp: the revisions of its creation and of its latest put, its version and its lease, 8 each.
 
 mod draft;
+#[doc(hidden)]
+pub mod pages;
 
 use crate::bytes;
+use crate::kv::mvcc::{JOINED_BYTES_MAX, LeaseId, Revision, Stamp};
 use crate::protocol::Malformed;
 use crate::storage::PIECE_BYTES;
 use crate::wire::MESSAGE_BYTES_MAX;
@@ -27,11 +34,22 @@ use std::path::{Path, PathBuf};
 pub use draft::scratch;
 
 const MAGIC: [u8; 8] = *b"QUOBACK\n";
-const VERSION: u16 = 1;
+const VERSION_OF_LEVEL_1: u16 = 1;
+const VERSION: u16 = 2;
 
 /// The size at which a block is complete. Nodes send pairs in pages of the same size, whose
 /// datagrams fit the default buffer of a socket.
 pub const BLOCK_BYTES: usize = 48 << 10;
+
+/// What a backup of format 2 has besides its pairs.
+#[doc(hidden)]
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Head {
+    /// The revision of the pairs.
+    pub revision: Revision,
+    /// The leases to grant, with their seconds. Only a copy of etcd has any.
+    pub leases: Vec<(LeaseId, u64)>,
+}
 
 /// A backup that is being written. The file has its name only when it is complete; an incomplete one is
 /// removed.
@@ -42,6 +60,8 @@ pub struct Writer {
     draft: Option<Draft>,
     /// The bytes that were put but not written yet.
     pending: Vec<u8>,
+    /// The pairs of [`Writer::pair`] that do not fill a block yet.
+    collected: Vec<u8>,
     unsynced_bytes: usize,
     checksum: u32,
     pair_count: u64,
@@ -55,6 +75,7 @@ pub struct Reader {
     /// The number of bytes that were read.
     offset: u64,
     pair_count: u64,
+    head: Option<Head>,
 }
 
 /// Why a backup cannot be used.
@@ -87,13 +108,39 @@ impl Writer {
             file,
             draft: None,
             pending,
+            collected: Vec::new(),
             unsynced_bytes: 0,
             checksum: 0,
             pair_count: 0,
         };
         writer.put(&MAGIC);
-        writer.put(&VERSION.to_le_bytes());
+        writer.put(&VERSION_OF_LEVEL_1.to_le_bytes());
         writer
+    }
+
+    /// Selects format 2, before the first pair. All values must then have stamps.
+    #[doc(hidden)]
+    pub fn set_head(&mut self, Head { revision, leases }: &Head) {
+        assert!(self.pair_count == 0 && self.collected.is_empty(), "the head comes first");
+        (self.pending, self.checksum) = (Vec::new(), 0);
+        self.put(&MAGIC);
+        self.put(&VERSION.to_le_bytes());
+        self.put(&revision.to_le_bytes());
+        self.put(&u32::try_from(leases.len()).expect("they fit a reply").to_le_bytes());
+        for (LeaseId(id), ttl_s) in leases {
+            self.put(&[id.to_le_bytes(), ttl_s.to_le_bytes()].concat());
+        }
+        self.put(&self.checksum.to_le_bytes());
+    }
+
+    /// Appends a pair of format 2. One of more than [`BLOCK_BYTES`] gets a block of its own.
+    #[doc(hidden)]
+    pub fn pair(&mut self, key: &[u8], stamp: Stamp, value: &[u8]) -> io::Result<()> {
+        if self.collected.len() + key.len() + Stamp::BYTES + value.len() > BLOCK_BYTES {
+            self.end_block()?;
+        }
+        put_stamped(&mut self.collected, key, stamp, value);
+        Ok(())
     }
 
     /// Appends a block of at least one pair, encoded as [`pairs`] reads them. Returns the number of
@@ -112,12 +159,18 @@ impl Writer {
 
     /// Completes the file and makes it durable. Returns the number of pairs.
     pub fn finish(mut self) -> io::Result<u64> {
+        self.end_block()?;
         self.put(&[0; 4]);
         self.put(&self.pair_count.to_le_bytes());
         self.put(&self.checksum.to_le_bytes());
         self.write(0)?;
         self.draft.map_or(Ok(()), |draft| draft.publish(&self.file))?;
         Ok(self.pair_count)
+    }
+
+    fn end_block(&mut self) -> io::Result<()> {
+        let block = std::mem::take(&mut self.collected);
+        if block.is_empty() { Ok(()) } else { self.block(&block).map(drop) }
     }
 
     fn put(&mut self, bytes: &[u8]) {
@@ -160,7 +213,7 @@ impl Reader {
     #[doc(hidden)]
     pub fn of_stream(file: File, path: &Path) -> Result<Reader, Unusable> {
         let (path, file) = (path.to_owned(), BufReader::new(file));
-        let mut reader = Reader { path, file, checksum: 0, offset: 0, pair_count: 0 };
+        let mut reader = Reader { path, file, checksum: 0, offset: 0, pair_count: 0, head: None };
         match reader.take().map_err(|unusable| match unusable {
             Unusable::Damaged(path, _) => Unusable::NotABackup(path),
             other => other,
@@ -169,9 +222,16 @@ impl Reader {
             _ => return Err(Unusable::NotABackup(reader.path)),
         }
         match u16::from_le_bytes(reader.take()?) {
-            VERSION => Ok(reader),
+            VERSION_OF_LEVEL_1 => Ok(reader),
+            VERSION => Ok(Reader { head: Some(reader.take_head()?), ..reader }),
             found => Err(Unusable::Version(reader.path, found)),
         }
+    }
+
+    /// Returns the head; none in format 1.
+    #[doc(hidden)]
+    pub fn head(&self) -> Option<&Head> {
+        self.head.as_ref()
     }
 
     /// Reads and verifies a whole backup, and passes each pair to `check`. Returns the number of pairs.
@@ -184,12 +244,27 @@ impl Reader {
     }
 
     /// Returns the next block, for [`pairs`]; none at the end. Fails if the file is damaged or
-    /// incomplete.
+    /// incomplete. In both formats, the values are those of the user, without revisions.
     pub fn block(&mut self) -> Result<Option<Vec<u8>>, Unusable> {
+        let stored = self.stored_block()?;
+        let (Some(_), Some(block)) = (&self.head, &stored) else { return Ok(stored) };
+        let mut plain = Vec::with_capacity(block.len());
+        for (key, _, value) in stamped(block).flatten() {
+            bytes::put_bytes(&mut plain, key);
+            bytes::put_bytes(&mut plain, value);
+        }
+        Ok(Some(plain))
+    }
+
+    /// As [`Reader::block`], but a block of format 2 is for [`stamped`].
+    #[doc(hidden)]
+    pub fn stored_block(&mut self) -> Result<Option<Vec<u8>>, Unusable> {
         let valid = self.offset;
         let damaged = |reader: &Reader| Unusable::Damaged(reader.path.clone(), valid);
         let size_bytes = u32::from_le_bytes(self.take()?) as usize;
-        if size_bytes > MESSAGE_BYTES_MAX {
+        // The tag and the count of a load come in addition.
+        let bytes_max = if self.head.is_some() { JOINED_BYTES_MAX - 5 } else { MESSAGE_BYTES_MAX };
+        if size_bytes > bytes_max {
             return Err(damaged(self));
         }
         let mut block = vec![0; size_bytes];
@@ -203,10 +278,27 @@ impl Reader {
             return Err(damaged(self));
         }
         self.pair_count += pairs(&block).count() as u64;
+        let is_sound = match self.head {
+            Some(_) => stamped(&block).all(|pair| pair.is_ok()),
+            None => pairs(&block).all(|pair| pair.is_ok()),
+        };
         match pair_count {
-            None if pairs(&block).all(|pair| pair.is_ok()) => Ok(Some(block)),
+            None if is_sound => Ok(Some(block)),
             Some(count) if count == self.pair_count => Ok(None),
             _ => Err(damaged(self)),
+        }
+    }
+
+    fn take_head(&mut self) -> Result<Head, Unusable> {
+        let (valid, revision) = (self.offset, Revision::from_le_bytes(self.take()?));
+        let mut leases = Vec::new();
+        for _ in 0..u32::from_le_bytes(self.take()?) {
+            let id = LeaseId(i64::from_le_bytes(self.take()?));
+            leases.push((id, u64::from_le_bytes(self.take()?)));
+        }
+        match self.checksum == u32::from_le_bytes(self.take()?) {
+            true => Ok(Head { revision, leases }),
+            false => Err(Unusable::Damaged(self.path.clone(), valid)),
         }
     }
 
@@ -240,6 +332,25 @@ pub fn pairs(block: &[u8]) -> impl Iterator<Item = Result<(&[u8], &[u8]), Malfor
         }
         Some(pair)
     })
+}
+
+/// Returns the keys, stamps and values in a block of format 2.
+#[doc(hidden)]
+pub fn stamped(block: &[u8]) -> impl Iterator<Item = Result<(&[u8], Stamp, &[u8]), Malformed>> {
+    pairs(block).map(|pair| {
+        let (key, stored) = pair?;
+        let (stamp, value) = stored.split_first_chunk().ok_or(Malformed)?;
+        Ok((key, Stamp::decode(stamp), value))
+    })
+}
+
+/// Appends a pair to a block of format 2.
+fn put_stamped(block: &mut Vec<u8>, key: &[u8], stamp: Stamp, value: &[u8]) {
+    let size_bytes = u32::try_from(Stamp::BYTES + value.len()).expect("values are far smaller");
+    bytes::put_bytes(block, key);
+    block.extend_from_slice(&size_bytes.to_le_bytes());
+    block.extend_from_slice(&stamp.encode());
+    block.extend_from_slice(value);
 }
 
 /// Returns the lowest key above `key`.
@@ -295,12 +406,28 @@ mod tests {
         assert_eq!(verify().expect("intact"), 2);
         assert!(Writer::create(&path).is_err(), "backups are not replaced");
 
-        let (intact, mut random) = (std::fs::read(&path).expect("a file"), Random::seeded());
+        assert_damage_is_noticed(&path);
+    }
+
+    #[test]
+    fn damaged_backup_of_level_2_is_refused() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let path = dir.path().join("a.backup");
+        let mut writer = Writer::create(&path).expect("a new file");
+        writer.set_head(&Head { revision: 9, leases: vec![(LeaseId(7), 60)] });
+        writer.pair(b"a", Stamp::default(), b"value").expect("written");
+        assert_eq!(writer.finish().expect("written"), 1);
+        assert_eq!(Reader::verify(&path, |_, _| {}).expect("intact"), 1);
+        assert_damage_is_noticed(&path);
+    }
+
+    fn assert_damage_is_noticed(path: &Path) {
+        let (intact, mut random) = (std::fs::read(path).expect("a file"), Random::seeded());
         for _ in 0..2_000 {
             let damaged = random.damaged(&intact);
-            std::fs::write(&path, &damaged).expect("it is ours");
+            std::fs::write(path, &damaged).expect("it is ours");
             // Bytes after the end do no harm.
-            assert!(verify().is_err() || damaged.starts_with(&intact));
+            assert!(Reader::verify(path, |_, _| {}).is_err() || damaged.starts_with(&intact));
         }
     }
 }

@@ -259,7 +259,8 @@ pub enum Command {
     ///
     /// The backup contains every write that was acknowledged before the command started; it prints the
     /// time. The cluster continues to serve. With several groups, a backup is not of one moment: they
-    /// are copied one after another, so it may contain a later write without an earlier one.
+    /// are copied one after another, so it may contain a later write without an earlier one. At level
+    /// 2, keys with a lease are left out.
     #[command(after_help = manual::OPERATION)]
     Backup {
         /// The file, which must not exist; - is standard output, and the report goes to standard error
@@ -267,7 +268,9 @@ pub enum Command {
     },
     /// Write the keys and values of a backup into an empty cluster
     ///
-    /// The cluster may have another number of nodes and groups than the one that was backed up.
+    /// The cluster may have another number of nodes and groups than the one that was backed up. A backup
+    /// of level 2, or a copy of etcd, needs one group, and raises the cluster to level 2 as `kv upgrade`
+    /// does. The revision then continues a billion later.
     #[command(after_help = manual::RESTORE)]
     Restore {
         /// The backup; - is standard input, which is first copied to TMPDIR and verified

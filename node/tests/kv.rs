@@ -4,6 +4,8 @@
 mod addresses;
 #[path = "kv/backups.rs"]
 mod backups;
+#[path = "kv/backups_2.rs"]
+mod backups_2;
 #[path = "kv/console.rs"]
 mod console;
 #[path = "kv/encryption.rs"]

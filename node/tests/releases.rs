@@ -6,6 +6,8 @@
 mod core_of_e7f1d74;
 #[path = "releases/directories.rs"]
 mod directories;
+#[path = "releases/level_2.rs"]
+mod level_2;
 #[path = "releases/d4d5065/node.rs"]
 mod node_of_d4d5065;
 #[rustfmt::skip]

@@ -77,7 +77,7 @@
 //! | route | 36 | key * |
 //! | members | 37 | the next roster, encoded as in the log; or nothing * |
 //! | hand-over | 38 | node 2, or 0 for any other |
-//! | page | 39 | index 8, key * |
+//! | page | 39 | index 8, key *; for level 2, see `backup/pages.rs` of the crate `node` |
 //! | *response* | | *each begins with client 8, number 8* |
 //! | reply | 64 | reply * |
 //! | redirect | 65 | node 2, or 0 if unknown; the frame names the group |

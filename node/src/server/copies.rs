@@ -5,20 +5,26 @@
 //! memory. A copy is dropped when the client has not read from it for a while.
 
 use super::groups::Groups;
-use crate::backup::BLOCK_BYTES;
+use crate::backup::{self, BLOCK_BYTES, pages};
 use crate::kv::{Reply, Store};
 use crate::protocol::{GroupId, Index};
-use crate::wire::ResponseBody;
+use crate::wire::{PAIR_BYTES_MAX, ResponseBody};
 use std::time::{Duration, Instant};
+use tracing::warn;
 
 /// The largest number of copies. A new one replaces the one that has not been read for longest.
 const COPIES_MAX: usize = 4;
 /// The time after which an unused copy is dropped.
 const IDLE_MAX: Duration = Duration::from_secs(30);
+/// The least time between two warnings about a client that cannot read large values.
+const WARNING_PAUSE: Duration = Duration::from_secs(60);
 
 /// Copies of the states of groups, which clients read page by page.
 #[derive(Default)]
-pub struct Copies(Vec<Copy>);
+pub struct Copies {
+    held: Vec<Copy>,
+    warned: Option<Instant>,
+}
 
 struct Copy {
     group: GroupId,
@@ -28,7 +34,7 @@ struct Copy {
 }
 
 impl Copies {
-    /// Returns a page of a copy: see [`RequestBody::Page`](crate::wire::RequestBody::Page).
+    /// Returns a page of a copy: see [`RequestBody::Page`](crate::wire::RequestBody::Page), and [`pages`].
     pub fn read(
         &mut self,
         groups: &mut Groups,
@@ -38,31 +44,41 @@ impl Copies {
         let Some(replica) = groups.replica(group) else {
             return ResponseBody::Reply(Reply::NotFound);
         };
-        let applied = replica.status().applied;
+        let (applied, has_stamps) = (replica.status().applied, index.0 & pages::OF_LEVEL_2 != 0);
+        let index = Index(index.0 & !pages::OF_LEVEL_2);
         let index = match from {
             [] if applied < index => return ResponseBody::Busy,
             [] => applied,
             _ => index,
         };
         let is_it = |copy: &Copy| (copy.group, copy.index) == (group, index);
-        let at = match self.0.iter().position(is_it) {
+        let at = match self.held.iter().position(is_it) {
             Some(at) => at,
             None if from.is_empty() => {
                 let store = replica.machine().clone();
-                if self.0.len() == COPIES_MAX {
-                    let oldest = self.0.iter().map(|copy| copy.read).min();
+                if self.held.len() == COPIES_MAX {
+                    let oldest = self.held.iter().map(|copy| copy.read).min();
                     self.drop_if(groups, |copy| Some(copy.read) == oldest);
                 }
-                self.0.push(Copy { group, index, store, read: groups.now() });
-                self.0.len() - 1
+                self.held.push(Copy { group, index, store, read: groups.now() });
+                self.held.len() - 1
             }
             None => return ResponseBody::Reply(Reply::NotFound),
         };
-        let Copy { store, read, .. } = &mut self.0[at];
+        let Copy { store, read, .. } = &mut self.held[at];
         *read = groups.now();
         let mut page = index.0.to_le_bytes().to_vec();
         page.extend_from_slice(&(store.key_count() as u64).to_le_bytes());
-        store.put_page(from, BLOCK_BYTES, &mut page);
+        let start = page.len();
+        match store.view() {
+            Some(view) if has_stamps => pages::put(&view, from, &mut page),
+            None if has_stamps => return ResponseBody::Reply(Reply::Malformed),
+            _ => store.put_page(from, BLOCK_BYTES, &mut page),
+        }
+        let is_large = |(key, value): (&[u8], &[u8])| key.len() + value.len() > PAIR_BYTES_MAX;
+        if !has_stamps && backup::pairs(&page[start..]).flatten().any(is_large) {
+            return self.refuse_large_value(groups.now());
+        }
         ResponseBody::Reply(Reply::Found(page.into()))
     }
 
@@ -72,7 +88,19 @@ impl Copies {
         self.drop_if(groups, |copy| now.duration_since(copy.read) > IDLE_MAX);
     }
 
+    /// Format 1 cannot hold the value, and a backup without it would look complete.
+    fn refuse_large_value(&mut self, now: Instant) -> ResponseBody {
+        if self.warned.is_none_or(|warned| now >= warned + WARNING_PAUSE) {
+            self.warned = Some(now);
+            warn!(
+                "refused a backup of format 1, because a key and its value have more than {PAIR_BYTES_MAX} \
+                 bytes; use kv of this release"
+            );
+        }
+        ResponseBody::TooLarge { size_bytes_max: PAIR_BYTES_MAX as u32 }
+    }
+
     fn drop_if(&mut self, groups: &mut Groups, is_old: impl Fn(&Copy) -> bool) {
-        self.0.extract_if(.., |copy| is_old(copy)).for_each(|copy| groups.free(copy.store));
+        self.held.extract_if(.., |copy| is_old(copy)).for_each(|copy| groups.free(copy.store));
     }
 }

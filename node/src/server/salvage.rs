@@ -10,10 +10,11 @@
 mod read_only;
 
 use super::failure::Failure;
-use crate::backup::{self, Writer};
+use crate::backup::{self, Head, Writer};
 use crate::cli::{Salvage, counted};
 use crate::identity::{self, Identity, Record, Stored};
 use crate::kv::Store;
+use crate::kv::mvcc::{LeaseId, Span};
 use crate::protocol::{
     Ballot, Contradiction, Durable, GroupId, Index, State, StateMachine, Summary,
 };
@@ -24,6 +25,7 @@ use read_only::ReadOnly;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 use std::fs::File;
+use std::io;
 use std::path::{Path, PathBuf};
 
 /// The content of a salvaged backup.
@@ -146,23 +148,43 @@ pub fn salvage(
             None => lost_groups.push(group.0),
         }
     }
+    let mut stores =
+        chosen.iter().map(|(copy, group)| copy.state(*group, copy.groups[group].accepted().1));
+    // One at a time, to save memory. A cluster at level 2 has only the first.
+    let first = stores.next().transpose()?;
+    if let Some(view) = first.as_ref().and_then(Store::view) {
+        let leased = view.leases_from(Index::ZERO).map(|(_, lease)| lease.keys().count() as u64);
+        if let count @ 1.. = leased.sum() {
+            let _ = writeln!(report, "LEFT OUT: {} with a lease.", counted(count, "key"));
+        }
+    }
     report += "POSSIBLY LOST: writes acknowledged by nodes whose directories were not given.\n";
     if !confirm(&report, cluster) {
         return Ok(None);
     }
     let mut writer = Writer::create(&plan.to).map_err(failed)?;
-    for (copy, group) in chosen {
-        let (_, end) = copy.groups[&group].accepted();
-        let (store, mut from) = (copy.state(group, end)?, Vec::new());
-        loop {
-            let mut block = Vec::new();
-            store.put_page(&from, backup::BLOCK_BYTES, &mut block);
-            let Some((last, _)) = backup::pairs(&block).flatten().last() else { break };
-            from = backup::successor(last);
-            writer.block(&block).map_err(failed)?;
-        }
+    for store in first.map(Ok).into_iter().chain(stores) {
+        write_pairs(&store?, &mut writer).map_err(failed)?;
     }
     Ok(Some(Salvaged { key_count: writer.finish().map_err(failed)?, lost_groups }))
+}
+
+/// Writes the pairs of a store in the format of its level, without those that have a lease.
+fn write_pairs(store: &Store, writer: &mut Writer) -> io::Result<()> {
+    if let Some(view) = store.view() {
+        writer.set_head(&Head { revision: view.revision(), leases: Vec::new() });
+        let all = view.pairs(Span { key: &[], end: &[0] });
+        let mut kept = all.filter(|pair| pair.stamp().lease == LeaseId::NONE);
+        return kept.try_for_each(|pair| writer.pair(pair.key(), pair.stamp(), pair.value()));
+    }
+    let mut from = Vec::new();
+    loop {
+        let mut block = Vec::new();
+        store.put_page(&from, backup::BLOCK_BYTES, &mut block);
+        let Some((last, _)) = backup::pairs(&block).flatten().last() else { return Ok(()) };
+        from = backup::successor(last);
+        writer.block(&block)?;
+    }
 }
 
 /// The state of a group in a directory, without the entries.

@@ -6,19 +6,24 @@
 //! copy when it has applied as many entries. The copy takes no time, and one page is in flight at a time,
 //! so the load on the cluster is small.
 
+mod load;
+mod verified;
+
 use super::arguments::is_stream;
 use super::{Kv, Report, Stop, status};
-use node::backup::{self, Reader, Writer};
+use node::backup::{self, Head, Writer, pages};
 use node::cli::counted;
 use node::client::{Completion, Done, Failure, Outcome, Page, Pipeline, Request};
+use node::kv::mvcc::{LeaseId, Revision};
 use node::wire::GroupId;
 use serde_json::json;
 use std::fmt;
 use std::fs::File;
-use std::io::{self, IsTerminal, Seek, Write};
+use std::io::{self, IsTerminal, Write};
 use std::os::fd::AsFd;
 use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
+use verified::Verified;
 
 /// The number of times that a backup is started again because a node lost the copy that was being read.
 const ATTEMPTS_MAX: usize = 5;
@@ -30,6 +35,13 @@ const WRITE_BYTES: usize = 100;
 
 /// The number of pairs between two reports of the progress.
 const PROGRESS_PAIRS: u64 = 10_000;
+
+/// What a backup has read.
+struct Copied {
+    size_bytes: u64,
+    /// At level 2: the revision, and the number of keys that were left out because they have a lease.
+    level_2: Option<(Revision, u64)>,
+}
 
 impl Kv {
     /// Writes all pairs of the cluster to a new file.
@@ -57,7 +69,11 @@ impl Kv {
     /// Writes and completes a backup. Returns none if a node lost the copy that was read.
     fn write_backup(&mut self, mut writer: Writer) -> Result<Option<Report>, Stop> {
         let started = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        let Some(size_bytes) = self.read_all(&mut writer)? else { return Ok(None) };
+        let copied = match self.revision()? {
+            None => self.read_all(&mut writer)?,
+            Some(_) => self.read_all_stamped(&mut writer)?,
+        };
+        let Some(Copied { size_bytes, level_2 }) = copied else { return Ok(None) };
         let count = writer.finish().map_err(Stop::failed)?;
         let (size, time) = (status::size(size_bytes), time_of_day(started.as_secs()));
         let mut text = format!(
@@ -71,18 +87,25 @@ impl Kv {
                  contain a later write without an earlier one"
             );
         }
-        let json = json!({
+        let mut json = json!({
             "keys": count, "bytes": size_bytes, "started_ms": started.as_millis() as u64,
             "of_one_moment": groups == 1,
         });
+        if let Some((revision, left_out)) = level_2 {
+            text += &format!(", up to revision {revision}");
+            if left_out > 0 {
+                text += &format!("; left out {} with a lease", counted(left_out, "key"));
+            }
+            (json["revision"], json["left_out"]) = (revision.into(), left_out.into());
+        }
         Ok(Some(Report::done(text, json)))
     }
 
-    /// Reads the pairs of all groups. Returns their size, or none if a node lost the copy that was read.
-    fn read_all(&mut self, writer: &mut Writer) -> Result<Option<u64>, Stop> {
+    /// Reads the pairs of all groups, at level 1. Returns none if a node lost the copy that was read.
+    fn read_all(&mut self, writer: &mut Writer) -> Result<Option<Copied>, Stop> {
         let (mut progress, mut size_bytes) = (Progress::new(), 0);
         for group in self.client.table().groups() {
-            let mut page = self.first_page(group)?;
+            let mut page = self.first_page(group, 0)?;
             while let Some((last, _)) = backup::pairs(&page.pairs).flatten().last() {
                 size_bytes += page.pairs.len() as u64;
                 progress.add(writer.block(&page.pairs).map_err(Stop::failed)?);
@@ -93,24 +116,61 @@ impl Kv {
                 }
             }
         }
-        Ok(Some(size_bytes))
+        Ok(Some(Copied { size_bytes, level_2: None }))
+    }
+
+    /// As [`Kv::read_all`], at level 2. Leaves out keys with a lease: their owners do not know the restored
+    /// cluster, and without the lease they would stay forever.
+    fn read_all_stamped(&mut self, writer: &mut Writer) -> Result<Option<Copied>, Stop> {
+        let malformed = |_| Stop::failed("a node has sent a malformed page; use kv of its release");
+        let (group, mut joiner) = (GroupId(0), pages::Joiner::default());
+        let (mut progress, mut size_bytes, mut left_out) = (Progress::new(), 0, 0);
+        let mut page = self.first_page(group, pages::OF_LEVEL_2)?;
+        let (revision, _) = pages::split(&page.pairs).map_err(malformed)?;
+        writer.set_head(&Head { revision, leases: Vec::new() });
+        while let (_, piece @ [_, ..]) = pages::split(&page.pairs).map_err(malformed)? {
+            for pair in backup::stamped(&joiner.add(piece)) {
+                let (key, stamp, value) = pair.map_err(malformed)?;
+                if stamp.lease == LeaseId::NONE {
+                    writer.pair(key, stamp, value).map_err(Stop::failed)?;
+                    size_bytes += (key.len() + value.len()) as u64;
+                } else {
+                    left_out += 1;
+                }
+                progress.add(1);
+            }
+            let (index, from) = (page.index | pages::OF_LEVEL_2, &joiner.from());
+            match self.client.run(Request::Page { group, index, from }) {
+                Outcome::Ok(Done::Page(next)) => page = next,
+                _ => return Ok(None),
+            }
+        }
+        let is_complete = progress.pairs == page.key_count;
+        Ok(is_complete.then_some(Copied { size_bytes, level_2: Some((revision, left_out)) }))
     }
 
     /// Writes all pairs of a backup into the cluster, which must be empty.
     pub fn restore(&mut self, file: &Path) -> Result<Report, Stop> {
-        let (limits, mut exceeded) = (self.cluster.limits, None);
-        let (mut reader, count) = verified(file, |key, value| {
-            exceeded = exceeded.or(limits.exceeded(key, [value, b""]));
-        })?;
-        if let Some(limit) = exceeded {
-            return Err(Stop::refused(format!(
-                "the backup has a key or value of more than {limit} bytes, the limit of this cluster; raise \
-                 the limit in all copies of its cluster file, and restart the nodes"
-            )));
+        let limits = &self.cluster.limits;
+        let backup = match is_stream(file) {
+            true => Verified::of_stream(stream(io::stdin())?, Path::new("standard input"), limits)?,
+            false => Verified::of_file(file, limits)?,
+        };
+        self.restore_verified(&backup)
+    }
+
+    fn restore_verified(&mut self, backup: &Verified) -> Result<Report, Stop> {
+        self.check_empty()?;
+        match &backup.head {
+            Some(head) => self.load(backup, head),
+            None => self.put_all(backup),
         }
-        let mut held = 0;
+    }
+
+    fn check_empty(&mut self) -> Result<(), Stop> {
+        let (flag, mut held) = (self.revision()?.map_or(0, |_| pages::OF_LEVEL_2), 0);
         for group in self.client.table().groups() {
-            held += self.first_page(group)?.key_count;
+            held += self.first_page(group, flag)?.key_count;
         }
         if held > 0 {
             return Err(Stop::refused(format!(
@@ -119,6 +179,12 @@ impl Kv {
                 counted(held, "key")
             )));
         }
+        Ok(())
+    }
+
+    /// Restores a backup of format 1, at either level.
+    fn put_all(&self, backup: &Verified) -> Result<Report, Stop> {
+        let (mut reader, count) = (backup.reader().map_err(Stop::failed)?, backup.count);
         let mut pipeline = Pipeline::connect(&self.cluster, self.secret.as_ref(), self.timeout)?;
         let (mut progress, mut in_flight_bytes) = (Progress::new(), 0);
         let mut wait = |pipeline: &mut Pipeline, in_flight_bytes: &mut usize, bytes_max| {
@@ -156,53 +222,16 @@ impl Kv {
     }
 
     /// Returns the first page of a new copy of a group, with all writes that are acknowledged now.
-    fn first_page(&mut self, group: GroupId) -> Result<Page, Stop> {
+    /// `flag`: zero, or [`pages::OF_LEVEL_2`].
+    fn first_page(&mut self, group: GroupId, flag: u64) -> Result<Page, Stop> {
         if let Outcome::Ok(Done::Index(index)) = self.client.run(Request::Index { group })
             && let Outcome::Ok(Done::Page(page)) =
-                self.client.run(Request::Page { group, index, from: b"" })
+                self.client.run(Request::Page { group, index: index | flag, from: b"" })
         {
             return Ok(page);
         }
         Err(Stop::failed(format!("the leader of group {} does not reply; see kv status", group.0)))
     }
-}
-
-/// Verifies a whole backup, and passes each pair to `check`. Returns a reader at its start, and the
-/// number of pairs.
-fn verified(file: &Path, check: impl FnMut(&[u8], &[u8])) -> Result<(Reader, u64), Stop> {
-    if is_stream(file) {
-        return verified_input(check);
-    }
-    if file.metadata().is_ok_and(|metadata| !metadata.is_file() && !metadata.is_dir()) {
-        return Err(Stop::refused(format!(
-            "{} is not a regular file; write it to a file first, or pipe it into: kv restore -",
-            file.display()
-        )));
-    }
-    let count = Reader::verify(file, check).map_err(Stop::failed)?;
-    Ok((Reader::open(file).map_err(Stop::failed)?, count))
-}
-
-/// As [`verified`], for standard input. It can be read only once, so it is copied to a temporary
-/// file: nothing may be restored from a backup that turns out to be incomplete.
-fn verified_input(mut check: impl FnMut(&[u8], &[u8])) -> Result<(Reader, u64), Stop> {
-    let input = Reader::of_stream(stream(io::stdin())?, Path::new("standard input"));
-    let (mut input, dir) = (input.map_err(Stop::failed)?, std::env::temp_dir());
-    let failed = |error: io::Error| {
-        Stop::failed(format!(
-            "cannot keep a copy of the backup in {}: {error}; set TMPDIR to another directory",
-            dir.display()
-        ))
-    };
-    let (mut copy, name) = (backup::scratch(&dir).map_err(failed)?, Path::new("temporary file"));
-    let mut writer = Writer::of_stream(copy.try_clone().map_err(failed)?, name);
-    while let Some(block) = input.block().map_err(Stop::failed)? {
-        backup::pairs(&block).flatten().for_each(|(key, value)| check(key, value));
-        writer.block(&block).map_err(failed)?;
-    }
-    let count = writer.finish().map_err(failed)?;
-    copy.rewind().map_err(failed)?;
-    Ok((Reader::of_stream(copy, name).map_err(Stop::failed)?, count))
 }
 
 /// Returns standard input or output as a file. Refuses a terminal.

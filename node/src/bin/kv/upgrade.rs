@@ -25,25 +25,30 @@ impl Kv {
 
     /// Returns the revision at level 2, and whether the cluster was at level 1 before.
     pub fn reach_level_2(&self, history_bytes: u64) -> Result<(Revision, bool), Stop> {
-        if self.cluster.group_count > 1 {
-            return Err(Stop::refused(format!(
-                "level 2 needs one group, but the cluster has {}, which share no order of revisions; use a \
-                 cluster with one group, and move the keys there with kv backup and kv restore",
-                self.cluster.group_count
-            )));
-        }
+        self.check_one_group()?;
         if let Some(revision) = self.revision()? {
             return Ok((revision, false));
         }
         self.check_members_for_upgrade()?;
         let mut proposer = self.proposer()?;
         proposer.upgrade(0, Upgrade { history_bytes });
-        match self.receipt(&mut proposer) {
+        match self.finished(&mut proposer).1 {
             Ok(receipt) => Ok((receipt.after, true)),
             Err(Unfinished::NotRun(why)) => Err(Stop::refused(format!("{why}; see: kv status"))),
             Err(Unfinished::Unknown(why)) => {
                 Err(Stop::unknown(format!("{why}; see kv status, and repeat this command")))
             }
+        }
+    }
+
+    /// Fails if the cluster can never have level 2.
+    pub fn check_one_group(&self) -> Result<(), Stop> {
+        match self.cluster.group_count {
+            1 => Ok(()),
+            count => Err(Stop::refused(format!(
+                "level 2 needs one group, but the cluster has {count}, which share no order of revisions; \
+                 create a cluster with one group, and restore a backup there"
+            ))),
         }
     }
 
@@ -54,7 +59,7 @@ impl Kv {
         }
         let mut proposer = self.proposer()?;
         proposer.barrier(0);
-        match self.receipt(&mut proposer) {
+        match self.finished(&mut proposer).1 {
             Ok(receipt) => Ok(Some(receipt.after).filter(|revision| *revision > 0)),
             // An earlier release has no barriers. One of its nodes may be left in a cluster at level 2.
             Err(Unfinished::Unknown(Cause::UnexpectedReply)) => self.revision_of_leader(),
@@ -69,11 +74,11 @@ impl Kv {
         Ok(Proposer::connect(&self.cluster, self.secret.as_ref(), self.timeout)?)
     }
 
-    /// Waits for the next result of `proposer`, which must have a request in flight.
-    pub fn receipt(&self, proposer: &mut Proposer) -> Result<Receipt, Unfinished> {
+    /// Waits for the next tag and result of `proposer`, which must have a request in flight.
+    pub fn finished(&self, proposer: &mut Proposer) -> (u64, Result<Receipt, Unfinished>) {
         loop {
-            if let Some((_, result)) = proposer.poll(self.timeout) {
-                return result;
+            if let Some(finished) = proposer.poll(self.timeout) {
+                return finished;
             }
         }
     }

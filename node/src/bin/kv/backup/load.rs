@@ -1,0 +1,136 @@
+//! Restores a backup of format 2, with the revisions of its keys.
+//!
+//! ```text
+//!   Advance, if empty ─► Load keys ─► Grant leases ─► Load their keys ─► Advance
+//! ```
+//! Clients may have seen later revisions than the backup has, and must never see them go back. So the
+//! cluster continues far ahead. Loaded keys cause no events; the second advance compacts the revision at
+//! which they were missing, so a client that has started to watch meanwhile reads again.
+
+use node::backup::{self, Head};
+use node::cli::counted;
+use node::client::{Proposer, Unfinished};
+use node::kv::mvcc::{HISTORY_BYTES, LeaseId, Operation, REVISION_MAX, Receipt, Refusal, Revision};
+use serde_json::json;
+
+use super::super::{Kv, Report, Stop};
+use super::verified::Verified;
+use super::{IN_FLIGHT_BYTES, Progress, WRITE_BYTES, interrupted};
+
+/// The distance between the revision of a backup and that of the restored cluster.
+const REVISIONS_SKIPPED: Revision = 1_000_000_000;
+
+/// The operations of one restore.
+struct Loader<'a> {
+    kv: &'a Kv,
+    proposer: Proposer,
+    in_flight_bytes: usize,
+    progress: Progress,
+    /// The number of keys in the backup.
+    count: u64,
+}
+
+impl Kv {
+    /// Loads a backup with this head. Raises a cluster at level 1 first.
+    pub(super) fn load(&self, backup: &Verified, head: &Head) -> Result<Report, Stop> {
+        let revision = head.revision.saturating_add(REVISIONS_SKIPPED);
+        if revision >= REVISION_MAX {
+            return Err(Stop::refused(format!(
+                "the revision {} is too high for a cluster to continue from it",
+                head.revision
+            )));
+        }
+        let (_, is_raised) = self.reach_level_2(HISTORY_BYTES)?;
+        let (proposer, progress, count) = (self.proposer()?, Progress::new(), backup.count);
+        let mut loader = Loader { kv: self, proposer, in_flight_bytes: 0, progress, count };
+        if loader.advance(revision, true)?.result.is_err() {
+            return Err(Stop::refused("another client writes to this cluster; stop it"));
+        }
+        loader.load(backup, false)?;
+        // Last, because the time of a lease starts with its grant.
+        if !head.leases.is_empty() {
+            for &(lease, ttl_s) in &head.leases {
+                loader.propose(&Operation::Grant { lease, ttl_s })?;
+            }
+            loader.wait(0)?;
+            loader.load(backup, true)?;
+        }
+        let revision = loader.advance(revision, false)?.after;
+        let (keys, leases) = (loader.progress.pairs, head.leases.len() as u64);
+        let mut text = counted(keys, "key");
+        if leases > 0 {
+            text += &format!(" and {}", counted(leases, "lease"));
+        }
+        text += &format!(" restored; the revision is {revision}");
+        if keys < count {
+            text += &format!("; left out {} whose lease has ended", counted(count - keys, "key"));
+        }
+        if is_raised {
+            text += "; the cluster was raised to level 2";
+        }
+        let json = json!({
+            "keys": keys, "leases": leases, "left_out": count - keys, "revision": revision,
+        });
+        Ok(Report::done(text, json))
+    }
+}
+
+impl Loader<'_> {
+    fn advance(&mut self, revision: Revision, if_empty: bool) -> Result<Receipt, Stop> {
+        self.proposer.propose(0, encoded(&Operation::Advance { revision, if_empty }));
+        self.receipt()
+    }
+
+    /// Loads the keys that have a lease, or the others.
+    fn load(&mut self, backup: &Verified, with_lease: bool) -> Result<(), Stop> {
+        let mut reader = backup.reader().map_err(|why| self.stopped(why))?;
+        while let Some(block) = reader.stored_block().map_err(|why| self.stopped(why))? {
+            let pairs = backup::stamped(&block).flatten();
+            let pairs = pairs.filter(|(_, stamp, _)| (stamp.lease != LeaseId::NONE) == with_lease);
+            let pairs: Vec<_> = pairs.collect();
+            if !pairs.is_empty() {
+                self.propose(&Operation::Load(pairs))?;
+            }
+        }
+        self.wait(0)
+    }
+
+    fn propose(&mut self, operation: &Operation<'_>) -> Result<(), Stop> {
+        let operation = encoded(operation);
+        let size_bytes = WRITE_BYTES + operation.len();
+        self.in_flight_bytes += size_bytes;
+        self.proposer.propose(size_bytes as u64, operation);
+        self.wait(IN_FLIGHT_BYTES)
+    }
+
+    /// Waits until at most this many bytes are in flight.
+    fn wait(&mut self, bytes_max: usize) -> Result<(), Stop> {
+        while self.in_flight_bytes > bytes_max {
+            let Receipt { result, count, .. } = self.receipt()?;
+            match result {
+                Ok(_) | Err(Refusal::LeaseExists) => self.progress.add(count),
+                Err(Refusal::NotEmpty) => {
+                    return Err(self.stopped("another client writes to this cluster"));
+                }
+                Err(_) => return Err(self.stopped("a key has impossible revisions")),
+            }
+        }
+        Ok(())
+    }
+
+    fn receipt(&mut self) -> Result<Receipt, Stop> {
+        let (size_bytes, result) = self.kv.finished(&mut self.proposer);
+        self.in_flight_bytes -= size_bytes as usize;
+        result.map_err(|(Unfinished::NotRun(why) | Unfinished::Unknown(why))| self.stopped(why))
+    }
+
+    fn stopped(&self, why: impl std::fmt::Display) -> Stop {
+        interrupted(self.progress.pairs, self.count, why)
+    }
+}
+
+fn encoded(operation: &Operation<'_>) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    operation.encode(&mut bytes);
+    bytes
+}

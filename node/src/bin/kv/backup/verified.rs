@@ -1,0 +1,126 @@
+//! Reads a whole backup before a restore: nothing may be written from one that turns out to be incomplete,
+//! or to exceed the limits of the cluster.
+
+use std::fs::File;
+use std::io::{self, Seek};
+use std::path::{Path, PathBuf};
+
+use node::backup::{self, Head, Reader, Unusable, Writer};
+use node::config::Limits;
+use node::kv::mvcc::KEY_BYTES_MAX;
+
+use super::super::Stop;
+use super::Progress;
+
+/// The largest value at level 2: that of the largest request of etcd's API.
+const VALUE_BYTES_MAX: usize = 1536 << 10;
+/// The most characters of a key in a message.
+const SHOWN_MAX: usize = 60;
+
+const RAISE: &str = "raise the limit in all copies of its cluster file, and restart the nodes";
+
+/// A complete backup within the limits, which can be read again.
+pub struct Verified {
+    file: File,
+    name: PathBuf,
+    /// The number of pairs.
+    pub count: u64,
+    /// None in format 1.
+    pub head: Option<Head>,
+}
+
+impl Verified {
+    pub fn of_file(path: &Path, limits: &Limits) -> Result<Verified, Stop> {
+        if path.metadata().is_ok_and(|metadata| !metadata.is_file() && !metadata.is_dir()) {
+            return Err(Stop::refused(format!(
+                "{} is not a regular file; write it to a file first, or pipe it into: kv restore -",
+                path.display()
+            )));
+        }
+        let file = File::open(path).map_err(|error| Unusable::Machine(path.to_owned(), error));
+        let file = file.map_err(Stop::failed)?;
+        let mut reader = from_start(&file, path).map_err(Stop::failed)?;
+        let count = verify(&mut reader, limits, |_| Ok(()))?;
+        Ok(Verified { file, name: path.to_owned(), count, head: reader.head().cloned() })
+    }
+
+    /// Verifies a stream. It can be read only once, so it is copied to a temporary file.
+    pub fn of_stream(stream: File, name: &Path, limits: &Limits) -> Result<Verified, Stop> {
+        let mut reader = Reader::of_stream(stream, name).map_err(Stop::failed)?;
+        let dir = std::env::temp_dir();
+        let failed = |error: io::Error| {
+            Stop::failed(format!(
+                "cannot keep a copy of the backup in {}: {error}; set TMPDIR to another directory",
+                dir.display()
+            ))
+        };
+        let (file, name) = (backup::scratch(&dir).map_err(failed)?, Path::new("temporary file"));
+        let mut writer = Writer::of_stream(file.try_clone().map_err(failed)?, name);
+        let head = reader.head().cloned();
+        head.iter().for_each(|head| writer.set_head(head));
+        let count = verify(&mut reader, limits, |it| writer.block(it).map(drop).map_err(failed))?;
+        writer.finish().map_err(failed)?;
+        Ok(Verified { file, name: name.to_owned(), count, head })
+    }
+
+    /// Returns a reader at the start. An earlier one must not be used any more.
+    pub fn reader(&self) -> Result<Reader, Unusable> {
+        from_start(&self.file, &self.name)
+    }
+}
+
+fn from_start(mut file: &File, name: &Path) -> Result<Reader, Unusable> {
+    let file = file.rewind().and_then(|()| file.try_clone());
+    Reader::of_stream(file.map_err(|error| Unusable::Machine(name.to_owned(), error))?, name)
+}
+
+/// Reads all blocks, and passes each to `copy`. Returns the number of pairs.
+fn verify(
+    reader: &mut Reader,
+    limits: &Limits,
+    mut copy: impl FnMut(&[u8]) -> Result<(), Stop>,
+) -> Result<u64, Stop> {
+    let mut progress = Progress::new();
+    while let Some(block) = reader.stored_block().map_err(Stop::failed)? {
+        let excess = match reader.head() {
+            None => backup::pairs(&block).flatten().find_map(|pair| excess(pair, limits)),
+            Some(_) => backup::stamped(&block)
+                .flatten()
+                .find_map(|(key, _, value)| excess_at_level_2((key, value), limits)),
+        };
+        if let Some(excess) = excess {
+            return Err(Stop::refused(excess));
+        }
+        copy(&block)?;
+        progress.add(backup::pairs(&block).count() as u64);
+    }
+    Ok(progress.pairs)
+}
+
+/// Returns the limit that a pair of format 1 exceeds, and the remedy.
+fn excess((key, value): (&[u8], &[u8]), limits: &Limits) -> Option<String> {
+    let limit = limits.exceeded(key, [value, b""])?;
+    Some(format!(
+        "the backup has a key or value of more than {limit} bytes, the limit of this cluster; {RAISE}"
+    ))
+}
+
+/// As [`excess`], for format 2.
+fn excess_at_level_2((key, value): (&[u8], &[u8]), limits: &Limits) -> Option<String> {
+    let (key_bytes, limit) = (key.len(), limits.key_bytes);
+    let why = if key_bytes > KEY_BYTES_MAX {
+        format!("has {key_bytes} bytes, but no cluster takes more than {KEY_BYTES_MAX}; delete it")
+    } else if key_bytes > limit {
+        format!("has {key_bytes} bytes, but limits.key_bytes of this cluster is {limit}; {RAISE}")
+    } else if value.len() > VALUE_BYTES_MAX {
+        format!(
+            "has a value of {} bytes, but the limit is {VALUE_BYTES_MAX}; delete it",
+            value.len()
+        )
+    } else {
+        return None;
+    };
+    let shown: String = String::from_utf8_lossy(key).chars().take(SHOWN_MAX).collect();
+    let more = if shown.len() < key_bytes { "..." } else { "" };
+    Some(format!("the key {shown:?}{more} {why}"))
+}

@@ -1,0 +1,141 @@
+//! Golden files of level 2: its commands, the image of the state after them, and a backup. To change them is
+//! to change a format: existing data could not be read any more. `REWRITE=1` rewrites them.
+
+use std::fs;
+use std::path::PathBuf;
+
+use node::backup::{Head, Reader, Writer};
+use node::kv::mvcc::{
+    Command, Compare, Delete, LeaseId, Operation, Put, Range, Receipt, Relation, Span, Stamp, Step,
+    Target, Txn, Upgrade,
+};
+use node::kv::{self, Store};
+use node::protocol::{Index, StateMachine};
+use node::wire::SessionId;
+
+const LEASE: LeaseId = LeaseId(7);
+
+fn path(name: &str) -> PathBuf {
+    [env!("CARGO_MANIFEST_DIR"), "tests/golden/level-2", name].iter().collect()
+}
+
+/// Compares `bytes` with the golden file, or writes it.
+fn check(name: &str, bytes: &[u8]) {
+    if std::env::var_os("REWRITE").is_some() {
+        fs::write(path(name), bytes).expect("writable");
+    }
+    assert!(fs::read(path(name)).expect("it is there") == bytes, "{name}: the format has changed");
+}
+
+fn put(key: &'static str, value: &'static str, lease: LeaseId) -> Step<'static> {
+    Step::Put(Put { key: key.as_bytes(), value: value.as_bytes(), lease, ..Put::default() })
+}
+
+fn stamp(created: i64, modified: i64, version: i64, lease: LeaseId) -> Stamp {
+    Stamp { created, modified, version, lease }
+}
+
+/// Returns a transaction with each kind of compare and of step.
+fn transaction() -> Txn<'static> {
+    let span = Span { key: b"old", end: b"ole" };
+    let compares = [
+        (Relation::Equal, Target::Version(1)),
+        (Relation::Greater, Target::Created(0)),
+        (Relation::Less, Target::Modified(2)),
+        (Relation::NotEqual, Target::Value(b"w")),
+        (Relation::Equal, Target::Lease(LeaseId::NONE)),
+    ];
+    let kept = Put { key: b"loaded", keeps_value: true, keeps_lease: true, ..Put::default() };
+    Txn {
+        compares: compares.map(|(relation, target)| Compare { span, relation, target }).into(),
+        success: vec![
+            Step::Txn(Txn::of(put("lock", "mine", LEASE))),
+            Step::Range(Range { revision: 50, ..Range::default() }),
+            Step::Delete(Delete { span, returns_old: false }),
+            Step::Put(kept),
+        ],
+        failure: vec![put("never", "", LeaseId::NONE)],
+    }
+}
+
+/// Returns a log with each kind of command. It leaves a lease with a key, a part, and all receipts.
+fn entries() -> Vec<Vec<u8>> {
+    let (session, mut entries) = (SessionId(1), vec![Vec::new(), Vec::new()]);
+    kv::Command::OPEN.encode(&mut entries[0]);
+    let operation = kv::Operation::Put { key: b"old", value: b"v" };
+    kv::Command { session, number: 1, acknowledged: 0, operation }.encode(&mut entries[1]);
+    entries.push(Upgrade { history_bytes: 1 << 20 }.encode());
+    let mut joined = Vec::new();
+    Operation::Txn(Txn::of(put("joined", "of parts", LeaseId::NONE))).encode(&mut joined);
+    let operations = [
+        Operation::Part(&joined[..9]),
+        Operation::Part(&joined[9..]),
+        Operation::Part(b"waits"),
+        Operation::Advance { revision: 50, if_empty: false },
+        Operation::Load(vec![(b"loaded", stamp(20, 30, 3, LeaseId::NONE), b"x")]),
+        Operation::Join(vec![Index(3), Index(4)]),
+        Operation::Grant { lease: LEASE, ttl_s: 60 },
+        Operation::Grant { lease: LeaseId(8), ttl_s: 5 },
+        Operation::Renew(LEASE),
+        Operation::Expire { lease: LEASE, renewed_at: Index(9) },
+        Operation::Revoke(LeaseId(8)),
+        Operation::Txn(transaction()),
+        Operation::Compact(51),
+    ];
+    for (number, operation) in (2..).zip(operations) {
+        let mut entry = Vec::new();
+        Command { session, number, acknowledged: 0, operation }.encode(&mut entry);
+        entries.push(entry);
+    }
+    entries
+}
+
+#[test]
+fn commands_their_replies_and_image_3_equal_their_golden_files() {
+    let hex = |bytes: &[u8]| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>();
+    let (entries, mut store) = (entries(), Store::default());
+    let mut text = "# Each entry of a log, and the value of its reply.\n".to_owned();
+    for (index, entry) in (0..).zip(&entries) {
+        let reply = store.apply(Index(index), entry);
+        text += format!("{} {}", hex(entry), hex(reply.value())).trim_end();
+        text.push('\n');
+    }
+    check("entries.hex", text.as_bytes());
+    let mut image = Vec::new();
+    store.encode(&mut |bytes| image.extend_from_slice(bytes));
+    check("state.image", &image);
+
+    let end = Index(entries.len() as u64);
+    let mut read = Store::decode(&image, end).expect("it is an image");
+    assert!(image[0] == 3 && read == store);
+    let view = read.view().expect("it is at level 2");
+    assert_eq!((view.revision(), view.floor(), read.key_count()), (52, 51, 3));
+    assert_eq!(view.get(b"loaded").map(|it| it.stamp()), Some(stamp(20, 52, 4, LeaseId::NONE)));
+    assert!(view.lease(LEASE).expect("it was renewed in time").keys().eq([b"lock"]));
+    assert!(image.windows(5).any(|bytes| bytes == b"waits"));
+    let retried = read.apply(end, &entries[entries.len() - 2]);
+    let Receipt { result, before, after, count, .. } =
+        Receipt::decode(retried.value()).expect("the session has kept it");
+    assert_eq!((result, before, after, count), (Ok(true), 51, 52, 1));
+}
+
+#[test]
+fn backup_of_format_2_equals_its_golden_file() {
+    let pairs: [(&[u8], Stamp, &[u8]); 4] = [
+        (b"a", stamp(2, 9, 3, LeaseId::NONE), b""),
+        (b"binary\xff", stamp(3, 3, 1, LeaseId::NONE), b"\0\xff"),
+        (b"ended", stamp(4, 4, 1, LeaseId(8)), b"its lease is not listed"),
+        (b"lock", stamp(5, 5, 1, LEASE), b"mine"),
+    ];
+    let dir = tempfile::tempdir().expect("a directory");
+    let mut writer = Writer::create(&dir.path().join("new")).expect("a new file");
+    writer.set_head(&Head { revision: 9, leases: vec![(LEASE, 60)] });
+    pairs.iter().for_each(|(key, stamp, value)| writer.pair(key, *stamp, value).expect("written"));
+    writer.finish().expect("written");
+    check("keys.backup", &fs::read(dir.path().join("new")).expect("it was written"));
+
+    // A program that was written for format 1 gets the plain values.
+    let mut expected = pairs.iter().map(|(key, _, value)| (*key, *value));
+    let check = |key: &[u8], value: &[u8]| assert_eq!(Some((key, value)), expected.next());
+    assert_eq!(Reader::verify(&path("keys.backup"), check).expect("intact"), 4);
+}
