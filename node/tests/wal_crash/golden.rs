@@ -1,6 +1,7 @@
 //! Golden files of the log, one for each kind of record. To change them is to change the format:
 //! existing logs could not be read any more. `REWRITE=1` rewrites them.
 
+use node::kv::mvcc::Upgrade;
 use node::protocol::{Ballot, Durable, Entries, GroupId, Index, NodeId, Record};
 use node::wal::format::{self, Header, Item};
 use std::fs;
@@ -10,12 +11,13 @@ const GROUP: GroupId = GroupId(0x0a0b_0c0d);
 const NODE: NodeId = NodeId(0x0102);
 const BALLOT: Ballot = Ballot { round: 0x1122_3344_5566_7788, priority: 9, node: NODE };
 
-fn records() -> [(&'static str, Record); 8] {
+fn records() -> [(&'static str, Record); 10] {
     let entries = || Entries::of([b"".as_slice(), b"put k", b"v"]);
     let sync = |snapshot| {
         let (ballot, from, entries) = (BALLOT, Index(4), entries());
         Record::Sync { ballot, from, entries, snapshot }
     };
+    let upgrade = || Entries::of([b"v".as_slice(), &Upgrade { history_bytes: 1 << 20 }.encode()]);
     [
         ("created", Record::Created { group: GROUP, node: NODE }),
         ("boot", Record::Boot(1)),
@@ -23,6 +25,11 @@ fn records() -> [(&'static str, Record); 8] {
         ("append", Record::Append { ballot: BALLOT, index: Index(7), entries: entries() }),
         ("sync", sync(false)),
         ("sync-snapshot", sync(true)),
+        ("append-upgrade", Record::Append { ballot: BALLOT, index: Index(7), entries: upgrade() }),
+        (
+            "sync-upgrade",
+            Record::Sync { ballot: BALLOT, from: Index(4), entries: upgrade(), snapshot: false },
+        ),
         ("decided", Record::Decided(Index(9))),
         ("trim", Record::Trim { snapshot: Index(8), first: Index(6) }),
     ]

@@ -1,6 +1,7 @@
 //! One message of each kind, with the fields that its golden file lists.
 
 use super::{Any, AnyRequest};
+use quorate_core::kv::mvcc::Upgrade;
 use quorate_core::protocol::{Ballot, Entries, Index, Leading, Message, NodeId, Report, Round};
 use std::net::SocketAddr;
 
@@ -39,6 +40,7 @@ fn nodes() -> Vec<Sample> {
     let report = "promised ballot 11, accepted ballot 11, accepted 8, decided 8, first 8";
     let (ballot, accepted_ballot, round) = (B5, B4, ROUND);
     let (index, from, end, first) = (Index(300), Index(300), Index(303), Index(100));
+    let upgrade = || Entries::of([&Upgrade { history_bytes: 1 << 20 }.encode()[..]]);
     vec![
         of("prepare", "ballot 11", Message::Prepare { ballot }),
         of("promise", report, Message::Promise(REPORT)),
@@ -53,6 +55,16 @@ fn nodes() -> Vec<Sample> {
             "accept",
             "ballot 11, index 8, decided 8, count 4, end of entry 4, end 4, end 4, entries *",
             Message::Accept { ballot, index, entries: entries(), decided: Index(200) },
+        ),
+        of(
+            "accept-upgrade",
+            "ballot 11, index 8, decided 8, count 4, end of entry 4, upgrade *",
+            Message::Accept { ballot, index, entries: upgrade(), decided: Index(200) },
+        ),
+        of(
+            "pulled-upgrade",
+            "ballot 11, accepted ballot 11, index 8, count 4, end of entry 4, upgrade *",
+            Message::Pulled { ballot, accepted_ballot, index, entries: upgrade(), last: true },
         ),
         of("accepted", "ballot 11, accepted 8", Message::Accepted { ballot, accepted: end }),
         of("decide", "ballot 11, decided 8", Message::Decide { ballot, decided: end }),
