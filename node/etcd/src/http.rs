@@ -10,7 +10,7 @@ mod listener;
 mod meter;
 mod metrics;
 mod routes;
-mod tls;
+pub mod tls;
 
 pub use listener::{Listener, Scope};
 pub use tls::Tls;

@@ -1,5 +1,6 @@
 //! The certificates of the node and of its clients. New connections use the files as they are now.
 
+use std::fmt::Display;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::{Arc, Mutex};
@@ -8,7 +9,7 @@ use std::{fs, io};
 
 use tokio::net::TcpStream;
 use tokio_rustls::TlsAcceptor;
-use tokio_rustls::rustls::crypto::ring;
+use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
 use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::server::WebPkiClientVerifier;
@@ -85,19 +86,12 @@ impl Tls {
 }
 
 fn read(files: &cli::Tls) -> Contents {
-    let read = |file: &Path| match fs::read(file) {
-        Ok(text) => Ok(text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&text).to_vec()),
-        Err(error) => Err(format!(
-            "{}: cannot be read: {error}; check the path and its rights",
-            file.display()
-        )),
-    };
     [&files.cert_file, &files.key_file, &files.trusted_ca_file]
-        .map(|file| file.as_deref().map(read))
+        .map(|file| file.as_deref().map(read_file))
 }
 
 fn acceptor(files: &cli::Tls, contents: &Contents) -> Result<TlsAcceptor, String> {
-    let [chain, key, authorities] =
+    let [chain, key, trusted] =
         [(&files.cert_file, 0), (&files.key_file, 1), (&files.trusted_ca_file, 2)].map(
             |(file, at)| {
                 file.as_deref()
@@ -107,46 +101,64 @@ fn acceptor(files: &cli::Tls, contents: &Contents) -> Result<TlsAcceptor, String
         );
     let ((chain_file, chain), (key_file, key)) =
         (chain.expect("checked by load")?, key.expect("required by clap")?);
-    let key = PrivateKeyDer::from_pem_slice(&key).map_err(|error| {
-        format!(
-            "{}: no private key: {error}; use a PEM file without a password",
-            key_file.display()
-        )
-    })?;
-    #[allow(
-        deprecated,
-        reason = "ring has no post-quantum key exchange, but the node links it anyway"
-    )]
-    let provider = Arc::new(ring::default_provider());
+    let (key, provider) = (private_key(key_file, &key)?, provider());
     let builder =
         ServerConfig::builder_with_provider(provider.clone()).with_safe_default_protocol_versions();
     let builder = builder.expect("ring supports TLS 1.2 and 1.3");
-    let builder = match authorities.transpose()? {
+    let builder = match trusted.transpose()? {
         None => builder.with_no_client_auth(),
         Some((file, text)) => {
-            let unusable = |error: &dyn std::fmt::Display| {
-                format!("{}: {error}; use the certificates of authorities", file.display())
-            };
-            let mut roots = RootCertStore::empty();
-            certificates(file, &text)?
-                .into_iter()
-                .try_for_each(|it| roots.add(it))
-                .map_err(|error| unusable(&error))?;
+            let roots = authorities(file, &text)?;
             let verifier = WebPkiClientVerifier::builder_with_provider(roots.into(), provider)
                 .build()
-                .map_err(|error| unusable(&error))?;
+                .map_err(|error| not_authorities(file, &error))?;
             builder.with_client_cert_verifier(verifier)
         }
     };
-    let mut config = builder.with_single_cert(certificates(chain_file, &chain)?, key).map_err(|error| {
-        let (chain_file, key_file) = (chain_file.display(), key_file.display());
-        format!("{chain_file} and {key_file}: {error}; use a certificate of X.509 version 3, and its own key")
-    })?;
+    let mut config = builder
+        .with_single_cert(certificates(chain_file, &chain)?, key)
+        .map_err(|error| mismatch(chain_file, key_file, &error))?;
     config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
     Ok(Arc::new(config).into())
 }
 
-fn certificates(file: &Path, text: &[u8]) -> Result<Vec<CertificateDer<'static>>, String> {
+#[allow(deprecated, reason = "ring has no post-quantum key exchange, but the node links it anyway")]
+pub fn provider() -> Arc<CryptoProvider> {
+    Arc::new(ring::default_provider())
+}
+
+/// Reads a PEM file. Here and below, an error is a line for the user.
+pub fn read_file(file: &Path) -> Result<Vec<u8>, String> {
+    match fs::read(file) {
+        Ok(text) => Ok(text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&text).to_vec()),
+        Err(error) => Err(format!(
+            "{}: cannot be read: {error}; check the path and its rights",
+            file.display()
+        )),
+    }
+}
+
+pub fn private_key(file: &Path, text: &[u8]) -> Result<PrivateKeyDer<'static>, String> {
+    PrivateKeyDer::from_pem_slice(text).map_err(|error| {
+        format!("{}: no private key: {error}; use a PEM file without a password", file.display())
+    })
+}
+
+pub fn authorities(file: &Path, text: &[u8]) -> Result<RootCertStore, String> {
+    let mut roots = RootCertStore::empty();
+    let added = certificates(file, text)?.into_iter().try_for_each(|it| roots.add(it));
+    added.map(|()| roots).map_err(|error| not_authorities(file, &error))
+}
+
+/// Returns the line about a certificate that cannot be used with a key.
+pub fn mismatch(chain_file: &Path, key_file: &Path, error: &dyn Display) -> String {
+    let (chain_file, key_file) = (chain_file.display(), key_file.display());
+    format!(
+        "{chain_file} and {key_file}: {error}; use a certificate of X.509 version 3, and its own key"
+    )
+}
+
+pub fn certificates(file: &Path, text: &[u8]) -> Result<Vec<CertificateDer<'static>>, String> {
     match CertificateDer::pem_slice_iter(text).collect::<Result<Vec<_>, _>>() {
         Ok(found) if !found.is_empty() => Ok(found),
         _ => Err(format!(
@@ -154,4 +166,8 @@ fn certificates(file: &Path, text: &[u8]) -> Result<Vec<CertificateDer<'static>>
             file.display()
         )),
     }
+}
+
+fn not_authorities(file: &Path, error: &dyn Display) -> String {
+    format!("{}: {error}; use the certificates of authorities", file.display())
 }
