@@ -16,6 +16,7 @@ Examples:
   quorate-etcd                 one node on 127.0.0.1:2379, with its data in default.quorate
   quorate-etcd --id 1 --cluster cluster.json --data n1 --listen-client-urls http://127.0.0.1:2379
                                a node of a cluster from `quorate-node init` and `quorate-node format`
+  quorate-etcd export --help   writes the keys of a running etcd as a backup
 
 Exit codes:
   0    stopped by SIGTERM or SIGINT

@@ -8,10 +8,13 @@
 //! 1. [`front`] proposes writes, confirms reads, and keeps the latest state of the node.
 //! 2. [`api`] has one function for each method of etcd.
 //! 3. [`http`] accepts connections, and calls these functions for gRPC and for JSON.
+//!
+//! [`export`] is a separate command: a client that reads another etcd.
 
 mod api;
 mod cli;
 mod error;
+mod export;
 mod front;
 mod http;
 mod proto;
@@ -27,6 +30,9 @@ use tracing::level_filters::LevelFilter;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
+    if std::env::args_os().nth(1).is_some_and(|word| word == export::NAME) {
+        return export::main(std::env::args_os().skip(1));
+    }
     let plan = match cli::parse(std::env::args_os()) {
         Ok(plan) => plan,
         Err(stop) => return stop.report(),

@@ -146,3 +146,17 @@ fn backup_beyond_the_limits_of_the_cluster_is_refused() {
         fs::remove_file(file).expect("it is ours");
     }
 }
+
+#[test]
+fn copy_of_etcd_names_the_program_that_is_missing() {
+    let dir = cluster(1);
+    let _node = serving(dir.path());
+    // A link, because a file that this process has just written may be too busy to run.
+    let alone = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).expect("a directory");
+    fs::hard_link(env!("CARGO_BIN_EXE_kv"), alone.path().join("kv")).expect("one file system");
+    let mut restore = Command::new(alone.path().join("kv"));
+    restore.args(["restore", "--from-etcd", "unused"]).env("PATH", alone.path());
+    restore.current_dir(dir.path());
+    let (code, _, error) = ran(restore);
+    assert!(code == Some(1) && error.contains("neither beside kv nor in PATH"), "{error}");
+}

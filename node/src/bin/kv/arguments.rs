@@ -6,7 +6,7 @@ use std::ffi::{OsStr, OsString};
 use std::path::PathBuf;
 
 use clap::error::ErrorKind;
-use clap::{Arg, ArgAction, ArgMatches, CommandFactory, FromArgMatches, value_parser};
+use clap::{Arg, ArgAction, ArgMatches, Args, CommandFactory, FromArgMatches, value_parser};
 use node::cli::{self, Command, KvOptions, KvPlan};
 use node::kv::mvcc::HISTORY_BYTES;
 
@@ -36,6 +36,9 @@ Exit codes:
 
 const PUT_USAGE: &str = "kv put [OPTIONS] KEY VALUE\n       kv put [OPTIONS] KEY --file PATH";
 
+const RESTORE_USAGE: &str =
+    "kv restore [OPTIONS] FILE\n       kv restore [OPTIONS] --from-etcd URL";
+
 /// The commands whose operands are any bytes, and so may look like flags.
 const WITH_FREE_OPERANDS: [&str; 7] = ["get", "put", "cas", "delete", "route", "backup", "restore"];
 
@@ -55,7 +58,28 @@ pub enum Task {
     Basic(Command),
     PutFile { key: OsString, file: PathBuf },
     Health,
+    FromEtcd(Etcd),
     Upgrade { history_bytes: Option<u64> },
+}
+
+/// The flags of `kv restore` that name a running etcd.
+#[derive(PartialEq, Debug, Args)]
+pub struct Etcd {
+    /// Copy the keys of a running etcd, at one revision, and its leases; needs the program quorate-etcd
+    #[arg(long = "from-etcd", value_name = "URL", required = false, conflicts_with = "file")]
+    pub url: String,
+    /// The authorities that have signed the certificate of etcd, as PEM
+    #[arg(long, value_name = "FILE", conflicts_with = "file")]
+    pub cacert: Option<PathBuf>,
+    /// The certificate of this client, as PEM
+    #[arg(long, value_name = "FILE", requires = "key", conflicts_with = "file")]
+    pub cert: Option<PathBuf>,
+    /// The private key of that certificate, as PEM
+    #[arg(long, value_name = "FILE", requires = "cert", conflicts_with = "file")]
+    pub key: Option<PathBuf>,
+    /// A user of etcd that may read all keys [default: the variable ETCDCTL_USER]
+    #[arg(long, value_name = "NAME:PASSWORD", conflicts_with = "file")]
+    pub user: Option<String>,
 }
 
 impl Task {
@@ -126,7 +150,14 @@ fn grammar() -> clap::Command {
             .arg(file)
             .override_usage(PUT_USAGE)
     };
+    let with_etcd = |restore: clap::Command| {
+        restore
+            .args(Etcd::augment_args(clap::Command::new("")).get_arguments())
+            .mut_arg("file", |file| file.required(false).required_unless_present("url"))
+            .override_usage(RESTORE_USAGE)
+    };
     KvPlan::command()
+        .mut_subcommand("restore", with_etcd)
         .arg(keep_going)
         .mut_subcommand("put", with_file)
         .subcommands([health, upgrade])
@@ -138,6 +169,9 @@ fn task(matches: &ArgMatches) -> Result<Option<Task>, clap::Error> {
         Some(("health", _)) => Task::Health,
         Some(("upgrade", upgrade)) => {
             Task::Upgrade { history_bytes: upgrade.get_one("history_bytes").copied() }
+        }
+        Some(("restore", restore)) if restore.contains_id("url") => {
+            Task::FromEtcd(Etcd::from_arg_matches(restore)?)
         }
         Some(("put", put)) if put.contains_id("file") => Task::PutFile {
             key: put.get_one("key").cloned().expect("it is required"),
@@ -262,7 +296,14 @@ mod tests {
         let file = |file: &str| Ok(Some(Task::PutFile { key: "k".into(), file: file.into() }));
         assert_eq!(parsed("kv put k --file -"), file("-"));
         assert_eq!(parsed("kv put --file=x k --json"), file("x"));
-        for line in ["kv put k v --file x", "kv put k", "kv --keep-going get k"] {
+        for line in [
+            "kv put k v --file x",
+            "kv put k",
+            "kv --keep-going get k",
+            "kv restore",
+            "kv restore f --from-etcd u",
+            "kv restore f --cacert c",
+        ] {
             assert_eq!(parsed(line), Err(254), "{line}");
         }
     }

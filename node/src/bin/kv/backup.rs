@@ -6,6 +6,7 @@
 //! copy when it has applied as many entries. The copy takes no time, and one page is in flight at a time,
 //! so the load on the cluster is small.
 
+mod etcd;
 mod load;
 mod verified;
 

@@ -149,6 +149,7 @@ impl Kv {
                 Err(stop) => print_report(Err(stop), json),
             },
             Task::Health => self.health(json).map(Exit::Code),
+            Task::FromEtcd(etcd) => print_report(self.restore_from_etcd(etcd), json),
             Task::Upgrade { history_bytes } => print_report(self.upgrade(*history_bytes), json),
         }
     }
