@@ -221,6 +221,14 @@ impl Driver {
                 Err(reason) => self.drops.count(reason.into()),
             },
             Screened::Undecided => {}
+            // An earlier release cannot read the log beyond the upgrade. If it won an election, it would pull
+            // that log forever; and its endless copies would slow the leader down. So it counts as down.
+            Screened::Ours if format == Format::Three && self.groups.is_at_level_2() => {
+                self.drops.count(Dropped::Version);
+                if self.peers.has_earlier_release(node) {
+                    self.refusals.lacks_level_2(node, self.groups.now());
+                }
+            }
             Screened::Ours => {
                 let at = self.links.binary_search_by_key(&node, |link| link.node);
                 let link = &mut self.links[at.expect("there are keys only for links and clients")];

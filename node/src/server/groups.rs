@@ -264,6 +264,11 @@ impl Groups {
         self.recovering.is_empty() && self.iter().all(|group| group.replica.status().connected)
     }
 
+    /// Whether the store is at level 2, which only a cluster with one group can reach.
+    pub fn is_at_level_2(&self) -> bool {
+        self.iter().next().is_some_and(|group| group.replica().machine().level() > 1)
+    }
+
     /// Handles a request for the group at position `at`. Others may follow in this turn. `client`:
     /// a number that the replica returns with the reply.
     pub fn request(&mut self, at: usize, client: u64, number: u64, body: Body<'_>) {

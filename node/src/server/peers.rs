@@ -144,6 +144,11 @@ impl Peers {
         Some((peer.addresses.current()?, format))
     }
 
+    /// Whether a node has introduced itself in format 3. It then runs a release without level 2.
+    pub fn has_earlier_release(&self, node: NodeId) -> bool {
+        self.peers.get(&node).is_some_and(|peer| peer.has_format_4 == Some(false))
+    }
+
     /// Returns a node that may run at this address.
     pub fn at(&self, address: SocketAddr) -> Option<NodeId> {
         self.peers.iter().find(|(_, peer)| peer.addresses.contains(address)).map(|(node, _)| *node)
