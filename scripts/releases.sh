@@ -4,15 +4,17 @@
 #   rolling   upgrades a cluster of e7f1d74 node by node under load; no write may fail, and the checker
 #             must find the history valid
 #   encrypt   the same, and then requires encryption and changes the secret
+#   level     raises such a cluster to level 2, and then starts nodes of e7f1d74 in it; they must never pass
+#             the upgrade, nor disturb the others
 #   convert   starts new nodes on directories that d4d5065 wrote
 # The releases are built from git history into RELEASES/COMMIT/, unless their programs are there already;
 # RELEASES is target/releases by default. BIN=DIR names a build of this checkout. Needs cargo and git.
 set -euo pipefail
 case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
-[ $# -gt 0 ] || set -- clients rolling encrypt convert
+[ $# -gt 0 ] || set -- clients rolling encrypt level convert
 for name; do
-    [[ $name =~ ^(clients|rolling|encrypt|convert)$ ]] || {
-        echo "releases.sh: unexpected '$name'; usage: releases.sh [clients] [rolling] [encrypt] [convert]" >&2
+    [[ $name =~ ^(clients|rolling|encrypt|level|convert)$ ]] || {
+        echo "releases.sh: unexpected '$name'; usage: releases.sh [clients] [rolling] [encrypt] [level] [convert]" >&2
         exit 254
     }
 done
@@ -37,7 +39,7 @@ build() { # build COMMIT SERVER: provides the server and kv of a release
 }
 
 [[ $* != *convert* ]] || build d4d5065 node
-[[ $* != *clients* && $* != *rolling* && $* != *encrypt* ]] || build e7f1d74 quorate-node
+[[ ! $* =~ clients|rolling|encrypt|level ]] || build e7f1d74 quorate-node
 [ -n "${BIN-}" ] || cargo build --quiet --manifest-path "$root/Cargo.toml" --workspace \
     --bin quorate-node --bin kv --bin checker
 new=$(realpath "${BIN:-$target/debug}")
@@ -283,6 +285,199 @@ case_encrypt() {
     reload
     await_status 0 'also accepts|that it lacks'
     judge "a cluster of e7f1d74 requires encryption, and has another secret"
+}
+
+field() { # field ID NAME: prints a field of the status of a node
+    kv "$new" status "$1" --json | grep -oE "\"$2\":\"?[^\",}]*" | sed 's/.*[:"]//'
+}
+
+refused() { # refused PATTERN ARGUMENT...: the new kv must refuse a command with this reason
+    local code=0
+    kv "$new" "${@:2}" 2>refusal || code=$?
+    [[ $code -eq 1 && $(<refusal) =~ $1 ]] || fail "kv ${*:2} ended with $code: $(<refusal)"
+}
+
+load() { # starts a client of each release
+    local dir
+    : >history.jsonl
+    for dir in "$second" "$new"; do
+        client "$dir" "${#clients[@]}" &
+        clients+=($!)
+    done
+    progress
+}
+
+# The functions below use these variables of their caller: `old`, the node that runs e7f1d74; `others`, the
+# other two; `bound`, a number of entries that `old` must not exceed.
+
+choose_old() { # takes the preferred leader, which would win each election
+    old=$(kv "$new" route | sed 's/.*created on n\([0-9]\).*/\1/')
+    others=($((old % 3 + 1)) $(((old + 1) % 3 + 1)))
+}
+
+expect_behind() {
+    local accepted
+    accepted=$(field "$old" accepted)
+    [ "$accepted" -le "$bound" ] || fail "e7f1d74 has passed the upgrade: $accepted entries, not $bound"
+}
+
+expect_log() { # expect_log HOLDER: the upgrade must be in the `log` of the other nodes, or in their `snapshot`
+    local id first_entry
+    for id in "${others[@]}"; do
+        first_entry=$(field "$id" first)
+        [[ $1 == log && $first_entry -eq 0 || $1 == snapshot && $first_entry -gt $bound ]] ||
+            fail "the upgrade is not in the $1 of n$id"
+    done
+}
+
+pace() { # prints the milliseconds of a round of `progress`
+    local started=${EPOCHREALTIME/[.,]/}
+    progress
+    echo $(((${EPOCHREALTIME/[.,]/} - started) / 1000))
+}
+
+intrude() { # intrude TEXT: starts the old node, which must be stopped, and kills the leader beside it
+    local without_ms with_ms id leader
+    without_ms=$(pace)
+    start "$second" "$old"
+    await_status 1 "^n$old cannot follow: it runs an earlier release"
+    with_ms=$(pace)
+    expect_behind
+    # Generous, because the machine may be busy.
+    [ "$with_ms" -le $((5 * without_ms + 2000)) ] || fail "$1: $with_ms ms instead of $without_ms ms"
+    for id in 1 2 3; do
+        leader=$(field "${others[0]}" leader)
+        [ "$leader" != "$old" ] || fail "$1: the others follow e7f1d74"
+        stop KILL "$leader"
+        sleep 0.5 # Not a wait: the old node gets the time to take the lead.
+        start "$new" "$leader"
+        progress
+        expect_behind
+    done
+    echo "ok: e7f1d74 $1 stays at $(field "$old" accepted) of $(field "${others[0]}" accepted) entries;" \
+        "a round of the clients takes $with_ms ms, and $without_ms ms without it"
+}
+
+expect_equal() { # ends the clients; all nodes must then reach the same state
+    local deadline=$((SECONDS + 120)) id
+    touch over
+    wait "${clients[@]}"
+    until [ "$(for id in 1 2 3; do field "$id" digest; done | sort -u | wc -l)" -eq 1 ]; do
+        [ "$SECONDS" -lt "$deadline" ] || fail "the digests of the nodes differ"
+        sleep 0.1
+    done
+    [ "$(field "$old" level)" -eq 2 ] || fail "n$old is not at level 2"
+}
+
+raise() { # raise HOLDER SNAPSHOT_EVERY: upgrades under load, and then takes one node back to e7f1d74
+    local old others bound id code=0
+    create "$second" 1 "$2"
+    settle "$second"
+    choose_old
+    load
+    for id in 1 2 3; do
+        refused "n$id runs an earlier release.*restart it" upgrade
+        stop TERM "$id"
+        cp -a "n$id" "earlier$id"
+        start "$new" "$id"
+        settle "$new"
+        progress
+    done
+    kv "$new" upgrade >/dev/null
+    bound=$(field "${others[0]}" accepted)
+    progress
+    kv "$second" backup format-1 >/dev/null || fail "kv of e7f1d74 cannot back up level 2"
+
+    stop TERM "$old"
+    timeout 30 "$second/quorate-node" --id "$old" --cluster cluster.json --data "n$old" 2>refusal || code=$?
+    [[ $code -eq 1 && $(<refusal) == *'found format'* ]] || fail "e7f1d74 does not refuse upgraded data"
+    # It must also refuse the log and the snapshots themselves.
+    cp -a "n$old" mixed
+    cp "earlier$old/identity" mixed/
+    code=0
+    timeout 30 "$second/quorate-node" --id "$old" --cluster cluster.json --data mixed 2>refusal || code=$?
+    [ "$code" -eq 1 ] || fail "e7f1d74 does not refuse the $1 of level 2"
+    echo "ok: e7f1d74 refuses upgraded data"
+
+    mv "n$old" upgraded
+    mv "earlier$old" "n$old"
+    intrude "on an earlier copy of its data"
+    stop KILL "$old"
+    rm -r "n$old"
+    mv upgraded "n$old"
+    start "$new" "$old"
+    settle "$new"
+
+    stop TERM "$old"
+    rm -r "n$old"
+    start "$second" "$old"
+    refused "n$old runs an earlier release" member replace "$old"
+    # kv of e7f1d74 lists the node as a learner, and then waits for it forever.
+    "$second/kv" member replace "$old" >/dev/null 2>&1 &
+    pids[replace]=$!
+    until kv "$new" member list >shown && grep -q "^n$old .*learner.*lacks level 2" shown; do
+        kill -0 "${pids[replace]}" || fail "e7f1d74 was not listed as a learner, or votes"
+        sleep 0.1
+    done
+    stop KILL replace "$old"
+    intrude "as a learner without data"
+    expect_log "$1"
+    stop TERM "$old"
+    start "$new" "$old"
+    kv "$new" member promote "$old" >/dev/null 2>&1 || fail "n$old does not catch up"
+    expect_equal
+    judge "level 2 after a rolling upgrade, with the upgrade in the $1"
+}
+
+addresses() { # addresses FILE: prints the addresses in a cluster file
+    grep -oE '127\.0\.0\.1:[0-9]+' "$1"
+}
+
+# The worst case: e7f1d74 runs as a voter during the upgrade, so only the mark of that entry stops it. This
+# needs a mistake: `kv upgrade` gets its reply from a copy of the node, which reaches no other node.
+overlook() { # overlook HOLDER SNAPSHOT_EVERY
+    local old others bound id used free
+    create "$second" 1 "$2"
+    settle "$second"
+    choose_old
+    for id in 1 2 3; do
+        stop TERM "$id"
+        cp -a "n$id" "copy$id"
+        if [ "$id" = "$old" ]; then start "$second" "$id"; else start "$new" "$id"; fi
+        settle "$new"
+    done
+    kv "$new" leader move "${others[0]}" >/dev/null
+    kv "$new" put before 1 >/dev/null
+    settle "$new"
+    "$new/quorate-node" init --nodes 3 --dir ports >/dev/null
+    mapfile -t used < <(addresses cluster.json)
+    mapfile -t free < <(addresses ports/cluster.json)
+    sed "s/${used[0]}/${free[0]}/; s/${used[1]}/${free[1]}/; s/${used[2]}/${free[2]}/" cluster.json >apart.json
+    sed "s/${used[old - 1]}/${free[old - 1]}/" cluster.json >mistaken.json
+    "$new/quorate-node" --id "$old" --cluster apart.json --data "copy$old" </dev/null 2>copy.log &
+    pids[copy]=$!
+    kv "$new" --cluster mistaken.json status "$old" >/dev/null
+    bound=$(field "${others[0]}" accepted)
+    kv "$new" --cluster mistaken.json upgrade >/dev/null
+    stop KILL copy
+    load
+    expect_behind
+    grep -q 'earlier release, which lacks level 2' "n${others[0]}.log" || fail "the leader logs no warning"
+    stop TERM "$old"
+    intrude "as a voter and preferred leader"
+    expect_log "$1"
+    stop TERM "$old"
+    start "$new" "$old"
+    settle "$new"
+    expect_equal
+    judge "level 2 beside a voter of e7f1d74, with the upgrade in the $1"
+}
+
+case_level() {
+    overlook log 1000000
+    overlook snapshot 50
+    raise log 1000000
+    raise snapshot 50
 }
 
 convert() { # convert GROUPS SNAPSHOT_EVERY KEYS PADDING SIGNAL
