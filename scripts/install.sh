@@ -17,7 +17,7 @@ for package in packaged/package/*.crate; do
     dir=$(basename "$package" .crate)
     patches+=(--config "patch.crates-io.${dir%-*}.path='$work/$dir'")
 done
-for name in node checker models; do
+for name in node quorate-etcd checker models; do
     cargo install --quiet --path "$name"-[0-9]* --root . --target-dir built "${patches[@]}" "$@"
 done
 
@@ -26,3 +26,16 @@ mkdir alone && mv bin/checker alone/
 PATH=$work/bin:$work/alone:$PATH
 models simulate --seeds 10 | tail -n 1
 checker run --time-limit 10 --nemesis-interval 3 --seed 1
+
+# A key passes from kv through a node of quorate-etcd, and through gRPC into a backup.
+quorate-etcd --listen-client-urls http://127.0.0.1:0 2>etcd.log &
+node=$!
+trap 'kill "$node"; wait; rm -rf "$work"' EXIT
+until url=$(grep -om 1 'http://[0-9.:]*' etcd.log); do
+    kill -0 "$node" || { cat etcd.log && exit 1; }
+    sleep 0.1
+done
+printf 'upgrade\nput package installed\n' | kv --cluster default.quorate/cluster.json --timeout-ms 30000
+quorate-etcd export "$url" >etcd.backup
+grep -q installed etcd.backup
+echo "quorate-etcd serves at $url"
