@@ -162,7 +162,7 @@ fn failure(url: &Url, status: &Status) -> Failure {
         Code::Unknown if url.has_tls => {
             "; check that etcd serves clients at this URL, and check --cacert, --cert and --key"
         }
-        Code::Unknown => "; check that etcd serves clients at this URL, and without https",
+        Code::Unknown => "; check that etcd serves clients at this URL, and whether it needs https",
         Code::Unauthenticated | Code::PermissionDenied | Code::InvalidArgument => {
             "; give --user NAME:PASSWORD of a user that may read all keys"
         }

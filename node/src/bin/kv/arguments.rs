@@ -152,6 +152,7 @@ fn grammar() -> clap::Command {
     };
     let with_etcd = |restore: clap::Command| {
         restore
+            .next_help_heading("Copy of etcd")
             .args(Etcd::augment_args(clap::Command::new("")).get_arguments())
             .mut_arg("file", |file| file.required(false).required_unless_present("url"))
             .override_usage(RESTORE_USAGE)
