@@ -137,8 +137,9 @@ if [[ $* == --quick ]]; then
     clippy
     crates=$(changed_crates)
     for crate in $crates; do
-        # Its tests run the programs of other crates, which `-p` does not build.
-        [ "$crate" != checker ] || step "all programs build" cargo build --quiet --workspace --bins
+        # Their tests run the programs of other crates, which `-p` does not build.
+        [[ $crate != checker && $crate != quorate-etcd ]] ||
+            step "all programs build" cargo build --quiet --workspace --bins
         step "the tests of $crate pass" cargo test --quiet -p "$crate" -- --show-output
     done
     echo "skipped: crates that equal HEAD, the simulator and planted bugs (check.sh)" >>"$logs/skipped"

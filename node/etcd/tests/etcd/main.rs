@@ -2,6 +2,7 @@
 
 mod client;
 mod cluster;
+mod export;
 mod failures;
 mod input;
 mod locks;

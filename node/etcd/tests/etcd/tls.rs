@@ -13,14 +13,14 @@ use crate::cluster::{Node, eventually, refused};
 
 type Authority = CertifiedIssuer<'static, KeyPair>;
 
-fn authority(name: &str) -> Authority {
+pub fn authority(name: &str) -> Authority {
     let mut parameters = CertificateParams::default();
     parameters.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     parameters.distinguished_name.push(DnType::CommonName, name);
     CertifiedIssuer::self_signed(parameters, KeyPair::generate().unwrap()).unwrap()
 }
 
-fn issue(authority: &Authority) -> (rcgen::Certificate, KeyPair) {
+pub fn issue(authority: &Authority) -> (rcgen::Certificate, KeyPair) {
     let key = KeyPair::generate().unwrap();
     (CertificateParams::new(["test".to_owned()]).unwrap().signed_by(&key, authority).unwrap(), key)
 }
