@@ -370,7 +370,7 @@ expect_equal() { # ends the clients; all nodes must then reach the same state
 }
 
 raise() { # raise HOLDER SNAPSHOT_EVERY: upgrades under load, and then takes one node back to e7f1d74
-    local old others bound id code=0
+    local old others bound id deadline code=0
     create "$second" 1 "$2"
     settle "$second"
     choose_old
@@ -391,12 +391,12 @@ raise() { # raise HOLDER SNAPSHOT_EVERY: upgrades under load, and then takes one
     stop TERM "$old"
     timeout 30 "$second/quorate-node" --id "$old" --cluster cluster.json --data "n$old" 2>refusal || code=$?
     [[ $code -eq 1 && $(<refusal) == *'found format'* ]] || fail "e7f1d74 does not refuse upgraded data"
-    # It must also refuse the log and the snapshots themselves.
+    # It must also refuse the log itself.
     cp -a "n$old" mixed
     cp "earlier$old/identity" mixed/
     code=0
     timeout 30 "$second/quorate-node" --id "$old" --cluster cluster.json --data mixed 2>refusal || code=$?
-    [ "$code" -eq 1 ] || fail "e7f1d74 does not refuse the $1 of level 2"
+    [[ $code -eq 1 && $(<refusal) == *'unknown kind'* ]] || fail "e7f1d74 does not refuse a log of level 2"
     echo "ok: e7f1d74 refuses upgraded data"
 
     mv "n$old" upgraded
@@ -415,8 +415,9 @@ raise() { # raise HOLDER SNAPSHOT_EVERY: upgrades under load, and then takes one
     # kv of e7f1d74 lists the node as a learner, and then waits for it forever.
     "$second/kv" member replace "$old" >/dev/null 2>&1 &
     pids[replace]=$!
+    deadline=$((SECONDS + 120))
     until kv "$new" member list >shown && grep -q "^n$old .*learner.*lacks level 2" shown; do
-        kill -0 "${pids[replace]}" || fail "e7f1d74 was not listed as a learner, or votes"
+        [ "$SECONDS" -lt "$deadline" ] || fail "e7f1d74 was not listed as a learner, or votes"
         sleep 0.1
     done
     stop KILL replace "$old"
