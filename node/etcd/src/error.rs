@@ -36,7 +36,7 @@ pub enum Error {
     Malformed(String),
     /// An error of locks and elections, which etcd reports without a code.
     Unknown(&'static str),
-    /// The stream of requests has failed.
+    /// An error that is passed on with this code and text, such as that of a stream of requests.
     Transport(Code, String),
 }
 

@@ -2,8 +2,8 @@
 
 use bytes::Bytes;
 use node::kv::mvcc::{
-    Compare, Delete, LeaseId, Pair, Put, Range, Refusal, Relation, Revision, SortOrder, SortTarget,
-    Span, Step, StepReply, Target, Txn, TxnReply,
+    Compare, Delete, Invalid, LeaseId, Pair, Put, Range, Refusal, Relation, Revision, SortOrder,
+    SortTarget, Span, Step, StepReply, Target, Txn, TxnReply,
 };
 
 use crate::error::{Error, Result};
@@ -20,6 +20,20 @@ pub fn txn(request: &TxnRequest) -> Result<Txn<'_>> {
         success: request.success.iter().map(step).collect::<Result<_>>()?,
         failure: request.failure.iter().map(step).collect::<Result<_>>()?,
     })
+}
+
+/// Returns the error for the first compare or step without a key. etcd has another one for an empty step.
+pub fn missing_key(request: &TxnRequest) -> Option<Error> {
+    let of_key = |key: &Bytes| key.is_empty().then_some(Error::Invalid(Invalid::EmptyKey));
+    let of_step = |step: &RequestOp| match &step.request {
+        None => Some(Refusal::NoKey.into()),
+        Some(Request::RequestRange(range)) => of_key(&range.key),
+        Some(Request::RequestPut(put)) => of_key(&put.key),
+        Some(Request::RequestDeleteRange(delete)) => of_key(&delete.key),
+        Some(Request::RequestTxn(nested)) => missing_key(nested),
+    };
+    let of_compares = request.compare.iter().find_map(|compare| of_key(&compare.key));
+    of_compares.or_else(|| request.success.iter().chain(&request.failure).find_map(of_step))
 }
 
 /// Returns the response to a transaction. As in etcd, the headers of its steps have only a revision.
@@ -75,8 +89,9 @@ fn compare(compare: &proto::Compare) -> Result<Compare<'_>> {
 }
 
 fn step(step: &RequestOp) -> Result<Step<'_>> {
-    // That is etcd's error for an empty step.
-    Ok(match step.request.as_ref().ok_or(Refusal::NoKey)? {
+    // A step without a key takes the place of an empty one, so that the checks find it in its turn.
+    let Some(request) = &step.request else { return Ok(Step::Range(Range::default())) };
+    Ok(match request {
         Request::RequestRange(range) => Step::Range(self::range(range)?),
         Request::RequestPut(put) => Step::Put(Put {
             key: &put.key,

@@ -19,7 +19,8 @@ use crate::proto::{
 const NO_KEY: Error = Error::Unknown("\"leader\" field must be provided");
 
 pub async fn campaign(front: Arc<Front>, request: CampaignRequest) -> Result<CampaignResponse> {
-    let (header, leader) = lock::acquire(front, request.name, request.lease, request.value).await?;
+    let (header, leader) =
+        lock::acquire(front, request.name, request.lease, Some(request.value)).await?;
     Ok(CampaignResponse { header, leader: Some(leader) })
 }
 

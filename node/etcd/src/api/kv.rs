@@ -53,11 +53,7 @@ pub async fn delete_range(
 }
 
 pub async fn txn(front: Arc<Front>, request: TxnRequest) -> Result<TxnResponse> {
-    let txn = convert::txn(&request)?;
-    txn.validate(front.key_bytes_max).map_err(|invalid| match invalid {
-        Invalid::LongKey => Error::LongKey(front.key_bytes_max),
-        invalid => Error::Invalid(invalid),
-    })?;
+    let txn = checked(&request, front.key_bytes_max)?;
     if !txn.may_write() {
         return read(&front, (&request, &txn)).await;
     }
@@ -87,7 +83,18 @@ pub(super) fn of_step(step: Request) -> TxnRequest {
     TxnRequest { success: vec![RequestOp { request: Some(step) }], ..TxnRequest::default() }
 }
 
-fn only_step(response: &mut TxnResponse) -> Response {
+/// Returns the transaction, or the error for its first fault.
+fn checked(request: &TxnRequest, key_bytes_max: usize) -> Result<Txn<'_>> {
+    let txn = convert::txn(request)?;
+    txn.validate(key_bytes_max).map_err(|invalid| match invalid {
+        Invalid::LongKey => Error::LongKey(key_bytes_max),
+        Invalid::EmptyKey => convert::missing_key(request).unwrap_or(Error::Invalid(invalid)),
+        invalid => Error::Invalid(invalid),
+    })?;
+    Ok(txn)
+}
+
+pub(super) fn only_step(response: &mut TxnResponse) -> Response {
     response.responses.pop().and_then(|step| step.response).expect("each step has a response")
 }
 
@@ -145,4 +152,29 @@ async fn on_view<T: Send + 'static>(
     let request = request.clone();
     let work = move || Ok(read(state.view(), &convert::txn(&request)?));
     tokio::task::spawn_blocking(work).await.unwrap_or(Err(Error::Stopped))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn empty_step_is_reported_in_its_turn() {
+        let put = |key: &'static str, ignore_value| {
+            let put = PutRequest {
+                key: key.into(),
+                value: "1".into(),
+                ignore_value,
+                ..Default::default()
+            };
+            RequestOp { request: Some(Request::RequestPut(put)) }
+        };
+        let error =
+            |success| checked(&TxnRequest { success, ..Default::default() }, 8).unwrap_err();
+        let empty = RequestOp::default;
+        assert_eq!(error(vec![put("a", false), empty(), put("", false)]), Refusal::NoKey.into());
+        assert_eq!(error(vec![put("", false), empty()]), Error::Invalid(Invalid::EmptyKey));
+        assert_eq!(error(vec![put("a", true), empty()]), Error::Invalid(Invalid::ValueGiven));
+        assert_eq!(error(vec![empty(); 129]), Error::Invalid(Invalid::TooManySteps));
+    }
 }

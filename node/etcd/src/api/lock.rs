@@ -7,8 +7,9 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::TryStreamExt;
-use node::kv::mvcc::{Refusal, Revision};
+use node::kv::mvcc::Revision;
 use tokio::runtime::Handle;
+use tonic::Code;
 
 use super::{kv, lease, watch};
 use crate::error::{Error, Result};
@@ -16,6 +17,7 @@ use crate::front::Front;
 use crate::proto::compare::{CompareTarget, TargetUnion};
 use crate::proto::range_request::{SortOrder, SortTarget};
 use crate::proto::request_op::Request;
+use crate::proto::response_op::Response;
 use crate::proto::watch_create_request::FilterType;
 use crate::proto::{
     Compare, DeleteRangeRequest, HeaderResponse, LeaderKey, LeaseGrantRequest, LockRequest,
@@ -36,7 +38,7 @@ pub async fn lock(
     front: Arc<Front>,
     LockRequest { name, lease }: LockRequest,
 ) -> Result<LockResponse> {
-    let (header, LeaderKey { key, .. }) = acquire(front, name, lease, Bytes::new()).await?;
+    let (header, LeaderKey { key, .. }) = acquire(front, name, lease, None).await?;
     Ok(LockResponse { header, key })
 }
 
@@ -44,25 +46,27 @@ pub async fn unlock(
     front: Arc<Front>,
     UnlockRequest { key }: UnlockRequest,
 ) -> Result<HeaderResponse> {
-    let deleted = kv::delete_range(front, DeleteRangeRequest { key, ..Default::default() }).await?;
-    Ok(HeaderResponse { header: deleted.header })
+    let deleted = kv::delete_range(front, DeleteRangeRequest { key, ..Default::default() }).await;
+    Ok(HeaderResponse { header: deleted.map_err(without_code)?.header })
 }
 
-/// Puts the key of a contender, and waits until it is the oldest under `name`.
+/// Puts the key of a contender, and waits until it is the oldest under `name`. `value`: that of a candidate.
+/// As in etcd, a candidate gets the header of its entry, and the holder of a lock that of its turn.
 pub(super) async fn acquire(
     front: Arc<Front>,
     name: Bytes,
     lease: i64,
-    value: Bytes,
+    value: Option<Bytes>,
 ) -> Result<(Option<ResponseHeader>, LeaderKey)> {
     let lease = match lease {
         0 => lease::grant(front.clone(), LeaseGrantRequest { ttl: TTL_S, id: 0 }).await?.id,
         given => given,
     };
-    let key = Bytes::from([&name[..], format!("/{lease:x}").as_bytes()].concat());
+    let (key, is_candidate) = (key_of(&name, lease), value.is_some());
     // In a task of its own, because the key must be deleted even if the client leaves during the put.
     let entered = tokio::spawn(enter(front.clone(), LeaderKey { name, key, rev: 0, lease }, value));
-    let (own, mut contender) = entered.await.unwrap_or(Err(Error::Stopped))?;
+    let (header, own, mut contender) =
+        entered.await.unwrap_or(Err(Error::Stopped)).map_err(without_code)?;
     loop {
         let earlier =
             RangeRequest { max_create_revision: own.rev, ..by_age(&own.name, SortOrder::Descend) };
@@ -76,7 +80,7 @@ pub(super) async fn acquire(
         };
         let Some(before) = before else {
             contender.key = None;
-            return Ok((found.header, own));
+            return Ok((if is_candidate { header } else { found.header }, own));
         };
         let start_revision = found.header.unwrap_or_default().revision + 1;
         let deletion = |key: &Bytes| {
@@ -99,13 +103,7 @@ pub(super) async fn if_present(
     own: &LeaderKey,
     step: Request,
 ) -> Result<TxnResponse> {
-    let compare = Compare {
-        target: CompareTarget::Create.into(),
-        key: own.key.clone(),
-        target_union: Some(TargetUnion::CreateRevision(own.rev)),
-        ..Compare::default()
-    };
-    kv::txn(front, TxnRequest { compare: vec![compare], ..kv::of_step(step) }).await
+    kv::txn(front, guarded(own, step)).await.map_err(without_code)
 }
 
 /// Deletes the key of a contender.
@@ -140,27 +138,61 @@ pub(super) async fn changed(front: Arc<Front>, create: WatchCreateRequest) -> Re
     Err(Error::Stopped)
 }
 
-/// Puts the key of a contender. If it exists, it keeps its place.
+/// Returns `error` as etcd reports it for a lock or an election: a refusal has its text, but no code.
+fn without_code(error: Error) -> Error {
+    match error {
+        Error::Invalid(_) | Error::Refused(_) if error.code() != Code::ResourceExhausted => {
+            Error::Transport(Code::Unknown, error.message())
+        }
+        error => error,
+    }
+}
+
+/// Returns the transaction that runs `step` if the key was created at `own.rev`; for zero, if it is missing.
+fn guarded(own: &LeaderKey, step: Request) -> TxnRequest {
+    let compare = Compare {
+        target: CompareTarget::Create.into(),
+        key: own.key.clone(),
+        target_union: Some(TargetUnion::CreateRevision(own.rev)),
+        ..Compare::default()
+    };
+    TxnRequest { compare: vec![compare], ..kv::of_step(step) }
+}
+
+/// Returns the key of a contender. As in Go, a negative number has a sign.
+fn key_of(name: &[u8], lease: i64) -> Bytes {
+    let sign = if lease < 0 { "-" } else { "" };
+    [name, format!("/{sign}{:x}", lease.unsigned_abs()).as_bytes()].concat().into()
+}
+
+/// Puts the key of a contender, unless it exists. Then it keeps its place, and a candidate changes its value.
 async fn enter(
     front: Arc<Front>,
     mut own: LeaderKey,
-    value: Bytes,
-) -> Result<(LeaderKey, Contender)> {
-    let put = PutRequest {
+    value: Option<Bytes>,
+) -> Result<(Option<ResponseHeader>, LeaderKey, Contender)> {
+    let put = Request::RequestPut(PutRequest {
         key: own.key.clone(),
-        value,
+        value: value.clone().unwrap_or_default(),
         lease: own.lease,
-        prev_kv: true,
         ..Default::default()
+    });
+    let read = Request::RequestRange(RangeRequest { key: own.key.clone(), ..Default::default() });
+    let create = TxnRequest { failure: kv::of_step(read).success, ..guarded(&own, put.clone()) };
+    let mut response = kv::txn(front.clone(), create).await?;
+    let old = match kv::only_step(&mut response) {
+        Response::ResponseRange(mut found) => found.kvs.pop(),
+        _ => None,
     };
-    let put = kv::put(front.clone(), put).await.map_err(|error| match error {
-        // etcd passes this error on from its inner client, without the code.
-        Error::Refused(Refusal::NoLease) => Error::Unknown("etcdserver: requested lease not found"),
-        error => error,
-    })?;
-    own.rev =
-        put.prev_kv.map_or(put.header.unwrap_or_default().revision, |old| old.create_revision);
-    Ok((own.clone(), Contender { front, key: Some(own) }))
+    own.rev = old
+        .as_ref()
+        .map_or(response.header.unwrap_or_default().revision, |old| old.create_revision);
+    let contender = Contender { front: front.clone(), key: Some(own.clone()) };
+    if old.zip(value).is_some_and(|(old, value)| old.value != value) {
+        // If the key is gone by now, the wait for its turn reports that.
+        if_present(front, &own, put).await?;
+    }
+    Ok((response.header, own, contender))
 }
 
 impl Drop for Contender {
@@ -168,6 +200,30 @@ impl Drop for Contender {
         if let Some((own, runtime)) = self.key.take().zip(Handle::try_current().ok()) {
             // If this fails, the key ends with its lease.
             runtime.spawn(leave(self.front.clone(), own));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use node::kv::mvcc::Refusal;
+
+    use super::*;
+
+    #[test]
+    fn key_is_that_of_a_client_in_go() {
+        assert_eq!(key_of(b"a", 255), "a/ff");
+        assert_eq!(key_of(b"a", -255), "a/-ff");
+        assert_eq!(key_of(b"", i64::MIN), "/-8000000000000000");
+    }
+
+    #[test]
+    fn only_final_errors_lose_their_code() {
+        let error = without_code(Refusal::NoLease.into());
+        assert_eq!(error.code(), Code::Unknown);
+        assert_eq!(error.message(), "etcdserver: requested lease not found");
+        for error in [Error::NoLeader, Error::Busy, Refusal::PartsGone.into()] {
+            assert_eq!(without_code(error.clone()), error);
         }
     }
 }
