@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::{FutureExt, StreamExt, stream};
-use node::kv::mvcc::{self, Compacted, Revision, Span, Watch};
+use node::kv::mvcc::{self, Change, Compacted, Pair, Revision, Span, Watch};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::{Messages, convert};
@@ -56,6 +56,8 @@ struct Stream {
 
 struct Entry {
     watch: Watch,
+    /// The revision of the latest compaction before the watch. As in etcd, its events have no old pairs.
+    floor: Revision,
     is_behind: bool,
     wants_progress: bool,
     /// Whether it had no event since the last notification was due.
@@ -132,18 +134,16 @@ impl Stream {
         let state = self.front.local().await?;
         let header = self.front.header(&state, state.revision());
         let response = match request.request_union {
-            Some(RequestUnion::CreateRequest(create)) => {
-                match self.create(create, state.revision()) {
-                    Ok(watch_id) => WatchResponse { watch_id, created: true, ..Default::default() },
-                    Err(cancel_reason) => WatchResponse {
-                        watch_id: NO_WATCH,
-                        created: true,
-                        canceled: true,
-                        cancel_reason,
-                        ..Default::default()
-                    },
-                }
-            }
+            Some(RequestUnion::CreateRequest(create)) => match self.create(create, &state) {
+                Ok(watch_id) => WatchResponse { watch_id, created: true, ..Default::default() },
+                Err(cancel_reason) => WatchResponse {
+                    watch_id: NO_WATCH,
+                    created: true,
+                    canceled: true,
+                    cancel_reason,
+                    ..Default::default()
+                },
+            },
             Some(RequestUnion::CancelRequest(cancel)) if self.remove(cancel.watch_id) => {
                 WatchResponse { watch_id: cancel.watch_id, canceled: true, ..Default::default() }
             }
@@ -157,12 +157,13 @@ impl Stream {
         Ok(())
     }
 
-    /// Adds a watch, and returns its id. `revision`: the current one.
+    /// Adds a watch, and returns its id.
     fn create(
         &mut self,
         create: WatchCreateRequest,
-        revision: Revision,
+        state: &State,
     ) -> std::result::Result<i64, String> {
+        let (revision, floor) = (state.revision(), state.view().floor());
         let key = if create.key.is_empty() { &[0][..] } else { &create.key };
         let span = Span { key, end: &create.range_end };
         if !span.contains(key) {
@@ -200,7 +201,7 @@ impl Stream {
         }
         self.watches.insert(
             id,
-            Entry { watch, is_behind: true, wants_progress, is_quiet: true, _reserved },
+            Entry { watch, floor, is_behind: true, wants_progress, is_quiet: true, _reserved },
         );
         self.behind.push_back(id);
         Ok(id)
@@ -249,7 +250,8 @@ impl Stream {
             Ok(events) => events,
             Err(Compacted(compact_revision)) => {
                 self.remove(id);
-                let response = self.response(state, state.revision(), id);
+                // As in etcd, the header has no revision: a client must not resume from it.
+                let response = self.response(state, 0, id);
                 self.outbox.push_back(WatchResponse {
                     canceled: true,
                     compact_revision,
@@ -268,7 +270,13 @@ impl Stream {
         entry.is_quiet = false;
         let size_bytes =
             events.iter().map(|event| EVENT_BYTES + entry.watch.size_bytes(&event.change)).sum();
-        let events = events.into_iter().map(|it| event(it, entry.watch.returns_old)).collect();
+        let with_old = |it: mvcc::Event| {
+            let has_old = entry.watch.returns_old && it.revision > entry.floor;
+            let old =
+                has_old.then(|| old_pair(&it, || state.view().changes(it.revision))).flatten();
+            event(it, old)
+        };
+        let events = events.into_iter().map(with_old).collect();
         // Some clients resume after the revision in the header, so it must not overtake the events.
         let revision = entry.watch.next() - 1;
         self.outbox.push_back(WatchResponse { events, ..self.response(state, revision, id) });
@@ -315,7 +323,7 @@ async fn next_request(requests: &mut Option<Messages<WatchRequest>>) -> Result<W
     pending().await
 }
 
-fn event(mvcc::Event { revision, change }: mvcc::Event, returns_old: bool) -> Event {
+fn event(mvcc::Event { revision, change }: mvcc::Event, old: Option<Pair>) -> Event {
     let (kind, kv) = match change.new {
         Some(new) => (EventType::Put, convert::key_value(new)),
         None => {
@@ -323,9 +331,39 @@ fn event(mvcc::Event { revision, change }: mvcc::Event, returns_old: bool) -> Ev
             (EventType::Delete, KeyValue { key, mod_revision: revision, ..KeyValue::default() })
         }
     };
-    Event {
-        r#type: kind.into(),
-        kv: Some(kv),
-        prev_kv: change.old.filter(|_| returns_old).map(convert::key_value),
+    Event { r#type: kind.into(), kv: Some(kv), prev_kv: old.map(convert::key_value) }
+}
+
+/// Returns the pair that a change has replaced, as it was before its revision: a transaction can put a key
+/// and then delete it. `changes`: returns all changes of that revision.
+fn old_pair<'a>(
+    mvcc::Event { revision, change }: &mvcc::Event,
+    changes: impl FnOnce() -> Option<&'a [Change]>,
+) -> Option<Pair> {
+    match change.old.as_ref()? {
+        old if old.stamp().modified < *revision => Some(old.clone()),
+        old => changes()?.iter().find(|first| first.key() == old.key())?.old.clone(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use node::kv::mvcc::Stamp;
+
+    use super::*;
+
+    #[test]
+    fn old_pair_is_from_before_the_revision() {
+        let pair = |key: &[u8], modified| {
+            Some(Pair::new(key, Stamp { modified, ..Stamp::default() }, b""))
+        };
+        let changes = [
+            Change { old: pair(b"a", 2), new: pair(b"a", 5) },
+            Change { old: None, new: pair(b"b", 5) },
+            Change { old: pair(b"a", 5), new: None },
+            Change { old: pair(b"b", 5), new: None },
+        ];
+        let old = |change| old_pair(&mvcc::Event { revision: 5, change }, || Some(&changes));
+        assert_eq!(changes.clone().map(old), [pair(b"a", 2), None, pair(b"a", 2), None]);
     }
 }
