@@ -1,0 +1,290 @@
+#!/usr/bin/env bash
+# Runs other projects' programs on three nodes of quorate-etcd. Usage: etcd.sh [CASE...]   (by default all)
+#   etcdctl      etcdctl against a follower; with mutual TLS; while the leader is killed again and again
+#   kubernetes   the same for a Kubernetes API server
+#   patroni      two PostgreSQL servers under Patroni; the primary is killed, and the replica takes over
+#   python, node, rust   the libraries aetcd, etcd3 and etcd-client
+#   recipes      the recipes of docs/etcd.md
+#   random       seeded random requests get the same replies as from etcd. SEED=N runs one seed instead of
+#                four, and REQUESTS=N sets the number for each (6000)
+# Libraries and Patroni are installed below target/etcd. Other programs are taken from PATH, and a missing
+# one is named. BIN=DIR names a build of this checkout. Exit code: 0 passed, 1 failed, 254 could not run.
+set -euo pipefail
+case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
+cases=(etcdctl kubernetes patroni python node rust recipes random)
+[ $# -gt 0 ] || set -- "${cases[@]}"
+root=$(cd "$(dirname "$0")/.." && pwd)
+here=$root/scripts/etcd
+target=$(realpath -m "${CARGO_TARGET_DIR:-$root/target}")
+packages=$target/etcd
+unprivileged=()
+# The clients would take their endpoints, certificates and proxies from these.
+unset "${!ETCD@}" "${!PATRONI@}" DISTURB API_FLAGS
+export ETCDCTL_API=3 PYTHONDONTWRITEBYTECODE=1 no_proxy=127.0.0.1 NO_PROXY=127.0.0.1
+
+# --- Programs and packages -----------------------------------------------------------------------
+
+refuse() {
+    echo "etcd.sh: $*" >&2
+    exit 254
+}
+
+need() { # need PROGRAM INSTALLATION
+    command -v "$1" >/dev/null || refuse "$1 is missing; install it: $2"
+}
+
+install_python() {
+    cmp -s "$here/requirements.txt" "$packages/python/requirements.txt" && return
+    python3 -m venv --clear "$packages/python" || refuse "venv is missing; install it: apt-get install python3-venv"
+    "$packages/python/bin/pip" install --quiet --disable-pip-version-check -r "$here/requirements.txt" ||
+        refuse "pip could not install scripts/etcd/requirements.txt"
+    cp "$here/requirements.txt" "$packages/python/"
+}
+
+install_node() {
+    cmp -s "$here/node/package-lock.json" "$packages/node/installed" && return
+    mkdir -p "$packages/node"
+    cp "$here"/node/package*.json "$packages/node/"
+    (cd "$packages/node" && npm ci --silent --ignore-scripts && cp package-lock.json installed) ||
+        refuse "npm could not install scripts/etcd/node/package-lock.json"
+}
+
+prepare() { # prepare CASE
+    local debian
+    case $1 in
+    etcdctl)
+        need etcdctl 'apt-get install etcd-client'
+        need openssl 'apt-get install openssl'
+        ;;
+    kubernetes)
+        need kube-apiserver 'conda install -c conda-forge kubernetes-server'
+        need kubectl 'conda install -c conda-forge kubernetes-client'
+        need openssl 'apt-get install openssl'
+        ;;
+    patroni)
+        for debian in /usr/lib/postgresql/*/bin; do PATH=$debian:$PATH; done
+        need pg_ctl 'apt-get install postgresql'
+        # PostgreSQL refuses to run as root.
+        [ "$EUID" -ne 0 ] || unprivileged=(unshare --map-user=65534 --map-group=65534)
+        "${unprivileged[@]}" true || refuse "unshare cannot change the user; run the case patroni without root"
+        install_python
+        ;;
+    python) install_python ;;
+    node)
+        need node 'apt-get install nodejs'
+        need npm 'apt-get install npm'
+        install_node
+        ;;
+    rust)
+        need cargo 'see https://rustup.rs'
+        need "${PROTOC:-protoc}" 'apt-get install protobuf-compiler libprotobuf-dev'
+        nice cargo build --quiet --locked --manifest-path "$here/rust/Cargo.toml" --target-dir "$packages/rust" ||
+            refuse "cargo could not build scripts/etcd/rust; protoc also needs: apt-get install libprotobuf-dev"
+        ;;
+    recipes)
+        need etcdctl 'apt-get install etcd-client'
+        need jq 'apt-get install jq'
+        install_python
+        ;;
+    random) need etcd 'apt-get install etcd-server' ;;
+    esac
+}
+
+for name; do
+    [[ $name != *' '* && " ${cases[*]} " == *" $name "* ]] || refuse "unexpected '$name'; the cases are: ${cases[*]}"
+done
+[[ ${SEED:-1} =~ ^[0-9]+$ && ${REQUESTS:-1} =~ ^[1-9][0-9]*$ ]] || refuse "SEED and REQUESTS must be positive integers"
+need python3 'apt-get install python3'
+need curl 'apt-get install curl'
+[ -n "${BIN-}" ] || cargo build --quiet --manifest-path "$root/Cargo.toml" --workspace \
+    --bin quorate-etcd --bin quorate-node --bin kv || refuse "cargo could not build this checkout"
+bin=$(realpath -m "${BIN:-$target/debug}")
+for program in quorate-etcd quorate-node kv; do
+    [ -x "$bin/$program" ] || refuse "$bin/$program is missing; build it: cargo build --workspace --bins"
+done
+for name; do prepare "$name"; done
+
+# --- The cluster ---------------------------------------------------------------------------------
+
+work=$(mktemp -d -t etcd-XXXXXX)
+declare -A pids=()
+urls=() node_flags=() curl_flags=()
+
+stop() { # stop SIGNAL NAME...
+    local signal=$1 name
+    shift
+    for name; do
+        kill "-$signal" "${pids[$name]}" || true
+        wait "${pids[$name]}" || true
+        unset "pids[$name]"
+    done 2>/dev/null
+}
+
+finish() {
+    local code=$?
+    # A client stops its own children.
+    [ -z "${pids[client]-}" ] || stop TERM client
+    stop KILL "${!pids[@]}"
+    [ "$code" -ne 1 ] || echo "etcd.sh: failed; see $PWD" >&2
+    [ "$code" -eq 1 ] || rm -rf "$work"
+}
+trap finish EXIT
+trap 'exit 130' INT TERM
+
+fail() {
+    echo "etcd.sh: $*" >&2
+    exit 1
+}
+
+await() { # await WHAT COMMAND...
+    local deadline=$((SECONDS + 120))
+    until "${@:2}" >/dev/null 2>&1; do
+        [ "$SECONDS" -lt "$deadline" ] || fail "timed out waiting until $1"
+        sleep 0.1
+    done
+}
+
+kv() { "$bin/kv" --timeout-ms 30000 "$@"; }
+free_ports() { python3 "$here/ports.py" "$1"; }
+is_healthy() { curl --silent --fail --max-time 5 "${curl_flags[@]}" "$1/health"; }
+
+start() { # start ID
+    "$bin/quorate-etcd" --id "$1" --cluster cluster.json --data "n$1" --listen-client-urls "${urls[$1]}" \
+        "${node_flags[@]}" </dev/null 2>>"n$1.log" &
+    pids[$1]=$!
+}
+
+settle() { # waits until all nodes serve, and makes node 1 the leader. Clients use node 2.
+    local id
+    for id in 1 2 3; do await "node $id serves" is_healthy "${urls[id]}"; done
+    kv member list --wait >settled 2>&1 || fail "$(tail -n 1 settled)"
+    await "node 1 leads" kv leader move 1
+}
+
+certify() { # certify NAME FLAG...: creates a key and its certificate
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 1 -subj "/CN=$1" \
+        -keyout "$1.key" -out "$1.crt" "${@:2}" 2>openssl.log || fail "openssl: $(tail -n 1 openssl.log)"
+}
+
+create() { # create SCHEME: starts three new nodes in a new working directory
+    local id port signed=(-CA ca.crt -CAkey ca.key -addext 'basicConstraints=critical,CA:FALSE')
+    stop KILL "${!pids[@]}"
+    cd "$(mktemp -d "$work/XXXXXX")"
+    node_flags=() curl_flags=() id=0
+    if [ "$1" = https ]; then
+        certify ca
+        certify node "${signed[@]}" -addext subjectAltName=IP:127.0.0.1
+        certify client "${signed[@]}"
+        node_flags=(--cert-file node.crt --key-file node.key --trusted-ca-file ca.crt --client-cert-auth)
+        curl_flags=(--cacert ca.crt --cert client.crt --key client.key)
+    fi
+    "$bin/quorate-node" init --nodes 3 --dir . >/dev/null || fail "could not create a cluster"
+    for port in $(free_ports 3); do
+        urls[++id]=$1://127.0.0.1:$port
+        "$bin/quorate-node" format --id "$id" --cluster cluster.json --data "n$id" >/dev/null ||
+            fail "could not format node $id"
+        start "$id"
+    done
+    settle
+}
+
+launch() { # launch COMMAND...: starts a client, whose last line is its verdict
+    "$@" </dev/null >client.log 2>&1 &
+    pids[client]=$!
+}
+
+judge() { # judge TEXT: waits for the client. No node may have ended.
+    local code=0 id
+    wait "${pids[client]}" || code=$?
+    unset 'pids[client]'
+    [ "$code" -eq 0 ] || fail "$1:"$'\n'"$(tail -n 20 client.log)"
+    for id in 1 2 3; do kill -0 "${pids[$id]}" 2>/dev/null || fail "$1: node $id has ended"; done
+    echo "ok: $1: $(tail -n 1 client.log)"
+}
+
+# --- The cases -----------------------------------------------------------------------------------
+
+has_keys() {
+    curl --silent --max-time 5 "${urls[2]}/v3/kv/range" -d '{"key": "AA==", "range_end": "AA==", "count_only": true}' |
+        grep '"count"'
+}
+
+three_ways() { # three_ways SCRIPT
+    local kills=0
+    create http
+    launch "$here/$1" "${urls[2]}"
+    judge "against a follower"
+
+    create https
+    ! curl --silent --cacert ca.crt "${urls[2]}/health" >/dev/null || fail "a client without a certificate is served"
+    launch env ETCDCTL_CACERT=ca.crt ETCDCTL_CERT=client.crt ETCDCTL_KEY=client.key \
+        API_FLAGS='--etcd-cafile ca.crt --etcd-certfile client.crt --etcd-keyfile client.key' "$here/$1" "${urls[2]}"
+    judge "with mutual TLS"
+
+    create http
+    launch env DISTURB='rm -f killed; until [ -e killed ] || [ ! -e cluster.json ]; do sleep 0.1; done' \
+        "$here/$1" "${urls[2]}"
+    # Before its first write, etcdctl.sh checks that all members are up.
+    await "the client writes" has_keys
+    while kill -0 "${pids[client]}" 2>/dev/null; do
+        stop KILL 1
+        touch killed
+        kills=$((kills + 1))
+        sleep 1 # Not a wait: the client is to work without this node, and then with it.
+        start 1
+        settle
+        sleep 1
+    done
+    judge "with the leader killed $kills times"
+    [ "$kills" -gt 1 ] || fail "the client ended too early for a test of failures"
+}
+
+case_etcdctl() { three_ways etcdctl.sh; }
+case_kubernetes() { three_ways kubernetes.sh; }
+
+case_patroni() {
+    create http
+    launch "${unprivileged[@]}" "$packages/python/bin/python" "$here/failover.py" "${urls[@]}"
+    judge Patroni
+}
+
+case_python() {
+    create http
+    launch timeout 120 "$packages/python/bin/python" "$here/library.py" "${urls[2]}"
+    judge Python
+}
+
+case_node() {
+    create http
+    launch timeout 120 env NODE_PATH="$packages/node/node_modules" node "$here/node/library.js" "${urls[2]}"
+    judge Node.js
+}
+
+case_rust() {
+    create http
+    launch timeout 120 "$packages/rust/debug/etcd-client-test" "${urls[2]}"
+    judge Rust
+}
+
+case_recipes() {
+    create http
+    launch "$packages/python/bin/python" "$here/recipes.py" "$root/docs/etcd.md" "${urls[2]}"
+    judge docs/etcd.md
+}
+
+case_random() {
+    local seed client peer
+    for seed in ${SEED:-1 2 3 $RANDOM}; do
+        create http
+        read -r client peer < <(free_ports 2)
+        client=http://127.0.0.1:$client peer=http://127.0.0.1:$peer
+        etcd --data-dir etcd --listen-client-urls "$client" --advertise-client-urls "$client" --listen-peer-urls "$peer" \
+            --initial-advertise-peer-urls "$peer" --initial-cluster "default=$peer" </dev/null >etcd.log 2>&1 &
+        pids[etcd]=$!
+        await "etcd serves" is_healthy "$client"
+        launch python3 "$here/compare.py" "$seed" "${REQUESTS:-6000}" "$(etcd --version)" "$client" "${urls[@]}"
+        judge "SEED=$seed beside etcd $(etcd --version | sed -n '1s/.* //p')"
+    done
+}
+
+for name; do "case_$name"; done
