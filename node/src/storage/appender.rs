@@ -64,14 +64,21 @@ impl Appender {
             let (start, kept) = block_of(self.end);
             let (piece, rest) = bytes.split_at(bytes.len().min(BUFFER_BYTES - kept));
             let filled = kept + piece.len();
-            let mut padded = filled.next_multiple_of(BLOCK_BYTES);
+            let needed = filled.next_multiple_of(BLOCK_BYTES);
+            let mut padded = needed;
             if is_small && start + padded as u64 > self.written {
                 let room = block_of(self.size_bytes).0.saturating_sub(start);
                 padded = padded.max(room.min((padded + AHEAD_BYTES) as u64) as usize);
             }
             buffer[kept..filled].copy_from_slice(piece);
             buffer[filled..padded].fill(0);
-            self.file.write_all_at(&buffer[..padded], start)?;
+            match self.file.write_all_at(&buffer[..padded], start) {
+                // The disk may still have room without the zeros.
+                Err(error) if padded > needed && is_lack_of_room(&error) => {
+                    self.file.write_all_at(&buffer[..needed], start)?;
+                }
+                written => written?,
+            }
             buffer.copy_within(filled - filled % BLOCK_BYTES..filled, 0);
             self.written = self.written.max(start + padded as u64);
             (self.end, bytes) = (start + filled as u64, rest);
@@ -84,6 +91,10 @@ impl Appender {
 fn block_of(offset: u64) -> (u64, usize) {
     let within = offset % BLOCK_BYTES as u64;
     (offset - within, within as usize)
+}
+
+fn is_lack_of_room(error: &io::Error) -> bool {
+    matches!(error.kind(), io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
 }
 
 fn aligned(memory: &mut [u8]) -> &mut [u8] {
