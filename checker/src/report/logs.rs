@@ -7,6 +7,7 @@ use std::time::SystemTime;
 
 use serde::Serialize;
 
+use super::text::cut;
 use crate::store::Error;
 
 /// Number of lines shown from the end of each log.
@@ -96,7 +97,7 @@ fn scan(input: impl BufRead, started: SystemTime, around: Option<Around>) -> io:
         let (time, text) = dated(text.trim_end(), started);
         time_ns = time.or(time_ns);
         let is_warning = ["WARN", "ERROR"].iter().any(|level| text.starts_with(level));
-        let line = Line { number, time_ns, is_warning, text: cut(text) };
+        let line = Line { number, time_ns, is_warning, text: cut(text, CHARS_MAX) };
         if let Some(Around { from, to, shows }) = around
             && time_ns.is_some_and(|time| (from..=to).contains(&time))
         {
@@ -129,13 +130,6 @@ fn dated(line: &str, started: SystemTime) -> (Option<i64>, &str) {
         Err(before) => -(before.duration().as_nanos() as i64),
     };
     (Some(since), text.trim_start())
-}
-
-fn cut(text: &str) -> String {
-    match text.char_indices().nth(CHARS_MAX) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text.to_string(),
-    }
 }
 
 fn push_last(lines: &mut Vec<Line>, line: Line, max: usize) {

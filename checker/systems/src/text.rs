@@ -1,5 +1,7 @@
 //! Text from other programs, for messages.
 
+use quorate_consistency::printable::is_unprintable;
+
 /// The most characters of such text in a message.
 const CHARS_MAX: usize = 400;
 
@@ -7,11 +9,7 @@ const CHARS_MAX: usize = 400;
 pub(crate) fn printable(text: impl AsRef<[u8]>) -> String {
     let text = String::from_utf8_lossy(text.as_ref());
     let escaped = |part: &str| -> String {
-        // The ranges change the direction of writing.
-        let is_control = |c: char| {
-            c.is_control() || matches!(c, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
-        };
-        let escape = |c| if is_control(c) { c.escape_default().to_string() } else { c.into() };
+        let escape = |c| if is_unprintable(c) { c.escape_default().to_string() } else { c.into() };
         part.chars().map(escape).collect()
     };
     let first = text.char_indices().nth(CHARS_MAX / 2).map(|(at, _)| at);
