@@ -60,7 +60,7 @@ fn restore_keeps_stamps_and_large_values_and_continues_a_billion_revisions_later
     let whole = fs::read(&file).expect("it was written");
     assert_eq!(restore(&whole[..whole.len() - 1]).0, Some(1));
     assert_eq!(succeeded(to, &["status", "1"])["groups"][0]["level"], 1, "nothing has changed");
-    let done = "2 keys restored; the revision is 1000000006; the cluster was raised to level 2\n";
+    let done = "2 keys restored; the revision is 1000000007; the cluster was raised to level 2\n";
     assert_eq!(restore(&whole), (Some(0), done.into(), String::new()));
     let (code, _, error) = restore(&whole);
     assert!(code == Some(1) && error.contains("the cluster holds 2 keys"), "{error}");
@@ -107,7 +107,7 @@ fn backup_of_format_1_is_restored_at_level_2() {
     let _node = upgraded(dir.path());
     let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/releases/e7f1d74/cluster/keys.backup");
     assert_eq!(succeeded(dir.path(), &["restore", file])["keys"], 200);
-    assert_eq!(succeeded(dir.path(), &["upgrade"])["revision"], 201);
+    assert_eq!(succeeded(dir.path(), &["upgrade"])["revision"], 1_000_000_201);
 }
 
 #[test]
@@ -116,7 +116,7 @@ fn sample_of_format_2_is_restored_with_its_lease() {
     let _node = upgraded(dir.path());
     let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/golden/level-2/keys.backup");
     let expected =
-        json!({"outcome": "ok", "keys": 3, "leases": 1, "left_out": 1, "revision": 1_000_000_010});
+        json!({"outcome": "ok", "keys": 3, "leases": 1, "left_out": 1, "revision": 1_000_000_011});
     assert_eq!(succeeded(dir.path(), &["restore", file]), expected);
     assert_eq!(succeeded(dir.path(), &["get", "lock"])["value"], "mine");
     assert_eq!(propose(dir.path(), &Operation::Renew(LEASE)).count, 60);

@@ -57,13 +57,13 @@ async fn keys_keep_their_revisions_and_leases() {
         .unwrap();
 
     let restore = ["restore", "--from-etcd", &url(&source), "--user", "ignored:without users"];
-    let done = "102 keys and 1 lease restored; the revision is 1000000006\n";
+    let done = "102 keys and 1 lease restored; the revision is 1000000007\n";
     assert_eq!(kv(dir.path(), &restore), (0, done.into()));
     assert!(all(&to, 0).await.unwrap() == all(&from, 0).await.unwrap());
-    assert_eq!(all(&to, 1_000_000_005).await, Err(Code::OutOfRange));
+    assert_eq!(all(&to, 1_000_000_006).await, Err(Code::OutOfRange));
     let renewed = to.call::<LeaseResponse>("Lease/LeaseKeepAlive", LeaseId { id }).await;
     assert_eq!(renewed.unwrap().ttl, 600);
-    assert_eq!(to.put("later", "").await, 1_000_000_007);
+    assert_eq!(to.put("later", "").await, 1_000_000_008);
 
     let (code, error) = kv(dir.path(), &restore);
     assert!(code == 1 && error.contains("the cluster holds 103 keys"), "{error}");
@@ -120,7 +120,7 @@ async fn source_with_tls_needs_the_right_certificates() {
         source.log().contains("to level 2").then_some(())
     })
     .await;
-    let done = "0 keys restored; the revision is 1000000002\n";
+    let done = "0 keys restored; the revision is 1000000003\n";
     assert_eq!(restore(&["--cacert=ca.pem", "--cert=own.pem", "--key=own.key"]), (0, done.into()));
 }
 

@@ -164,7 +164,7 @@ impl Kv {
         self.check_empty()?;
         match &backup.head {
             Some(head) => self.load(backup, head),
-            None => self.put_all(backup),
+            None => self.skip_revisions().and_then(|()| self.put_all(backup)),
         }
     }
 

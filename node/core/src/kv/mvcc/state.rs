@@ -219,7 +219,8 @@ impl State {
                 return Err(Refusal::NotEmpty);
             }
             Operation::Advance { revision, .. } => {
-                self.floor = revision.max(self.revision() + 1);
+                // A watch that has all events waits for the next revision. It must end, too.
+                self.floor = revision.max(self.revision() + 2);
                 self.history = History::new(self.floor, Vec::new(), self.history.size_bytes_max);
                 0
             }

@@ -31,6 +31,15 @@ struct Loader<'a> {
 }
 
 impl Kv {
+    /// Lets an empty cluster at level 2 continue far ahead, before it gets a backup of format 1. That has no
+    /// revision, but its cluster may have had some later.
+    pub(super) fn skip_revisions(&self) -> Result<(), Stop> {
+        let Some(revision) = self.revision()? else { return Ok(()) };
+        let (proposer, progress) = (self.proposer()?, Progress::new());
+        let mut loader = Loader { kv: self, proposer, in_flight_bytes: 0, progress, count: 0 };
+        loader.start(REVISION_MAX.min(revision + REVISIONS_SKIPPED))
+    }
+
     /// Loads a backup with this head. Raises a cluster at level 1 first.
     pub(super) fn load(&self, backup: &Verified, head: &Head) -> Result<Report, Stop> {
         let revision = head.revision.saturating_add(REVISIONS_SKIPPED);
@@ -43,9 +52,7 @@ impl Kv {
         let (_, is_raised) = self.reach_level_2(HISTORY_BYTES)?;
         let (proposer, progress, count) = (self.proposer()?, Progress::new(), backup.count);
         let mut loader = Loader { kv: self, proposer, in_flight_bytes: 0, progress, count };
-        if loader.advance(revision, true)?.result.is_err() {
-            return Err(Stop::refused("another client writes to this cluster; stop it"));
-        }
+        loader.start(revision)?;
         loader.load(backup, false)?;
         // Last, because the time of a lease starts with its grant.
         if !head.leases.is_empty() {
@@ -76,6 +83,14 @@ impl Kv {
 }
 
 impl Loader<'_> {
+    /// Advances a cluster that must be empty.
+    fn start(&mut self, revision: Revision) -> Result<(), Stop> {
+        let result = self.advance(revision, true)?.result;
+        result
+            .map(drop)
+            .map_err(|_| Stop::refused("another client writes to this cluster; stop it"))
+    }
+
     fn advance(&mut self, revision: Revision, if_empty: bool) -> Result<Receipt, Stop> {
         self.proposer.propose(0, encoded(&Operation::Advance { revision, if_empty }));
         self.receipt()
