@@ -6,7 +6,7 @@ use core::fmt;
 
 use imbl::Vector;
 
-use super::{Pair, Revision, Stamp};
+use super::{Pair, Revision, Span, Stamp};
 use crate::bytes::{Reader, put_bytes, put_count};
 use crate::digest::Fingerprint;
 use crate::protocol::Malformed;
@@ -29,7 +29,8 @@ pub struct Change {
 /// one; `size_bytes` is their size, and `image_bytes` what `encode` passes on.
 #[derive(Clone)]
 pub(super) struct History {
-    revisions: Vector<Arc<[Change]>>,
+    /// With each, whether its keys ascend.
+    revisions: Vector<(Arc<[Change]>, bool)>,
     newest: Revision,
     size_bytes: u64,
     pub image_bytes: u64,
@@ -69,7 +70,7 @@ impl History {
     /// Starts with one revision.
     pub fn new(newest: Revision, changes: Vec<Change>, size_bytes_max: u64) -> History {
         let (size_bytes, image_bytes) = (size_of_all(&changes), image_bytes(&changes));
-        let revisions = Vector::unit(changes.into());
+        let revisions = Vector::unit(with_order(changes.into()));
         History { revisions, newest, size_bytes, image_bytes, size_bytes_max }
     }
 
@@ -88,8 +89,18 @@ impl History {
 
     /// Returns the changes of a revision, in the order in which they were made.
     pub fn changes(&self, revision: Revision) -> Option<&[Change]> {
-        let at = usize::try_from(revision.checked_sub(self.first())?).ok()?;
-        self.revisions.get(at).map(|changes| &changes[..])
+        self.get(revision).map(|(changes, _)| &changes[..])
+    }
+
+    /// As [`History::changes`], but may leave out those outside of `span`. So each of many watches needs
+    /// little time for a large deletion.
+    pub fn changes_near(&self, revision: Revision, span: Span<'_>) -> Option<&[Change]> {
+        let (changes, is_sorted) = self.get(revision)?;
+        if !is_sorted {
+            return Some(changes);
+        }
+        let rest = &changes[changes.partition_point(|change| change.key() < span.key)..];
+        Some(&rest[..rest.partition_point(|change| span.contains(change.key()))])
     }
 
     /// Adds a revision, and drops the oldest ones if there is no room.
@@ -98,19 +109,21 @@ impl History {
         let mut may_drop_large = self.size_bytes > self.size_bytes_max;
         self.size_bytes += size_of_all(&changes);
         self.image_bytes = image_bytes(&changes);
-        self.revisions.push_back(changes);
+        self.revisions.push_back(with_order(changes));
         self.newest += 1;
         while self.size_bytes > self.size_bytes_max
             && self.revisions.len() > 1
-            && (core::mem::take(&mut may_drop_large) || self.revisions[0].len() <= FEW_CHANGES_MAX)
+            && (core::mem::take(&mut may_drop_large)
+                || self.revisions[0].0.len() <= FEW_CHANGES_MAX)
         {
-            self.size_bytes -= size_of_all(&self.revisions.pop_front().expect("there are several"));
+            self.size_bytes -=
+                size_of_all(&self.revisions.pop_front().expect("there are several").0);
         }
     }
 
     /// The number of changes that the next `push` frees, beyond those for which it needs the room.
     pub fn cost(&self) -> u64 {
-        if self.size_bytes > self.size_bytes_max { self.revisions[0].len() as u64 } else { 0 }
+        if self.size_bytes > self.size_bytes_max { self.revisions[0].0.len() as u64 } else { 0 }
     }
 
     /// Passes the changes of the newest revision to `put`.
@@ -139,7 +152,11 @@ impl History {
     }
 
     fn latest(&self) -> &[Change] {
-        self.revisions.back().expect("the newest revision is never dropped")
+        &self.revisions.back().expect("the newest revision is never dropped").0
+    }
+
+    fn get(&self, revision: Revision) -> Option<&(Arc<[Change]>, bool)> {
+        self.revisions.get(usize::try_from(revision.checked_sub(self.first())?).ok()?)
     }
 }
 
@@ -157,6 +174,11 @@ impl fmt::Debug for History {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "revision {}: {:?}", self.newest, self.latest())
     }
+}
+
+fn with_order(changes: Arc<[Change]>) -> (Arc<[Change]>, bool) {
+    let is_sorted = changes.is_sorted_by(|a, b| a.key() <= b.key());
+    (changes, is_sorted)
 }
 
 fn image_bytes(changes: &[Change]) -> u64 {

@@ -229,6 +229,20 @@ fn watch_gets_each_event_once_in_whole_revisions_or_ends() {
 }
 
 #[test]
+fn watch_of_an_unchanged_key_needs_no_history() {
+    let mut client = Client::new(HISTORY_BYTES);
+    [b"a", b"b", b"c", b"c"].into_iter().for_each(|key| _ = client.put(key, b"", 0));
+    let mut client = client.restarted();
+    let from_3 = |client: &Client, span| Watch::new(span, 3).events(&client.view(), 1);
+    assert_eq!(from_3(&client, Span::of(b"a")), Ok(vec![]));
+    for span in [Span::of(b"b"), Span::of(b"none"), Span { key: b"a", end: b"b" }] {
+        assert_eq!(from_3(&client, span), Err(Compacted(5)));
+    }
+    client.run(Operation::Compact(4));
+    assert_eq!(from_3(&client, Span::of(b"a")), Err(Compacted(5)));
+}
+
+#[test]
 fn commands_of_level_2_touch_nothing_at_level_1() {
     let mut client = Client::at_level_1();
     client.native(command::Operation::Put { key: b"k", value: b"v" });
@@ -332,9 +346,9 @@ fn restore_keeps_stamps_and_compacts_all_before() {
         client.run(Operation::Advance { revision: 200, if_empty: true }).result,
         Err(Refusal::NotEmpty)
     );
-    assert_eq!(client.run(Operation::Advance { revision: 0, if_empty: false }).after, 101);
-    assert_eq!(Watch::new(ALL, 100).events(&client.view(), 1), Err(Compacted(101)));
-    assert_eq!(Watch::new(ALL, 101).events(&client.restarted().view(), 1), Ok(vec![]));
+    assert_eq!(client.run(Operation::Advance { revision: 0, if_empty: false }).after, 102);
+    assert_eq!(Watch::new(ALL, 101).events(&client.view(), 1), Err(Compacted(102)));
+    assert_eq!(Watch::new(ALL, 102).events(&client.restarted().view(), 1), Ok(vec![]));
 }
 
 #[test]

@@ -73,14 +73,18 @@ impl Watch {
         if !core::mem::replace(&mut self.has_started, true) && self.next < view.floor() {
             return Err(Compacted(view.oldest()));
         }
+        if self.next < view.oldest() && self.next >= view.floor() && self.is_untouched(view) {
+            self.next = view.revision() + 1;
+        }
         let (mut events, mut size_bytes, mut scanned) = (Vec::new(), 0, 0);
         while self.next <= view.revision() && size_bytes < bytes_max && scanned < SCANNED_MAX {
-            let changes = view.changes(self.next).ok_or_else(|| Compacted(view.oldest()))?;
+            let changes = view.state.history.changes_near(self.next, self.span());
+            let changes = changes.ok_or_else(|| Compacted(view.oldest()))?;
             for change in changes.iter().filter(|change| self.matches(change)) {
                 size_bytes += self.size_bytes(change);
                 events.push(Event { revision: self.next, change: change.clone() });
             }
-            scanned += changes.len();
+            scanned += 1 + changes.len();
             self.next += 1;
         }
         Ok(events)
@@ -101,5 +105,12 @@ impl Watch {
     /// revision, so this is false for a watch that starts even later.
     pub fn has_reached(&self, revision: Revision) -> bool {
         self.next == revision + 1
+    }
+
+    /// Whether the watch is of one key, whose stamp proves that it has not changed from `next` on. So the
+    /// waiter for a lock needs no history, which a node loses when it restarts.
+    fn is_untouched(&self, view: &View<'_>) -> bool {
+        self.end.is_empty()
+            && view.get(&self.key).is_some_and(|pair| pair.stamp().modified < self.next)
     }
 }
