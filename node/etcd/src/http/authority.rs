@@ -21,6 +21,8 @@ const PADDED: u8 = 8;
 const PRIORITY: u8 = 32;
 /// The index of the name `:authority` in the static table.
 const AUTHORITY: usize = 1;
+/// That name as a literal, which is how the C core of gRPC sends it; plain, and in Huffman's code.
+const NAMES: [&[u8]; 2] = [b":authority", b"\xb8\x3b\x53\x39\xec\x32\x7d\x7f"];
 
 /// A connection whose requests have a valid authority.
 pub struct Lenient<S> {
@@ -69,6 +71,7 @@ enum Field {
 #[derive(Clone, Copy)]
 struct Text {
     strings: u8,
+    /// For a value, whether it is an authority; for a name, whether it may still be that of one.
     is_authority: bool,
     is_huffman: bool,
     size_bytes: usize,
@@ -144,7 +147,7 @@ impl Field {
                 let strings = u8::from(is_literal) * (1 + u8::from(index == 0));
                 match index == mask {
                     true => Field::Index { strings },
-                    false => Field::strings(strings, index == AUTHORITY),
+                    false => Field::strings(strings, index == 0 || index == AUTHORITY),
                 }
             }
             Field::Index { .. } if has_more => self,
@@ -168,8 +171,10 @@ impl Field {
                     text.rest()
                 }
             }
-            Field::Text(text) => {
-                if text.is_authority {
+            Field::Text(mut text) => {
+                if text.strings == 2 {
+                    text.is_authority &= text.name().get(text.done_bytes) == Some(byte);
+                } else if text.is_authority {
                     *byte = text.filler();
                 }
                 Text { done_bytes: text.done_bytes + 1, ..text }.rest()
@@ -187,8 +192,15 @@ impl Text {
         if self.done_bytes < self.size_bytes {
             Field::Text(self)
         } else {
-            Field::strings(self.strings - 1, false)
+            Field::strings(
+                self.strings - 1,
+                self.is_authority && self.size_bytes == self.name().len(),
+            )
         }
+    }
+
+    fn name(&self) -> &'static [u8] {
+        NAMES[usize::from(self.is_huffman)]
     }
 
     /// Returns the next byte of a valid authority. In Huffman's code, the long codes of `~+` take three bytes,
@@ -286,6 +298,19 @@ mod tests {
         }
         let other = [b"POST ", &connection(&[b'/'; 130], b"12345")[..]].concat();
         assert_eq!(rewritten(other.clone(), 7), other);
+    }
+
+    #[test]
+    fn authority_with_a_literal_name_changes_too() {
+        let field = |name: &[u8], value: &[u8]| {
+            [PREFACE, &frame(HEADERS, 4, &[b"\x40", name, b"\x03", value].concat())].concat()
+        };
+        for name in [[b"\x0a", NAMES[0]].concat(), [b"\x88", NAMES[1]].concat()] {
+            assert_eq!(rewritten(field(&name, b"a,b"), 3), field(&name, b"qqq"));
+        }
+        for name in [&b"\x09:authorit"[..], b"\x0b:authority2", b"\x0a:authorixy", b"\x00"] {
+            assert_eq!(rewritten(field(name, b"a,b"), 3), field(name, b"a,b"));
+        }
     }
 
     #[test]
