@@ -59,9 +59,11 @@ impl Tls {
         self.current().accept(stream).await.inspect_err(|error| {
             let mut warned = locked(&self.warned);
             // A check of the port sends nothing.
-            if error.kind() == io::ErrorKind::InvalidData && warned.is_none_or(|at| at.elapsed() > INTERVAL) {
+            if error.kind() == io::ErrorKind::InvalidData
+                && warned.is_none_or(|at| at.elapsed() > INTERVAL)
+            {
                 *warned = Some(Instant::now());
-                warn!(%from, "refused a client: {error}; it needs https, and the certificates that this node trusts");
+                warn!(%from, "refused a client: {error}; {}", remedy(&error.to_string()));
             }
         })
     }
@@ -150,11 +152,35 @@ pub fn authorities(file: &Path, text: &[u8]) -> Result<RootCertStore, String> {
     added.map(|()| roots).map_err(|error| not_authorities(file, &error))
 }
 
+/// Returns what to do about a failed handshake. rustls names some causes only in its text.
+fn remedy(error: &str) -> &'static str {
+    let remedies = [
+        (
+            "UnsupportedCertVersion",
+            "its certificate has X.509 version 1; sign it again with an extension, such as basicConstraints=CA:FALSE",
+        ),
+        (
+            "CaUsedAsEndEntity",
+            "its certificate is that of an authority; give it one with basicConstraints=CA:FALSE",
+        ),
+        ("HandshakeFailure", "it needs a key of RSA, P-256, P-384 or Ed25519"),
+        (
+            "received fatal alert",
+            "it does not accept the certificate of this node; check its names, dates and authority",
+        ),
+    ];
+    let found = remedies.into_iter().find(|(cause, _)| error.contains(cause));
+    found.map_or(
+        "it needs https, and a valid certificate from an authority in --trusted-ca-file",
+        |(_, remedy)| remedy,
+    )
+}
+
 /// Returns the line about a certificate that cannot be used with a key.
 pub fn mismatch(chain_file: &Path, key_file: &Path, error: &dyn Display) -> String {
     let (chain_file, key_file) = (chain_file.display(), key_file.display());
     format!(
-        "{chain_file} and {key_file}: {error}; use a certificate of X.509 version 3, and its own key"
+        "{chain_file} and {key_file}: {error}; use a certificate of X.509 version 3, and its own key: RSA, P-256, P-384 or Ed25519"
     )
 }
 
