@@ -18,6 +18,8 @@ Examples:
                                a node of a cluster from `quorate-node init` and `quorate-node format`
   quorate-etcd export --help   writes the keys of a running etcd as a backup
 
+The flags that etcd has, too, can be variables: ETCD_DATA_DIR stands for --data-dir.
+
 Exit codes:
   0    stopped by SIGTERM or SIGINT
   1    the node cannot start or continue
@@ -124,6 +126,7 @@ pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, Stop
         })
     };
     let grammar = OF_MEMBER.into_iter().fold(Plan::command(), all_or_none);
+    let arguments = with_variables(arguments.into_iter().collect());
     let mut plan = Plan::from_arg_matches(&grammar.try_get_matches_from(arguments)?)?;
     plan.listen_metrics_urls.extend(plan.metrics.map(|address| {
         let host = if address.is_ipv6() {
@@ -143,4 +146,34 @@ pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, Stop
         _ => return Ok(plan),
     };
     Err(clap::Error::raw(ErrorKind::ArgumentConflict, conflict).into())
+}
+
+/// Adds those flags of etcd that are missing, and set as variables such as `ETCD_DATA_DIR`.
+fn with_variables(mut arguments: Vec<OsString>) -> Vec<OsString> {
+    const FLAGS: [&str; 8] = [
+        "data-dir",
+        "listen-client-urls",
+        "advertise-client-urls",
+        "listen-metrics-urls",
+        "cert-file",
+        "key-file",
+        "trusted-ca-file",
+        "client-cert-auth",
+    ];
+    let is_command = |word: &OsString| !word.as_encoded_bytes().starts_with(b"-");
+    if arguments.get(1).is_some_and(is_command) {
+        return arguments;
+    }
+    for name in FLAGS {
+        let mut flag = OsString::from(format!("--{name}"));
+        let is_given = arguments
+            .iter()
+            .any(|word| word.as_encoded_bytes().starts_with(flag.as_encoded_bytes()));
+        let value = std::env::var_os(format!("ETCD_{}", name.replace('-', "_").to_uppercase()));
+        if let Some(value) = value.filter(|value| !is_given && !value.is_empty()) {
+            flag.extend(["=".into(), value]);
+            arguments.push(flag);
+        }
+    }
+    arguments
 }

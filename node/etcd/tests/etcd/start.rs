@@ -162,3 +162,13 @@ fn copy(from: &Path, to: &Path) {
         }
     }
 }
+
+#[test]
+fn variables_of_etcd_stand_for_missing_flags() {
+    let dir = tempfile::tempdir().unwrap();
+    fs::create_dir_all(dir.path().join("old.etcd/member")).unwrap();
+    let mut node = cluster::program(dir.path());
+    node.args(ANY_PORT).env("ETCD_DATA_DIR", "old.etcd").env("ETCD_LISTEN_CLIENT_URLS", "no URL");
+    let line = String::from_utf8(node.output().unwrap().stderr).unwrap();
+    assert!(line.contains("old.etcd: has the data of etcd"), "{line}");
+}
