@@ -27,6 +27,8 @@ pub enum Error {
     /// The outcome of a write is unknown.
     TimedOut,
     Stopped,
+    /// The node is not a member.
+    Removed,
     /// The cluster is at level 1.
     NotUpgraded,
     NoAuthentication,
@@ -72,7 +74,9 @@ impl Error {
             | Error::LargeReply
             | Error::Busy
             | Error::Refused(Refusal::PartsGone) => Code::ResourceExhausted,
-            Error::NoLeader | Error::TimedOut | Error::Stopped => Code::Unavailable,
+            Error::NoLeader | Error::TimedOut | Error::Stopped | Error::Removed => {
+                Code::Unavailable
+            }
             Error::Unsupported(_) => Code::Unimplemented,
             Error::Unknown(_) => Code::Unknown,
             Error::Transport(code, _) => *code,
@@ -107,6 +111,9 @@ impl Error {
             }
             Error::LargeMessage => {
                 return "grpc: received message larger than max (2097152)".into();
+            }
+            Error::Removed => {
+                return "this node is not a member of the cluster; use another one".into();
             }
             Error::LargeReply => {
                 return "the reply has more than 512 MiB; read the keys in pages, with a limit"

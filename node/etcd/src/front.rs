@@ -25,7 +25,7 @@ use node::protocol::{Index, NodeId};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep, timeout};
 
-pub use budget::{BUDGET_BYTES, Budget, Reserved};
+pub use budget::{BUDGET_BYTES, Budget, Reserved, Unread};
 use expiry::Expiry;
 pub use members::Members;
 use pump::{Order, Request};
@@ -49,7 +49,7 @@ pub struct Front {
     pub events: Budget,
     pub members: Members,
     pub watchers: Watchers,
-    pub expiry: Expiry,
+    expiry: Expiry,
     pub probe: Probe,
     /// Each connection holds a receiver, so the sender also notices when the last one has ended.
     pub condition: watch::Sender<Condition>,
@@ -66,6 +66,8 @@ pub enum Condition {
     Serving,
     /// The node has had no leader for seconds, so its state may be old.
     CutOff,
+    /// The node is not a member, so its state does not change.
+    Removed,
     Stopped,
 }
 
@@ -161,6 +163,9 @@ impl Front {
     pub async fn reach(&self, applied: Index, state: Arc<State>) -> Result<Arc<State>> {
         if state.applied >= applied {
             return Ok(state);
+        }
+        if state.is_removed {
+            return Err(Error::TimedOut);
         }
         drop(state);
         let reached = async {

@@ -36,6 +36,12 @@ impl<'a> Observed<'a> {
         self.replica.machine()
     }
 
+    /// Whether this node is a voter or a learner. Otherwise it gets no entries.
+    pub fn is_member(&self) -> bool {
+        let config = self.replica.config();
+        config.members.position_of_disk(config.node, config.disk).is_some()
+    }
+
     /// Returns the members, as this node knows them.
     pub fn roster(&self) -> Roster {
         self.replica.roster()

@@ -7,7 +7,7 @@ use prost::Message;
 
 use super::convert;
 use crate::error::{Error, Result};
-use crate::front::{BUDGET_BYTES, Front, State};
+use crate::front::{BUDGET_BYTES, Budget, Front, Reserved, State};
 use crate::proto::request_op::Request;
 use crate::proto::response_op::Response;
 use crate::proto::{
@@ -111,20 +111,21 @@ async fn read(front: &Front, txn @ (request, _): (&TxnRequest, &Txn<'_>)) -> Res
         true => front.local().await?,
         false => front.confirmed().await?,
     };
-    let (revision, free_bytes) = (state.revision(), front.budget.free_bytes());
+    let (revision, budget) = (state.revision(), front.budget.clone());
     let header = front.header(&state, revision);
-    let reply =
-        on_view(txn, state, revision, move |view, txn| view.read(txn, free_bytes)).await??;
-    // The client can wait for other replies to leave, but not for a larger budget.
-    let reply = reply.ok_or(if free_bytes > BUDGET_BYTES / 8 * 7 {
-        Error::LargeReply
-    } else {
-        Error::Busy
-    })?;
+    let read = move |view: View<'_>, txn: &Txn<'_>| {
+        counted(view.read(txn, BUDGET_BYTES)?.ok_or(Error::LargeReply)?, &budget)
+    };
+    let (reply, _reserved) = on_view(txn, state, revision, read).await??;
     Ok(TxnResponse { header, ..convert::txn_response(reply) })
 }
 
-/// Returns the full reply to a transaction that has run. Without the history for that, its outcome counts as
+/// Reserves the memory of a reply, until its caller encodes it.
+fn counted(reply: TxnReply, budget: &Budget) -> Result<(TxnReply, Reserved)> {
+    budget.reserve(reply.size_bytes()).map(|reserved| (reply, reserved))
+}
+
+/// Returns the full reply to a transaction that has run. Without the history or the memory for that, its outcome counts as
 /// unknown: any other error would claim that it did not run.
 async fn rebuild(
     front: &Front,
@@ -133,10 +134,11 @@ async fn rebuild(
     state: Arc<State>,
 ) -> Result<TxnReply> {
     let state = front.reach(receipt.applied, state).await?;
+    let budget = front.budget.clone();
     let reply = on_view(txn, state, receipt.before, move |view, txn| {
-        view.reply(txn, &receipt, BUDGET_BYTES)
+        counted(view.reply(txn, &receipt, BUDGET_BYTES)?, &budget).ok()
     });
-    reply.await.ok().flatten().ok_or(Error::TimedOut)
+    reply.await.ok().flatten().map(|(reply, _)| reply).ok_or(Error::TimedOut)
 }
 
 /// Calls `read`; in another thread if it may take long. `before`: the revision on which the transaction runs.

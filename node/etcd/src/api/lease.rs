@@ -61,7 +61,7 @@ pub async fn time_to_live(
         return Ok(LeaseTimeToLiveResponse { header, id, ttl: -1, ..Default::default() });
     };
     let keys = lease.keys().take_while(|_| request.keys).map(Bytes::copy_from_slice).collect();
-    let ttl = front.expiry.left(&state, LeaseId(id)).as_secs() as i64;
+    let ttl = front.time_left(LeaseId(id)).as_secs() as i64;
     Ok(LeaseTimeToLiveResponse { header, id, ttl, granted_ttl: lease.ttl_s as i64, keys })
 }
 

@@ -20,6 +20,8 @@ use crate::proto::{Event, KeyValue, WatchCreateRequest, WatchRequest, WatchRespo
 
 /// The size of the events that a stream prepares at a time. A revision is never split.
 const BATCH_BYTES: usize = 1 << 20;
+/// The time after which a stream lets other calls run.
+const BATCH_TIME: Duration = Duration::from_millis(5);
 /// While the unread events of all streams exceed the first size, a stream prepares one revision at a time.
 /// Above the second, it waits.
 const CROWDED_BYTES: usize = 128 << 20;
@@ -92,29 +94,30 @@ impl Stream {
     async fn next(&mut self) -> Result<WatchResponse> {
         loop {
             if let Some(response) = self.outbox.pop_front() {
+                // Its encoding is counted next.
+                self.reserved.take_if(|_| self.outbox.is_empty());
                 return Ok(response);
             }
-            self.reserved = None;
+            if !self.behind.is_empty() {
+                tokio::task::yield_now().await;
+            }
             // One request for each batch, so that neither can hold up the other.
             if let Some(request) = next_request(&mut self.requests).now_or_never() {
                 self.handle(request?).await?;
             }
             if self.front.events.used_bytes() > UNREAD_BYTES_MAX && self.outbox.is_empty() {
+                self.front.events.shortage();
                 sleep(PAUSE).await;
                 continue;
             }
             self.collect();
-            if self.outbox.is_empty() {
+            if self.outbox.is_empty() && self.behind.is_empty() {
                 self.wait().await?;
             }
         }
     }
 
     async fn wait(&mut self) -> Result<()> {
-        if !self.behind.is_empty() {
-            tokio::task::yield_now().await;
-            return Ok(());
-        }
         let until = (self.progress_requests > 0).then(|| Instant::now() + PAUSE).or(self.notify_at);
         let timer = async {
             match until {
@@ -224,9 +227,13 @@ impl Stream {
         let mut size_bytes = 0;
         let bytes_max =
             if self.front.events.used_bytes() > CROWDED_BYTES { 1 } else { BATCH_BYTES };
+        let until = Instant::now() + BATCH_TIME;
         for _ in 0..self.behind.len() {
-            let Some(id) = self.behind.pop_front_if(|_| size_bytes < bytes_max) else { break };
+            let Some(id) = self.behind.pop_front() else { break };
             size_bytes += self.collect_events(id, &state, bytes_max - size_bytes);
+            if size_bytes >= bytes_max || Instant::now() > until {
+                break;
+            }
         }
         self.reserved = (size_bytes > 0).then(|| self.front.events.count(size_bytes));
         if self.notify_at.is_some_and(|at| at <= Instant::now()) {

@@ -1,9 +1,10 @@
-//! The clock of the front. It ends leases, and notices that the node is cut off from the leader.
+//! The clock of the front. It ends leases, evicts clients that do not read, and notices that the node is cut
+//! off or removed.
 
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use node::kv::mvcc::{LeaseId, Timers};
+use node::kv::mvcc::{LeaseId, Timers, View};
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
@@ -22,22 +23,29 @@ impl Expiry {
     pub(super) fn new() -> Expiry {
         Expiry(Mutex::new((Timers::default(), Instant::now())))
     }
+}
 
-    /// Returns the time that a lease of `state` has left, as this node counts it.
-    pub fn left(&self, state: &State, lease: LeaseId) -> Duration {
-        Duration::from_millis(self.update(state, |timers| timers.left_ms(lease)).unwrap_or(0))
+impl Front {
+    /// Returns the time that a lease has left, as this node counts it.
+    pub fn time_left(&self, lease: LeaseId) -> Duration {
+        Duration::from_millis(
+            self.with_timers(|timers, _, _| timers.left_ms(lease)).flatten().unwrap_or(0),
+        )
     }
 
-    /// Counts the time up to now and the renewals in `state`, which must be at level 2. Then calls `then`.
-    fn update<T>(&self, state: &State, then: impl FnOnce(&mut Timers) -> T) -> T {
-        let (timers, counted) = &mut *locked(&self.0);
+    /// Counts the time and the renewals up to now, and then calls `then`; none at level 1.
+    fn with_timers<T>(&self, then: impl FnOnce(&mut Timers, &State, &View<'_>) -> T) -> Option<T> {
+        let (timers, counted) = &mut *locked(&self.expiry.0);
+        // Taken under the lock: with an older state than the last, the timers would forget the newest leases.
+        let state = self.state();
         let elapsed_ms = counted.elapsed().as_millis() as u64;
         *counted += Duration::from_millis(elapsed_ms);
         if state.leader.is_some() {
             timers.advance(elapsed_ms);
         }
-        timers.observe(&state.view());
-        then(timers)
+        let view = state.store.view()?;
+        timers.observe(&view);
+        Some(then(timers, &state, &view))
     }
 }
 
@@ -49,15 +57,22 @@ pub(super) async fn run(front: Arc<Front>) {
         if state.leader.is_some() {
             led = Instant::now();
         }
-        let now = if led.elapsed() < CUT_OFF { Condition::Serving } else { Condition::CutOff };
+        let now = match led.elapsed() {
+            _ if state.is_removed => Condition::Removed,
+            silence if silence < CUT_OFF => Condition::Serving,
+            _ => Condition::CutOff,
+        };
         front.condition.send_if_modified(|condition| {
             *condition != Condition::Stopped && std::mem::replace(condition, now) != now
         });
-        let Some(view) = state.store.view() else { continue };
+        front.budget.evict_if_short();
+        front.events.evict_if_short();
         while proposed.try_join_next().is_some() {}
-        let room = if state.leader.is_some() { PROPOSED_MAX - proposed.len() } else { 0 };
-        let leads = state.leader == Some(front.node);
-        for expiry in front.expiry.update(&state, |timers| timers.expiries(&view, leads, room)) {
+        let expiries = front.with_timers(|timers, state, view| {
+            let room = if state.leader.is_some() { PROPOSED_MAX - proposed.len() } else { 0 };
+            timers.expiries(view, state.leader == Some(front.node), room)
+        });
+        for expiry in expiries.unwrap_or_default() {
             let front = front.clone();
             // After a failure, the timer repeats it.
             proposed.spawn(async move { drop(front.propose(&expiry).await) });

@@ -5,7 +5,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use node::client::{Proposer, Unfinished};
+use node::client::{Cause, Proposer, Unfinished};
 use node::kv::mvcc::{Receipt, Upgrade};
 use node::protocol::Index;
 use tokio::io::Interest;
@@ -154,10 +154,14 @@ impl Pump {
 
     fn finish(&mut self, tag: u64, result: std::result::Result<Receipt, Unfinished>) {
         let barrier = self.barriers.iter().position(|(sent, _)| *sent == tag);
+        // A leader of an earlier release knows no barrier.
+        let is_refused =
+            barrier.is_some() && result == Err(Unfinished::Unknown(Cause::UnexpectedReply));
         let readers = barrier.map(|at| self.barriers.swap_remove(at).1).unwrap_or_default();
         for caller in self.writes.remove(&tag).into_iter().chain(readers) {
             match result {
                 Ok(receipt) => self.wait(caller, receipt),
+                Err(_) if is_refused => caller.fail(Error::NotUpgraded),
                 Err(unfinished) => caller.fail(unfinished.into()),
             }
         }

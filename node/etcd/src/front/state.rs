@@ -24,6 +24,8 @@ pub struct State {
     pub cluster_id: u64,
     /// None before the first turn of the node.
     pub roster: Option<Roster>,
+    /// Whether the node was removed, or has not been added yet.
+    pub is_removed: bool,
 }
 
 /// Holds the latest state until the front takes it. The history is in the state, so none is missed.
@@ -60,7 +62,16 @@ impl Mailbox {
         let is_new = self.posted.replace((applied, leader, round, cluster_id)) != self.posted;
         let state = is_new.then(|| {
             let (store, roster) = (observed.store().clone(), Some(observed.roster()));
-            State { store, applied, leader, round, cluster_id, roster }
+            let is_removed = !observed.is_member();
+            State {
+                store,
+                applied,
+                leader: leader.filter(|_| !is_removed),
+                round,
+                cluster_id,
+                roster,
+                is_removed,
+            }
         });
         let (slot, notify) = &*self.shared;
         let mut slot = locked(slot);

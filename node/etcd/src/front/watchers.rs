@@ -1,12 +1,12 @@
 //! Finds the watches that a change concerns, and wakes their streams. All other watches count as up to date.
 //!
 //! Watches are indexed by the prefix that all their keys share. So a change costs one lookup for each
-//! length of such prefixes, however many watches there are.
+//! length of such prefixes, however many watches there are. No watch is looked at twice for one state.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Mutex};
 
-use node::kv::mvcc::{Revision, Span};
+use node::kv::mvcc::{Change, Revision, Span};
 use tokio::sync::Notify;
 
 use super::{State, locked};
@@ -43,7 +43,7 @@ type Bucket = BTreeMap<(u64, i64), [Box<[u8]>; 2]>;
 
 struct Inbox {
     wake: Arc<Notify>,
-    /// For watches by their id, the first revision that concerns them since the stream last looked.
+    /// For watches by their id, the first revision that may concern them since the stream last looked.
     concerned: HashMap<i64, Revision>,
 }
 
@@ -80,30 +80,37 @@ impl Watchers {
         let before = std::mem::replace(&mut registry.state, state.clone());
         let Registry { by_prefix, lengths, streams, watch_count, .. } = &mut *registry;
         let Some(view) = state.store.view().filter(|_| *watch_count > 0) else { return };
-        let mut concern = |&(stream, id): &(u64, i64), revision| {
-            let inbox = streams.get_mut(&stream).expect("a stream outlives its watches");
-            if inbox.concerned.is_empty() {
-                inbox.wake.notify_one();
-            }
-            inbox.concerned.entry(id).or_insert(revision);
-        };
-        for revision in before.revision() + 1..=view.revision() {
-            let Some(changes) = view.changes(revision) else {
-                // Each watch may have missed an event, and will notice that itself.
-                return by_prefix
-                    .values()
-                    .flat_map(Bucket::keys)
-                    .for_each(|watch| concern(watch, revision));
-            };
-            for key in changes.iter().map(|change| change.key()) {
-                let buckets = lengths
-                    .range(..=key.len())
-                    .filter_map(|(length, _)| by_prefix.get(&key[..*length]));
-                for (watch, [start, end]) in buckets.flatten() {
-                    if (Span { key: start, end }).contains(key) {
-                        concern(watch, revision);
-                    }
+        let first = before.revision() + 1;
+        let revisions: Option<Vec<&[Change]>> =
+            (first..=view.revision()).map(|it| view.changes(it)).collect();
+        let mut keys: Vec<&[u8]> =
+            revisions.iter().flatten().copied().flatten().map(Change::key).collect();
+        keys.sort_unstable();
+        keys.dedup();
+        let buckets: Vec<&Bucket> = match revisions.is_some()
+            && keys.len() * lengths.len() <= *watch_count
+        {
+            true => {
+                let mut found = Vec::new();
+                for length in lengths.keys() {
+                    let mut prefixes: Vec<&[u8]> =
+                        keys.iter().filter_map(|key| key.get(..*length)).collect();
+                    prefixes.dedup();
+                    found.extend(prefixes.into_iter().filter_map(|prefix| by_prefix.get(prefix)));
                 }
+                found
+            }
+            false => by_prefix.values().collect(),
+        };
+        for ((stream, id), [key, end]) in buckets.into_iter().flatten() {
+            let next = keys.get(keys.partition_point(|changed| **changed < **key));
+            // After a gap, each watch may have missed an event, and will notice that itself.
+            if revisions.is_none() || next.is_some_and(|next| Span { key, end }.contains(next)) {
+                let inbox = streams.get_mut(stream).expect("a stream outlives its watches");
+                if inbox.concerned.is_empty() {
+                    inbox.wake.notify_one();
+                }
+                inbox.concerned.entry(*id).or_insert(first);
             }
         }
     }

@@ -7,8 +7,9 @@ use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt, TryStreamExt, stream};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use tokio::sync::Semaphore;
+use tokio::sync::{Notify, Semaphore};
 
+use super::body::Outlet;
 use super::meter::Meter;
 use super::{Request, Response, grpc, json};
 use crate::api::Messages;
@@ -30,6 +31,8 @@ pub struct Call {
     pub request: Request,
     pub is_grpc: bool,
     pub meter: &'static Meter,
+    /// Closes the connection of the call.
+    pub eviction: Arc<Notify>,
 }
 
 impl Call {
@@ -45,6 +48,7 @@ impl Call {
         let metered = self.meter.call();
         let served = async move {
             let (front, is_grpc) = (self.front.clone(), self.is_grpc);
+            let outlet = Outlet { budget: front.budget.clone(), eviction: self.eviction.clone() };
             let result = async {
                 let _reserved = front.budget.reserve(CALL_BYTES)?;
                 self.admit()?;
@@ -57,10 +61,8 @@ impl Call {
             let result = result.await;
             metered.end(result.as_ref().err());
             match (result, is_grpc) {
-                (Ok(response), true) => {
-                    grpc::responses(stream::iter([Ok(response)]), &front.budget)
-                }
-                (Ok(response), false) => json::response(&response, &front.budget),
+                (Ok(response), true) => grpc::response(&response, &outlet),
+                (Ok(response), false) => json::response(&response, &outlet),
                 (Err(error), true) => grpc::failure(error),
                 (Err(error), false) => json::failure(&error),
             }
@@ -92,7 +94,8 @@ impl Call {
         method: fn(Arc<Front>, Messages<In>) -> Messages<Out>,
     ) -> BoxFuture<'static, Response> {
         let admitted = self.admit().and_then(|()| STREAMS.try_acquire().map_err(|_| Error::Busy));
-        let (interruption, Call { front, request, is_grpc, meter }) = (self.interruption(), self);
+        let (interruption, Call { front, request, is_grpc, meter, eviction }) =
+            (self.interruption(), self);
         let reserved = match admitted {
             Ok(reserved) => reserved,
             Err(error) => {
@@ -107,7 +110,7 @@ impl Call {
         } else {
             json::requests(request, &budget)
         };
-        let budget = front.events.clone();
+        let outlet = Outlet { budget: front.events.clone(), eviction };
         let mut responses = method(front, requests).take_until(interruption.boxed());
         // Ends after the first error.
         let mut reserved = Some((reserved, meter.stream()));
@@ -123,9 +126,9 @@ impl Call {
             next.into()
         });
         ready(if is_grpc {
-            grpc::responses(responses, &budget)
+            grpc::responses(responses, outlet)
         } else {
-            json::responses(responses, &budget)
+            json::responses(responses, outlet)
         })
         .boxed()
     }
@@ -137,9 +140,11 @@ impl Call {
     }
 
     fn admit(&self) -> Result<()> {
-        let condition = *self.front.condition.borrow();
-        refusal(condition, condition != Condition::Serving && self.requires_leader())
-            .map_or(Ok(()), Err)
+        match *self.front.condition.borrow() {
+            // Its writes still reach the leader. Streams and waiting calls are interrupted.
+            Condition::Serving | Condition::Removed => Ok(()),
+            condition => refusal(condition, self.requires_leader()).map_or(Ok(()), Err),
+        }
     }
 
     /// Waits until the call must end.
@@ -156,6 +161,7 @@ impl Call {
 fn refusal(condition: Condition, requires_leader: bool) -> Option<Error> {
     match condition {
         Condition::Stopped => Some(Error::Stopped),
+        Condition::Removed => Some(Error::Removed),
         Condition::CutOff if requires_leader => Some(Error::NoLeader),
         Condition::CutOff | Condition::Serving => None,
     }

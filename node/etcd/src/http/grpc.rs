@@ -5,6 +5,7 @@ use std::marker::PhantomData;
 use std::sync::{Arc, Mutex};
 use std::task::Poll;
 
+use bytes::Bytes;
 use futures_util::{Stream, StreamExt, TryStreamExt, stream};
 use http::{HeaderMap, HeaderValue, header};
 use http_body::Frame;
@@ -13,8 +14,9 @@ use tonic::body::Body;
 use tonic::codec::{BufferSettings, DecodeBuf, Decoder, Streaming};
 use tonic::{Code, Status};
 
+use super::body::Outlet;
 use super::call::Message;
-use super::{Request, Response, body};
+use super::{Request, Response};
 use crate::api::Messages;
 use crate::error::{Error, Result};
 use crate::front::{Budget, Reserved, locked};
@@ -64,9 +66,9 @@ pub fn requests<T: Message>(request: Request, budget: &Budget) -> Messages<T> {
 /// largest message for as long as the stream is open.
 pub fn responses<T: Message>(
     messages: impl Stream<Item = Result<T>> + Send + Unpin + 'static,
-    budget: &Budget,
+    outlet: Outlet,
 ) -> Response {
-    let (budget, mut messages, mut end) = (budget.clone(), Some(messages), None);
+    let (mut messages, mut end) = (Some(messages), None);
     let frames = stream::poll_fn(move |context| {
         let mut bytes = Vec::new();
         while let Some(open) = messages.as_mut().filter(|_| bytes.len() < FRAME_BYTES) {
@@ -81,10 +83,25 @@ pub fn responses<T: Message>(
         }
         let frame = match bytes.is_empty() {
             true => end.take().map(Frame::trailers),
-            false => Some(Frame::data(body::counted(bytes.into(), &budget))),
+            false => Some(Frame::data(outlet.counted(bytes))),
         };
         Poll::Ready(frame.map(Ok::<_, Infallible>))
     });
+    of_frames(frames)
+}
+
+/// Encodes the only response of a call at once, so that it is counted even if its client reads nothing.
+pub fn response(message: &impl Message, outlet: &Outlet) -> Response {
+    let mut bytes = Vec::new();
+    put(message, &mut bytes);
+    of_frames(stream::iter(
+        [Frame::data(outlet.counted(bytes)), Frame::trailers(trailers(None))].map(Ok),
+    ))
+}
+
+fn of_frames(
+    frames: impl Stream<Item = std::result::Result<Frame<Bytes>, Infallible>> + Send + 'static,
+) -> Response {
     let mut response = Response::new(Body::new(StreamBody::new(frames)));
     response
         .headers_mut()

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use http::StatusCode;
 use serde_json::json;
+use tokio::sync::Notify;
 use tokio::time::timeout;
 
 use super::{Request, Response, json, metrics};
@@ -17,7 +18,7 @@ const ALIVE: Duration = Duration::from_secs(15);
 /// The time for a barrier in a check. Probes usually wait for a few seconds.
 const READY: Duration = Duration::from_secs(2);
 
-pub async fn respond(front: Arc<Front>, request: Request) -> Response {
+pub async fn respond(front: Arc<Front>, request: Request, eviction: Arc<Notify>) -> Response {
     let is_local = request
         .uri()
         .query()
@@ -26,7 +27,7 @@ pub async fn respond(front: Arc<Front>, request: Request) -> Response {
         "/version" => {
             json::value(StatusCode::OK, &json!({"etcdserver": VERSION, "etcdcluster": "3.5.0"}))
         }
-        "/metrics" => metrics::respond(front).await,
+        "/metrics" => metrics::respond(front, eviction).await,
         "/livez" => plain(alive(&front)),
         "/readyz" => plain(ready(&front).await),
         "/health" => match if is_local { alive(&front) } else { ready(&front).await } {

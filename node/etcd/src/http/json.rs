@@ -13,8 +13,9 @@ use serde_json::{Value, json};
 use tonic::Code;
 use tonic::body::Body;
 
+use super::body::Outlet;
 use super::call::Message;
-use super::{Request, Response, body};
+use super::{Request, Response};
 use crate::api::Messages;
 use crate::error::{Error, Result};
 use crate::front::{Budget, Reserved};
@@ -50,27 +51,26 @@ pub fn requests<T: Message>(request: Request, budget: &Budget) -> Messages<T> {
     stream::try_unfold(Text::new(request, budget), next).boxed()
 }
 
-pub fn response(message: &impl Serialize, budget: &Budget) -> Response {
-    typed(StatusCode::OK, Body::new(Full::new(body::counted(encode(message).into(), budget))))
+pub fn response(message: &impl Serialize, outlet: &Outlet) -> Response {
+    typed(StatusCode::OK, Body::new(Full::new(outlet.counted(encode(message)))))
 }
 
 pub fn responses<T: Message>(
     messages: impl Stream<Item = Result<T>> + Send + 'static,
-    budget: &Budget,
+    outlet: Outlet,
 ) -> Response {
     #[derive(Serialize)]
     struct Line<T> {
         result: T,
     }
 
-    let budget = budget.clone();
     let lines = messages.map(move |message| {
         let mut line = message.map_or_else(
             |error| encode(&json!({"error": of_stream(&error)})),
             |result| encode(&Line { result }),
         );
         line.push(b'\n');
-        Ok::<_, Infallible>(Frame::data(body::counted(line.into(), &budget)))
+        Ok::<_, Infallible>(Frame::data(outlet.counted(line)))
     });
     typed(StatusCode::OK, Body::new(StreamBody::new(lines)))
 }

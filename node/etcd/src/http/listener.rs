@@ -13,7 +13,7 @@ use hyper_util::server::conn::auto::Builder;
 use socket2::{SockRef, TcpKeepalive};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::Semaphore;
+use tokio::sync::{Notify, Semaphore};
 use tokio::time::{sleep, timeout};
 use tracing::{debug, warn};
 
@@ -174,8 +174,10 @@ async fn exchange(
         .max_pending_accept_reset_streams(CONNECTIONS_MAX)
         .max_local_error_reset_streams(None);
     let mut condition = front.condition.subscribe();
+    let evicted = Arc::<Notify>::default();
+    let eviction = evicted.clone();
     let service = service_fn(move |request| {
-        let response = routes::respond(front.clone(), scope, request);
+        let response = routes::respond(front.clone(), scope, request, eviction.clone());
         async { Ok::<_, Infallible>(response.await) }
     });
     let mut connection =
@@ -183,6 +185,10 @@ async fn exchange(
     tokio::select! {
         biased;
         ended = connection.as_mut() => return ended.map_err(io::Error::other),
+        () = evicted.notified() => {
+            warn!("closed the connection of a client that does not read its responses, because others lack memory");
+            return Ok(());
+        }
         _ = condition.wait_for(|it| *it == Condition::Stopped) => {}
     }
     connection.as_mut().graceful_shutdown();

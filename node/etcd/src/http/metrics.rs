@@ -4,16 +4,17 @@ use std::sync::Arc;
 
 use http::{HeaderValue, StatusCode, header};
 use node::metrics::{CONTENT_TYPE, Kind, Page};
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, Notify};
 use tokio::task::spawn_blocking;
 
-use super::{Response, body, json, listener, routes};
+use super::body::Outlet;
+use super::{Response, json, listener, routes};
 use crate::front::{BUDGET_BYTES, Front};
 
 /// One scrape at a time, so that the other blocking threads stay free for long reads.
 static SCRAPE: Mutex<()> = Mutex::const_new(());
 
-pub async fn respond(front: Arc<Front>) -> Response {
+pub async fn respond(front: Arc<Front>, eviction: Arc<Notify>) -> Response {
     let (scrape, probed) = (SCRAPE.lock().await, front.clone());
     let written = spawn_blocking(move || {
         let _scrape = scrape;
@@ -24,8 +25,8 @@ pub async fn respond(front: Arc<Front>) -> Response {
     });
     match written.await.unwrap_or_else(|_| Err("the node is stopping".to_owned())) {
         Ok(text) => {
-            let mut response =
-                json::text(StatusCode::OK, body::counted(text.into(), &front.budget));
+            let outlet = Outlet { budget: front.budget.clone(), eviction };
+            let mut response = json::text(StatusCode::OK, outlet.counted(text.into()));
             response
                 .headers_mut()
                 .insert(header::CONTENT_TYPE, HeaderValue::from_static(CONTENT_TYPE));

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use http::{Method, StatusCode, header};
+use tokio::sync::Notify;
 
 use super::call::Call;
 use super::meter::Meter;
@@ -68,7 +69,12 @@ pub fn meters() -> impl Iterator<Item = (&'static str, &'static Meter)> {
     ROUTES.iter().map(move |route| (name(route), &route.meter)).chain([("other", &OTHERS)])
 }
 
-pub fn respond(front: Arc<Front>, scope: Scope, request: Request) -> BoxFuture<'static, Response> {
+pub fn respond(
+    front: Arc<Front>,
+    scope: Scope,
+    request: Request,
+    eviction: Arc<Notify>,
+) -> BoxFuture<'static, Response> {
     let ready = |response: Response| std::future::ready(response).boxed();
     // A web page in the user's browser can reach a port on the loopback address.
     if request.headers().contains_key(header::ORIGIN) {
@@ -81,7 +87,7 @@ pub fn respond(front: Arc<Front>, scope: Scope, request: Request) -> BoxFuture<'
     let versioned =
         ["/v3/", "/v3beta/", "/v3alpha/"].into_iter().find_map(|prefix| path.strip_prefix(prefix));
     if scope == Scope::Metrics || !is_grpc && versioned.is_none() {
-        return health::respond(front, request).boxed();
+        return health::respond(front, request, eviction).boxed();
     }
     let is_it = |route: &&Route| {
         if is_grpc {
@@ -99,6 +105,8 @@ pub fn respond(front: Arc<Front>, scope: Scope, request: Request) -> BoxFuture<'
         Some(_) if request.method() != Method::POST => {
             ready(json::text(StatusCode::METHOD_NOT_ALLOWED, "use POST\n"))
         }
-        Some(route) => (route.serve)(Call { front, request, is_grpc, meter: &route.meter }),
+        Some(route) => {
+            (route.serve)(Call { front, request, is_grpc, meter: &route.meter, eviction })
+        }
     }
 }

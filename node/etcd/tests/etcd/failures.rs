@@ -8,7 +8,7 @@ use rustix::process::Signal;
 use tokio::time::timeout;
 use tonic::Code;
 
-use crate::client::{bytes, put, txn};
+use crate::client::{Client, bytes, put, txn};
 use crate::cluster::{Cluster, leader};
 use crate::proto::request_op::Request;
 use crate::proto::*;
@@ -108,4 +108,18 @@ async fn large_deletion_is_applied_everywhere_and_again_after_a_restart() {
         let found: RangeResponse = node.ready().await.call("KV/Range", all).await.unwrap();
         assert_eq!((found.count, found.header.unwrap().revision), (1, 63));
     }
+}
+
+#[tokio::test]
+async fn node_that_is_not_a_member_ends_its_watches() {
+    let (mut cluster, clients) = Cluster::new(&[]).await;
+    clients[0].put("k", "v").await;
+    cluster.nodes[2].signal(Signal::KILL);
+    cluster.nodes[2].child.wait().unwrap();
+    std::fs::remove_dir_all(cluster.dir.path().join("n3")).unwrap();
+    cluster.restart(2).await;
+    let client = Client::connect(cluster.nodes[2].port).await;
+    let mut watch = client.open("Watch/Watch").await.unwrap();
+    let (code, text) = watch.next::<WatchResponse>().await.unwrap_err();
+    assert!(code == Code::Unavailable && text.contains("not a member"), "{text}");
 }

@@ -1,4 +1,4 @@
-//! The services Lock and Election.
+//! The services Lock and Election, and the leases on which they depend.
 
 use std::cell::Cell;
 
@@ -65,4 +65,28 @@ async fn election_passes_over_candidates_that_have_left() {
     last.next::<CampaignResponse>().await.unwrap();
     assert_eq!([observed().await, observed().await], ["again", "last"]);
     assert_eq!(proclaim().await.unwrap_err().1, "election: not leader");
+}
+
+#[tokio::test]
+async fn new_lease_keeps_its_timer_while_others_are_queried() {
+    let ((_node, client, _dir), is_over) = (Node::single(&[]).await, Cell::new(false));
+    let left = async |id| {
+        let request = LeaseTimeToLiveRequest { id, keys: false };
+        client.call::<LeaseTimeToLiveResponse>("Lease/LeaseTimeToLive", request).await.unwrap().ttl
+    };
+    let first = client.grant(6_000).await;
+    let query = async |_| {
+        while !is_over.get() {
+            left(first).await;
+        }
+    };
+    let grant = async {
+        for _ in 0..150 {
+            let id = client.grant(6_000).await;
+            assert!(left(id).await > 0 && left(id).await > 0);
+            client.call::<HeaderResponse>("Lease/LeaseRevoke", LeaseId { id }).await.unwrap();
+        }
+        is_over.set(true);
+    };
+    tokio::join!(join_all((0..8).map(query)), grant);
 }
