@@ -130,7 +130,7 @@ field() { # field KEY: prints a field of the header
 limited() { # limited SECONDS PROGRAM...: runs it with output to the log. Returns its exit code, or 124
     # after a timeout
     ended=0
-    timeout --kill-after=5 "$@" >"$place/log" 2>&1 || ended=$?
+    timeout --kill-after=5 "$@" >"$place/log" 2>&1 9>&- || ended=$?
     [ "$ended" != 124 ] || problem="not finished after $1 s"
     return "$ended"
 }
