@@ -34,6 +34,7 @@ pub enum Error {
     NoAuthentication,
     /// The method with this path is not served.
     Unsupported(String),
+    Compressed,
     /// The request cannot be decoded, for this reason.
     Malformed(String),
     /// An error of locks and elections, which etcd reports without a code.
@@ -77,7 +78,7 @@ impl Error {
             Error::NoLeader | Error::TimedOut | Error::Stopped | Error::Removed => {
                 Code::Unavailable
             }
-            Error::Unsupported(_) => Code::Unimplemented,
+            Error::Unsupported(_) | Error::Compressed => Code::Unimplemented,
             Error::Unknown(_) => Code::Unknown,
             Error::Transport(code, _) => *code,
         }
@@ -119,15 +120,22 @@ impl Error {
                 return "the reply has more than 512 MiB; read the keys in pages, with a limit"
                     .into();
             }
+            Error::Compressed => return "grpc: Decompressor is not installed; turn off the compression of the client".into(),
             Error::NotUpgraded => {
                 return "the cluster is at level 1, which has no revisions; run: kv upgrade".into();
             }
             Error::Unsupported(path) => {
                 let path: String = path.chars().take(80).collect();
-                return format!(
-                    "quorate-etcd does not serve {path}; use kv member, kv leader and kv backup to manage the \
-                     cluster, and client certificates instead of users"
-                );
+                let remedies = [
+                    ("member", "use kv member"),
+                    ("leader", "use kv leader move"),
+                    ("snapshot", "use kv backup"),
+                    ("hash", "kv status compares the nodes"),
+                    ("auth", "use client certificates instead of users"),
+                ];
+                let remedy = remedies.into_iter().find(|(topic, _)| path.to_lowercase().contains(topic));
+                let remedy = remedy.map_or("see the list of calls in docs/etcd.md", |(_, remedy)| remedy);
+                return format!("quorate-etcd does not serve {path}; {remedy}");
             }
             Error::Malformed(text) | Error::Transport(_, text) => return text.clone(),
             Error::Unknown(text) => return (*text).into(),

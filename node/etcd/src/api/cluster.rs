@@ -57,7 +57,7 @@ pub async fn status(front: Arc<Front>, _: Empty) -> Result<StatusResponse> {
     })
 }
 
-/// Replies to Alarm and Defragment: there are no alarms, and no free pages.
+/// Replies to Alarm, Defragment and AuthStatus: there are no alarms, no free pages and no users.
 pub async fn nothing(front: Arc<Front>, _: Empty) -> Result<HeaderResponse> {
     let state = front.state();
     Ok(HeaderResponse { header: front.header(&state, state.revision()) })

@@ -66,7 +66,9 @@ pub async fn time_to_live(
 }
 
 pub async fn list(front: Arc<Front>, _: Empty) -> Result<LeaseLeasesResponse> {
-    let state = front.confirmed().await?;
+    // etcd needs no quorum for this, so etcdctl would repeat it for ever.
+    let has_leader = front.state().leader.is_some();
+    let state = if has_leader { front.confirmed().await? } else { front.local().await? };
     let leases =
         state.view().leases_from(Index::ZERO).map(|(id, _)| proto::LeaseId { id: id.0 }).collect();
     Ok(LeaseLeasesResponse { header: front.header(&state, state.revision()), leases })

@@ -38,6 +38,10 @@ pub fn is_grpc(request: &Request) -> bool {
         .is_some_and(|it| it.as_bytes().starts_with(b"application/grpc"))
 }
 
+pub fn is_compressed(request: &Request) -> bool {
+    request.headers().get("grpc-encoding").is_some_and(|encoding| encoding != "identity")
+}
+
 /// Reads the only request of a call. Also returns its memory.
 pub async fn request<T: Message>(request: Request, budget: &Budget) -> Result<(T, Reserved)> {
     let (mut messages, _received) = decode::<T>(request, budget);

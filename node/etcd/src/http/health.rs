@@ -19,17 +19,20 @@ const ALIVE: Duration = Duration::from_secs(15);
 const READY: Duration = Duration::from_secs(2);
 
 pub async fn respond(front: Arc<Front>, request: Request, eviction: Arc<Notify>) -> Response {
-    let is_local = request
-        .uri()
-        .query()
-        .is_some_and(|query| query.split('&').any(|it| it == "serializable=true"));
+    let mut conditions = request.uri().query().unwrap_or_default().split('&');
+    let is_local =
+        conditions.any(|it| ["serializable=true", "exclude=linearizable_read"].contains(&it));
     match request.uri().path() {
         "/version" => {
             json::value(StatusCode::OK, &json!({"etcdserver": VERSION, "etcdcluster": "3.5.0"}))
         }
         "/metrics" => metrics::respond(front, eviction).await,
-        "/livez" => plain(alive(&front)),
-        "/readyz" => plain(ready(&front).await),
+        "/livez"
+        | "/livez/serializable_read"
+        | "/readyz/serializable_read"
+        | "/readyz/data_corruption" => plain(alive(&front)),
+        "/readyz" if is_local => plain(alive(&front)),
+        "/readyz" | "/readyz/linearizable_read" => plain(ready(&front).await),
         "/health" => match if is_local { alive(&front) } else { ready(&front).await } {
             Ok(()) => json::value(StatusCode::OK, &json!({"health": "true", "reason": ""})),
             Err(error) => json::value(

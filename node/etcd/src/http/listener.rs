@@ -30,6 +30,8 @@ const HANDSHAKE: Duration = Duration::from_secs(10);
 const KEEPALIVE: Duration = Duration::from_secs(30);
 /// The bytes that a client may send before the node has read them.
 const WINDOW_BYTES: u32 = 1 << 20;
+/// The largest headers of a call.
+const METADATA_BYTES_MAX: u32 = 64 << 10;
 
 static CONNECTIONS: Semaphore = Semaphore::const_new(CONNECTIONS_MAX);
 
@@ -169,6 +171,7 @@ async fn exchange(
         .timer(TokioTimer::new())
         .initial_connection_window_size(WINDOW_BYTES)
         .initial_stream_window_size(WINDOW_BYTES)
+        .max_header_list_size(METADATA_BYTES_MAX)
         // The budget limits them. A client may have a stream for each watch, and cancel all at once.
         .max_concurrent_streams(None)
         .max_pending_accept_reset_streams(CONNECTIONS_MAX)

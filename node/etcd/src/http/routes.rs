@@ -33,7 +33,7 @@ const fn route(
 }
 
 #[rustfmt::skip]
-static ROUTES: [Route; 24] = [
+static ROUTES: [Route; 25] = [
     route("/etcdserverpb.KV/Range", &["kv/range"], |call| call.unary(kv::range)),
     route("/etcdserverpb.KV/Put", &["kv/put"], |call| call.unary(kv::put)),
     route("/etcdserverpb.KV/Txn", &["kv/txn"], |call| call.unary(kv::txn)),
@@ -50,6 +50,7 @@ static ROUTES: [Route; 24] = [
     route("/etcdserverpb.Maintenance/Alarm", &["maintenance/alarm"], |call| call.unary(cluster::nothing)),
     route("/etcdserverpb.Maintenance/Defragment", &["maintenance/defragment"], |call| call.unary(cluster::nothing)),
     route("/etcdserverpb.Auth/Authenticate", &["auth/authenticate"], |call| call.unary(cluster::authenticate)),
+    route("/etcdserverpb.Auth/AuthStatus", &["auth/status"], |call| call.unary(cluster::nothing)),
     route("/grpc.health.v1.Health/Check", &[], |call| call.unary(cluster::health)),
     route("/v3lockpb.Lock/Lock", &["lock/lock"], |call| call.waiting(lock::lock)),
     route("/v3lockpb.Lock/Unlock", &["lock/unlock"], |call| call.unary(lock::unlock)),
@@ -104,6 +105,10 @@ pub fn respond(
         }
         Some(_) if request.method() != Method::POST => {
             ready(json::text(StatusCode::METHOD_NOT_ALLOWED, "use POST\n"))
+        }
+        Some(route) if grpc::is_compressed(&request) => {
+            route.meter.count(Error::Compressed.code());
+            ready(grpc::failure(Error::Compressed))
         }
         Some(route) => {
             (route.serve)(Call { front, request, is_grpc, meter: &route.meter, eviction })

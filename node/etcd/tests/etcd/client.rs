@@ -22,6 +22,7 @@ pub type Failure = (Code, String);
 pub struct Client {
     sender: SendRequest<Bytes>,
     pub requires_leader: bool,
+    pub encoding: &'static str,
 }
 
 pub struct Call {
@@ -43,7 +44,7 @@ impl Client {
         let (sender, connection) =
             builder.initial_connection_window_size(1 << 30).handshake(stream).await?;
         tokio::spawn(connection);
-        Ok(Client { sender, requires_leader: false })
+        Ok(Client { sender, requires_leader: false, encoding: "identity" })
     }
 
     /// Starts a call. `method`: its path, without the package if that is `etcdserverpb`.
@@ -51,6 +52,7 @@ impl Client {
         let package = if method.contains('.') { "" } else { "etcdserverpb." };
         let request = http::Request::post(format!("http://test/{package}{method}"))
             .header("content-type", "application/grpc")
+            .header("grpc-encoding", self.encoding)
             .header("hasleader", self.requires_leader.to_string());
         let mut sender = self.sender.clone().ready().await.map_err(broken)?;
         let (response, requests) =

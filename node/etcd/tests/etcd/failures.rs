@@ -8,7 +8,7 @@ use rustix::process::Signal;
 use tokio::time::timeout;
 use tonic::Code;
 
-use crate::client::{Client, bytes, put, txn};
+use crate::client::{Client, bytes, http, put, txn};
 use crate::cluster::{Cluster, leader};
 use crate::proto::request_op::Request;
 use crate::proto::*;
@@ -62,6 +62,12 @@ async fn node_that_is_cut_off_serves_only_serializable_reads() {
         timeout(Duration::from_millis(300), clients[2].try_get("k")).await,
         Ok(Ok(_))
     ));
+    clients[2].call::<LeaseLeasesResponse>("Lease/LeaseLeases", Empty {}).await.unwrap();
+    let check = |path: &str| http(cluster.nodes[2].port, &format!("GET {path}"), "", "").0;
+    assert_eq!(
+        ["/readyz", "/readyz?exclude=linearizable_read", "/livez/serializable_read"].map(check),
+        [503, 200, 200]
+    );
     let local = RangeRequest { key: bytes("k"), serializable: true, ..Default::default() };
     assert_eq!(
         clients[2].call::<RangeResponse>("KV/Range", local).await.unwrap().kvs[0].value,

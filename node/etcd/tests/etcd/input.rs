@@ -46,6 +46,10 @@ async fn bad_request_gets_the_error_of_etcd() {
         unsupported.0 == Code::Unimplemented && unsupported.1.contains("kv backup"),
         "{unsupported:?}"
     );
+    let mut compressing = client.clone();
+    compressing.encoding = "gzip";
+    assert_eq!(compressing.try_get("k").await.unwrap_err().0, Code::Unimplemented);
+    client.call::<HeaderResponse>("Auth/AuthStatus", Empty {}).await.unwrap();
     let mut garbage = client.open("KV/Put").await.unwrap();
     garbage.requests.send_data(bytes("\0\0\0\0\x02\x0a\x7f"), true).unwrap();
     assert_eq!(garbage.next::<Empty>().await.unwrap_err().0, Code::InvalidArgument);
