@@ -390,7 +390,7 @@ fn errors_are_explained() {
     says("run a.toml", 254, "a.toml:2: unknown name \"nmaes\"; known names: node, number");
     says("run b.toml", 254, "b.toml: No such file");
     says("run etdc", 254, "no system \"etdc\"; use etcd, redis, postgres");
-    says("run etcd --set raeds=x", 254, "settings of etcd: fencing, flags, reads");
+    says("run etcd --set raeds=x", 254, "settings of etcd: fencing, flags, progress, reads");
     says("run etcd --partitions 2", 254, "--partitions");
     says("run postgres --nodes 3", 254, "postgres has a single node");
     says("run postgres --set isolation=none", 254, "promises.append is \"none\"; expected one of");
