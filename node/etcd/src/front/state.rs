@@ -39,6 +39,8 @@ pub struct Mailbox {
 #[derive(Default)]
 struct Slot {
     state: Option<State>,
+    /// States that the front has missed, and that may take long to free. The node must not do that.
+    large: Vec<State>,
     turned: Option<Instant>,
 }
 
@@ -51,6 +53,14 @@ impl State {
     /// The revision; zero at level 1.
     pub fn revision(&self) -> Revision {
         self.store.view().map_or(0, |view| view.revision())
+    }
+
+    /// Whether the keys or the history have shrunk by more than a megabyte from this state to `next`.
+    fn is_far_larger_than(&self, next: &State) -> bool {
+        let sizes = |it: &State| {
+            [it.store.pairs_bytes(), it.store.view().map_or(0, |view| view.history_bytes().0)]
+        };
+        sizes(self).into_iter().zip(sizes(next)).any(|(own, next)| own > next + (1 << 20))
     }
 }
 
@@ -77,14 +87,20 @@ impl Mailbox {
         let mut slot = locked(slot);
         slot.turned = Some(Instant::now());
         if let Some(state) = state {
-            let missed = slot.state.replace(state);
+            let frees_much =
+                slot.state.as_ref().is_some_and(|missed| missed.is_far_larger_than(&state));
+            let mut missed = slot.state.replace(state);
+            slot.large.extend(missed.take_if(|_| frees_much));
             drop((slot, missed));
             notify.notify_one();
         }
     }
 
     pub(super) fn take(&self) -> Option<State> {
-        locked(&self.shared.0).state.take()
+        let mut slot = locked(&self.shared.0);
+        let (state, large) = (slot.state.take(), std::mem::take(&mut slot.large));
+        drop((slot, large));
+        state
     }
 
     /// Waits until there may be a state to take.
