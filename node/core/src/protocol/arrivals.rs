@@ -306,6 +306,9 @@ impl<M: StateMachine> Replica<M> {
         let first = self.snapshots.needed_from(&self.config, log, now);
         if saved || first > log.first() {
             self.acceptor.trim(self.snapshots.index(), first, out);
+            if let Role::Follower(follower) = &mut self.role {
+                follower.trimmed(&self.config, &mut self.acceptor, out);
+            }
         }
     }
 

@@ -125,7 +125,7 @@ impl<M: StateMachine> Follower<M> {
 
     /// Appends entries from the leader that are not in the log yet, and reports missing ones. Keeps
     /// entries that arrive before earlier ones, so that only lost ones must be sent again. A full
-    /// log takes no entries until a snapshot is saved. The leader treats them as lost.
+    /// log takes no entries until it is trimmed. The leader treats them as lost.
     pub fn accept(
         &mut self,
         config: &Config,
@@ -148,6 +148,19 @@ impl<M: StateMachine> Follower<M> {
         } else {
             self.schedule(Pending::Accepted);
         }
+        self.append_waiting(config, acceptor, out);
+        acceptor.decide(decided);
+    }
+
+    /// Appends the entries that have waited for room. The leader would repeat them only after a timeout.
+    pub fn trimmed(&mut self, config: &Config, acceptor: &mut Acceptor, out: &mut Output<M>) {
+        // Only then could their accept arrive again, which has the same effect.
+        if acceptor.is_synchronised() && acceptor.promised.is_raised() {
+            self.append_waiting(config, acceptor, out);
+        }
+    }
+
+    fn append_waiting(&mut self, config: &Config, acceptor: &mut Acceptor, out: &mut Output<M>) {
         while !acceptor.is_full(config)
             && let Some((index, entries, _)) = self.out_of_order.next(acceptor.log.accepted().0)
         {
@@ -156,7 +169,6 @@ impl<M: StateMachine> Follower<M> {
                 acceptor.append(entries.skip(known), out);
             }
         }
-        acceptor.decide(decided);
     }
 
     /// The leader knows that `decided` entries are chosen.
