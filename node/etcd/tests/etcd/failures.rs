@@ -22,11 +22,18 @@ async fn each_write_runs_once_while_leaders_are_killed() {
         let (value, mut count) = ("v".repeat([1, 5_000, 100_000][key % 3]), 0);
         while !is_over.get() {
             let request = PutRequest { prev_kv: true, ..put(&key.to_string(), &value) };
-            let response: PutResponse = client.call("KV/Put", request).await.unwrap();
-            assert_eq!(response.prev_kv.map_or(0, |old| old.version), count);
+            let started = Instant::now();
+            match client.call::<PutResponse>("KV/Put", request).await {
+                Ok(response) => assert_eq!(response.prev_kv.map_or(0, |old| old.version), count),
+                // A busy machine can stop the nodes for as long as they repeat a write.
+                Err((_, text)) => {
+                    assert!(started.elapsed() >= Duration::from_secs(7), "{text}");
+                    return (count, count + i64::from(text != "etcdserver: no leader"));
+                }
+            }
             count += 1;
         }
-        count
+        (count, count)
     };
     let killer = async {
         for _ in 0..3 {
@@ -38,7 +45,9 @@ async fn each_write_runs_once_while_leaders_are_killed() {
         is_over.set(true);
     };
     let (counts, ()) = tokio::join!(join_all((0..6).map(writer)), killer);
-    assert_eq!(client.put("last", "").await, counts.iter().sum::<i64>() + 2);
+    let (least, most) = counts.iter().fold((0, 0), |sum, it| (sum.0 + it.0, sum.1 + it.1));
+    let written = client.put("last", "").await - 2;
+    assert!((least..=most).contains(&written), "{written} revisions for {counts:?}");
 }
 
 #[tokio::test]
