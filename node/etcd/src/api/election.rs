@@ -1,4 +1,4 @@
-//! Elections: a [lock](super::lock) whose keys have values.
+//! Elections: a [lock] whose keys have values.
 
 use std::sync::Arc;
 
