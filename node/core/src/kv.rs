@@ -198,10 +198,14 @@ impl StateMachine for Store {
     }
 
     fn prefetch<'a>(&self, bodies: impl Iterator<Item = Body<'a>>) {
-        if self.key_count() > CACHED_KEYS_MAX {
+        // At level 2, the front and the history displace even a small map.
+        if self.key_count() > CACHED_KEYS_MAX || self.mvcc.is_some() {
             self.map.pairs.prefetch(bodies.filter_map(|body| match body {
                 Body::Read(key) => Some(key),
-                Body::Write(entry) => Command::decode(entry).ok()?.operation.key_and_values().0,
+                Body::Write(entry) => match Command::decode(entry) {
+                    Ok(command) => command.operation.key_and_values().0,
+                    Err(Malformed) => mvcc::Command::first_key(entry),
+                },
             }));
         }
     }

@@ -125,6 +125,12 @@ impl<'a> Command<'a> {
         let (session, number, acknowledged) = (SessionId(from.u64()?), from.u64()?, from.u64()?);
         Ok(Command { session, number, acknowledged, operation: Operation::read(tag, from)? })
     }
+
+    /// Returns the key that a transaction compares or changes first, without decoding the rest.
+    pub(in super::super) fn first_key(entry: &[u8]) -> Option<&[u8]> {
+        let (_ticket, txn) = entry.strip_prefix(&[16])?.split_at_checked(3 * 8)?;
+        Txn::first_key(Reader(txn)).ok().flatten()
+    }
 }
 
 impl<'a> Operation<'a> {

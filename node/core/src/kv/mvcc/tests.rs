@@ -366,6 +366,23 @@ fn cost_counts_keys_and_bytes_and_stops_at_the_limit() {
 }
 
 #[test]
+fn first_key_is_found_without_decoding() {
+    let (client, span) = (Client::new(1), Span::of(b"k"));
+    let put = |key| Step::Put(Put { key, ..Put::default() });
+    let compare = Compare { span, relation: Relation::Equal, target: Target::Version(0) };
+    for (txn, expected) in [
+        (Txn::of(put(b"k")), Some(span.key)),
+        (Txn::of(Step::Delete(Delete { span, returns_old: false })), Some(span.key)),
+        (Txn { compares: vec![compare], ..Txn::of(put(b"other")) }, Some(span.key)),
+        (Txn::of(Step::Txn(Txn::of(put(b"k")))), None),
+        (Txn::default(), None),
+    ] {
+        assert_eq!(Command::first_key(&client.entry(Operation::Txn(txn))), expected);
+    }
+    assert_eq!(Command::first_key(&client.entry(Operation::Compact(1))), None);
+}
+
+#[test]
 fn transaction_is_validated_as_in_etcd() {
     let put = |key| Step::Put(Put { key, ..Put::default() });
     let delete = |key, end| Step::Delete(Delete { span: Span { key, end }, returns_old: false });

@@ -177,6 +177,12 @@ impl<'a> Txn<'a> {
         Txn::read(from, 0)
     }
 
+    /// See [`Command::first_key`](super::Command::first_key).
+    pub(super) fn first_key(mut from: Reader<'a>) -> Result<Option<&'a [u8]>, Malformed> {
+        let has_key = from.u32()? > 0 || from.u32()? > 0 && matches!(from.u8()?, 2 | 3);
+        has_key.then(|| from.bytes()).transpose()
+    }
+
     fn read(from: &mut Reader<'a>, depth: usize) -> Result<Txn<'a>, Malformed> {
         if depth > STEPS_MAX {
             return Err(Malformed);
