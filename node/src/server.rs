@@ -148,6 +148,14 @@ impl Server {
         })
     }
 
+    /// Returns a function that causes a turn, from any thread.
+    #[doc(hidden)]
+    pub fn waker(&self) -> impl Fn() + Send + Sync + use<> {
+        let waker = self.waker.clone();
+        // The next timer causes one, too.
+        move || drop(waker.wake())
+    }
+
     /// Adds the URLs at which this node serves etcd's API to its status.
     #[doc(hidden)]
     pub fn advertise(&mut self, client_urls: Vec<String>) {

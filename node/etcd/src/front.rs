@@ -6,6 +6,7 @@
 
 mod budget;
 mod expiry;
+mod mailbox;
 mod members;
 mod pump;
 mod state;
@@ -27,9 +28,10 @@ use tokio::time::{Instant, sleep, timeout};
 
 pub use budget::{BUDGET_BYTES, Budget, Reserved, Unread};
 use expiry::Expiry;
+pub use mailbox::Mailbox;
 pub use members::Members;
 use pump::{Order, Request};
-pub use state::{Mailbox, State};
+pub use state::State;
 pub use watchers::{Subscription, Watchers};
 
 use crate::error::{Error, Result};
@@ -88,7 +90,7 @@ impl Front {
             budget: Budget::default(),
             events: Budget::default(),
             members: Members::new(cluster, secret, (node, urls)),
-            watchers: Watchers::new(state.clone()),
+            watchers: Watchers::new(state.clone(), mailbox.clone()),
             expiry: Expiry::new(),
             probe,
             condition: watch::Sender::new(Condition::Serving),
@@ -115,9 +117,17 @@ impl Front {
         let _ = timeout(grace, self.condition.closed()).await;
     }
 
-    /// Returns the latest state of this node. It may be old, or at level 1.
+    /// Returns a recent state of this node, with its current leader. It may be at level 1.
     pub fn state(&self) -> Arc<State> {
         locked(&self.state).clone()
+    }
+
+    /// As [`Front::state`], with all entries that this node has applied.
+    pub async fn latest(&self) -> Result<Arc<State>> {
+        match (self.mailbox.applied(), self.state()) {
+            (applied, state) if state.applied >= applied => Ok(state),
+            (applied, _) => Ok(Box::pin(self.request(Request::Applied(applied), 0)).await?.1),
+        }
     }
 
     /// The time since the last turn of the node's loop.
@@ -131,30 +141,27 @@ impl Front {
         Some(ResponseHeader { cluster_id, member_id, revision, raft_term: state.round })
     }
 
-    /// Returns the latest state of this node at level 2. After a start it first waits for a barrier, as
-    /// etcd does: while the node applies its log again, its revisions would go back.
+    /// Returns the latest state of this node at level 2.
     pub async fn local(&self) -> Result<Arc<State>> {
-        match self.has_caught_up.load(Ordering::Acquire) {
-            true => Ok(self.state()),
-            false => Box::pin(self.catch_up()).await,
-        }
+        self.caught_up().await?;
+        self.latest().await
     }
 
     /// Returns a state at level 2 that has every write that was acknowledged before this call.
     pub async fn confirmed(&self) -> Result<Arc<State>> {
-        self.local().await?;
+        self.caught_up().await?;
         self.barrier().await
     }
 
-    /// Runs an operation exactly once. Returns its receipt, and a state that has its effect unless this
-    /// node lags: see [`Front::reach`].
+    /// Runs an operation exactly once. Returns its receipt, and a state that may lack its effect: see
+    /// [`Front::reach`].
     pub async fn propose(&self, operation: &Operation<'_>) -> Result<(Receipt, Arc<State>)> {
         let mut encoded = Vec::with_capacity(128);
         operation.encode(&mut encoded);
         if encoded.len() > JOINED_BYTES_MAX {
             return Err(Error::LargeRequest);
         }
-        self.local().await?;
+        self.caught_up().await?;
         let size_bytes = encoded.len();
         self.request(Request::Operation(encoded), size_bytes).await
     }
@@ -197,13 +204,22 @@ impl Front {
         replied.await.unwrap_or(Err(Error::TimedOut))
     }
 
-    async fn catch_up(&self) -> Result<Arc<State>> {
+    /// Waits for level 2. After a start it also waits for a barrier, as etcd does: while the node applies its
+    /// log again, its revisions would go back.
+    async fn caught_up(&self) -> Result<()> {
+        match self.has_caught_up.load(Ordering::Acquire) {
+            true => Ok(()),
+            false => Box::pin(self.catch_up()).await,
+        }
+    }
+
+    async fn catch_up(&self) -> Result<()> {
         let deadline = Instant::now() + TIMEOUT;
         loop {
             let state = self.barrier().await?;
             if state.store.level() > 1 {
                 self.has_caught_up.store(true, Ordering::Release);
-                return Ok(state);
+                return Ok(());
             }
             if !upgrade::is_new(&state) || Instant::now() > deadline {
                 return Err(Error::NotUpgraded);

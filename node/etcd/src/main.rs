@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   clients ─► http ─► api ─► front ── Proposer, UDP ──► the leader, here or elsewhere
-//!                               ▲ a clone of the store after each turn       │ log
+//!                               ▲ a clone of the store, when it needs one    │ log
 //!                             the node, in the main thread ◄─────────────────┘
 //! ```
 //! 1. [`front`] proposes writes, confirms reads, and keeps the latest state of the node.

@@ -67,7 +67,7 @@ pub fn run(plan: &Plan) -> Result<(), Failure> {
     let mut runtime = tokio::runtime::Builder::new_multi_thread();
     runtime.worker_threads(workers).max_blocking_threads(BLOCKING_THREADS_MAX).thread_name("front");
     let runtime = runtime.enable_all().build().map_err(machine)?;
-    let (mut mailbox, entered) = (Mailbox::default(), runtime.enter());
+    let (mailbox, entered) = (Mailbox::new(server.waker()), runtime.enter());
     let probe = server.probe();
     let front = Front::start(server.cluster(), secret, (member.id, urls), &mailbox, probe)
         .map_err(machine)?;

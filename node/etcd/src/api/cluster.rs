@@ -15,7 +15,7 @@ use crate::proto::{
 pub const VERSION: &str = "3.5.13";
 
 pub async fn members(front: Arc<Front>, _: Empty) -> Result<MemberListResponse> {
-    let roster = front.state().roster.clone().ok_or(Error::NoLeader)?;
+    let roster = front.latest().await?.roster.clone().ok_or(Error::NoLeader)?;
     front.members.statuses(&roster).await;
     let member = |&protocol::Member { node, votes, address, .. }: &protocol::Member| Member {
         id: node.0.into(),
@@ -33,7 +33,7 @@ pub async fn members(front: Arc<Front>, _: Empty) -> Result<MemberListResponse> 
 }
 
 pub async fn status(front: Arc<Front>, _: Empty) -> Result<StatusResponse> {
-    let state = front.state();
+    let state = front.latest().await?;
     let errors =
         [(state.leader.is_none(), Error::NoLeader), (state.store.level() == 1, Error::NotUpgraded)];
     let members = state.roster.iter().flat_map(|roster| roster.members.list());
@@ -59,7 +59,7 @@ pub async fn status(front: Arc<Front>, _: Empty) -> Result<StatusResponse> {
 
 /// Replies to Alarm, Defragment and AuthStatus: there are no alarms, no free pages and no users.
 pub async fn nothing(front: Arc<Front>, _: Empty) -> Result<HeaderResponse> {
-    let state = front.state();
+    let state = front.latest().await?;
     Ok(HeaderResponse { header: front.header(&state, state.revision()) })
 }
 

@@ -31,10 +31,12 @@ pub async fn range(front: Arc<Front>, mut request: RangeRequest) -> Result<Range
 
 pub async fn put(front: Arc<Front>, request: PutRequest) -> Result<PutResponse> {
     let lease = LeaseId(request.lease);
-    let is_missing = || lease != LeaseId::NONE && front.state().view().lease(lease).is_none();
     let mut whole = match txn(front.clone(), of_step(Request::RequestPut(request))).await {
         // Outside of a transaction, etcd checks the lease first.
-        Err(Error::Refused(Refusal::NoKey)) if is_missing() => Err(Refusal::NoLease.into()),
+        Err(Error::Refused(Refusal::NoKey)) if lease != LeaseId::NONE => {
+            let exists = front.latest().await?.view().lease(lease).is_some();
+            Err(if exists { Refusal::NoKey } else { Refusal::NoLease }.into())
+        }
         result => result,
     }?;
     let Response::ResponsePut(step) = only_step(&mut whole) else { unreachable!("it was a put") };

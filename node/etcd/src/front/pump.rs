@@ -13,6 +13,7 @@ use tokio::net::UdpSocket;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::sleep_until;
 
+use super::mailbox::Need;
 use super::{Front, Reserved, State, locked};
 use crate::error::{Error, Result};
 
@@ -33,7 +34,7 @@ pub enum Request {
     Operation(Vec<u8>),
     Upgrade(Upgrade),
     Barrier,
-    /// Only wait for this many entries.
+    /// Only wait for a state with this many entries.
     Applied(Index),
 }
 
@@ -46,6 +47,8 @@ pub struct Caller {
 struct Pump {
     front: Arc<Front>,
     state: Arc<State>,
+    /// The entries that the node has applied. `state` may have fewer.
+    applied: Index,
     proposer: Proposer,
     /// The last tag of a request, or number of a waiting caller.
     count: u64,
@@ -53,10 +56,15 @@ struct Pump {
     barriers: Vec<(u64, Vec<Caller>)>,
     /// Reads that arrived after the last barrier was sent.
     reads: Vec<Caller>,
-    /// Callers that wait for this node to apply entries, with the end of their patience.
-    waiting: BTreeMap<(Index, u64), (Caller, Receipt, Instant)>,
+    /// Callers of writes that wait for this node to apply entries, so that its later reads have them.
+    written: Waiting,
+    /// Callers that wait for a state.
+    reading: Waiting,
     patience: Duration,
 }
+
+/// Callers by the entries that they wait for, with the end of their patience.
+type Waiting = BTreeMap<(Index, u64), (Caller, Receipt, Instant)>;
 
 pub fn start(
     front: Arc<Front>,
@@ -66,13 +74,15 @@ pub fn start(
     let socket = UdpSocket::from_std(proposer.descriptor()?.into())?;
     let pump = Pump {
         state: front.state(),
+        applied: Index::ZERO,
         front,
         proposer,
         count: 0,
         writes: HashMap::new(),
         barriers: Vec::new(),
         reads: Vec::new(),
-        waiting: BTreeMap::new(),
+        written: Waiting::new(),
+        reading: Waiting::new(),
         patience: PATIENCE,
     };
     tokio::spawn(pump.run(socket, orders));
@@ -97,17 +107,21 @@ impl Pump {
                     // The other calls that are ready can then share the datagrams.
                     tokio::task::yield_now().await;
                 }
-                () = mailbox.posted() => {}
+                () = mailbox.news() => {}
                 () = &mut timer => {}
             }
             while let Ok(order) = orders.try_recv() {
                 self.take(order);
             }
             let next = self.turn(is_readable);
-            if let Some(state) = mailbox.take() {
-                self.publish(Arc::new(state));
-            }
-            let next = self.wake().into_iter().fold(next, Instant::min).into();
+            let state;
+            (state, self.applied) = mailbox.take(self.need());
+            state.into_iter().for_each(|state| self.publish(Arc::new(state)));
+            let ends = [
+                wake(&mut self.written, self.applied, &self.state),
+                wake(&mut self.reading, self.state.applied, &self.state),
+            ];
+            let next = ends.into_iter().flatten().fold(next, Instant::min).into();
             if timer.is_elapsed() || next < timer.deadline() {
                 timer.as_mut().reset(next);
             }
@@ -117,7 +131,8 @@ impl Pump {
     fn take(&mut self, order: Order) {
         let Order::Request(request, caller) = order else {
             self.patience = Duration::ZERO;
-            return self.waiting.values_mut().for_each(|(.., until)| *until = Instant::now());
+            let waiting = self.written.values_mut().chain(self.reading.values_mut());
+            return waiting.for_each(|(.., until)| *until = Instant::now());
         };
         self.count += 1;
         match request {
@@ -125,7 +140,9 @@ impl Pump {
             Request::Upgrade(upgrade) => self.proposer.upgrade(self.count, upgrade),
             Request::Barrier => return self.reads.push(caller),
             Request::Applied(_) if self.patience.is_zero() => return caller.fail(Error::Stopped),
-            Request::Applied(applied) => return self.wait(caller, Receipt::of_barrier(applied, 0)),
+            Request::Applied(applied) => {
+                return self.wait(caller, Receipt::of_barrier(applied, 0), Need::State);
+            }
         }
         self.writes.insert(self.count, caller);
     }
@@ -158,21 +175,37 @@ impl Pump {
         let is_refused =
             barrier.is_some() && result == Err(Unfinished::Unknown(Cause::UnexpectedReply));
         let readers = barrier.map(|at| self.barriers.swap_remove(at).1).unwrap_or_default();
+        let need = if barrier.is_some() { Need::State } else { Need::Applied };
         for caller in self.writes.remove(&tag).into_iter().chain(readers) {
             match result {
-                Ok(receipt) => self.wait(caller, receipt),
+                Ok(receipt) => self.wait(caller, receipt, need),
                 Err(_) if is_refused => caller.fail(Error::NotUpgraded),
                 Err(unfinished) => caller.fail(unfinished.into()),
             }
         }
     }
 
-    fn wait(&mut self, caller: Caller, receipt: Receipt) {
-        if receipt.applied <= self.state.applied {
+    fn need(&self) -> Need {
+        let is_watched = self.front.watchers.counts().1 > 0;
+        if is_watched || !self.barriers.is_empty() || !self.reading.is_empty() {
+            Need::State
+        } else if self.writes.is_empty() && self.written.is_empty() {
+            Need::Nothing
+        } else {
+            Need::Applied
+        }
+    }
+
+    fn wait(&mut self, caller: Caller, receipt: Receipt, need: Need) {
+        let (waiting, reached) = match need {
+            Need::State => (&mut self.reading, self.state.applied),
+            Need::Applied | Need::Nothing => (&mut self.written, self.applied),
+        };
+        if receipt.applied <= reached {
             return caller.succeed(receipt, &self.state);
         }
         self.count += 1;
-        self.waiting.insert(
+        waiting.insert(
             (receipt.applied, self.count),
             (caller, receipt, Instant::now() + self.patience),
         );
@@ -184,18 +217,18 @@ impl Pump {
         *locked(&self.front.state) = state.clone();
         self.state = state;
     }
+}
 
-    /// Replies to the callers that need not wait any more. Returns when the patience of the next one ends.
-    fn wake(&mut self) -> Option<Instant> {
-        let now = Instant::now();
-        loop {
-            let first = self.waiting.first_entry()?;
-            let &(_, receipt, until) = first.get();
-            if receipt.applied > self.state.applied && until > now {
-                return Some(until);
-            }
-            first.remove().0.succeed(receipt, &self.state);
+/// Replies to the callers that need not wait any more. Returns when the patience of the next one ends.
+fn wake(waiting: &mut Waiting, reached: Index, state: &Arc<State>) -> Option<Instant> {
+    let now = Instant::now();
+    loop {
+        let first = waiting.first_entry()?;
+        let &(_, receipt, until) = first.get();
+        if receipt.applied > reached && until > now {
+            return Some(until);
         }
+        first.remove().0.succeed(receipt, state);
     }
 }
 

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex};
 use node::kv::mvcc::{Change, Revision, Span};
 use tokio::sync::Notify;
 
-use super::{State, locked};
+use super::{Mailbox, State, locked};
 use crate::error::{Error, Result};
 
 /// The most watches of one node.
@@ -30,6 +30,7 @@ pub struct Subscription {
 /// Invariant: each change up to the revision of `state` was compared with the watches of its time.
 struct Registry {
     state: Arc<State>,
+    mailbox: Mailbox,
     by_prefix: HashMap<Arc<[u8]>, Bucket>,
     /// The number of watches for each length of a prefix.
     lengths: BTreeMap<usize, usize>,
@@ -48,10 +49,11 @@ struct Inbox {
 }
 
 impl Watchers {
-    pub(super) fn new(state: Arc<State>) -> Watchers {
+    pub(super) fn new(state: Arc<State>, mailbox: Mailbox) -> Watchers {
         let (by_prefix, lengths, streams) = Default::default();
         Watchers(Arc::new(Mutex::new(Registry {
             state,
+            mailbox,
             by_prefix,
             lengths,
             watch_count: 0,
@@ -71,6 +73,7 @@ impl Watchers {
         registry.last_stream += 1;
         let stream = registry.last_stream;
         registry.streams.insert(stream, Inbox { wake: wake.clone(), concerned: HashMap::new() });
+        registry.mailbox.remind();
         Subscription { watchers: self.clone(), stream, wake, prefixes: HashMap::new() }
     }
 

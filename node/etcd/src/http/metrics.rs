@@ -9,17 +9,19 @@ use tokio::task::spawn_blocking;
 
 use super::body::Outlet;
 use super::{Response, json, listener, routes};
-use crate::front::{BUDGET_BYTES, Front};
+use crate::front::{BUDGET_BYTES, Front, State};
 
 /// One scrape at a time, so that the other blocking threads stay free for long reads.
 static SCRAPE: Mutex<()> = Mutex::const_new(());
 
 pub async fn respond(front: Arc<Front>, eviction: Arc<Notify>) -> Response {
     let (scrape, probed) = (SCRAPE.lock().await, front.clone());
+    // A node that refuses requests must still have metrics.
+    let state = front.latest().await.unwrap_or_else(|_| front.state());
     let written = spawn_blocking(move || {
         let _scrape = scrape;
         let mut page = probed.probe.page_for_etcd().map_err(|error| error.to_string())?;
-        write_front(&mut page, &probed);
+        write_front(&mut page, &probed, &state);
         write_calls(&mut page);
         Ok(page.into_text())
     });
@@ -36,8 +38,8 @@ pub async fn respond(front: Arc<Front>, eviction: Arc<Notify>) -> Response {
     }
 }
 
-fn write_front(page: &mut Page, front: &Front) {
-    let (state, (watches, streams)) = (front.state(), front.watchers.counts());
+fn write_front(page: &mut Page, front: &Front, state: &State) {
+    let (watches, streams) = front.watchers.counts();
     let (leases, oldest, (history_bytes, history_bytes_max)) = state
         .store
         .view()

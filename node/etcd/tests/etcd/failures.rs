@@ -51,6 +51,31 @@ async fn each_write_runs_once_while_leaders_are_killed() {
 }
 
 #[tokio::test]
+async fn node_shows_a_write_as_soon_as_it_has_acknowledged_it() {
+    let (_cluster, clients) = Cluster::new(&[]).await;
+    for (round, client) in clients.iter().cycle().take(27).enumerate() {
+        // The second write follows too soon for a state that nobody needs.
+        client.put("k", "first").await;
+        let revision = client.put("k", "second").await;
+        let local = RangeRequest { key: bytes("k"), serializable: true, ..Default::default() };
+        let header = match round / 9 {
+            0 => client.call::<RangeResponse>("KV/Range", local).await.unwrap().header,
+            1 => {
+                client.call::<StatusResponse>("Maintenance/Status", Empty {}).await.unwrap().header
+            }
+            _ => {
+                let mut watch = client.watch(0).await;
+                client.put("k", "third").await;
+                let events = watch.next::<WatchResponse>().await.unwrap().events;
+                assert_eq!(events[0].kv.as_ref().unwrap().mod_revision, revision + 1);
+                continue;
+            }
+        };
+        assert_eq!(header.unwrap().revision, revision);
+    }
+}
+
+#[tokio::test]
 async fn node_that_is_cut_off_serves_only_serializable_reads() {
     let (cluster, mut clients) = Cluster::new(&[]).await;
     clients[2].requires_leader = true;

@@ -1,0 +1,169 @@
+//! The way of a state from the node's thread to the front.
+//!
+//! After the node has posted a state, each write copies the part of the store that it changes, which takes
+//! longer than the write. So the node posts each state only while the front needs that.
+
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use node::protocol::{Index, NodeId};
+use node::server::Observed;
+use node::wire::ClusterId;
+use tokio::sync::Notify;
+
+use super::{State, locked};
+
+/// A state that nobody needs is posted at most this often, for the timers of leases.
+const PERIOD: Duration = Duration::from_millis(100);
+
+/// Holds the latest posted state until the front takes it. The history is in the state, so no change is missed.
+#[derive(Clone)]
+pub struct Mailbox(Arc<Shared>);
+
+/// What the front must learn at once when the node applies entries.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Need {
+    #[default]
+    Nothing,
+    /// Their number.
+    Applied,
+    State,
+}
+
+struct Shared {
+    slot: Mutex<Slot>,
+    news: Notify,
+    /// Makes the node take a turn.
+    wake_node: Box<dyn Fn() + Send + Sync>,
+}
+
+#[derive(Default)]
+struct Slot {
+    state: Option<State>,
+    /// States that the front has missed, and that may take long to free. The node must not do that.
+    large: Vec<State>,
+    need: Need,
+    /// The node after its last turn, and when it last posted a state.
+    turned: Option<Mark>,
+    posted: Option<Mark>,
+}
+
+#[derive(Clone, Copy)]
+struct Mark {
+    time: Instant,
+    applied: Index,
+    /// The leader, the round, the id of the cluster, and whether the node is a member.
+    standing: (Option<NodeId>, u64, u64, bool),
+}
+
+impl Mailbox {
+    pub fn new(wake_node: impl Fn() + Send + Sync + 'static) -> Mailbox {
+        let (slot, news) = Default::default();
+        Mailbox(Arc::new(Shared { slot, news, wake_node: Box::new(wake_node) }))
+    }
+
+    /// Records a turn of the node, and posts its state if that is due.
+    pub fn post(&self, observed: &Observed<'_>) {
+        let &Observed { applied, leader, round, cluster_id, .. } = observed;
+        let standing = (leader, round, ClusterId::number(cluster_id), observed.is_member());
+        self.record(Mark { time: Instant::now(), applied, standing }, || State::of(observed));
+    }
+
+    fn record(&self, now: Mark, state: impl FnOnce() -> State) {
+        let mut slot = locked(&self.0.slot);
+        let has_applied = slot.turned.replace(now).is_none_or(|last| last.applied != now.applied);
+        let is_due = slot.posted.is_none_or(|last| {
+            let is_wanted = slot.need == Need::State || now.time >= last.time + PERIOD;
+            last.standing != now.standing || last.applied != now.applied && is_wanted
+        });
+        let is_news = is_due || has_applied && slot.need != Need::Nothing;
+        let mut missed = None;
+        if is_due {
+            let state = state();
+            let frees_much = slot.state.as_ref().is_some_and(|it| it.is_far_larger_than(&state));
+            (missed, slot.posted) = (slot.state.replace(state), Some(now));
+            slot.large.extend(missed.take_if(|_| frees_much));
+        }
+        drop((slot, missed));
+        if is_news {
+            self.0.news.notify_one();
+        }
+    }
+
+    /// Returns a new state, if there is one, and the number of entries that the node has applied. `need`
+    /// holds until the next call.
+    pub(super) fn take(&self, need: Need) -> (Option<State>, Index) {
+        let mut slot = locked(&self.0.slot);
+        let (applied, posted) = (Mark::applied(slot.turned), Mark::applied(slot.posted));
+        let is_new_need = std::mem::replace(&mut slot.need, need) != need;
+        let (state, large) = (slot.state.take(), std::mem::take(&mut slot.large));
+        drop((slot, large));
+        if need == Need::State && is_new_need && posted != applied {
+            (self.0.wake_node)();
+        }
+        (state, applied)
+    }
+
+    /// Waits until the next call of `take` is due.
+    pub(super) async fn news(&self) {
+        self.0.news.notified().await;
+    }
+
+    /// Causes a call of `take`, because the need has grown.
+    pub(super) fn remind(&self) {
+        self.0.news.notify_one();
+    }
+
+    /// The number of entries that the node has applied.
+    pub(super) fn applied(&self) -> Index {
+        Mark::applied(locked(&self.0.slot).turned)
+    }
+
+    /// The time since the last turn of the node.
+    pub(super) fn silence(&self) -> Duration {
+        locked(&self.0.slot).turned.map_or(Duration::ZERO, |turned| turned.time.elapsed())
+    }
+}
+
+impl Mark {
+    fn applied(mark: Option<Mark>) -> Index {
+        mark.map_or(Index::ZERO, |mark| mark.applied)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::AtomicU32;
+    use std::sync::atomic::Ordering::Relaxed;
+
+    use futures_util::FutureExt;
+
+    use super::*;
+
+    #[test]
+    fn state_is_posted_when_it_is_needed_or_old_or_has_another_leader() {
+        static WAKES: AtomicU32 = AtomicU32::new(0);
+        let (mailbox, start) = (Mailbox::new(|| _ = WAKES.fetch_add(1, Relaxed)), Instant::now());
+        // Returns whether the front was woken, and the state that it takes with its next need.
+        let turn = |(time_ms, applied, round), need| {
+            let (time, applied) = (start + Duration::from_millis(time_ms), Index(applied));
+            let mark = Mark { time, applied, standing: (None, round, 0, true) };
+            mailbox.record(mark, || State { applied, ..State::default() });
+            let is_woken = mailbox.news().now_or_never().is_some();
+            let (state, latest) = mailbox.take(need);
+            assert_eq!(latest, applied);
+            (is_woken, state.map(|state| state.applied.0))
+        };
+        assert_eq!(turn((0, 1, 1), Need::Nothing), (true, Some(1)));
+        assert_eq!(turn((10, 2, 1), Need::Nothing), (false, None));
+        assert_eq!(turn((100, 2, 1), Need::Nothing), (true, Some(2)));
+        assert_eq!(turn((110, 2, 2), Need::Applied), (true, Some(2)));
+        assert_eq!(turn((120, 3, 2), Need::Applied), (true, None));
+        assert_eq!(WAKES.load(Relaxed), 0);
+        assert_eq!(turn((130, 3, 2), Need::State), (false, None));
+        assert_eq!(WAKES.load(Relaxed), 1);
+        assert_eq!(turn((131, 3, 2), Need::State), (true, Some(3)));
+        assert_eq!(turn((132, 4, 2), Need::State), (true, Some(4)));
+        assert_eq!(turn((900, 4, 2), Need::State), (false, None));
+    }
+}
