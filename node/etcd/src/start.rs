@@ -4,10 +4,13 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{io, panic, process, thread};
 
+use futures_util::FutureExt;
 use node::cli::{BAD_ARGUMENTS, Member};
 use node::config::Cluster;
 use node::kv::mvcc::Upgrade;
 use node::server::{self, Server};
+use tokio::runtime::{Builder, Runtime};
+use tokio::sync::oneshot;
 use tracing::{info, warn};
 
 use crate::cli::{Plan, Url};
@@ -62,11 +65,7 @@ pub fn run(plan: &Plan) -> Result<(), Failure> {
 
     end_at_a_panic();
     let machine = |error: io::Error| Failure::machine(format!("cannot serve clients: {error}"));
-    // The node and its disk need processors, too.
-    let workers = thread::available_parallelism().map_or(1, |count| (count.get() / 2).clamp(1, 8));
-    let mut runtime = tokio::runtime::Builder::new_multi_thread();
-    runtime.worker_threads(workers).max_blocking_threads(BLOCKING_THREADS_MAX).thread_name("front");
-    let runtime = runtime.enable_all().build().map_err(machine)?;
+    let runtime = runtime().map_err(machine)?;
     let (mailbox, entered) = (Mailbox::new(server.waker()), runtime.enter());
     let probe = server.probe();
     let front = Front::start(server.cluster(), secret, (member.id, urls), &mailbox, probe)
@@ -78,10 +77,25 @@ pub fn run(plan: &Plan) -> Result<(), Failure> {
     }
     drop(entered);
 
+    let (runs, has_stopped) = oneshot::channel::<()>();
+    let serving = thread::Builder::new().name("front".into()).spawn(move || {
+        runtime.block_on(has_stopped.then(|_| front.stop(GRACE)));
+        runtime.shutdown_background();
+    });
+    let serving = serving.map_err(machine)?;
     let stopped = server.run_with(|observed| mailbox.post(&observed));
-    runtime.block_on(front.stop(GRACE));
-    runtime.shutdown_background();
+    drop(runs);
+    serving.join().expect("a panic ends the program");
     stopped.map_err(of_node)
+}
+
+fn runtime() -> io::Result<Runtime> {
+    // The node and its disk need processors, too.
+    let workers = thread::available_parallelism().map_or(1, |count| (count.get() / 2).clamp(1, 8));
+    let mut builder =
+        if workers == 1 { Builder::new_current_thread() } else { Builder::new_multi_thread() };
+    builder.worker_threads(workers).max_blocking_threads(BLOCKING_THREADS_MAX).thread_name("front");
+    builder.enable_all().build()
 }
 
 fn bind(plan: &Plan, tls: Option<&Arc<Tls>>) -> Result<Vec<Listener>, Failure> {

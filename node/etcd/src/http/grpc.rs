@@ -7,7 +7,7 @@ use std::task::Poll;
 
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt, TryStreamExt, stream};
-use http::{HeaderMap, HeaderValue, header};
+use http::{HeaderMap, HeaderName, HeaderValue, header};
 use http_body::Frame;
 use http_body_util::StreamBody;
 use tonic::body::Body;
@@ -107,10 +107,15 @@ fn of_frames(
     frames: impl Stream<Item = std::result::Result<Frame<Bytes>, Infallible>> + Send + 'static,
 ) -> Response {
     let mut response = Response::new(Body::new(StreamBody::new(frames)));
+    *response.headers_mut() = only(header::CONTENT_TYPE, "application/grpc");
     response
-        .headers_mut()
-        .insert(header::CONTENT_TYPE, HeaderValue::from_static("application/grpc"));
-    response
+}
+
+/// Returns one header. Any other map would have room for six, which is most of the memory of a small call.
+fn only(name: HeaderName, value: &'static str) -> HeaderMap {
+    let mut headers = HeaderMap::with_capacity(1);
+    headers.insert(name, HeaderValue::from_static(value));
+    headers
 }
 
 pub fn failure(error: Error) -> Response {
@@ -161,9 +166,9 @@ fn put(message: &impl Message, bytes: &mut Vec<u8>) {
 }
 
 fn trailers(error: Option<Error>) -> HeaderMap {
+    let Some(error) = error else { return only(Status::GRPC_STATUS, "0") };
     let mut trailers = HeaderMap::new();
-    let status = error.map_or_else(|| Status::ok(""), Status::from);
-    status.add_header(&mut trailers).expect("any message can be encoded");
+    Status::from(error).add_header(&mut trailers).expect("any message can be encoded");
     trailers
 }
 

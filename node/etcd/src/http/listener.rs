@@ -169,6 +169,7 @@ async fn exchange(
     builder
         .http2()
         .timer(TokioTimer::new())
+        .auto_date_header(false)
         .initial_connection_window_size(WINDOW_BYTES)
         .initial_stream_window_size(WINDOW_BYTES)
         .max_header_list_size(METADATA_BYTES_MAX)
