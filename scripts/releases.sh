@@ -151,7 +151,8 @@ case_clients() {
 client() { # client DIR PROCESS
     local count=0 key seen=0 value reply outcome f arguments command
     record() { echo "{\"process\":$1,\"type\":\"$2\",\"f\":\"$f\",\"value\":[\"k$key\",$arguments]}" >>history.jsonl; }
-    coproc kv "$1" --json
+    coproc { exec "$1/kv" --timeout-ms 30000 --json; }
+    trap 'kill "$COPROC_PID"; exit' TERM
     while [ ! -e over ]; do
         value=$2.$((++count))
         case $((count % 3)) in
