@@ -93,7 +93,9 @@ impl<M: StateMachine> Follower<M> {
         let from = if acceptor.is_synchronised() { accepted } else { from.max(acceptor.decided) };
         if saving && acceptor.is_full(config) && end > accepted {
             // Otherwise a full log would grow with each change of leader, or clients would be slowed down
-            // for a copy that this disk cannot save. The leader repeats the offer.
+            // for a copy that this disk cannot save. The leader repeats the offer. The entries that wait
+            // would fill the log again, and delay the copy by another snapshot.
+            self.out_of_order = OutOfOrder::default();
             return;
         }
         let (source, accepted_ballot) = (ballot.node, ballot);
