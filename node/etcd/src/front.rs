@@ -126,7 +126,7 @@ impl Front {
     pub async fn latest(&self) -> Result<Arc<State>> {
         match (self.mailbox.applied(), self.state()) {
             (applied, state) if state.applied >= applied => Ok(state),
-            (applied, _) => Ok(Box::pin(self.request(Request::Applied(applied), 0)).await?.1),
+            (applied, _) => Box::pin(self.await_state(applied)).await,
         }
     }
 
@@ -166,6 +166,16 @@ impl Front {
         self.request(Request::Operation(encoded), size_bytes).await
     }
 
+    /// Proposes the end of a lease, even if clients have used up the budget.
+    async fn expire(&self, expiry: &Operation<'_>) -> Result<()> {
+        let mut encoded = Vec::new();
+        expiry.encode(&mut encoded);
+        self.caught_up().await?;
+        self.request_counted(Request::Operation(encoded), self.budget.count(WAITING_BYTES))
+            .await
+            .map(drop)
+    }
+
     /// Returns `state` if it has `applied` entries, and otherwise waits for one that has.
     pub async fn reach(&self, applied: Index, state: Arc<State>) -> Result<Arc<State>> {
         if state.applied >= applied {
@@ -177,7 +187,7 @@ impl Front {
         drop(state);
         let reached = async {
             loop {
-                let (_, state) = self.request(Request::Applied(applied), 0).await?;
+                let state = self.await_state(applied).await?;
                 if state.applied >= applied {
                     return Ok(state);
                 }
@@ -196,8 +206,22 @@ impl Front {
         self.reach(receipt.applied, state).await
     }
 
+    /// Waits for a state with `applied` entries, and returns an earlier one if this node lags. The caller is
+    /// admitted already, so the budget cannot refuse it.
+    async fn await_state(&self, applied: Index) -> Result<Arc<State>> {
+        let reserved = self.budget.count(WAITING_BYTES);
+        Ok(self.request_counted(Request::Applied(applied), reserved).await?.1)
+    }
+
     async fn request(&self, request: Request, size_bytes: usize) -> Result<(Receipt, Arc<State>)> {
-        let reserved = self.budget.reserve(WAITING_BYTES + size_bytes)?;
+        self.request_counted(request, self.budget.reserve(WAITING_BYTES + size_bytes)?).await
+    }
+
+    async fn request_counted(
+        &self,
+        request: Request,
+        reserved: Reserved,
+    ) -> Result<(Receipt, Arc<State>)> {
         let (reply, replied) = oneshot::channel();
         let _ =
             self.orders.send(Order::Request(request, pump::Caller { reply, _reserved: reserved }));

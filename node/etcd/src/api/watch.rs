@@ -28,8 +28,6 @@ const CROWDED_BYTES: usize = 128 << 20;
 const UNREAD_BYTES_MAX: usize = 256 << 20;
 /// The memory of an event, besides its pairs.
 const EVENT_BYTES: usize = 256;
-/// The memory of a watch, besides the copies of its keys.
-const WATCH_BYTES: usize = 512;
 /// The time between notifications of a quiet watch. With them, its client can resume within the history.
 const NOTIFY_INTERVAL: Duration = Duration::from_secs(5);
 /// The pause of a stream that waits for memory, or for a revision that concerns none of its watches.
@@ -64,7 +62,6 @@ struct Entry {
     wants_progress: bool,
     /// Whether it had no event since the last notification was due.
     is_quiet: bool,
-    _reserved: Reserved,
 }
 
 pub fn watch(front: Arc<Front>, requests: Messages<WatchRequest>) -> Messages<WatchResponse> {
@@ -181,10 +178,7 @@ impl Stream {
                 .expect("the number of watches is limited"),
             id => id,
         };
-        let reserved = self.front.budget.reserve(WATCH_BYTES + 3 * (key.len() + span.end.len()));
-        let added =
-            reserved.and_then(|reserved| self.subscription.add(id, span).map(|()| reserved));
-        let _reserved = added.map_err(|error| error.message())?;
+        self.subscription.add(id, span).map_err(|error| error.message())?;
         if create.watch_id == 0 {
             self.next_id = id + 1;
         }
@@ -202,10 +196,8 @@ impl Stream {
         if wants_progress {
             self.notify_at.get_or_insert_with(|| Instant::now() + NOTIFY_INTERVAL);
         }
-        self.watches.insert(
-            id,
-            Entry { watch, floor, is_behind: true, wants_progress, is_quiet: true, _reserved },
-        );
+        self.watches
+            .insert(id, Entry { watch, floor, is_behind: true, wants_progress, is_quiet: true });
         self.behind.push_back(id);
         Ok(id)
     }

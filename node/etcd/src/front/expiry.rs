@@ -75,7 +75,7 @@ pub(super) async fn run(front: Arc<Front>) {
         for expiry in expiries.unwrap_or_default() {
             let front = front.clone();
             // After a failure, the timer repeats it.
-            proposed.spawn(async move { drop(front.propose(&expiry).await) });
+            proposed.spawn(async move { drop(front.expire(&expiry).await) });
         }
     }
 }

@@ -12,8 +12,11 @@ use tokio::sync::Notify;
 use super::{Mailbox, State, locked};
 use crate::error::{Error, Result};
 
-/// The most watches of one node.
+/// The most watches of one node, and their most memory.
 const WATCHES_MAX: usize = 100_000;
+const WATCHES_BYTES_MAX: usize = 256 << 20;
+/// The memory of a watch, besides the copies of its keys.
+const WATCH_BYTES: usize = 512;
 
 #[derive(Clone)]
 pub struct Watchers(Arc<Mutex<Registry>>);
@@ -35,6 +38,7 @@ struct Registry {
     /// The number of watches for each length of a prefix.
     lengths: BTreeMap<usize, usize>,
     watch_count: usize,
+    size_bytes: usize,
     streams: HashMap<u64, Inbox>,
     last_stream: u64,
 }
@@ -57,6 +61,7 @@ impl Watchers {
             by_prefix,
             lengths,
             watch_count: 0,
+            size_bytes: 0,
             streams,
             last_stream: 0,
         })))
@@ -123,10 +128,12 @@ impl Subscription {
     /// Adds a watch. It learns only of changes after the state that [`Subscription::take`] returns next.
     pub fn add(&mut self, id: i64, span: Span<'_>) -> Result<()> {
         let (mut registry, prefix) = (locked(&self.watchers.0), Arc::<[u8]>::from(prefix(span)));
-        if registry.watch_count == WATCHES_MAX {
+        let size_bytes = registry.size_bytes + size_bytes(span);
+        if registry.watch_count == WATCHES_MAX || size_bytes > WATCHES_BYTES_MAX {
             return Err(Error::Busy);
         }
         registry.watch_count += 1;
+        registry.size_bytes = size_bytes;
         *registry.lengths.entry(prefix.len()).or_default() += 1;
         let bucket = registry.by_prefix.entry(prefix.clone()).or_default();
         bucket.insert((self.stream, id), [span.key.into(), span.end.into()]);
@@ -166,7 +173,8 @@ impl Drop for Subscription {
 impl Registry {
     fn remove(&mut self, watch @ (stream, id): (u64, i64), prefix: &[u8]) {
         let bucket = self.by_prefix.get_mut(prefix).expect("the watch is in it");
-        bucket.remove(&watch);
+        let [key, end] = &bucket.remove(&watch).expect("the watch is in it");
+        self.size_bytes -= size_bytes(Span { key, end });
         if bucket.is_empty() {
             self.by_prefix.remove(prefix);
         }
@@ -178,6 +186,11 @@ impl Registry {
         self.watch_count -= 1;
         self.streams.entry(stream).and_modify(|inbox| _ = inbox.concerned.remove(&id));
     }
+}
+
+/// The memory of a watch. Its keys are here, in its cursor, and in its prefix.
+fn size_bytes(span: Span<'_>) -> usize {
+    WATCH_BYTES + 3 * (span.key.len() + span.end.len())
 }
 
 /// Returns a prefix of all keys in a span, as long as possible.
@@ -196,6 +209,19 @@ fn prefix(Span { key, end }: Span<'_>) -> &[u8] {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn memory_of_watches_is_limited_until_they_end() {
+        let watchers = Watchers::new(Arc::default(), Mailbox::new(|| ()));
+        let end = vec![b'z'; 1 << 20];
+        for _ in 0..2 {
+            let mut subscription = watchers.subscribe();
+            let refused =
+                (0..).find(|id| subscription.add(*id, Span { key: b"a", end: &end }).is_err());
+            assert_eq!(refused, Some(85));
+            assert_eq!(subscription.add(85, Span { key: b"a", end: b"b" }), Ok(()));
+        }
+    }
 
     #[test]
     fn each_key_of_a_span_starts_with_its_prefix() {
