@@ -14,7 +14,7 @@ mod upgrade;
 mod watchers;
 
 use std::io;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -57,6 +57,8 @@ pub struct Front {
     pub condition: watch::Sender<Condition>,
     /// Whether this process has had a confirmed state at level 2.
     has_caught_up: AtomicBool,
+    /// The entries up to the latest write that this node has acknowledged. It may not have them yet.
+    acknowledged: AtomicU64,
     mailbox: Mailbox,
     state: Mutex<Arc<State>>,
     orders: mpsc::UnboundedSender<Order>,
@@ -95,6 +97,7 @@ impl Front {
             probe,
             condition: watch::Sender::new(Condition::Serving),
             has_caught_up: AtomicBool::new(false),
+            acknowledged: AtomicU64::new(0),
             mailbox: mailbox.clone(),
             state: Mutex::new(state),
             orders,
@@ -141,10 +144,11 @@ impl Front {
         Some(ResponseHeader { cluster_id, member_id, revision, raft_term: state.round })
     }
 
-    /// Returns the latest state of this node at level 2.
+    /// Returns the latest state of this node at level 2, with every write that it has acknowledged.
     pub async fn local(&self) -> Result<Arc<State>> {
         self.caught_up().await?;
-        self.latest().await
+        let acknowledged = Index(self.acknowledged.load(Ordering::Acquire));
+        self.reach(acknowledged.max(self.mailbox.applied()), self.state()).await
     }
 
     /// Returns a state at level 2 that has every write that was acknowledged before this call.
@@ -163,7 +167,9 @@ impl Front {
         }
         self.caught_up().await?;
         let size_bytes = encoded.len();
-        self.request(Request::Operation(encoded), size_bytes).await
+        let (receipt, state) = self.request(Request::Operation(encoded), size_bytes).await?;
+        self.acknowledged.fetch_max(receipt.applied.0, Ordering::AcqRel);
+        Ok((receipt, state))
     }
 
     /// Proposes the end of a lease, even if clients have used up the budget.

@@ -47,6 +47,17 @@ pub fn program(dir: &Path) -> Command {
     command
 }
 
+/// Runs kv in `dir`. Returns its exit code, and its output of both kinds.
+pub fn kv(dir: &Path, words: &[&str]) -> (i32, String) {
+    let path = Path::new(env!("CARGO_BIN_EXE_quorate-etcd")).with_file_name("kv");
+    assert!(path.exists(), "kv is missing; run: cargo build --workspace --bins");
+    let mut kv = Command::new(path);
+    kv.arg("--timeout-ms=60000").args(words);
+    let Output { status, stdout, stderr } =
+        kv.current_dir(dir).env_remove("ETCDCTL_USER").output().unwrap();
+    (status.code().unwrap(), String::from_utf8([stdout, stderr].concat()).unwrap())
+}
+
 /// Runs a node that must refuse to start. Returns its exit code and its only line.
 pub fn refused(dir: &Path, flags: &[&str]) -> (i32, String) {
     let Output { status, stderr, .. } = program(dir).args(flags).output().unwrap();

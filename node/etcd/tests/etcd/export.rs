@@ -4,26 +4,20 @@ use std::fs;
 use std::io::Read;
 use std::net::TcpListener;
 use std::path::Path;
-use std::process::{Command, Output, Stdio};
+use std::process::{Output, Stdio};
 
 use rcgen::{CertificateParams, KeyPair};
 use tonic::Code;
 
 use crate::client::{Client, bytes, put, txn};
-use crate::cluster::{Node, eventually, program};
+use crate::cluster::{self, Node, eventually, program};
 use crate::proto::request_op::Request;
 use crate::proto::*;
 use crate::tls::{authority, issue};
 
-/// Runs kv for the single node in `dir`. Returns its exit code, and its output of both kinds.
+/// Runs kv for the single node in `dir`.
 fn kv(dir: &Path, words: &[&str]) -> (i32, String) {
-    let path = Path::new(env!("CARGO_BIN_EXE_quorate-etcd")).with_file_name("kv");
-    assert!(path.exists(), "kv is missing; run: cargo build --workspace --bins");
-    let mut kv = Command::new(path);
-    kv.args(["--timeout-ms=60000", "--cluster=default.quorate/cluster.json"]).args(words);
-    let Output { status, stdout, stderr } =
-        kv.current_dir(dir).env_remove("ETCDCTL_USER").output().unwrap();
-    (status.code().unwrap(), String::from_utf8([stdout, stderr].concat()).unwrap())
+    cluster::kv(dir, &[&["--cluster=default.quorate/cluster.json"], words].concat())
 }
 
 fn url(node: &Node) -> String {

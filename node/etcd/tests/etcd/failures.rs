@@ -9,7 +9,7 @@ use tokio::time::timeout;
 use tonic::Code;
 
 use crate::client::{Client, bytes, http, put, txn};
-use crate::cluster::{Cluster, leader};
+use crate::cluster::{Cluster, eventually, kv, leader};
 use crate::proto::request_op::Request;
 use crate::proto::*;
 
@@ -73,6 +73,27 @@ async fn node_shows_a_write_as_soon_as_it_has_acknowledged_it() {
         };
         assert_eq!(header.unwrap().revision, revision);
     }
+}
+
+#[tokio::test]
+async fn node_that_lags_serves_nothing_older_than_a_write_that_it_has_acknowledged() {
+    let (cluster, clients) = Cluster::new(&[]).await;
+    clients[2].put("k", "old").await;
+    assert_eq!(clients[2].get("k").await.unwrap().value, "old");
+    // A removed node still reaches the leader, and never catches up.
+    let (code, text) = kv(cluster.dir.path(), &["--cluster=cluster.json", "member", "remove", "3"]);
+    assert_eq!(code, 0, "{text}");
+    let removed = async || {
+        let mut watch = clients[2].open("Watch/Watch").await.ok()?;
+        let ended = timeout(Duration::from_secs(1), watch.next::<WatchResponse>()).await.ok()?;
+        ended.err()
+    };
+    eventually("the node knows that it is removed", removed).await;
+    let local = RangeRequest { key: bytes("k"), serializable: true, ..Default::default() };
+    let read = async || clients[2].call::<RangeResponse>("KV/Range", local.clone()).await;
+    assert_eq!(read().await.unwrap().kvs[0].value, "old");
+    clients[2].put("k", "new").await;
+    assert_eq!(read().await, Err((Code::Unavailable, "etcdserver: request timed out".into())));
 }
 
 #[tokio::test]
