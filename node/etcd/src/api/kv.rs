@@ -62,6 +62,9 @@ pub async fn txn(front: Arc<Front>, request: TxnRequest) -> Result<TxnResponse> 
     if request.encoded_len() > REQUEST_BYTES_MAX {
         return Err(Error::LargeRequest);
     }
+    if txn.names_revision() {
+        Box::pin(check_history(&front, (&request, &txn))).await?;
+    }
     let operation = Operation::Txn(txn);
     let (receipt, state) = front.propose(&operation).await?;
     let Operation::Txn(txn) = &operation else { unreachable!("it was made above") };
@@ -120,6 +123,16 @@ async fn read(front: &Front, txn @ (request, _): (&TxnRequest, &Txn<'_>)) -> Res
     };
     let (reply, _reserved) = on_view(txn, state, revision, read).await??;
     Ok(TxnResponse { header, ..convert::txn_response(reply) })
+}
+
+/// Refuses a write that reads a revision beyond the history. It would run, and then have no reply.
+async fn check_history(front: &Front, txn: (&TxnRequest, &Txn<'_>)) -> Result<()> {
+    let state = front.confirmed().await?;
+    let revision = state.revision();
+    match on_view(txn, state, revision, |view, txn| view.lacks_revision_of(txn)).await? {
+        true => Err(Refusal::Compacted.into()),
+        false => Ok(()),
+    }
 }
 
 /// Reserves the memory of a reply, until its caller encodes it.

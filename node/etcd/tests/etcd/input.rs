@@ -57,6 +57,23 @@ async fn bad_request_gets_the_error_of_etcd() {
 }
 
 #[tokio::test]
+async fn write_that_reads_a_revision_beyond_the_history_does_not_run() {
+    let (_node, client, _dir) = Node::single(&["--history-bytes=200000"]).await;
+    for _ in 0..10 {
+        client.put("k", &"v".repeat(50_000)).await;
+    }
+    let at = |revision| {
+        let range = RangeRequest { key: bytes("k"), revision, ..Default::default() };
+        txn([Request::RequestPut(put("once", "")), Request::RequestRange(range)])
+    };
+    let (code, text) = client.call::<TxnResponse>("KV/Txn", at(7)).await.unwrap_err();
+    assert!(code == Code::OutOfRange && text.ends_with("has been compacted"), "{text}");
+    assert_eq!(client.get("once").await, None);
+    let in_other_branch = TxnRequest { failure: at(7).success, ..at(8) };
+    client.call::<TxnResponse>("KV/Txn", in_other_branch).await.unwrap();
+}
+
+#[tokio::test]
 async fn gateway_accepts_what_clients_write_and_refuses_the_rest() {
     let (node, _client, _dir) = Node::single(&[]).await;
     let post = |path: &str, body: &str| {

@@ -118,6 +118,15 @@ impl<'a> View<'a> {
         room > 0
     }
 
+    /// Whether the branch that would run now reads a revision that this replica lacks.
+    pub fn lacks_revision_of(&self, txn: &Txn<'_>) -> bool {
+        let (mut steps, lacking) = (Vec::new(), 1..self.state.history.first() - 1);
+        txn.choose(self.pairs, &mut steps);
+        steps
+            .iter()
+            .any(|step| matches!(step, Step::Range(range) if lacking.contains(&range.revision)))
+    }
+
     /// Runs a transaction that does not write. `Ok(None)`: its pairs have more than `bytes_max`.
     pub fn read(&self, txn: &Txn<'_>, bytes_max: usize) -> Result<Option<TxnReply>, Refusal> {
         assert!(!txn.may_write(), "a write needs the log");
@@ -165,6 +174,11 @@ impl<'a> View<'a> {
 }
 
 impl Txn<'_> {
+    /// Whether a read in any branch names a revision.
+    pub fn names_revision(&self) -> bool {
+        lowest_revision(self) < Revision::MAX
+    }
+
     /// Returns the reply if the receipt alone determines it: the branch that ran has only puts and at most
     /// one delete, and returns no pairs.
     pub fn plain_reply(&self, receipt: &Receipt) -> Option<TxnReply> {
