@@ -11,6 +11,8 @@ use tokio::time::sleep;
 use super::{Condition, Front, State, locked};
 
 const TICK: Duration = Duration::from_millis(100);
+/// Of a longer time between two ticks, only this much counts. The process was paused, so its leader may be gone.
+const GAP_MS_MAX: u64 = 500;
 /// After this time without a leader, streams that require one end. It is that of etcd.
 const CUT_OFF: Duration = Duration::from_secs(3);
 /// The most expiries in flight.
@@ -41,7 +43,7 @@ impl Front {
         let elapsed_ms = counted.elapsed().as_millis() as u64;
         *counted += Duration::from_millis(elapsed_ms);
         if state.leader.is_some() {
-            timers.advance(elapsed_ms);
+            timers.advance(elapsed_ms.min(GAP_MS_MAX));
         }
         let view = state.store.view()?;
         timers.observe(&view);

@@ -9,7 +9,7 @@ use tokio::time::timeout;
 use tonic::Code;
 
 use crate::client::{Client, bytes, http, put, txn};
-use crate::cluster::{Cluster, eventually, kv, leader};
+use crate::cluster::{Cluster, Node, eventually, kv, leader};
 use crate::proto::request_op::Request;
 use crate::proto::*;
 
@@ -149,6 +149,23 @@ async fn lease_outlives_the_leader_and_then_ends_in_one_revision() {
     let renewal: LeaseResponse =
         client.call("Lease/LeaseKeepAlive", LeaseId { id: lease }).await.unwrap();
     assert_eq!(renewal.ttl, 0);
+}
+
+#[tokio::test]
+async fn lease_outlives_a_pause_of_all_nodes() {
+    let (node, client, _dir) = Node::single(&[]).await;
+    let (lease, granted) = (client.grant(8).await, Instant::now());
+    let left = async || {
+        let request = LeaseTimeToLiveRequest { id: lease, keys: false };
+        client.call::<LeaseTimeToLiveResponse>("Lease/LeaseTimeToLive", request).await.unwrap().ttl
+    };
+    left().await;
+    node.signal(Signal::STOP);
+    let pause = Duration::from_secs(5);
+    tokio::time::sleep(pause).await;
+    node.signal(Signal::CONT);
+    let left_s = left().await;
+    assert!(left_s >= 6 - (granted.elapsed() - pause).as_secs() as i64, "{left_s}");
 }
 
 #[tokio::test]
