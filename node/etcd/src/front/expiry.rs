@@ -55,6 +55,7 @@ pub(super) async fn run(front: Arc<Front>) {
     let (mut proposed, mut led) = (JoinSet::new(), Instant::now());
     loop {
         sleep(TICK).await;
+        front.mailbox.fetch_overdue();
         let state = front.state();
         if state.leader.is_some() {
             led = Instant::now();

@@ -104,6 +104,14 @@ impl Mailbox {
         (state, applied)
     }
 
+    /// Makes an idle node post a state that it has held back.
+    pub(super) fn fetch_overdue(&self) {
+        let Slot { turned, posted, .. } = *locked(&self.0.slot);
+        if Mark::applied(posted) != Mark::applied(turned) {
+            (self.0.wake_node)();
+        }
+    }
+
     /// Waits until the next call of `take` is due.
     pub(super) async fn news(&self) {
         self.0.news.notified().await;
@@ -164,6 +172,12 @@ mod tests {
         assert_eq!(WAKES.load(Relaxed), 1);
         assert_eq!(turn((131, 3, 2), Need::State), (true, Some(3)));
         assert_eq!(turn((132, 4, 2), Need::State), (true, Some(4)));
-        assert_eq!(turn((900, 4, 2), Need::State), (false, None));
+        assert_eq!(turn((900, 4, 2), Need::Nothing), (false, None));
+        assert_eq!(turn((901, 5, 2), Need::Nothing), (true, Some(5)));
+        mailbox.fetch_overdue();
+        assert_eq!(WAKES.load(Relaxed), 1);
+        assert_eq!(turn((902, 6, 2), Need::Nothing), (false, None));
+        mailbox.fetch_overdue();
+        assert_eq!(WAKES.load(Relaxed), 2);
     }
 }
