@@ -1,10 +1,13 @@
 //! The command line. No file is opened here.
 
+mod settings;
+
 use std::ffi::OsString;
 use std::fmt;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
+use clap::builder::BoolishValueParser;
 use clap::error::ErrorKind;
 use clap::{ArgAction, Args, CommandFactory, FromArgMatches, Parser};
 use http::Uri;
@@ -61,6 +64,9 @@ pub struct Plan {
     /// Serve other machines without client certificates: all that reach the port can read and write
     #[arg(long)]
     pub insecure: bool,
+    /// The variables of etcd that are set, and have no effect.
+    #[arg(skip)]
+    pub ignored_variables: Vec<String>,
 }
 
 /// The files for `https` URLs.
@@ -78,7 +84,7 @@ pub struct Tls {
     /// Refuse to start without --trusted-ca-file
     #[arg(long, action = ArgAction::Set, num_args = 0..=1, require_equals = true, value_name = "BOOL")]
     #[arg(default_value_t = false, default_missing_value = "true", hide_default_value = true)]
-    #[arg(hide_possible_values = true, requires_if("true", "trusted_ca_file"))]
+    #[arg(hide_possible_values = true, value_parser = BoolishValueParser::new())]
     pub client_cert_auth: bool,
 }
 
@@ -126,8 +132,12 @@ pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, Stop
         })
     };
     let grammar = OF_MEMBER.into_iter().fold(Plan::command(), all_or_none);
-    let arguments = with_variables(arguments.into_iter().collect());
-    let mut plan = Plan::from_arg_matches(&grammar.try_get_matches_from(arguments)?)?;
+    let settings::Completed { arguments, added, ignored } =
+        settings::complete(arguments.into_iter().collect(), std::env::vars_os())
+            .map_err(|why| clap::Error::raw(ErrorKind::UnknownArgument, why))?;
+    let matches =
+        grammar.try_get_matches_from(arguments).map_err(|error| name_variable(error, &added))?;
+    let mut plan = Plan { ignored_variables: ignored, ..Plan::from_arg_matches(&matches)? };
     plan.listen_metrics_urls.extend(plan.metrics.map(|address| {
         let host = if address.is_ipv6() {
             format!("[{}]", address.ip())
@@ -139,41 +149,26 @@ pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, Stop
     let has_tls =
         plan.listen_client_urls.iter().chain(&plan.listen_metrics_urls).any(|url| url.has_tls);
     let conflict = match (has_tls, plan.tls.cert_file.is_some()) {
+        _ if plan.tls.client_cert_auth && plan.tls.trusted_ca_file.is_none() => {
+            "--client-cert-auth needs --trusted-ca-file"
+        }
         (true, false) => "an https URL needs --cert-file and --key-file",
         (false, true) => {
             "--cert-file has no effect, because no URL of --listen-client-urls starts with https"
         }
         _ => return Ok(plan),
     };
-    Err(clap::Error::raw(ErrorKind::ArgumentConflict, conflict).into())
+    Err(name_variable(clap::Error::raw(ErrorKind::ArgumentConflict, conflict), &added).into())
 }
 
-/// Adds those flags of etcd that are missing, and set as variables such as `ETCD_DATA_DIR`.
-fn with_variables(mut arguments: Vec<OsString>) -> Vec<OsString> {
-    const FLAGS: [&str; 8] = [
-        "data-dir",
-        "listen-client-urls",
-        "advertise-client-urls",
-        "listen-metrics-urls",
-        "cert-file",
-        "key-file",
-        "trusted-ca-file",
-        "client-cert-auth",
-    ];
-    let is_command = |word: &OsString| !word.as_encoded_bytes().starts_with(b"-");
-    if arguments.get(1).is_some_and(is_command) {
-        return arguments;
-    }
-    for name in FLAGS {
-        let mut flag = OsString::from(format!("--{name}"));
-        let is_given = arguments
-            .iter()
-            .any(|word| word.as_encoded_bytes().starts_with(flag.as_encoded_bytes()));
-        let value = std::env::var_os(format!("ETCD_{}", name.replace('-', "_").to_uppercase()));
-        if let Some(value) = value.filter(|value| !is_given && !value.is_empty()) {
-            flag.extend(["=".into(), value]);
-            arguments.push(flag);
+/// Adds to an error about a flag the variable that it came from.
+fn name_variable(error: clap::Error, added: &[(String, String)]) -> clap::Error {
+    let text = error.to_string();
+    let mistake = text.split("\n\n").next().unwrap_or_default().trim_start_matches("error: ");
+    match added.iter().find(|(flag, _)| error.use_stderr() && mistake.contains(flag)) {
+        Some((flag, variable)) => {
+            clap::Error::raw(error.kind(), format!("{mistake}; {flag} comes from {variable}"))
         }
+        None => error,
     }
-    arguments
 }

@@ -63,6 +63,13 @@ pub fn run(plan: &Plan) -> Result<(), Failure> {
     let urls = advertised(plan, &listeners, server.cluster(), &member);
     server.advertise(urls.clone());
 
+    if !plan.ignored_variables.is_empty() {
+        warn!(
+            "ignores settings of etcd that are not needed here: {}",
+            plan.ignored_variables.join(", ")
+        );
+    }
+
     end_at_a_panic();
     let machine = |error: io::Error| Failure::machine(format!("cannot serve clients: {error}"));
     let runtime = runtime().map_err(machine)?;

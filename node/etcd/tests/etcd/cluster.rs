@@ -47,6 +47,18 @@ pub fn program(dir: &Path) -> Command {
     command
 }
 
+/// As in a shell, a word such as `ETCD_NAME=a` sets a variable.
+fn command(dir: &Path, words: &[&str]) -> Command {
+    let mut command = program(dir);
+    for word in words {
+        match word.split_once('=').filter(|_| word.starts_with("ETCD_")) {
+            Some((name, value)) => command.env(name, value),
+            None => command.arg(word),
+        };
+    }
+    command
+}
+
 /// Runs kv in `dir`. Returns its exit code, and its output of both kinds.
 pub fn kv(dir: &Path, words: &[&str]) -> (i32, String) {
     let path = Path::new(env!("CARGO_BIN_EXE_quorate-etcd")).with_file_name("kv");
@@ -60,7 +72,7 @@ pub fn kv(dir: &Path, words: &[&str]) -> (i32, String) {
 
 /// Runs a node that must refuse to start. Returns its exit code and its only line.
 pub fn refused(dir: &Path, flags: &[&str]) -> (i32, String) {
-    let Output { status, stderr, .. } = program(dir).args(flags).output().unwrap();
+    let Output { status, stderr, .. } = command(dir, flags).output().unwrap();
     let text = String::from_utf8(stderr).unwrap();
     assert_eq!(text.lines().count(), 1, "{text}");
     (status.code().unwrap(), text)
@@ -69,7 +81,7 @@ pub fn refused(dir: &Path, flags: &[&str]) -> (i32, String) {
 impl Node {
     pub async fn start(dir: &Path, flags: &[&str]) -> Node {
         let log = tempfile::NamedTempFile::new_in(dir).unwrap().keep().unwrap().1;
-        let child = program(dir).args(flags).stderr(File::create(&log).unwrap()).spawn().unwrap();
+        let child = command(dir, flags).stderr(File::create(&log).unwrap()).spawn().unwrap();
         let mut node = Node { child, port: 0, log };
         node.port = eventually("the node serves", async || {
             assert!(node.child.try_wait().unwrap().is_none(), "{}", node.log());

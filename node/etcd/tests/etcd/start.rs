@@ -63,6 +63,22 @@ async fn first_start_that_was_interrupted_is_repeated() {
     assert_eq!(Node::start(dir.path(), &ANY_PORT).await.ready().await.put("k", "v").await, 2);
 }
 
+#[tokio::test]
+async fn variables_of_a_single_etcd_are_taken_or_named() {
+    let (node, _client, dir) = Node::single(&[
+        "ETCD_DATA_DIR=own",
+        "ETCD_NAME=a",
+        "ETCD_INITIAL_CLUSTER=a=http://a:1,a=http://a:2",
+        "ETCD_INITIAL_CLUSTER_STATE=new",
+        "ETCD_PROXY=off",
+        "ETCD_VERSION=3",
+    ])
+    .await;
+    assert!(dir.path().join("own/cluster.json").exists());
+    let named = "here: ETCD_INITIAL_CLUSTER, ETCD_INITIAL_CLUSTER_STATE, ETCD_NAME, ETCD_PROXY\n";
+    assert!(node.log().contains(named), "{}", node.log());
+}
+
 #[test]
 fn bad_start_gets_one_line_and_changes_no_file() {
     let (dir, taken) = (tempfile::tempdir().unwrap(), TcpListener::bind("127.0.0.1:0").unwrap());
@@ -70,7 +86,7 @@ fn bad_start_gets_one_line_and_changes_no_file() {
     cluster::init(&dir.path().join("groups"), 4);
     fs::create_dir_all(dir.path().join("old.etcd/member")).unwrap();
     let [listen, any] = ANY_PORT;
-    let cases: [(&[&str], i32, &str); 9] = [
+    let cases: [(&[&str], i32, &str); 18] = [
         (&[listen, "127.0.0.1:0"], 254, "expected http://HOST:PORT"),
         (&[listen, "http://0.0.0.0:0"], 254, "--insecure"),
         (&[listen, "https://127.0.0.1:0"], 254, "needs --cert-file"),
@@ -82,6 +98,23 @@ fn bad_start_gets_one_line_and_changes_no_file() {
         (&[listen, &taken], 1, "choose another port"),
         (&[listen, any, "--client-cert-auth"], 254, "--trusted-ca-file"),
         (&[listen, any, "--id=1"], 254, "--cluster"),
+        (&[listen, any, "ETCD_INITIAL_CLUSTER=a=http://a:1,b=http://b:1"], 254, "would run alone"),
+        (&[listen, any, "ETCD_INITIAL_CLUSTER_STATE=existing"], 254, "would run alone"),
+        (&[listen, any, "ETCD_DISCOVERY_SRV=example.org"], 254, "would run alone"),
+        (&[listen, any, "ETCD_CLIENT_CRL_FILE=revoked.pem"], 254, "not supported"),
+        (
+            &[listen, any, "ETCD_CLIENT_CERT_AUTH=1"],
+            254,
+            "needs --trusted-ca-file; --client-cert-auth comes from ETCD_",
+        ),
+        (
+            &["--id=1", "--cluster=c", "--data=n1", "ETCD_DATA_DIR=d"],
+            254,
+            "comes from ETCD_DATA_DIR",
+        ),
+        (&["--config-file", "etcd.yml"], 254, "not supported"),
+        (&["--listen-peer-urls=http://127.0.0.1:0"], 254, "not needed"),
+        (&["--initial-cluster", "a=http://a:1"], 254, "quorate-node init"),
         (&[listen, any, "--data-dir=old.etcd"], 254, "kv restore --from-etcd"),
         (
             &[listen, any, "--id=1", "--cluster=groups/cluster.json", "--data=n1"],
