@@ -22,6 +22,13 @@ pub fn open(dir: &Path, client_port: u16) -> Result<Member, Failure> {
     // It exists while the directory has never served, so a start after a crash can repeat the creation.
     let unfinished = dir.join("unfinished");
     if member.cluster.exists() && !unfinished.exists() {
+        if !member.data.try_exists().map_err(failed)? {
+            return Err(Failure::arguments(format!(
+                "{}: has {CLUSTER_FILE}, but no directory data; start a node of that cluster with --id, --cluster \
+                 and --data, or choose an empty --data-dir",
+                dir.display()
+            )));
+        }
         return Ok(member);
     }
     fs::create_dir_all(dir).map_err(failed)?;

@@ -86,7 +86,7 @@ fn bad_start_gets_one_line_and_changes_no_file() {
     cluster::init(&dir.path().join("groups"), 4);
     fs::create_dir_all(dir.path().join("old.etcd/member")).unwrap();
     let [listen, any] = ANY_PORT;
-    let cases: [(&[&str], i32, &str); 18] = [
+    let cases: [(&[&str], i32, &str); 19] = [
         (&[listen, "127.0.0.1:0"], 254, "expected http://HOST:PORT"),
         (&[listen, "http://0.0.0.0:0"], 254, "--insecure"),
         (&[listen, "https://127.0.0.1:0"], 254, "needs --cert-file"),
@@ -115,6 +115,7 @@ fn bad_start_gets_one_line_and_changes_no_file() {
         (&["--config-file", "etcd.yml"], 254, "not supported"),
         (&["--listen-peer-urls=http://127.0.0.1:0"], 254, "not needed"),
         (&["--initial-cluster", "a=http://a:1"], 254, "quorate-node init"),
+        (&[listen, any, "--data-dir=groups"], 254, "no directory data"),
         (&[listen, any, "--data-dir=old.etcd"], 254, "kv restore --from-etcd"),
         (
             &[listen, any, "--id=1", "--cluster=groups/cluster.json", "--data=n1"],
