@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use node::kv::mvcc::{LEVEL_MAX, Upgrade};
+use node::kv::mvcc::{HISTORY_BYTES, LEVEL_MAX, Upgrade};
 use node::protocol::NodeId;
 use tokio::time::sleep;
 use tracing::{info, warn};
@@ -31,6 +31,12 @@ pub(super) async fn run(front: Arc<Front>, upgrade: Upgrade) {
     }
     if !warned.is_empty() {
         info!("the cluster is at level 2");
+    }
+    let (_, history_bytes) = front.state().view().history_bytes();
+    if ![history_bytes, HISTORY_BYTES].contains(&upgrade.history_bytes) {
+        warn!(
+            "--history-bytes has no effect: the cluster has had {history_bytes} since its upgrade"
+        );
     }
     // Also without a client, so that serializable reads work if the quorum is lost later.
     while front.local().await.is_err() {

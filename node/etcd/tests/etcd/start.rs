@@ -79,6 +79,18 @@ async fn variables_of_a_single_etcd_are_taken_or_named() {
     assert!(node.log().contains(named), "{}", node.log());
 }
 
+#[tokio::test]
+async fn later_size_of_the_history_gets_a_warning() {
+    let (node, _client, dir) = Node::single(&["--history-bytes=200000"]).await;
+    assert!(!node.log().contains("no effect"));
+    drop(node);
+    let node = Node::start(dir.path(), &[ANY_PORT[0], ANY_PORT[1], "--history-bytes=300000"]).await;
+    cluster::eventually("it warns", async || {
+        node.log().find("no effect: the cluster has had 200000")
+    })
+    .await;
+}
+
 #[test]
 fn bad_start_gets_one_line_and_changes_no_file() {
     let (dir, taken) = (tempfile::tempdir().unwrap(), TcpListener::bind("127.0.0.1:0").unwrap());
