@@ -114,7 +114,7 @@ impl Error {
                 return "grpc: received message larger than max (2097152)".into();
             }
             Error::Removed => {
-                return "this node is not a member of the cluster; use another one".into();
+                return "this node is not a member of the cluster; use another one, and see: kv member list".into();
             }
             Error::LargeReply => {
                 return "the reply has more than 512 MiB; read the keys in pages, with a limit"

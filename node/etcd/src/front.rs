@@ -165,7 +165,11 @@ impl Front {
         if encoded.len() > JOINED_BYTES_MAX {
             return Err(Error::LargeRequest);
         }
-        self.caught_up().await?;
+        match self.caught_up().await {
+            // Its clients need not notice that the disk of this node is being replaced.
+            Err(Error::Removed) if self.request(Request::Barrier, 0).await?.0.after > 0 => {}
+            result => result?,
+        }
         let size_bytes = encoded.len();
         let (receipt, state) = self.request(Request::Operation(encoded), size_bytes).await?;
         self.acknowledged.fetch_max(receipt.applied.0, Ordering::AcqRel);
@@ -183,27 +187,22 @@ impl Front {
     }
 
     /// Returns `state` if it has `applied` entries, and otherwise waits for one that has.
-    pub async fn reach(&self, applied: Index, state: Arc<State>) -> Result<Arc<State>> {
+    pub async fn reach(&self, applied: Index, mut state: Arc<State>) -> Result<Arc<State>> {
         if state.applied >= applied {
             return Ok(state);
         }
-        if state.is_removed {
-            return Err(Error::TimedOut);
-        }
-        drop(state);
         let reached = async {
             loop {
-                let state = self.await_state(applied).await?;
+                drop(state);
+                state = self.await_state(applied).await?;
                 if state.applied >= applied {
                     return Ok(state);
+                } else if state.is_removed {
+                    return Err(Error::Removed);
                 }
             }
         };
-        // A write has run by now, so no error may claim otherwise.
-        Box::pin(timeout(TIMEOUT, reached))
-            .await
-            .unwrap_or(Err(Error::TimedOut))
-            .map_err(|_| Error::TimedOut)
+        Box::pin(timeout(TIMEOUT, reached)).await.unwrap_or(Err(Error::TimedOut))
     }
 
     /// As [`Front::confirmed`], at any level.

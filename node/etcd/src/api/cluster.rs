@@ -34,8 +34,11 @@ pub async fn members(front: Arc<Front>, _: Empty) -> Result<MemberListResponse> 
 
 pub async fn status(front: Arc<Front>, _: Empty) -> Result<StatusResponse> {
     let state = front.latest().await?;
-    let errors =
-        [(state.leader.is_none(), Error::NoLeader), (state.store.level() == 1, Error::NotUpgraded)];
+    let errors = [
+        (state.is_removed, Error::Removed),
+        (!state.is_removed && state.leader.is_none(), Error::NoLeader),
+        (!state.is_removed && state.store.level() == 1, Error::NotUpgraded),
+    ];
     let members = state.roster.iter().flat_map(|roster| roster.members.list());
     // Clients divide by it.
     let size_bytes = state.store.pairs_bytes().max(1) as i64;

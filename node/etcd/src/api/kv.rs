@@ -34,7 +34,7 @@ pub async fn put(front: Arc<Front>, request: PutRequest) -> Result<PutResponse> 
     let mut whole = match txn(front.clone(), of_step(Request::RequestPut(request))).await {
         // Outside of a transaction, etcd checks the lease first.
         Err(Error::Refused(Refusal::NoKey)) if lease != LeaseId::NONE => {
-            let exists = front.latest().await?.view().lease(lease).is_some();
+            let exists = front.local().await?.view().lease(lease).is_some();
             Err(if exists { Refusal::NoKey } else { Refusal::NoLease }.into())
         }
         result => result,
@@ -148,7 +148,7 @@ async fn rebuild(
     receipt: Receipt,
     state: Arc<State>,
 ) -> Result<TxnReply> {
-    let state = front.reach(receipt.applied, state).await?;
+    let state = front.reach(receipt.applied, state).await.map_err(|_| Error::TimedOut)?;
     let budget = front.budget.clone();
     let reply = on_view(txn, state, receipt.before, move |view, txn| {
         counted(view.reply(txn, &receipt, BUDGET_BYTES)?, &budget).ok()

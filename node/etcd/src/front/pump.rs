@@ -201,7 +201,8 @@ impl Pump {
             Need::State => (&mut self.reading, self.state.applied),
             Need::Applied | Need::Nothing => (&mut self.written, self.applied),
         };
-        if receipt.applied <= reached {
+        // A node that is not a member gets no entries.
+        if receipt.applied <= reached || self.state.is_removed && receipt.applied > self.applied {
             return caller.succeed(receipt, &self.state);
         }
         self.count += 1;

@@ -93,7 +93,7 @@ async fn node_that_lags_serves_nothing_older_than_a_write_that_it_has_acknowledg
     let read = async || clients[2].call::<RangeResponse>("KV/Range", local.clone()).await;
     assert_eq!(read().await.unwrap().kvs[0].value, "old");
     clients[2].put("k", "new").await;
-    assert_eq!(read().await, Err((Code::Unavailable, "etcdserver: request timed out".into())));
+    assert!(read().await.unwrap_err().1.contains("not a member"));
 }
 
 #[tokio::test]
@@ -189,7 +189,7 @@ async fn large_deletion_is_applied_everywhere_and_again_after_a_restart() {
 }
 
 #[tokio::test]
-async fn node_that_is_not_a_member_ends_its_watches() {
+async fn node_with_an_empty_disk_passes_writes_on_and_names_the_cause_to_readers() {
     let (mut cluster, clients) = Cluster::new(&[]).await;
     clients[0].put("k", "v").await;
     cluster.nodes[2].signal(Signal::KILL);
@@ -200,4 +200,9 @@ async fn node_that_is_not_a_member_ends_its_watches() {
     let mut watch = client.open("Watch/Watch").await.unwrap();
     let (code, text) = watch.next::<WatchResponse>().await.unwrap_err();
     assert!(code == Code::Unavailable && text.contains("not a member"), "{text}");
+    assert_eq!(client.try_get("k").await, Err((code, text.clone())));
+    let status: StatusResponse = client.call("Maintenance/Status", Empty {}).await.unwrap();
+    assert_eq!(status.errors, [text]);
+    assert_eq!(client.put("k", "new").await, 3);
+    assert_eq!(clients[0].get("k").await.unwrap().value, "new");
 }
