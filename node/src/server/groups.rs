@@ -348,6 +348,7 @@ impl Groups {
         let usage = |Group { replica, .. }: &Group| Usage {
             stored: replica.footprint(),
             live_bytes: replica.machine().image_bytes(),
+            is_awaited: replica.machine().level() > 1 && !replica.status().suspects.is_empty(),
         };
         let usages: Vec<Usage> = self.groups.iter().map(usage).collect();
         let mut has_acted = false;

@@ -9,6 +9,9 @@
 //! Writes cause all of that regularly. So a busy node only replaces a snapshot that is much larger than
 //! its state, and leaves the log to the followers that may need it. A quiet node takes each step that is
 //! worth its cost. After a step nothing is left to gain from it, so an idle node stops writing.
+//!
+//! At level 2, a member that copies a snapshot loses its history, which ends the watches there. So a quiet
+//! node keeps its entries for some minutes while a member is absent.
 
 use crate::protocol::Footprint;
 use std::time::{Duration, Instant};
@@ -17,6 +20,8 @@ use std::time::{Duration, Instant};
 const INTERVAL: Duration = Duration::from_secs(1);
 /// A node is quiet after this many checks in a row without much writing. A failover is shorter.
 const QUIET_CHECKS: u32 = 3;
+/// The number of such checks after which entries are trimmed although they are awaited.
+const AWAITED_CHECKS: u32 = 300;
 /// The most bytes by which the log of a quiet node changes between two checks. With more, regular
 /// snapshots and new segments follow within minutes.
 const QUIET_BYTES_MAX: u64 = 64 << 10;
@@ -36,6 +41,8 @@ pub struct Usage {
     pub stored: Footprint,
     /// The size of an image of the present state.
     pub live_bytes: u64,
+    /// Whether an absent member should get the entries when it is back.
+    pub is_awaited: bool,
 }
 
 impl Space {
@@ -49,14 +56,14 @@ impl Space {
             return false;
         }
         let is_quiet = log_bytes.abs_diff(self.log_bytes) <= QUIET_BYTES_MAX;
-        let quiet_checks = if is_quiet { QUIET_CHECKS.min(self.quiet_checks + 1) } else { 0 };
+        let quiet_checks = if is_quiet { self.quiet_checks.saturating_add(1) } else { 0 };
         *self = Space { checked: now, log_bytes, quiet_checks };
         true
     }
 
     /// Returns the positions of the groups that should take a snapshot.
     pub fn to_snapshot(&self, groups: &[Usage]) -> Vec<usize> {
-        worthwhile(groups, |Usage { stored, live_bytes }| {
+        worthwhile(groups, |Usage { stored, live_bytes, .. }| {
             let entries_bytes = if self.is_quiet() { stored.uncovered_bytes } else { 0 };
             (stored.image_bytes + entries_bytes).saturating_sub(*live_bytes)
         })
@@ -64,7 +71,10 @@ impl Space {
 
     /// Returns the positions of the groups that should trim the entries that their snapshots cover.
     pub fn to_trim(&self, groups: &[Usage]) -> Vec<usize> {
-        worthwhile(groups, |usage| if self.is_quiet() { usage.stored.covered_bytes } else { 0 })
+        worthwhile(groups, |usage| {
+            let checks = if usage.is_awaited { AWAITED_CHECKS } else { QUIET_CHECKS };
+            if self.quiet_checks >= checks { usage.stored.covered_bytes } else { 0 }
+        })
     }
 
     /// Whether the shared log should shrink. `live_bytes`: the size of its needed entries.
@@ -74,7 +84,7 @@ impl Space {
     }
 
     fn is_quiet(&self) -> bool {
-        self.quiet_checks == QUIET_CHECKS
+        self.quiet_checks >= QUIET_CHECKS
     }
 }
 
@@ -113,7 +123,11 @@ mod tests {
     }
 
     fn usage([image_bytes, covered_bytes, uncovered_bytes, live_bytes]: [u64; 4]) -> Usage {
-        Usage { stored: Footprint { image_bytes, covered_bytes, uncovered_bytes }, live_bytes }
+        Usage {
+            stored: Footprint { image_bytes, covered_bytes, uncovered_bytes },
+            live_bytes,
+            is_awaited: false,
+        }
     }
 
     #[test]
@@ -127,6 +141,15 @@ mod tests {
         assert_eq!(steps(busy), (vec![], vec![], false));
         let short_pause = after(&[59 * MIB, 60 * MIB, 60 * MIB, 60 * MIB]);
         assert_eq!(steps(short_pause), (vec![], vec![], false));
+    }
+
+    #[test]
+    fn awaited_entries_are_trimmed_only_after_minutes() {
+        let groups = [Usage { is_awaited: true, ..usage([MIB, 20 * MIB, 0, MIB]) }];
+        assert_eq!(
+            [290, 310].map(|checks| after(&vec![MIB; checks]).to_trim(&groups).len()),
+            [0, 1]
+        );
     }
 
     #[test]

@@ -169,6 +169,25 @@ async fn lease_outlives_a_pause_of_all_nodes() {
 }
 
 #[tokio::test]
+async fn watch_outlives_a_pause_of_its_node_in_a_quiet_cluster() {
+    let (cluster, clients) = Cluster::new(&[]).await;
+    let mut watch = clients[2].watch(0).await;
+    cluster.nodes[2].signal(Signal::STOP);
+    for _ in 0..8 {
+        clients[0].put("k", &"v".repeat(700_000)).await;
+    }
+    // A node with all its peers would free its log in this time.
+    tokio::time::sleep(Duration::from_secs(8)).await;
+    cluster.nodes[2].signal(Signal::CONT);
+    let mut count = 0;
+    while count < 8 {
+        let response: WatchResponse = watch.next().await.unwrap();
+        assert!(!response.canceled);
+        count += response.events.len();
+    }
+}
+
+#[tokio::test]
 async fn large_deletion_is_applied_everywhere_and_again_after_a_restart() {
     let (mut cluster, clients) = Cluster::new(&[]).await;
     for batch in 0..60 {
