@@ -264,6 +264,19 @@ fn members_can_be_managed_while_one_does_not_reply() {
 }
 
 #[test]
+fn addition_names_a_wrong_id_while_it_waits() {
+    let dir = cluster(1);
+    let _one = node(dir.path());
+    let (sockets, [address]) = free_addresses();
+    drop(sockets);
+    let _five = launch(dir.path(), "cluster.json", "5", &["--listen", &address]);
+    let mut add = kv(dir.path(), &["--timeout-ms", "60000", "member", "add", &address]);
+    let mut add = Process(add.stderr(Stdio::piped()).spawn().expect("it runs"));
+    let mut log = BufReader::new(add.0.stderr.take().expect("it is piped")).lines();
+    assert!(log.any(|line| line.expect("text").contains("a node with another --id runs")));
+}
+
+#[test]
 fn addresses_at_which_no_two_nodes_can_join_are_refused() {
     let dir = cluster(1);
     let _node = node(dir.path());

@@ -612,6 +612,9 @@ impl Operator<'_> {
             Some(Mismatch::ClusterId) => {
                 ", which is of an earlier life of the cluster or an earlier release; stop it"
             }
+            Some(Mismatch::Address) => {
+                ", at whose address a node with another --id runs; stop that"
+            }
             Some(_) => ", which has other cluster files or another release; stop it, correct that",
         };
         format!(
