@@ -67,6 +67,7 @@ pub enum Case {
     Progress,
     Resumed,
     ResumedAhead,
+    WatchAcrossGap,
     WatchCompacted,
     Renewal,
     ExpiryProposed,
@@ -86,7 +87,7 @@ pub struct Cases([u64; Case::ALL.len()]);
 
 impl Case {
     /// All cases, each with its name in the printed table.
-    pub const ALL: [(Case, &str); 31] = [
+    pub const ALL: [(Case, &str); 32] = [
         (Case::Upgrade, "upgrades"),
         (Case::UpgradeWithKeys, "  of a store with keys"),
         (Case::Premature, "commands decided before them"),
@@ -107,6 +108,7 @@ impl Case {
         (Case::Progress, "progress beyond the last event"),
         (Case::Resumed, "watches resumed"),
         (Case::ResumedAhead, "  at a node behind the client"),
+        (Case::WatchAcrossGap, "  from before the history"),
         (Case::WatchCompacted, "watches ended as compacted"),
         (Case::Renewal, "leases granted or renewed"),
         (Case::ExpiryProposed, "expiries proposed"),

@@ -10,7 +10,7 @@
 //! its state, and leaves the log to the followers that may need it. A quiet node takes each step that is
 //! worth its cost. After a step nothing is left to gain from it, so an idle node stops writing.
 //!
-//! At level 2, a member that copies a snapshot loses its history, which ends the watches there. So a quiet
+//! At level 2, a member that copies a snapshot loses its history, which can end watches there. So a quiet
 //! node keeps its entries for some minutes while a member is absent.
 
 use crate::protocol::Footprint;

@@ -106,6 +106,7 @@ impl Watcher {
             }
             Err(compacted) => return Err(format!("it ends at {next} with {compacted:?}")),
         };
+        cases.add(Case::WatchAcrossGap, next < view.oldest());
         let has_reached = watch.has_reached(revision);
         if let Some(last) = events.last().map(|event| event.revision) {
             same("events", &events, &self.missing(last, reference))?;

@@ -12,6 +12,7 @@
 #![allow(missing_docs, reason = "only our own crates use it; plain names need no text")]
 
 mod command;
+mod deletions;
 mod history;
 mod leases;
 mod pair;

@@ -83,6 +83,30 @@ async fn each_watch_gets_its_own_keys_after_the_client_has_closed_its_half() {
 }
 
 #[tokio::test]
+async fn quiet_watch_resumes_from_before_the_history() {
+    let (_node, client, _dir) = Node::single(&["--history-bytes=200000"]).await;
+    let from = client.put("quiet/old", "").await + 1;
+    for round in 0..10 {
+        let key = format!("other/{round}");
+        client.put(&key, &"v".repeat(50_000)).await;
+        let delete = DeleteRangeRequest { key: bytes(&key), ..Default::default() };
+        client.call::<DeleteRangeResponse>("KV/DeleteRange", delete).await.unwrap();
+    }
+    let revision = client.put("quiet/new", "").await;
+    let resume = async |prefix: &str| {
+        let mut stream = client.open("Watch/Watch").await.unwrap();
+        let [key, range_end] = ["/", "0"].map(|last| bytes(&format!("{prefix}{last}")));
+        let create =
+            WatchCreateRequest { key, range_end, start_revision: from, ..Default::default() };
+        send(&mut stream, RequestUnion::CreateRequest(create));
+        assert!(stream.next::<WatchResponse>().await.unwrap().created);
+        stream.next::<WatchResponse>().await.unwrap()
+    };
+    assert_eq!(resume("quiet").await.events[0].kv.as_ref().unwrap().mod_revision, revision);
+    assert!(resume("other").await.compact_revision > from);
+}
+
+#[tokio::test]
 async fn watcher_that_does_not_read_ends_as_compacted_without_a_gap() {
     let (_node, client, _dir) = Node::single(&["--history-bytes=200000"]).await;
     let (mut watch, value, mut last) = (client.watch(0).await, "v".repeat(50_000), 1);

@@ -1,13 +1,14 @@
 //! The replicated state that level 2 adds to the map, and the commands that change both.
 //!
 //! In an image it follows the sessions: revision, floor and size of the history, 8 bytes each; the leases;
-//! the parts; the changes of the newest revision; and a hash of these changes, 8 bytes.
+//! the parts; the deletions; the changes of the newest revision; and a hash of these changes, 8 bytes.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::super::Map;
 use super::super::leaf::Value;
+use super::deletions::Deletions;
 use super::history::History;
 use super::leases::Leases;
 use super::parts::Parts;
@@ -31,6 +32,7 @@ pub(in super::super) struct State {
     pub(super) history: History,
     pub(super) leases: Leases,
     parts: Parts,
+    pub(super) deletions: Deletions,
 }
 
 impl State {
@@ -45,7 +47,8 @@ impl State {
             map.set(key, &stored[..]);
         }
         let history = History::new(1, Vec::new(), history_bytes);
-        State { floor: -1, history, leases: Leases::default(), parts: Parts::default() }
+        let (leases, parts, deletions) = Default::default();
+        State { floor: -1, history, leases, parts, deletions }
     }
 
     pub fn revision(&self) -> Revision {
@@ -121,7 +124,7 @@ impl State {
     }
 
     pub fn digest(&self) -> Digest {
-        let mut digest = self.leases.digest.and(self.parts.digest);
+        let mut digest = self.leases.digest.and(self.parts.digest).and(self.deletions.digest);
         let head = Fingerprint::of(Kind::Limits).bytes(b"level 2");
         digest.add(self.numbers().into_iter().fold(head, Fingerprint::number));
         digest
@@ -131,21 +134,25 @@ impl State {
         let mut bytes = self.numbers().map(u64::to_le_bytes).concat();
         self.leases.encode(&mut bytes);
         self.parts.encode(&mut bytes);
+        self.deletions.encode(&mut bytes);
         put(&bytes);
         self.history.encode(put);
         put(&self.hash_of_changes().to_le_bytes());
     }
 
     pub fn image_bytes(&self) -> u64 {
-        4 * 8 + self.leases.image_bytes() + self.parts.image_bytes() + self.history.image_bytes
+        let lists =
+            [self.leases.image_bytes(), self.parts.image_bytes(), self.deletions.image_bytes()];
+        4 * 8 + lists.iter().sum::<u64>() + self.history.image_bytes
     }
 
     /// Decodes what `encode` wrote after `applied` entries, beside `map`.
     pub fn decode(from: &mut Reader<'_>, map: &Map, applied: Index) -> Result<State, Malformed> {
         let (revision, floor, history_bytes) = (from.i64()?, from.i64()?, from.u64()?);
         let (leases, parts) = (Leases::decode(from, applied)?, Parts::decode(from, applied)?);
+        let deletions = Deletions::decode(from, revision)?;
         let history = History::decode(from, revision, history_bytes)?;
-        let mut state = State { floor, history, leases, parts };
+        let mut state = State { floor, history, leases, parts, deletions };
         let is_ordered =
             (1..Revision::MAX / 4 * 3).contains(&revision) && (-1..=revision).contains(&floor);
         if from.u64()? != state.hash_of_changes() || !is_ordered {
@@ -293,6 +300,7 @@ impl State {
         for old in span.pairs(&map.pairs).map(Pair::of).collect::<Vec<Pair>>() {
             self.leases.reattach(&old.key, old.stamp().lease, LeaseId::NONE);
             map.remove(old.key());
+            self.deletions.add(old.key(), self.revision() + 1);
             changes.push(Change { new: None, old: Some(old) });
         }
     }

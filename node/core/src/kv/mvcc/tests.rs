@@ -229,17 +229,61 @@ fn watch_gets_each_event_once_in_whole_revisions_or_ends() {
 }
 
 #[test]
-fn watch_of_an_unchanged_key_needs_no_history() {
+fn watch_that_has_missed_nothing_needs_no_history() {
     let mut client = Client::new(HISTORY_BYTES);
-    [b"a", b"b", b"c", b"c"].into_iter().for_each(|key| _ = client.put(key, b"", 0));
+    let delete = |client: &mut Client, key| client.native(command::Operation::Delete { key });
+    [b"a1", b"a2", b"d1", b"e1", b"e2", b"b1", b"b2"]
+        .into_iter()
+        .for_each(|key| _ = client.put(key, b"", 0));
+    delete(&mut client, b"d1");
+    client.put(b"z", b"", 0);
     let mut client = client.restarted();
-    let from_3 = |client: &Client, span| Watch::new(span, 3).events(&client.view(), 1);
-    assert_eq!(from_3(&client, Span::of(b"a")), Ok(vec![]));
-    for span in [Span::of(b"b"), Span::of(b"none"), Span { key: b"a", end: b"b" }] {
-        assert_eq!(from_3(&client, span), Err(Compacted(5)));
+    client.put(b"b2", b"", 0);
+    delete(&mut client, b"e1");
+    let from_7 = |client: &Client, key, end| {
+        let events = Watch::new(Span { key, end }, 7).events(&client.view(), usize::MAX)?;
+        Ok(events.iter().map(|event| event.revision).collect::<Vec<_>>())
+    };
+    let ended = || Err(Compacted(10));
+    for (key, end, expected) in [
+        (&b"a1"[..], &b""[..], Ok(vec![])),
+        (b"none", b"", Ok(vec![])),
+        (b"a", b"b", Ok(vec![])),
+        (b"e1", b"", Ok(vec![12])),
+        (b"e", b"f", Ok(vec![12])),
+        (b"b1", b"", ended()),
+        (b"b2", b"", ended()),
+        (b"d1", b"", ended()),
+        (b"c", b"e", ended()),
+    ] {
+        assert_eq!(from_7(&client, key, end), expected, "{key:?}");
     }
-    client.run(Operation::Compact(4));
-    assert_eq!(from_3(&client, Span::of(b"a")), Err(Compacted(5)));
+    client.run(Operation::Compact(8));
+    assert_eq!(from_7(&client, b"a1", b""), ended());
+}
+
+#[test]
+fn watch_across_a_gap_gets_all_its_events_or_ends() {
+    let mut random = Random::seeded();
+    let (mut client, mut model, mut counts) = (Client::new(1_000), Model::new(), [0; 3]);
+    for _ in 0..4_000 {
+        step(&mut random, &mut client, &mut model);
+        let (view, span) = (client.view(), random::span(&mut random));
+        let from = view.oldest() - 1 - random.below(4) as Revision;
+        if from < view.floor().max(2) {
+            continue;
+        }
+        let Ok(events) = Watch::new(span, from).events(&view, usize::MAX) else {
+            counts[0] += 1;
+            continue;
+        };
+        let changes = (from..=model.revision())
+            .flat_map(|at| model.revisions[at as usize - 1].1.iter().map(move |it| (at, it)));
+        let expected = changes.filter(|(_, it)| span.contains(it.key()));
+        assert!(events.iter().map(|it| (it.revision, &it.change)).eq(expected), "{span:?}");
+        counts[1 + usize::from(events.is_empty())] += 1;
+    }
+    assert!(counts.iter().all(|count| *count > 10), "{counts:?}");
 }
 
 #[test]

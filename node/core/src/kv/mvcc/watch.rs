@@ -1,12 +1,14 @@
 //! A watch is a cursor into the history. Nothing is queued for it, so a slow one costs no memory: it falls
-//! out of the history and ends.
+//! out of the history, and ends unless it has missed nothing.
 
 use alloc::vec::Vec;
 
-use super::{Change, Pair, Revision, Span, View};
+use super::{Change, Pair, Revision, Span, Stamp, State, View};
 
 /// The most changes that one call of [`Watch::events`] looks at, besides the rest of a revision.
 const SCANNED_MAX: usize = 20_000;
+/// The most keys, revisions and changes that [`Watch::after_gap`] looks at. That takes milliseconds.
+const PROOF_STEPS_MAX: usize = 200_000;
 
 /// The keys and kinds of changes that a client watches, and how far it has got.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -73,8 +75,8 @@ impl Watch {
         if !core::mem::replace(&mut self.has_started, true) && self.next < view.floor() {
             return Err(Compacted(view.oldest()));
         }
-        if self.next < view.oldest() && self.next >= view.floor() && self.is_untouched(view) {
-            self.next = view.revision() + 1;
+        if self.next < view.oldest() && self.next >= view.floor() {
+            self.next = self.after_gap(view).unwrap_or(self.next);
         }
         let (mut events, mut size_bytes, mut scanned) = (Vec::new(), 0, 0);
         while self.next <= view.revision() && size_bytes < bytes_max && scanned < SCANNED_MAX {
@@ -107,10 +109,40 @@ impl Watch {
         self.next == revision + 1
     }
 
-    /// Whether the watch is of one key, whose stamp proves that it has not changed from `next` on. So the
-    /// waiter for a lock needs no history, which a node loses when it restarts.
-    fn is_untouched(&self, view: &View<'_>) -> bool {
-        self.end.is_empty()
-            && view.get(&self.key).is_some_and(|pair| pair.stamp().modified < self.next)
+    /// Returns the revision at which the watch can go on, if it can prove that it has no event from `next` up
+    /// to the start of the history. So a quiet watch survives the restart of a node.
+    ///
+    /// The last missed change of a key would be a deletion, or a put whose stamp is still in the map or in the
+    /// next change of that key.
+    fn after_gap(&self, view: &View<'_>) -> Option<Revision> {
+        let (span, State { history, deletions, .. }) = (self.span(), view.state);
+        let (gap, end) = (self.next..history.first(), view.revision() + 1);
+        let (mut room, mut latest_put) = (PROOF_STEPS_MAX, None);
+        for (_, stored) in span.pairs(view.pairs) {
+            let modified = Stamp::split(stored.bytes()).0.modified;
+            room = room.checked_sub(1).filter(|_| !gap.contains(&modified))?;
+            latest_put = latest_put.max(Some(modified));
+        }
+        // The summary of deletions also covers similar keys, but the stamp of a single key is exact.
+        let is_single = self.end.is_empty();
+        if latest_put < Some(self.next)
+            && (is_single && latest_put.is_some() || !deletions.may_include(span, self.next..end))
+        {
+            return Some(end);
+        }
+        let mut has_existed = false;
+        for revision in gap.end..end {
+            let changes = history.changes_near(revision, span)?;
+            room = room.checked_sub(1 + changes.len())?;
+            for old in changes
+                .iter()
+                .filter_map(|it| it.old.as_ref())
+                .filter(|old| span.contains(old.key()))
+            {
+                let modified = Some(old.stamp().modified).filter(|it| !gap.contains(it))?;
+                has_existed |= modified < gap.start;
+            }
+        }
+        (is_single && has_existed || !deletions.may_include(span, gap.clone())).then_some(gap.end)
     }
 }
