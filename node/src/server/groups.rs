@@ -348,9 +348,10 @@ impl Groups {
         let usage = |Group { replica, .. }: &Group| Usage {
             stored: replica.footprint(),
             live_bytes: replica.machine().image_bytes(),
-            is_awaited: replica.machine().level() > 1 && !replica.status().suspects.is_empty(),
         };
         let usages: Vec<Usage> = self.groups.iter().map(usage).collect();
+        let misses_member = |group: &Group| !group.replica.status().suspects.is_empty();
+        self.space.await_member(self.is_at_level_2() && self.groups.iter().any(misses_member));
         let mut has_acted = false;
         for at in self.space.to_trim(&usages) {
             let Group { replica, output, .. } = &mut self.groups[at];

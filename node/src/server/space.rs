@@ -20,7 +20,7 @@ use std::time::{Duration, Instant};
 const INTERVAL: Duration = Duration::from_secs(1);
 /// A node is quiet after this many checks in a row without much writing. A failover is shorter.
 const QUIET_CHECKS: u32 = 3;
-/// The number of such checks after which entries are trimmed although they are awaited.
+/// The number of checks for which entries are kept for an absent member.
 const AWAITED_CHECKS: u32 = 300;
 /// The most bytes by which the log of a quiet node changes between two checks. With more, regular
 /// snapshots and new segments follow within minutes.
@@ -33,6 +33,8 @@ pub struct Space {
     checked: Instant,
     log_bytes: u64,
     quiet_checks: u32,
+    /// The checks in a row at which a member was awaited.
+    awaited_checks: u32,
 }
 
 /// What a group keeps on the disk, and what it needs.
@@ -41,13 +43,11 @@ pub struct Usage {
     pub stored: Footprint,
     /// The size of an image of the present state.
     pub live_bytes: u64,
-    /// Whether an absent member should get the entries when it is back.
-    pub is_awaited: bool,
 }
 
 impl Space {
     pub fn new(now: Instant) -> Space {
-        Space { checked: now, log_bytes: 0, quiet_checks: 0 }
+        Space { checked: now, log_bytes: 0, quiet_checks: 0, awaited_checks: 0 }
     }
 
     /// Whether to check now. `log_bytes`: the size of the shared log.
@@ -57,13 +57,18 @@ impl Space {
         }
         let is_quiet = log_bytes.abs_diff(self.log_bytes) <= QUIET_BYTES_MAX;
         let quiet_checks = if is_quiet { self.quiet_checks.saturating_add(1) } else { 0 };
-        *self = Space { checked: now, log_bytes, quiet_checks };
+        *self = Space { checked: now, log_bytes, quiet_checks, ..*self };
         true
+    }
+
+    /// Records for this check whether an absent member should get the entries when it is back.
+    pub fn await_member(&mut self, is_awaited: bool) {
+        self.awaited_checks = if is_awaited { self.awaited_checks.saturating_add(1) } else { 0 };
     }
 
     /// Returns the positions of the groups that should take a snapshot.
     pub fn to_snapshot(&self, groups: &[Usage]) -> Vec<usize> {
-        worthwhile(groups, |Usage { stored, live_bytes, .. }| {
+        worthwhile(groups, |Usage { stored, live_bytes }| {
             let entries_bytes = if self.is_quiet() { stored.uncovered_bytes } else { 0 };
             (stored.image_bytes + entries_bytes).saturating_sub(*live_bytes)
         })
@@ -71,10 +76,8 @@ impl Space {
 
     /// Returns the positions of the groups that should trim the entries that their snapshots cover.
     pub fn to_trim(&self, groups: &[Usage]) -> Vec<usize> {
-        worthwhile(groups, |usage| {
-            let checks = if usage.is_awaited { AWAITED_CHECKS } else { QUIET_CHECKS };
-            if self.quiet_checks >= checks { usage.stored.covered_bytes } else { 0 }
-        })
+        let may_trim = self.is_quiet() && !(1..=AWAITED_CHECKS).contains(&self.awaited_checks);
+        worthwhile(groups, |usage| if may_trim { usage.stored.covered_bytes } else { 0 })
     }
 
     /// Whether the shared log should shrink. `live_bytes`: the size of its needed entries.
@@ -123,11 +126,7 @@ mod tests {
     }
 
     fn usage([image_bytes, covered_bytes, uncovered_bytes, live_bytes]: [u64; 4]) -> Usage {
-        Usage {
-            stored: Footprint { image_bytes, covered_bytes, uncovered_bytes },
-            live_bytes,
-            is_awaited: false,
-        }
+        Usage { stored: Footprint { image_bytes, covered_bytes, uncovered_bytes }, live_bytes }
     }
 
     #[test]
@@ -144,12 +143,15 @@ mod tests {
     }
 
     #[test]
-    fn awaited_entries_are_trimmed_only_after_minutes() {
-        let groups = [Usage { is_awaited: true, ..usage([MIB, 20 * MIB, 0, MIB]) }];
-        assert_eq!(
-            [290, 310].map(|checks| after(&vec![MIB; checks]).to_trim(&groups).len()),
-            [0, 1]
-        );
+    fn entries_are_kept_for_minutes_from_the_start_of_an_absence() {
+        let (mut space, groups) = (after(&[MIB; 1_000]), [usage([MIB, 20 * MIB, 0, MIB])]);
+        let mut trims_after = |checks, is_awaited| {
+            (0..checks).for_each(|_| space.await_member(is_awaited));
+            space.to_trim(&groups) == [0]
+        };
+        let trims =
+            [(290, true), (20, true), (1, false), (1, true)].map(|it| trims_after(it.0, it.1));
+        assert_eq!(trims, [false, true, true, false]);
     }
 
     #[test]
