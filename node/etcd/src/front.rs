@@ -125,6 +125,17 @@ impl Front {
         locked(&self.state).clone()
     }
 
+    pub fn is_removed(&self) -> bool {
+        locked(&self.state).is_removed
+    }
+
+    /// Sets the condition, unless the front has stopped.
+    fn set_condition(&self, now: Condition) {
+        self.condition.send_if_modified(|condition| {
+            *condition != Condition::Stopped && std::mem::replace(condition, now) != now
+        });
+    }
+
     /// As [`Front::state`], with all entries that this node has applied.
     pub async fn latest(&self) -> Result<Arc<State>> {
         match (self.mailbox.applied(), self.state()) {

@@ -62,6 +62,10 @@ pub async fn txn(front: Arc<Front>, request: TxnRequest) -> Result<TxnResponse> 
     if request.encoded_len() > REQUEST_BYTES_MAX {
         return Err(Error::LargeRequest);
     }
+    // It would run, but this node could not build the reply.
+    if front.is_removed() && !txn.has_plain_writes() {
+        return Err(Error::Removed);
+    }
     if txn.names_revision() {
         Box::pin(check_history(&front, (&request, &txn))).await?;
     }
@@ -148,7 +152,9 @@ async fn rebuild(
     receipt: Receipt,
     state: Arc<State>,
 ) -> Result<TxnReply> {
-    let state = front.reach(receipt.applied, state).await.map_err(|_| Error::TimedOut)?;
+    let has_changed = receipt.after > receipt.before;
+    let reached = front.reach(receipt.applied, state).await;
+    let state = reached.map_err(|error| if has_changed { Error::TimedOut } else { error })?;
     let budget = front.budget.clone();
     let reply = on_view(txn, state, receipt.before, move |view, txn| {
         counted(view.reply(txn, &receipt, BUDGET_BYTES)?, &budget).ok()

@@ -65,9 +65,7 @@ pub(super) async fn run(front: Arc<Front>) {
             silence if silence < CUT_OFF => Condition::Serving,
             _ => Condition::CutOff,
         };
-        front.condition.send_if_modified(|condition| {
-            *condition != Condition::Stopped && std::mem::replace(condition, now) != now
-        });
+        front.set_condition(now);
         front.budget.evict_if_short();
         front.events.evict_if_short();
         while proposed.try_join_next().is_some() {}

@@ -14,7 +14,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::sleep_until;
 
 use super::mailbox::Need;
-use super::{Front, Reserved, State, locked};
+use super::{Condition, Front, Reserved, State, locked};
 use crate::error::{Error, Result};
 
 /// How long a caller with a receipt waits for this node to apply its entry. After that, a write whose reply
@@ -216,6 +216,9 @@ impl Pump {
     fn publish(&mut self, state: Arc<State>) {
         self.front.watchers.publish(state.clone());
         *locked(&self.front.state) = state.clone();
+        if self.state.is_removed && !state.is_removed {
+            self.front.set_condition(Condition::Serving);
+        }
         self.state = state;
     }
 }

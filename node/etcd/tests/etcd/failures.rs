@@ -221,7 +221,9 @@ async fn node_with_an_empty_disk_passes_writes_on_and_names_the_cause_to_readers
     assert!(code == Code::Unavailable && text.contains("not a member"), "{text}");
     assert_eq!(client.try_get("k").await, Err((code, text.clone())));
     let status: StatusResponse = client.call("Maintenance/Status", Empty {}).await.unwrap();
-    assert_eq!(status.errors, [text]);
+    assert_eq!(status.errors, std::slice::from_ref(&text));
+    let with_old = PutRequest { prev_kv: true, ..put("k", "refused") };
+    assert_eq!(client.call::<PutResponse>("KV/Put", with_old).await, Err((code, text)));
     assert_eq!(client.put("k", "new").await, 3);
     assert_eq!(clients[0].get("k").await.unwrap().value, "new");
 }

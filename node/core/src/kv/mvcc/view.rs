@@ -179,6 +179,15 @@ impl Txn<'_> {
         lowest_revision(self) < Revision::MAX
     }
 
+    /// Whether [`Txn::plain_reply`] has the reply to each branch that may write.
+    pub fn has_plain_writes(&self) -> bool {
+        [(true, &self.success), (false, &self.failure)].into_iter().all(|(holds, branch)| {
+            let receipt = Receipt { result: Ok(holds), ..Receipt::of_barrier(Index::ZERO, 0) };
+            branch.iter().all(|step| matches!(step, Step::Range(_)))
+                || self.plain_reply(&receipt).is_some()
+        })
+    }
+
     /// Returns the reply if the receipt alone determines it: the branch that ran has only puts and at most
     /// one delete, and returns no pairs.
     pub fn plain_reply(&self, receipt: &Receipt) -> Option<TxnReply> {
