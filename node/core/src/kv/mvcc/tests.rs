@@ -263,6 +263,24 @@ fn watch_that_has_missed_nothing_needs_no_history() {
 }
 
 #[test]
+fn waiter_gets_a_recent_deletion_however_long_the_history_is() {
+    let mut client = Client::new(30 << 20);
+    let from = client.put(b"lock", b"", 0).after + 1;
+    let keys: Vec<[u8; 1]> = (0..128).rev().map(|key| [key]).collect();
+    let puts = keys.iter().map(|key| Step::Put(Put { key, ..Put::default() })).collect();
+    let txn = Txn { success: puts, ..Txn::default() };
+    while client.view().oldest() <= from {
+        client.run(Operation::Txn(txn.clone()));
+    }
+    client.native(command::Operation::Delete { key: b"lock" });
+    let (mut watch, mut events) = (Watch::new(Span::of(b"lock"), from), Vec::new());
+    while !watch.has_reached(client.view().revision()) {
+        events.extend(watch.events(&client.view(), 1).unwrap());
+    }
+    assert_eq!(events.iter().map(|it| it.revision).collect::<Vec<_>>(), [client.view().revision()]);
+}
+
+#[test]
 fn watch_across_a_gap_gets_all_its_events_or_ends() {
     let mut random = Random::seeded();
     let (mut client, mut model, mut counts) = (Client::new(1_000), Model::new(), [0; 3]);

@@ -130,8 +130,7 @@ impl Watch {
         {
             return Some(end);
         }
-        let mut has_existed = false;
-        for revision in gap.end..end {
+        for revision in (gap.end..end).rev() {
             let changes = history.changes_near(revision, span)?;
             room = room.checked_sub(1 + changes.len())?;
             for old in changes
@@ -140,9 +139,11 @@ impl Watch {
                 .filter(|old| span.contains(old.key()))
             {
                 let modified = Some(old.stamp().modified).filter(|it| !gap.contains(it))?;
-                has_existed |= modified < gap.start;
+                if is_single && modified < gap.start {
+                    return Some(gap.end);
+                }
             }
         }
-        (is_single && has_existed || !deletions.may_include(span, gap.clone())).then_some(gap.end)
+        (!deletions.may_include(span, gap.clone())).then_some(gap.end)
     }
 }
