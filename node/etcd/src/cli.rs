@@ -132,8 +132,9 @@ pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, Stop
         })
     };
     let grammar = OF_MEMBER.into_iter().fold(Plan::command(), all_or_none);
+    let is_own = |name: &str| grammar.get_arguments().any(|flag| flag.get_long() == Some(name));
     let settings::Completed { arguments, added, ignored } =
-        settings::complete(arguments.into_iter().collect(), std::env::vars_os())
+        settings::complete(arguments.into_iter().collect(), is_own, std::env::vars_os())
             .map_err(|why| clap::Error::raw(ErrorKind::UnknownArgument, why))?;
     let matches =
         grammar.try_get_matches_from(arguments).map_err(|error| name_variable(error, &added))?;
@@ -165,7 +166,16 @@ pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, Stop
 fn name_variable(error: clap::Error, added: &[(String, String)]) -> clap::Error {
     let text = error.to_string();
     let mistake = text.split("\n\n").next().unwrap_or_default().trim_start_matches("error: ");
-    match added.iter().find(|(flag, _)| error.use_stderr() && mistake.contains(flag)) {
+    // Clap names the flags that are missing, and not the one that requires them.
+    let requires = |flag: &str| {
+        error.kind() == ErrorKind::MissingRequiredArgument
+            && flag.ends_with("-file")
+            && mistake.contains("-file")
+    };
+    match added
+        .iter()
+        .find(|(flag, _)| error.use_stderr() && (mistake.contains(flag) || requires(flag)))
+    {
         Some((flag, variable)) => {
             clap::Error::raw(error.kind(), format!("{mistake}; {flag} comes from {variable}"))
         }

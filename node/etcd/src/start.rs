@@ -65,7 +65,7 @@ pub fn run(plan: &Plan) -> Result<(), Failure> {
 
     if !plan.ignored_variables.is_empty() {
         warn!(
-            "ignores settings of etcd that are not needed here: {}",
+            "ignores settings of etcd that have no effect here: {}",
             plan.ignored_variables.join(", ")
         );
     }

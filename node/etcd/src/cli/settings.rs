@@ -31,15 +31,15 @@ const SETTINGS: [(Kind, &str); 4] = [
     ),
     (
         Kind::Unsupported,
-        "config-file client-crl-file client-cert-allowed-hostname cipher-suites tls-min-version auto-tls \
-         force-new-cluster proxy root-password",
+        "config-file client-crl-file client-cert-allowed-hostname host-whitelist cipher-suites tls-min-version \
+         auto-tls force-new-cluster proxy root-password root-password-file",
     ),
     (
         Kind::Needless,
-        "name initial- discovery- listen-peer-urls peer- wal-dir auto-compaction- quota-backend-bytes backend- \
-         snapshot-count max- heartbeat-interval election-timeout pre-vote strict-reconfig-check grpc-keepalive- \
-         auth-token auth-token-ttl bcrypt-cost cors host-whitelist enable- log-level log-outputs logger debug \
-         unsafe-no-fsync experimental-",
+        "name initial- discovery- listen-peer-urls listen-client-http-urls peer- proxy- wal-dir auto-compaction- \
+         quota-backend-bytes backend- snapshot-count max- heartbeat-interval election-timeout pre-vote \
+         strict-reconfig-check grpc-keepalive- auth-token auth-token-ttl bcrypt-cost cors tls-max-version enable- \
+         log- logger debug metrics unsafe-no-fsync experimental-",
     ),
 ];
 
@@ -56,8 +56,10 @@ pub struct Completed {
 }
 
 /// Adds the flags that are missing, and set as variables. Returns the reason if a setting is refused.
+/// `is_own`: whether this program has a flag of that name.
 pub fn complete(
     arguments: Vec<OsString>,
+    is_own: impl Fn(&str) -> bool,
     variables: impl IntoIterator<Item = (OsString, OsString)>,
 ) -> Result<Completed, String> {
     let flags: Vec<String> = arguments.iter().filter_map(flag_name).collect();
@@ -68,13 +70,14 @@ pub fn complete(
     for flag in &flags {
         let remedy = match kind(flag) {
             None | Some(Kind::Shared) => continue,
+            Some(_) if is_own(flag) => continue,
             Some(Kind::Members) => {
                 format!("that names members; remove it. For several nodes, {CLUSTER_REMEDY}")
             }
             Some(Kind::Unsupported) => {
                 "that is not supported; remove it, if you can do without".into()
             }
-            Some(Kind::Needless) => "that is not needed here; remove it".into(),
+            Some(Kind::Needless) => "that has no effect here; remove it".into(),
         };
         return Err(format!("--{} is a flag of etcd {remedy}", flag.escape_debug()));
     }
@@ -99,7 +102,7 @@ pub fn complete(
                     "{variable} names a cluster of etcd, but this node would run alone; {CLUSTER_REMEDY}"
                 ));
             }
-            Some(Kind::Unsupported) if !["false", "0", "off", "TLS1.2"].contains(&&*text) => {
+            Some(Kind::Unsupported) if !is_default(&name, &text) => {
                 return Err(format!(
                     "{variable} is a setting of etcd that is not supported; unset it, if you can do without"
                 ));
@@ -118,6 +121,18 @@ fn flag_name(word: &OsString) -> Option<String> {
 fn kind(name: &str) -> Option<Kind> {
     let matches = |known: &str| known == name || known.ends_with('-') && name.starts_with(known);
     SETTINGS.into_iter().find(|(_, names)| names.split(' ').any(matches)).map(|(kind, _)| kind)
+}
+
+/// Whether a setting of [`Kind::Unsupported`] has a value that requires nothing.
+fn is_default(name: &str, value: &str) -> bool {
+    let values: &[&str] = match name {
+        "auto-tls" | "force-new-cluster" => &["false", "f", "0"],
+        "proxy" => &["off"],
+        "host-whitelist" => &["*"],
+        "tls-min-version" => &["TLS1.2"],
+        _ => &[],
+    };
+    values.iter().any(|default| default.eq_ignore_ascii_case(value))
 }
 
 /// Whether a setting of [`Kind::Members`] has a value for more than one member.

@@ -72,10 +72,12 @@ async fn variables_of_a_single_etcd_are_taken_or_named() {
         "ETCD_INITIAL_CLUSTER_STATE=new",
         "ETCD_PROXY=off",
         "ETCD_VERSION=3",
+        "ETCD_AUTO_TLS=False",
+        "--metrics=127.0.0.1:0",
     ])
     .await;
     assert!(dir.path().join("own/cluster.json").exists());
-    let named = "here: ETCD_INITIAL_CLUSTER, ETCD_INITIAL_CLUSTER_STATE, ETCD_NAME, ETCD_PROXY\n";
+    let named = "here: ETCD_AUTO_TLS, ETCD_INITIAL_CLUSTER, ETCD_INITIAL_CLUSTER_STATE, ETCD_NAME, ETCD_PROXY\n";
     assert!(node.log().contains(named), "{}", node.log());
 }
 
@@ -98,7 +100,7 @@ fn bad_start_gets_one_line_and_changes_no_file() {
     cluster::init(&dir.path().join("groups"), 4);
     fs::create_dir_all(dir.path().join("old.etcd/member")).unwrap();
     let [listen, any] = ANY_PORT;
-    let cases: [(&[&str], i32, &str); 19] = [
+    let cases: [(&[&str], i32, &str); 22] = [
         (&[listen, "127.0.0.1:0"], 254, "expected http://HOST:PORT"),
         (&[listen, "http://0.0.0.0:0"], 254, "--insecure"),
         (&[listen, "https://127.0.0.1:0"], 254, "needs --cert-file"),
@@ -124,8 +126,11 @@ fn bad_start_gets_one_line_and_changes_no_file() {
             254,
             "comes from ETCD_DATA_DIR",
         ),
+        (&[listen, any, "ETCD_HOST_WHITELIST=a.example"], 254, "not supported"),
+        (&[listen, any, "ETCD_ROOT_PASSWORD=0"], 254, "not supported"),
+        (&[listen, any, "ETCD_CERT_FILE=a.crt"], 254, "comes from ETCD_CERT_FILE"),
         (&["--config-file", "etcd.yml"], 254, "not supported"),
-        (&["--listen-peer-urls=http://127.0.0.1:0"], 254, "not needed"),
+        (&["--listen-peer-urls=http://127.0.0.1:0"], 254, "no effect"),
         (&["--initial-cluster", "a=http://a:1"], 254, "quorate-node init"),
         (&[listen, any, "--data-dir=groups"], 254, "no directory data"),
         (&[listen, any, "--data-dir=old.etcd"], 254, "kv restore --from-etcd"),
