@@ -65,7 +65,9 @@ fn metrics_match_the_manual_and_count_calls_watches_and_leases() {
         assert_eq!(page.value(series), value, "{series}");
     }
     assert!(page.value("quorate_etcd_connections") >= 2.0);
-    assert!(page.value("quorate_etcd_budget_used_bytes") > 0.0);
+    let (mut unfinished, request) = (connect(address), post("kv/put", &" ".repeat(50_001)));
+    unfinished.write_all(&request[..request.len() - 1]).expect("the node reads");
+    node.page_when(|page| page.value("quorate_etcd_budget_used_bytes") >= 50_000.0);
 
     drop(watch);
     node.page_when(|page| {
