@@ -13,7 +13,7 @@ use tokio::sync::Notify;
 
 use super::{State, locked};
 
-/// A state that nobody needs is posted at most this often, for the timers of leases.
+/// A state that no call needs is posted at most this often, for the timers of leases.
 const PERIOD: Duration = Duration::from_millis(100);
 
 /// Holds the latest posted state until the front takes it. The history is in the state, so no change is missed.

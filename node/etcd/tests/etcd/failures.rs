@@ -54,7 +54,7 @@ async fn each_write_runs_once_while_leaders_are_killed() {
 async fn node_shows_a_write_as_soon_as_it_has_acknowledged_it() {
     let (_cluster, clients) = Cluster::new(&[]).await;
     for (round, client) in clients.iter().cycle().take(27).enumerate() {
-        // The second write follows too soon for a state that nobody needs.
+        // The second write follows too soon for a state that no call needs.
         client.put("k", "first").await;
         let revision = client.put("k", "second").await;
         let local = RangeRequest { key: bytes("k"), serializable: true, ..Default::default() };
