@@ -60,7 +60,7 @@ class Crate:
         return self.json["index"].get(str(number))
 
     def definition(self, number: int) -> tuple[str, ...]:
-        return tuple(self.json["paths"].get(str(number), {}).get("path", [number]))
+        return tuple(self.json["paths"].get(str(number), {}).get("path", [str(number)]))
 
     def walk(self, module: Json, prefix: str) -> None:
         for item in map(self.item, module["inner"]["module"]["items"]):
@@ -68,7 +68,10 @@ class Crate:
             if use := item["inner"].get("use"):
                 name, number, item = use["name"], use["id"], self.item(use["id"])
                 if use["is_glob"]:
-                    self.walk(item, prefix)
+                    if item:
+                        self.walk(item, prefix)
+                    else:
+                        self.reexport(number, prefix)
                     continue
             path = f"{prefix}::{name}"
             self.paths.append((path, item))
@@ -76,12 +79,15 @@ class Crate:
             if item and "module" in item["inner"]:
                 self.walk(item, path)
             elif not item:
-                # A module of a dependency: its items are public here, too.
-                inside = "::".join(self.definition(number)) + "::"
-                for key, old in list(self.public.items()):
-                    if old.startswith(inside):
-                        self.public[key] = f"{path}::{old.removeprefix(inside)}"
-                        self.paths.append((self.public[key], None))
+                self.reexport(number, path)
+
+    def reexport(self, number: int, path: str) -> None:
+        """Makes the items of a module of a dependency public below `path`, too."""
+        inside = "::".join(self.definition(number)) + "::"
+        for key, old in list(self.public.items()):
+            if old.startswith(inside):
+                self.public[key] = f"{path}::{old.removeprefix(inside)}"
+                self.paths.append((self.public[key], None))
 
     def name(self, number: int) -> str:
         path = self.definition(number)

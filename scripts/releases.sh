@@ -6,22 +6,24 @@
 #   encrypt   the same, and then requires encryption and changes the secret
 #   level     raises such a cluster to level 2, and then starts nodes of e7f1d74 in it; they must never pass
 #             the upgrade, nor disturb the others
+#   minor     upgrades clusters of 7925483 at both levels node by node under load, with clients of both
+#             releases. No write may fail, and the history must be valid
 #   convert   starts new nodes on directories that d4d5065 wrote
 # The releases are built from git history into RELEASES/COMMIT/, unless their programs are there already;
 # RELEASES is target/releases by default. BIN=DIR names a build of this checkout. Needs cargo and git.
 set -euo pipefail
 case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
-[ $# -gt 0 ] || set -- clients rolling encrypt level convert
+[ $# -gt 0 ] || set -- clients rolling encrypt level minor convert
 for name; do
-    [[ $name =~ ^(clients|rolling|encrypt|level|convert)$ ]] || {
-        echo "releases.sh: unexpected '$name'; usage: releases.sh [clients] [rolling] [encrypt] [level] [convert]" >&2
+    [[ $name =~ ^(clients|rolling|encrypt|level|minor|convert)$ ]] || {
+        echo "releases.sh: unexpected '$name'; usage: releases.sh [clients] [rolling] [encrypt] [level] [minor] [convert]" >&2
         exit 254
     }
 done
 root=$(cd "$(dirname "$0")/.." && pwd)
 target=$(realpath -m "${CARGO_TARGET_DIR:-$root/target}")
 releases=$(realpath -m "${RELEASES:-$target/releases}")
-first=$releases/d4d5065 second=$releases/e7f1d74
+first=$releases/d4d5065 second=$releases/e7f1d74 third=$releases/7925483
 
 build() { # build COMMIT SERVER: provides the server and kv of a release
     local dir=$releases/$1
@@ -40,6 +42,7 @@ build() { # build COMMIT SERVER: provides the server and kv of a release
 
 [[ $* != *convert* ]] || build d4d5065 node
 [[ ! $* =~ clients|rolling|encrypt|level ]] || build e7f1d74 quorate-node
+[[ $* != *minor* ]] || build 7925483 quorate-node
 [ -n "${BIN-}" ] || cargo build --quiet --manifest-path "$root/Cargo.toml" --workspace \
     --bin quorate-node --bin kv --bin checker
 new=$(realpath "${BIN:-$target/debug}")
@@ -190,19 +193,20 @@ progress() { # waits until each client has completed 150 more operations
     done
 }
 
-roll() { # roll GROUPS
+roll() { # roll DIR GROUPS LEVEL: upgrades from the release in this directory
     local dir id
-    create "$second" "$1" 50
-    settle "$second"
+    create "$1" "$2" 50
+    settle "$1"
+    [ "$3" -eq 1 ] || kv "$1" upgrade >/dev/null
     : >history.jsonl
-    for dir in "$second" "$new" "$second" "$new"; do
+    for dir in "$1" "$new" "$1" "$new"; do
         client "$dir" "${#clients[@]}" &
         clients+=($!)
     done
     progress
     # Each node returns as the old release first. It misses a snapshot each time, so images go both ways.
     for id in 1 2 3; do
-        for dir in "$second" "$new"; do
+        for dir in "$1" "$new"; do
             stop TERM "$id"
             progress
             start "$dir" "$id"
@@ -218,7 +222,7 @@ roll() { # roll GROUPS
         settle "$new"
     done
     progress
-    judge "rolling upgrade from e7f1d74, groups: $1"
+    judge "rolling upgrade from ${1##*/}, groups: $2, level: $3"
 }
 
 judge() { # judge TEXT: ends the clients and the nodes, and checks the history
@@ -232,8 +236,13 @@ judge() { # judge TEXT: ends the clients and the nodes, and checks the history
 }
 
 case_rolling() {
-    roll 1
-    roll 4
+    roll "$second" 1 1
+    roll "$second" 4 1
+}
+
+case_minor() {
+    roll "$third" 4 1
+    roll "$third" 1 2
 }
 
 await_status() { # await_status COUNT PATTERN: waits until this number of lines of the status match

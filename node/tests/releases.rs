@@ -2,12 +2,18 @@
 //! and programs that use its libraries. `releases/README.md` describes the samples.
 
 #[rustfmt::skip]
+#[path = "releases/7925483/quorate_client.rs"]
+mod client_of_7925483;
+#[rustfmt::skip]
 #[path = "releases/e7f1d74/quorate_core.rs"]
 mod core_of_e7f1d74;
 #[path = "releases/directories.rs"]
 mod directories;
 #[path = "releases/level_2.rs"]
 mod level_2;
+#[rustfmt::skip]
+#[path = "releases/7925483/node.rs"]
+mod node_of_7925483;
 #[path = "releases/d4d5065/node.rs"]
 mod node_of_d4d5065;
 #[rustfmt::skip]
@@ -15,11 +21,17 @@ mod node_of_d4d5065;
 mod node_of_e7f1d74;
 #[path = "releases/sample.rs"]
 mod sample;
+#[rustfmt::skip]
+#[path = "releases/7925483/quorate_terminal.rs"]
+mod terminal_of_7925483;
 
 use sample::{Sample, pinned, text};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::process::Command;
+
+/// The samples that have a backup beside their directories.
+const WITH_BACKUPS: [&str; 3] = ["e7f1d74", "7925483", "7925483/level-2"];
 
 /// Returns the paths of all keys in `json`. The elements of an array have the path of the array.
 fn keys(json: &Value, path: &str) -> BTreeSet<String> {
@@ -40,9 +52,13 @@ fn assert_flags_are_accepted(release: &str) {
             Some("kv") => env!("CARGO_BIN_EXE_kv"),
             _ => env!("CARGO_BIN_EXE_quorate-node"),
         });
-        // An unknown flag or value before `--help` is still an error.
-        let output = command.args(words).arg("--help").output().expect("it runs");
-        assert!(output.status.success(), "{line}: {}", text(&output));
+        // An unknown flag or value before `--help` is still an error. Commands that write refuse `--help`
+        // beside other arguments, so their lines are complete, and fail only for lack of the cluster file.
+        let is_complete = line.contains("missing.json");
+        command.args(words).args((!is_complete).then_some("--help"));
+        let output = command.output().expect("it runs");
+        let is_accepted = output.status.success() || text(&output).contains("missing.json: No");
+        assert!(is_accepted, "{line}: {}", text(&output));
     }
 }
 
@@ -66,6 +82,7 @@ fn assert_kv_prints_its_keys(release: &str) {
 fn flags_of_each_release_are_accepted() {
     assert_flags_are_accepted("d4d5065");
     assert_flags_are_accepted("e7f1d74");
+    assert_flags_are_accepted("7925483");
 }
 
 #[test]
@@ -74,11 +91,19 @@ fn kv_has_the_exit_codes_and_json_keys_of_e7f1d74() {
 }
 
 #[test]
-fn directories_of_e7f1d74_serve_their_keys_also_after_a_restart() {
-    let sample = Sample::of("e7f1d74");
-    for ids in [[1, 3], [2, 3]] {
-        let _nodes = ids.map(|id| sample.start(id));
-        sample.assert_serves_all_keys();
+fn kv_has_the_exit_codes_and_json_keys_of_7925483() {
+    assert_kv_prints_its_keys("7925483");
+    assert_kv_prints_its_keys("7925483/level-2");
+}
+
+#[test]
+fn directories_of_each_release_serve_their_keys_also_after_a_restart() {
+    for release in WITH_BACKUPS {
+        let sample = Sample::of(release);
+        for ids in [[1, 3], [2, 3]] {
+            let _nodes = ids.map(|id| sample.start(id));
+            sample.assert_serves_all_keys();
+        }
     }
 }
 
@@ -133,8 +158,12 @@ fn client_secret_is_written_for_hosts_without_the_secret_of_the_nodes() {
 }
 
 #[test]
-fn backup_of_e7f1d74_is_restored() {
-    let sample = Sample::of("e7f1d74");
+fn backup_of_each_release_is_restored() {
+    WITH_BACKUPS.into_iter().for_each(assert_backup_is_restored);
+}
+
+fn assert_backup_is_restored(release: &str) {
+    let sample = Sample::of(release);
     for id in 1..=3 {
         std::fs::remove_dir_all(sample.path(&format!("n{id}"))).expect("it is ours");
         let format = format!("format --id {id} --cluster cluster.json --data n{id}");

@@ -1,11 +1,26 @@
 //! What users have from a release keeps working: its stored runs, its command lines, the keys of its
 //! JSON, and programs that use its library. `node/tests/releases/README.md` describes the samples.
 
+#[rustfmt::skip]
+#[path = "../releases/7925483/checker.rs"]
+mod checker_of_7925483;
 #[path = "../releases/d4d5065/checker.rs"]
 mod checker_of_d4d5065;
 #[rustfmt::skip]
 #[path = "../releases/e7f1d74/checker.rs"]
 mod checker_of_e7f1d74;
+#[rustfmt::skip]
+#[path = "../releases/7925483/quorate_consistency.rs"]
+mod consistency_of_7925483;
+#[rustfmt::skip]
+#[path = "../releases/7925483/quorate_harness.rs"]
+mod harness_of_7925483;
+#[rustfmt::skip]
+#[path = "../releases/7925483/quorate_lab.rs"]
+mod lab_of_7925483;
+#[rustfmt::skip]
+#[path = "../releases/7925483/quorate_systems.rs"]
+mod systems_of_7925483;
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -17,10 +32,19 @@ use tempfile::TempDir;
 
 use crate::{node, read_json, run, text};
 
-const RELEASES: [&str; 2] = ["d4d5065", "e7f1d74"];
+/// The releases with pins of their command lines.
+const RELEASES: [&str; 2] = ["e7f1d74", "7925483"];
+const RUNS: [&str; 4] = ["d4d5065/run", "e7f1d74/run", "7925483/run", "7925483/described"];
 
 fn pinned(release: &str, name: &str) -> PathBuf {
     Path::new("tests/releases").join(release).join(name)
+}
+
+/// Returns the lines that any release has in its file `name`, each once.
+fn lines_of_releases(name: &str) -> String {
+    let files = RELEASES.map(|it| fs::read_to_string(pinned(it, name)).expect("it is there"));
+    let lines: BTreeSet<&str> = files.iter().flat_map(|file| file.lines()).collect();
+    Vec::from_iter(lines).join("\n")
 }
 
 fn checker(words: &str) -> Command {
@@ -35,10 +59,10 @@ fn succeeds(command: &mut Command) -> Output {
     output
 }
 
-/// Returns a store whose directory `run` is the run of a release.
-fn store_of(release: &str) -> TempDir {
+/// Returns a store whose directory `run` is one of [`RUNS`].
+fn store_of(sample: &str) -> TempDir {
     let store = tempfile::tempdir().expect("a directory");
-    succeeds(Command::new("cp").arg("-R").arg(pinned(release, "run")).arg(store.path()));
+    succeeds(Command::new("cp").arg("-R").arg(pinned(sample, "")).arg(store.path().join("run")));
     store
 }
 
@@ -61,19 +85,17 @@ fn values(bytes: &[u8]) -> Json {
 }
 
 #[test]
-fn flags_of_e7f1d74_are_accepted() {
-    let lines = fs::read_to_string(pinned("e7f1d74", "flags.txt")).expect("it is there");
-    for line in lines.lines() {
+fn flags_of_each_release_are_accepted() {
+    for line in lines_of_releases("flags.txt").lines() {
         // An unknown flag or value before `--help` is still an error.
         succeeds(checker(line.trim_start_matches("checker")).arg("--help"));
     }
 }
 
 #[test]
-fn commands_have_the_exit_codes_and_json_keys_of_e7f1d74() {
+fn commands_have_the_exit_codes_and_json_keys_of_each_release() {
     let dir = tempfile::tempdir().expect("a directory");
-    let lines = fs::read_to_string(pinned("e7f1d74", "checker.tsv")).expect("it is there");
-    for (number, line) in lines.lines().enumerate() {
+    for (number, line) in lines_of_releases("checker.tsv").lines().enumerate() {
         let [words, code, expected] = line.split('\t').collect::<Vec<_>>()[..] else {
             panic!("expected three columns: {line}");
         };
@@ -93,10 +115,10 @@ fn commands_have_the_exit_codes_and_json_keys_of_e7f1d74() {
 
 #[test]
 fn stored_runs_are_read_whatever_their_version() {
-    for release in RELEASES {
-        let store = store_of(release);
+    for sample in RUNS {
+        let store = store_of(sample);
         let run = store.path().join("run");
-        // Both call themselves 0.1.0, which this program need not.
+        // The version of a run need not be that of any release.
         let mut test = read_json(&run.join("test.json"));
         test["version"] = "0.0.1".into();
         fs::write(run.join("test.json"), test.to_string()).expect("it is ours");
@@ -107,13 +129,13 @@ fn stored_runs_are_read_whatever_their_version() {
         let verified = succeeds(checker("verify --json").arg(run.join("history.jsonl")));
         let (now, then) = (&values(&verified.stdout)[0], read_json(&run.join("results.json")));
         for key in ["verdict", "operations", "indeterminate", "keys"] {
-            assert_eq!(now[key], then["history"][key], "{release}: {key}");
+            assert_eq!(now[key], then["history"][key], "{sample}: {key}");
         }
     }
 }
 
 fn assert_replay_writes_the_same_keys(release: &str) {
-    let store = store_of(release);
+    let store = store_of(&format!("{release}/run"));
     let (then, now) = (store.path().join("run"), store.path().join("latest"));
     let output = run(store.path()).arg("--replay").arg(&then).output().expect("it runs");
     // On a busy machine, so few operations may prove nothing.
@@ -137,4 +159,9 @@ fn run_of_d4d5065_is_replayed_with_the_same_json_keys() {
 #[test]
 fn run_of_e7f1d74_is_replayed_with_the_same_json_keys() {
     assert_replay_writes_the_same_keys("e7f1d74");
+}
+
+#[test]
+fn run_of_7925483_is_replayed_with_the_same_json_keys() {
+    assert_replay_writes_the_same_keys("7925483");
 }

@@ -9,6 +9,11 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 const MANUAL: &str = include_str!("../../../docs/metrics.md");
+/// The names and types of the metrics of a release: of `quorate-node`, and of `quorate-etcd`.
+const RELEASED: [&str; 2] = [
+    include_str!("../releases/7925483/metrics.txt"),
+    include_str!("../releases/7925483/level-2/metrics.txt"),
+];
 const RULES: &str = include_str!("../../../scripts/alerts.yml");
 const DEADLINE: Duration = Duration::from_secs(120);
 
@@ -91,6 +96,9 @@ impl Page {
         assert!(!rules.is_empty());
         for rule in rules.iter().filter(|rule| has_front || !rule.starts_with("QuorateEtcd")) {
             check_rule(rule, &families);
+        }
+        for released in RELEASED[usize::from(has_front)].lines() {
+            assert!(self.0.contains(&format!("# TYPE {released}\n")), "{released} is gone");
         }
         promtool(&["check", "metrics"], &self.0);
     }

@@ -8,6 +8,7 @@ mod input;
 mod locks;
 #[path = "../../src/proto.rs"]
 mod proto;
+mod releases;
 mod start;
 mod tls;
 mod watches;

@@ -1,0 +1,13 @@
+//! The command lines of a release keep working. `node/tests/releases/README.md` describes the samples.
+
+use std::process::Command;
+
+#[test]
+fn flags_of_7925483_are_accepted() {
+    for line in include_str!("releases/7925483/flags.txt").lines() {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_models"));
+        // An unknown flag or value before `--help` is still an error.
+        let output = command.args(line.split(' ').skip(1)).arg("--help").output().unwrap();
+        assert!(output.status.success(), "{line}: {output:?}");
+    }
+}

@@ -1,0 +1,76 @@
+//! What users have from a release of `quorate-etcd` keeps working: its data and its command lines.
+//! `node/tests/releases/README.md` describes the samples.
+
+use std::fs;
+use std::net::UdpSocket;
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
+use std::process::Command;
+
+use tempfile::TempDir;
+
+use crate::client::bytes;
+use crate::cluster::{Cluster, program};
+use crate::proto::*;
+
+const SAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/releases/7925483");
+
+fn pinned(name: &str) -> String {
+    fs::read_to_string(Path::new(SAMPLES).join(name)).unwrap()
+}
+
+/// Copies the cluster at level 2, and gives it free ports, private secrets and the zeros of its logs.
+fn sample() -> TempDir {
+    let dir = tempfile::tempdir().unwrap();
+    let mut copy = Command::new("cp");
+    copy.arg("-R").arg(format!("{SAMPLES}/level-2/cluster/.")).arg(dir.path());
+    assert!(copy.status().unwrap().success());
+    let mut file = pinned("level-2/cluster/cluster.json");
+    let sockets = [1, 2, 3].map(|id| (id, UdpSocket::bind("127.0.0.1:0").unwrap()));
+    for (id, socket) in &sockets {
+        let free = socket.local_addr().unwrap().to_string();
+        file = file.replace(&format!("127.0.0.1:2710{id}"), &free);
+        let log = dir.path().join(format!("n{id}/wal-0000000000000001.log"));
+        fs::File::options().write(true).open(log).unwrap().set_len(64 << 20).unwrap();
+    }
+    fs::write(dir.path().join("cluster.json"), file).unwrap();
+    for secret in ["cluster.secret", "client.secret"] {
+        fs::set_permissions(dir.path().join(secret), fs::Permissions::from_mode(0o600)).unwrap();
+    }
+    dir
+}
+
+#[test]
+fn flags_of_7925483_are_accepted() {
+    for line in pinned("flags-etcd.txt").lines() {
+        // An unknown flag or value before `--help` is still an error.
+        let mut command = program(Path::new("."));
+        let output = command.args(line.split(' ').skip(1)).arg("--help").output().unwrap();
+        assert!(output.status.success(), "{line}: {output:?}");
+    }
+}
+
+#[tokio::test]
+async fn directories_of_7925483_keep_revisions_leases_and_the_compaction() {
+    let cluster = Cluster::start(sample(), &[]).await;
+    let client = cluster.nodes[1].ready().await;
+    let all = RangeRequest { key: bytes("\0"), range_end: bytes("\0"), ..Default::default() };
+    let found: RangeResponse = client.call("KV/Range", all.clone()).await.unwrap();
+    let line = |kv: &KeyValue| {
+        let KeyValue { key, create_revision, mod_revision, version, lease, .. } = kv;
+        let key = str::from_utf8(key).unwrap();
+        format!("{key}\t{create_revision}\t{mod_revision}\t{version}\t{lease}\n")
+    };
+    assert_eq!(found.kvs.iter().map(line).collect::<String>(), pinned("level-2/stamps.tsv"));
+    assert_eq!(found.header.unwrap().revision, 207);
+
+    let request = LeaseTimeToLiveRequest { id: 7, keys: true };
+    let lease: LeaseTimeToLiveResponse =
+        client.call("Lease/LeaseTimeToLive", request).await.unwrap();
+    assert_eq!((lease.granted_ttl, lease.keys), (1_000_000, vec![bytes("leased")]));
+    let again = CompactionRequest { revision: 100, ..Default::default() };
+    let refused = client.call::<HeaderResponse>("KV/Compact", again).await.unwrap_err();
+    assert!(refused.1.contains("compacted"), "{refused:?}");
+    let events = client.watch(207).await.next::<WatchResponse>().await.unwrap().events;
+    assert_eq!(events[0].kv.as_ref().unwrap().key, "leased");
+}
