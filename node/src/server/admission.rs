@@ -38,7 +38,8 @@ use tracing::{error, info, warn};
 
 /// Pause between two introductions to a peer that has not recorded this node.
 const REPEAT: Duration = Duration::from_millis(100);
-/// The longest time for which an only voter waits for the reply of a node that its groups do not list.
+/// The longest time for which an only voter waits for the replies of nodes that its groups do not list. It
+/// is one limit for all of them: otherwise each late datagram of a removed node would prolong the wait.
 const REPLY_MAX: Duration = Duration::from_secs(2);
 /// The time after which a node that does not take part yet logs the members that do not reply.
 const WARNING_DELAY: Duration = Duration::from_secs(5);
@@ -87,8 +88,8 @@ struct Peer {
     /// As `reported`, but only from a directory that this node accepts in turn, and the disk of that one.
     records: Option<Known>,
     recorder: DiskId,
-    /// Until when an only voter waits for an introduction of this peer, which no group lists.
-    awaited_until: Option<Instant>,
+    /// Whether an only voter waits for an introduction of this peer, which no group lists.
+    is_awaited: bool,
     is_known: bool,
     takes_part: bool,
     /// The members that get the reply to the peer's introductions: the peer itself, or those that
@@ -109,7 +110,7 @@ impl Default for Peer {
             reported: None,
             records: None,
             recorder: DiskId::FOUNDER,
-            awaited_until: None,
+            is_awaited: false,
             is_known: false,
             takes_part: false,
             reply_to: BTreeSet::new(),
@@ -184,10 +185,9 @@ impl Admission {
 
     /// Handles a sign of life of another node. Until this node takes part, it introduces itself also to nodes
     /// that no group lists: they may be later members, and know a later version of its directory.
-    pub fn meet(&mut self, node: NodeId, now: Instant) {
+    pub fn meet(&mut self, node: NodeId) {
         if self.wanted.record.is_admitted && !self.takes_part && !self.peers.contains_key(&node) {
-            let awaited_until = Some(now + REPLY_MAX);
-            self.peers.insert(node, Peer { awaited_until, ..Peer::default() });
+            self.peers.insert(node, Peer { is_awaited: true, ..Peer::default() });
             self.next_introduction = None;
         }
     }
@@ -205,7 +205,11 @@ impl Admission {
         introduction: Introduction,
     ) {
         let Introduction { recorded, version, next, relay, .. } = introduction;
-        self.learn_cluster(cluster_id, &introduction);
+        // The id is that of the sender, so it says nothing about a node whose introduction is passed on: a
+        // member of an earlier life of the cluster passes on those of nodes that have no id yet.
+        if relay.is_none() {
+            self.learn_cluster(cluster_id, &introduction);
+        }
         // A cluster that has formed without this directory: an earlier life, or the directory is too new.
         let is_stranger =
             self.is_founder() && self.wanted.cluster_id.is_none() && cluster_id.is_some();
@@ -220,7 +224,7 @@ impl Admission {
             }
         };
         let Some(peer) = self.peers.get_mut(&node) else { return };
-        peer.awaited_until = None;
+        peer.is_awaited = false;
         if introduction.wants_reply {
             peer.reply_to.insert(sender);
         }
@@ -331,7 +335,7 @@ impl Admission {
             self.wanted.cluster_id = Some(self.wanted.id_of_founders());
             self.is_changed = true;
         }
-        let is_awaited = |peer: &Peer| peer.awaited_until.is_some_and(|until| now < until);
+        let is_awaited = |peer: &Peer| peer.is_awaited && now < self.alone_from + REPLY_MAX;
         self.may_be_alone =
             self.may_be_alone || now >= self.alone_from && !self.peers.values().any(is_awaited);
         if self.wanted.record.next != self.wanted.record.version {

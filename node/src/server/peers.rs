@@ -181,7 +181,7 @@ impl Peers {
             self.probe(sender.node, false, now);
         }
         if !is_greeting {
-            self.admission.meet(sender.node, now);
+            self.admission.meet(sender.node);
         }
         if ours.is_some() && ours == theirs { Screened::Ours } else { Screened::Undecided }
     }

@@ -330,3 +330,41 @@ fn older_copy_is_refused_by_a_member_that_was_in_contact_with_the_original() {
         assert!(cluster.members[at].takes_part);
     }
 }
+
+#[test]
+fn cluster_id_is_not_taken_from_a_node_that_passes_an_introduction_on() {
+    let mut cluster = Cluster::new(3);
+    let (origin, former) = (cluster.members[0].admission.disk(), ClusterId::new(7));
+    let admission = &mut cluster.members[2].admission;
+    let introduction = Introduction {
+        recorded: Some(Known { disk: admission.disk(), version: Version(0) }),
+        version: Version(0),
+        next: Version(0),
+        wants_reply: false,
+        is_known: true,
+        takes_part: false,
+        is_founder: true,
+        relay: Some(Relay::From(NodeId(1), origin)),
+    };
+    admission.receive((NodeId(6), DiskId(6).boot(1), former), introduction);
+    assert_eq!(admission.cluster_id(), None);
+    admission.receive((NodeId(1), origin.boot(1), former), Introduction { relay: None, ..introduction });
+    assert_eq!(admission.cluster_id(), former);
+}
+
+#[test]
+fn only_voter_waits_once_for_all_nodes_that_it_meets() {
+    let mut cluster = Cluster::new(1);
+    cluster.run(&[0], 5);
+    cluster.restart(0);
+    let (started, admission) = (Instant::now(), &mut cluster.members[0].admission);
+    let mut takes_part_after = |tenths: u32| {
+        admission.meet(NodeId(2 + tenths as u16));
+        for _ in 0..2 {
+            admission.act(started + REPLY_MAX * tenths / 10, random_bits);
+            admission.take_write().into_iter().for_each(|stored| admission.written(stored));
+        }
+        admission.takes_part_in(&cluster.listed)
+    };
+    assert_eq!([0, 6, 11].map(&mut takes_part_after), [false, false, true]);
+}
