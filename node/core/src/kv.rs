@@ -31,18 +31,26 @@ use core::hash::{Hash, Hasher};
 
 use self::keys::Keys;
 use self::leaf::NewValue;
-use self::mvcc::{Upgrade, View};
+use self::mvcc::{Horizon, Upgrade, View};
 use self::tree::Tree;
 use crate::bytes::{Reader, put_bytes};
 pub use crate::command::{Command, Operation, Reply};
 use crate::digest::{Digest, Fingerprint, Kind};
 use crate::protocol::{Body, Index, Malformed, StateMachine};
-use crate::session::{Limits, Sessions};
+use crate::session::{Limits, SessionId, Sessions};
 
 const IMAGE_VERSION: u8 = 2;
 const IMAGE_OF_LEVEL_2: u8 = 3;
+/// As version 3, for a store whose history lacks even the newest revision.
+const IMAGE_WITHOUT_HISTORY: u8 = 4;
 /// Version 1, in which each result contains its value, and the digest covers these values.
 const IMAGE_WITH_VALUES: u8 = 1;
+
+/// The memory of a key, besides its bytes in an image: its place in the tree, the gaps in its leaf, and the
+/// headers of its allocations.
+const KEY_MEMORY_BYTES: u64 = 64;
+/// The memory of a lease, with its timer.
+const LEASE_MEMORY_BYTES: u64 = 512;
 
 /// A map with this many keys mostly stays in the cache of the processor.
 const CACHED_KEYS_MAX: usize = 50_000;
@@ -103,6 +111,27 @@ impl Store {
         self.map.size_bytes
     }
 
+    /// Estimates the memory of the keys, values and leases, without the history. Equal for all replicas.
+    #[doc(hidden)]
+    pub fn memory_bytes(&self) -> u64 {
+        let leases = self.view().map_or(0, |view| view.lease_count() as u64);
+        self.map.size_bytes
+            + KEY_MEMORY_BYTES * self.key_count() as u64
+            + LEASE_MEMORY_BYTES * leases
+    }
+
+    /// Returns a copy without the revisions that were not needed at `horizon`; none if there are none.
+    #[doc(hidden)]
+    pub fn without_surplus(&self, horizon: Horizon) -> Option<Store> {
+        let mut mvcc = self.mvcc.clone()?;
+        let (map, sessions) = (&self.map, &self.sessions);
+        mvcc.forget(horizon).then(|| Store {
+            map: map.clone(),
+            sessions: sessions.clone(),
+            mvcc: Some(mvcc),
+        })
+    }
+
     /// The level: 1, or 2 after an [`Upgrade`].
     #[doc(hidden)]
     pub fn level(&self) -> u8 {
@@ -113,6 +142,12 @@ impl Store {
     #[doc(hidden)]
     pub fn view(&self) -> Option<View<'_>> {
         self.mvcc.as_deref().map(|state| View { pairs: &self.map.pairs, state })
+    }
+
+    /// Whether a session is open.
+    #[doc(hidden)]
+    pub fn has_session(&self, id: SessionId) -> bool {
+        self.sessions.has(id)
     }
 
     /// The number of open sessions.
@@ -186,8 +221,10 @@ impl StateMachine for Store {
         };
         let own = (entry.len() / mvcc::BYTES_PER_COST) as u64;
         own.saturating_add(match Command::decode(entry) {
-            Ok(command) => state
-                .cost_of_key(&self.map, command.operation.key_and_values().0.unwrap_or_default()),
+            Ok(command) => {
+                let key = command.operation.key_and_values().0.unwrap_or_default();
+                state.cost_of_key(&self.map, key, limit)
+            }
             Err(Malformed) => mvcc::Command::decode(entry)
                 .map_or(0, |it| state.cost(&self.map, &it.operation, limit)),
         })
@@ -216,7 +253,11 @@ impl StateMachine for Store {
     }
 
     fn encode(&self, put: &mut dyn FnMut(&[u8])) {
-        put(&[if self.mvcc.is_some() { IMAGE_OF_LEVEL_2 } else { IMAGE_VERSION }]);
+        put(&[match &self.mvcc {
+            None => IMAGE_VERSION,
+            Some(state) if state.lacks_newest() => IMAGE_WITHOUT_HISTORY,
+            Some(_) => IMAGE_OF_LEVEL_2,
+        }]);
         self.map.encode(put);
         let mut sessions = Vec::new();
         self.sessions.encode(&mut sessions);
@@ -229,13 +270,14 @@ impl StateMachine for Store {
         let mut from = Reader(image);
         let version = from.u8()?;
         let has_values = version == IMAGE_WITH_VALUES;
-        if ![IMAGE_WITH_VALUES, IMAGE_VERSION, IMAGE_OF_LEVEL_2].contains(&version) {
+        if !(IMAGE_WITH_VALUES..=IMAGE_WITHOUT_HISTORY).contains(&version) {
             return Err(Malformed);
         }
         let map = Map::decode(&mut from)?;
         let sessions = Sessions::decode(&mut from, index, has_values)?;
-        let mvcc =
-            (version == IMAGE_OF_LEVEL_2).then(|| mvcc::State::decode(&mut from, &map, index));
+        let lacks_newest = version == IMAGE_WITHOUT_HISTORY;
+        let mvcc = (version >= IMAGE_OF_LEVEL_2)
+            .then(|| mvcc::State::decode(&mut from, &map, index, lacks_newest));
         let store = Store { mvcc: mvcc.transpose()?.map(Box::new), map, sessions };
         // The digest of version 1 covers values that were dropped here, so it cannot be compared.
         // The snapshot file has its own checksum.

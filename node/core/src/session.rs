@@ -127,6 +127,11 @@ impl Sessions {
         reply
     }
 
+    /// Whether a session is open.
+    pub(crate) fn has(&self, id: SessionId) -> bool {
+        self.live.contains_key(&id)
+    }
+
     /// The number of open sessions.
     pub fn count(&self) -> usize {
         self.live.len()

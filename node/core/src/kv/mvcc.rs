@@ -6,8 +6,7 @@
 //!                        │
 //!                 a clone of the store ─► View ─► reads, the full reply to a receipt, events of a Watch
 //! ```
-//! No command depends on the history, because replicas hold different amounts of it. Only the changes
-//! of the newest revision belong to the replicated state.
+//! No command depends on the history, because replicas hold different amounts of it.
 
 #![allow(missing_docs, reason = "only our own crates use it; plain names need no text")]
 
@@ -27,8 +26,8 @@ mod txn;
 mod view;
 mod watch;
 
-pub use command::{BARRIER, Command, Operation, Upgrade};
-pub use history::Change;
+pub use command::{BARRIER, Command, Operation, TimerQuery, Upgrade};
+pub use history::{Change, Horizon};
 pub use leases::{Lease, LeaseId};
 pub use pair::{Pair, Span, Stamp};
 pub use parts::{JOINED_BYTES_MAX, PART_BYTES_MAX};
@@ -37,7 +36,7 @@ pub use receipt::{Receipt, Refusal};
 pub(super) use state::{BYTES_PER_COST, State};
 pub use timers::Timers;
 pub use txn::{Compare, Delete, Invalid, Put, Relation, STEPS_MAX, Step, Target, Txn};
-pub use view::{StepReply, TxnReply, View};
+pub use view::{Room, StepReply, TxnReply, View};
 pub use watch::{Compacted, Event, Watch};
 
 /// The number of entries that have changed a key, plus one. It is signed, as in etcd's requests.

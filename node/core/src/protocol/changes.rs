@@ -51,8 +51,8 @@ impl<M: StateMachine> Replica<M> {
     /// would start the change. The change is done once a node leads in that roster.
     ///
     /// The voters of `next` must be able to continue at once. So each new voter must already be a
-    /// learner that has almost all entries, and a quorum of the voters must reply and have almost
-    /// all entries. The current voters are not checked: a leader has a quorum of them, and one that
+    /// learner that has almost all entries and no backlog, and a quorum of the voters must reply and have
+    /// almost all entries. The current voters are not checked: a leader has a quorum of them, and one that
     /// is down may be replaced.
     pub fn refusal(&self, next: &Roster) -> Option<Refusal> {
         let Role::Leader(leader) = &self.role else { return Some(Refusal::NotLeading) };
@@ -79,7 +79,8 @@ impl<M: StateMachine> Replica<M> {
             let position = members.position_of_disk(*node, *disk);
             let is_new = position.is_none_or(|position| !members.votes(position));
             let is_complete = position.is_some_and(has_entries);
-            if is_new && !is_complete {
+            if is_new && (!is_complete || position.is_some_and(|it| self.election.has_backlog(it)))
+            {
                 return Some(Refusal::Lags(*node));
             }
             ready += usize::from(is_complete && position.is_some_and(replies));

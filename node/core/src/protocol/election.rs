@@ -65,6 +65,23 @@ pub(super) struct View {
     pub ahead: bool,
 }
 
+impl View {
+    /// Returns the view that a replica with a backlog reports. Unless it is a candidate already, it names
+    /// the lowest ballot of its roster, which no node has. So all releases prefer any other replica.
+    pub fn with_backlog(self) -> View {
+        let is_candidate = self.ballot >= self.leader;
+        View { ballot: if is_candidate { self.ballot } else { self.lowest() }, ..self }
+    }
+
+    fn has_backlog(&self) -> bool {
+        self.ballot == self.lowest()
+    }
+
+    fn lowest(&self) -> Ballot {
+        Ballot::base(self.ballot.roster())
+    }
+}
+
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 struct Peer {
     /// Number of the latest round to which the peer replied.
@@ -84,8 +101,8 @@ pub(super) struct Standing {
     /// Whether the replica's disk has not completed a write for a long time. Such a replica could
     /// not lead.
     pub stalled: bool,
-    /// Whether the replica has a slow disk, or takes no entry until a snapshot is saved. It leads only
-    /// if no other one can.
+    /// Whether the replica has a slow disk or a backlog, or takes no entry until a snapshot is saved. It
+    /// leads only if no other one can.
     pub hindered: bool,
     /// Whether the replica pulls the decided entries of a later roster. A new leader would have to
     /// step down for them, and all replicas that promise to follow it start to pull again. So a
@@ -327,11 +344,16 @@ impl Election {
     }
 
     /// The priority of `peer`; none if it could not lead, because it does not vote, reply or reach
-    /// a quorum.
+    /// a quorum, or has a backlog.
     pub fn candidate(&self, config: &Config, peer: usize) -> Option<u8> {
-        let view = self.peers[peer].view.filter(|view| view.connected)?;
+        let view = self.peers[peer].view.filter(|view| view.connected && !view.has_backlog())?;
         let counts = config.members.votes(peer) && self.is_alive(config, peer);
         counts.then_some(view.ballot.priority)
+    }
+
+    /// Whether the latest reply of `peer` reports a backlog.
+    pub fn has_backlog(&self, peer: usize) -> bool {
+        self.peers[peer].view.is_some_and(|view| view.has_backlog())
     }
 
     /// Stops following a ballot that a crash has undone. Peers see a raised ballot before it is

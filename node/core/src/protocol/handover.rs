@@ -1,5 +1,5 @@
 //! Handing over a leadership: because an operator requests another leader, because this node is
-//! about to stop or was removed, or because its log is full. Without a handover, the group would wait
+//! about to stop or was removed, or because it cannot serve. Without a handover, the group would wait
 //! for an election timeout.
 //!
 //! The leader sends one hint, [`Message::Lead`], to a voter, which then raises its ballot as if it had
@@ -76,10 +76,11 @@ impl<M: StateMachine> Replica<M> {
         }
     }
 
-    /// Sends the hint, at each tick, if the log has been full for some time. A successor whose log is
-    /// full as well ignores it, so the successors take turns.
+    /// Sends the hint, at each tick, if the log has been full for some time, or if the entries of earlier
+    /// leaders are a backlog. A successor whose log is full as well ignores it, so the successors take turns.
     pub(super) fn hand_over_if_blocked(&self, out: &mut Output<M>) {
-        if self.is_full()
+        let is_inherited = matches!(&self.role, Role::Leader(it) if it.has_adopted(self.applied));
+        if (self.is_full() || self.has_backlog() && is_inherited)
             && let Some(turn) =
                 self.election.round().number.checked_rem(self.successors().count() as u64)
             && let Some((_, node)) = self.successors().nth(turn as usize)
@@ -109,7 +110,8 @@ impl<M: StateMachine> Replica<M> {
     }
 
     fn take_over(&mut self, lasting: bool, out: &mut Output<M>) {
-        if self.election.is_connected() && self.votes() && !self.is_blocked() {
+        if self.election.is_connected() && self.votes() && !self.is_blocked() && !self.has_backlog()
+        {
             let ballot = self.election.appoint(&self.config, lasting);
             self.become_leader(ballot, out);
         }

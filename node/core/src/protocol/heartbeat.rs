@@ -25,7 +25,8 @@ impl<M: StateMachine> Replica<M> {
         let is_stranded = blocked && leads && self.successor().is_none();
         let hangs = self.write_watch.tick(&self.config, self.acceptor.stalled_ticks());
         let stalled = self.save_watch.tick(&self.config, blocked, is_stranded) || hangs;
-        let hindered = blocked || self.write_watch.is_slow();
+        self.offload.tick(&self.config, self.applied, self.acceptor.decided);
+        let hindered = blocked || self.write_watch.is_slow() || self.has_backlog();
         let standing = Standing { promised, leads, caught_up, stalled, hindered, pulls_history };
         if let Some(ballot) = self.election.tick(&self.config, standing) {
             self.become_leader(ballot, out);
@@ -78,7 +79,9 @@ impl<M: StateMachine> Replica<M> {
         // A removed node gets no entries after the history that it has pulled.
         let lags = ahead && self.config.members.position(from).is_some();
         self.snapshots.copies.heartbeat(from, complete, lags);
-        if let Some(View { ballot, leader, connected, sees_leader, .. }) = self.election.view() {
+        if let Some(view) = self.election.view() {
+            let view = if self.has_backlog() { view.with_backlog() } else { view };
+            let View { ballot, leader, connected, sees_leader, .. } = view;
             let reply =
                 Message::HeartbeatReply { round, ballot, leader, connected, sees_leader, ahead };
             out.send(&self.config, from, reply);

@@ -1,8 +1,10 @@
 //! The specification of the protocol: its invariants as executable predicates. Debug builds check
-//! the first two groups after every step; the simulator and the models check all of them.
+//! the first two groups after every step, and release builds those of them that take constant time. The
+//! simulator and the models check all of them.
 
 use alloc::vec::Vec;
 
+use super::Replica;
 use super::acceptor::Acceptor;
 use super::ballot::{Ballot, DiskId, Index};
 use super::durable::Durable;
@@ -11,7 +13,6 @@ use super::message::{Envelope, Message, Report};
 use super::roster::Roster;
 use super::sequence_paxos::Role;
 use super::sequence_paxos::leader::Phase;
-use super::{Replica, Status};
 
 /// A predicate and its name, with which a violation is reported.
 pub type Named<T> = (&'static str, fn(&T) -> bool);
@@ -25,9 +26,15 @@ pub fn broken<T>(predicates: &[Named<T>], of: &T) -> Option<&'static str> {
 
 /// Predicates that hold in every state of every replica.
 pub fn of_a_replica<M: StateMachine>() -> [Named<Replica<M>>; 10] {
+    let (cheap, costly) = (cheap_ones(), costly_ones());
+    core::array::from_fn(|at| cheap.get(at).copied().unwrap_or_else(|| costly[at - cheap.len()]))
+}
+
+/// Those of [`of_a_replica`] that compare a few numbers.
+fn cheap_ones<M: StateMachine>() -> [Named<Replica<M>>; 6] {
     [
         ("first <= applied <= decided <= accepted", |replica| {
-            let Status { first, applied, decided, accepted, .. } = replica.status();
+            let Observed { first, applied, decided, accepted, .. } = Observed::of(replica);
             first <= applied && applied <= decided && decided <= accepted
         }),
         ("accepted ballot <= promised", |replica| {
@@ -43,9 +50,6 @@ pub fn of_a_replica<M: StateMachine>() -> [Named<Replica<M>>; 10] {
         ("the log is trimmed only under a durable snapshot", |replica| {
             replica.acceptor.log.first() <= replica.snapshots.index()
         }),
-        ("the log fits a record", |replica| {
-            replica.acceptor.log.size_bytes() <= LOGS_MAX * replica.config.log_bytes_max
-        }),
         ("a leader promised its own ballot, and accepts under no other", |replica| {
             let Role::Leader(leader) = &replica.role else { return true };
             let accepting = matches!(leader.phase, Phase::Accept(_));
@@ -53,12 +57,20 @@ pub fn of_a_replica<M: StateMachine>() -> [Named<Replica<M>>; 10] {
                 && leader.ballot == replica.acceptor.promised
                 && accepting == (leader.ballot == replica.acceptor.accepted_ballot)
         }),
+        ("a leader is a voter", |replica| {
+            !matches!(replica.role, Role::Leader(_)) || replica.config.voter().is_some()
+        }),
+    ]
+}
+
+fn costly_ones<M: StateMachine>() -> [Named<Replica<M>>; 4] {
+    [
+        ("the log fits a record", |replica| {
+            replica.acceptor.log.size_bytes() <= LOGS_MAX * replica.config.log_bytes_max
+        }),
         ("a leader's progress marks and requests match its log", |replica| match &replica.role {
             Role::Leader(leader) => leader.is_consistent(&replica.config, &replica.acceptor),
             Role::Follower(_) | Role::Recover => true,
-        }),
-        ("a leader is a voter", |replica| {
-            !matches!(replica.role, Role::Leader(_)) || replica.config.voter().is_some()
         }),
         ("no entry follows an undecided stop-sign", |replica| {
             let Acceptor { log, decided, .. } = &replica.acceptor;
@@ -122,8 +134,21 @@ pub const OF_A_STEP: [Named<(Observed, Observed)>; 6] = [
 
 /// Asserts the invariants of a replica and of the step that it has just taken.
 pub fn assert_step<M: StateMachine>(before: &Observed, replica: &Replica<M>) {
+    assert_all(&of_a_replica(), before, replica);
+}
+
+/// As [`assert_step`], in constant time. A node that stops does less harm than one that goes on.
+///
+/// `scripts/mutants.sh` builds without this, to show that clients notice its planted bugs, too.
+pub(super) fn assert_cheap_ones<M: StateMachine>(before: &Observed, replica: &Replica<M>) {
+    if option_env!("QUORATE_WITHOUT_INVARIANTS").is_none() {
+        assert_all(&cheap_ones(), before, replica);
+    }
+}
+
+fn assert_all<M: StateMachine>(all: &[Named<Replica<M>>], before: &Observed, replica: &Replica<M>) {
     let step = (*before, Observed::of(replica));
-    let broken = broken(&OF_A_STEP, &step).or_else(|| broken(&of_a_replica(), replica));
+    let broken = broken(&OF_A_STEP, &step).or_else(|| broken(all, replica));
     assert!(broken.is_none(), "{}: {:?}", broken.unwrap_or_default(), replica.status());
 }
 

@@ -203,7 +203,6 @@ impl<M: StateMachine> Replica<M> {
 
     /// Processes one input. Every input is legal in every state.
     pub fn step(&mut self, input: Input<'_>, out: &mut Output<M>) {
-        #[cfg(debug_assertions)]
         let before = invariants::Observed::of(self);
         let recorded = out.recorded();
         let more = matches!(input, Input::Request(Request { more: true, .. }));
@@ -225,8 +224,11 @@ impl<M: StateMachine> Replica<M> {
         if out.recorded() > recorded {
             self.acceptor.seal_write(out);
         }
-        #[cfg(debug_assertions)]
-        invariants::assert_step(&before, self);
+        if cfg!(debug_assertions) {
+            invariants::assert_step(&before, self);
+        } else if !more {
+            invariants::assert_cheap_ones(&before, self);
+        }
     }
 
     /// Passes in the decoded state of a [`Save`], before its [`Input::SnapshotSaved`]. Optional:
@@ -405,9 +407,11 @@ impl<M: StateMachine> Replica<M> {
         }
     }
 
-    /// Whether the log is full until the snapshot that is being saved trims it.
+    /// Whether the log is full until a snapshot trims it, which is being saved or waits for the driver to
+    /// apply entries.
     fn lacks_room(&self) -> bool {
-        self.snapshots.is_saving() && self.acceptor.is_full(&self.config)
+        let is_awaited = self.snapshots.is_saving() || self.offload.waits_at(self.applied);
+        is_awaited && self.acceptor.is_full(&self.config)
     }
 
     /// Whether this replica takes no entry until a snapshot is saved, its own or a pulled one.

@@ -4,13 +4,17 @@
 //! the entry to a clone of the machine, and hands the clone back. Entries and replies are the same as
 //! without this.
 //!
+//! Heartbeats go on while entries wait, so a replica can have all entries and still be unable to reply for
+//! minutes. It then has a *backlog*: it leads only if no other replica can, and a leader that has inherited
+//! its backlog hands over. Nothing is gained by leaving a leader for its own entries, which all must apply.
+//!
 //! A decided stop-sign must be entered in the step that decides it. Until then, all entries are applied
 //! at once, whatever they cost.
 
 use super::Replica;
 use super::acceptor::Acceptor;
 use super::ballot::Index;
-use super::interface::{Outcome, Output, StateMachine};
+use super::interface::{Config, Outcome, Output, StateMachine};
 use super::roster::Roster;
 use super::sequence_paxos::Role;
 
@@ -22,9 +26,28 @@ pub(super) struct Offload {
     left: Option<Index>,
     /// No entry from the applied index up to this one is a stop-sign.
     plain_until: Index,
+    /// The decided index at an earlier tick, and the ticks since, until that index is applied.
+    awaited: Option<(Index, u32)>,
+    /// Whether the latest such wait took an election timeout.
+    is_slow: bool,
 }
 
 impl Offload {
+    /// Counts a tick.
+    pub fn tick(&mut self, config: &Config, applied: Index, decided: Index) {
+        match &mut self.awaited {
+            _ if applied == decided => (self.awaited, self.is_slow) = (None, false),
+            Some((awaited, ticks)) if applied < *awaited => {
+                *ticks = config.election_ticks.min(*ticks + 1);
+                self.is_slow |= *ticks == config.election_ticks;
+            }
+            reached => {
+                self.is_slow = reached.is_some_and(|(_, ticks)| ticks == config.election_ticks);
+                *reached = Some((decided, 0));
+            }
+        }
+    }
+
     /// Whether `entry`, which is the next one and has the position `index`, is left to the driver.
     pub fn leaves<M: StateMachine>(
         &mut self,
@@ -55,10 +78,23 @@ impl Offload {
 
 impl<M: StateMachine> Replica<M> {
     /// Limits the total [cost](StateMachine::cost) of the entries that are applied until the next call.
-    /// The driver must then handle [`Replica::costly_entry`].
+    /// The driver must then handle [`Replica::costly_entry`]. Returns what was left of the last limit.
     #[doc(hidden)]
-    pub fn allow_cost(&mut self, cost: u64) {
-        self.offload.allowance = Some(cost);
+    pub fn allow_cost(&mut self, cost: u64) -> u64 {
+        self.offload.allowance.replace(cost).unwrap_or(cost)
+    }
+
+    /// Whether decided entries wait for longer than an election timeout until they are applied.
+    #[doc(hidden)]
+    pub fn has_backlog(&self) -> bool {
+        self.offload.is_slow && self.applied < self.acceptor.decided
+    }
+
+    /// Replaces the machine by one that differs only in what no entry depends on. Returns the old one.
+    #[doc(hidden)]
+    pub fn replace_machine(&mut self, machine: M) -> M {
+        assert_eq!(machine.digest(), self.state.machine.digest(), "the state must stay the same");
+        core::mem::replace(&mut self.state.machine, machine)
     }
 
     /// The entry that the driver must apply to a clone of [`Replica::machine`], with its index.

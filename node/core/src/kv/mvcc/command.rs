@@ -27,6 +27,30 @@ use crate::protocol::{Entries, Index, Malformed};
 /// [receipt](super::Receipt::of_barrier) names the entries that a replica must apply to be current.
 pub const BARRIER: &[u8] = b"\0barrier";
 
+/// Sent in place of a command to one node, this asks for how long that node lets a lease last after one of its
+/// renewals. The reply has the milliseconds, 8 bytes; or is *not found* if the node does not count that time.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct TimerQuery {
+    pub lease: LeaseId,
+    pub renewed_at: Index,
+}
+
+impl TimerQuery {
+    const PREFIX: &[u8] = b"\0timer";
+
+    pub fn encode(self, bytes: &mut Vec<u8>) {
+        bytes.extend_from_slice(TimerQuery::PREFIX);
+        bytes.extend_from_slice(&self.lease.0.to_le_bytes());
+        bytes.extend_from_slice(&self.renewed_at.0.to_le_bytes());
+    }
+
+    pub fn decode(bytes: &[u8]) -> Result<TimerQuery, Malformed> {
+        let mut from = Reader(bytes.strip_prefix(TimerQuery::PREFIX).ok_or(Malformed)?);
+        let query = TimerQuery { lease: LeaseId(from.i64()?), renewed_at: from.index()? };
+        from.end().map(|()| query)
+    }
+}
+
 /// The entry that raises a store to level 2. It has no session, because a second one has no effect.
 ///
 /// A program that knows only level 1 would skip it and diverge. So messages and records that contain it
@@ -134,6 +158,15 @@ impl<'a> Command<'a> {
 }
 
 impl<'a> Operation<'a> {
+    /// Whether a quota refuses it: it may add keys or a lease.
+    pub fn needs_space(&self) -> bool {
+        match self {
+            Operation::Txn(txn) => txn.may_put(),
+            Operation::Grant { .. } | Operation::Part(_) | Operation::Load(_) => true,
+            _ => false,
+        }
+    }
+
     /// Appends the tag and the fields to `bytes`.
     pub fn encode(&self, bytes: &mut Vec<u8>) {
         let mut head = |tag: u8, numbers: &[i64]| {

@@ -1,4 +1,7 @@
 //! The changes of the latest revisions, up to a fixed size.
+//!
+//! A revision leaves the history when later ones need its room, or some seconds after it has become
+//! [surplus](History::surplus). Watches and replies need these seconds to read it.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -11,8 +14,12 @@ use crate::bytes::{Reader, put_bytes, put_count};
 use crate::digest::Fingerprint;
 use crate::protocol::Malformed;
 
-/// What a change counts towards the size of the history, besides its key and its new value.
+/// What a change counts towards the size of the history, besides its key and the larger of its values. The
+/// map or a later change holds the new value anyway, but a deleted one is held only here.
 const CHANGE_BYTES: u64 = 128;
+/// A revision of more than this size, and of more than half the history, displaces others only with that
+/// much. Otherwise a large deletion would end every watch that is one revision behind.
+const LARGE_BYTES: u64 = 4 << 20;
 /// Freeing a revision with more changes takes long: see [`History::cost`].
 const FEW_CHANGES_MAX: usize = 1_000;
 
@@ -25,14 +32,22 @@ pub struct Change {
     pub old: Option<Pair>,
 }
 
-/// Invariant: `revisions` has the changes of the consecutive revisions up to `newest`, at least of that
-/// one; `size_bytes` is their size, and `image_bytes` what `encode` passes on.
+/// The revision and the floor that a store had some seconds ago.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Horizon {
+    pub revision: Revision,
+    pub floor: Revision,
+}
+
+/// Invariant: `revisions` has the changes of the consecutive revisions up to `newest`; `size_bytes` is their
+/// size, `charged_bytes` the sum of their charges, and `image_bytes` what `encode` passes on.
 #[derive(Clone)]
 pub(super) struct History {
     /// With each, whether its keys ascend.
     revisions: Vector<(Arc<[Change]>, bool)>,
     newest: Revision,
     size_bytes: u64,
+    charged_bytes: u64,
     pub image_bytes: u64,
     pub size_bytes_max: u64,
 }
@@ -43,8 +58,9 @@ impl Change {
     }
 
     fn size_bytes(&self) -> u64 {
-        let value_bytes = self.new.as_ref().map_or(0, |new| new.value().len());
-        CHANGE_BYTES + (self.key().len() + value_bytes) as u64
+        let [new, old] =
+            [&self.new, &self.old].map(|pair| pair.as_ref().map_or(0, |it| it.value().len()));
+        CHANGE_BYTES + (self.key().len() + new.max(old)) as u64
     }
 
     fn read(from: &mut Reader<'_>) -> Result<Change, Malformed> {
@@ -67,11 +83,18 @@ impl Change {
 }
 
 impl History {
-    /// Starts with one revision.
-    pub fn new(newest: Revision, changes: Vec<Change>, size_bytes_max: u64) -> History {
-        let (size_bytes, image_bytes) = (size_of_all(&changes), image_bytes(&changes));
-        let revisions = Vector::unit(with_order(changes.into()));
-        History { revisions, newest, size_bytes, image_bytes, size_bytes_max }
+    /// Starts with the changes of one revision; none if they are unknown.
+    pub fn new(newest: Revision, changes: Option<Vec<Change>>, size_bytes_max: u64) -> History {
+        let mut history = History {
+            revisions: Vector::new(),
+            newest: newest - Revision::from(changes.is_some()),
+            size_bytes: 0,
+            charged_bytes: 0,
+            image_bytes: image_bytes(&[]),
+            size_bytes_max,
+        };
+        changes.into_iter().for_each(|changes| history.push(changes.into()));
+        history
     }
 
     pub fn newest(&self) -> Revision {
@@ -92,6 +115,13 @@ impl History {
         self.get(revision).map(|(changes, _)| &changes[..])
     }
 
+    /// Returns all changes after `revision`, the latest first; none if some are unknown.
+    pub fn back_to(&self, revision: Revision) -> Option<impl Iterator<Item = &Change>> {
+        let count = usize::try_from(self.newest.checked_sub(revision)?).ok()?;
+        let revisions = self.revisions.iter().rev().take(count);
+        (count <= self.revisions.len()).then(|| revisions.flat_map(|(all, _)| all.iter().rev()))
+    }
+
     /// As [`History::changes`], but may leave out those outside of `span`. So each of many watches needs
     /// little time for a large deletion.
     pub fn changes_near(&self, revision: Revision, span: Span<'_>) -> Option<&[Change]> {
@@ -105,25 +135,64 @@ impl History {
 
     /// Adds a revision, and drops the oldest ones if there is no room.
     pub fn push(&mut self, changes: Arc<[Change]>) {
-        // A large revision waits for the next call, whose cost then includes it.
-        let mut may_drop_large = self.size_bytes > self.size_bytes_max;
-        self.size_bytes += size_of_all(&changes);
+        while self.charged_bytes > self.size_bytes_max {
+            self.pop();
+        }
+        let size_bytes = size_of_all(&changes);
+        self.size_bytes += size_bytes;
+        self.charged_bytes += self.charge(size_bytes);
         self.image_bytes = image_bytes(&changes);
         self.revisions.push_back(with_order(changes));
         self.newest += 1;
-        while self.size_bytes > self.size_bytes_max
+        // A revision with many changes waits for the next call, whose cost then includes it.
+        while self.charged_bytes > self.size_bytes_max
             && self.revisions.len() > 1
-            && (core::mem::take(&mut may_drop_large)
-                || self.revisions[0].0.len() <= FEW_CHANGES_MAX)
+            && self.revisions[0].0.len() <= FEW_CHANGES_MAX
         {
-            self.size_bytes -=
-                size_of_all(&self.revisions.pop_front().expect("there are several").0);
+            self.pop();
         }
     }
 
-    /// The number of changes that the next `push` frees, beyond those for which it needs the room.
-    pub fn cost(&self) -> u64 {
-        if self.size_bytes > self.size_bytes_max { self.revisions[0].0.len() as u64 } else { 0 }
+    /// The number of changes that the next `push` frees, beyond those for which it needs the room. Stops
+    /// counting above `limit`.
+    pub fn cost(&self, limit: u64) -> u64 {
+        let (mut cost, mut charged_bytes) = (0, self.charged_bytes);
+        for at in 0..self.revisions.len() {
+            if charged_bytes <= self.size_bytes_max || cost > limit {
+                break;
+            }
+            let changes = &self.revisions[at].0;
+            cost += changes.len() as u64;
+            if cost <= limit {
+                charged_bytes -= self.charge(size_of_all(changes));
+            }
+        }
+        cost
+    }
+
+    /// Returns the number of the oldest revisions that were not needed at `horizon`: they are compacted, or
+    /// exceed the size of the history. A watch may start at the floor, so that revision stays unless it is
+    /// large.
+    pub fn surplus(&self, Horizon { revision, floor }: Horizon) -> usize {
+        let mut left_bytes = self.size_bytes;
+        let is_surplus = |(at, (changes, _)): &(Revision, &(Arc<[Change]>, bool))| {
+            let is_over = left_bytes > self.size_bytes_max;
+            let size_bytes = if is_over || *at == floor { size_of_all(changes) } else { 0 };
+            left_bytes -= if is_over { size_bytes } else { 0 };
+            is_over || *at < floor || size_bytes > LARGE_BYTES
+        };
+        (self.first()..=revision).zip(&self.revisions).take_while(is_surplus).count()
+    }
+
+    /// Drops this number of the oldest revisions.
+    pub fn forget(&mut self, count: usize) {
+        let kept = self.revisions.split_off(count);
+        for (changes, _) in &core::mem::replace(&mut self.revisions, kept) {
+            self.subtract(changes);
+        }
+        if self.revisions.is_empty() {
+            self.image_bytes = image_bytes(&[]);
+        }
     }
 
     /// Passes the changes of the newest revision to `put`.
@@ -138,12 +207,9 @@ impl History {
         }
     }
 
-    pub fn decode(
-        from: &mut Reader<'_>,
-        newest: Revision,
-        size_bytes_max: u64,
-    ) -> Result<History, Malformed> {
-        Ok(History::new(newest, from.list(Change::read)?, size_bytes_max))
+    /// Decodes what `encode` has passed on.
+    pub fn decode(from: &mut Reader<'_>) -> Result<Vec<Change>, Malformed> {
+        from.list(Change::read)
     }
 
     /// Adds the changes of the newest revision to a fingerprint. Takes time for each of their bytes.
@@ -152,7 +218,23 @@ impl History {
     }
 
     fn latest(&self) -> &[Change] {
-        &self.revisions.back().expect("the newest revision is never dropped").0
+        self.revisions.back().map_or(&[], |(changes, _)| changes)
+    }
+
+    fn pop(&mut self) {
+        let (changes, _) = self.revisions.pop_front().expect("an empty history has no size");
+        self.subtract(&changes);
+    }
+
+    fn subtract(&mut self, changes: &[Change]) {
+        let size_bytes = size_of_all(changes);
+        self.size_bytes -= size_bytes;
+        self.charged_bytes -= self.charge(size_bytes);
+    }
+
+    /// The size with which a revision displaces others: see [`LARGE_BYTES`].
+    fn charge(&self, size_bytes: u64) -> u64 {
+        size_bytes.min(LARGE_BYTES.max(self.size_bytes_max / 2))
     }
 
     fn get(&self, revision: Revision) -> Option<&(Arc<[Change]>, bool)> {
@@ -160,11 +242,12 @@ impl History {
     }
 }
 
-/// Compares only what all replicas have.
+/// Compares only what both have, of the newest revision.
 impl PartialEq for History {
     fn eq(&self, other: &History) -> bool {
-        (self.newest, self.size_bytes_max, self.latest())
-            == (other.newest, other.size_bytes_max, other.latest())
+        let is_unknown = self.revisions.is_empty() || other.revisions.is_empty();
+        (self.newest, self.size_bytes_max) == (other.newest, other.size_bytes_max)
+            && (is_unknown || self.latest() == other.latest())
     }
 }
 

@@ -4,7 +4,7 @@ use alloc::sync::Arc;
 use core::fmt;
 
 use super::super::key::Key;
-use super::super::leaf::Value;
+use super::super::leaf::{SMALL_BYTES_MAX, Value};
 use super::super::tree::Tree;
 use super::{LeaseId, Revision};
 use crate::bytes::Text;
@@ -90,6 +90,12 @@ impl Pair {
 
     pub fn stamp(&self) -> Stamp {
         Stamp::split(&self.stored).0
+    }
+
+    /// The memory that this pair has of its own. A larger value is shared with the map.
+    pub fn own_bytes(&self) -> usize {
+        let is_copy = self.size_bytes() <= SMALL_BYTES_MAX;
+        self.key.len() + if is_copy { self.stored.len() } else { 0 }
     }
 
     /// The size of key, stamp and value.

@@ -56,6 +56,17 @@ pub struct Found {
 type Candidate<'a> = (&'a [u8], Value<'a>);
 
 impl Range<'_> {
+    /// Returns the number of keys at the start of the span that determine the pairs of the result; none if
+    /// there is no such bound.
+    pub(super) fn page(&self) -> Option<usize> {
+        let has_filter = (self.modified, self.created) != ((0, 0), (0, 0));
+        let is_in_order = self.target == SortTarget::Key && self.order != SortOrder::Descending;
+        let limit = usize::try_from(self.limit).ok().filter(|limit| *limit > 0);
+        let limit =
+            if self.only_counts { Some(0) } else { limit.filter(|_| is_in_order && !has_filter) };
+        limit?.checked_add(1)
+    }
+
     /// Reads from `pairs`, which must be those of the requested revision.
     pub(super) fn read(&self, pairs: &Tree) -> Found {
         if self.only_counts {

@@ -1,7 +1,8 @@
 //! The replicated state that level 2 adds to the map, and the commands that change both.
 //!
 //! In an image it follows the sessions: revision, floor and size of the history, 8 bytes each; the leases;
-//! the parts; the deletions; the changes of the newest revision; and a hash of these changes, 8 bytes.
+//! the parts; the deletions; the changes of the newest revision; and a hash of these changes, 8 bytes. An
+//! image of version 4 lists no changes, because the history had dropped them.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -9,7 +10,7 @@ use alloc::vec::Vec;
 use super::super::Map;
 use super::super::leaf::Value;
 use super::deletions::Deletions;
-use super::history::History;
+use super::history::{History, Horizon};
 use super::leases::Leases;
 use super::parts::Parts;
 use super::{
@@ -46,13 +47,27 @@ impl State {
             stored.extend_from_slice(value);
             map.set(key, &stored[..]);
         }
-        let history = History::new(1, Vec::new(), history_bytes);
+        // Old keys have no events, so a watch of them cannot start at this revision.
+        let history = History::new(1, (map.pairs.len() == 0).then(Vec::new), history_bytes);
         let (leases, parts, deletions) = Default::default();
         State { floor: -1, history, leases, parts, deletions }
     }
 
     pub fn revision(&self) -> Revision {
         self.history.newest()
+    }
+
+    /// Whether an image must state that the changes of the newest revision are unknown. At revision 1, the
+    /// keys show that.
+    pub fn lacks_newest(&self) -> bool {
+        self.revision() > 1 && self.history.changes(self.revision()).is_none()
+    }
+
+    /// Drops the revisions that were not needed at `horizon`. Returns whether there were any.
+    pub fn forget(&mut self, horizon: Horizon) -> bool {
+        let count = self.history.surplus(horizon);
+        self.history.forget(count);
+        count > 0
     }
 
     /// Returns the user's value in a value of the map.
@@ -93,7 +108,7 @@ impl State {
 
     /// Estimates the work of an operation, in changed keys. Stops counting above `limit`.
     pub fn cost(&self, map: &Map, operation: &Operation<'_>, limit: u64) -> u64 {
-        let mut cost = self.history.cost();
+        let mut cost = self.history.cost(limit);
         let mut add = |span: Span<'_>| {
             let costs = span.pairs(&map.pairs).map(cost_of_pair);
             let _ = [1].into_iter().chain(costs).try_for_each(|more| {
@@ -119,8 +134,8 @@ impl State {
     }
 
     /// As [`State::cost`], for a command of level 1.
-    pub fn cost_of_key(&self, map: &Map, key: &[u8]) -> u64 {
-        self.history.cost() + map.pairs.pair(key).map_or(1, cost_of_pair)
+    pub fn cost_of_key(&self, map: &Map, key: &[u8], limit: u64) -> u64 {
+        self.history.cost(limit) + map.pairs.pair(key).map_or(1, cost_of_pair)
     }
 
     pub fn digest(&self) -> Digest {
@@ -146,16 +161,27 @@ impl State {
         4 * 8 + lists.iter().sum::<u64>() + self.history.image_bytes
     }
 
-    /// Decodes what `encode` wrote after `applied` entries, beside `map`.
-    pub fn decode(from: &mut Reader<'_>, map: &Map, applied: Index) -> Result<State, Malformed> {
+    /// Decodes what `encode` wrote after `applied` entries, beside `map`. `lacks_newest`: as that method
+    /// returned.
+    pub fn decode(
+        from: &mut Reader<'_>,
+        map: &Map,
+        applied: Index,
+        lacks_newest: bool,
+    ) -> Result<State, Malformed> {
         let (revision, floor, history_bytes) = (from.i64()?, from.i64()?, from.u64()?);
         let (leases, parts) = (Leases::decode(from, applied)?, Parts::decode(from, applied)?);
         let deletions = Deletions::decode(from, revision)?;
-        let history = History::decode(from, revision, history_bytes)?;
-        let mut state = State { floor, history, leases, parts, deletions };
         let is_ordered =
             (1..Revision::MAX / 4 * 3).contains(&revision) && (-1..=revision).contains(&floor);
-        if from.u64()? != state.hash_of_changes() || !is_ordered {
+        let changes = History::decode(from)?;
+        let is_unknown = lacks_newest || revision == 1 && map.pairs.len() > 0;
+        if !is_ordered || is_unknown && !changes.is_empty() {
+            return Err(Malformed);
+        }
+        let history = History::new(revision, (!is_unknown).then_some(changes), history_bytes);
+        let mut state = State { floor, history, leases, parts, deletions };
+        if from.u64()? != state.hash_of_changes() {
             return Err(Malformed);
         }
         for (key, stored) in map.pairs.pairs_from(&[]) {
@@ -228,7 +254,8 @@ impl State {
             Operation::Advance { revision, .. } => {
                 // A watch that has all events waits for the next revision. It must end, too.
                 self.floor = revision.max(self.revision() + 2);
-                self.history = History::new(self.floor, Vec::new(), self.history.size_bytes_max);
+                self.history =
+                    History::new(self.floor, Some(Vec::new()), self.history.size_bytes_max);
                 0
             }
             Operation::Load(ref pairs) => self.load(map, pairs)?,

@@ -157,11 +157,11 @@ fn store_agrees_with_a_model_that_keeps_every_revision() {
         }
         // Also after later writes and compactions.
         for (txn, receipt, expected) in ran.iter().rev().step_by(5).take(3) {
-            assert_eq!(view.reply(txn, receipt, usize::MAX).as_ref(), Some(expected), "{txn:?}");
+            assert_eq!(view.reply(txn, receipt, &mut |_| true).as_ref(), Some(expected), "{txn:?}");
         }
         let txn = random::txn(&mut random, model.revision());
         if !txn.may_write() {
-            assert_eq!(view.read(&txn, usize::MAX), model.txn(&txn).map(Some), "{txn:?}");
+            assert_eq!(view.read(&txn, &mut |_| true), model.txn(&txn).map(Some), "{txn:?}");
         }
     }
     assert!(model.revision() > 1_000);
@@ -185,7 +185,7 @@ fn state_does_not_depend_on_the_history() {
             (other.store.digest(), other.image())
         );
         if let Some((txn, receipt, expected)) = step(&mut random, &mut client, &mut model) {
-            let reply = client.restarted().view().reply(&txn, &receipt, usize::MAX);
+            let reply = client.restarted().view().reply(&txn, &receipt, &mut |_| true);
             rebuilt[usize::from(reply.is_some())] += 1;
             assert!(reply.is_none_or(|reply| reply == expected), "{txn:?}");
         }
@@ -466,4 +466,106 @@ fn transaction_is_validated_as_in_etcd() {
     assert_eq!([check(reads(128)), check(reads(129))], [None, Some(Invalid::TooManySteps)]);
     let nested = |count| vec![Step::Txn(Txn { success: reads(count), ..Txn::default() })];
     assert_eq!([check(nested(127)), check(nested(128))], [None, Some(Invalid::TooManySteps)]);
+}
+
+fn delete_all() -> Operation<'static> {
+    Operation::Txn(Txn::of(Step::Delete(Delete { span: ALL, returns_old: false })))
+}
+
+impl Client {
+    fn forget(&mut self, horizon: Horizon) -> bool {
+        self.store.without_surplus(horizon).map(|store| self.store = store).is_some()
+    }
+}
+
+#[test]
+fn deleted_values_count_and_leave_the_history_without_a_further_write() {
+    let mut client = Client::new(8 << 20);
+    (0..20u8).for_each(|key| _ = client.put(&[b'k', key], &vec![0; 1 << 20], 0));
+    let before = client.view().horizon();
+    let deleted = client.run(delete_all()).after;
+    assert!(client.view().history_bytes().0 > 20 << 20 && client.view().image_will_shrink());
+    assert!(client.view().oldest() < deleted, "a watch that is a little behind goes on");
+    client.forget(before);
+    assert_eq!(Watch::new(ALL, deleted).events(&client.view(), 1).map(|it| it.len()), Ok(20));
+
+    assert!(client.forget(client.view().horizon()) && !client.forget(client.view().horizon()));
+    assert_eq!(client.store.image_bytes(), client.image().len() as u64);
+    assert!(client.image().len() < 10_000);
+    for mut client in [client.restarted(), client] {
+        assert_eq!(client.view().history_bytes().0, 0);
+        assert_eq!(Watch::new(ALL, deleted).events(&client.view(), 1), Err(Compacted(deleted + 1)));
+        client.put(b"a", b"1", 0);
+        assert_eq!(
+            Watch::new(ALL, deleted + 1).events(&client.view(), 1).map(|it| it.len()),
+            Ok(1)
+        );
+    }
+}
+
+#[test]
+fn compacted_revisions_leave_the_history_but_a_small_one_at_the_floor_stays() {
+    let mut client = Client::new(HISTORY_BYTES);
+    (0..6u8).for_each(|key| _ = client.put(&[b'k', key], &vec![0; 1 << 20], 0));
+    assert!(!client.forget(client.view().horizon()));
+    client.run(Operation::Compact(5));
+    assert!(client.forget(client.view().horizon()));
+    assert_eq!([4, 5].map(|at| client.view().changes(at).is_some()), [false, true]);
+    let deleted = client.run(delete_all()).after;
+    client.run(Operation::Compact(deleted));
+    assert!(client.forget(client.view().horizon()));
+    assert_eq!(client.view().history_bytes().0, 0);
+}
+
+#[test]
+fn history_returns_to_its_size_after_revisions_with_many_changes() {
+    let mut client = Client::new(2 << 20);
+    for _ in 0..12 {
+        (0..1_024u32).for_each(|key| _ = client.put(&key.to_be_bytes(), b"v", 0));
+    }
+    (0..12_288u32)
+        .for_each(|key| _ = client.put(&[b"x", &key.to_be_bytes()[..]].concat(), b"v", 0));
+    for first in (0..12_288u32).step_by(1_024) {
+        let [key, end] = [first, first + 1_024].map(|at| [b"x", &at.to_be_bytes()[..]].concat());
+        let span = Span { key: &key, end: &end };
+        client.run(Operation::Txn(Txn::of(Step::Delete(Delete { span, returns_old: false }))));
+    }
+    for _ in 0..6 {
+        client.put(b"large", &vec![0; 1 << 20], 0);
+        assert!(client.view().history_bytes().0 < (3 << 20) + 1_000);
+    }
+    assert!(client.view().history_bytes().0 <= 2 << 20);
+}
+
+#[test]
+fn watch_from_the_upgrade_ends_if_it_covers_an_old_key() {
+    let mut client = Client::at_level_1();
+    client.native(command::Operation::Put { key: b"old", value: b"v" });
+    client.apply(&Upgrade { history_bytes: HISTORY_BYTES }.encode());
+    for mut client in [client.restarted(), client] {
+        assert_eq!(client.image()[0], 3, "release 0.2 reads it");
+        client.put(b"new", b"v", 0);
+        let events = |span| Watch::new(span, 1).events(&client.view(), 1).map(|it| it.len());
+        assert_eq!([ALL, Span::of(b"new")].map(events), [Err(Compacted(2)), Ok(1)]);
+    }
+}
+
+#[test]
+fn page_of_a_large_span_is_quick_and_a_refused_step_ends_the_read() {
+    let mut client = Client::new(HISTORY_BYTES);
+    (0..3_000u32).for_each(|key| _ = client.put(&key.to_be_bytes(), b"v", 0));
+    let read = |limit| Step::Range(Range { span: ALL, limit, ..Range::default() });
+    let view = client.view();
+    assert_eq!(
+        [10, 0].map(|it| view.is_quick(&Txn::of(read(it)), view.revision(), 2_000)),
+        [true, false]
+    );
+    let (three, mut seen) =
+        (Txn { success: vec![read(1), read(2), read(3)], ..Txn::of(read(0)) }, vec![]);
+    let mut room = |pairs: &[Pair]| {
+        seen.push(pairs.len());
+        pairs.len() < 2
+    };
+    assert_eq!(view.read(&three, &mut room), Ok(None));
+    assert_eq!(seen, [1, 2]);
 }

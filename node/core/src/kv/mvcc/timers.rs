@@ -2,7 +2,8 @@
 //!
 //! A node counts from when it saw the latest renewal, which is after the client sent it. So a lease lasts
 //! at least its seconds, unless a clock runs too fast. All nodes count, so an election restarts nothing.
-//! The proposal names the renewal, so that of a deposed leader or of a lagging node is void.
+//! A node that has restarted or lagged counts less than others, so the time that a lease has left is the
+//! least of all nodes. The proposal names the renewal, so that of a deposed leader or of a lagging node is void.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
@@ -57,6 +58,11 @@ impl Timers {
     /// Returns the time that a lease has left; none if it was not observed.
     pub fn left_ms(&self, id: LeaseId) -> Option<u64> {
         self.timers.get(&id).map(|timer| (timer.end_ms - 1).saturating_sub(self.now_ms))
+    }
+
+    /// As [`Timers::left_ms`], but none if this node has not observed the renewal at this index last.
+    pub fn left_since_ms(&self, id: LeaseId, renewed_at: Index) -> Option<u64> {
+        self.timers.get(&id).filter(|timer| timer.renewed_at == renewed_at).and(self.left_ms(id))
     }
 
     /// Returns up to `count_max` expiries to propose now. `leads`: whether this node is the leader.

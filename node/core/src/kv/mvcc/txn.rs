@@ -124,6 +124,15 @@ impl<'a> Txn<'a> {
         })
     }
 
+    /// Whether any branch has a put.
+    pub fn may_put(&self) -> bool {
+        self.steps().any(|step| match step {
+            Step::Range(_) | Step::Delete(_) => false,
+            Step::Put(_) => true,
+            Step::Txn(nested) => nested.may_put(),
+        })
+    }
+
     /// Checks what etcd checks before it proposes a transaction, in the same order.
     pub fn validate(&self, key_bytes_max: usize) -> Result<(), Invalid> {
         self.check_fields(STEPS_MAX, key_bytes_max.min(KEY_BYTES_MAX))?;

@@ -4,10 +4,13 @@ use alloc::vec::Vec;
 
 use super::super::tree::Tree;
 use super::{
-    Change, Delete, Found, Lease, LeaseId, Pair, Put, Range, Receipt, Refusal, Revision, Span,
-    State, Step, Txn,
+    Change, Delete, Found, Horizon, Lease, LeaseId, Pair, Put, Range, Receipt, Refusal, Revision,
+    Span, Stamp, State, Step, Txn,
 };
 use crate::protocol::Index;
+
+/// Counting this many keys takes as long as reading one.
+const COUNTED_PER_KEY: usize = 256;
 
 /// A store at level 2, for reading.
 #[derive(Clone, Copy)]
@@ -38,6 +41,9 @@ pub enum StepReply {
     Txn(TxnReply),
 }
 
+/// Gets the pairs of each step of a reply, and returns whether the reply may have them and go on.
+pub type Room<'a> = &'a mut dyn FnMut(&[Pair]) -> bool;
+
 /// A transaction that runs again, on a copy of the map.
 struct Replay<'a> {
     view: View<'a>,
@@ -45,8 +51,7 @@ struct Replay<'a> {
     start: (&'a Tree, Revision),
     /// The map after the steps so far, if one has changed it.
     changed: Option<Tree>,
-    /// The bytes of pairs that the reply may still get.
-    room_bytes: usize,
+    room: Room<'a>,
 }
 
 impl<'a> View<'a> {
@@ -62,6 +67,18 @@ impl<'a> View<'a> {
     /// The lowest revision at which a watch can start here. It differs between replicas.
     pub fn oldest(&self) -> Revision {
         self.state.history.first().max(self.floor())
+    }
+
+    /// The revision and the floor, for [`Store::without_surplus`](crate::kv::Store::without_surplus).
+    pub fn horizon(&self) -> Horizon {
+        Horizon { revision: self.revision(), floor: self.floor() }
+    }
+
+    /// Whether the newest revision, which is part of an image, is large and will soon leave the history.
+    pub fn image_will_shrink(&self) -> bool {
+        let history = &self.state.history;
+        history.image_bytes > 1 << 20
+            && history.surplus(self.horizon()) as Revision > self.revision() - history.first()
     }
 
     /// Returns the changes of a revision, if the history has them, even below the floor.
@@ -110,12 +127,35 @@ impl<'a> View<'a> {
                 return false;
             }
         }
-        let keys = |span: Span<'_>, room| match span.end {
-            [] => 1,
-            _ => 1 + span.pairs(self.pairs).take(room).count(),
-        };
-        txn.visit_spans(&mut |span| room = room.saturating_sub(keys(span, room)));
+        self.spend_on_keys(txn, &mut room);
         room > 0
+    }
+
+    /// Subtracts the keys that any branch of `txn` looks at from `room`.
+    fn spend_on_keys(&self, txn: &Txn<'_>, room: &mut usize) {
+        let spend = |span: Span<'_>, taken: usize, room: &mut usize| {
+            let keys = match span.end {
+                [] => 1,
+                _ => 1 + span.pairs(self.pairs).take(taken.min(*room)).count(),
+            };
+            *room = room.saturating_sub(keys);
+        };
+        txn.compares.iter().for_each(|compare| spend(compare.span, usize::MAX, room));
+        for step in txn.success.iter().chain(&txn.failure) {
+            match step {
+                Step::Range(range) => {
+                    let taken = range.page().unwrap_or(usize::MAX);
+                    spend(range.span, taken, room);
+                    // A page also counts the rest of its span, by leaves.
+                    if taken < usize::MAX && !range.span.end.is_empty() && *room > 0 {
+                        *room = room.saturating_sub(range.span.count(self.pairs) / COUNTED_PER_KEY);
+                    }
+                }
+                Step::Delete(delete) => spend(delete.span, usize::MAX, room),
+                Step::Put(_) => *room = room.saturating_sub(1),
+                Step::Txn(nested) => self.spend_on_keys(nested, room),
+            }
+        }
     }
 
     /// Whether the branch that would run now reads a revision that this replica lacks.
@@ -127,8 +167,8 @@ impl<'a> View<'a> {
             .any(|step| matches!(step, Step::Range(range) if lacking.contains(&range.revision)))
     }
 
-    /// Runs a transaction that does not write. `Ok(None)`: its pairs have more than `bytes_max`.
-    pub fn read(&self, txn: &Txn<'_>, bytes_max: usize) -> Result<Option<TxnReply>, Refusal> {
+    /// Runs a transaction that does not write. `Ok(None)`: `room` has refused a step.
+    pub fn read(&self, txn: &Txn<'_>, room: Room<'_>) -> Result<Option<TxnReply>, Refusal> {
         assert!(!txn.may_write(), "a write needs the log");
         let mut steps = Vec::new();
         txn.choose(self.pairs, &mut steps);
@@ -137,36 +177,57 @@ impl<'a> View<'a> {
             _ => Ok(()),
         })?;
         let start = (self.pairs, self.revision());
-        Replay { view: *self, start, changed: None, room_bytes: bytes_max }.run(txn)
+        Replay { view: *self, start, changed: None, room }.run(txn)
     }
 
     /// Rebuilds the reply to a transaction that has run. None if this replica lacks the history for that,
-    /// or if its pairs have more than `bytes_max`.
-    pub fn reply(&self, txn: &Txn<'_>, receipt: &Receipt, bytes_max: usize) -> Option<TxnReply> {
+    /// or if `room` has refused a step.
+    pub fn reply(&self, txn: &Txn<'_>, receipt: &Receipt, room: Room<'_>) -> Option<TxnReply> {
         txn.plain_reply(receipt).or_else(|| {
             let pairs = self.at(receipt.before, txn)?;
             let start = (&pairs, receipt.before);
-            Replay { view: *self, start, changed: None, room_bytes: bytes_max }.run(txn).ok()?
+            Replay { view: *self, start, changed: None, room }.run(txn).ok()?
         })
     }
 
     /// Returns a map that is as it was at `revision`, at least in the spans of `txn`.
     fn at(&self, revision: Revision, txn: &Txn<'_>) -> Option<Tree> {
-        if !(self.state.history.first() - 1..=self.revision()).contains(&revision) {
-            return None;
-        }
-        let (mut pairs, mut spans) = (self.pairs.clone(), Vec::new());
+        let mut spans = Vec::new();
         txn.visit_spans(&mut |span| spans.push(span));
         // Undoing a change takes about as long as comparing its key with this many spans.
-        let is_needed =
-            |key: &[u8]| spans.len() > 64 || spans.iter().any(|span| span.contains(key));
-        for later in (revision + 1..=self.revision()).rev() {
-            for change in self.changes(later)?.iter().rev().filter(|change| is_needed(change.key()))
-            {
-                match &change.old {
-                    Some(old) => pairs.set(old.key(), old.stored.clone(), |_| ()),
-                    None => pairs.remove(change.key(), |_| ()),
-                }
+        self.undo(revision, |change| {
+            spans.len() > 64 || spans.iter().any(|span| span.contains(change.key()))
+        })
+    }
+
+    /// Runs a read of an earlier revision. Beyond its page, changes are only counted, and not undone.
+    fn read_earlier(&self, range: &Range<'_>) -> Option<Found> {
+        let (span, revision) = (range.span, range.revision);
+        // These keys existed then, so the page ends at the last of them, or earlier.
+        let mut lasting =
+            span.pairs(self.pairs).filter(|(_, it)| Stamp::split(it.bytes()).0.created <= revision);
+        let last = range.page().and_then(|taken| lasting.nth(taken - 1)).map(|(key, _)| key);
+        let (mut created, mut deleted) = (0, 0);
+        let pairs = self.undo(revision, |change| {
+            let key = change.key();
+            if !span.contains(key) || last.is_none_or(|last| key <= last) {
+                return span.contains(key);
+            }
+            created += usize::from(change.old.is_none());
+            deleted += usize::from(change.new.is_none());
+            false
+        })?;
+        let found = range.read(&pairs);
+        Some(Found { count: found.count + deleted - created, ..found })
+    }
+
+    /// Returns the map without those changes after `revision` that `is_needed` selects.
+    fn undo(&self, revision: Revision, mut is_needed: impl FnMut(&Change) -> bool) -> Option<Tree> {
+        let mut pairs = self.pairs.clone();
+        for change in self.state.history.back_to(revision)?.filter(|change| is_needed(change)) {
+            match &change.old {
+                Some(old) => pairs.set(old.key(), old.stored.clone(), |_| ()),
+                None => pairs.remove(change.key(), |_| ()),
             }
         }
         Some(pairs)
@@ -210,28 +271,19 @@ impl Txn<'_> {
     }
 }
 
-impl TxnReply {
-    /// The size of the pairs in the reply.
-    pub fn size_bytes(&self) -> usize {
-        self.steps.iter().map(|(_, step)| step.size_bytes()).sum()
-    }
-}
-
 impl StepReply {
-    fn size_bytes(&self) -> usize {
-        let pairs = match self {
-            StepReply::Range(Found { pairs, .. }) | StepReply::Delete { old: pairs, .. } => {
-                &pairs[..]
-            }
+    /// The pairs of this step, without those of a nested transaction.
+    fn pairs(&self) -> &[Pair] {
+        match self {
+            StepReply::Range(Found { pairs, .. }) | StepReply::Delete { old: pairs, .. } => pairs,
             StepReply::Put(old) => old.as_slice(),
-            StepReply::Txn(nested) => return nested.size_bytes(),
-        };
-        pairs.iter().map(Pair::size_bytes).sum()
+            StepReply::Txn(_) => &[],
+        }
     }
 }
 
 impl Replay<'_> {
-    /// `Ok(None)`: the reply is too large.
+    /// `Ok(None)`: `room` has refused a step.
     fn run(&mut self, txn: &Txn<'_>) -> Result<Option<TxnReply>, Refusal> {
         let (succeeded, branch) = txn.branch(self.start.0);
         let mut steps = Vec::with_capacity(branch.len());
@@ -245,11 +297,8 @@ impl Replay<'_> {
                     None => return Ok(None),
                 },
             };
-            if !matches!(step, Step::Txn(_)) {
-                let Some(room_bytes) = self.room_bytes.checked_sub(reply.size_bytes()) else {
-                    return Ok(None);
-                };
-                self.room_bytes = room_bytes;
+            if !(self.room)(reply.pairs()) {
+                return Ok(None);
             }
             steps.push((self.start.1 + Revision::from(self.changed.is_some()), reply));
         }
@@ -260,10 +309,7 @@ impl Replay<'_> {
         match range.revision {
             ..=0 => Ok(range.read(self.pairs())),
             revision if revision == self.start.1 => Ok(range.read(self.start.0)),
-            revision => {
-                let pairs = self.view.at(revision, &Txn::of(Step::Range(*range)));
-                Ok(range.read(&pairs.ok_or(Refusal::Compacted)?))
-            }
+            _ => self.view.read_earlier(range).ok_or(Refusal::Compacted),
         }
     }
 

@@ -427,6 +427,11 @@ impl<M: StateMachine> Leader<M> {
         self.may_send().then_some(Leading { ballot: self.ballot, accepted, decided })
     }
 
+    /// Whether the entry at `index` is from an earlier leadership.
+    pub fn has_adopted(&self, index: Index) -> bool {
+        matches!(&self.phase, Phase::Accept(accept) if index < accept.adopted)
+    }
+
     /// The request for the entry at `index`, which is being applied.
     pub fn origin_of(&mut self, index: Index) -> Option<Origin> {
         match &mut self.phase {
