@@ -27,10 +27,11 @@ mod pipeline;
 mod proposer;
 mod request;
 mod requests;
-#[doc(hidden)]
-pub mod search;
+mod search;
 mod secrets;
 mod sessions;
+#[doc(hidden)]
+pub mod transport;
 
 use std::io;
 use std::sync::Arc;
@@ -45,7 +46,7 @@ use crate::wire::NodeId;
 pub use outcome::{Cause, Failure, Outcome};
 pub use pipeline::Pipeline;
 #[doc(hidden)]
-pub use proposer::{Proposer, Unfinished};
+pub use proposer::{Proposer, Sizes, Unfinished};
 pub use request::{Done, Page, Request, Route};
 pub use requests::Completion;
 

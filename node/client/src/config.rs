@@ -37,7 +37,7 @@ pub use cluster::{Cluster, GROUPS_MAX, ID_MAX, NODES_MAX, Node};
 pub use error::Error;
 pub use files::{CLIENT_SECRET_FILE, CLUSTER_FILE, SECRET_FILE};
 #[doc(hidden)]
-pub use hosts::{Refresher, address_argument, is_unresolved};
+pub use hosts::{NO_NAME_SERVICE, Refresher, address_argument, is_passing, is_unresolved};
 pub use limits::{Limits, Timing};
 pub use secret::Secret;
 #[doc(hidden)]

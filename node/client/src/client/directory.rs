@@ -22,7 +22,8 @@ const REPORTED_MAX: usize = 3;
 /// The cluster of a client, and the addresses of its nodes.
 #[derive(Clone, Default)]
 pub struct Directory {
-    /// The cluster from which the client has received a result. Its sessions are valid only there.
+    /// The cluster to which the client belongs, or else from which it has received a result. Its sessions
+    /// are valid only there.
     cluster_id: Option<ClusterId>,
     nodes: BTreeMap<NodeId, Entry>,
 }
@@ -46,6 +47,16 @@ struct Entry {
 }
 
 impl Directory {
+    /// Drops all packets of other clusters from now on. Returns whether the client has used another one.
+    pub fn belong_to(&mut self, cluster_id: ClusterId) -> bool {
+        ClusterId::differ(self.cluster_id.replace(cluster_id), Some(cluster_id))
+    }
+
+    /// Adds an address that a roster lists for a node.
+    pub fn report(&mut self, node: NodeId, address: SocketAddr, now: Instant) {
+        self.nodes.entry(node).or_default().report(address, now);
+    }
+
     /// Sets the addresses that the cluster file has for a node; there may be none.
     pub fn set_written(&mut self, node: NodeId, written: Vec<SocketAddr>, now: Instant) {
         let entry = self.nodes.entry(node).or_default();
@@ -111,7 +122,7 @@ impl Directory {
             ResponseBody::Joined { nodes, .. } => {
                 entry.digest = members_digest(nodes);
                 for (node, address) in nodes {
-                    self.nodes.entry(*node).or_default().report(*address, now);
+                    self.report(*node, *address, now);
                 }
             }
             _ => {}

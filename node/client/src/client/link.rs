@@ -7,11 +7,12 @@ use std::time::{Duration, Instant};
 
 use super::directory::Directory;
 use super::secrets::{Refreshed, Secrets, TRIAL};
+use super::transport::{Event, Transport};
 use crate::config::{Cluster, Refresher, Secret, is_unresolved};
 use crate::socket::{Socket, Traffic};
 use crate::wire::{
     Dropped, Format, MESSAGE_BYTES_MAX, Mismatch, NodeId, Notice, Packer, PacketKind, Reassembly,
-    Request, RequestBody, Response, ResponseBody, Token,
+    Request, RequestBody, ResponseBody, Token,
 };
 
 /// The largest number of incomplete replies kept for each node: those that arrive at the same time,
@@ -21,11 +22,9 @@ const PARTIAL_MAX: usize = 64;
 /// The number of datagrams of large messages sent without a pause. The default receive buffer on
 /// Linux holds about 90.
 const BURST: usize = 32;
-/// The pause after a burst, in which a node can read it.
+/// The pause after a burst, in which a node can read it. Such pauses limit a client to 35 MB/s, and a node
+/// with a large buffer needs none, so they are made only after a loss.
 const BURST_PAUSE: Duration = Duration::from_millis(1);
-/// How long there are such pauses after a request was repeated. They limit a client to 35 MB/s, and a
-/// node with a large buffer needs none.
-const PACED: Duration = Duration::from_secs(60);
 
 /// After this time without a packet from a node, the client assumes that the node has restarted and
 /// no longer accepts its token.
@@ -39,7 +38,7 @@ const OVERHEAD_BYTES: usize = 128;
 
 /// The links of a client to all nodes. They share one socket, so replies to earlier attempts
 /// arrive, too.
-pub(super) struct Link {
+pub struct Link {
     socket: Socket,
     secrets: Secrets,
     /// Memory for the decrypted frames of a packet.
@@ -57,10 +56,8 @@ pub(super) struct Link {
     datagram_bytes: usize,
     /// Datagrams of large messages sent since the last pause.
     in_burst: usize,
-    /// When a request was last repeated, perhaps because a burst was too large.
-    repeated: Option<Instant>,
     /// False if the caller limits the large requests in flight, and must never be blocked.
-    pub may_pause: bool,
+    pub(super) may_pause: bool,
 }
 
 struct Peer {
@@ -82,19 +79,8 @@ struct Peer {
     reassembly: Reassembly,
 }
 
-/// An event that a node has caused.
-pub(super) enum Event {
-    /// The node refused the latest requests and has sent a new token.
-    Challenge,
-    Response(Response),
-    /// The node claims to refuse all packets of this client. This may be forged.
-    Refusal(Mismatch),
-    /// The cluster file names the node now.
-    Listed,
-}
-
 impl Link {
-    pub fn new(cluster: &Cluster, secret: Option<&Secret>) -> io::Result<Link> {
+    pub(super) fn new(cluster: &Cluster, secret: Option<&Secret>) -> io::Result<Link> {
         let (client, boot) = (random_number()?, random_number()?);
         // Another client, which has the same secret, cannot guess this number, and so not forge a
         // challenge. The high bit is free, so that the numbers never end.
@@ -119,7 +105,6 @@ impl Link {
             peers: Vec::new(),
             datagram_bytes,
             in_burst: 0,
-            repeated: None,
             may_pause: true,
         };
         for node in cluster.all_nodes() {
@@ -128,26 +113,6 @@ impl Link {
             link.add(node.id);
         }
         Ok(link)
-    }
-
-    /// Adds the link to a node, unless there is one.
-    fn add(&mut self, node: NodeId) {
-        let Err(at) = self.peers.binary_search_by_key(&node, |peer| peer.node) else { return };
-        self.secrets.keyring.add(node);
-        let (first, keys) = (self.first_packet, &self.secrets.keyring.keys()[0]);
-        let mut peer = Peer {
-            node,
-            address: None,
-            token: None,
-            token_since: first,
-            last_received: Instant::now(),
-            secret: (0, Instant::now()),
-            has_latest: false,
-            packer: Packer::new(keys, node, self.boot, first, self.datagram_bytes),
-            reassembly: Reassembly::new(PARTIAL_MAX * MESSAGE_BYTES_MAX, PARTIAL_MAX),
-        };
-        peer.present(None);
-        self.peers.insert(at, peer);
     }
 
     /// Follows a change of the secret. `refusing`: a node that claims to lack the one in use.
@@ -170,19 +135,75 @@ impl Link {
     }
 
     /// Returns the number that identifies this client in its requests.
-    pub fn client(&self) -> u64 {
+    pub(super) fn client(&self) -> u64 {
         self.client
     }
 
-    /// Packs a request to be sent by [`Link::flush`]; a large one is sent at once. Returns whether
-    /// the packet has a token: without one, the node does not execute the request.
+    /// Returns the socket, for a caller that waits for it.
+    pub(super) fn socket(&mut self) -> &mut Socket {
+        &mut self.socket
+    }
+
+    /// Returns the counts of datagrams and bytes.
+    pub(super) fn traffic(&self) -> Traffic {
+        self.socket.traffic
+    }
+
+    /// Blocks until a datagram arrives or `until` is reached.
+    pub(super) fn wait(&mut self, until: Instant) -> Result<(), io::ErrorKind> {
+        if self.socket.has_more() {
+            return Ok(());
+        }
+        let timeout = until.saturating_duration_since(Instant::now());
+        match self.socket.wait(timeout) {
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => Ok(()),
+            waited => waited.map_err(|error| error.kind()),
+        }
+    }
+}
+
+impl Transport for Link {
+    fn now(&self) -> Instant {
+        Instant::now()
+    }
+
+    fn directory(&mut self) -> &mut Directory {
+        &mut self.directory
+    }
+
+    fn add(&mut self, node: NodeId) {
+        let Err(at) = self.peers.binary_search_by_key(&node, |peer| peer.node) else { return };
+        self.secrets.keyring.add(node);
+        let (first, keys) = (self.first_packet, &self.secrets.keyring.keys()[0]);
+        let mut peer = Peer {
+            node,
+            address: None,
+            token: None,
+            token_since: first,
+            last_received: Instant::now(),
+            secret: (0, Instant::now()),
+            has_latest: false,
+            packer: Packer::new(keys, node, self.boot, first, self.datagram_bytes),
+            reassembly: Reassembly::new(PARTIAL_MAX * MESSAGE_BYTES_MAX, PARTIAL_MAX),
+        };
+        peer.present(None);
+        self.peers.insert(at, peer);
+    }
+
+    /// A large request is sent at once. The node executes a request only if its packet has a token.
     /// After a long silence the token is left out. A node that refuses a token cannot know whether
     /// it accepted a copy of the same packet before it restarted. It never accepts a packet without
     /// a token.
     /// Panics on a node that the cluster does not have, and on a key or value above the limits.
-    pub fn send(&mut self, node: NodeId, request: &Request<'_>, now: Instant) -> bool {
+    fn send(
+        &mut self,
+        node: NodeId,
+        request: &Request<'_>,
+        now: Instant,
+        after_loss: bool,
+    ) -> bool {
         self.follow_secret(None, now);
-        let is_paced = self.may_pause && self.has_repeated(now);
+        let is_paced = self.may_pause && after_loss;
         let at = self.peers.binary_search_by_key(&node, |peer| peer.node);
         let peer = &mut self.peers[at.expect("requests go only to nodes of the cluster")];
         if now > *self.lost_since.get_or_insert(now) + LOST_MAX {
@@ -230,31 +251,13 @@ impl Link {
         peer.token.is_some()
     }
 
-    /// Notes that a request is sent again. Large requests are then sent with pauses for a while.
-    pub fn note_repetition(&mut self, now: Instant) {
-        self.repeated = Some(now);
-    }
-
-    /// Whether a request was repeated lately.
-    pub fn has_repeated(&self, now: Instant) -> bool {
-        self.repeated.is_some_and(|at| now < at + PACED)
-    }
-
-    /// Returns the socket, for a caller that waits for it.
-    pub fn socket(&mut self) -> &mut Socket {
-        &mut self.socket
-    }
-
-    /// Sends the packed requests. A failure to send counts as a lost datagram.
-    pub fn flush(&mut self) {
+    fn flush(&mut self) {
         for peer in &mut self.peers {
             peer.flush(&mut self.socket);
         }
     }
 
-    /// Passes received events, with the node that caused them, to `take`. Drops malformed
-    /// datagrams, but not duplicate responses.
-    pub fn receive(&mut self, now: Instant, mut take: impl FnMut(NodeId, Event)) {
+    fn receive(&mut self, now: Instant, mut take: impl FnMut(NodeId, Event)) {
         let Link { socket, secrets, frames, peers, client, directory, lost_since, boot, .. } = self;
         let (mut joined, mut refusing) = (Vec::new(), Vec::new());
         let requires_encryption = secrets.require_encryption();
@@ -321,21 +324,8 @@ impl Link {
         refusing.into_iter().for_each(|node| self.follow_secret(Some(node), now));
     }
 
-    /// Returns the counts of datagrams and bytes.
-    pub fn traffic(&self) -> Traffic {
-        self.socket.traffic
-    }
-
-    /// Blocks until a datagram arrives or `until` is reached.
-    pub fn wait(&mut self, until: Instant) -> Result<(), io::ErrorKind> {
-        if self.socket.has_more() {
-            return Ok(());
-        }
-        let timeout = until.saturating_duration_since(Instant::now());
-        match self.socket.wait(timeout) {
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => Ok(()),
-            waited => waited.map_err(|error| error.kind()),
-        }
+    fn has_more(&self) -> bool {
+        self.socket.has_more()
     }
 }
 

@@ -30,7 +30,7 @@ pub enum Failure {
     Unswapped,
     /// A key or value exceeds a limit.
     TooLarge {
-        /// The limit that was exceeded.
+        /// The limit that was exceeded; zero if the store has reached its quota.
         size_bytes_max: usize,
     },
     /// The write was never sent, for this reason. Only a client that already has a session can send
@@ -100,6 +100,9 @@ impl fmt::Display for Failure {
             Failure::Unswapped => {
                 write!(f, "the key had another value; it has the expected value now, so try again")
             }
+            Failure::TooLarge { size_bytes_max: 0 } => f.write_str(
+                "the store has reached its quota; delete keys, or raise --quota-backend-bytes of quorate-etcd",
+            ),
             Failure::TooLarge { size_bytes_max } => {
                 write!(f, "too large: the limit is {size_bytes_max} bytes")
             }

@@ -15,6 +15,7 @@ use super::link::Link;
 use super::outcome::Cause;
 use super::request::Request;
 use super::requests::{Completion, Requests};
+use super::transport::Transport;
 use crate::config::{Cluster, Secret};
 use crate::placement::Table;
 use crate::socket::Traffic;

@@ -8,28 +8,50 @@
 //! ```
 
 use std::collections::{BTreeMap, VecDeque};
-use std::io;
+use std::net::SocketAddr;
 use std::os::fd::OwnedFd;
 use std::time::{Duration, Instant};
+use std::{fmt, io};
 
 use super::link::Link;
 use super::outcome::{Cause, Failure, Outcome};
-use super::request::{Done, Kind};
-use super::requests::{Completion, Requests};
+use super::request::{Done, Kind, Request};
+use super::requests::{Completion, Query, Requests};
+use super::sessions::WINDOW;
+use super::transport::Transport;
 use crate::config::{Cluster, Secret};
 use crate::kv::mvcc::{
-    BARRIER, Command, JOINED_BYTES_MAX, Operation, PART_BYTES_MAX, Receipt, Refusal, Upgrade,
+    BARRIER, Command, JOINED_BYTES_MAX, Operation, PART_BYTES_MAX, Receipt, Refusal, TimerQuery,
+    Upgrade,
 };
 use crate::protocol::Index;
-use crate::wire::SessionId;
+use crate::wire::{ClusterId, Mismatch, NodeId, SessionId};
 
-/// Larger operations take several datagrams, and wait for room in the window.
-const SMALL_BYTES_MAX: usize = 1_000;
-/// The most bytes of larger operations and parts in flight. After a loss it is one part, which fits the
-/// default buffer of a socket.
-const WINDOW_BYTES: usize = 1 << 20;
 /// Marks the tags of the requests for a [`Large`] operation.
 const OWN: u64 = 1 << 63;
+/// Marks the tags of the requests whose outcome is not a receipt.
+const PLAIN: u64 = 1 << 62;
+
+/// The sizes at which a proposer acts. The simulator makes them small.
+#[derive(Clone, Copy, Debug)]
+pub struct Sizes {
+    /// Larger operations take several datagrams, and wait for room in the window.
+    pub small_bytes_max: usize,
+    /// Larger operations are sent in parts of this size.
+    pub part_bytes: usize,
+    /// The most bytes of larger operations and parts in flight. After a loss it is one part, which fits the
+    /// default buffer of a socket.
+    pub window_bytes: usize,
+    /// The number of results that the store remembers for a session.
+    pub results_max: u64,
+}
+
+const SIZES: Sizes = Sizes {
+    small_bytes_max: 1_000,
+    part_bytes: PART_BYTES_MAX,
+    window_bytes: 1 << 20,
+    results_max: WINDOW,
+};
 
 /// Why a request has no receipt.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -38,15 +60,28 @@ pub enum Unfinished {
     NotRun(Cause),
     /// It may have run, or may still do so. The cause is an unexpected reply if the cluster is at level 1.
     Unknown(Cause),
+    /// It has not run, because the store has reached its quota.
+    NoSpace,
+}
+
+impl fmt::Display for Unfinished {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Unfinished::NotRun(why) | Unfinished::Unknown(why) => why.fmt(f),
+            Unfinished::NoSpace => Failure::TooLarge { size_bytes_max: 0 }.fmt(f),
+        }
+    }
 }
 
 /// Proposes operations to the only group of a cluster, many at a time, each exactly once. Tags must be
-/// below 2^63.
+/// below 2^62.
 ///
 /// Call [`Proposer::poll`]; or, in an event loop, [`Proposer::turn`] and then [`Proposer::finished`].
-pub struct Proposer {
-    link: Link,
+#[derive(Clone)]
+pub struct Proposer<T = Link> {
+    link: T,
     requests: Requests,
+    sizes: Sizes,
     timeout: Duration,
     /// Operations of more than a datagram, oldest first.
     large: BTreeMap<u64, Large>,
@@ -58,8 +93,11 @@ pub struct Proposer {
     /// The last key of `large` or `sent`.
     count: u64,
     finished: VecDeque<(u64, Result<Receipt, Unfinished>)>,
+    /// The outcomes that are not receipts.
+    completed: VecDeque<(u64, Outcome<Done>)>,
 }
 
+#[derive(Clone)]
 struct Large {
     tag: u64,
     operation: Vec<u8>,
@@ -69,6 +107,7 @@ struct Large {
     parts: Vec<Option<Index>>,
 }
 
+#[derive(Clone)]
 struct Sent {
     large: u64,
     /// The position of the part; none for the join or the whole operation.
@@ -85,50 +124,15 @@ impl Proposer {
     ) -> io::Result<Proposer> {
         let mut link = Link::new(cluster, secret)?;
         link.may_pause = false;
-        Ok(Proposer {
-            requests: Requests::new(cluster, link.client(), timeout, Instant::now()),
-            link,
-            timeout,
-            large: BTreeMap::new(),
-            waiting: VecDeque::new(),
-            sent: BTreeMap::new(),
-            sent_bytes: 0,
-            count: 0,
-            finished: VecDeque::new(),
-        })
-    }
-
-    /// Proposes an operation, [encoded](Operation::encode). Panics above [`JOINED_BYTES_MAX`].
-    pub fn propose(&mut self, tag: u64, operation: Vec<u8>) {
-        assert!(tag < OWN && operation.len() <= JOINED_BYTES_MAX, "the caller checks the limits");
-        let now = Instant::now();
-        if operation.len() <= SMALL_BYTES_MAX {
-            return submit(&mut self.requests, tag, &operation, now);
-        }
-        self.count += 1;
-        let (deadline, parts) = (now + self.timeout, Vec::new());
-        self.large.insert(self.count, Large { tag, operation, deadline, parts });
-        self.waiting.push_back(self.count);
-    }
-
-    /// Requests a [barrier](BARRIER).
-    pub fn barrier(&mut self, tag: u64) {
-        self.requests
-            .submit_encoded(tag, Kind::Plain, Instant::now(), |bytes| bytes.extend(BARRIER));
-    }
-
-    /// Proposes the upgrade to level 2. The caller must have checked that all members support it.
-    pub fn upgrade(&mut self, tag: u64, upgrade: Upgrade) {
-        self.requests.submit_encoded(tag, Kind::Plain, Instant::now(), |bytes| {
-            bytes.extend(upgrade.encode())
-        });
+        let requests = Requests::new(cluster, link.client(), timeout, Instant::now());
+        Ok(Proposer::new(link, requests, SIZES, timeout))
     }
 
     /// Returns the next request that has finished; blocks for at most `timeout`.
     pub fn poll(&mut self, timeout: Duration) -> Option<(u64, Result<Receipt, Unfinished>)> {
         let until = Instant::now() + timeout;
         while self.finished.is_empty() {
-            let next = self.turn(false);
+            let next = self.turn();
             if !self.finished.is_empty() || Instant::now() >= until {
                 break;
             }
@@ -144,26 +148,155 @@ impl Proposer {
         self.link.socket().descriptor()
     }
 
+    /// Notes that the descriptor has become readable.
+    pub fn ready(&mut self) {
+        self.link.socket().ready();
+    }
+}
+
+impl<T: Transport> Proposer<T> {
+    /// Creates a client of the simulator, which knows only `nodes`. `client`: its number in requests.
+    pub fn simulated(
+        link: T,
+        cluster: &Cluster,
+        client: u64,
+        nodes: &[NodeId],
+        sizes: Sizes,
+    ) -> Proposer<T> {
+        let mut requests = Requests::new(cluster, client, Duration::ZERO, link.now());
+        requests.restrict(nodes, sizes.results_max);
+        Proposer::new(link, requests, sizes, Duration::ZERO)
+    }
+
+    fn new(link: T, requests: Requests, sizes: Sizes, timeout: Duration) -> Proposer<T> {
+        let (large, waiting, sent, finished, completed) = Default::default();
+        let (sent_bytes, count) = (0, 0);
+        Proposer {
+            link,
+            requests,
+            sizes,
+            timeout,
+            large,
+            waiting,
+            sent,
+            sent_bytes,
+            count,
+            finished,
+            completed,
+        }
+    }
+
+    /// For the simulator: sets for the next requests the node that they try first, the latency that they
+    /// expect, and their timeout.
+    pub fn steer(&mut self, first: Option<NodeId>, latency: Duration, timeout: Duration) {
+        self.requests.steer(first, latency, timeout);
+        self.timeout = timeout;
+    }
+
+    /// Returns the way to the nodes.
+    pub fn transport(&mut self) -> &mut T {
+        &mut self.link
+    }
+
+    /// Accepts only replies of this cluster from now on. A client inside a node needs that: it compares
+    /// receipts with the log of its node, while another cluster may run at the addresses in its file.
+    ///
+    /// Returns whether the client has used another cluster so far. All its requests then end.
+    pub fn belong_to(&mut self, cluster_id: ClusterId) -> bool {
+        let has_strayed = self.link.directory().belong_to(cluster_id);
+        if has_strayed {
+            let why = Cause::from(Mismatch::ClusterId);
+            self.requests.retain_sessions(|_| false);
+            self.requests.fail(why, self.link.now());
+            self.take_completions();
+            while let Some((id, _)) = self.large.first_key_value() {
+                self.finish(*id, Err(Unfinished::NotRun(why)));
+            }
+        }
+        has_strayed
+    }
+
+    /// Lets requests reach a member, at the address that its roster lists.
+    pub fn introduce(&mut self, node: NodeId, address: Option<SocketAddr>) {
+        let now = self.link.now();
+        self.link.add(node);
+        address.into_iter().for_each(|address| self.link.directory().report(node, address, now));
+        self.requests.add_nodes(&[node]);
+    }
+
+    /// Forgets the sessions that the store has evicted. No write may be in flight.
+    pub fn retain_sessions(&mut self, is_open: impl Fn(SessionId) -> bool) {
+        self.requests.retain_sessions(is_open);
+    }
+
+    /// For how long the oldest operation that waits for room in the window has waited.
+    pub fn queued_for(&self) -> Duration {
+        let Some(deadline) = self.first_deadline() else { return Duration::ZERO };
+        self.timeout.saturating_sub(deadline.saturating_duration_since(self.link.now()))
+    }
+
+    /// Sends a request of level 1. Its outcome is for [`Proposer::completed`].
+    pub fn submit(&mut self, tag: u64, request: Request<'_>) {
+        self.requests.submit(PLAIN | tag, request, self.link.now());
+    }
+
+    /// Asks an [introduced](Proposer::introduce) node for its status, or with `timer` for that timer. The
+    /// outcome is for [`Proposer::completed`].
+    pub fn ask(&mut self, tag: u64, node: NodeId, timer: Option<TimerQuery>, timeout: Duration) {
+        let (now, mut bytes) = (self.link.now(), Vec::new());
+        timer.into_iter().for_each(|timer| timer.encode(&mut bytes));
+        let kind = if timer.is_some() { Kind::Timer } else { Kind::Status };
+        self.requests.submit_to(
+            PLAIN | tag,
+            node,
+            Query { kind, bytes, deadline: now + timeout },
+            now,
+        );
+    }
+
+    /// Proposes an operation, [encoded](Operation::encode). Panics above [`JOINED_BYTES_MAX`].
+    pub fn propose(&mut self, tag: u64, operation: Vec<u8>) {
+        assert!(tag < PLAIN && operation.len() <= JOINED_BYTES_MAX, "the caller checks the limits");
+        let now = self.link.now();
+        if operation.len() <= self.sizes.small_bytes_max {
+            return submit(&mut self.requests, tag, &operation, now);
+        }
+        self.count += 1;
+        let (deadline, parts) = (now + self.timeout, Vec::new());
+        self.large.insert(self.count, Large { tag, operation, deadline, parts });
+        self.waiting.push_back(self.count);
+    }
+
+    /// Requests a [barrier](BARRIER).
+    pub fn barrier(&mut self, tag: u64) {
+        self.requests
+            .submit_encoded(tag, Kind::Plain, self.link.now(), |bytes| bytes.extend(BARRIER));
+    }
+
+    /// Proposes the upgrade to level 2. The caller must have checked that all members support it.
+    pub fn upgrade(&mut self, tag: u64, upgrade: Upgrade) {
+        self.requests.submit_encoded(tag, Kind::Plain, self.link.now(), |bytes| {
+            bytes.extend(upgrade.encode())
+        });
+    }
+
     /// Sends and receives without blocking. Returns when to call it again, unless a request is added or
-    /// replies arrive before. `is_readable`: whether the descriptor has become readable.
-    pub fn turn(&mut self, is_readable: bool) -> Instant {
-        if is_readable {
-            self.link.socket().ready();
-        }
+    /// replies arrive before.
+    pub fn turn(&mut self) -> Instant {
         loop {
-            self.fill_window(Instant::now());
+            self.fill_window(self.link.now());
             self.requests.exchange(&mut self.link);
-            let mut has_room = false;
-            while let Some(completion) = self.requests.completion() {
-                has_room |= completion.tag >= OWN;
-                self.complete(completion);
-            }
-            if !has_room && self.requests.unsent() == 0 && !self.link.socket().has_more() {
-                let deadline =
-                    self.waiting.front().and_then(|id| self.large.get(id)).map(|it| it.deadline);
-                return deadline.into_iter().fold(self.requests.next_check(), Instant::min);
+            let has_room = self.take_completions();
+            if !has_room && self.requests.unsent() == 0 && !self.link.has_more() {
+                let next_check = self.requests.next_check();
+                return self.first_deadline().map_or(next_check, |it| it.min(next_check));
             }
         }
+    }
+
+    /// Returns the tag and the outcome of the next request without a receipt that has ended.
+    pub fn completed(&mut self) -> Option<(u64, Outcome<Done>)> {
+        self.completed.pop_front()
     }
 
     /// Returns the tag and the result of the next request that has finished.
@@ -171,11 +304,30 @@ impl Proposer {
         self.finished.pop_front()
     }
 
+    fn first_deadline(&self) -> Option<Instant> {
+        self.waiting.front().and_then(|id| self.large.get(id)).map(|it| it.deadline)
+    }
+
+    /// Returns whether a request for a large operation has ended.
+    fn take_completions(&mut self) -> bool {
+        let mut has_room = false;
+        while let Some(completion) = self.requests.completion() {
+            has_room |= completion.tag >= OWN;
+            match completion.tag & PLAIN {
+                0 => self.complete(completion),
+                _ => self.completed.push_back((completion.tag & !PLAIN, completion.outcome)),
+            }
+        }
+        has_room
+    }
+
     /// Sends the next parts of the oldest operations, so that few parts wait in the store for their join.
     fn fill_window(&mut self, now: Instant) {
-        let window_bytes = if self.link.has_repeated(now) { PART_BYTES_MAX } else { WINDOW_BYTES };
+        let Sizes { part_bytes, window_bytes, .. } = self.sizes;
+        let window_bytes = if self.requests.has_repeated(now) { part_bytes } else { window_bytes };
         while let Some(&id) = self.waiting.front() {
-            let Some(large) = self.large.get_mut(&id).filter(|large| large.has_unsent()) else {
+            let Some(large) = self.large.get_mut(&id).filter(|large| large.has_unsent(part_bytes))
+            else {
                 self.waiting.pop_front();
                 continue;
             };
@@ -183,8 +335,8 @@ impl Proposer {
                 self.finish(id, Err(Unfinished::NotRun(Cause::NoReply)));
                 continue;
             }
-            let (at, is_whole) = (large.parts.len(), large.operation.len() <= PART_BYTES_MAX);
-            let part = large.operation.chunks(PART_BYTES_MAX).nth(at).expect("one is unsent");
+            let (at, is_whole) = (large.parts.len(), large.operation.len() <= part_bytes);
+            let part = large.operation.chunks(part_bytes).nth(at).expect("one is unsent");
             if self.sent_bytes + part.len() > window_bytes {
                 return;
             }
@@ -212,6 +364,7 @@ impl Proposer {
                 Receipt::decode(&bytes).map_err(|_| Unfinished::Unknown(Cause::UnexpectedReply))
             }
             Outcome::Fail(Failure::NotSent(cause)) => Err(Unfinished::NotRun(cause)),
+            Outcome::Fail(Failure::TooLarge { size_bytes_max: 0 }) => Err(Unfinished::NoSpace),
             Outcome::Indeterminate(cause) => Err(Unfinished::Unknown(cause)),
             Outcome::Ok(_) | Outcome::Fail(_) => Err(Unfinished::Unknown(Cause::UnexpectedReply)),
         };
@@ -225,7 +378,7 @@ impl Proposer {
                 large.parts.clear();
                 self.waiting.push_front(id);
             }
-            (None, result) => self.finish(id, result),
+            (None, result) | (_, result @ Err(Unfinished::NoSpace)) => self.finish(id, result),
             // Without its join, a part has no effect.
             (Some(_), Err(Unfinished::NotRun(cause) | Unfinished::Unknown(cause))) => {
                 self.finish(id, Err(Unfinished::NotRun(cause)));
@@ -233,9 +386,13 @@ impl Proposer {
             (Some(at), Ok(receipt)) => {
                 large.parts[at] = receipt.applied.0.checked_sub(1).map(Index);
                 let arrived: Option<Vec<Index>> = large.parts.iter().copied().collect();
-                if let Some(parts) = arrived.filter(|_| !large.has_unsent()) {
+                if let Some(parts) = arrived.filter(|_| !large.has_unsent(self.sizes.part_bytes)) {
                     let join = encoded(&Operation::Join(parts));
-                    self.send(Sent { large: id, part: None, size_bytes: 0 }, &join, Instant::now());
+                    self.send(
+                        Sent { large: id, part: None, size_bytes: 0 },
+                        &join,
+                        self.link.now(),
+                    );
                 }
             }
         }
@@ -247,8 +404,8 @@ impl Proposer {
 }
 
 impl Large {
-    fn has_unsent(&self) -> bool {
-        self.parts.len() * PART_BYTES_MAX < self.operation.len()
+    fn has_unsent(&self, part_bytes: usize) -> bool {
+        self.parts.len() * part_bytes < self.operation.len()
     }
 }
 

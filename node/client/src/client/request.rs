@@ -104,6 +104,8 @@ pub(super) enum Kind {
     Operation,
     /// A barrier or an upgrade. It has a receipt, but needs no session.
     Plain,
+    /// A query of one node's timer of a lease.
+    Timer,
     /// Open a session. Sent by the client itself when commands wait for one.
     Open,
 }
@@ -181,7 +183,7 @@ impl Request<'_> {
 impl Kind {
     /// Whether the leader of a group replies to the request, and not a node that the request names.
     pub fn has_leader(self) -> bool {
-        !matches!(self, Kind::Status | Kind::Members | Kind::HandOver(_))
+        !matches!(self, Kind::Status | Kind::Members | Kind::HandOver(_) | Kind::Timer)
     }
 
     /// Whether the request needs a session.
@@ -211,7 +213,8 @@ impl Kind {
             | Kind::Open
             | Kind::Index
             | Kind::Operation
-            | Kind::Plain => RequestBody::Write(bytes),
+            | Kind::Plain
+            | Kind::Timer => RequestBody::Write(bytes),
             Kind::HandOver(to) => RequestBody::HandOver(to),
             Kind::Page(index) => RequestBody::Page { index, from: bytes },
             Kind::Route => RequestBody::Route(bytes),
@@ -238,7 +241,7 @@ impl Kind {
         let outcome = match (self, body) {
             (Kind::Open, ResponseBody::Reply(Reply::Opened(id))) => return Meaning::Opened(id),
             (
-                Kind::Get | Kind::Operation | Kind::Plain,
+                Kind::Get | Kind::Operation | Kind::Plain | Kind::Timer,
                 ResponseBody::Reply(Reply::Found(value)),
             ) => Outcome::Ok(Done::Found(value)),
             (Kind::Put, ResponseBody::Reply(Reply::Put)) => Outcome::Ok(Done::Put),
@@ -249,7 +252,7 @@ impl Kind {
                 Outcome::Fail(Failure::Mismatch(value))
             }
             (Kind::Cas, ResponseBody::Reply(Reply::Unswapped)) => Outcome::Fail(Failure::Unswapped),
-            (Kind::Get | Kind::Cas, ResponseBody::Reply(Reply::NotFound)) => {
+            (Kind::Get | Kind::Cas | Kind::Timer, ResponseBody::Reply(Reply::NotFound)) => {
                 Outcome::Fail(Failure::Missing)
             }
             (Kind::Delete, ResponseBody::Reply(Reply::Deleted)) => Outcome::Ok(Done::Deleted),

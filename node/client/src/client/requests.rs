@@ -1,14 +1,16 @@
 //! The state of all requests of a client. Time and responses are passed in from outside.
 
+mod steering;
+
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use super::link::{Event, Link};
 use super::outcome::{Cause, Failure, Outcome};
 use super::request::{Done, Kind, Meaning, Request, set_ticket};
 use super::search::{Search, Step, extended};
-use super::sessions::{Sessions, Ticket};
+use super::sessions::{Sessions, Ticket, WINDOW};
+use super::transport::{Event, Transport};
 use crate::config::{Cluster, Limits};
 use crate::placement::Table;
 use crate::wire::{
@@ -21,6 +23,8 @@ const PLACE_BITS: u32 = 20;
 /// The largest number of sessions of one client in one group. A session allows over a hundred
 /// commands in flight; a group holds some thousands of sessions for all clients.
 const SESSIONS_MAX: usize = 64;
+/// For how long a repeated request counts as a sign that large bursts get lost.
+const LOSS_REMEMBERED: Duration = Duration::from_secs(60);
 
 /// The outcome of a request, with its tag.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -33,12 +37,22 @@ pub struct Completion {
     pub latency: Duration,
 }
 
+/// A request that only one node can answer.
+pub(super) struct Query {
+    pub kind: Kind,
+    pub bytes: Vec<u8>,
+    pub deadline: Instant,
+}
+
 /// All requests of a client.
+#[derive(Clone)]
 pub(super) struct Requests {
     client: u64,
     table: Table,
     limits: Limits,
     timeout: Duration,
+    /// The latency that requests expect in place of the measured one.
+    steered_latency: Option<Duration>,
     groups: Vec<Group>,
     /// Requests; free places are reused.
     pending: Vec<Pending>,
@@ -57,10 +71,13 @@ pub(super) struct Requests {
     refusals: BTreeMap<NodeId, (Mismatch, Instant)>,
     /// When the last response arrived.
     responded: Option<Instant>,
+    /// When a request was last repeated after a timeout.
+    repeated: Option<Instant>,
     /// The node whose response has ended a request last, since the latest submission.
     pub served_by: Option<NodeId>,
 }
 
+#[derive(Clone)]
 struct Group {
     members: Arc<[NodeId]>,
     /// The node that sent the latest reply.
@@ -75,6 +92,7 @@ struct Group {
 }
 
 /// A request, or a free place.
+#[derive(Clone)]
 struct Pending {
     /// The request number; zero if the place is free. A restarted request gets a new one.
     number: u64,
@@ -102,7 +120,7 @@ impl Requests {
             members: table.preference(group).iter().copied().chain(joined()).collect(),
             leader: None,
             latency: Duration::ZERO,
-            sessions: Sessions::default(),
+            sessions: Sessions::new(WINDOW),
             is_opening: false,
             waiting: VecDeque::new(),
         };
@@ -112,6 +130,7 @@ impl Requests {
             table,
             limits: cluster.limits,
             timeout,
+            steered_latency: None,
             pending: Vec::new(),
             free: Vec::new(),
             count: 0,
@@ -121,6 +140,7 @@ impl Requests {
             spare: Vec::new(),
             refusals: BTreeMap::new(),
             responded: None,
+            repeated: None,
             served_by: None,
         }
     }
@@ -162,6 +182,24 @@ impl Requests {
         }
     }
 
+    /// Adds a request for one node.
+    pub fn submit_to(&mut self, tag: u64, node: NodeId, query: Query, now: Instant) {
+        let place = self.place(tag, query.kind, GroupId(0), now);
+        (self.pending[place].bytes, self.pending[place].deadline) = (query.bytes, query.deadline);
+        self.search(place, [node].into(), node, Duration::ZERO, now);
+    }
+
+    /// Forgets the sessions that the store does not have. A command that is sent in such a session and
+    /// repeated would end as indeterminate.
+    pub fn retain_sessions(&mut self, is_open: impl Fn(SessionId) -> bool) {
+        self.groups.iter_mut().for_each(|group| group.sessions.retain(&is_open));
+    }
+
+    /// Whether a request was repeated lately.
+    pub fn has_repeated(&self, now: Instant) -> bool {
+        self.repeated.is_some_and(|at| now < at + LOSS_REMEMBERED)
+    }
+
     /// Adds a request of level 2. `encode` appends it to a buffer; a command without its session.
     pub fn submit_encoded(
         &mut self,
@@ -181,10 +219,10 @@ impl Requests {
     }
 
     /// Sends, receives, and checks the timeouts.
-    pub fn exchange(&mut self, link: &mut Link) {
+    pub fn exchange(&mut self, link: &mut impl Transport) {
         self.send(link);
         link.flush();
-        let now = Instant::now();
+        let now = link.now();
         link.receive(now, |node, event| self.handle_event(node, event, now));
         self.check_time(now);
         self.send(link);
@@ -192,11 +230,12 @@ impl Requests {
     }
 
     /// Packs the requests that are due.
-    pub fn send(&mut self, link: &mut Link) {
+    pub fn send(&mut self, link: &mut impl Transport) {
         if self.to_send.is_empty() {
             return;
         }
-        let now = Instant::now();
+        let now = link.now();
+        let mut after_loss = self.has_repeated(now);
         for place in self.to_send.drain(..) {
             let pending = &mut self.pending[place];
             pending.is_queued = false;
@@ -207,9 +246,9 @@ impl Requests {
                 let body = kind.body(bytes, search.is_guess());
                 let request = wire::Request { client: self.client, number, group, body };
                 if pending.sent_count > 0 && search.has_timed_out() {
-                    link.note_repetition(now);
+                    (self.repeated, after_loss) = (Some(now), true);
                 }
-                let has_token = link.send(search.target(), &request, now);
+                let has_token = link.send(search.target(), &request, now, after_loss);
                 let is_query = matches!(body, RequestBody::Route(_));
                 pending.sent_count += u32::from(has_token && !is_query);
             }
@@ -261,7 +300,7 @@ impl Requests {
     }
 
     /// Lets all requests try these nodes, too.
-    fn add_nodes(&mut self, nodes: &[NodeId]) {
+    pub fn add_nodes(&mut self, nodes: &[NodeId]) {
         for Group { members, .. } in &mut self.groups {
             *members = extended(members, members.len(), nodes.iter().copied());
         }
@@ -466,7 +505,8 @@ impl Requests {
     /// Sends a request to the group, starting with its leader.
     fn send_to_group(&mut self, place: usize, now: Instant) {
         let group = &self.groups[self.pending[place].group.0 as usize];
-        let (members, latency) = (group.members.clone(), group.latency);
+        let (members, latency) =
+            (group.members.clone(), self.steered_latency.unwrap_or(group.latency));
         let first = group.leader.unwrap_or(members[0]);
         self.search(place, members, first, latency, now);
     }
@@ -542,138 +582,4 @@ impl Pending {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::wire::Reply;
-    use std::path::Path;
-
-    const NODE: NodeId = NodeId(1);
-    const TIMEOUT: Duration = Duration::from_secs(5);
-
-    fn requests(now: Instant) -> Requests {
-        let text = br#"{"cluster": "c", "nodes": [{"id": 1, "address": "127.0.0.1:1"}]}"#;
-        let cluster = Cluster::parse(Path::new("c.json"), text).expect("valid");
-        Requests::new(&cluster, 7, TIMEOUT, now)
-    }
-
-    fn requests_to_three(timeout: Duration, now: Instant) -> Requests {
-        let text = br#"{"cluster": "c", "nodes": [{"id": 1, "address": "127.0.0.1:1"},
-            {"id": 2, "address": "127.0.0.1:2"}, {"id": 3, "address": "127.0.0.1:3"}]}"#;
-        let cluster = Cluster::parse(Path::new("c.json"), text).expect("valid");
-        Requests::new(&cluster, 7, timeout, now)
-    }
-
-    fn reply(requests: &mut Requests, number: u64, reply: Reply, now: Instant) {
-        let (client, group, body) = (7, GroupId(0), ResponseBody::Reply(reply));
-        requests.handle_event(NODE, Event::Response(Response { client, number, group, body }), now);
-    }
-
-    #[test]
-    fn late_reply_does_not_complete_a_newer_request() {
-        let now = Instant::now();
-        let mut requests = requests(now);
-        requests.submit(1, Request::Get { key: b"k" }, now);
-        let first = requests.pending[0].number;
-        let late = now + TIMEOUT;
-        requests.check_time(late);
-        let (outcome, latency) = (Outcome::Indeterminate(Cause::NoReply), TIMEOUT);
-        assert_eq!(requests.completion(), Some(Completion { tag: 1, outcome, latency }));
-
-        requests.submit(2, Request::Delete { key: b"k" }, late);
-        requests.submit(3, Request::Get { key: b"k" }, late);
-        assert_eq!(
-            requests.pending.len(),
-            3,
-            "the free place is reused, and one is added to open a session"
-        );
-        for number in [first, 0, u64::MAX] {
-            reply(&mut requests, number, Reply::NotFound, late);
-            assert_eq!(requests.completion(), None);
-        }
-        let number = requests.pending[2].number;
-        reply(&mut requests, number, Reply::NotFound, late);
-        let (outcome, latency) = (Outcome::Fail(Failure::Missing), Duration::ZERO);
-        assert_eq!(requests.completion(), Some(Completion { tag: 3, outcome, latency }));
-    }
-
-    #[test]
-    fn reply_to_a_request_for_one_node_does_not_change_the_members() {
-        let now = Instant::now();
-        let mut requests = requests_to_three(TIMEOUT, now);
-        let members = requests.groups[0].members.clone();
-        let group = GroupId(0);
-        requests.submit(1, Request::HandOver { node: NODE, group, to: None }, now);
-        let number = requests.pending[0].number;
-        let nodes = vec![(NodeId(4), "127.0.0.1:4".parse().expect("an address"))];
-        let body = ResponseBody::Joined { leader: Some(NodeId(4)), nodes };
-        requests.handle_event(
-            NODE,
-            Event::Response(Response { client: 7, number, group, body }),
-            now,
-        );
-        assert!(requests.completion().is_some());
-        assert_eq!(requests.groups[0].members, members);
-    }
-
-    #[test]
-    fn pages_of_a_copy_are_requested_only_from_the_node_that_holds_it() {
-        let mut now = Instant::now();
-        let mut requests = requests_to_three(TIMEOUT, now);
-        let group = GroupId(0);
-        requests.submit(1, Request::Page { group, index: 7, from: b"" }, now);
-        let number = requests.pending[0].number;
-        let body = ResponseBody::Reply(Reply::Found([0; 16].as_slice().into()));
-        let response = Response { client: 7, number, group, body };
-        requests.handle_event(NodeId(2), Event::Response(response), now);
-        assert!(requests.completion().is_some());
-        requests.submit(1, Request::Page { group, index: 7, from: b"k" }, now);
-        while let Some(search) = &requests.pending[0].search {
-            assert_eq!(search.target(), NodeId(2));
-            now = requests.next_check();
-            requests.check_time(now);
-        }
-    }
-
-    #[test]
-    fn dead_leader_is_left_after_slow_replies_although_the_timeout_is_short() {
-        let mut now = Instant::now();
-        let mut requests = requests_to_three(Duration::from_millis(500), now);
-        for _ in 0..20 {
-            requests.submit(1, Request::Get { key: b"k" }, now);
-            now += Duration::from_millis(240);
-            let number = requests.pending[0].number;
-            reply(&mut requests, number, Reply::NotFound, now);
-            assert!(requests.completion().is_some());
-        }
-        requests.submit(1, Request::Get { key: b"k" }, now);
-        let mut tried = Vec::new();
-        while let Some(search) = &requests.pending[0].search {
-            tried.push(search.target());
-            now = requests.next_check();
-            requests.check_time(now);
-        }
-        tried.dedup();
-        assert_eq!(tried, [NodeId(1), NodeId(2)]);
-    }
-
-    #[test]
-    fn command_waiting_for_a_session_has_its_own_deadline() {
-        let now = Instant::now();
-        let mut requests = requests(now);
-        requests.submit(1, Request::Delete { key: b"k" }, now);
-        let later = now + TIMEOUT / 2;
-        requests.submit(2, Request::Delete { key: b"k" }, later);
-        assert!(requests.next_check() < now + TIMEOUT);
-        requests.check_time(now + TIMEOUT);
-        let completed =
-            requests.completion().map(|completion| (completion.tag, completion.outcome));
-        assert_eq!(completed, Some((1, Outcome::Fail(Failure::NotSent(Cause::NoReply)))));
-        assert_eq!(requests.completion(), None);
-        // No session was opened in time. Another attempt starts, because a command is still
-        // waiting.
-        let opening: Vec<&Pending> =
-            requests.pending.iter().filter(|p| p.number != 0 && p.kind == Kind::Open).collect();
-        assert_eq!(opening.len(), 1);
-        assert_eq!(opening[0].started, now + TIMEOUT);
-    }
-}
+mod tests;

@@ -15,12 +15,14 @@ use crate::wire::SessionId;
 /// The largest distance between the lowest number in flight and the latest: the number of results
 /// that the store remembers for a session. So it has room for every result, in whatever order
 /// commands arrive.
-const WINDOW: u64 = u128::BITS as u64;
+pub(super) const WINDOW: u64 = u128::BITS as u64;
 
 /// The sessions of a client in one group.
-#[derive(Default)]
+#[derive(Clone)]
 pub(super) struct Sessions {
     open: Vec<Session>,
+    /// At most [`WINDOW`].
+    window: u64,
 }
 
 /// The session and number under which one command is sent, and the number up to which it
@@ -35,6 +37,7 @@ pub(super) struct Ticket {
 /// An open session and its numbers in flight.
 /// Invariant: `base <= next <= base + WINDOW`; bit `i` of `in_flight` stands for number `base + i`,
 /// below `next`; bit 0 is set, or no bit is set and `base == next`.
+#[derive(Clone)]
 struct Session {
     id: SessionId,
     next: u64,
@@ -43,6 +46,11 @@ struct Session {
 }
 
 impl Sessions {
+    /// Starts without a session. `window`: the number of results that the store remembers for each.
+    pub fn new(window: u64) -> Sessions {
+        Sessions { open: Vec::new(), window: window.min(WINDOW) }
+    }
+
     /// Returns the number of open sessions.
     pub fn count(&self) -> usize {
         self.open.len()
@@ -55,7 +63,8 @@ impl Sessions {
 
     /// Reserves a number for one command, in a session that has room. None if no session has.
     pub fn take(&mut self) -> Option<Ticket> {
-        let session = self.open.iter_mut().find(|session| session.next - session.base < WINDOW)?;
+        let session =
+            self.open.iter_mut().find(|session| session.next - session.base < self.window)?;
         let number = session.next;
         session.next += 1;
         session.in_flight |= 1 << (number - session.base);
@@ -77,7 +86,12 @@ impl Sessions {
 
     /// Removes a session that the store has evicted.
     pub fn evicted(&mut self, id: SessionId) {
-        self.open.retain(|session| session.id != id);
+        self.retain(|open| open != id);
+    }
+
+    /// Removes the sessions that the store does not have.
+    pub fn retain(&mut self, is_open: impl Fn(SessionId) -> bool) {
+        self.open.retain(|session| is_open(session.id));
     }
 }
 
@@ -88,7 +102,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     fn one() -> Sessions {
-        let mut sessions = Sessions::default();
+        let mut sessions = Sessions::new(WINDOW);
         sessions.opened(SessionId(7));
         sessions
     }

@@ -93,7 +93,7 @@ impl Cluster {
     /// Resolves its host names, which may take seconds.
     pub fn parse(file: &Path, text: &[u8]) -> Result<Cluster, Error> {
         let (mut cluster, hosts, _) = Cluster::parse_written(file, text)?;
-        cluster.resolve(&hosts)?;
+        cluster.resolve(&hosts, None)?;
         Ok(cluster)
     }
 

@@ -2,10 +2,12 @@
 
 use std::fs::{self, File};
 use std::path::Path;
+use std::time::Duration;
 
 use super::cluster::Cluster;
 use super::error::Error;
 use super::fields::Encryption;
+use super::hosts::Hosts;
 use super::secret::{Holder, Secret};
 
 /// The name of the cluster file that `quorate-node init` creates.
@@ -15,11 +17,21 @@ pub const SECRET_FILE: &str = "cluster.secret";
 /// The name of the file with the secret of the clients, in the same directory.
 pub const CLIENT_SECRET_FILE: &str = "client.secret";
 
+/// The longest wait of a client for its first host name. Resolvers give up earlier.
+const NAMES_MAX: Duration = Duration::from_secs(120);
+
 impl Cluster {
     /// Reads a cluster file for a client, and the secret of clients if the cluster has secrets. If
     /// the file of that secret is missing, derives it from the secret of the nodes, if that is readable.
     pub fn load(file: &Path) -> Result<(Cluster, Option<Secret>), Error> {
-        let (cluster, encryption) = Cluster::read(file, true)?;
+        Cluster::load_within(file, NAMES_MAX)
+    }
+
+    /// As [`Cluster::load`], but waits for host names for at most `timeout`.
+    #[doc(hidden)]
+    pub fn load_within(file: &Path, timeout: Duration) -> Result<(Cluster, Option<Secret>), Error> {
+        let (mut cluster, hosts, encryption) = Cluster::read(file)?;
+        cluster.resolve(&hosts, Some(timeout))?;
         if cluster.all_nodes().all(|node| super::is_unresolved(node.address)) {
             return Err(cluster.unresolved(cluster.nodes[0].id, ""));
         }
@@ -30,7 +42,8 @@ impl Cluster {
     /// Reads a cluster file for a node, and the secret of the nodes if the file names one. Without
     /// a secret all addresses are loopback, and the node must bind only its loopback address.
     pub fn load_for_node(file: &Path) -> Result<(Cluster, Option<Secret>), Error> {
-        let (cluster, encryption) = Cluster::read(file, true)?;
+        let (mut cluster, hosts, encryption) = Cluster::read(file)?;
+        cluster.resolve(&hosts, None)?;
         let secret = cluster.secret(encryption, Holder::Nodes)?;
         Ok((cluster, secret))
     }
@@ -44,7 +57,7 @@ impl Cluster {
         if !self.file.is_file() {
             return Err(refuse("is not a regular file"));
         }
-        let (cluster, encryption) = Cluster::read(&self.file, false)?;
+        let (cluster, _, encryption) = Cluster::read(&self.file)?;
         if cluster.tag() != self.tag() {
             return Err(refuse("has another name, other founders or other groups"));
         }
@@ -62,16 +75,12 @@ impl Cluster {
         Ok(Some(secret))
     }
 
-    fn read(file: &Path, resolves: bool) -> Result<(Cluster, Encryption), Error> {
+    fn read(file: &Path) -> Result<(Cluster, Hosts, Encryption), Error> {
         let text = fs::read(file).map_err(|error| {
             let remedy = "name another with --cluster, or make one with `quorate-node init`";
             Error::new(file, "", error, remedy)
         })?;
-        let (mut cluster, hosts, encryption) = Cluster::parse_written(file, &text)?;
-        if resolves {
-            cluster.resolve(&hosts)?;
-        }
-        Ok((cluster, encryption))
+        Cluster::parse_written(file, &text)
     }
 }
 

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::fs;
+use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs};
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
@@ -19,6 +20,8 @@ use crate::protocol::NodeId;
 
 /// The least time between two lookups of a [`Refresher`].
 const PAUSE: Duration = Duration::from_secs(1);
+/// For how long a client waits for further names once it has an address. Its [`Refresher`] finds the rest.
+const STRAGGLERS: Duration = Duration::from_millis(200);
 const SYNTAX: &str = "write HOST:PORT, as in 10.0.0.1:7001, [fd00::1]:7001 or db1.example.com:7001";
 
 /// An address in a cluster file or on a command line.
@@ -73,19 +76,27 @@ impl Host {
     /// Returns the addresses of the host, IPv4 first; none if the name does not resolve. May block for
     /// seconds.
     pub fn resolve(&self) -> Vec<SocketAddr> {
+        self.look_up().unwrap_or_default()
+    }
+
+    /// As [`Host::resolve`], but fails if the name service has no answer for now.
+    fn look_up(&self) -> io::Result<Vec<SocketAddr>> {
         let (name, port) = match self {
-            Host::Ip(address) => return vec![*address],
+            Host::Ip(address) => return Ok(vec![*address]),
             // RFC 6761 reserves these names, and asks that no server is queried for them.
             Host::Name(name, _) if name.trim_end_matches('.').ends_with(".invalid") => {
-                return Vec::new();
+                return Ok(Vec::new());
             }
             Host::Name(name, port) => (name.as_str(), *port),
         };
-        let found = (name, port).to_socket_addrs().into_iter().flatten();
+        let found = match (name, port).to_socket_addrs() {
+            Err(error) if is_passing(&error) => return Err(error),
+            found => found.into_iter().flatten(),
+        };
         let mut found: Vec<SocketAddr> = found.filter(|found| !is_unresolved(*found)).collect();
         found.sort();
         found.dedup();
-        found
+        Ok(found)
     }
 }
 
@@ -100,8 +111,19 @@ impl fmt::Display for Host {
 
 /// Parses an address on a command line, and resolves its host name if it has one.
 pub fn address_argument(written: &str) -> Result<SocketAddr, &'static str> {
-    let found = Host::parse(written)?.resolve().first().copied();
+    let found = Host::parse(written)?.look_up().map_err(|_| NO_NAME_SERVICE)?.first().copied();
     found.ok_or("the host name does not resolve; check its spelling, or write an IP address")
+}
+
+/// The error of [`address_argument`] that is not a mistake of the user.
+pub const NO_NAME_SERVICE: &str = "the name service fails for now; try again";
+
+/// Whether a failed lookup may succeed later, without a change of the name. The standard library has only the
+/// text of `getaddrinfo`; these are the final answers of glibc and of musl.
+pub fn is_passing(error: &io::Error) -> bool {
+    let finals = ["not known", "No address associated", "does not resolve", "no usable address"];
+    let text = error.to_string();
+    !finals.iter().any(|it| text.contains(it))
 }
 
 /// Returns the address that stands for a name without an address.
@@ -117,14 +139,14 @@ pub fn is_unresolved(address: SocketAddr) -> bool {
 }
 
 impl Cluster {
-    /// Sets the address of each node that `hosts` gives by name. All names are resolved at once.
-    pub(super) fn resolve(&mut self, hosts: &Hosts) -> Result<(), Error> {
-        let names = hosts.iter().filter(|(_, host)| host.ip().is_none());
-        let found: Vec<(NodeId, Vec<SocketAddr>)> = thread::scope(|scope| {
-            let lookups: Vec<_> =
-                names.map(|(node, host)| (*node, scope.spawn(|| host.resolve()))).collect();
-            lookups.into_iter().map(|(node, it)| (node, it.join().unwrap_or_default())).collect()
-        });
+    /// Sets the address of each node that `hosts` gives by name. All names are resolved at once. `patience`:
+    /// the longest wait of a client; a node waits for all names.
+    pub(super) fn resolve(
+        &mut self,
+        hosts: &Hosts,
+        patience: Option<Duration>,
+    ) -> Result<(), Error> {
+        let found = resolve_all(hosts, patience);
         // A node has one socket. Names follow the addresses in the file, or else prefer IPv4.
         let resolved = found.iter().flat_map(|(_, addresses)| addresses).min().copied();
         let is_ipv4 = hosts.values().find_map(Host::ip).or(resolved).is_none_or(|it| it.is_ipv4());
@@ -136,6 +158,18 @@ impl Cluster {
             self.place(node, address.unwrap_or(unresolved(is_ipv4, hosts[&node].port())));
         }
         Ok(())
+    }
+
+    /// Returns the error of the name service, if it has no answer for the host of `node` for now.
+    #[doc(hidden)]
+    pub fn name_service_failure(&self, node: NodeId) -> Option<io::Error> {
+        let host = read(&self.file, self.tag()).remove(&node)?;
+        let error = match host.look_up() {
+            Ok(found) if found.is_empty() => return None,
+            Ok(_) => "it has an address only now".to_owned(),
+            Err(error) => error.to_string(),
+        };
+        Some(io::Error::other(format!("{host}: {error}; start the node again")))
     }
 
     /// Returns the error for a node whose host name has no address. `remedy`: another way out, if any.
@@ -150,6 +184,30 @@ impl Cluster {
             found,
             &format!("check its spelling and the name service{remedy}"),
         )
+    }
+}
+
+/// Returns the addresses of each name; none for those that take too long.
+fn resolve_all(hosts: &Hosts, patience: Option<Duration>) -> Vec<(NodeId, Vec<SocketAddr>)> {
+    let ((sender, results), mut found) = (mpsc::channel(), BTreeMap::new());
+    for (node, host) in hosts.clone().into_iter().filter(|(_, host)| host.ip().is_none()) {
+        let sender = sender.clone();
+        found.insert(node, Vec::new());
+        thread::spawn(move || sender.send((node, host.resolve())));
+    }
+    drop(sender);
+    let (mut has_address, mut until) =
+        (found.len() < hosts.len(), patience.map(|it| Instant::now() + it));
+    loop {
+        if has_address {
+            until = until.map(|until| until.min(Instant::now() + STRAGGLERS));
+        }
+        let left = until.map_or(Duration::MAX, |it| it.saturating_duration_since(Instant::now()));
+        let Ok((node, addresses)) = results.recv_timeout(left) else {
+            return found.into_iter().collect();
+        };
+        has_address |= !addresses.is_empty();
+        found.insert(node, addresses);
     }
 }
 

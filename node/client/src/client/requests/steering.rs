@@ -1,0 +1,23 @@
+//! What the simulator changes in a client, so that it meets rare cases often.
+
+use std::time::Duration;
+
+use super::super::sessions::Sessions;
+use super::Requests;
+use crate::wire::NodeId;
+
+impl Requests {
+    /// Makes `nodes` the only known members, for a store that remembers `results_max` results of a session.
+    pub fn restrict(&mut self, nodes: &[NodeId], results_max: u64) {
+        self.groups[0].members = nodes.into();
+        self.groups[0].sessions = Sessions::new(results_max);
+    }
+
+    /// Sets for the next requests the node that they try first, if it is a known member; the latency that they
+    /// expect; and their timeout.
+    pub fn steer(&mut self, first: Option<NodeId>, latency: Duration, timeout: Duration) {
+        let group = &mut self.groups[0];
+        group.leader = first.filter(|node| group.members.contains(node)).or(group.leader);
+        (self.steered_latency, self.timeout) = (Some(latency), timeout);
+    }
+}

@@ -1,0 +1,46 @@
+//! What the requests of a client need from the world: the time, and a way to the nodes. A program has the
+//! [link](super::link) with its socket, and the simulator its own network.
+
+use std::time::Instant;
+
+use super::directory::Directory;
+use crate::wire::{Mismatch, NodeId, Request, Response};
+
+/// An event that a node has caused.
+#[derive(Clone)]
+pub enum Event {
+    /// The node refused the latest requests and has sent a new token.
+    Challenge,
+    /// The node has responded.
+    Response(Response),
+    /// The node claims to refuse all packets of this client. This may be forged.
+    Refusal(Mismatch),
+    /// The cluster file names the node now.
+    Listed,
+}
+
+/// The clock of a client, and its way to the nodes. A node accepts each sent request at most once.
+pub trait Transport {
+    /// Returns the time.
+    fn now(&self) -> Instant;
+
+    /// Returns the cluster of the client, and the addresses of its nodes.
+    fn directory(&mut self) -> &mut Directory;
+
+    /// Prepares for requests to a node that the cluster file may lack.
+    fn add(&mut self, node: NodeId);
+
+    /// Sends a request, at the latest in [`Transport::flush`]. Returns whether the node may execute it.
+    /// `after_loss`: whether a request was repeated lately, perhaps because a burst was too large.
+    fn send(&mut self, node: NodeId, request: &Request<'_>, now: Instant, after_loss: bool)
+    -> bool;
+
+    /// Sends the requests that wait. A failure to send counts as a lost datagram.
+    fn flush(&mut self);
+
+    /// Passes received events, with the node that caused them, to `take`. Responses may be duplicates.
+    fn receive(&mut self, now: Instant, take: impl FnMut(NodeId, Event));
+
+    /// Whether [`Transport::receive`] has left events for its next call.
+    fn has_more(&self) -> bool;
+}
