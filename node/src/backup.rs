@@ -18,6 +18,7 @@
 mod draft;
 #[doc(hidden)]
 pub mod pages;
+mod revision;
 
 use crate::bytes;
 use crate::kv::mvcc::{JOINED_BYTES_MAX, LeaseId, Revision, Stamp};
@@ -32,6 +33,8 @@ use std::path::{Path, PathBuf};
 
 #[doc(hidden)]
 pub use draft::scratch;
+#[doc(hidden)]
+pub use revision::continued_revision;
 
 const MAGIC: [u8; 8] = *b"QUOBACK\n";
 const VERSION_OF_LEVEL_1: u16 = 1;

@@ -270,7 +270,7 @@ pub enum Command {
     ///
     /// The cluster may have another number of nodes and groups than the one that was backed up. A backup
     /// of level 2, or a copy of etcd, needs one group, and raises the cluster to level 2 as `kv upgrade`
-    /// does. The revision then continues a billion later.
+    /// does. The revision then continues at the microseconds since 1970.
     #[command(after_help = manual::RESTORE)]
     Restore {
         /// The backup; - is standard input, which is first copied to TMPDIR and verified
@@ -450,6 +450,14 @@ fn node_name(name: &str) -> Result<NodeId, String> {
     let id = name.strip_prefix('n').unwrap_or(name).parse().ok();
     let id = id.filter(|id| (1..=ID_MAX).contains(id));
     id.map(NodeId).ok_or_else(|| format!("expected a node id from 1 to {ID_MAX}, as in 1 or n1"))
+}
+
+/// Reports why a node does not start with its command line, and returns the exit code. A service manager does
+/// not start a node with bad arguments again, so a failure of the name service must not count as such.
+#[doc(hidden)]
+pub fn refuse_start(stop: &Stop) -> std::process::ExitCode {
+    let code = stop.report();
+    if stop.to_string().contains(crate::config::NO_NAME_SERVICE) { 1.into() } else { code }
 }
 
 #[cfg(test)]

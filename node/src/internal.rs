@@ -2,12 +2,12 @@
 //! the interface of this crate, and may change in any release.
 
 pub use crate::client::directory::Directory;
-pub use crate::client::search::{Search, Step};
+pub use crate::client::transport::{Event, Transport};
 pub use crate::identity::stored::Stored;
 pub use crate::server::admission::Admission;
 pub use crate::server::clients::{announcement, redirect};
 pub use crate::server::peers::{Outgoing, Peers, Screened, Sender};
-pub use crate::server::service::barrier;
+pub use crate::server::service::{barrier, known_leader};
 
 /// The rules for a replica that may not vote yet.
 pub mod recovery {

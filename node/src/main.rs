@@ -16,7 +16,7 @@ use tracing::level_filters::LevelFilter;
 
 fn main() -> ExitCode {
     match cli::node_command_line(std::env::args_os()) {
-        Err(stop) => stop.report(),
+        Err(stop) => cli::refuse_start(&stop),
         Ok(NodeCommand::Plan(plan)) => match plan {
             NodePlan::Init(plan) => report_files(config::init_with(&plan, true).map(|file| [file])),
             NodePlan::Format { member, join } => format(&member, join),

@@ -30,6 +30,8 @@ mod gate;
 mod groups;
 mod leaders;
 mod logging;
+#[doc(hidden)]
+pub mod memory;
 mod observed;
 pub(crate) mod peers;
 pub(crate) mod probe;
@@ -52,7 +54,7 @@ pub use failure::Failure;
 pub use format::format;
 pub use logging::start as start_logging;
 #[doc(hidden)]
-pub use observed::Observed;
+pub use observed::{Embedder, Observed};
 pub use salvage::{Salvaged, salvage};
 
 use crate::cli::{Member, Run};
@@ -136,16 +138,13 @@ impl Server {
     /// Runs until SIGTERM or SIGINT. Then hands over all leaderships, unless there is a second signal,
     /// and syncs and closes the log.
     pub fn run(self) -> Result<(), Failure> {
-        self.serve(|_| ())
+        self.serve()
     }
 
-    /// As [`Server::run`]. Calls `observe` in each turn, before the replies of that turn are sent. It must not
-    /// block.
+    /// Embeds this node in a program.
     #[doc(hidden)]
-    pub fn run_with(self, mut observe: impl FnMut(Observed<'_>)) -> Result<(), Failure> {
-        self.serve(|driver| {
-            observe(Observed::of(driver.groups.at(0).replica(), driver.cluster_id()))
-        })
+    pub fn embed(&mut self, embedder: Arc<dyn Embedder>) {
+        self.driver.process.embedder = Some(embedder);
     }
 
     /// Returns a function that causes a turn, from any thread.
@@ -154,12 +153,6 @@ impl Server {
         let waker = self.waker.clone();
         // The next timer causes one, too.
         move || drop(waker.wake())
-    }
-
-    /// Adds the URLs at which this node serves etcd's API to its status.
-    #[doc(hidden)]
-    pub fn advertise(&mut self, client_urls: Vec<String>) {
-        self.driver.process.client_urls = client_urls;
     }
 
     /// Returns the probe for the metrics of this node. An earlier one stops working.
@@ -177,16 +170,17 @@ impl Server {
         &self.cluster
     }
 
-    fn serve(mut self, mut observe: impl FnMut(&Driver)) -> Result<(), Failure> {
+    fn serve(mut self) -> Result<(), Failure> {
         let disk = |error| Failure::Machine("stopped, the disk failed", error);
         let mut departure: Option<Departure> = None;
         loop {
-            self.turn(&mut observe).map_err(disk)?;
+            self.turn().map_err(disk)?;
             if self.driver.is_superseded() {
                 return Err(Failure::Superseded);
             }
-            let groups = &mut self.driver.groups;
-            if departure.as_mut().is_some_and(|departure| departure.is_over(groups)) {
+            let Driver { groups, process, .. } = &mut self.driver;
+            if departure.as_mut().is_some_and(|it| it.is_over(groups, process.embedder.as_deref()))
+            {
                 break;
             }
             if self.wait()?
@@ -207,14 +201,16 @@ impl Server {
     }
 
     /// Handles the received datagrams, runs the replicas, and sends their output.
-    fn turn(&mut self, observe: impl FnOnce(&Driver)) -> io::Result<()> {
+    fn turn(&mut self) -> io::Result<()> {
         let Server { socket, driver, sampler, .. } = self;
         let started = Instant::now();
         driver.start_turn(started);
         socket.receive(|datagram, from| driver.datagram(datagram, from));
         let received = started.elapsed();
         driver.act()?;
-        observe(driver);
+        if let Some(embedder) = &driver.process.embedder {
+            embedder.observe(&Observed::of(driver.groups.at(0).replica(), driver.cluster_id()));
+        }
         let acted = started.elapsed();
         driver.send(socket);
         sampler.iter().for_each(|sampler| sampler.serve(|| driver.sample()));

@@ -16,7 +16,7 @@
 //! | reads that are not confirmed | | `undecided_bytes_max` | *busy* |
 //! | results in sessions | 8 KiB | 32 MiB | *overfull*, until the client acknowledges some |
 //! | entries of the log | | `log_bytes_max` | *busy*, until a snapshot covers some or another node leads |
-//! | the map | | the memory of the machine | the node ends |
+//! | the map | | the quota of `quorate-etcd`; else the memory | *too large*; else the node ends |
 //! | images being saved, sent or received | | the map and the sessions, each | they take turns |
 //!
 //! In addition to its groups, all clients together can fill at most 150 MiB of a node. For the

@@ -1,10 +1,11 @@
 //! The last actions of a node that stops: it hands over its leaderships, so that writes continue without
-//! an election.
+//! an election, and lets a program that embeds it finish its calls.
 
+use super::Embedder;
 use super::groups::{Group, Groups};
 use std::time::{Duration, Instant};
 
-/// The longest time for which a node waits for the new leaders.
+/// The longest time for which a node waits for the new leaders, and for those calls.
 const WAIT_MAX: Duration = Duration::from_secs(1);
 /// The time after which the request to lead is repeated. A change of leader takes a round trip and
 /// a few syncs.
@@ -31,10 +32,12 @@ impl Departure {
     }
 
     /// Whether the node can stop now: all its groups have new leaders, or no other node can lead them.
-    pub fn is_over(&mut self, groups: &mut Groups) -> bool {
+    /// Calls need the node, because they read its state.
+    pub fn is_over(&mut self, groups: &mut Groups, embedder: Option<&dyn Embedder>) -> bool {
         let now = Instant::now();
         self.led.retain(|at| waits(groups.at(*at)));
-        if self.led.is_empty() || now >= self.until {
+        let is_drained = embedder.is_none_or(Embedder::drain);
+        if self.led.is_empty() && is_drained || now >= self.until {
             return true;
         }
         if now >= self.repeat {

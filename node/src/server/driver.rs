@@ -11,7 +11,7 @@ use super::sample::Sample;
 use super::service::{self, Service, renumbered};
 use super::status::{self, Process};
 use crate::config::{Cluster, Refresher, Secret, is_unresolved};
-use crate::kv::mvcc::BARRIER;
+use crate::kv::mvcc::{BARRIER, TimerQuery};
 use crate::protocol::{Body, Index, Members, NodeId, Outcome};
 use crate::socket::{Socket, Traffic};
 use crate::wire::{
@@ -400,7 +400,8 @@ impl Driver {
         let is_renumbered = format == Format::Three && cluster_id != Some(ClusterId::UNNAMED);
         responder.set_format(format, is_renumbered);
         responder.set_keys(&gate.keyring.keys()[secret]);
-        let mut is_first = true;
+        let (mut is_first, embedder) = (true, process.embedder.as_deref());
+        let is_full = service::is_full(embedder, groups.at(0).replica());
         for frame in packet.frames() {
             let request = match reassembly.whole(packet.boot, frame) {
                 Ok(Some(frame)) => frame.request().map_err(Dropped::from),
@@ -428,6 +429,12 @@ impl Driver {
             let response = match body {
                 RequestBody::Read(key) => forward(Body::Read(key)),
                 RequestBody::Write(BARRIER) => forward(Body::Read(&[])),
+                RequestBody::Write(entry) if let Ok(query) = TimerQuery::decode(entry) => {
+                    Some((group, service::timer(embedder, query)))
+                }
+                RequestBody::Write(entry) if is_full && service::needs_space(entry) => {
+                    Some((group, ResponseBody::TooLarge { size_bytes_max: 0 }))
+                }
                 RequestBody::Write(entry) => {
                     let renumbered = is_renumbered.then(|| renumbered(entry, client)).flatten();
                     forward(Body::Write(renumbered.as_deref().unwrap_or(entry)))

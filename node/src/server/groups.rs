@@ -61,6 +61,8 @@ pub struct Group {
     decision: Option<Envelope>,
     /// The last entry that was given to the applier.
     offloaded: Option<Index>,
+    /// The cost of the entries that were applied since the last snapshot.
+    cost: u64,
     /// The role that was last logged.
     logged: &'static str,
     /// The number of the roster that was last logged.
@@ -88,6 +90,7 @@ impl Group {
             expects_more,
             decision,
             offloaded: None,
+            cost: 0,
             logged,
             roster,
             room,
@@ -319,7 +322,8 @@ impl Groups {
             restored.into_iter().for_each(|state| self.groups[at].replica.restored(index, state));
             self.step(at, Input::SnapshotSaved { index, image });
         }
-        while let Some(Applied { at, index, result }) = self.applier.result()? {
+        while let Some(Applied { at, index, result, cost }) = self.applier.result()? {
+            self.groups[at].cost += cost;
             let Group { replica, output, .. } = &mut self.groups[at];
             self.saver.give(Order::Drop(replica.applied_elsewhere(index, result, output)));
             self.touch(at);
@@ -345,9 +349,11 @@ impl Groups {
 
     /// Takes the next steps that free the space of old values: see [`Space`].
     fn free_space(&mut self) {
-        let usage = |Group { replica, .. }: &Group| Usage {
+        let will_shrink = self.free_history();
+        let usage = |Group { replica, cost, .. }: &Group| Usage {
             stored: replica.footprint(),
             live_bytes: replica.machine().image_bytes(),
+            cost: *cost,
         };
         let usages: Vec<Usage> = self.groups.iter().map(usage).collect();
         let misses_member = |group: &Group| !group.replica.status().suspects.is_empty();
@@ -358,7 +364,8 @@ impl Groups {
             has_acted |= replica.trim_covered(output);
             self.touch(at);
         }
-        for at in self.space.to_snapshot(&usages) {
+        // No second snapshot of the same entries could follow.
+        for at in self.space.to_snapshot(&usages).into_iter().filter(|_| !will_shrink) {
             let Group { replica, output, .. } = &mut self.groups[at];
             has_acted |= replica.take_snapshot(output);
             self.touch(at);
@@ -367,6 +374,17 @@ impl Groups {
         if !has_acted && self.space.should_shrink(self.wal.live_bytes()) {
             self.wal.shrink();
         }
+    }
+
+    /// Frees the revisions that have not been needed for some seconds. Returns whether an image will soon be
+    /// much smaller. Only a cluster with one group has a history.
+    fn free_history(&mut self) -> bool {
+        let replica = &mut self.groups[0].replica;
+        let horizon = replica.machine().view().and_then(|view| self.space.age(view.horizon()));
+        if let Some(store) = horizon.and_then(|it| replica.machine().without_surplus(it)) {
+            self.saver.give(Order::Drop(replica.replace_machine(store)));
+        }
+        replica.machine().view().is_some_and(|view| view.image_will_shrink())
     }
 
     /// Whether the average group has filled half of its log, which only a snapshot can trim. A full log
@@ -388,9 +406,12 @@ impl Groups {
             if enabled!(Level::DEBUG) {
                 self.groups[at].log_role();
             }
-            let Group { id, replica, output, saves, is_touched, room, offloaded, .. } =
+            let Group { id, replica, output, saves, is_touched, room, offloaded, cost, .. } =
                 &mut self.groups[at];
-            replica.allow_cost(COST_PER_TURN);
+            *cost += COST_PER_TURN - replica.allow_cost(COST_PER_TURN);
+            if !output.saves.is_empty() {
+                *cost = 0;
+            }
             if let Some((index, entry)) = replica.costly_entry()
                 && offloaded.replace(index) != Some(index)
             {

@@ -1,8 +1,28 @@
-//! What a program that embeds a node sees of it after each turn.
+//! The border between a node and a program that embeds it.
 
 use crate::kv::Store;
+use crate::kv::mvcc::TimerQuery;
 use crate::protocol::{Index, NodeId, Replica, Roster};
 use crate::wire::ClusterId;
+use serde_json::{Map, Value};
+
+/// A program that embeds a node. The node calls it in its loop, so no method may block.
+pub trait Embedder: Send + Sync {
+    /// Gets the node in each turn, before the replies of that turn are sent.
+    fn observe(&self, observed: &Observed<'_>);
+
+    /// Returns fields for the status of the node.
+    fn describe(&self) -> Map<String, Value>;
+
+    /// Returns the milliseconds after which the program will end a lease; none if it does not count them.
+    fn time_left_ms(&self, query: TimerQuery) -> Option<u64>;
+
+    /// Returns the [size of the store](Store::memory_bytes) at which the program refuses writes.
+    fn quota_bytes(&self) -> u64;
+
+    /// Called in each turn after a signal to stop. Returns whether the program can do without the node.
+    fn drain(&self) -> bool;
+}
 
 /// The first group of the node.
 pub struct Observed<'a> {

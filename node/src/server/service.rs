@@ -1,12 +1,13 @@
 //! Finds the replica that handles a client's request, or the reason why there is none.
 
+use super::Embedder;
 use super::groups::Groups;
 use crate::config::{Cluster, ID_MAX};
 use crate::kv::Store;
-use crate::kv::mvcc::{self, PART_BYTES_MAX, Receipt, Upgrade};
+use crate::kv::mvcc::{self, PART_BYTES_MAX, Receipt, TimerQuery, Upgrade};
 use crate::placement::Table;
-use crate::protocol::{Body, DiskId, GroupId, Malformed, Member, Replica, Roster};
-use crate::wire::{Command, PAIR_BYTES_MAX, Reply, ResponseBody, SessionId};
+use crate::protocol::{Body, DiskId, GroupId, Malformed, Member, NodeId, Replica, Roster};
+use crate::wire::{Command, Operation, PAIR_BYTES_MAX, Reply, ResponseBody, SessionId};
 
 /// Returns a command with numbers that no other client uses. For clients of format 3 in a cluster with an id.
 ///
@@ -35,6 +36,33 @@ pub fn response(reply: Reply) -> ResponseBody {
 pub fn barrier(leader: &Replica<Store>) -> ResponseBody {
     let revision = leader.machine().view().map_or(0, |view| view.revision());
     ResponseBody::Reply(Receipt::of_barrier(leader.status().applied, revision).encode())
+}
+
+/// Returns the leader, while `replica` is connected to a quorum and knows one.
+pub fn known_leader(replica: &Replica<Store>) -> Option<NodeId> {
+    let status = replica.status();
+    (status.connected && status.leader.is_raised()).then_some(status.leader.node)
+}
+
+/// Returns the response to a query of a timer.
+pub fn timer(embedder: Option<&dyn Embedder>, query: TimerQuery) -> ResponseBody {
+    let left_ms = embedder.and_then(|embedder| embedder.time_left_ms(query));
+    ResponseBody::Reply(left_ms.map_or(Reply::NotFound, |ms| Reply::Found(ms.to_le_bytes().into())))
+}
+
+/// Whether `replica` leads, and must refuse writes that need space. Fronts refuse them earlier, but `kv` passes
+/// no front, and one that lags does not know the size. The margin lets the retries of their last writes pass.
+pub fn is_full(embedder: Option<&dyn Embedder>, replica: &Replica<Store>) -> bool {
+    let is_over = |quota_bytes: u64| replica.machine().memory_bytes() / 9 * 8 > quota_bytes;
+    embedder.is_some_and(|it| is_over(it.quota_bytes())) && replica.status().leads.is_some()
+}
+
+/// Whether the command in `entry` may add keys or a lease.
+pub fn needs_space(entry: &[u8]) -> bool {
+    match Command::decode(entry) {
+        Ok(it) => matches!(it.operation, Operation::Put { .. } | Operation::Cas { .. }),
+        Err(Malformed) => mvcc::Command::decode(entry).is_ok_and(|it| it.operation.needs_space()),
+    }
 }
 
 /// Finds replicas by the lookup table and the cluster file.
@@ -83,9 +111,7 @@ impl Service {
     /// Returns the group of a key, and a redirect to its leader as far as this node knows it.
     pub fn route(&self, key: &[u8], groups: &Groups) -> (GroupId, ResponseBody) {
         let group = self.table.group_of(key);
-        let known = groups.replica(group).map(|replica| replica.status());
-        let leader = known.filter(|status| status.connected && status.leader.is_raised());
-        let leader = leader.map(|status| status.leader.node);
+        let leader = groups.replica(group).and_then(known_leader);
         let leader = leader.unwrap_or(self.table.preferred_leader(group));
         (group, ResponseBody::Redirect(Some(leader)))
     }

@@ -10,10 +10,14 @@
 //! its state, and leaves the log to the followers that may need it. A quiet node takes each step that is
 //! worth its cost. After a step nothing is left to gain from it, so an idle node stops writing.
 //!
+//! A snapshot is also due after entries that took long to apply, because a restart would apply them again.
+//!
 //! At level 2, a member that copies a snapshot loses its history, which can end watches there. So a quiet
 //! node keeps its entries for some minutes while a member is absent.
 
+use crate::kv::mvcc::Horizon;
 use crate::protocol::Footprint;
+use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 /// The time between two checks.
@@ -27,6 +31,12 @@ const AWAITED_CHECKS: u32 = 300;
 const QUIET_BYTES_MAX: u64 = 64 << 10;
 /// The least gain of a step, for all groups together.
 const GAIN_BYTES_MIN: u64 = 2 << 20;
+/// The cost of the entries after which a snapshot is due: about five seconds. A large state waits until they
+/// took ten times as long as a snapshot at 200 MB/s.
+const COST_MAX: u64 = 5_000_000;
+const BYTES_PER_COST: u64 = 20;
+/// The number of checks for which the history keeps what is compacted or exceeds its size.
+const SURPLUS_CHECKS: usize = 3;
 
 /// The schedule of the checks, and what they have seen of the load.
 pub struct Space {
@@ -35,6 +45,8 @@ pub struct Space {
     quiet_checks: u32,
     /// The checks in a row at which a member was awaited.
     awaited_checks: u32,
+    /// The horizon of the store at the latest checks, oldest first.
+    horizons: VecDeque<Horizon>,
 }
 
 /// What a group keeps on the disk, and what it needs.
@@ -43,11 +55,14 @@ pub struct Usage {
     pub stored: Footprint,
     /// The size of an image of the present state.
     pub live_bytes: u64,
+    /// The cost of the entries that were applied since the last snapshot.
+    pub cost: u64,
 }
 
 impl Space {
     pub fn new(now: Instant) -> Space {
-        Space { checked: now, log_bytes: 0, quiet_checks: 0, awaited_checks: 0 }
+        let horizons = VecDeque::new();
+        Space { checked: now, log_bytes: 0, quiet_checks: 0, awaited_checks: 0, horizons }
     }
 
     /// Whether to check now. `log_bytes`: the size of the shared log.
@@ -57,7 +72,7 @@ impl Space {
         }
         let is_quiet = log_bytes.abs_diff(self.log_bytes) <= QUIET_BYTES_MAX;
         let quiet_checks = if is_quiet { self.quiet_checks.saturating_add(1) } else { 0 };
-        *self = Space { checked: now, log_bytes, quiet_checks, ..*self };
+        (self.checked, self.log_bytes, self.quiet_checks) = (now, log_bytes, quiet_checks);
         true
     }
 
@@ -66,12 +81,20 @@ impl Space {
         self.awaited_checks = if is_awaited { self.awaited_checks.saturating_add(1) } else { 0 };
     }
 
+    /// Records the horizon of the store at this check. Returns that up to which its history may be freed.
+    pub fn age(&mut self, horizon: Horizon) -> Option<Horizon> {
+        self.horizons.push_back(horizon);
+        (self.horizons.len() > SURPLUS_CHECKS).then(|| self.horizons.pop_front())?
+    }
+
     /// Returns the positions of the groups that should take a snapshot.
     pub fn to_snapshot(&self, groups: &[Usage]) -> Vec<usize> {
-        worthwhile(groups, |Usage { stored, live_bytes }| {
+        let gaining = worthwhile(groups, |Usage { stored, live_bytes, .. }| {
             let entries_bytes = if self.is_quiet() { stored.uncovered_bytes } else { 0 };
             (stored.image_bytes + entries_bytes).saturating_sub(*live_bytes)
-        })
+        });
+        let is_costly = |it: &Usage| it.cost > COST_MAX.max(it.live_bytes / BYTES_PER_COST);
+        (0..groups.len()).filter(|at| gaining.contains(at) || is_costly(&groups[*at])).collect()
     }
 
     /// Returns the positions of the groups that should trim the entries that their snapshots cover.
@@ -126,7 +149,11 @@ mod tests {
     }
 
     fn usage([image_bytes, covered_bytes, uncovered_bytes, live_bytes]: [u64; 4]) -> Usage {
-        Usage { stored: Footprint { image_bytes, covered_bytes, uncovered_bytes }, live_bytes }
+        Usage {
+            stored: Footprint { image_bytes, covered_bytes, uncovered_bytes },
+            live_bytes,
+            cost: 0,
+        }
     }
 
     #[test]
@@ -165,6 +192,13 @@ mod tests {
         let groups = [usage([900 * MIB, 60 * MIB, 60 * MIB, 800 * MIB])];
         assert_eq!((quiet().to_snapshot(&groups), quiet().to_trim(&groups)), (vec![], vec![]));
         assert!(!quiet().should_shrink(50 * MIB));
+    }
+
+    #[test]
+    fn busy_node_takes_a_snapshot_after_costly_entries() {
+        let groups = [(MIB, COST_MAX / 2), (MIB, 2 * COST_MAX), (900 * MIB, 2 * COST_MAX)];
+        let groups = groups.map(|(bytes, cost)| Usage { cost, ..usage([bytes, 0, 100, bytes]) });
+        assert_eq!(after(&[MIB, 2 * MIB]).to_snapshot(&groups), [1]);
     }
 
     #[test]

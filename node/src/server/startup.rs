@@ -4,6 +4,7 @@ use super::admission::Admission;
 use super::driver::Driver;
 use super::failure::Failure;
 use super::groups::{Group, Groups};
+use super::memory;
 use super::peers::Peers;
 use super::status::Process;
 use super::timers::Timers;
@@ -40,6 +41,10 @@ pub fn load(
     let own = cluster.node(member.id).map_err(Failure::Config)?.address;
     let all = format!("--listen 0.0.0.0:{}", own.port());
     if listen.is_none() && is_unresolved(own) {
+        // A service manager restarts the node after this error, but not after one of the file.
+        if let Some(error) = cluster.name_service_failure(member.id) {
+            return Err(Failure::Machine("the name service has failed", error));
+        }
         let remedy = format!(", or start the node with {all}");
         return Err(Failure::Config(cluster.unresolved(member.id, &remedy)));
     }
@@ -82,7 +87,9 @@ pub fn open(
     let thread = |error| Failure::Machine("cannot start a thread", error);
 
     let mut replicas = Vec::new();
-    for config in Table::new(cluster).replicas(member.id, cluster) {
+    let memory_bytes = memory::limit_bytes();
+    for mut config in Table::new(cluster).replicas(member.id, cluster) {
+        memory::fit_log(&mut config, memory_bytes);
         let durable = groups.remove(&config.group);
         replicas.push(start(config, durable, &dir, &images, &mut wal)?);
     }
@@ -126,7 +133,7 @@ pub fn open(
         data,
         kernel_drops,
         started,
-        client_urls: Vec::new(),
+        embedder: None,
     };
     let others = cluster.nodes.iter().map(|node| node.id).filter(|id| *id != member.id);
     let wait = Duration::from_millis(cluster.timing.election_ms());

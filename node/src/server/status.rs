@@ -7,6 +7,7 @@
 //! | `wire_format` | the highest wire format that it reads |
 //! | `level_max` | the highest level of the store that it supports; missing if that is 1 |
 //! | `client_urls` | where it serves etcd's API; empty for `quorate-node` |
+//! | `member_urls`, `quota_bytes` | only of `quorate-etcd`: the `client_urls` that it knows of each member, by id; its own quota |
 //! | `disk`, `disks` | the number of its data directory; those recorded for other nodes, by id |
 //! | `waits_for` | before this node takes part: members that have not replied since it started |
 //! | `rejected_by` | members that know it by another disk, or a later version of its data directory |
@@ -42,6 +43,7 @@
 //! | `suspects` | peers that are suspected to have crashed |
 //! | `votes` | whether the node is a voter, with its current data directory |
 
+use super::Embedder;
 use super::admission::Admission;
 use super::groups::{Group, Groups};
 use super::logging;
@@ -55,6 +57,7 @@ use serde_json::{Map, Value, json};
 use std::fs;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Instant;
 
 /// The reason in `drops` for datagrams that the kernel dropped.
@@ -79,8 +82,8 @@ pub struct Process {
     pub kernel_drops: KernelDrops,
     /// The time at which the process started.
     pub started: Instant,
-    /// The URLs at which the process serves etcd's API.
-    pub client_urls: Vec<String>,
+    /// The program that serves etcd's API.
+    pub embedder: Option<Arc<dyn Embedder>>,
 }
 
 /// Returns the status of the node. `client_count`: the number of known client addresses.
@@ -108,13 +111,13 @@ pub fn report(
         .recorded()
         .map(|(node, disk)| (node.0.to_string(), disk.to_string().into()))
         .collect();
-    json!({
+    let mut report = json!({
         "node": node.0,
         "boot": DiskId::starts(*boot),
         "cluster_id": admission.cluster_id().map(|id| id.to_string()),
         "wire_format": Format::LATEST,
         "level_max": LEVEL_MAX,
-        "client_urls": process.client_urls,
+        "client_urls": [],
         "disk": admission.disk().to_string(),
         "disks": disks,
         "waits_for": ids(admission.silent()),
@@ -133,8 +136,11 @@ pub fn report(
         "encryption": encryption,
         "log": {"segments": size.segments, "bytes": size.size_bytes},
         "sync": sync,
-    })
-    .to_string()
+    });
+    for (name, value) in process.embedder.iter().flat_map(|embedder| embedder.describe()) {
+        report[name] = value;
+    }
+    report.to_string()
 }
 
 /// Returns the values that fit into `bytes_max`, and the number of the others.
@@ -186,6 +192,7 @@ pub fn members(
         "leads": status.leads.is_some() && status.connected,
         "connected": status.connected,
         "accepted": status.accepted.0,
+        "applied": status.applied.0,
         "level_max": LEVEL_MAX,
         "revision": replica.machine().view().map(|view| view.revision()),
     })

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use clap::error::ErrorKind;
 use clap::{Arg, ArgAction, ArgMatches, Args, CommandFactory, FromArgMatches, value_parser};
 use node::cli::{self, Command, KvOptions, KvPlan};
-use node::kv::mvcc::HISTORY_BYTES;
+use node::kv::mvcc::{HISTORY_BYTES, REVISION_MAX, Revision};
 
 const HEALTH: &str = "\
 Reads one key in each group. The leader replies only after a majority has
@@ -56,10 +56,20 @@ pub struct Plan {
 #[derive(PartialEq, Debug)]
 pub enum Task {
     Basic(Command),
-    PutFile { key: OsString, file: PathBuf },
+    PutFile {
+        key: OsString,
+        file: PathBuf,
+    },
     Health,
     FromEtcd(Etcd),
-    Upgrade { history_bytes: Option<u64> },
+    /// A restore, after which the cluster continues at least at this revision.
+    RestoreFrom {
+        revision_min: Revision,
+        restore: Box<Task>,
+    },
+    Upgrade {
+        history_bytes: Option<u64>,
+    },
 }
 
 /// The flags of `kv restore` that name a running etcd.
@@ -87,6 +97,7 @@ impl Task {
     pub fn has_stream(&self) -> bool {
         match self {
             Task::PutFile { file, .. } => is_stream(file) || file.as_os_str() == "/dev/stdin",
+            Task::RestoreFrom { restore, .. } => restore.has_stream(),
             Task::Basic(Command::Backup { file } | Command::Restore { file }) => is_stream(file),
             _ => false,
         }
@@ -150,8 +161,14 @@ fn grammar() -> clap::Command {
             .arg(file)
             .override_usage(PUT_USAGE)
     };
+    let revision_min = Arg::new("revision_min")
+        .long("revision-min")
+        .value_name("N")
+        .value_parser(value_parser!(Revision).range(1..REVISION_MAX))
+        .help("At level 2, continue at least at this revision, if clients may have seen a higher one than the clock gives");
     let with_etcd = |restore: clap::Command| {
         restore
+            .arg(revision_min)
             .next_help_heading("Copy of etcd")
             .args(Etcd::augment_args(clap::Command::new("")).get_arguments())
             .mut_arg("file", |file| file.required(false).required_unless_present("url"))
@@ -165,6 +182,16 @@ fn grammar() -> clap::Command {
 }
 
 fn task(matches: &ArgMatches) -> Result<Option<Task>, clap::Error> {
+    let task = plain_task(matches)?;
+    Ok(match matches.subcommand_matches("restore").and_then(|it| it.get_one("revision_min")) {
+        Some(&revision_min) => {
+            task.map(|it| Task::RestoreFrom { revision_min, restore: it.into() })
+        }
+        None => task,
+    })
+}
+
+fn plain_task(matches: &ArgMatches) -> Result<Option<Task>, clap::Error> {
     Ok(Some(match matches.subcommand() {
         None => return Ok(None),
         Some(("health", _)) => Task::Health,

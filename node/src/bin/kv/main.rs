@@ -24,6 +24,7 @@ use node::cli::{BAD_ARGUMENTS, Command, KvOptions, LeaderCommand};
 use node::client::{
     Client, Cluster, Completion, Done, Failure, Outcome, Pipeline, Request, Secret, Table,
 };
+use node::kv::mvcc::Revision;
 use node::wire::{GroupId, NodeId};
 use serde_json::{Value, json};
 
@@ -127,14 +128,16 @@ struct Kv {
     secret: Option<Secret>,
     client: Client,
     timeout: Duration,
+    /// The lowest revision at which the running restore lets the cluster continue.
+    revision_min: Option<Revision>,
 }
 
 impl Kv {
     fn open(options: &KvOptions) -> Result<Kv, Stop> {
-        let (cluster, secret) = Cluster::load(&options.cluster)?;
         let timeout = Duration::from_millis(options.timeout_ms);
+        let (cluster, secret) = Cluster::load_within(&options.cluster, timeout)?;
         let client = Client::connect(&cluster, secret.as_ref(), timeout)?;
-        Ok(Kv { cluster, secret, client, timeout })
+        Ok(Kv { cluster, secret, client, timeout, revision_min: None })
     }
 
     /// Runs a command and prints the result.
@@ -148,6 +151,12 @@ impl Kv {
                 }
                 Err(stop) => print_report(Err(stop), json),
             },
+            Task::RestoreFrom { revision_min, restore } => {
+                self.revision_min = Some(*revision_min);
+                let restored = self.run(restore, json);
+                self.revision_min = None;
+                restored
+            }
             Task::Health => self.health(json).map(Exit::Code),
             Task::FromEtcd(etcd) => print_report(self.restore_from_etcd(etcd), json),
             Task::Upgrade { history_bytes } => print_report(self.upgrade(*history_bytes), json),

@@ -125,6 +125,8 @@ struct View {
     /// Whether the node exchanges messages with a majority of the members.
     connected: bool,
     accepted: u64,
+    /// None if the program of the node does not report it.
+    applied: Option<u64>,
     /// The highest level that the program of the node supports; zero for one that knows no levels.
     #[serde(default)]
     level_max: u8,

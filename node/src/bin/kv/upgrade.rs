@@ -34,10 +34,10 @@ impl Kv {
         proposer.upgrade(0, Upgrade { history_bytes });
         match self.finished(&mut proposer).1 {
             Ok(receipt) => Ok((receipt.after, true)),
-            Err(Unfinished::NotRun(why)) => Err(Stop::refused(format!("{why}; see: kv status"))),
             Err(Unfinished::Unknown(why)) => {
                 Err(Stop::unknown(format!("{why}; see kv status, and repeat this command")))
             }
+            Err(why) => Err(Stop::refused(format!("{why}; see: kv status"))),
         }
     }
 
@@ -63,7 +63,7 @@ impl Kv {
             Ok(receipt) => Ok(Some(receipt.after).filter(|revision| *revision > 0)),
             // An earlier release has no barriers. One of its nodes may be left in a cluster at level 2.
             Err(Unfinished::Unknown(Cause::UnexpectedReply)) => self.revision_of_leader(),
-            Err(Unfinished::NotRun(why) | Unfinished::Unknown(why)) => Err(Stop::failed(format!(
+            Err(why) => Err(Stop::failed(format!(
                 "the leader of group 0 does not reply: {why}; see kv status"
             ))),
         }

@@ -348,7 +348,8 @@ fn cluster_id_is_not_taken_from_a_node_that_passes_an_introduction_on() {
     };
     admission.receive((NodeId(6), DiskId(6).boot(1), former), introduction);
     assert_eq!(admission.cluster_id(), None);
-    admission.receive((NodeId(1), origin.boot(1), former), Introduction { relay: None, ..introduction });
+    admission
+        .receive((NodeId(1), origin.boot(1), former), Introduction { relay: None, ..introduction });
     assert_eq!(admission.cluster_id(), former);
 }
 

@@ -7,18 +7,18 @@
 //! cluster continues far ahead. Loaded keys cause no events; the second advance compacts the revision at
 //! which they were missing, so a client that has started to watch meanwhile reads again.
 
+use std::io::{self, Write};
+use std::time::SystemTime;
+
 use node::backup::{self, Head};
 use node::cli::counted;
-use node::client::{Proposer, Unfinished};
+use node::client::Proposer;
 use node::kv::mvcc::{HISTORY_BYTES, LeaseId, Operation, REVISION_MAX, Receipt, Refusal, Revision};
 use serde_json::json;
 
 use super::super::{Kv, Report, Stop};
 use super::verified::Verified;
 use super::{IN_FLIGHT_BYTES, Progress, WRITE_BYTES, interrupted};
-
-/// The distance between the revision of a backup and that of the restored cluster.
-const REVISIONS_SKIPPED: Revision = 1_000_000_000;
 
 /// The operations of one restore.
 struct Loader<'a> {
@@ -37,12 +37,26 @@ impl Kv {
         let Some(revision) = self.revision()? else { return Ok(()) };
         let (proposer, progress) = (self.proposer()?, Progress::new());
         let mut loader = Loader { kv: self, proposer, in_flight_bytes: 0, progress, count: 0 };
-        loader.start(REVISION_MAX.min(revision + REVISIONS_SKIPPED))
+        loader.start(REVISION_MAX.min(self.revision_after(revision)))
+    }
+
+    /// Returns the revision at which the cluster continues after a backup with this one.
+    fn revision_after(&self, backup: Revision) -> Revision {
+        let clock = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
+        let (revision, is_by_clock) = backup::continued_revision(backup, clock);
+        if !is_by_clock && self.revision_min.is_none() {
+            let _ = writeln!(
+                io::stderr(),
+                "kv: the clock is not set, or behind the revision of the backup, so another restore of it \
+                 would repeat revisions; then give --revision-min"
+            );
+        }
+        revision.max(self.revision_min.unwrap_or(0))
     }
 
     /// Loads a backup with this head. Raises a cluster at level 1 first.
     pub(super) fn load(&self, backup: &Verified, head: &Head) -> Result<Report, Stop> {
-        let revision = head.revision.saturating_add(REVISIONS_SKIPPED);
+        let revision = self.revision_after(head.revision);
         if revision >= REVISION_MAX {
             return Err(Stop::refused(format!(
                 "the revision {} is too high for a cluster to continue from it",
@@ -136,7 +150,7 @@ impl Loader<'_> {
     fn receipt(&mut self) -> Result<Receipt, Stop> {
         let (size_bytes, result) = self.kv.finished(&mut self.proposer);
         self.in_flight_bytes -= size_bytes as usize;
-        result.map_err(|(Unfinished::NotRun(why) | Unfinished::Unknown(why))| self.stopped(why))
+        result.map_err(|why| self.stopped(why))
     }
 
     fn stopped(&self, why: impl std::fmt::Display) -> Stop {

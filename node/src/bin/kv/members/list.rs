@@ -34,8 +34,8 @@ impl Operator<'_> {
                 };
                 // While clients write, the others always lack the latest entries.
                 let goal = *goal.get_or_insert(led.2.accepted);
-                let is_ready =
-                    |member: &Member| up(&led.0, member).is_some_and(|view| view.accepted >= goal);
+                let has_applied = |view: &View| view.applied.unwrap_or(view.accepted) >= goal;
+                let is_ready = |member: &Member| up(&led.0, member).is_some_and(has_applied);
                 let late = led.2.members().into_iter().find(|m| m.votes && !is_ready(m));
                 match late {
                     Some(member @ Member { node, .. }) if wait => {
