@@ -1,18 +1,36 @@
-//! Simulated clients. Each client is sequential, has a session, searches the leader until it gets a
-//! reply or gives up, and records its operations.
+//! Simulated clients. Each is a sequential program on the real client library, which opens its sessions,
+//! searches the leader, repeats requests and decides their outcomes. The program records its operations.
 
+use super::border::node_at;
 use super::exchange::{Request, Response};
+use super::link::{File, Link, measured};
 use super::plan::Plan;
-use super::seeker::{File, Seeker};
 use fastrand::Rng;
-use node::internal;
-use node::kv::{self, Command, Reply};
-use node::session::SessionId;
-use node::wire::ResponseBody;
+use node::client::{self, Cause, Cluster, Done, Failure, Outcome, Proposer, Sizes, Unfinished};
+use node::internal::Transport;
+use node::kv::Reply;
+use node::kv::mvcc::{Receipt, Upgrade};
+use node::protocol::NodeId;
+use node::wire::{ClusterId, ResponseBody};
 use quorate_consistency::check::{self, Operation, Seen};
+use std::path::Path;
+use std::sync::LazyLock;
+use std::time::Instant;
 
 /// An action on a key, whose value is none if the key is missing.
 type Action = check::Action<Option<u64>>;
+
+/// An operation for the history, with its key.
+pub type Recorded = (u8, Operation<Option<u64>>);
+
+/// The time limit of an operation that is never given up.
+const ENDLESS_US: u64 = 1 << 40;
+
+/// A cluster with one group and the default limits. Its nodes do not matter.
+static ONE_GROUP: LazyLock<Cluster> = LazyLock::new(|| {
+    let text = br#"{"cluster": "simulated", "nodes": [{"id": 1, "address": "127.0.0.1:1"}]}"#;
+    Cluster::parse(Path::new("cluster.json"), text).expect("it is valid")
+});
 
 /// One client. After an indeterminate operation, it continues as a new process.
 #[derive(Clone)]
@@ -21,63 +39,58 @@ pub struct Client {
     own: u64,
     /// The process in the history.
     process: u64,
-    session: SessionId,
-    number: u64,
+    proposer: Proposer<Link>,
+    file: File,
+    sizes: Sizes,
     /// The operation in progress.
     pending: Option<Pending>,
-    seeker: Seeker,
-    /// The number of waits so far. A timeout applies only to its own wait.
-    waits: u64,
-    /// Whether the client sends a request to the same node several times before it tries another
-    /// one.
-    stubborn: bool,
+    /// The time of the only timeout that counts.
+    timeout_us: Option<u64>,
     /// In the convergence phase: the client starts no operation after this time.
     until_us: Option<u64>,
+    /// Whether it is an operator or the front of a node, whose requests only a result ends.
+    is_persistent: bool,
+    /// Whether a node of another life of the cluster has refused it.
+    pub was_refused: bool,
 }
 
 #[derive(Clone)]
 struct Pending {
-    /// The id of the operation, unique for this client.
-    id: u64,
-    attempts: u32,
-    /// The time at which the client gives up.
-    deadline_us: u64,
-    kind: Kind,
-    entry: Vec<u8>,
+    /// The key and the action; none for a request of level 2.
+    action: Option<(u8, Action)>,
     invoked: u64,
+    /// The time of the invocation, or of the latest result since: a session, or the receipt of a part.
+    since_us: u64,
+    /// Requests up to this number belong to earlier operations.
+    earlier: u64,
+    /// The number of requests that were sent, and the position of the node of the last one.
+    attempts: (u32, usize),
 }
 
-#[derive(Clone)]
-enum Kind {
-    Open,
-    On(u8, Action),
-    /// A request of level 2.
-    Call,
+/// A request of level 2.
+pub enum Call {
+    Upgrade(Upgrade),
+    Barrier,
+    /// An encoded operation.
+    Operation(Vec<u8>),
 }
 
-/// What the simulation must do next for a client.
-pub enum Step {
-    /// Send the request, if there is one, and report the timeout `attempt` after `for_us`.
-    Wait { request: Option<Request>, for_us: u64, attempt: u64 },
-    /// The client pauses, then starts the next operation.
-    Rest,
-    /// The client has the reply to its [call](Client::call).
-    Replied(Reply),
-    /// The client waits.
-    Idle,
+/// What the simulation must do for a client.
+#[derive(Default)]
+pub struct Step {
+    pub requests: Vec<Request>,
+    /// When to report a timeout.
+    pub timeout_us: Option<u64>,
+    pub end: Option<End>,
 }
 
-impl Step {
-    /// Whether the step sends a request.
-    pub fn sends(&self) -> bool {
-        matches!(self, Step::Wait { request: Some(_), .. })
-    }
+/// The end of an operation.
+pub enum End {
+    /// With what the history needs of it, if anything.
+    Done(Option<Recorded>),
+    /// The result of a [`Call`].
+    Called(Result<Receipt, Unfinished>),
 }
-
-/// The time limit of an operation that is never given up.
-const ENDLESS_US: u64 = 1 << 40;
-/// The number of times that a stubborn client tries the same node.
-const STUBBORN_ATTEMPTS: u32 = 4;
 
 /// Generates numbers that are unique in a run.
 #[derive(Clone, Default)]
@@ -90,23 +103,24 @@ impl Counter {
     }
 }
 
-/// An operation for the history, with its key.
-pub type Recorded = (u8, Operation<Option<u64>>);
-
 impl Client {
-    /// A client without a session.
-    pub fn new(process: u64, stubborn: bool, seeker: Seeker) -> Client {
-        Client {
-            own: process,
-            process,
-            session: SessionId::NONE,
-            number: 0,
+    /// A client that starts with this cluster file. `own`: a new number.
+    pub fn new(own: u64, link: Link, file: &File, sizes: Sizes) -> Client {
+        let (nodes, now_us): (Vec<NodeId>, _) = (file.keys().copied().collect(), link.now_us);
+        let mut client = Client {
+            own,
+            process: own,
+            proposer: Proposer::simulated(link, &ONE_GROUP, own, &nodes, sizes),
+            file: File::new(),
+            sizes,
             pending: None,
-            seeker,
-            waits: 0,
-            stubborn,
+            timeout_us: None,
             until_us: None,
-        }
+            is_persistent: false,
+            was_refused: false,
+        };
+        client.read_file(file, now_us);
+        client
     }
 
     /// The number that identifies this client in its requests.
@@ -116,250 +130,210 @@ impl Client {
 
     /// Lets the running client read a cluster file.
     pub fn read_file(&mut self, file: &File, now_us: u64) {
-        self.seeker.read(file, now_us);
+        let now = self.set_time(now_us);
+        for (node, address) in file {
+            self.proposer.transport().directory().set_written(*node, vec![*address], now);
+            self.proposer.introduce(*node, None);
+        }
+        self.file.extend(file);
     }
 
     /// Starts the program of the client again, with this cluster file or else its last one. Returns the
-    /// operation in progress, as [`Client::retire`] does.
+    /// operation in progress as indeterminate, if it is a write.
     pub fn restart(
         &mut self,
         file: Option<&File>,
         now_us: u64,
         ids: &mut Counter,
     ) -> Option<Recorded> {
-        (self.own, self.seeker) = (ids.next(), self.seeker.restarted(file, now_us));
-        self.session = SessionId::NONE;
-        self.retire(ids)
+        let &mut Link { epoch, is_stubborn, .. } = self.proposer.transport();
+        let link = Link::new(epoch, now_us, is_stubborn);
+        let started = Client::new(ids.next(), link, file.unwrap_or(&self.file), self.sizes);
+        let old = std::mem::replace(self, Client { until_us: self.until_us, ..started });
+        old.pending?.indeterminate(old.process)
     }
 
-    /// Lets the client know exactly the nodes in `file`. An operation in progress continues there.
-    pub fn inform(&mut self, file: &File, plan: &Plan, now_us: u64) -> Step {
-        self.seeker = self.seeker.with_only(file, now_us);
-        self.search(plan, None, now_us)
+    /// Makes this client an operator or, with the id of that node's cluster, the front of a node.
+    pub fn persist(&mut self, cluster_id: Option<ClusterId>) {
+        self.is_persistent = true;
+        cluster_id.into_iter().for_each(|id| _ = self.proposer.belong_to(id));
     }
 
-    /// Starts the convergence phase: the client continues until `until_us`, and never gives up.
+    /// Starts the convergence phase: the client continues until `until_us`, and gives up no new operation.
     pub fn continue_until(&mut self, until_us: u64) {
-        (self.until_us, self.stubborn) = (Some(until_us), false);
+        (self.until_us, self.proposer.transport().is_stubborn) = (Some(until_us), false);
     }
 
     /// Describes the operation in progress, for messages; none if the client is idle.
     pub fn waits_for(&self) -> Option<String> {
-        let Pending { id, attempts, invoked, .. } = self.pending.as_ref()?;
-        let target = self.seeker.target()? + 1;
-        Some(format!("#{id} waits since {invoked} us; attempt {attempts} went to n{target}"))
+        let Pending { since_us, attempts: (count, at), .. } = self.pending.as_ref()?;
+        Some(format!(
+            "c{} waits since {since_us} us; attempt {count} went to n{}",
+            self.own,
+            at + 1
+        ))
     }
 
-    /// The time at which the operation in progress started; none if the client is idle.
+    /// The time since which the operation in progress has had no result; none if the client is idle.
     pub fn waiting_since(&self) -> Option<u64> {
-        self.pending.as_ref().map(|pending| pending.invoked)
+        self.pending.as_ref().map(|pending| pending.since_us)
     }
 
-    /// Starts the next operation, unless one is in progress or the client must not continue.
-    pub fn start(&mut self, plan: &Plan, now: u64, ids: &mut Counter, random: &mut Rng) -> Step {
-        if !self.may_start(now) {
-            return Step::Idle;
-        }
-        let (id, value) = (ids.next(), ids.next());
-        let first = draw_node(plan, random);
-        let (kind, entry) = match self.session {
-            SessionId::NONE => (Kind::Open, encode(&Command::OPEN)),
-            _ => {
-                let key = random.u8(0..plan.keys);
-                let action = draw(value, plan.reads, random);
-                (Kind::On(key, action), self.encode(key, &action, plan.value_bytes))
-            }
-        };
-        self.pending = Some(Pending { id, attempts: 0, deadline_us: 0, kind, entry, invoked: now });
-        self.search(plan, first, now)
+    /// The number of requests that the operation in progress has sent.
+    pub fn attempts(&self) -> u32 {
+        self.pending.as_ref().map_or(0, |pending| pending.attempts.0)
     }
 
-    /// Whether the client has a session, and may start an operation.
-    pub fn may_call(&self, now_us: u64) -> bool {
-        self.session != SessionId::NONE && self.may_start(now_us)
-    }
-
-    /// Starts a request of level 2. If the client gives up, no step reports that.
-    pub fn call(
-        &mut self,
-        entry: Vec<u8>,
-        plan: &Plan,
-        now: u64,
-        ids: &mut Counter,
-        random: &mut Rng,
-    ) -> Step {
-        let (id, kind) = (ids.next(), Kind::Call);
-        self.pending = Some(Pending { id, attempts: 0, deadline_us: 0, kind, entry, invoked: now });
-        self.search(plan, draw_node(plan, random), now)
-    }
-
-    /// Returns the session, the number and the acknowledgement for the next command.
-    pub fn next_numbers(&mut self) -> (SessionId, u64, u64) {
-        self.number += 1;
-        (self.session, self.number, self.number - 1)
-    }
-
-    fn may_start(&self, now_us: u64) -> bool {
+    /// Whether the client is idle, and may continue.
+    pub fn may_start(&self, now_us: u64) -> bool {
         self.pending.is_none() && self.until_us.is_none_or(|until_us| now_us < until_us)
     }
 
-    /// Starts a search for the operation in progress, if there is one. `first`: see [`Seeker::start`].
-    fn search(&mut self, plan: &Plan, first: Option<usize>, now_us: u64) -> Step {
-        let Some(pending) = &mut self.pending else { return Step::Idle };
+    /// Starts an operation on a key.
+    pub fn start(&mut self, plan: &Plan, now_us: u64, ids: &mut Counter, random: &mut Rng) {
+        let (key, action) = (random.u8(0..plan.keys), draw(ids.next(), plan.reads, random));
+        self.begin(Some((key, action.clone())), plan, now_us, random);
+        // These keys sort before all that transactions write, so the history has all their writes.
+        let (key, width) = (&[b'K', b'0' + key], plan.value_bytes);
+        let bytes = |value: Option<u64>| value.map(|value| format!("{value:0width$}").into_bytes());
+        let (old, new) = match action {
+            Action::Read(_) | Action::Append(_) => {
+                return self.proposer.submit(0, client::Request::Get { key });
+            }
+            Action::Write(value) => (None, bytes(value)),
+            Action::Cas { old, new, .. } => (Some(bytes(old)), bytes(new)),
+        };
+        let request = match (&old, &new) {
+            (Some(old), Some(new)) => client::Request::Cas { key, old: old.as_deref(), new },
+            (None, Some(value)) => client::Request::Put { key, value },
+            (_, None) => client::Request::Delete { key },
+        };
+        self.proposer.submit(0, request);
+    }
+
+    /// Starts a request of level 2.
+    pub fn call(&mut self, call: Call, plan: &Plan, now_us: u64, random: &mut Rng) {
+        self.begin(None, plan, now_us, random);
+        match call {
+            Call::Upgrade(upgrade) => self.proposer.upgrade(0, upgrade),
+            Call::Barrier => self.proposer.barrier(0),
+            Call::Operation(operation) => self.proposer.propose(0, operation),
+        }
+    }
+
+    /// Whether the timeout at this time counts.
+    pub fn takes_timeout(&mut self, now_us: u64) -> bool {
+        self.timeout_us.take_if(|at| *at == now_us).is_some()
+    }
+
+    /// Takes a response, which may belong to an earlier operation. Returns false if the user of the client
+    /// starts it again: it was refused, or lost its session after its time. Clients could otherwise evict each
+    /// other's sessions without end.
+    pub fn receive(&mut self, response: Response, now_us: u64) -> bool {
+        self.set_time(now_us);
+        let pending = self.pending.as_mut().filter(|pending| response.id > pending.earlier);
+        let is_expired = response.body == Some(ResponseBody::Reply(Reply::Expired));
+        let is_result =
+            matches!(&response.body, Some(ResponseBody::Reply(it)) if *it != Reply::Overfull);
+        let is_ours = self.proposer.transport().arrive(response);
+        self.was_refused |= !is_ours;
+        let Some(pending) = pending else { return true };
+        if is_ours && is_result {
+            pending.since_us = now_us;
+        }
+        let is_late = self.until_us.is_some_and(|until_us| now_us >= until_us);
+        self.is_persistent || is_ours && !(is_expired && is_late)
+    }
+
+    /// Lets the library act, after anything above.
+    pub fn turn(&mut self, now_us: u64, ids: &mut Counter) -> Result<Step, String> {
+        self.set_time(now_us);
+        let next = self.proposer.turn();
+        let link = self.proposer.transport();
+        let (requests, next_us) = (std::mem::take(&mut link.outbox), link.virtual_us(next));
+        let end = match (self.proposer.finished(), self.proposer.completed()) {
+            (None, None) => None,
+            (Some((_, result)), None) => self.pending.take().map(|_| End::Called(result)),
+            (None, Some((_, outcome))) => Some(End::Done(self.complete(outcome, now_us, ids)?)),
+            (Some(_), Some(_)) => return Err("two operations of one client have ended".into()),
+        };
+        let mut timeout_us = None;
+        if let Some(pending) = &mut self.pending {
+            requests.iter().for_each(|it| pending.attempts = (pending.attempts.0 + 1, it.node));
+            timeout_us = Some(next_us).filter(|next| self.timeout_us.is_none_or(|at| *next < at));
+            self.timeout_us = timeout_us.or(self.timeout_us);
+        }
+        Ok(Step { requests, timeout_us, end })
+    }
+
+    fn begin(&mut self, action: Option<(u8, Action)>, plan: &Plan, now_us: u64, random: &mut Rng) {
+        self.set_time(now_us);
         let limit_us = match self.until_us {
             Some(_) => ENDLESS_US,
             None => plan.client_timeout_us * u64::from(plan.attempts_max),
         };
-        pending.deadline_us = now_us + limit_us;
-        self.seeker.start(first, (plan.client_timeout_us, limit_us), now_us);
-        self.wait(true, now_us)
+        let first = random.choice(&plan.known).filter(|_| random.u64(0..1000) < plan.switch_node);
+        // A search waits three times the latency.
+        let latency = measured(plan.client_timeout_us) / 3;
+        self.proposer.steer(first.copied().map(node_at), latency, measured(limit_us));
+        let earlier = self.proposer.transport().number_max;
+        let (invoked, since_us) = (now_us, now_us);
+        self.pending = Some(Pending { action, invoked, since_us, earlier, attempts: (0, 0) });
     }
 
-    /// Waits as long as the search says. `sends`: whether to send the request first.
-    fn wait(&mut self, sends: bool, now_us: u64) -> Step {
-        let pending = self.pending.as_mut().expect("only an operation waits");
-        let route = sends.then(|| self.seeker.route(now_us)).flatten();
-        let request = route.map(|(node, address, format)| {
-            let is_read = matches!(pending.kind, Kind::On(_, Action::Read(_)));
-            let (client, id, body) = (self.own, pending.id, pending.entry.clone());
-            Request { node, address, format, client, id, is_read, body }
-        });
-        pending.attempts += u32::from(sends);
-        self.waits += 1;
-        Step::Wait { request, for_us: self.seeker.wait_us(now_us), attempt: self.waits }
-    }
-
-    /// Handles the end of the wait `attempt`: tries a node, or gives up.
-    pub fn handle_timeout(
+    /// Returns what the history needs of the operation in progress.
+    fn complete(
         &mut self,
-        plan: &Plan,
-        attempt: u64,
+        outcome: Outcome<Done>,
         now_us: u64,
         ids: &mut Counter,
-    ) -> (Step, Option<Recorded>) {
-        let Some(pending) = self.pending.as_ref().filter(|_| attempt == self.waits) else {
-            return (Step::Idle, None);
-        };
-        if now_us >= pending.deadline_us {
-            return match self.until_us {
-                Some(_) => (self.search(plan, None, now_us), None),
-                None => (Step::Rest, self.retire(ids)),
-            };
-        }
-        if self.stubborn && !pending.attempts.is_multiple_of(STUBBORN_ATTEMPTS) {
-            let limits = (plan.client_timeout_us, pending.deadline_us - now_us);
-            self.seeker.start(self.seeker.target(), limits, now_us);
-        } else {
-            self.seeker.time_out(now_us);
-        }
-        (self.wait(true, now_us), None)
-    }
-
-    /// Handles a response, which may belong to an earlier operation.
-    pub fn handle_response(
-        &mut self,
-        Response { from, id, body, .. }: Response,
-        now: u64,
-        ids: &mut Counter,
-    ) -> Result<(Step, Option<Recorded>), String> {
-        let pending = self.pending.as_ref().filter(|pending| pending.id == id);
-        let Some(body) = body.filter(|body| self.seeker.learn(from, body, now)) else {
-            // The user of a refused client starts it again.
-            return Ok(match pending {
-                Some(_) => (Step::Rest, self.restart(None, now, ids)),
-                None => (Step::Idle, None),
-            });
-        };
-        let Some(pending) = pending else {
-            if let (0, ResponseBody::Joined { nodes, .. }) = (id, body) {
-                self.seeker.add(nodes.into_iter().map(|(node, _)| node).collect());
+    ) -> Result<Option<Recorded>, String> {
+        let pending = self.pending.take().expect("an outcome follows an operation");
+        let (key, action) = pending.action.clone().expect("requests of level 2 have receipts");
+        let action = match (action, outcome) {
+            (_, Outcome::Indeterminate(why)) if why != Cause::UnexpectedReply => {
+                return Ok(pending.indeterminate(std::mem::replace(&mut self.process, ids.next())));
             }
-            return Ok((Step::Idle, None));
-        };
-        let reply = match (self.seeker.handle(from.0, &body, now), body) {
-            (internal::Step::Done, ResponseBody::Reply(reply)) => reply,
-            (step, _) => return Ok((self.wait(step == internal::Step::Send, now), None)),
-        };
-        if reply == Reply::Expired {
-            return Ok((Step::Rest, self.retire(ids)));
-        }
-        if let (Kind::On(_, Action::Cas { .. }), Reply::Unswapped) = (&pending.kind, &reply) {
-            // The swap failed, and the value at that time is unknown. The history does not need it.
-            self.pending = None;
-            return Ok((Step::Rest, None));
-        }
-        let action = match (&pending.kind, reply) {
-            (Kind::Call, reply) => {
-                self.pending = None;
-                return Ok((Step::Replied(reply), None));
-            }
-            (Kind::Open, Reply::Opened(session)) => {
-                (self.session, self.number, self.pending) = (session, 0, None);
-                return Ok((Step::Rest, None));
-            }
-            (Kind::On(_, Action::Read(_)), Reply::Found(value)) => {
+            // If such a write takes effect nevertheless, a read finds a value that was never written.
+            (_, Outcome::Fail(Failure::NotSent(_) | Failure::Unswapped)) => return Ok(None),
+            (Action::Read(_), Outcome::Ok(Done::Found(value))) => {
                 Action::Read(Some(decode(&value)?))
             }
-            (Kind::On(_, Action::Read(_)), Reply::NotFound) => Action::Read(None),
-            (Kind::On(_, Action::Write(value @ Some(_))), Reply::Put) => Action::Write(*value),
-            (Kind::On(_, Action::Write(None)), Reply::Deleted) => Action::Write(None),
-            (Kind::On(_, Action::Cas { old, new, .. }), reply) => {
-                let seen = match reply {
-                    Reply::Swapped(value) if Some(decode(&value)?) == *new => Seen::Matched,
-                    Reply::Mismatch(value) => Seen::Current(Some(decode(&value)?)),
-                    Reply::NotFound => Seen::Current(None),
-                    reply => return Err(format!("unexpected reply to a compare-and-set: {reply}")),
+            (Action::Read(_), Outcome::Fail(Failure::Missing)) => Action::Read(None),
+            (Action::Write(value @ Some(_)), Outcome::Ok(Done::Put)) => Action::Write(value),
+            (Action::Write(None), Outcome::Ok(Done::Deleted)) => Action::Write(None),
+            (Action::Cas { old, new, .. }, outcome) => {
+                let seen = match outcome {
+                    Outcome::Ok(Done::Swapped(value)) if Some(decode(&value)?) == new => {
+                        Seen::Matched
+                    }
+                    Outcome::Fail(Failure::Mismatch(value)) => Seen::Current(Some(decode(&value)?)),
+                    Outcome::Fail(Failure::Missing) => Seen::Current(None),
+                    other => {
+                        return Err(format!("unexpected outcome of a compare-and-set: {other:?}"));
+                    }
                 };
-                Action::Cas { old: *old, new: *new, seen }
+                Action::Cas { old, new, seen }
             }
-            (_, reply) => return Err(format!("unexpected reply: {reply}")),
+            (_, outcome) => return Err(format!("unexpected outcome: {outcome:?}")),
         };
-        let Some(Pending { kind: Kind::On(key, _), invoked, .. }) = self.pending.take() else {
-            unreachable!("matched above");
-        };
-        let operation = Operation { process: self.process, invoked, completed: Some(now), action };
-        Ok((Step::Rest, Some((key, operation))))
+        let (process, invoked) = (self.process, pending.invoked);
+        Ok(Some((key, Operation { process, invoked, completed: Some(now_us), action })))
     }
 
-    /// Gives up the operation in progress, and returns it as indeterminate if it is a write. The
-    /// client continues as a new process with a new session.
-    pub fn retire(&mut self, ids: &mut Counter) -> Option<Recorded> {
-        let Pending { kind, invoked, .. } = self.pending.take()?;
-        let process = std::mem::replace(&mut self.process, ids.next());
-        self.session = SessionId::NONE;
-        match kind {
-            Kind::Open | Kind::Call | Kind::On(_, Action::Read(_)) => None,
-            Kind::On(key, action) => {
-                Some((key, Operation { process, invoked, completed: None, action }))
-            }
-        }
-    }
-
-    fn encode(&mut self, key: u8, action: &Action, width: usize) -> Vec<u8> {
-        // These keys sort before all that transactions write, so the history has all their writes.
-        let key = [b'K', b'0' + key];
-        let bytes =
-            |value: &Option<u64>| value.map(|value| format!("{value:0width$}").into_bytes());
-        let (old, new) = match action {
-            Action::Read(_) | Action::Append(_) => return key.to_vec(),
-            Action::Write(value) => (None, bytes(value)),
-            Action::Cas { old, new, .. } => (bytes(old), bytes(new)),
-        };
-        let operation = match (action, &new) {
-            (Action::Cas { .. }, Some(new)) => {
-                kv::Operation::Cas { key: &key, old: old.as_deref(), new }
-            }
-            (_, Some(new)) => kv::Operation::Put { key: &key, value: new },
-            (_, None) => kv::Operation::Delete { key: &key },
-        };
-        let (session, number, acknowledged) = self.next_numbers();
-        encode(&Command { session, number, acknowledged, operation })
+    fn set_time(&mut self, now_us: u64) -> Instant {
+        let link = self.proposer.transport();
+        link.now_us = now_us;
+        link.now()
     }
 }
 
-/// Draws the position of the node at which an operation starts; none for the last leader.
-fn draw_node(plan: &Plan, random: &mut Rng) -> Option<usize> {
-    random.choice(&plan.known).filter(|_| random.u64(0..1000) < plan.switch_node).copied()
+impl Pending {
+    /// Returns the operation without a completion, if it is a write of level 1.
+    fn indeterminate(self, process: u64) -> Option<Recorded> {
+        let (key, action) = self.action.filter(|(_, action)| !matches!(action, Action::Read(_)))?;
+        Some((key, Operation { process, invoked: self.invoked, completed: None, action }))
+    }
 }
 
 /// Draws an operation. `reads`: the chance of a read, per mille. Written values are unique, and
@@ -372,17 +346,11 @@ fn draw(value: u64, reads: u64, random: &mut Rng) -> Action {
         0..3 => Action::Write(Some(value)),
         3 => Action::Write(None),
         _ => {
-            let recent = value.saturating_sub(2 * random.u64(1..=4));
+            let recent = value.saturating_sub(random.u64(1..=4));
             let old = (random.u8(0..3) > 0).then_some(recent);
             Action::Cas { old, new: Some(value), seen: Seen::Matched }
         }
     }
-}
-
-fn encode(command: &Command<'_>) -> Vec<u8> {
-    let mut entry = Vec::new();
-    command.encode(&mut entry);
-    entry
 }
 
 fn decode(value: &[u8]) -> Result<u64, String> {

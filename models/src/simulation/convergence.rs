@@ -6,13 +6,13 @@
 //! Finally, many writes at once must be decided at full speed, and all replicas must agree.
 
 use super::border::position;
-use super::client::Client;
-use super::exchange::Request;
+use super::client::{Client, End};
+use super::exchange::{Body, Request};
+use super::link::WAIT_US_MAX;
 use super::node::Node;
 use super::oracle::Violation;
 use super::plan::Fault;
 use super::queue::Event;
-use super::seeker::WAIT_US_MAX;
 use super::world::World;
 use node::kv::Command;
 use node::protocol::{Index, Replica};
@@ -25,7 +25,7 @@ pub(super) const HEALED_TIMEOUTS_MAX: u64 = 10;
 /// timeouts.
 const STEADY_TIMEOUTS_MAX: u64 = 4;
 /// The time for a preferred replica to take back the lead, in election timeouts.
-const FAIL_BACK_TIMEOUTS: u64 = 6;
+pub(super) const FAIL_BACK_TIMEOUTS: u64 = 6;
 /// The longest time for which a leader may slow its clients down for a copy that does not advance, in
 /// ticks.
 const SLOWED_TICKS_MAX: u64 = 2_000;
@@ -82,15 +82,15 @@ impl World {
         self.forget_stopped_nodes()
     }
 
-    /// Lets the first client know exactly the running members, and their addresses. Its deadlines measure
+    /// Starts the first client again, with exactly the running members in its file. Its deadlines measure
     /// the cluster alone. The other clients get more time, because they must find the leader first.
     pub(super) fn forget_stopped_nodes(&mut self) -> Result<(), Violation> {
         let nodes = &self.nodes;
         self.plan.known.retain(|at| nodes[*at].replica().is_some());
         let running = (0..self.plan.nodes).filter(|at| nodes[*at].is_healthy());
         let file = self.file_of(running);
-        let step = self.clients[0].inform(&file, &self.plan, self.queue.now_us());
-        self.carry_on(0, step, None)
+        let recorded = self.clients[0].restart(Some(&file), self.queue.now_us(), &mut self.ids);
+        self.end(0, End::Done(recorded))
     }
 
     /// Whether the cluster has one voter, which still waits for the reply of a former member.
@@ -237,9 +237,10 @@ impl World {
         let count = (room_bytes / bytes).min(limits.undecided_max).min(400) / 2;
         let turns = 2 + count * bytes / limits.window_bytes.max(bytes);
         for _ in 0..count {
-            let (id, body, address) = (self.ids.next(), entry.clone(), self.nodes[leader].address);
-            let (format, client, is_read) = (Format::of(None), 0, false);
-            let request = Request { node: leader, address, format, client, id, is_read, body };
+            let (id, body, address) =
+                (self.ids.next(), Body::Write(entry.clone()), self.nodes[leader].address);
+            let request =
+                Request { node: leader, address, format: Format::of(None), client: 0, id, body };
             self.queue.after(0, Event::Request(request));
         }
         let goal = Index(self.oracle.decided_count() + count);

@@ -1,7 +1,7 @@
 //! The datagrams between clients and nodes: requests, responses, and the timeouts of their attempts.
 
 use super::border::node_at;
-use super::client::{Recorded, Step};
+use super::client::{End, Step};
 use super::network::Links;
 use super::oracle::Violation;
 use super::queue::Event;
@@ -9,7 +9,7 @@ use super::world::World;
 use node::internal::{self, recovery};
 use node::kv::Reply;
 use node::kv::mvcc::BARRIER;
-use node::protocol::{Answer, Body, Input, NodeId, Outcome};
+use node::protocol::{self, Answer, Input, NodeId, Outcome};
 use node::wire::{ClusterId, Format, ResponseBody};
 use std::net::SocketAddr;
 
@@ -26,9 +26,16 @@ pub struct Request {
     /// The number of the client: see [`Client::own`](super::client::Client::own).
     pub client: u64,
     pub id: u64,
-    pub is_read: bool,
-    /// The log entry of a write, or the query of a read.
-    pub body: Vec<u8>,
+    pub body: Body,
+}
+
+#[derive(Clone)]
+pub enum Body {
+    /// A log entry, or a barrier.
+    Write(Vec<u8>),
+    Read(Vec<u8>),
+    /// A query for the leader.
+    Route,
 }
 
 /// A response on its way to a client.
@@ -46,7 +53,7 @@ pub struct Response {
 impl World {
     /// Handles a request that has arrived at the host of a node.
     pub(super) fn requested(&mut self, request: Request) -> Result<(), Violation> {
-        let Request { node: at, address, format, client, id, is_read, body } = request;
+        let Request { node: at, address, format, client, id, body } = request;
         let node = &self.nodes[at];
         let Some(border) = node.border.as_ref().filter(|_| node.address == address) else {
             return Ok(());
@@ -59,14 +66,23 @@ impl World {
         if let Some(announcement) = internal::announcement(format, listed, border.digest) {
             self.respond(at, (client, 0), Some(announcement));
         }
-        let (client, body) = match &body[..] {
-            BARRIER => (client | IS_BARRIER, Body::Read(&[])),
-            query if is_read => (client, Body::Read(query)),
-            entry => (client, Body::Write(entry)),
+        let (client, body) = match &body {
+            Body::Write(entry) if entry == BARRIER => {
+                (client | IS_BARRIER, protocol::Body::Read(&[]))
+            }
+            Body::Write(entry) => (client, protocol::Body::Write(entry)),
+            Body::Read(key) => (client, protocol::Body::Read(key)),
+            Body::Route => {
+                let node = &self.nodes[at];
+                let leader = internal::known_leader(node.memory.replica.as_ref().expect("it runs"));
+                let listed = node.border.as_ref().expect("its socket is open").peers.listed();
+                self.respond(at, (client, id), Some(internal::redirect(leader, listed)));
+                return Ok(());
+            }
         };
         // In the fault phase, some requests announce another one that never follows.
         let more = !self.converging && self.random.u8(0..8) == 0;
-        self.step(at, Input::Request(node::protocol::Request { client, number: id, body, more }))
+        self.step(at, Input::Request(protocol::Request { client, number: id, body, more }))
     }
 
     /// Sends the answer of a replica, if it may give it.
@@ -109,39 +125,48 @@ impl World {
         });
         self.tally.expired += u64::from(*body == Some(ResponseBody::Reply(Reply::Expired)));
         let now_us = self.queue.now_us();
-        let (step, recorded) = self.clients[at].handle_response(response, now_us, &mut self.ids)?;
-        self.carry_on(at, step, recorded)
+        if self.clients[at].receive(response, now_us) {
+            return self.turn(at);
+        }
+        let recorded = self.clients[at].restart(None, now_us, &mut self.ids);
+        self.end(at, End::Done(recorded))
     }
 
-    /// Carries out the next step of a client, and adds its operation to the history.
-    pub(super) fn carry_on(
-        &mut self,
-        client: usize,
-        step: Step,
-        recorded: Option<Recorded>,
-    ) -> Result<(), Violation> {
+    /// Lets a client act, and carries out what it does.
+    pub(super) fn turn(&mut self, client: usize) -> Result<(), Violation> {
+        let now_us = self.queue.now_us();
+        let Step { requests, timeout_us, end } =
+            self.clients[client].turn(now_us, &mut self.ids)?;
+        if let Some(at_us) = timeout_us {
+            self.queue.after(at_us - now_us, Event::ClientTimeout(client));
+        }
+        for request in requests {
+            self.notice_command(client, &request);
+            self.request(request);
+        }
+        end.map_or(Ok(()), |end| self.end(client, end))
+    }
+
+    /// Adds the operation of a client to the history, or checks its receipt.
+    pub(super) fn end(&mut self, client: usize, end: End) -> Result<(), Violation> {
+        let recorded = match end {
+            End::Done(recorded) => recorded,
+            End::Called(result) => return self.replied(client, result),
+        };
         if let Some((_, operation)) = &recorded {
             self.tally.indeterminate += u64::from(operation.completed.is_none());
         }
         self.oracle.history.extend(recorded);
-        match step {
-            Step::Wait { request, for_us, attempt } => {
-                self.queue.after(for_us, Event::ClientTimeout { client, attempt });
-                request.into_iter().for_each(|request| self.request(request));
-            }
-            Step::Rest => self.rest(client),
-            Step::Replied(reply) => return self.replied(client, &reply),
-            Step::Idle => {}
-        }
+        self.rest(client);
         Ok(())
     }
 
+    /// Sends a request. It may arrive very late, but only once: nodes drop further copies of a packet.
     fn request(&mut self, request: Request) {
         let late_us = Links::replay_delay_us(&self.plan.network, &mut self.random);
         if let Some(late_us) = late_us.filter(|_| !self.converging) {
-            self.queue.after(late_us, Event::Request(request.clone()));
-        }
-        if !self.loses_client_datagram() {
+            self.queue.after(late_us, Event::Request(request));
+        } else if !self.loses_client_datagram() {
             let delay_us = self.random.u64(self.plan.network.delay_us.clone());
             self.queue.after(delay_us, Event::Request(request));
         }

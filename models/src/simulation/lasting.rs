@@ -1,7 +1,7 @@
 //! Faults that a majority must tolerate forever: links stay cut, and disks are stuck or stay slow. One
 //! voter always reaches a majority whose disks work, so clients must get replies.
 
-use super::convergence::HEALED_TIMEOUTS_MAX;
+use super::convergence::{FAIL_BACK_TIMEOUTS, HEALED_TIMEOUTS_MAX};
 use super::node::Node;
 use super::oracle::Violation;
 use super::plan::Fault;
@@ -21,13 +21,15 @@ const SYNCS_UNTIL_KNOWN: u64 = 8;
 /// The largest acceptable number of snapshots, saved one after another, until a replica has caught up.
 const SAVES_MAX: u64 = 4;
 
-/// A lasting fault of a disk.
+/// A lasting fault of a disk or of a thread.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Ailment {
     /// The disk completes no write and no snapshot.
     Stuck,
     /// The disk completes no snapshot.
     StuckSave,
+    /// The thread for costly entries completes none.
+    StuckApplier,
     /// Each sync of the log takes this number of microseconds.
     SlowSyncs(u64),
     /// Each snapshot takes this number of microseconds.
@@ -41,6 +43,7 @@ impl Ailment {
             (self, event),
             (Ailment::Stuck, Event::Synced { .. } | Event::Recorded { .. })
                 | (Ailment::Stuck | Ailment::StuckSave, Event::Saved { .. })
+                | (Ailment::StuckApplier, Event::Applied { .. })
         )
     }
 }
@@ -67,6 +70,7 @@ impl World {
         match (self.random.u8(0..12), victim) {
             (0, _) => return self.tolerate_slow_syncs(&voters, has_spare),
             (1, Some(victim)) => return self.tolerate_slow_saves(victim),
+            (8, Some(_)) if self.is_at_level_2() => return self.tolerate_backlog(&voters),
             (2..4, Some(victim)) => {
                 self.afflict(victim, Fault::StuckSave, Ailment::StuckSave);
                 (self.plan.think_us, timeouts) = (0..4_000, FILL_TIMEOUTS);
@@ -89,12 +93,31 @@ impl World {
         Ok(())
     }
 
+    /// Lets the preferred voter return with entries that it cannot apply, and then restarts the leader.
+    fn tolerate_backlog(&mut self, voters: &[usize]) -> Result<(), Violation> {
+        let preferred = voters.iter().max_by_key(|at| self.plan.priorities[**at]);
+        let victim = *preferred.expect("a roster has a voter");
+        self.crash(victim)?;
+        self.serve(2, LASTING_TIMEOUTS_MAX, false)?;
+        self.afflict(victim, Fault::Backlog, Ailment::StuckApplier);
+        self.restart(victim)?;
+        self.serve(2 * FAIL_BACK_TIMEOUTS, LASTING_TIMEOUTS_MAX, false)?;
+        if self.nodes[victim].replica().is_some_and(Replica::has_backlog) {
+            self.tally.effective(Fault::Backlog);
+        }
+        if let Some(leader) = self.leader() {
+            self.crash(leader)?;
+            self.restart(leader)?;
+        }
+        self.serve(2, LASTING_TIMEOUTS_MAX, false).map(drop)
+    }
+
     /// Ends the lasting faults of disks, and waits for what slow ones have started.
     pub(super) fn repair_disks(&mut self) -> Result<(), Violation> {
         let started_us = |node: &mut Node| match node.ailment.take() {
             Some(Ailment::SlowSyncs(sync_us)) => 2 * sync_us,
             Some(Ailment::SlowSaves(save_us)) => save_us,
-            Some(Ailment::Stuck | Ailment::StuckSave) | None => 0,
+            Some(Ailment::Stuck | Ailment::StuckSave | Ailment::StuckApplier) | None => 0,
         };
         let started_us = self.nodes.iter_mut().map(started_us).max().unwrap_or_default();
         self.run_until(self.queue.now_us() + started_us)

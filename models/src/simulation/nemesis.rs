@@ -79,6 +79,9 @@ impl World {
             | Fault::LinkGraph
             | Fault::SlowSyncs
             | Fault::StuckSave
+            | Fault::Backlog
+            | Fault::Restore
+            | Fault::FormerFront
             | Fault::SlowSaves
             | Fault::Majority
             | Fault::MoveCluster

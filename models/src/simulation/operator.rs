@@ -1,13 +1,13 @@
 //! What operators do to a cluster. During the faults, nodes get other addresses. After it has converged, the
-//! cluster may move to other nodes, be formatted again, or get back removed nodes or an older copy of a directory.
+//! cluster may move to other nodes, be [formatted again](super::restores), or get back removed nodes or an older copy of a directory.
 
 use super::border::{node_at, position};
 use super::convergence::HEALED_TIMEOUTS_MAX;
+use super::link::File;
 use super::node::Node;
-use super::oracle::{Oracle, Violation};
+use super::oracle::Violation;
 use super::plan::Fault;
 use super::queue::Event;
-use super::seeker::File;
 use super::world::World;
 use std::net::SocketAddr;
 
@@ -55,7 +55,7 @@ impl World {
             1 => self.format_again(),
             2 => self.start_older_copy(),
             3 | 4 => self.revive_removed_nodes(),
-            _ => Ok(()),
+            _ => self.restore_twice(),
         }
     }
 
@@ -130,51 +130,6 @@ impl World {
             self.run_until(self.queue.now_us() + self.plan.deadline_unit_us())?;
         }
         Err(self.describe(&format!("the members do not change to {voters:?}, counted from 0")))
-    }
-
-    /// Formats all founders again, while some later members and some clients keep running. Nothing of the
-    /// earlier life may reach the new one, which has its own oracle.
-    fn format_again(&mut self) -> Result<(), Violation> {
-        self.tally.injected(Fault::FormatAgain);
-        self.check_history()?;
-        self.note(|| "nemesis: formats the cluster again".to_string());
-        let founders = self.plan.limits.members.count();
-        // A majority of the old members would go on to serve, as a cluster of its own.
-        let mut spared = self.roster().members.quorum() - 1;
-        let voters = self.voter_positions();
-        for at in 0..self.plan.nodes {
-            let is_voter = voters.contains(&at);
-            if at < founders || is_voter && spared == 0 {
-                self.shut_down(at)?;
-            } else {
-                spared -= usize::from(is_voter);
-            }
-        }
-        let file = self.file_of(0..founders);
-        for at in 0..self.plan.nodes {
-            let Node { address, incarnation, .. } = self.nodes[at];
-            if at < founders {
-                self.nodes[at] = Node { incarnation, ..self.new_node(at, address, &file) };
-                self.queue.after(self.random.u64(0..50_000), Event::Restart(at));
-            } else {
-                (self.nodes[at].is_former, self.nodes[at].gone) = (true, true);
-            }
-        }
-        (self.oracle, self.led, self.plan.known) = (Oracle::default(), 0, (0..founders).collect());
-        self.record_founders();
-        self.wait(HEALED_TIMEOUTS_MAX, |world| {
-            world.leader().is_none().then_some("no node leads")
-        })?;
-        let now_us = self.queue.now_us();
-        for client in &mut self.clients {
-            match self.random.bool() {
-                true => _ = client.restart(Some(&file), now_us, &mut self.ids),
-                false => client.read_file(&file, now_us),
-            }
-        }
-        self.tally.effective(Fault::FormatAgain);
-        self.serve(4, 2 * HEALED_TIMEOUTS_MAX, false)?;
-        self.sweep()
     }
 
     /// Starts a copy of a data directory from before the last start of its node. The members that have seen

@@ -2,7 +2,8 @@
 //! runs have few faults, others have many. Times are microseconds of virtual time.
 
 use fastrand::Rng;
-use node::kv::mvcc::{Receipt, Stamp};
+use node::client::Sizes;
+use node::kv::mvcc::{PART_BYTES_MAX, Receipt, Stamp};
 use node::protocol::{Config, GroupId, Members, NodeId};
 use node::session::Limits;
 use std::ops::Range;
@@ -158,6 +159,8 @@ pub enum Fault {
     SlowSyncs,
     /// In the convergence phase: one node finishes no snapshot.
     StuckSave,
+    /// In the convergence phase: a node returns, and one of the entries that it has missed takes very long.
+    Backlog,
     /// In the convergence phase: one node takes long for each snapshot, while clients write fast.
     SlowSaves,
     /// In the convergence phase: all nodes but a majority stay down.
@@ -166,6 +169,10 @@ pub enum Fault {
     MoveCluster,
     /// At the end: the founders are formatted again while other nodes and clients keep running.
     FormatAgain,
+    /// At the end: a backup is restored into such a cluster, twice.
+    Restore,
+    /// At the end: a node of the earlier cluster runs beside it, with a front that has clients.
+    FormerFront,
     /// At the end: a node starts from an older copy of its data directory.
     OlderCopy,
     /// At the end: removed nodes run again, and new clients start.
@@ -173,7 +180,7 @@ pub enum Fault {
 }
 
 impl Fault {
-    pub const ALL: [Fault; 37] = [
+    pub const ALL: [Fault; 40] = [
         Fault::Crash,
         Fault::CrashLeader,
         Fault::CrashAtWrite,
@@ -205,10 +212,13 @@ impl Fault {
         Fault::LinkGraph,
         Fault::SlowSyncs,
         Fault::StuckSave,
+        Fault::Backlog,
         Fault::SlowSaves,
         Fault::Majority,
         Fault::MoveCluster,
         Fault::FormatAgain,
+        Fault::Restore,
+        Fault::FormerFront,
         Fault::OlderCopy,
         Fault::Return,
     ];
@@ -244,12 +254,15 @@ impl Fault {
             Fault::StuckDisk => "lasting: stuck disk",
             Fault::LinkGraph => "lasting: links cut",
             Fault::SlowSyncs => "lasting: slow disks",
+            Fault::Backlog => "lasting: backlog of entries",
             Fault::StuckSave => "lasting: snapshot never ends",
             Fault::SlowSaves => "lasting: slow snapshots",
             Fault::Move => "another address",
             Fault::Absence => "absence during changes",
             Fault::Majority => "lasting: only a majority",
             Fault::MoveCluster => "last: all members exchanged",
+            Fault::Restore => "last: backup restored",
+            Fault::FormerFront => "last: front of a former node",
             Fault::FormatAgain => "last: formatted again",
             Fault::Return => "last: removed nodes return",
             Fault::OlderCopy => "last: older copy of a directory",
@@ -265,6 +278,14 @@ const SESSION_BYTES: usize = 28;
 const LEVEL_2_BYTES: usize = 8_000;
 
 impl Plan {
+    /// The sizes at which clients send operations in parts, and open further sessions.
+    pub fn client_sizes(&self) -> Sizes {
+        let part_bytes = self.level_2.as_ref().map_or(PART_BYTES_MAX, |it| it.part_bytes);
+        let results_max = self.sessions.results_max.into();
+        let window_bytes = part_bytes * results_max as usize;
+        Sizes { small_bytes_max: part_bytes / 2, part_bytes, window_bytes, results_max }
+    }
+
     /// Draws the plan of a seed.
     pub fn draw(random: &mut Rng, always: Always) -> Plan {
         let nodes = *choose(random, &[1, 2, 3, 3, 3, 3, 3, 4, 4, 5, 5, 5, 7]);

@@ -21,7 +21,7 @@ pub enum Event {
     Request(Request),
     Response(Response),
     NextOperation(usize),
-    ClientTimeout { client: usize, attempt: u64 },
+    ClientTimeout(usize),
     NextFault,
     CrashAtWrite { node: usize, incarnation: u64, down_us: u64 },
     EndFault(u64),

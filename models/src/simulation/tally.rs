@@ -55,6 +55,8 @@ pub enum Case {
     Joined,
     Repeated,
     Compaction,
+    Forgotten,
+    NotRun,
     Reply,
     ReplyAfterWrites,
     ReplyLost,
@@ -82,12 +84,18 @@ pub enum Case {
 }
 
 /// How often each case has happened.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub struct Cases([u64; Case::ALL.len()]);
+
+impl Default for Cases {
+    fn default() -> Cases {
+        Cases([0; _])
+    }
+}
 
 impl Case {
     /// All cases, each with its name in the printed table.
-    pub const ALL: [(Case, &str); 32] = [
+    pub const ALL: [(Case, &str); 34] = [
         (Case::Upgrade, "upgrades"),
         (Case::UpgradeWithKeys, "  of a store with keys"),
         (Case::Premature, "commands decided before them"),
@@ -96,6 +104,8 @@ impl Case {
         (Case::Joined, "  sent in parts"),
         (Case::Repeated, "commands decided again"),
         (Case::Compaction, "compactions"),
+        (Case::Forgotten, "histories freed without a write"),
+        (Case::NotRun, "operations that must never run"),
         (Case::Reply, "replies rebuilt"),
         (Case::ReplyAfterWrites, "  by undoing later writes"),
         (Case::ReplyLost, "replies beyond the history"),

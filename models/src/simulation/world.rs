@@ -3,13 +3,13 @@
 use super::border::node_at;
 use super::client::{Client, Counter};
 use super::level_2::Callers;
+use super::link::{File, Link};
 use super::network::{Active, Links};
 use super::node::Node;
 use super::operator::address;
 use super::oracle::{Oracle, Violation};
 use super::plan::{Fault, Plan};
 use super::queue::{Event, Queue};
-use super::seeker::{File, Seeker};
 use super::tally::Tally;
 use super::trace::Trace;
 use fastrand::Rng;
@@ -60,7 +60,8 @@ impl World {
             ((0..founders).map(|at| (node_at(at), address(at, 0))).collect(), Instant::now());
         let links = Links::new(plan.nodes, plan.network.clone());
         let mut ids = Counter::default();
-        let client = |_| Client::new(ids.next(), random.bool(), Seeker::new(&file, epoch, 0));
+        let sizes = plan.client_sizes();
+        let client = |_| Client::new(ids.next(), Link::new(epoch, 0, random.bool()), &file, sizes);
         let clients = (0..plan.clients).map(client).collect();
         let mut world = World {
             queue: Queue::new(),
@@ -109,8 +110,9 @@ impl World {
 
     /// Ends the operations in progress, and checks and forgets all operations so far.
     pub(super) fn check_history(&mut self) -> Result<(), Violation> {
-        for client in &mut self.clients {
-            self.oracle.history.extend(client.retire(&mut self.ids));
+        let now_us = self.queue.now_us();
+        for client in self.clients.iter_mut().filter(|client| client.waiting_since().is_some()) {
+            self.oracle.history.extend(client.restart(None, now_us, &mut self.ids));
         }
         self.tally.operations += self.oracle.history.len() as u64;
         self.tally.histories_undecided += u64::from(self.oracle.check_history()?);
@@ -237,6 +239,7 @@ impl World {
                 if timer == Timer::Heartbeat {
                     self.tick(node)?;
                     self.count_lease_time(node)?;
+                    self.free_history(node);
                 }
                 Ok(())
             }
@@ -268,20 +271,23 @@ impl World {
             Event::Request(request) => self.requested(request),
             Event::Response(response) => self.responded(response),
             Event::NextOperation(client) => {
-                if self.start_call(client)? {
+                let now_us = self.queue.now_us();
+                if !self.clients[client].may_start(now_us) {
                     return Ok(());
                 }
-                let now = self.queue.now_us();
-                let step =
-                    self.clients[client].start(&self.plan, now, &mut self.ids, &mut self.random);
-                self.carry_on(client, step, None)
+                if !self.start_call(client) {
+                    self.clients[client].start(&self.plan, now_us, &mut self.ids, &mut self.random);
+                }
+                self.turn(client)
             }
-            Event::ClientTimeout { client, attempt } => {
-                let now_us = self.queue.now_us();
-                let (step, recorded) =
-                    self.clients[client].handle_timeout(&self.plan, attempt, now_us, &mut self.ids);
-                self.tally.retries += u64::from(step.sends());
-                self.carry_on(client, step, recorded)
+            Event::ClientTimeout(client) => {
+                if !self.clients[client].takes_timeout(self.queue.now_us()) {
+                    return Ok(());
+                }
+                let before = self.clients[client].attempts();
+                self.turn(client)?;
+                self.tally.retries += u64::from(self.clients[client].attempts() > before);
+                Ok(())
             }
             Event::NextFault
             | Event::EndFault(_)

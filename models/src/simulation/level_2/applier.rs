@@ -1,6 +1,7 @@
 //! The thread that applies costly entries. Its result arrives after a delay, in which the replica may crash,
 //! install a snapshot, get another leader or enter another roster.
 
+use super::super::lasting::Ailment;
 use super::super::oracle::Violation;
 use super::super::queue::Event;
 use super::super::tally::Case;
@@ -26,10 +27,13 @@ impl World {
         let (Some(level_2), Some(replica)) = (&self.plan.level_2, &mut node.memory.replica) else {
             return;
         };
-        replica.allow_cost(level_2.cost_per_turn);
+        let is_stuck = matches!(node.ailment, Some(Ailment::StuckApplier));
+        replica.allow_cost(if is_stuck { 0 } else { level_2.cost_per_turn });
         if let Some((index, entry)) = replica.costly_entry()
             && node.front.offloaded.replace(index) != Some(index)
         {
+            // The entries of a leader's own clients would be as costly for any other leader.
+            node.ailment.take_if(|_| is_stuck && replica.status().leads.is_some());
             let mut store = replica.machine().clone();
             let reply = store.apply(index, entry);
             let applied = Applied { index, result: (store, reply), left: Observed::of(replica) };

@@ -1,6 +1,8 @@
 //! The requests of level 2. The clients send them between their other operations, with the same sessions,
 //! retries and deadlines.
 
+use super::super::client::Call;
+use super::super::exchange::{Body, Request};
 use super::super::oracle::Violation;
 use super::super::plan::Level2;
 use super::super::tally::Case;
@@ -8,8 +10,8 @@ use super::super::world::World;
 use super::naive::{Random, random};
 use super::reads::Purpose;
 use super::reference::{Ticket, same};
-use node::kv::Reply;
-use node::kv::mvcc::{BARRIER, Command, KEY_BYTES_MAX, Operation, Receipt, Revision, Upgrade};
+use node::client::{Cause, Unfinished};
+use node::kv::mvcc::{Command, KEY_BYTES_MAX, Operation, Receipt, Revision, Upgrade};
 use node::protocol::Index;
 
 /// The most parts of an operation. A join of more parts would be larger than a part.
@@ -17,8 +19,9 @@ const PARTS_MAX: usize = 6;
 /// The longest lease.
 pub const TTL_S_MAX: u64 = 3;
 
+/// A call in progress.
 #[derive(Clone)]
-pub enum Call {
+pub enum Started {
     Upgrade,
     /// `decided`: the number of decided entries when the read started.
     Barrier {
@@ -30,52 +33,92 @@ pub enum Call {
 #[derive(Clone)]
 pub struct Write {
     operation: Operation<'static>,
-    /// The indexes of the parts that have arrived.
-    parts: Vec<Index>,
-    /// The ticket of the command in flight, and whether that is a part.
-    sent: (Ticket, bool),
-    /// Whether the cluster was at level 1 when the command was first sent.
+    /// The commands that would run it: whole, or as a join. Each is in another session.
+    tickets: Vec<Ticket>,
+    has_parts: bool,
+    /// Whether the cluster was at level 1 when the call started.
     is_premature: bool,
 }
 
 impl World {
-    /// Lets a client start a call, if it is ready and draws one. Returns whether it has.
-    pub fn start_call(&mut self, client: usize) -> Result<bool, Violation> {
+    /// Lets an idle client start a call, if it draws one. Returns whether it has.
+    pub fn start_call(&mut self, client: usize) -> bool {
         let now_us = self.queue.now_us();
         let (Some(level_2), Some(reference)) = (&self.plan.level_2, &self.oracle.reference) else {
-            return Ok(false);
+            return false;
         };
         let (&Level2 { from_us, history_bytes, .. }, revision) = (level_2, reference.revision());
-        if now_us < from_us || !self.clients[client].may_call(now_us) {
-            return Ok(false);
+        if now_us < from_us {
+            return false;
         }
-        if let Some(expiry) = self.callers.expiries.pop_front() {
-            return self.propose(client, expiry, Vec::new()).map(|()| true);
-        }
-        match self.random.u8(0..12) {
-            0..4 => return Ok(false),
-            4..9 if revision == 0 => {
-                self.call(client, Call::Upgrade, Upgrade { history_bytes }.encode())?;
+        let write = |operation: Operation<'static>| {
+            let (call, is_premature) = (Call::Operation(encoded(&operation)), revision == 0);
+            let write = Write { operation, tickets: Vec::new(), has_parts: false, is_premature };
+            (Started::Write(write), call)
+        };
+        let (started, call) = match (self.callers.expiries.pop_front(), self.random.u8(0..12)) {
+            (Some(expiry), _) => write(expiry),
+            (_, 0..4) => return false,
+            (_, 4..9) if revision == 0 => {
+                (Started::Upgrade, Call::Upgrade(Upgrade { history_bytes }))
             }
-            4..6 if revision > 0 => {
-                let decided = Index(self.oracle.decided_count());
-                self.call(client, Call::Barrier { decided }, BARRIER.to_vec())?;
+            (_, 4..6) => {
+                (Started::Barrier { decided: Index(self.oracle.decided_count()) }, Call::Barrier)
             }
-            _ => {
-                let operation = self.draw_operation(revision);
-                self.propose(client, operation, Vec::new())?;
-            }
-        }
-        Ok(true)
+            _ => write(self.draw_operation(revision)),
+        };
+        self.callers.calls[client] = Some(started);
+        self.clients[client].call(call, &self.plan, now_us, &mut self.random);
+        true
     }
 
-    /// Checks the reply to the call of a client, and lets the client continue.
-    pub fn replied(&mut self, client: usize, reply: &Reply) -> Result<(), Violation> {
-        let call = self.callers.calls[client].take().expect("a reply follows a call");
-        match (call, reply, Receipt::decode(reply.value())) {
-            (Call::Write(Write { is_premature: true, .. }), Reply::Malformed, _) => {}
-            (Call::Upgrade, Reply::Found(_), Ok(receipt)) if receipt.after > 0 => {}
-            (Call::Barrier { decided }, Reply::Found(_), Ok(Receipt { applied, .. })) => {
+    /// Tells the reference what a command of level 2 that a client sends stands for.
+    pub fn notice_command(&mut self, client: usize, request: &Request) {
+        let (Some(reference), Body::Write(entry)) = (&mut self.oracle.reference, &request.body)
+        else {
+            return;
+        };
+        let Ok(Command { session, number, operation, .. }) = Command::decode(entry) else { return };
+        let (ticket, now_us) = ((session, number), self.queue.now_us());
+        match (operation, &mut self.callers.calls[client]) {
+            // It may belong to an earlier call, whose other parts have failed.
+            (Operation::Part(_), _) => reference.expect(ticket, Operation::Part(&[]), now_us),
+            (sent, Some(Started::Write(write))) if !write.tickets.contains(&ticket) => {
+                write.tickets.push(ticket);
+                write.has_parts = matches!(sent, Operation::Join(_));
+                reference.expect(ticket, write.operation.clone(), now_us);
+            }
+            _ => {}
+        }
+    }
+
+    /// Checks the result of the call of a client, and lets the client continue.
+    pub fn replied(
+        &mut self,
+        client: usize,
+        result: Result<Receipt, Unfinished>,
+    ) -> Result<(), Violation> {
+        if self.oracle.reference.is_none() {
+            self.callers.unchecked = Some(result);
+            return Ok(());
+        }
+        let is_unexpected = matches!(
+            result,
+            Err(Unfinished::NotRun(Cause::UnexpectedReply)
+                | Unfinished::Unknown(Cause::UnexpectedReply)
+                | Unfinished::NoSpace)
+        );
+        match (self.callers.calls[client].take().expect("a result follows a call"), result) {
+            (Started::Write(Write { is_premature: true, .. }), Err(Unfinished::Unknown(_))) => {}
+            (Started::Write(write), Err(Unfinished::NotRun(_)))
+                if write.is_premature || !is_unexpected =>
+            {
+                self.tally.cases.count(Case::NotRun);
+                self.forbid(&write.tickets)?;
+            }
+            (_, Err(_)) if !is_unexpected => {}
+            (Started::Upgrade, Ok(receipt)) if receipt.after > 0 => {}
+            (Started::Barrier { decided }, Ok(Receipt { applied, .. })) => {
                 if applied < decided {
                     return Err(format!(
                         "a read is not linearizable: its barrier names {applied} entries, but \
@@ -85,60 +128,30 @@ impl World {
                 let txn = self.draw_read();
                 self.read_at_any_node(applied, txn, Purpose::Read)?;
             }
-            (Call::Write(write), Reply::Found(_), Ok(receipt)) => {
-                return self.written(client, write, receipt);
-            }
-            _ => return Err(format!("unexpected reply at level 2: {reply}")),
+            (Started::Write(write), Ok(receipt)) => self.written(write, receipt)?,
+            _ => return Err(format!("unexpected result at level 2: {result:?}")),
         }
         self.rest(client);
         Ok(())
     }
 
-    fn written(&mut self, client: usize, write: Write, receipt: Receipt) -> Result<(), Violation> {
-        let Write { operation, mut parts, sent: (ticket, is_part), .. } = write;
+    fn written(&mut self, write: Write, receipt: Receipt) -> Result<(), Violation> {
+        let Write { operation, mut tickets, has_parts, .. } = write;
+        let ticket = tickets.pop().ok_or("an operation that was never sent has a receipt")?;
         same("receipt", Some(receipt), self.reference().result(ticket).map(|result| result.0))?;
-        if is_part {
-            parts.push(Index(receipt.applied.0 - 1));
-            return self.propose(client, operation, parts);
-        }
+        self.forbid(&tickets)?;
         self.tally.cases.count(Case::Receipt);
-        self.tally.cases.add(Case::Joined, !parts.is_empty());
+        self.tally.cases.add(Case::Joined, has_parts);
         if let (Operation::Txn(txn), Ok(_)) = (operation, receipt.result) {
             self.read_at_any_node(receipt.applied, txn, Purpose::Reply(ticket))?;
         }
-        self.rest(client);
         Ok(())
     }
 
-    /// Sends an operation: whole, or else the part that follows `parts`, or their join.
-    fn propose(
-        &mut self,
-        client: usize,
-        operation: Operation<'static>,
-        parts: Vec<Index>,
-    ) -> Result<(), Violation> {
-        let (whole, part_bytes) = (encoded(&operation), self.part_bytes());
-        let part = whole.chunks(part_bytes).nth(parts.len()).filter(|_| whole.len() > part_bytes);
-        let (bytes, meant) = match part {
-            Some(part) => (encoded(&Operation::Part(part)), Operation::Part(&[])),
-            None if parts.is_empty() => (whole.clone(), operation.clone()),
-            None => (encoded(&Operation::Join(parts.clone())), operation.clone()),
-        };
-        let (numbers @ (session, number, _), mut entry) =
-            (self.clients[client].next_numbers(), Vec::new());
-        Command::wrap(&bytes, numbers, &mut entry);
-        let reference = self.oracle.reference.as_mut().expect("only then do clients call");
-        reference.expect((session, number), meant, self.queue.now_us());
-        let (sent, is_premature) = (((session, number), part.is_some()), reference.revision() == 0);
-        self.call(client, Call::Write(Write { operation, parts, sent, is_premature }), entry)
-    }
-
-    fn call(&mut self, client: usize, call: Call, body: Vec<u8>) -> Result<(), Violation> {
-        self.callers.calls[client] = Some(call);
-        let now_us = self.queue.now_us();
-        let step =
-            self.clients[client].call(body, &self.plan, now_us, &mut self.ids, &mut self.random);
-        self.carry_on(client, step, None)
+    /// Checks that commands of which a client has concluded that they never run have not, and never do.
+    fn forbid(&mut self, tickets: &[Ticket]) -> Result<(), Violation> {
+        let reference = self.oracle.reference.as_mut().expect("only then are calls checked");
+        tickets.iter().try_for_each(|ticket| reference.forbid(*ticket))
     }
 
     /// Draws an operation that the front would propose. After the faults, all leases are abandoned.
@@ -169,7 +182,7 @@ impl World {
     }
 }
 
-fn encoded(operation: &Operation<'_>) -> Vec<u8> {
+pub fn encoded(operation: &Operation<'_>) -> Vec<u8> {
     let mut bytes = Vec::new();
     operation.encode(&mut bytes);
     bytes

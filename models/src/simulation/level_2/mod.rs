@@ -17,11 +17,14 @@ mod reference;
 mod watches;
 
 pub use applier::Applied;
-pub use reference::Reference;
+pub use calls::encoded;
+pub use reference::{ALL, Reference, same};
 
 use super::oracle::Violation;
+use super::tally::Case;
 use super::world::World;
-use node::kv::mvcc::Operation;
+use node::client::Unfinished;
+use node::kv::mvcc::{Operation, Receipt};
 use node::protocol::Index;
 use std::collections::VecDeque;
 
@@ -29,7 +32,9 @@ use std::collections::VecDeque;
 #[derive(Clone, Default)]
 pub struct Callers {
     /// The latest call of each client.
-    calls: Vec<Option<calls::Call>>,
+    calls: Vec<Option<calls::Started>>,
+    /// The result of the latest call that the reference does not check.
+    pub unchecked: Option<Result<Receipt, Unfinished>>,
     /// Expiries that nodes have proposed, and that no client has sent yet.
     expiries: VecDeque<Operation<'static>>,
     watchers: Vec<watches::Watcher>,
@@ -63,6 +68,22 @@ impl World {
         }
         self.await_expiries()?;
         self.complete_watches()
+    }
+
+    /// Whether the upgrade is decided.
+    pub(super) fn is_at_level_2(&self) -> bool {
+        self.oracle.reference.as_ref().is_some_and(|reference| reference.revision() > 0)
+    }
+
+    /// At some ticks, lets a node drop what is compacted or exceeds its history.
+    pub(super) fn free_history(&mut self, at: usize) {
+        let Some(replica) = &mut self.nodes[at].memory.replica else { return };
+        let horizon = replica.machine().view().map(|view| view.horizon());
+        let horizon = horizon.filter(|_| self.random.u8(0..16) == 0);
+        if let Some(store) = horizon.and_then(|it| replica.machine().without_surplus(it)) {
+            self.tally.cases.count(Case::Forgotten);
+            replica.replace_machine(store);
+        }
     }
 
     fn reference(&self) -> &Reference {

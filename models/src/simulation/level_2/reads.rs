@@ -76,7 +76,7 @@ impl World {
         let replica = self.nodes[at].replica().expect("it serves");
         let view = replica.machine().view().ok_or("a barrier of level 2 has led to level 1")?;
         let status = replica.status();
-        match (view.read(txn, usize::MAX), self.reference().read(status.applied, txn)) {
+        match (view.read(txn, &mut |_| true), self.reference().read(status.applied, txn)) {
             (Err(Refusal::Compacted), Ok(_)) if lacks_history(&view, txn, view.revision()) => {
                 self.tally.cases.count(Case::ReadCompacted);
             }
@@ -92,7 +92,7 @@ impl World {
         let view = replica.machine().view().ok_or("a receipt has led to level 1")?;
         let (receipt, expected) = self.reference().result(ticket).expect("it has a receipt");
         let is_old = view.revision() > receipt.after && txn.plain_reply(receipt).is_none();
-        match view.reply(txn, receipt, usize::MAX) {
+        match view.reply(txn, receipt, &mut |_| true) {
             None if lacks_history(&view, txn, receipt.before) => {
                 self.tally.cases.count(Case::ReplyLost);
             }

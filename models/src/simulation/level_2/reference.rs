@@ -23,13 +23,14 @@ pub type Ticket = (SessionId, u64);
 /// All keys.
 pub const ALL: Span<'static> = Span { key: b"\0", end: b"\0" };
 
+const FORBIDDEN: &str = "a command has run, although its client has concluded that it never does";
+
 #[derive(Clone)]
 pub struct Reference {
     model: Model,
     /// The state after each number of entries.
     states: Vec<State>,
-    /// The last use and the highest command of each session. Clients send one command at a time.
-    sessions: BTreeMap<SessionId, (Index, u64)>,
+    sessions: BTreeMap<SessionId, Session>,
     sessions_max: usize,
     /// The operations that have not run yet, with the time at which each was first sent.
     sent: BTreeMap<Ticket, Rc<(Operation<'static>, u64)>>,
@@ -38,6 +39,14 @@ pub struct Reference {
     renewals: BTreeMap<Index, (u64, u64)>,
     /// What has happened since the counts were last taken.
     pub cases: Cases,
+}
+
+#[derive(Clone)]
+struct Session {
+    used: Index,
+    acknowledged: u64,
+    /// The numbers above `acknowledged` that have run.
+    run: Vec<u64>,
 }
 
 #[derive(Clone, Default)]
@@ -96,7 +105,12 @@ impl Reference {
 
     /// Records the operation that a command stands for. For a join, that is the whole operation.
     pub fn expect(&mut self, ticket: Ticket, operation: Operation<'static>, now_us: u64) {
-        self.sent.insert(ticket, Rc::new((operation, now_us)));
+        self.sent.entry(ticket).or_insert_with(|| Rc::new((operation, now_us)));
+    }
+
+    /// Records that a command must never run.
+    pub fn forbid(&mut self, ticket: Ticket) -> Result<(), Violation> {
+        self.sent.remove(&ticket).map(drop).ok_or_else(|| format!("{FORBIDDEN}: {ticket:?}"))
     }
 
     /// Runs the next decided entry.
@@ -108,10 +122,12 @@ impl Reference {
         } else if state.revision == 0 && Upgrade::decode(entry).is_ok() {
             self.upgrade();
             state.revision = 1;
-        } else if let Ok(mvcc::Command { session, number, .. }) = mvcc::Command::decode(entry) {
+        } else if let Ok(mvcc::Command { session, number, acknowledged, .. }) =
+            mvcc::Command::decode(entry)
+        {
             match state.revision {
                 0 => self.cases.count(Case::Premature),
-                _ if self.is_new(index, (session, number)) => {
+                _ if self.is_new(index, (session, number), acknowledged) => {
                     self.run(index, (session, number), &mut state);
                 }
                 _ => self.cases.add(Case::Repeated, self.result((session, number)).is_some()),
@@ -137,7 +153,11 @@ impl Reference {
         let seen = self.states[before.0 as usize].revision.min(revision - 1);
         for at in (seen + 1..=*revision).rev() {
             match view.changes(at) {
-                None if at < *revision => break,
+                None if at < *revision
+                    || may_lack(at, self.changes(at), view.history_bytes().1) =>
+                {
+                    break;
+                }
                 changes => same("changes", changes, Some(self.changes(at)))?,
             }
             self.cases.count(Case::Revision);
@@ -162,14 +182,19 @@ impl Reference {
         map.values_mut().for_each(|pair| *pair = Pair::new(pair.key(), stamp, pair.value()));
         self.cases.count(Case::Upgrade);
         self.cases.add(Case::UpgradeWithKeys, !map.is_empty());
-        self.model.revisions = vec![Rc::new((map, Vec::new()))];
+        // A watch from this revision must report the old keys, or end.
+        let changes =
+            map.values().map(|pair| Change { new: Some(pair.clone()), old: None }).collect();
+        self.model.revisions = vec![Rc::new((map, changes))];
     }
 
     /// Records the use of a session. Returns whether the command must run.
-    fn is_new(&mut self, index: Index, (session, number): Ticket) -> bool {
-        let Some((used, highest)) = self.sessions.get_mut(&session) else { return false };
-        let is_new = number > *highest;
-        (*used, *highest) = (index, number.max(*highest));
+    fn is_new(&mut self, index: Index, (session, number): Ticket, acknowledged: u64) -> bool {
+        let Some(session) = self.sessions.get_mut(&session) else { return false };
+        (session.used, session.acknowledged) = (index, acknowledged.max(session.acknowledged));
+        session.run.retain(|number| *number > session.acknowledged);
+        let is_new = number > session.acknowledged && !session.run.contains(&number);
+        session.run.extend(is_new.then_some(number));
         is_new
     }
 
@@ -177,7 +202,9 @@ impl Reference {
         let put = |key, value| Step::Put(Put { key, value, ..Put::default() });
         let step = match command.operation {
             kv::Operation::Open => return self.open(index),
-            _ if !self.is_new(index, (command.session, command.number)) => return,
+            _ if !self.is_new(index, (command.session, command.number), command.acknowledged) => {
+                return;
+            }
             kv::Operation::Cas { key, old, .. }
                 if self.model.map().get(key).map(Pair::value) != old =>
             {
@@ -195,14 +222,17 @@ impl Reference {
 
     fn open(&mut self, index: Index) {
         if self.sessions.len() == self.sessions_max {
-            let oldest = self.sessions.values().map(|(used, _)| *used).min();
-            self.sessions.retain(|_, (used, _)| Some(*used) != oldest);
+            let oldest = self.sessions.values().map(|session| session.used).min();
+            self.sessions.retain(|_, session| Some(session.used) != oldest);
         }
-        self.sessions.insert(SessionId(index.0 + 1), (index, 0));
+        self.sessions.insert(
+            SessionId(index.0 + 1),
+            Session { used: index, acknowledged: 0, run: Vec::new() },
+        );
     }
 
     fn run(&mut self, index: Index, ticket: Ticket, state: &mut State) {
-        let sent = self.sent.remove(&ticket).expect("a client has sent each command");
+        let sent = self.sent.remove(&ticket).expect(FORBIDDEN);
         let ((operation, sent_us), before) = (sent.as_ref(), self.model.revision());
         let (mut reply, mut ttl_s) = (None, None);
         let result = match *operation {
@@ -267,6 +297,16 @@ impl Reference {
         self.cases.count(Case::Renewal);
         Ok(ttl_s)
     }
+}
+
+/// Whether a store may lack the changes of its newest revision: they are the keys of level 1, or exceed the
+/// history.
+fn may_lack(revision: Revision, changes: &[Change], history_bytes: u64) -> bool {
+    let size_bytes = |Change { new, old }: &Change| {
+        128 + new.iter().chain(old).map(|it| it.key().len() + it.value().len()).max().unwrap_or(0)
+    };
+    revision == 1 && !changes.is_empty()
+        || changes.iter().map(size_bytes).sum::<usize>() as u64 > history_bytes
 }
 
 /// Fails unless what was `found` is what the reference has.

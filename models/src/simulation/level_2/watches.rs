@@ -54,7 +54,7 @@ impl World {
                 _ => random::span(&mut Random(self.random.fork())),
             };
             let omits = (self.random.u8(0..8) == 0, self.random.u8(0..8) == 0);
-            self.callers.watchers.push(Watcher { span, omits, through: 1, stream: None });
+            self.callers.watchers.push(Watcher { span, omits, through: 0, stream: None });
             self.queue.after(0, queue::Event::Watch(watcher));
         }
     }
@@ -98,7 +98,7 @@ impl Watcher {
         let (next, revision) = (watch.next(), view.revision());
         let events = match watch.events(view, bytes_max) {
             Ok(events) => events,
-            Err(Compacted(oldest)) if next < oldest && oldest <= revision => {
+            Err(Compacted(oldest)) if next < oldest && oldest <= revision + 1 => {
                 // The client reads all keys again, and watches from there.
                 (self.through, self.stream) = (revision, None);
                 cases.count(Case::WatchCompacted);
