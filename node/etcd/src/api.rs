@@ -7,9 +7,11 @@ pub mod election;
 pub mod kv;
 pub mod lease;
 pub mod lock;
+mod reading;
 pub mod watch;
 
 use futures_util::stream::BoxStream;
+pub use reading::ITEM_BYTES;
 
 use crate::error::Result;
 

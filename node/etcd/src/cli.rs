@@ -12,7 +12,6 @@ use clap::error::ErrorKind;
 use clap::{ArgAction, Args, CommandFactory, FromArgMatches, Parser};
 use http::Uri;
 use node::cli::{Member, Run, Stop};
-use node::kv::mvcc::HISTORY_BYTES;
 
 const AFTER_HELP: &str = "\
 Examples:
@@ -59,8 +58,19 @@ pub struct Plan {
     #[command(flatten)]
     pub tls: Tls,
     /// For a new cluster: the size of the history, which serves watches and reads of earlier revisions
-    #[arg(long, value_name = "N", default_value_t = HISTORY_BYTES)]
-    pub history_bytes: u64,
+    /// [default: 134217728, or a sixteenth of a smaller memory]
+    #[arg(long, value_name = "N")]
+    pub history_bytes: Option<u64>,
+    /// Refuse puts and new leases while the keys take this much memory; -1 for no quota
+    /// [default: less than a third of the memory of the machine or container]
+    #[arg(
+        long,
+        value_name = "N",
+        allow_negative_numbers = true,
+        default_value_t = 0,
+        hide_default_value = true
+    )]
+    pub quota_backend_bytes: i64,
     /// Serve other machines without client certificates: all that reach the port can read and write
     #[arg(long)]
     pub insecure: bool,

@@ -22,6 +22,10 @@ pub enum Error {
     LargeReply,
     /// The request did not run, because the node is at one of its limits.
     Busy,
+    /// The write did not run, because the store has reached its quota.
+    NoSpace,
+    /// The time that the client has given the call is over. The outcome of a write is unknown.
+    Deadline,
     /// The request did not run.
     NoLeader,
     /// The outcome of a write is unknown.
@@ -74,11 +78,13 @@ impl Error {
             Error::LargeMessage
             | Error::LargeReply
             | Error::Busy
+            | Error::NoSpace
             | Error::Refused(Refusal::PartsGone) => Code::ResourceExhausted,
             Error::NoLeader | Error::TimedOut | Error::Stopped | Error::Removed => {
                 Code::Unavailable
             }
             Error::Unsupported(_) | Error::Compressed => Code::Unimplemented,
+            Error::Deadline => Code::DeadlineExceeded,
             Error::Unknown(_) => Code::Unknown,
             Error::Transport(code, _) => *code,
         }
@@ -101,6 +107,8 @@ impl Error {
             Error::LongLease => "too large lease TTL",
             Error::LargeRequest | Error::Invalid(Invalid::LongKey) => "request is too large",
             Error::Busy | Error::Refused(Refusal::PartsGone) => "too many requests",
+            Error::NoSpace => "mvcc: database space exceeded",
+            Error::Deadline => return "context deadline exceeded".into(),
             Error::NoLeader => "no leader",
             Error::TimedOut => "request timed out",
             Error::Stopped => "server stopped",
@@ -117,7 +125,7 @@ impl Error {
                 return "this node is not a member of the cluster; use another one, and see: kv member list".into();
             }
             Error::LargeReply => {
-                return "the reply has more than 512 MiB; read the keys in pages, with a limit"
+                return "the reply has more than 2 GiB, or takes more memory than all keys; read the keys in pages, with a limit"
                     .into();
             }
             Error::Compressed => return "grpc: Decompressor is not installed; turn off the compression of the client".into(),
@@ -130,6 +138,7 @@ impl Error {
                     ("member", "use kv member"),
                     ("leader", "use kv leader move"),
                     ("snapshot", "use kv backup"),
+                    ("alarm", "the alarm NOSPACE follows --quota-backend-bytes, and there is no other"),
                     ("hash", "kv status compares the nodes"),
                     ("auth", "use client certificates instead of users"),
                 ];
@@ -161,6 +170,7 @@ impl From<Unfinished> for Error {
         match unfinished {
             Unfinished::NotRun(_) => Error::NoLeader,
             Unfinished::Unknown(_) => Error::TimedOut,
+            Unfinished::NoSpace => Error::NoSpace,
         }
     }
 }

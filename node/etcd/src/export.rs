@@ -1,6 +1,8 @@
 //! `quorate-etcd export`: writes the keys and leases of a running etcd as a backup of format 2.
 
 mod connection;
+mod pages;
+mod source;
 mod tls;
 
 use std::ffi::OsString;
@@ -10,32 +12,26 @@ use std::os::fd::AsFd;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use bytes::Bytes;
 use clap::Parser;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use node::backup::{Head, Writer};
 use node::cli::Stop;
 use node::kv::mvcc::{LeaseId, Refusal, Revision, Stamp};
-use prost::Message;
-use tonic::Code;
+use tonic::{Code, Status};
 
 use crate::cli::Url;
 use crate::error::Error;
 use crate::proto::{
     Empty, KeyValue, LeaseLeasesResponse, LeaseTimeToLiveRequest, LeaseTimeToLiveResponse,
-    RangeRequest, RangeResponse,
+    RangeResponse,
 };
 use crate::start::Failure;
-use connection::Connection;
+use pages::Pages;
+use source::Source;
 
 /// The word that selects this command.
 pub const NAME: &str = "export";
 
-/// The size that a page should have. etcd counts all later keys for each page, so few pages are faster.
-const PAGE_BYTES: usize = 8 << 20;
-/// The most keys of the first page, and of any page.
-const FIRST_KEYS: usize = 8;
-const KEYS_MAX: usize = 4_096;
 /// The most requests about leases in flight.
 const LEASES_IN_FLIGHT: usize = 32;
 
@@ -102,8 +98,8 @@ async fn export(plan: &Plan) -> Result<(), Failure> {
     }
     let output = File::from(io::stdout().as_fd().try_clone_to_owned().map_err(unwritten)?);
     let mut writer = Writer::of_stream(output, Path::new("standard output"));
-    let etcd = Connection::open(plan).await?;
-    let (mut page, mut limit) = read(&etcd, Bytes::from_static(&[0]), 0, FIRST_KEYS).await?;
+    let (etcd, mut pages) = (Source::open(plan).await?, Pages::new());
+    let mut page = read(&etcd, &pages, 0).await?;
     let revision = page.header.map_or(0, |header| header.revision);
     // After the first page, so that only a lease that has ended since is missing.
     writer.set_head(&Head { revision, leases: leases(&etcd).await? });
@@ -113,39 +109,32 @@ async fn export(plan: &Plan) -> Result<(), Failure> {
             let stamp = Stamp { created, modified, version: *version, lease };
             writer.pair(key, stamp, value).map_err(unwritten)?;
         }
-        let Some(last) = page.kvs.last().filter(|_| page.more) else {
+        if !pages.advance(&page) {
             return writer.finish().map(drop).map_err(unwritten);
-        };
-        let fitting = PAGE_BYTES * page.kvs.len() / page.encoded_len();
-        let from = node::backup::successor(&last.key).into();
-        (page, limit) =
-            read(&etcd, from, revision, fitting.clamp(1, KEYS_MAX.min(4 * limit))).await?;
+        }
+        page = read(&etcd, &pages, revision).await?;
     }
 }
 
-/// Reads up to `limit` keys from `from` on, or fewer if the reply would be too large. Also returns the limit
-/// that was used. `revision`: zero for the current one.
+/// Reads the next page, with fewer keys if the reply would be too large. `revision`: zero for the current one.
 async fn read(
-    etcd: &Connection,
-    from: Bytes,
+    etcd: &Source<'_>,
+    pages: &Pages,
     revision: Revision,
-    mut limit: usize,
-) -> Result<(RangeResponse, usize), Failure> {
+) -> Result<RangeResponse, Failure> {
+    let mut request = pages.request(revision);
     loop {
-        let (key, range_end) = (from.clone(), Bytes::from_static(&[0]));
-        let request =
-            RangeRequest { key, range_end, revision, limit: limit as i64, ..Default::default() };
-        match etcd.call("KV/Range", &request).await {
-            Ok(page) => return Ok((page, limit)),
-            Err(status) if status.code() == Code::ResourceExhausted && limit > 1 => {
-                limit = limit.div_ceil(16);
+        match etcd.read("KV/Range", &request).await {
+            Ok(page) => return Ok(page),
+            Err(status) if status.code() == Code::ResourceExhausted && request.limit > 1 => {
+                request.limit = 1
             }
             Err(status) if status.message() == Error::Refused(Refusal::Compacted).message() => {
-                return Err(Failure::machine(format!(
-                    "{}: revision {revision} was compacted during the copy; stop the clients that write or \
-                     compact, and try again",
-                    etcd.url
-                )));
+                let why = format!(
+                    "revision {revision} was compacted during the copy; stop the clients that write or \
+                     compact, and try again"
+                );
+                return Err(etcd.failure(&Status::out_of_range(why)));
             }
             Err(status) => return Err(etcd.failure(&status)),
         }
@@ -153,12 +142,12 @@ async fn read(
 }
 
 /// Returns the leases that have not ended, each with the seconds for which it was granted.
-async fn leases(etcd: &Connection) -> Result<Vec<(LeaseId, u64)>, Failure> {
-    let listed = etcd.call::<LeaseLeasesResponse>("Lease/LeaseLeases", &Empty {}).await;
+async fn leases(etcd: &Source<'_>) -> Result<Vec<(LeaseId, u64)>, Failure> {
+    let listed = etcd.read::<LeaseLeasesResponse>("Lease/LeaseLeases", &Empty {}).await;
     let listed = listed.map_err(|status| etcd.failure(&status))?;
     let times = stream::iter(listed.leases).map(|lease| async move {
         let request = LeaseTimeToLiveRequest { id: lease.id, keys: false };
-        etcd.call::<LeaseTimeToLiveResponse>("Lease/LeaseTimeToLive", &request).await
+        etcd.read::<LeaseTimeToLiveResponse>("Lease/LeaseTimeToLive", &request).await
     });
     let times = times.buffered(LEASES_IN_FLIGHT).try_collect::<Vec<_>>().await;
     let times = times.map_err(|status| etcd.failure(&status))?;

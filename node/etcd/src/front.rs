@@ -3,8 +3,14 @@
 //! A write is proposed to the leader, also if that is this node, and is repeated until it has a receipt.
 //! A linearizable read waits for a barrier. Both then wait until this node has applied the entries that
 //! the receipt names, and read its state.
+//!
+//! Receipts must be of this node's cluster, although another one may run at the addresses in its file. So a
+//! founder proposes nothing until it has an id. A node that waits to be added has none and no state, and passes
+//! writes on as `kv` would.
 
 mod budget;
+mod condition;
+mod embedding;
 mod expiry;
 mod mailbox;
 mod members;
@@ -16,17 +22,19 @@ mod watchers;
 use std::io;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use node::client::Proposer;
+use node::client::{Done, Proposer};
 use node::config::{Cluster, Secret};
-use node::kv::mvcc::{JOINED_BYTES_MAX, Operation, Receipt, Revision, Upgrade};
+use node::kv::mvcc::{JOINED_BYTES_MAX, Operation, Receipt, Revision, TimerQuery};
 use node::metrics::Probe;
 use node::protocol::{Index, NodeId};
-use tokio::sync::{mpsc, oneshot, watch};
-use tokio::time::{Instant, sleep, timeout};
+use node::wire::ClusterId;
+use tokio::sync::{Semaphore, mpsc, oneshot, watch};
+use tokio::time::{sleep, timeout};
 
-pub use budget::{BUDGET_BYTES, Budget, Reserved, Unread};
+pub use budget::{Budget, Debt, Reserved, Share};
+pub use condition::Condition;
 use expiry::Expiry;
 pub use mailbox::Mailbox;
 pub use members::Members;
@@ -35,26 +43,41 @@ pub use state::State;
 pub use watchers::{Subscription, Watchers};
 
 use crate::error::{Error, Result};
+use crate::limits::Limits;
 use crate::proto::ResponseHeader;
 
 /// The time for which a request is repeated, as in etcd.
 const TIMEOUT: Duration = Duration::from_secs(7);
 /// What a request counts in the budget while it waits for the leader, besides its bytes.
 const WAITING_BYTES: usize = 512;
+/// The pause of a call that waits for what no event reports.
+const PAUSE: Duration = Duration::from_millis(20);
 
 pub struct Front {
     pub node: NodeId,
     pub key_bytes_max: usize,
-    /// The memory of requests, and of the replies to calls without streams.
+    pub limits: Limits,
+    /// The memory of requests, and of small replies.
     pub budget: Budget,
+    /// The memory of large replies. One of any size is admitted while there is room.
+    pub replies: Budget,
     /// The memory of the responses of streams. Clients that do not read them cannot hold up requests.
     pub events: Budget,
+    /// A permit for each stream, and for each call that may wait forever.
+    pub streams: Arc<Semaphore>,
+    /// A permit for each thread that reads.
+    pub readers: Arc<Semaphore>,
+    /// The queue of the reads that wait for room in `replies`.
+    turns: tokio::sync::Mutex<()>,
     pub members: Members,
     pub watchers: Watchers,
     expiry: Expiry,
     pub probe: Probe,
     /// Each connection holds a receiver, so the sender also notices when the last one has ended.
     pub condition: watch::Sender<Condition>,
+    election_timeout: Duration,
+    /// When the leader of this node last changed, or was lost.
+    leader_changed: Mutex<Instant>,
     /// Whether this process has had a confirmed state at level 2.
     has_caught_up: AtomicBool,
     /// The entries up to the latest write that this node has acknowledged. It may not have them yet.
@@ -64,24 +87,18 @@ pub struct Front {
     orders: mpsc::UnboundedSender<Order>,
 }
 
-/// Whether streams may continue.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Condition {
-    Serving,
-    /// The node has had no leader for seconds, so its state may be old.
-    CutOff,
-    /// The node is not a member, so its state does not change.
-    Removed,
-    Stopped,
-}
+/// The turn of a read that has waited for room. Later ones wait until it is dropped.
+pub type Turn<'a> = tokio::sync::MutexGuard<'a, ()>;
 
 impl Front {
-    /// Starts the tasks of the front. `urls`: where this node serves clients.
+    /// Starts the tasks of the front.
     pub fn start(
         cluster: &Cluster,
         secret: Option<Secret>,
-        (node, urls): (NodeId, Vec<String>),
-        mailbox: &Mailbox,
+        node: NodeId,
+        members: Members,
+        limits: Limits,
+        mailbox: Mailbox,
         probe: Probe,
     ) -> io::Result<Arc<Front>> {
         let proposer = Proposer::connect(cluster, secret.as_ref(), TIMEOUT)?;
@@ -89,28 +106,36 @@ impl Front {
         let front = Arc::new(Front {
             node,
             key_bytes_max: cluster.limits.key_bytes,
-            budget: Budget::default(),
-            events: Budget::default(),
-            members: Members::new(cluster, secret, (node, urls)),
-            watchers: Watchers::new(state.clone(), mailbox.clone()),
+            limits,
+            budget: Budget::new(limits.requests_bytes),
+            replies: Budget::new(limits.replies_bytes),
+            events: Budget::new(limits.events_bytes),
+            streams: Semaphore::new(limits.streams).into(),
+            readers: Semaphore::new(limits.readers).into(),
+            turns: Default::default(),
+            members,
+            watchers: Watchers::new(state.clone(), mailbox.clone(), limits.watches_bytes),
             expiry: Expiry::new(),
             probe,
             condition: watch::Sender::new(Condition::Serving),
+            election_timeout: Duration::from_millis(cluster.timing.election_ms()),
+            leader_changed: Mutex::new(Instant::now()),
             has_caught_up: AtomicBool::new(false),
             acknowledged: AtomicU64::new(0),
-            mailbox: mailbox.clone(),
+            mailbox,
             state: Mutex::new(state),
             orders,
         });
         pump::start(front.clone(), proposer, received)?;
+        tokio::spawn(condition::run(front.clone()));
         tokio::spawn(expiry::run(front.clone()));
         tokio::spawn(members::run(front.clone()));
         Ok(front)
     }
 
-    /// Starts the task that raises a new cluster to level 2.
-    pub fn upgrade_if_new(self: &Arc<Front>, upgrade: Upgrade) {
-        tokio::spawn(upgrade::run(self.clone(), upgrade));
+    /// Starts the task that raises a new cluster to level 2. `history_bytes`: the choice of the user.
+    pub fn upgrade_if_new(self: &Arc<Front>, history_bytes: Option<u64>) {
+        tokio::spawn(upgrade::run(self.clone(), history_bytes));
     }
 
     /// Ends all streams and connections, and waits for them for at most `grace`.
@@ -129,11 +154,24 @@ impl Front {
         locked(&self.state).is_removed
     }
 
-    /// Sets the condition, unless the front has stopped.
-    fn set_condition(&self, now: Condition) {
-        self.condition.send_if_modified(|condition| {
-            *condition != Condition::Stopped && std::mem::replace(condition, now) != now
-        });
+    /// The lowest quota of all members.
+    pub fn quota_bytes(&self) -> u64 {
+        self.members.quota_bytes()
+    }
+
+    /// Whether the alarm NOSPACE holds. All members with the same state agree on that.
+    pub fn is_full(&self, state: &State) -> bool {
+        !state.is_removed && state.store.memory_bytes() >= self.quota_bytes()
+    }
+
+    /// Waits until a large reply may be built. The caller must hold no state meanwhile.
+    pub async fn await_room(&self) -> Result<Turn<'_>> {
+        let _waiting = self.budget.reserve(Share::SMALL_BYTES_MAX, Share::Large)?;
+        let turn = self.turns.lock().await;
+        while !self.replies.has_room() {
+            sleep(PAUSE).await;
+        }
+        Ok(turn)
     }
 
     /// As [`Front::state`], with all entries that this node has applied.
@@ -151,13 +189,16 @@ impl Front {
 
     /// Returns the header of a response.
     pub fn header(&self, state: &State, revision: Revision) -> Option<ResponseHeader> {
-        let (cluster_id, member_id) = (state.cluster_id, self.node.0.into());
+        let (cluster_id, member_id) = (ClusterId::number(state.cluster_id), self.node.0.into());
         Some(ResponseHeader { cluster_id, member_id, revision, raft_term: state.round })
     }
 
     /// Returns the latest state of this node at level 2, with every write that it has acknowledged.
     pub async fn local(&self) -> Result<Arc<State>> {
         self.caught_up().await?;
+        if self.is_removed() {
+            return Err(Error::Removed);
+        }
         let acknowledged = Index(self.acknowledged.load(Ordering::Acquire));
         self.reach(acknowledged.max(self.mailbox.applied()), self.state()).await
     }
@@ -171,30 +212,46 @@ impl Front {
     /// Runs an operation exactly once. Returns its receipt, and a state that may lack its effect: see
     /// [`Front::reach`].
     pub async fn propose(&self, operation: &Operation<'_>) -> Result<(Receipt, Arc<State>)> {
-        let mut encoded = Vec::with_capacity(128);
-        operation.encode(&mut encoded);
+        let encoded = encoded(operation);
         if encoded.len() > JOINED_BYTES_MAX {
             return Err(Error::LargeRequest);
         }
         match self.caught_up().await {
             // Its clients need not notice that the disk of this node is being replaced.
-            Err(Error::Removed) if self.request(Request::Barrier, 0).await?.0.after > 0 => {}
+            Err(Error::Removed)
+                if self.request(Request::Barrier, 0, Share::Small).await?.0.after > 0 => {}
             result => result?,
         }
+        // The state of the front may lack a deletion that was just acknowledged.
+        if operation.needs_space()
+            && self.is_full(&self.state())
+            && self.is_full(&*Box::pin(self.barrier()).await?)
+        {
+            return Err(Error::NoSpace);
+        }
         let size_bytes = encoded.len();
-        let (receipt, state) = self.request(Request::Operation(encoded), size_bytes).await?;
+        let (request, share) = match operation {
+            Operation::Renew(_) => (Request::Prompt(encoded), Share::Renewal),
+            Operation::Grant { .. } => (Request::Prompt(encoded), Share::Small),
+            _ => (Request::Operation(encoded), Share::of(size_bytes)),
+        };
+        let (receipt, state) = self.request(request, size_bytes, share).await?;
         self.acknowledged.fetch_max(receipt.applied.0, Ordering::AcqRel);
         Ok((receipt, state))
     }
 
-    /// Proposes the end of a lease, even if clients have used up the budget.
-    async fn expire(&self, expiry: &Operation<'_>) -> Result<()> {
-        let mut encoded = Vec::new();
-        expiry.encode(&mut encoded);
+    /// Proposes an operation of this node, even if clients have used up the budget.
+    async fn propose_own(&self, operation: &Operation<'_>) -> Result<()> {
         self.caught_up().await?;
-        self.request_counted(Request::Operation(encoded), self.budget.count(WAITING_BYTES))
-            .await
-            .map(drop)
+        let reserved = self.budget.count(WAITING_BYTES);
+        self.request_counted(Request::Prompt(encoded(operation)), reserved).await.map(drop)
+    }
+
+    /// Asks a member for its status, or for a timer. None if it does not reply soon.
+    async fn ask(&self, node: NodeId, timer: Option<TimerQuery>) -> Option<Done> {
+        let (reply, replied) = oneshot::channel();
+        let _ = self.orders.send(Order::Ask(node, timer, reply));
+        replied.await.ok()
     }
 
     /// Returns `state` if it has `applied` entries, and otherwise waits for one that has.
@@ -218,7 +275,7 @@ impl Front {
 
     /// As [`Front::confirmed`], at any level.
     pub async fn barrier(&self) -> Result<Arc<State>> {
-        let (receipt, state) = self.request(Request::Barrier, 0).await?;
+        let (receipt, state) = self.request(Request::Barrier, 0, Share::Small).await?;
         self.reach(receipt.applied, state).await
     }
 
@@ -229,8 +286,29 @@ impl Front {
         Ok(self.request_counted(Request::Applied(applied), reserved).await?.1)
     }
 
-    async fn request(&self, request: Request, size_bytes: usize) -> Result<(Receipt, Arc<State>)> {
-        self.request_counted(request, self.budget.reserve(WAITING_BYTES + size_bytes)?).await
+    async fn request(
+        &self,
+        request: Request,
+        size_bytes: usize,
+        share: Share,
+    ) -> Result<(Receipt, Arc<State>)> {
+        let reserved = self.budget.reserve(WAITING_BYTES + size_bytes, share)?;
+        if !self.has_caught_up.load(Ordering::Acquire) {
+            Box::pin(self.await_cluster()).await?;
+        }
+        self.request_counted(request, reserved).await
+    }
+
+    /// Waits until this node knows its cluster, or that it is not a member of any.
+    async fn await_cluster(&self) -> Result<()> {
+        let deadline = Instant::now() + TIMEOUT;
+        while self.state().cluster_id.is_none() && !self.is_removed() {
+            if Instant::now() > deadline {
+                return Err(Error::NoLeader);
+            }
+            sleep(PAUSE).await;
+        }
+        Ok(())
     }
 
     async fn request_counted(
@@ -264,9 +342,15 @@ impl Front {
             if !upgrade::is_new(&state) || Instant::now() > deadline {
                 return Err(Error::NotUpgraded);
             }
-            sleep(Duration::from_millis(20)).await;
+            sleep(PAUSE).await;
         }
     }
+}
+
+fn encoded(operation: &Operation<'_>) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(128);
+    operation.encode(&mut bytes);
+    bytes
 }
 
 /// Locks a mutex. None is ever poisoned, because a panic ends the program.

@@ -3,15 +3,19 @@
 mod authority;
 mod body;
 mod call;
+mod connections;
 mod grpc;
 mod health;
 mod json;
 mod listener;
 mod meter;
 mod metrics;
+mod pieces;
 mod routes;
 pub mod tls;
+mod upload;
 
+pub use connections::Connections;
 pub use listener::{Listener, Scope};
 pub use tls::Tls;
 

@@ -17,6 +17,7 @@ mod error;
 mod export;
 mod front;
 mod http;
+mod limits;
 mod proto;
 mod single;
 mod start;
@@ -35,7 +36,7 @@ fn main() -> ExitCode {
     }
     let plan = match cli::parse(std::env::args_os()) {
         Ok(plan) => plan,
-        Err(stop) => return stop.report(),
+        Err(stop) => return node::cli::refuse_start(&stop),
     };
     // Dropped last, so that the reason for a failure still reaches the log.
     let _log = node::server::start_logging(&plan.run);

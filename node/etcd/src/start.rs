@@ -7,21 +7,22 @@ use std::{io, panic, process, thread};
 use futures_util::FutureExt;
 use node::cli::{BAD_ARGUMENTS, Member};
 use node::config::Cluster;
-use node::kv::mvcc::Upgrade;
-use node::server::{self, Server};
+use node::server::{self, Server, memory};
+use rustix::process::{Resource, getrlimit};
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::oneshot;
 use tracing::{info, warn};
 
 use crate::cli::{Plan, Url};
-use crate::front::{Front, Mailbox};
-use crate::http::{Listener, Scope, Tls};
+use crate::front::{Front, Mailbox, Members};
+use crate::http::{Connections, Listener, Scope, Tls};
+use crate::limits::{FILES_MIN, Limits, METRICS_CONNECTIONS};
 use crate::single;
 
 /// How long calls may still run after the node has stopped.
 const GRACE: Duration = Duration::from_secs(1);
-/// The most threads for long reads, and for reading files.
-const BLOCKING_THREADS_MAX: usize = 4;
+/// The threads beside those for long reads: for the metrics, and for the file of URLs.
+const OTHER_THREADS: usize = 2;
 
 /// Why the program ends, and its exit code.
 pub struct Failure {
@@ -49,6 +50,7 @@ impl From<server::Failure> for Failure {
 pub fn run(plan: &Plan) -> Result<(), Failure> {
     // All that can be wrong on the command line comes before the first change of a file.
     let tls = Tls::load(&plan.tls).map_err(Failure::arguments)?.map(Arc::new);
+    let limits = limits(plan)?;
     let listeners = bind(plan, tls.as_ref())?;
     let member = match &plan.member {
         Some(member) => member.clone(),
@@ -61,7 +63,12 @@ pub fn run(plan: &Plan) -> Result<(), Failure> {
     };
     let mut server = Server::open(&member, &plan.run).map_err(of_node)?;
     let urls = advertised(plan, &listeners, server.cluster(), &member);
-    server.advertise(urls.clone());
+    info!(
+        memory_bytes = limits.memory_bytes,
+        quota_bytes = limits.quota_bytes,
+        connections = limits.connections,
+        "limits"
+    );
 
     if !plan.ignored_variables.is_empty() {
         warn!(
@@ -72,15 +79,18 @@ pub fn run(plan: &Plan) -> Result<(), Failure> {
 
     end_at_a_panic();
     let machine = |error: io::Error| Failure::machine(format!("cannot serve clients: {error}"));
-    let runtime = runtime().map_err(machine)?;
+    let runtime = runtime(&limits).map_err(machine)?;
     let (mailbox, entered) = (Mailbox::new(server.waker()), runtime.enter());
     let probe = server.probe();
-    let front = Front::start(server.cluster(), secret, (member.id, urls), &mailbox, probe)
+    let members = Members::new(server.cluster(), member.id, &member.data, urls, limits.quota_bytes);
+    let front = Front::start(server.cluster(), secret, member.id, members, limits, mailbox, probe)
         .map_err(machine)?;
-    front.upgrade_if_new(Upgrade { history_bytes: plan.history_bytes });
+    server.embed(front.clone());
+    front.upgrade_if_new(plan.history_bytes);
+    let connections = [limits.connections, METRICS_CONNECTIONS].map(Connections::new);
     for listener in listeners {
         info!(url = %listener.url, "serves {}", listener.scope);
-        listener.serve(front.clone()).map_err(machine)?;
+        listener.serve(front.clone(), connections.clone()).map_err(machine)?;
     }
     drop(entered);
 
@@ -90,18 +100,44 @@ pub fn run(plan: &Plan) -> Result<(), Failure> {
         runtime.shutdown_background();
     });
     let serving = serving.map_err(machine)?;
-    let stopped = server.run_with(|observed| mailbox.post(&observed));
+    let stopped = server.run();
     drop(runs);
     serving.join().expect("a panic ends the program");
     stopped.map_err(of_node)
 }
 
-fn runtime() -> io::Result<Runtime> {
+fn limits(plan: &Plan) -> Result<Limits, Failure> {
+    // The node raises its limit to this one.
+    let files = getrlimit(Resource::Nofile).maximum.unwrap_or(u64::MAX);
+    if files < FILES_MIN {
+        return Err(Failure::machine(format!(
+            "the process may open only {files} files, but needs {FILES_MIN}; raise ulimit -n, or LimitNOFILE in its unit"
+        )));
+    }
+    let limits = Limits::of(memory::limit_bytes(), files);
+    let quota_bytes = match plan.quota_backend_bytes {
+        ..0 => u64::MAX,
+        0 => limits.quota_bytes,
+        given => given as u64,
+    };
+    if quota_bytes > limits.quota_bytes {
+        warn!(
+            "--quota-backend-bytes is above the {} bytes that the memory of this node allows for, so clients can end it",
+            limits.quota_bytes
+        );
+    }
+    Ok(Limits { quota_bytes, ..limits })
+}
+
+fn runtime(limits: &Limits) -> io::Result<Runtime> {
     // The node and its disk need processors, too.
     let workers = thread::available_parallelism().map_or(1, |count| (count.get() / 2).clamp(1, 8));
     let mut builder =
         if workers == 1 { Builder::new_current_thread() } else { Builder::new_multi_thread() };
-    builder.worker_threads(workers).max_blocking_threads(BLOCKING_THREADS_MAX).thread_name("front");
+    builder
+        .worker_threads(workers)
+        .max_blocking_threads(limits.readers + OTHER_THREADS)
+        .thread_name("front");
     builder.enable_all().build()
 }
 
@@ -112,6 +148,9 @@ fn bind(plan: &Plan, tls: Option<&Arc<Tls>>) -> Result<Vec<Listener>, Failure> {
         of_clients.chain(plan.listen_metrics_urls.iter().map(|url| (url, Scope::Metrics)))
     {
         let addresses = Listener::resolve(url).map_err(|error| {
+            if node::config::is_passing(&error) {
+                return Failure::machine(format!("{url}: {error}; start the node again"));
+            }
             Failure::arguments(format!(
                 "{url}: {error}; use an address of this machine, or 0.0.0.0"
             ))

@@ -2,23 +2,22 @@
 
 use std::sync::Arc;
 
-use node::kv::mvcc::{Invalid, LeaseId, Operation, Receipt, Refusal, Txn, TxnReply, View};
+use node::kv::mvcc::{Invalid, LeaseId, Operation, Receipt, Refusal, Room, Txn};
 use prost::Message;
 
 use super::convert;
+use super::reading::{Checked, on_view};
 use crate::error::{Error, Result};
-use crate::front::{BUDGET_BYTES, Budget, Front, Reserved, State};
+use crate::front::{Front, State};
 use crate::proto::request_op::Request;
 use crate::proto::response_op::Response;
 use crate::proto::{
     CompactionRequest, DeleteRangeRequest, DeleteRangeResponse, HeaderResponse, PutRequest,
-    PutResponse, RangeRequest, RangeResponse, RequestOp, TxnRequest, TxnResponse,
+    PutResponse, RangeRequest, RangeResponse, RequestOp, ResponseHeader, TxnRequest, TxnResponse,
 };
 
 /// The largest request that writes, as in etcd.
 const REQUEST_BYTES_MAX: usize = 1536 << 10;
-/// A read of more keys and changes runs in another thread, so that it delays no other call.
-const QUICK_MAX: usize = 2_000;
 
 pub async fn range(front: Arc<Front>, mut request: RangeRequest) -> Result<RangeResponse> {
     request.revision = request.revision.max(0);
@@ -57,7 +56,7 @@ pub async fn delete_range(
 pub async fn txn(front: Arc<Front>, request: TxnRequest) -> Result<TxnResponse> {
     let txn = checked(&request, front.key_bytes_max)?;
     if !txn.may_write() {
-        return read(&front, (&request, &txn)).await;
+        return read(&front, Checked { request: &request, txn: &txn }).await;
     }
     if request.encoded_len() > REQUEST_BYTES_MAX {
         return Err(Error::LargeRequest);
@@ -67,18 +66,18 @@ pub async fn txn(front: Arc<Front>, request: TxnRequest) -> Result<TxnResponse> 
         return Err(Error::Removed);
     }
     if txn.names_revision() {
-        Box::pin(check_history(&front, (&request, &txn))).await?;
+        Box::pin(check_history(&front, Checked { request: &request, txn: &txn })).await?;
     }
     let operation = Operation::Txn(txn);
     let (receipt, state) = front.propose(&operation).await?;
     let Operation::Txn(txn) = &operation else { unreachable!("it was made above") };
     receipt.result?;
     let header = front.header(&state, receipt.after);
-    let reply = match txn.plain_reply(&receipt) {
-        Some(reply) => reply,
-        None => rebuild(&front, (&request, txn), receipt, state).await?,
+    let response = match txn.plain_reply(&receipt) {
+        Some(reply) => convert::txn_response(reply),
+        None => rebuild(&front, Checked { request: &request, txn }, receipt, state).await?,
     };
-    Ok(TxnResponse { header, ..convert::txn_response(reply) })
+    Ok(TxnResponse { header, ..response })
 }
 
 pub async fn compact(front: Arc<Front>, request: CompactionRequest) -> Result<HeaderResponse> {
@@ -115,66 +114,46 @@ fn is_serializable(request: &TxnRequest) -> bool {
         && steps.all(|step| matches!(step, Some(Request::RequestRange(it)) if it.serializable))
 }
 
-async fn read(front: &Front, txn @ (request, _): (&TxnRequest, &Txn<'_>)) -> Result<TxnResponse> {
-    let state = match is_serializable(request) {
+async fn read(front: &Arc<Front>, txn: Checked<'_>) -> Result<TxnResponse> {
+    let state = match is_serializable(txn.request) {
         true => front.local().await?,
         false => front.confirmed().await?,
     };
-    let (revision, budget) = (state.revision(), front.budget.clone());
-    let header = front.header(&state, revision);
-    let read = move |view: View<'_>, txn: &Txn<'_>| {
-        counted(view.read(txn, BUDGET_BYTES)?.ok_or(Error::LargeReply)?, &budget)
+    let header = front.header(&state, 0).unwrap_or_default();
+    let read = move |state: &State, txn: &Txn<'_>, room: Room<'_>| {
+        // Without a reply, the read is repeated, or its call has ended.
+        let reply = state.view().read(txn, room)?.ok_or(Error::Stopped)?;
+        let header = Some(ResponseHeader { revision: state.revision(), ..header });
+        Ok(TxnResponse { header, ..convert::txn_response(reply) })
     };
-    let (reply, _reserved) = on_view(txn, state, revision, read).await??;
-    Ok(TxnResponse { header, ..convert::txn_response(reply) })
+    on_view(front, txn, state, None, read).await?.0
 }
 
 /// Refuses a write that reads a revision beyond the history. It would run, and then have no reply.
-async fn check_history(front: &Front, txn: (&TxnRequest, &Txn<'_>)) -> Result<()> {
-    let state = front.confirmed().await?;
-    let revision = state.revision();
-    match on_view(txn, state, revision, |view, txn| view.lacks_revision_of(txn)).await? {
+async fn check_history(front: &Arc<Front>, txn: Checked<'_>) -> Result<()> {
+    let lacks = |state: &State, txn: &Txn<'_>, _: Room<'_>| state.view().lacks_revision_of(txn);
+    match on_view(front, txn, front.confirmed().await?, None, lacks).await?.0 {
         true => Err(Refusal::Compacted.into()),
         false => Ok(()),
     }
 }
 
-/// Reserves the memory of a reply, until its caller encodes it.
-fn counted(reply: TxnReply, budget: &Budget) -> Result<(TxnReply, Reserved)> {
-    budget.reserve(reply.size_bytes()).map(|reserved| (reply, reserved))
-}
-
-/// Returns the full reply to a transaction that has run. Without the history or the memory for that, its outcome counts as
-/// unknown: any other error would claim that it did not run.
+/// Returns the full reply to a transaction that has run. Without the history or the memory for that, its outcome
+/// counts as unknown: any other error would claim that it did not run.
 async fn rebuild(
-    front: &Front,
-    txn: (&TxnRequest, &Txn<'_>),
+    front: &Arc<Front>,
+    txn: Checked<'_>,
     receipt: Receipt,
     state: Arc<State>,
-) -> Result<TxnReply> {
+) -> Result<TxnResponse> {
     let has_changed = receipt.after > receipt.before;
     let reached = front.reach(receipt.applied, state).await;
     let state = reached.map_err(|error| if has_changed { Error::TimedOut } else { error })?;
-    let budget = front.budget.clone();
-    let reply = on_view(txn, state, receipt.before, move |view, txn| {
-        counted(view.reply(txn, &receipt, BUDGET_BYTES)?, &budget).ok()
-    });
-    reply.await.ok().flatten().map(|(reply, _)| reply).ok_or(Error::TimedOut)
-}
-
-/// Calls `read`; in another thread if it may take long. `before`: the revision on which the transaction runs.
-async fn on_view<T: Send + 'static>(
-    (request, txn): (&TxnRequest, &Txn<'_>),
-    state: Arc<State>,
-    before: i64,
-    read: impl FnOnce(View<'_>, &Txn<'_>) -> T + Send + 'static,
-) -> Result<T> {
-    if state.view().is_quick(txn, before, QUICK_MAX) {
-        return Ok(read(state.view(), txn));
-    }
-    let request = request.clone();
-    let work = move || Ok(read(state.view(), &convert::txn(&request)?));
-    tokio::task::spawn_blocking(work).await.unwrap_or(Err(Error::Stopped))
+    let reply = move |state: &State, txn: &Txn<'_>, room: Room<'_>| {
+        state.view().reply(txn, &receipt, room).map(convert::txn_response)
+    };
+    let rebuilt = on_view(front, txn, state, Some(receipt.before), reply).await;
+    rebuilt.ok().and_then(|(response, _)| response).ok_or(Error::TimedOut)
 }
 
 #[cfg(test)]

@@ -1,15 +1,16 @@
 //! Leases. Grants, renewals and revocations are entries of the log.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt};
-use node::kv::mvcc::{LeaseId, Operation, Refusal};
+use node::kv::mvcc::{LeaseId, Operation, Refusal, TimerQuery};
 use node::protocol::Index;
 
 use super::Messages;
 use crate::error::{Error, Result};
-use crate::front::Front;
+use crate::front::{Front, State};
 use crate::proto::{
     self, Empty, HeaderResponse, LeaseGrantRequest, LeaseLeasesResponse, LeaseResponse,
     LeaseTimeToLiveRequest, LeaseTimeToLiveResponse,
@@ -20,6 +21,8 @@ const TTL_S_MIN: i64 = 2;
 const TTL_S_MAX: i64 = 9_000_000_000;
 /// The most renewals of one stream in flight. A client renews all its leases over one stream.
 const RENEWALS_MAX: usize = 128;
+/// A reply with more keys or leases waits for memory.
+const FEW_ITEMS_MAX: usize = 256;
 
 pub async fn grant(front: Arc<Front>, request: LeaseGrantRequest) -> Result<LeaseResponse> {
     if request.ttl > TTL_S_MAX {
@@ -56,22 +59,44 @@ pub async fn time_to_live(
     request: LeaseTimeToLiveRequest,
 ) -> Result<LeaseTimeToLiveResponse> {
     let (state, id) = (front.confirmed().await?, request.id);
+    let lease = LeaseId(id);
+    let query = state.view().lease(lease).map(|it| TimerQuery { lease, renewed_at: it.renewed_at });
+    drop(state);
+    let left = match query {
+        Some(query) => front.time_left(query).await,
+        None => Duration::ZERO,
+    };
+    let listed = |state: &State| {
+        let keys = state.view().lease(lease).filter(|_| request.keys).map(|it| it.keys());
+        keys.map_or(0, |keys| keys.take(FEW_ITEMS_MAX + 1).count())
+    };
+    let state = with_room(&front, listed).await?;
     let header = front.header(&state, state.revision());
-    let Some(lease) = state.view().lease(LeaseId(id)) else {
+    let Some(lease) = state.view().lease(lease).filter(|_| query.is_some()) else {
         return Ok(LeaseTimeToLiveResponse { header, id, ttl: -1, ..Default::default() });
     };
     let keys = lease.keys().take_while(|_| request.keys).map(Bytes::copy_from_slice).collect();
-    let ttl = front.time_left(LeaseId(id)).as_secs() as i64;
+    // Some time has always passed, so this is below the granted seconds, as in etcd.
+    let ttl = left.saturating_sub(Duration::from_millis(1)).as_secs() as i64;
     Ok(LeaseTimeToLiveResponse { header, id, ttl, granted_ttl: lease.ttl_s as i64, keys })
 }
 
 pub async fn list(front: Arc<Front>, _: Empty) -> Result<LeaseLeasesResponse> {
     // etcd needs no quorum for this, so etcdctl would repeat it for ever.
     let has_leader = front.state().leader.is_some();
-    let state = if has_leader { front.confirmed().await? } else { front.local().await? };
+    drop(if has_leader { front.confirmed().await? } else { front.local().await? });
+    let state = with_room(&front, |state| state.view().lease_count()).await?;
     let leases =
         state.view().leases_from(Index::ZERO).map(|(id, _)| proto::LeaseId { id: id.0 }).collect();
     Ok(LeaseLeasesResponse { header: front.header(&state, state.revision()), leases })
+}
+
+/// Returns the latest state, once there is memory for a reply with the items that `count` finds in it.
+async fn with_room(front: &Front, count: impl Fn(&State) -> usize) -> Result<Arc<State>> {
+    if count(&front.state()) > FEW_ITEMS_MAX && !front.replies.has_room() {
+        drop(front.await_room().await?);
+    }
+    Ok(front.state())
 }
 
 /// An unknown lease has zero seconds.

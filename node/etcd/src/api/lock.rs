@@ -2,36 +2,52 @@
 //!
 //! Each contender puts a key under the name of the lock, with its lease. The oldest key holds the lock, and
 //! each other contender waits for the deletion of the one before it.
+//!
+//! All calls with the same lease share one key, at any node: a client repeats a call that it has given up, and
+//! the first one may be handled later than the second. So a call that ends early never deletes the oldest key,
+//! which another call may have got as its lock. That key then ends with its lease, or with an Unlock.
 
 use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::TryStreamExt;
-use node::kv::mvcc::Revision;
+use node::kv::mvcc::{Refusal, Revision};
 use tokio::runtime::Handle;
 use tonic::Code;
 
 use super::{kv, lease, watch};
 use crate::error::{Error, Result};
 use crate::front::Front;
-use crate::proto::compare::{CompareTarget, TargetUnion};
+use crate::proto::compare::{CompareResult, CompareTarget, TargetUnion};
 use crate::proto::range_request::{SortOrder, SortTarget};
 use crate::proto::request_op::Request;
 use crate::proto::response_op::Response;
 use crate::proto::watch_create_request::FilterType;
 use crate::proto::{
     Compare, DeleteRangeRequest, HeaderResponse, LeaderKey, LeaseGrantRequest, LockRequest,
-    LockResponse, PutRequest, RangeRequest, ResponseHeader, TxnRequest, TxnResponse, UnlockRequest,
-    WatchCreateRequest,
+    LockResponse, PutRequest, RangeRequest, RequestOp, ResponseHeader, TxnRequest, TxnResponse,
+    UnlockRequest, WatchCreateRequest,
 };
 
 /// The lease of a contender that brings none, as in etcd.
 const TTL_S: i64 = 60;
+const EXPIRED: Error = Error::Unknown("mutex: session is expired");
 
 /// Deletes the key of a contender whose call ends before its turn.
 struct Contender {
     front: Arc<Front>,
     key: Option<LeaderKey>,
+    /// Whether the call has granted the lease, so that no other call can have the key.
+    has_own_lease: bool,
+}
+
+/// The key of a contender, after its put.
+struct Entered {
+    header: Option<ResponseHeader>,
+    own: LeaderKey,
+    /// Whether an earlier call has created the key.
+    is_adopted: bool,
+    contender: Contender,
 }
 
 pub async fn lock(
@@ -58,15 +74,36 @@ pub(super) async fn acquire(
     lease: i64,
     value: Option<Bytes>,
 ) -> Result<(Option<ResponseHeader>, LeaderKey)> {
+    let has_own_lease = lease == 0;
     let lease = match lease {
         0 => lease::grant(front.clone(), LeaseGrantRequest { ttl: TTL_S, id: 0 }).await?.id,
         given => given,
     };
-    let (key, is_candidate) = (key_of(&name, lease), value.is_some());
-    // In a task of its own, because the key must be deleted even if the client leaves during the put.
-    let entered = tokio::spawn(enter(front.clone(), LeaderKey { name, key, rev: 0, lease }, value));
-    let (header, own, mut contender) =
-        entered.await.unwrap_or(Err(Error::Stopped)).map_err(without_code)?;
+    let wanted = LeaderKey { key: key_of(&name, lease), name, rev: 0, lease };
+    let mut is_repeated = false;
+    loop {
+        // In a task of its own, because the key must be deleted even if the client leaves during the put.
+        let entering =
+            tokio::spawn(enter(front.clone(), wanted.clone(), value.clone(), has_own_lease));
+        let Entered { header, own, is_adopted, mut contender } =
+            match entering.await.unwrap_or(Err(Error::Stopped)) {
+                Err(Error::Refused(Refusal::NoLease)) if is_repeated => return Err(EXPIRED),
+                entered => entered.map_err(without_code)?,
+            };
+        contender.key = Some(own.clone());
+        let turn = await_turn(&front, &own).await?;
+        contender.key = None;
+        match turn {
+            Some(turn) => return Ok((if value.is_some() { header } else { Some(turn) }, own)),
+            // The call that has created the key may have ended, and deleted it.
+            None if is_adopted => is_repeated = true,
+            None => return Err(EXPIRED),
+        }
+    }
+}
+
+/// Waits until a key is the oldest under its name. Returns the header of that read; none if the key is gone.
+async fn await_turn(front: &Arc<Front>, own: &LeaderKey) -> Result<Option<ResponseHeader>> {
     loop {
         let earlier =
             RangeRequest { max_create_revision: own.rev, ..by_age(&own.name, SortOrder::Descend) };
@@ -76,12 +113,9 @@ pub(super) async fn acquire(
             [last, rest @ ..] if (&last.key, last.create_revision) == (&own.key, own.rev) => {
                 rest.first()
             }
-            _ => return Err(Error::Unknown("mutex: session is expired")),
+            _ => return Ok(None),
         };
-        let Some(before) = before else {
-            contender.key = None;
-            return Ok((if is_candidate { header } else { found.header }, own));
-        };
+        let Some(before) = before else { return Ok(Some(found.header.unwrap_or_default())) };
         let start_revision = found.header.unwrap_or_default().revision + 1;
         let deletion = |key: &Bytes| {
             let (key, filters) = (key.clone(), vec![FilterType::Noput.into()]);
@@ -108,8 +142,29 @@ pub(super) async fn if_present(
 
 /// Deletes the key of a contender.
 pub(super) async fn leave(front: Arc<Front>, own: LeaderKey) -> Result<TxnResponse> {
-    let delete = DeleteRangeRequest { key: own.key.clone(), ..Default::default() };
-    if_present(front, &own, Request::RequestDeleteRange(delete)).await
+    if_present(front, &own, deletion_of(&own)).await
+}
+
+/// Deletes the key of a contender, unless it is the oldest.
+async fn leave_queue(front: Arc<Front>, own: LeaderKey) -> Result<TxnResponse> {
+    let RangeRequest { key, range_end, .. } = by_age(&own.name, SortOrder::Ascend);
+    let none_is_older = Compare {
+        result: CompareResult::Greater.into(),
+        target: CompareTarget::Create.into(),
+        key,
+        range_end,
+        target_union: Some(TargetUnion::CreateRevision(own.rev - 1)),
+    };
+    let leave = RequestOp { request: Some(Request::RequestTxn(guarded(&own, deletion_of(&own)))) };
+    kv::txn(
+        front,
+        TxnRequest { compare: vec![none_is_older], success: vec![], failure: vec![leave] },
+    )
+    .await
+}
+
+fn deletion_of(own: &LeaderKey) -> Request {
+    Request::RequestDeleteRange(DeleteRangeRequest { key: own.key.clone(), ..Default::default() })
 }
 
 /// Returns the read of the first contender for `name`, by the revision of its creation.
@@ -170,7 +225,8 @@ async fn enter(
     front: Arc<Front>,
     mut own: LeaderKey,
     value: Option<Bytes>,
-) -> Result<(Option<ResponseHeader>, LeaderKey, Contender)> {
+    has_own_lease: bool,
+) -> Result<Entered> {
     let put = Request::RequestPut(PutRequest {
         key: own.key.clone(),
         value: value.clone().unwrap_or_default(),
@@ -187,27 +243,32 @@ async fn enter(
     own.rev = old
         .as_ref()
         .map_or(response.header.unwrap_or_default().revision, |old| old.create_revision);
-    let contender = Contender { front: front.clone(), key: Some(own.clone()) };
+    // If its client has left by now, an adopted key is that of a call which may still wait.
+    let is_adopted = old.is_some();
+    let key = (!is_adopted).then(|| own.clone());
+    let contender = Contender { front: front.clone(), key, has_own_lease };
     if old.zip(value).is_some_and(|(old, value)| old.value != value) {
         // If the key is gone by now, the wait for its turn reports that.
         if_present(front, &own, put).await?;
     }
-    Ok((response.header, own, contender))
+    Ok(Entered { header: response.header, own, is_adopted, contender })
 }
 
 impl Drop for Contender {
     fn drop(&mut self) {
         if let Some((own, runtime)) = self.key.take().zip(Handle::try_current().ok()) {
             // If this fails, the key ends with its lease.
-            runtime.spawn(leave(self.front.clone(), own));
+            if self.has_own_lease {
+                runtime.spawn(leave(self.front.clone(), own));
+            } else {
+                runtime.spawn(leave_queue(self.front.clone(), own));
+            }
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use node::kv::mvcc::Refusal;
-
     use super::*;
 
     #[test]

@@ -8,9 +8,10 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::{FutureExt, StreamExt, stream};
 use node::kv::mvcc::{self, Change, Compacted, Pair, Revision, Span, Watch};
+use prost::Message;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::{Messages, convert};
+use super::{ITEM_BYTES, Messages, convert};
 use crate::error::Result;
 use crate::front::{Front, Reserved, State, Subscription};
 use crate::proto::event::EventType;
@@ -22,12 +23,8 @@ use crate::proto::{Event, KeyValue, WatchCreateRequest, WatchRequest, WatchRespo
 const BATCH_BYTES: usize = 1 << 20;
 /// The time after which a stream lets other calls run.
 const BATCH_TIME: Duration = Duration::from_millis(5);
-/// While the unread events of all streams exceed the first size, a stream prepares one revision at a time.
-/// Above the second, it waits.
-const CROWDED_BYTES: usize = 128 << 20;
-const UNREAD_BYTES_MAX: usize = 256 << 20;
-/// The memory of an event, besides its pairs.
-const EVENT_BYTES: usize = 256;
+/// The size of the fragments of a response, unless one event is larger. gRPC libraries accept 4 MiB by default.
+const FRAGMENT_BYTES: usize = 1536 << 10;
 /// The time between notifications of a quiet watch. With them, its client can resume within the history.
 const NOTIFY_INTERVAL: Duration = Duration::from_secs(5);
 /// The pause of a stream that waits for memory, or for a revision that concerns none of its watches.
@@ -60,6 +57,7 @@ struct Entry {
     floor: Revision,
     is_behind: bool,
     wants_progress: bool,
+    wants_fragments: bool,
     /// Whether it had no event since the last notification was due.
     is_quiet: bool,
 }
@@ -102,8 +100,7 @@ impl Stream {
             if let Some(request) = next_request(&mut self.requests).now_or_never() {
                 self.handle(request?).await?;
             }
-            if self.front.events.used_bytes() > UNREAD_BYTES_MAX && self.outbox.is_empty() {
-                self.front.events.shortage();
+            if self.outbox.is_empty() && !self.front.events.has_room() {
                 sleep(PAUSE).await;
                 continue;
             }
@@ -196,8 +193,9 @@ impl Stream {
         if wants_progress {
             self.notify_at.get_or_insert_with(|| Instant::now() + NOTIFY_INTERVAL);
         }
-        self.watches
-            .insert(id, Entry { watch, floor, is_behind: true, wants_progress, is_quiet: true });
+        let (wants_fragments, is_behind, is_quiet) = (create.fragment, true, true);
+        let entry = Entry { watch, floor, is_behind, wants_progress, wants_fragments, is_quiet };
+        self.watches.insert(id, entry);
         self.behind.push_back(id);
         Ok(id)
     }
@@ -217,8 +215,9 @@ impl Stream {
             }
         });
         let mut size_bytes = 0;
-        let bytes_max =
-            if self.front.events.used_bytes() > CROWDED_BYTES { 1 } else { BATCH_BYTES };
+        // While half of the budget is unread, a stream prepares one revision at a time.
+        let is_crowded = self.front.events.used_bytes() > self.front.events.limit_bytes() / 2;
+        let bytes_max = if is_crowded { 1 } else { BATCH_BYTES };
         let until = Instant::now() + BATCH_TIME;
         for _ in 0..self.behind.len() {
             let Some(id) = self.behind.pop_front() else { break };
@@ -268,7 +267,7 @@ impl Stream {
         }
         entry.is_quiet = false;
         let size_bytes =
-            events.iter().map(|event| EVENT_BYTES + entry.watch.size_bytes(&event.change)).sum();
+            events.iter().map(|event| ITEM_BYTES + entry.watch.size_bytes(&event.change)).sum();
         let with_old = |it: mvcc::Event| {
             let has_old = entry.watch.returns_old && it.revision > entry.floor;
             let old =
@@ -278,7 +277,16 @@ impl Stream {
         let events = events.into_iter().map(with_old).collect();
         // Some clients resume after the revision in the header, so it must not overtake the events.
         let revision = entry.watch.next() - 1;
-        self.outbox.push_back(WatchResponse { events, ..self.response(state, revision, id) });
+        let mut fragments =
+            if entry.wants_fragments { fragments(events) } else { vec![events] }.into_iter();
+        while let Some(events) = fragments.next() {
+            let fragment = fragments.len() > 0;
+            self.outbox.push_back(WatchResponse {
+                events,
+                fragment,
+                ..self.response(state, revision, id)
+            });
+        }
         size_bytes
     }
 
@@ -320,6 +328,23 @@ async fn next_request(requests: &mut Option<Messages<WatchRequest>>) -> Result<W
         }
     }
     pending().await
+}
+
+fn fragments(events: Vec<Event>) -> Vec<Vec<Event>> {
+    let (mut fragments, mut size_bytes) = (Vec::<Vec<Event>>::new(), 0);
+    for event in events {
+        // With its tag and its length.
+        let own_bytes = event.encoded_len() + 6;
+        size_bytes += own_bytes;
+        match fragments.last_mut().filter(|_| size_bytes <= FRAGMENT_BYTES) {
+            Some(last) => last.push(event),
+            None => {
+                fragments.push(vec![event]);
+                size_bytes = own_bytes;
+            }
+        }
+    }
+    fragments
 }
 
 fn event(mvcc::Event { revision, change }: mvcc::Event, old: Option<Pair>) -> Event {

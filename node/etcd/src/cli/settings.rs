@@ -23,7 +23,7 @@ const SETTINGS: [(Kind, &str); 4] = [
     (
         Kind::Shared,
         "data-dir listen-client-urls advertise-client-urls listen-metrics-urls cert-file key-file \
-         trusted-ca-file client-cert-auth",
+         trusted-ca-file client-cert-auth quota-backend-bytes",
     ),
     (
         Kind::Members,
@@ -37,7 +37,7 @@ const SETTINGS: [(Kind, &str); 4] = [
     (
         Kind::Needless,
         "name initial- discovery- listen-peer-urls listen-client-http-urls peer- proxy- wal-dir auto-compaction- \
-         quota-backend-bytes backend- snapshot-count max- heartbeat-interval election-timeout pre-vote \
+         backend- snapshot-count max- heartbeat-interval election-timeout pre-vote \
          strict-reconfig-check grpc-keepalive- auth-token auth-token-ttl bcrypt-cost cors tls-max-version enable- \
          log- logger debug metrics unsafe-no-fsync experimental-",
     ),

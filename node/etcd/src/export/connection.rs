@@ -14,6 +14,7 @@ use tonic::{Code, Status};
 use super::{Plan, tls};
 use crate::cli::Url;
 use crate::error::Error;
+use crate::http::tls::{Peer, explained};
 use crate::start::Failure;
 
 /// The largest reply that is read.
@@ -23,8 +24,9 @@ const PREFIX_BYTES: usize = 5;
 /// The bytes that etcd may send ahead.
 const WINDOW_BYTES: u32 = 4 << 20;
 
+#[derive(Clone)]
 pub struct Connection {
-    pub url: Url,
+    url: Url,
     sender: SendRequest<Bytes>,
     timeout: Duration,
     /// The proof of the user, if etcd has users.
@@ -160,7 +162,7 @@ fn failure(url: &Url, status: &Status) -> Failure {
     let remedy = match status.code() {
         Code::DeadlineExceeded => "; check the URL and the health of etcd, or raise --timeout-ms",
         Code::Unknown if url.has_tls => {
-            "; check that etcd serves clients at this URL, and check --cacert, --cert and --key"
+            return Failure::machine(format!("{url}: {}", explained(&why, Peer::Etcd)));
         }
         Code::Unknown => "; check that etcd serves clients at this URL, and whether it needs https",
         Code::Unauthenticated | Code::PermissionDenied | Code::InvalidArgument => {

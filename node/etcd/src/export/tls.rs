@@ -8,7 +8,7 @@ use tokio_rustls::rustls::ClientConfig;
 use tokio_rustls::rustls::pki_types::ServerName;
 
 use super::Plan;
-use crate::http::tls::{authorities, certificates, mismatch, private_key, provider, read_file};
+use crate::http::tls::{certificates, mismatch, private_key, provider, read_file, trust};
 
 /// Returns the connector and the name that etcd must prove; none for `http`. An error is a line for the user.
 pub fn connector(plan: &Plan) -> Result<Option<(TlsConnector, ServerName<'static>)>, String> {
@@ -24,7 +24,8 @@ pub fn connector(plan: &Plan) -> Result<Option<(TlsConnector, ServerName<'static
     let builder = ClientConfig::builder_with_provider(provider())
         .with_safe_default_protocol_versions()
         .expect("ring supports TLS 1.2 and 1.3")
-        .with_root_certificates(authorities(cacert, &read_file(cacert)?)?);
+        .dangerous()
+        .with_custom_certificate_verifier(trust(cacert, &read_file(cacert)?)?);
     let files: Option<(&Path, &Path)> = plan.cert.as_deref().zip(plan.key.as_deref());
     let mut config = match files {
         None => builder.with_no_client_auth(),

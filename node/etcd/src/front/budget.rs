@@ -1,40 +1,49 @@
-//! The limit for the memory of requests and replies. When it is reached, clients that do not read their
-//! replies lose their connections.
+//! A limit for memory that clients hold. While it is reached, clients that neither send nor read what they owe
+//! lose their connections.
 
-use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::collections::HashMap;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicU64, AtomicUsize};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use tokio::sync::Notify;
+use tokio::time::sleep;
 
 use super::locked;
 use crate::error::{Error, Result};
 
-/// The time for which a response may wait for its client while others lack memory.
-const UNREAD_MAX: Duration = Duration::from_secs(5);
-
-/// The most bytes of requests that are not finished, and of replies that their clients have not read.
-pub const BUDGET_BYTES: usize = 512 << 20;
+/// The time for which a client may stall while others lack memory.
+const STALL_MS_MAX: u64 = 5_000;
+/// A client that moves fewer bytes each millisecond stalls, too: 256 kB/s.
+const BYTES_PER_MS_MIN: u64 = 256;
+/// The least time between two searches for clients that stall, and the time for which their memory is awaited.
+const SEARCH_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The bytes in use.
-#[derive(Clone, Default)]
+#[derive(Clone)]
 pub struct Budget(Arc<Shared>);
 
-#[derive(Default)]
-struct Shared {
-    used_bytes: AtomicUsize,
-    /// Whether a call has lacked memory since the last eviction.
-    is_short: AtomicBool,
-    /// What closes the connection of each unread response, by the time of the response and a number.
-    unread: Mutex<BTreeMap<(Instant, usize), Arc<Notify>>>,
-    unread_count: AtomicUsize,
+/// How much of a budget a use may fill. So large requests cannot lock out small ones, and no request can end a
+/// lease.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Share {
+    /// Three quarters.
+    Large,
+    Small,
+    /// Five quarters.
+    Renewal,
 }
 
-/// The memory of a response, until its connection has written it.
-pub struct Unread {
-    reserved: Reserved,
-    key: (Instant, usize),
+struct Shared {
+    limit_bytes: usize,
+    used_bytes: AtomicUsize,
+    started: Instant,
+    /// By the number of each [`Debt`]: when it is overdue, in milliseconds, and what closes its connection.
+    debts: Mutex<HashMap<u64, (u64, Arc<Notify>)>>,
+    debt_count: AtomicU64,
+    /// The time of the last search for overdue clients, and whether it found one.
+    searched: Mutex<Option<(Instant, bool)>>,
 }
 
 /// A part of the budget, until it is dropped.
@@ -43,77 +52,143 @@ pub struct Reserved {
     size_bytes: usize,
 }
 
+/// The node waits for a client to send or to read, until this is dropped.
+pub struct Debt {
+    budget: Budget,
+    number: u64,
+}
+
+impl Share {
+    /// The largest request or reply that counts as small.
+    pub const SMALL_BYTES_MAX: usize = 16 << 10;
+
+    pub fn of(size_bytes: usize) -> Share {
+        if size_bytes > Share::SMALL_BYTES_MAX { Share::Large } else { Share::Small }
+    }
+}
+
 impl Budget {
-    pub fn used_bytes(&self) -> usize {
-        self.0.used_bytes.load(Ordering::Relaxed)
+    pub fn new(limit_bytes: usize) -> Budget {
+        let (used_bytes, debts, debt_count, searched) = Default::default();
+        let started = Instant::now();
+        Budget(Arc::new(Shared { limit_bytes, used_bytes, started, debts, debt_count, searched }))
     }
 
-    pub fn free_bytes(&self) -> usize {
-        BUDGET_BYTES.saturating_sub(self.used_bytes())
+    pub fn limit_bytes(&self) -> usize {
+        self.0.limit_bytes
+    }
+
+    pub fn used_bytes(&self) -> usize {
+        self.0.used_bytes.load(Relaxed)
+    }
+
+    /// Whether the budget is not used up. If it is, closes the connections of clients that stall.
+    pub fn has_room(&self) -> bool {
+        let has_room = self.used_bytes() < self.limit_bytes();
+        if !has_room {
+            self.evict();
+        }
+        has_room
     }
 
     /// Reserves memory that is about to be used. Fails if there is no room.
-    pub fn reserve(&self, size_bytes: usize) -> Result<Reserved> {
-        if size_bytes <= self.free_bytes() {
-            Ok(self.count(size_bytes))
-        } else {
-            Err(self.shortage())
+    pub fn reserve(&self, size_bytes: usize, share: Share) -> Result<Reserved> {
+        let quarters = match share {
+            Share::Large => 3,
+            Share::Small => 4,
+            Share::Renewal => 5,
+        };
+        if self.used_bytes() + size_bytes <= self.limit_bytes() / 4 * quarters {
+            return Ok(self.count(size_bytes));
         }
+        self.evict();
+        Err(Error::Busy)
     }
 
-    /// Counts an encoded response. `eviction`: closes its connection.
-    pub fn count_unread(&self, size_bytes: usize, eviction: &Arc<Notify>) -> Unread {
-        let key = (Instant::now(), self.0.unread_count.fetch_add(1, Ordering::Relaxed));
-        locked(&self.0.unread).insert(key, eviction.clone());
-        Unread { reserved: self.count(size_bytes), key }
-    }
-
-    /// Notes that a call lacks memory, and returns its error.
-    pub fn shortage(&self) -> Error {
-        self.0.is_short.store(true, Ordering::Relaxed);
-        Error::Busy
-    }
-
-    /// After a shortage, closes the connections whose responses have waited for too long.
-    pub(super) fn evict_if_short(&self) {
-        if self.0.is_short.swap(false, Ordering::Relaxed) {
-            let unread = locked(&self.0.unread);
-            let overdue = unread.iter().take_while(|((since, _), _)| since.elapsed() > UNREAD_MAX);
-            overdue.for_each(|(_, eviction)| eviction.notify_one());
+    /// As [`Budget::reserve`], but waits for the memory of clients that were just evicted.
+    pub async fn acquire(&self, size_bytes: usize, share: Share) -> Result<Reserved> {
+        match self.reserve(size_bytes, share) {
+            Err(_) if self.evict() => {
+                Box::pin(sleep(SEARCH_INTERVAL)).await;
+                self.reserve(size_bytes, share)
+            }
+            result => result,
         }
     }
 
     /// Counts memory that is in use already.
     pub fn count(&self, size_bytes: usize) -> Reserved {
-        self.0.used_bytes.fetch_add(size_bytes, Ordering::Relaxed);
+        self.0.used_bytes.fetch_add(size_bytes, Relaxed);
         Reserved { budget: self.clone(), size_bytes }
+    }
+
+    /// Starts to wait for a client. `eviction`: closes its connection.
+    pub fn debt(&self, eviction: &Arc<Notify>) -> Debt {
+        let (number, due_ms) =
+            (self.0.debt_count.fetch_add(1, Relaxed), self.now_ms() + STALL_MS_MAX);
+        locked(&self.0.debts).insert(number, (due_ms, eviction.clone()));
+        Debt { budget: self.clone(), number }
+    }
+
+    /// Closes the connections of overdue clients. Returns whether there were any just now.
+    fn evict(&self) -> bool {
+        let mut searched = locked(&self.0.searched);
+        if searched.is_none_or(|(at, _)| at.elapsed() >= SEARCH_INTERVAL) {
+            *searched = Some((Instant::now(), self.evict_overdue(self.now_ms())));
+        }
+        searched.is_some_and(|(_, has_found)| has_found)
+    }
+
+    fn evict_overdue(&self, now_ms: u64) -> bool {
+        let debts = locked(&self.0.debts);
+        let overdue = debts.values().filter(|(due_ms, _)| *due_ms < now_ms);
+        overdue.inspect(|(_, eviction)| eviction.notify_one()).count() > 0
+    }
+
+    fn now_ms(&self) -> u64 {
+        self.0.started.elapsed().as_millis() as u64
     }
 }
 
 impl Reserved {
-    /// Changes the size. Fails if it grows, and there is no room.
-    pub fn resize(&mut self, size_bytes: usize) -> Result<()> {
-        if size_bytes.saturating_sub(self.size_bytes) > self.budget.free_bytes() {
-            return Err(self.budget.shortage());
+    /// Takes over the memory of `other`, which is of the same budget.
+    pub fn merge(&mut self, mut other: Reserved) {
+        self.size_bytes += std::mem::take(&mut other.size_bytes);
+    }
+
+    /// Gives back all memory above `size_bytes`.
+    pub fn shrink_to(&mut self, size_bytes: usize) {
+        let freed_bytes = self.size_bytes.saturating_sub(size_bytes);
+        if freed_bytes > 0 {
+            self.budget.0.used_bytes.fetch_sub(freed_bytes, Relaxed);
+            self.size_bytes = size_bytes;
         }
-        self.budget
-            .0
-            .used_bytes
-            .fetch_add(size_bytes.wrapping_sub(self.size_bytes), Ordering::Relaxed);
-        self.size_bytes = size_bytes;
-        Ok(())
+    }
+
+    pub fn size_bytes(&self) -> usize {
+        self.size_bytes
     }
 }
 
 impl Drop for Reserved {
     fn drop(&mut self) {
-        self.budget.0.used_bytes.fetch_sub(self.size_bytes, Ordering::Relaxed);
+        self.shrink_to(0);
     }
 }
 
-impl Drop for Unread {
+impl Debt {
+    /// Gives the client more time for the bytes that it has moved. A trickle does not keep it from being overdue.
+    pub fn advance(&self, moved_bytes: usize) {
+        let latest_ms = self.budget.now_ms() + STALL_MS_MAX;
+        if let Some((due_ms, _)) = locked(&self.budget.0.debts).get_mut(&self.number) {
+            *due_ms = latest_ms.min(*due_ms + moved_bytes as u64 / BYTES_PER_MS_MIN);
+        }
+    }
+}
+
+impl Drop for Debt {
     fn drop(&mut self) {
-        locked(&self.reserved.budget.0.unread).remove(&self.key);
+        locked(&self.budget.0.debts).remove(&self.number);
     }
 }
 
@@ -124,27 +199,30 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_overdue_clients_are_evicted_and_only_in_a_shortage() {
-        let (budget, [old, recent]) =
-            (Budget::default(), [(); 2].map(|()| Arc::<Notify>::default()));
-        let mut unread = [&old, &recent].map(|it| budget.count_unread(BUDGET_BYTES / 2, it));
-        for (unread, since) in unread
-            .iter_mut()
-            .zip([Instant::now() - 2 * UNREAD_MAX, Instant::now() + 99 * UNREAD_MAX])
-        {
-            let mut all = locked(&budget.0.unread);
-            let eviction = all.remove(&unread.key).unwrap();
-            unread.key.0 = since;
-            all.insert(unread.key, eviction);
-        }
-        let evicted = || {
-            budget.evict_if_short();
-            [&old, &recent].map(|it| it.notified().now_or_never().is_some())
-        };
-        assert_eq!(evicted(), [false, false]);
-        assert!(budget.reserve(1).is_err());
-        assert_eq!(evicted(), [true, false]);
-        drop(unread);
-        assert_eq!((budget.used_bytes(), locked(&budget.0.unread).len()), (0, 0));
+    fn large_requests_leave_room_for_small_ones_and_these_for_renewals() {
+        let budget = Budget::new(400);
+        let fill =
+            |share| std::iter::from_fn(|| budget.reserve(10, share).ok()).collect::<Vec<_>>();
+        let filled = [Share::Large, Share::Small, Share::Renewal].map(fill);
+        assert_eq!(filled.each_ref().map(Vec::len), [30, 10, 10]);
+        assert!(!budget.has_room());
+        drop(filled);
+        assert_eq!(budget.used_bytes(), 0);
+    }
+
+    #[test]
+    fn client_that_stalls_or_trickles_is_overdue() {
+        let (mut budget, clients) = (Budget::new(400), [(); 4].map(|()| Arc::<Notify>::default()));
+        let [stalled, trickling, moving, done] = clients.each_ref().map(|it| budget.debt(it));
+        drop(done);
+        // As if all had started a minute ago.
+        locked(&budget.0.debts).values_mut().for_each(|(due_ms, _)| *due_ms = 0);
+        trickling.advance(1_000);
+        moving.advance(64 << 20);
+        assert!(budget.evict_overdue(1_000));
+        let evicted = clients.each_ref().map(|it| it.notified().now_or_never().is_some());
+        assert_eq!(evicted, [true, true, false, false]);
+        drop((stalled, trickling, moving));
+        assert!(Arc::get_mut(&mut budget.0).unwrap().debts.get_mut().unwrap().is_empty());
     }
 }

@@ -1,20 +1,25 @@
-//! The clock of the front. It ends leases, evicts clients that do not read, and notices that the node is cut
-//! off or removed.
+//! Ends leases, and reports the time that they have left.
+//!
+//! A lease must not end only because its renewals could not reach the log. Time without a leader does not count.
+//! But a dead leader is trusted for an election timeout, and one with a full log takes no writes. So before it
+//! proposes expiries, a node writes a probe. If that was held up, renewals were, too, and they get a head start.
 
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use node::kv::mvcc::{LeaseId, Timers, View};
-use tokio::task::JoinSet;
+use futures_util::future::join_all;
+use node::kv::mvcc::{LeaseId, Operation, TimerQuery, Timers, View};
 use tokio::time::sleep;
 
-use super::{Condition, Front, State, locked};
+use super::{Front, State, locked};
 
 const TICK: Duration = Duration::from_millis(100);
 /// Of a longer time between two ticks, only this much counts. The process was paused, so its leader may be gone.
 const GAP_MS_MAX: u64 = 500;
-/// After this time without a leader, streams that require one end. It is that of etcd.
-const CUT_OFF: Duration = Duration::from_secs(3);
+/// A probe that takes longer was held up.
+const PROBE_MAX: Duration = Duration::from_millis(400);
+/// The head start of renewals. A front repeats a request at least every 0.8 s.
+const HEAD_START: Duration = Duration::from_secs(1);
 /// The most expiries in flight.
 const PROPOSED_MAX: usize = 1_000;
 
@@ -25,14 +30,29 @@ impl Expiry {
     pub(super) fn new() -> Expiry {
         Expiry(Mutex::new((Timers::default(), Instant::now())))
     }
+
+    /// Returns the time after which this node ends a lease, for another member.
+    pub(super) fn left_ms(&self, TimerQuery { lease, renewed_at }: TimerQuery) -> Option<u64> {
+        let (timers, counted) = &*locked(&self.0);
+        let uncounted_ms = GAP_MS_MAX.min(counted.elapsed().as_millis() as u64);
+        Some(timers.left_since_ms(lease, renewed_at)?.saturating_sub(uncounted_ms))
+    }
 }
 
 impl Front {
-    /// Returns the time that a lease has left, as this node counts it.
-    pub fn time_left(&self, lease: LeaseId) -> Duration {
-        Duration::from_millis(
-            self.with_timers(|timers, _, _| timers.left_ms(lease)).flatten().unwrap_or(0),
-        )
+    /// Returns the time that a lease has left after the renewal in `query`. The first node that has counted it
+    /// ends the lease, and this one may have started late.
+    pub async fn time_left(&self, query: TimerQuery) -> Duration {
+        let (asked, of_others) = (Instant::now(), self.times_left_ms(query).await);
+        let own = self.with_timers(|timers, _, _| timers.left_ms(query.lease)).flatten();
+        let of_others =
+            of_others.map(|ms| Duration::from_millis(ms).saturating_sub(asked.elapsed()));
+        of_others.into_iter().fold(Duration::from_millis(own.unwrap_or(0)), Duration::min)
+    }
+
+    /// Counts the time and the renewals up to now.
+    pub(super) fn count_lease_time(&self) {
+        self.with_timers(|_, _, _| ());
     }
 
     /// Counts the time and the renewals up to now, and then calls `then`; none at level 1.
@@ -49,34 +69,30 @@ impl Front {
         timers.observe(&view);
         Some(then(timers, &state, &view))
     }
+
+    /// Waits until the log takes writes, and has done so for long enough that waiting renewals have arrived.
+    async fn await_renewals(&self) {
+        let started = Instant::now();
+        while self.propose_own(&Operation::Renew(LeaseId::NONE)).await.is_err() {
+            sleep(TICK).await;
+        }
+        if started.elapsed() > PROBE_MAX || self.leader_age() < HEAD_START {
+            sleep(HEAD_START).await;
+        }
+    }
 }
 
 pub(super) async fn run(front: Arc<Front>) {
-    let (mut proposed, mut led) = (JoinSet::new(), Instant::now());
     loop {
         sleep(TICK).await;
-        front.mailbox.fetch_overdue();
-        let state = front.state();
-        if state.leader.is_some() {
-            led = Instant::now();
-        }
-        let now = match led.elapsed() {
-            _ if state.is_removed => Condition::Removed,
-            silence if silence < CUT_OFF => Condition::Serving,
-            _ => Condition::CutOff,
-        };
-        front.set_condition(now);
-        front.budget.evict_if_short();
-        front.events.evict_if_short();
-        while proposed.try_join_next().is_some() {}
         let expiries = front.with_timers(|timers, state, view| {
-            let room = if state.leader.is_some() { PROPOSED_MAX - proposed.len() } else { 0 };
+            let room = if state.leader.is_some() { PROPOSED_MAX } else { 0 };
             timers.expiries(view, state.leader == Some(front.node), room)
         });
-        for expiry in expiries.unwrap_or_default() {
-            let front = front.clone();
+        if let Some(expiries) = expiries.filter(|expiries| !expiries.is_empty()) {
+            front.await_renewals().await;
             // After a failure, the timer repeats it.
-            proposed.spawn(async move { drop(front.expire(&expiry).await) });
+            join_all(expiries.iter().map(|expiry| front.propose_own(expiry))).await;
         }
     }
 }

@@ -1,91 +1,92 @@
-//! The status of each member, for the list of members and for the upgrade.
+//! What the other members report: their status, their URLs for clients, their quotas and their timers.
+//!
+//! The list of members must have the URLs of one that is down, or a check of all members would leave it out. So
+//! a node keeps them in its data directory, and passes them on to nodes that have never heard that member.
 
-use std::collections::BTreeMap;
-use std::io;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use node::client::{Completion, Done, Outcome, Pipeline, Request};
-use node::config::{Cluster, Secret};
+use futures_util::future::join_all;
+use node::client::Done;
+use node::config::Cluster;
+use node::kv::mvcc::TimerQuery;
 use node::protocol::{NodeId, Roster};
-use serde_json::Value;
+use node::storage::{self, Disk};
+use serde_json::{Map, Value, json};
 use tokio::time::sleep;
-use tracing::debug;
+use tracing::warn;
 
 use super::{Front, locked};
 
-/// How long to wait for the status of a member.
-const TIMEOUT: Duration = Duration::from_millis(300);
+/// The file in the data directory with the URLs: a JSON object with a list for the id of each member.
+const FILE: &str = "client-urls.json";
+/// How long to wait for the reply of a member.
+pub(super) const TIMEOUT: Duration = Duration::from_millis(300);
 /// Calls within this time share one round of requests.
 const FRESH: Duration = Duration::from_millis(200);
-/// The time between two rounds without a call. They find the URLs of a member before it fails.
-const INTERVAL: Duration = Duration::from_secs(5);
+/// The time between two rounds without a call, while a member does not reply, and while all do.
+const INTERVALS: [Duration; 2] = [Duration::from_millis(500), Duration::from_secs(2)];
 
 /// The status of the members that have replied.
 pub type Statuses = Arc<BTreeMap<NodeId, Value>>;
 
+type Urls = BTreeMap<u16, Vec<String>>;
+
 pub struct Members {
     cluster: Cluster,
-    secret: Option<Secret>,
-    last: tokio::sync::Mutex<Round>,
-    /// The last known URLs at which each member serves clients.
-    urls: Mutex<BTreeMap<NodeId, Vec<String>>>,
+    node: NodeId,
+    data: PathBuf,
+    own_quota_bytes: u64,
+    /// The lowest quota of all members, because each holds all keys.
+    quota_bytes: AtomicU64,
+    /// The last round of requests: its roster, its replies and its end.
+    last: tokio::sync::Mutex<Option<(Roster, Statuses, Instant)>>,
+    known: Mutex<Known>,
 }
 
 #[derive(Default)]
-struct Round {
-    /// A client that knows the members of this roster.
-    client: Option<(Roster, Pipeline)>,
-    statuses: Statuses,
-    ended: Option<Instant>,
+struct Known {
+    /// The last known URLs at which each member serves clients.
+    urls: Urls,
+    /// The content of the file.
+    stored: Urls,
+    quotas: BTreeMap<NodeId, u64>,
+    /// The members that have not replied to their last request.
+    silent: BTreeSet<NodeId>,
 }
 
 impl Members {
-    pub(super) fn new(
+    /// `data`: the directory of `node`. `urls`: where that serves clients.
+    pub fn new(
         cluster: &Cluster,
-        secret: Option<Secret>,
-        own: (NodeId, Vec<String>),
+        node: NodeId,
+        data: &Path,
+        urls: Vec<String>,
+        quota_bytes: u64,
     ) -> Members {
+        // The members replace a file that is missing or damaged.
+        let text = std::fs::read(data.join(FILE)).unwrap_or_default();
+        let stored: Urls = serde_json::from_slice(&text).unwrap_or_default();
+        let mut known = Known { urls: stored.clone(), stored, ..Known::default() };
+        known.urls.insert(node.0, urls);
         Members {
             cluster: cluster.clone(),
-            secret,
+            node,
+            data: data.to_owned(),
+            own_quota_bytes: quota_bytes,
+            quota_bytes: quota_bytes.into(),
             last: Default::default(),
-            urls: Mutex::new([own].into()),
+            known: Mutex::new(known),
         }
-    }
-
-    /// Requests the status of all members.
-    pub async fn statuses(&self, roster: &Roster) -> Statuses {
-        let mut last = self.last.lock().await;
-        let kept = last.client.take().filter(|(known, _)| known == roster);
-        if kept.is_some() && last.ended.is_some_and(|ended| ended.elapsed() < FRESH) {
-            last.client = kept;
-            return last.statuses.clone();
-        }
-        let client = kept.map_or_else(|| self.connect(roster), Ok);
-        let Ok((roster, mut pipeline)) =
-            client.inspect_err(|error| debug!(%error, "cannot query the members"))
-        else {
-            return Statuses::default();
-        };
-        let query = move || (collect(&mut pipeline, &roster), (roster, pipeline));
-        let Ok((statuses, client)) = tokio::task::spawn_blocking(query).await else {
-            return Statuses::default();
-        };
-        for (node, status) in &statuses {
-            let urls = status["client_urls"].as_array().into_iter().flatten();
-            locked(&self.urls)
-                .insert(*node, urls.filter_map(|url| Some(url.as_str()?.to_owned())).collect());
-        }
-        *last =
-            Round { client: Some(client), statuses: statuses.into(), ended: Some(Instant::now()) };
-        last.statuses.clone()
     }
 
     /// The last known URLs at which a member serves clients.
     pub fn urls(&self, node: NodeId) -> Vec<String> {
-        locked(&self.urls).get(&node).cloned().unwrap_or_default()
+        locked(&self.known).urls.get(&node.0).cloned().unwrap_or_default()
     }
 
     /// The address of a member's datagrams, according to the cluster file.
@@ -93,12 +94,97 @@ impl Members {
         self.cluster.node(node).ok().map(|node| node.address)
     }
 
-    fn connect(&self, roster: &Roster) -> io::Result<(Roster, Pipeline)> {
-        let mut cluster = self.cluster.clone();
-        for member in roster.members.list() {
-            member.address.into_iter().for_each(|address| cluster.place(member.node, address));
+    pub(super) fn quota_bytes(&self) -> u64 {
+        self.quota_bytes.load(Ordering::Relaxed)
+    }
+
+    /// Returns the fields for the status of this node.
+    pub(super) fn describe(&self) -> Map<String, Value> {
+        let urls = &locked(&self.known).urls;
+        let fields = [
+            ("client_urls", json!(urls[&self.node.0])),
+            ("member_urls", json!(urls)),
+            ("quota_bytes", json!(self.own_quota_bytes)),
+        ];
+        fields.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
+    }
+
+    /// Takes the replies of a round.
+    fn learn(&self, roster: &Roster, statuses: &BTreeMap<NodeId, Value>) {
+        let Known { urls, quotas, silent, .. } = &mut *locked(&self.known);
+        *silent = roster.members.iter().filter(|node| !statuses.contains_key(node)).collect();
+        for (node, status) in statuses.iter().filter(|(node, _)| **node != self.node) {
+            let of_others: Urls =
+                serde_json::from_value(status["member_urls"].clone()).unwrap_or_default();
+            for (other, theirs) in of_others {
+                urls.entry(other).or_insert(theirs);
+            }
+            urls.insert(
+                node.0,
+                serde_json::from_value(status["client_urls"].clone()).unwrap_or_default(),
+            );
+            quotas.insert(*node, status["quota_bytes"].as_u64().unwrap_or(u64::MAX));
         }
-        Ok((roster.clone(), Pipeline::connect(&cluster, self.secret.as_ref(), TIMEOUT)?))
+        let is_member = |node: NodeId| node == self.node || roster.members.position(node).is_some();
+        // After a start, the first rosters may be old.
+        urls.retain(|node, _| is_member(NodeId(*node)) || !silent.is_empty());
+        quotas.retain(|node, _| is_member(*node));
+        let lowest = quotas.values().copied().fold(self.own_quota_bytes, u64::min);
+        self.quota_bytes.store(lowest, Ordering::Relaxed);
+    }
+
+    /// Writes the URLs, if they have changed.
+    async fn store(&self) {
+        let urls = {
+            let Known { urls, stored, .. } = &mut *locked(&self.known);
+            if std::mem::replace(stored, urls.clone()) == *urls {
+                return;
+            }
+            json!(urls).to_string()
+        };
+        let data = self.data.clone();
+        let written =
+            tokio::task::spawn_blocking(move || storage::put(&Disk, &data, FILE, urls.as_bytes()));
+        if let Ok(Err(error)) = written.await {
+            warn!("after a restart, the list of members may lack URLs: {error}");
+        }
+    }
+}
+
+impl Front {
+    /// Requests the status of all members.
+    pub async fn statuses(&self, roster: &Roster) -> Statuses {
+        let mut last = self.members.last.lock().await;
+        if let Some((known, statuses, ended)) = &*last
+            && known == roster
+            && ended.elapsed() < FRESH
+        {
+            return statuses.clone();
+        }
+        let status = async |node| match self.ask(node, None).await? {
+            Done::Status(json) => Some((node, serde_json::from_str(&json).ok()?)),
+            _ => None,
+        };
+        let replies = join_all(roster.members.iter().map(status)).await;
+        let statuses: Statuses = Arc::new(replies.into_iter().flatten().collect());
+        // Otherwise the replies may be of any cluster.
+        if self.state().cluster_id.is_some() {
+            self.members.learn(roster, &statuses);
+        }
+        *last = Some((roster.clone(), statuses.clone(), Instant::now()));
+        statuses
+    }
+
+    /// Returns the least time that another member gives a lease. It does not wait for one that is down.
+    pub(super) async fn times_left_ms(&self, query: TimerQuery) -> Option<u64> {
+        let roster = self.state().roster.clone()?;
+        let silent = locked(&self.members.known).silent.clone();
+        let others = roster.members.iter().filter(|it| *it != self.node && !silent.contains(it));
+        let left_ms = async |node| match self.ask(node, Some(query)).await? {
+            Done::Found(bytes) => Some(u64::from_le_bytes(bytes[..].try_into().ok()?)),
+            _ => None,
+        };
+        join_all(others.map(left_ms)).await.into_iter().flatten().min()
     }
 }
 
@@ -106,25 +192,9 @@ pub(super) async fn run(front: Arc<Front>) {
     let mut pause = FRESH;
     loop {
         sleep(pause).await;
-        pause = INTERVAL.min(2 * pause);
-        let roster = front.state().roster.clone();
-        if let Some(roster) = roster {
-            front.members.statuses(&roster).await;
-        }
+        let Some(roster) = front.state().roster.clone() else { continue };
+        let has_all = front.statuses(&roster).await.len() == roster.members.count();
+        front.members.store().await;
+        pause = INTERVALS[usize::from(has_all)].min(2 * pause);
     }
-}
-
-fn collect(pipeline: &mut Pipeline, roster: &Roster) -> BTreeMap<NodeId, Value> {
-    roster.members.iter().for_each(|node| pipeline.submit(node.0.into(), Request::Status { node }));
-    let mut statuses = BTreeMap::new();
-    while pipeline.in_flight() > 0 {
-        if let Some(Completion { tag, outcome: Outcome::Ok(Done::Status(json)), .. }) =
-            pipeline.poll(TIMEOUT)
-        {
-            statuses.extend(
-                serde_json::from_str(&json).ok().map(|status| (NodeId(tag as u16), status)),
-            );
-        }
-    }
-    statuses
 }

@@ -3,18 +3,19 @@
 use std::collections::{BTreeMap, HashMap};
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use node::client::{Cause, Proposer, Unfinished};
-use node::kv::mvcc::{Receipt, Upgrade};
-use node::protocol::Index;
+use node::client::{Cause, Done, Outcome, Proposer, Unfinished};
+use node::kv::mvcc::{Receipt, TimerQuery, Upgrade};
+use node::protocol::{Index, NodeId};
 use tokio::io::Interest;
 use tokio::net::UdpSocket;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::sleep_until;
 
 use super::mailbox::Need;
-use super::{Condition, Front, Reserved, State, locked};
+use super::{Condition, Front, Reserved, Share, State, TIMEOUT, locked, members};
 use crate::error::{Error, Result};
 
 /// How long a caller with a receipt waits for this node to apply its entry. After that, a write whose reply
@@ -25,6 +26,8 @@ const BARRIERS_MAX: usize = 2;
 
 pub enum Order {
     Request(Request, Caller),
+    /// Asks a member for its status, or for a timer.
+    Ask(NodeId, Option<TimerQuery>, oneshot::Sender<Done>),
     /// The node has stopped, so no further state will come.
     Stop,
 }
@@ -32,6 +35,8 @@ pub enum Order {
 pub enum Request {
     /// An encoded operation.
     Operation(Vec<u8>),
+    /// An encoded operation on a lease. Its client counts from the reply, so that does not wait for this node.
+    Prompt(Vec<u8>),
     Upgrade(Upgrade),
     Barrier,
     /// Only wait for a state with this many entries.
@@ -52,7 +57,9 @@ struct Pump {
     proposer: Proposer,
     /// The last tag of a request, or number of a waiting caller.
     count: u64,
-    writes: HashMap<u64, Caller>,
+    /// With what each needs of this node before its reply.
+    writes: HashMap<u64, (Caller, Need)>,
+    asked: HashMap<u64, oneshot::Sender<Done>>,
     barriers: Vec<(u64, Vec<Caller>)>,
     /// Reads that arrived after the last barrier was sent.
     reads: Vec<Caller>,
@@ -79,6 +86,7 @@ pub fn start(
         proposer,
         count: 0,
         writes: HashMap::new(),
+        asked: HashMap::new(),
         barriers: Vec::new(),
         reads: Vec::new(),
         written: Waiting::new(),
@@ -94,13 +102,12 @@ impl Pump {
         let mailbox = self.front.mailbox.clone();
         let mut timer = Box::pin(sleep_until(Instant::now().into()));
         loop {
-            let mut is_readable = false;
             tokio::select! {
                 biased;
                 _ = socket.readable() => {
                     // Clears the readiness. The proposer reads all datagrams below.
                     let _ = socket.try_io(Interest::READABLE, || Err::<(), _>(io::ErrorKind::WouldBlock.into()));
-                    is_readable = true;
+                    self.proposer.ready();
                 }
                 Some(order) = orders.recv() => {
                     self.take(order);
@@ -113,7 +120,7 @@ impl Pump {
             while let Ok(order) = orders.try_recv() {
                 self.take(order);
             }
-            let next = self.turn(is_readable);
+            let next = self.turn();
             let state;
             (state, self.applied) = mailbox.take(self.need());
             state.into_iter().for_each(|state| self.publish(Arc::new(state)));
@@ -129,35 +136,66 @@ impl Pump {
     }
 
     fn take(&mut self, order: Order) {
-        let Order::Request(request, caller) = order else {
-            self.patience = Duration::ZERO;
-            let waiting = self.written.values_mut().chain(self.reading.values_mut());
-            return waiting.for_each(|(.., until)| *until = Instant::now());
-        };
         self.count += 1;
-        match request {
-            Request::Operation(operation) => self.proposer.propose(self.count, operation),
-            Request::Upgrade(upgrade) => self.proposer.upgrade(self.count, upgrade),
+        match order {
+            Order::Request(request, caller) => self.request(request, caller),
+            Order::Ask(node, timer, reply) => {
+                // The caller may have an earlier roster than the last one.
+                self.proposer.introduce(node, None);
+                self.proposer.ask(self.count, node, timer, members::TIMEOUT);
+                self.asked.insert(self.count, reply);
+            }
+            Order::Stop => {
+                self.patience = Duration::ZERO;
+                let waiting = self.written.values_mut().chain(self.reading.values_mut());
+                waiting.for_each(|(.., until)| *until = Instant::now());
+            }
+        }
+    }
+
+    fn request(&mut self, request: Request, caller: Caller) {
+        let (operation, need) = match request {
+            Request::Operation(operation) => (operation, Need::Applied),
+            Request::Prompt(operation) => (operation, Need::Nothing),
+            Request::Upgrade(upgrade) => {
+                self.writes.insert(self.count, (caller, Need::Applied));
+                return self.proposer.upgrade(self.count, upgrade);
+            }
             Request::Barrier => return self.reads.push(caller),
             Request::Applied(_) if self.patience.is_zero() => return caller.fail(Error::Stopped),
             Request::Applied(applied) => {
                 return self.wait(caller, Receipt::of_barrier(applied, 0), Need::State);
             }
+        };
+        // It would wait behind those that take longer than that, until its timeout.
+        if operation.len() > Share::SMALL_BYTES_MAX && self.proposer.queued_for() > TIMEOUT / 2 {
+            return caller.fail(Error::Busy);
         }
-        self.writes.insert(self.count, caller);
+        if self.writes.is_empty() {
+            // Other clients may have evicted the sessions of an idle front.
+            let State { store, applied, .. } = &*self.state;
+            self.proposer.retain_sessions(|id| id.0 > applied.0 || store.has_session(id));
+        }
+        self.proposer.propose(self.count, operation);
+        self.writes.insert(self.count, (caller, need));
     }
 
     /// Sends and receives. Returns when to do that again.
-    fn turn(&mut self, mut is_readable: bool) -> Instant {
+    fn turn(&mut self) -> Instant {
         loop {
             if self.may_send_barrier() {
                 self.count += 1;
                 self.proposer.barrier(self.count);
                 self.barriers.push((self.count, std::mem::take(&mut self.reads)));
             }
-            let next = self.proposer.turn(std::mem::take(&mut is_readable));
+            let next = self.proposer.turn();
             while let Some((tag, result)) = self.proposer.finished() {
                 self.finish(tag, result);
+            }
+            while let Some((tag, outcome)) = self.proposer.completed() {
+                if let (Some(reply), Outcome::Ok(done)) = (self.asked.remove(&tag), outcome) {
+                    let _ = reply.send(done);
+                }
             }
             if !self.may_send_barrier() {
                 return next;
@@ -175,11 +213,15 @@ impl Pump {
         let is_refused =
             barrier.is_some() && result == Err(Unfinished::Unknown(Cause::UnexpectedReply));
         let readers = barrier.map(|at| self.barriers.swap_remove(at).1).unwrap_or_default();
-        let need = if barrier.is_some() { Need::State } else { Need::Applied };
-        for caller in self.writes.remove(&tag).into_iter().chain(readers) {
+        let readers = readers.into_iter().map(|reader| (reader, Need::State));
+        for (caller, need) in self.writes.remove(&tag).into_iter().chain(readers) {
             match result {
                 Ok(receipt) => self.wait(caller, receipt, need),
                 Err(_) if is_refused => caller.fail(Error::NotUpgraded),
+                // It has waited behind other writes, or the log of the leader was full.
+                Err(Unfinished::NotRun(_)) if self.state.leader.is_some() => {
+                    caller.fail(Error::Busy)
+                }
                 Err(unfinished) => caller.fail(unfinished.into()),
             }
         }
@@ -199,7 +241,8 @@ impl Pump {
     fn wait(&mut self, caller: Caller, receipt: Receipt, need: Need) {
         let (waiting, reached) = match need {
             Need::State => (&mut self.reading, self.state.applied),
-            Need::Applied | Need::Nothing => (&mut self.written, self.applied),
+            Need::Applied => (&mut self.written, self.applied),
+            Need::Nothing => return caller.succeed(receipt, &self.state),
         };
         // A node that is not a member gets no entries.
         if receipt.applied <= reached || self.state.is_removed && receipt.applied > self.applied {
@@ -215,7 +258,24 @@ impl Pump {
     /// The watchers come first, so that a watch that starts after a reply is not behind that reply.
     fn publish(&mut self, state: Arc<State>) {
         self.front.watchers.publish(state.clone());
+        if (state.leader, state.round) != (self.state.leader, self.state.round)
+            && state.leader.or(self.state.leader).is_some()
+        {
+            *locked(&self.front.leader_changed) = Instant::now();
+        }
         *locked(&self.front.state) = state.clone();
+        if state.roster != self.state.roster {
+            for member in state.roster.iter().flat_map(|roster| roster.members.list()) {
+                self.proposer.introduce(member.node, member.address);
+            }
+        }
+        if let Some(cluster_id) = state.cluster_id.filter(|_| self.state.cluster_id.is_none())
+            && self.proposer.belong_to(cluster_id)
+        {
+            // It has passed writes on to another cluster, whose indexes mean nothing here.
+            self.front.acknowledged.store(0, Ordering::Release);
+            self.front.mailbox.remind();
+        }
         if self.state.is_removed && !state.is_removed {
             self.front.set_condition(Condition::Serving);
         }

@@ -14,8 +14,8 @@ pub struct State {
     pub leader: Option<NodeId>,
     /// See [`Observed::round`].
     pub round: u64,
-    /// Zero until the cluster has formed.
-    pub cluster_id: u64,
+    /// None until the cluster has formed, or has listed this node.
+    pub cluster_id: Option<ClusterId>,
     /// None before the first turn of the node.
     pub roster: Option<Roster>,
     /// Whether the node was removed, or has not been added yet.
@@ -30,7 +30,7 @@ impl State {
             applied: observed.applied,
             leader: observed.leader.filter(|_| !is_removed),
             round: observed.round,
-            cluster_id: ClusterId::number(observed.cluster_id),
+            cluster_id: observed.cluster_id,
             roster: Some(observed.roster()),
             is_removed,
         }

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use node::kv::mvcc::{HISTORY_BYTES, LEVEL_MAX, Upgrade};
+use node::kv::mvcc::{LEVEL_MAX, Upgrade};
 use node::protocol::NodeId;
 use tokio::time::sleep;
 use tracing::{info, warn};
 
 use super::pump::Request;
-use super::{Front, State};
+use super::{Front, Share, State};
 
 const PAUSE: Duration = Duration::from_millis(250);
 
@@ -18,7 +18,9 @@ pub(super) fn is_new(state: &State) -> bool {
     state.store.key_count() == 0 && state.store.session_count() == 0
 }
 
-pub(super) async fn run(front: Arc<Front>, upgrade: Upgrade) {
+/// `asked_bytes`: the size of the history, if the user has chosen one.
+pub(super) async fn run(front: Arc<Front>, asked_bytes: Option<u64>) {
+    let upgrade = Upgrade { history_bytes: asked_bytes.unwrap_or(front.limits.history_bytes) };
     let mut warned = String::new();
     while front.state().store.level() == 1 {
         if let Some(obstacle) =
@@ -33,7 +35,7 @@ pub(super) async fn run(front: Arc<Front>, upgrade: Upgrade) {
         info!("the cluster is at level 2");
     }
     let (_, history_bytes) = front.state().view().history_bytes();
-    if ![history_bytes, HISTORY_BYTES].contains(&upgrade.history_bytes) {
+    if asked_bytes.is_some_and(|asked_bytes| asked_bytes != history_bytes) {
         warn!(
             "--history-bytes has no effect: the cluster has had {history_bytes} since its upgrade"
         );
@@ -52,7 +54,7 @@ async fn attempt(front: &Front, upgrade: Upgrade) -> Option<String> {
     if !is_new(&state) {
         return Some("it has been in use; when all nodes run this release, run: kv upgrade".into());
     }
-    let statuses = front.members.statuses(roster).await;
+    let statuses = front.statuses(roster).await;
     let is_old = |node: &NodeId| {
         statuses.get(node).is_some_and(|it| it["level_max"].as_u64() < Some(LEVEL_MAX.into()))
     };
@@ -64,7 +66,7 @@ async fn attempt(front: &Front, upgrade: Upgrade) -> Option<String> {
     if let Some(node) = roster.members.iter().find(|node| !statuses.contains_key(node)) {
         return Some(format!("{node} does not reply; start it"));
     }
-    front.request(Request::Upgrade(upgrade), 0).await.ok()?;
+    front.request(Request::Upgrade(upgrade), 0, Share::Small).await.ok()?;
     info!("raised the new cluster to level 2");
     None
 }

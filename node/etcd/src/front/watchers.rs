@@ -12,9 +12,8 @@ use tokio::sync::Notify;
 use super::{Mailbox, State, locked};
 use crate::error::{Error, Result};
 
-/// The most watches of one node, and their most memory.
+/// The most watches of one node.
 const WATCHES_MAX: usize = 100_000;
-const WATCHES_BYTES_MAX: usize = 256 << 20;
 /// The memory of a watch, besides the copies of its keys.
 const WATCH_BYTES: usize = 512;
 
@@ -39,6 +38,7 @@ struct Registry {
     lengths: BTreeMap<usize, usize>,
     watch_count: usize,
     size_bytes: usize,
+    size_bytes_max: usize,
     streams: HashMap<u64, Inbox>,
     last_stream: u64,
 }
@@ -53,7 +53,7 @@ struct Inbox {
 }
 
 impl Watchers {
-    pub(super) fn new(state: Arc<State>, mailbox: Mailbox) -> Watchers {
+    pub(super) fn new(state: Arc<State>, mailbox: Mailbox, size_bytes_max: usize) -> Watchers {
         let (by_prefix, lengths, streams) = Default::default();
         Watchers(Arc::new(Mutex::new(Registry {
             state,
@@ -62,6 +62,7 @@ impl Watchers {
             lengths,
             watch_count: 0,
             size_bytes: 0,
+            size_bytes_max,
             streams,
             last_stream: 0,
         })))
@@ -129,7 +130,7 @@ impl Subscription {
     pub fn add(&mut self, id: i64, span: Span<'_>) -> Result<()> {
         let (mut registry, prefix) = (locked(&self.watchers.0), Arc::<[u8]>::from(prefix(span)));
         let size_bytes = registry.size_bytes + size_bytes(span);
-        if registry.watch_count == WATCHES_MAX || size_bytes > WATCHES_BYTES_MAX {
+        if registry.watch_count == WATCHES_MAX || size_bytes > registry.size_bytes_max {
             return Err(Error::Busy);
         }
         registry.watch_count += 1;
@@ -212,7 +213,7 @@ mod tests {
 
     #[test]
     fn memory_of_watches_is_limited_until_they_end() {
-        let watchers = Watchers::new(Arc::default(), Mailbox::new(|| ()));
+        let watchers = Watchers::new(Arc::default(), Mailbox::new(|| ()), usize::MAX);
         let end = vec![b'z'; 1 << 20];
         for _ in 0..2 {
             let mut subscription = watchers.subscribe();

@@ -1,150 +1,180 @@
 //! One call of a method, in either encoding.
 
-use std::future::ready;
+use std::future::{pending, ready};
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt, TryStreamExt, stream};
-use serde::Serialize;
 use serde::de::DeserializeOwned;
-use tokio::sync::{Notify, Semaphore};
+use tokio::sync::OwnedSemaphorePermit;
+use tokio::time::sleep;
 
 use super::body::Outlet;
+use super::connections::Connection;
 use super::meter::Meter;
+use super::pieces::{Encoding, Outgoing};
+use super::upload::Upload;
 use super::{Request, Response, grpc, json};
 use crate::api::Messages;
 use crate::error::{Error, Result};
-use crate::front::{Condition, Front};
+use crate::front::{Condition, Front, Share};
 
 /// The memory of a call, besides its messages: the state of its stream, its task and its buffers.
 const CALL_BYTES: usize = 4 << 10;
-/// The most calls with streams. Each watch may have its own, beside those that renew leases.
-static STREAMS: Semaphore = Semaphore::const_new(120_000);
 
-/// A message of `etcd.proto`.
-pub trait Message: prost::Message + Default + Serialize + DeserializeOwned + 'static {}
+/// A request of `etcd.proto`.
+pub trait Incoming: prost::Message + Default + DeserializeOwned + 'static {}
 
-impl<T: prost::Message + Default + Serialize + DeserializeOwned + 'static> Message for T {}
+impl<T: prost::Message + Default + DeserializeOwned + 'static> Incoming for T {}
 
 pub struct Call {
     pub front: Arc<Front>,
     pub request: Request,
-    pub is_grpc: bool,
+    pub encoding: Encoding,
     pub meter: &'static Meter,
-    /// Closes the connection of the call.
-    pub eviction: Arc<Notify>,
+    pub connection: Arc<Connection>,
 }
 
 impl Call {
     /// Serves a method with one request and one response.
     pub fn unary<
-        In: Message,
-        Out: Message,
+        In: Incoming,
+        Out: Outgoing,
         Served: Future<Output = Result<Out>> + Send + 'static,
     >(
         self,
         method: impl FnOnce(Arc<Front>, In) -> Served + Send + 'static,
     ) -> BoxFuture<'static, Response> {
-        let metered = self.meter.call();
+        let (metered, admitted) = (self.meter.call(), self.admit());
+        let Call { front, request, encoding, connection, .. } = self;
+        let upload = Upload::new(request.into_body(), &front.budget, &connection.eviction);
         let served = async move {
-            let (front, is_grpc) = (self.front.clone(), self.is_grpc);
-            let outlet = Outlet { budget: front.budget.clone(), eviction: self.eviction.clone() };
+            let mut in_use = None;
+            let timeout = admitted.clone().unwrap_or_default();
             let result = async {
-                let _reserved = front.budget.reserve(CALL_BYTES)?;
-                self.admit()?;
-                let (request, _held) = match is_grpc {
-                    true => grpc::request(self.request, &front.budget).await?,
-                    false => json::request(self.request, &front.budget).await?,
+                let _reserved =
+                    admitted.and(front.budget.acquire(CALL_BYTES, Share::Small).await)?;
+                let (request, _held) = match encoding {
+                    Encoding::Grpc => grpc::request(upload).await?,
+                    Encoding::Json => Box::pin(json::request(upload)).await?,
                 };
+                in_use = Some(connection.in_use());
                 method(front.clone(), request).await
             };
-            let result = result.await;
+            let result = tokio::select! {
+                biased;
+                result = result => result,
+                error = deadline(timeout) => Err(error),
+            };
             metered.end(result.as_ref().err());
-            match (result, is_grpc) {
-                (Ok(response), true) => grpc::response(&response, &outlet),
-                (Ok(response), false) => json::response(&response, &outlet),
-                (Err(error), true) => grpc::failure(error),
-                (Err(error), false) => json::failure(&error),
+            let response = match result {
+                Ok(response) => response,
+                Err(error) => return failure(error, encoding),
+            };
+            let size_bytes = response.encoded_len();
+            let budget =
+                if size_bytes > Share::SMALL_BYTES_MAX { &front.replies } else { &front.budget };
+            let outlet = Outlet { budget: budget.clone(), connection };
+            match encoding {
+                Encoding::Grpc => grpc::response(response, size_bytes, &outlet),
+                Encoding::Json => json::response(response, size_bytes, &outlet),
             }
         };
         served.boxed()
     }
 
-    /// As [`Call::unary`], for a method that may wait for ever. It ends as a stream does.
+    /// As [`Call::unary`], for a method that may wait for ever. It counts and ends as a stream does.
     pub fn waiting<
-        In: Message,
-        Out: Message,
+        In: Incoming,
+        Out: Outgoing,
         Served: Future<Output = Result<Out>> + Send + 'static,
     >(
         self,
         method: fn(Arc<Front>, In) -> Served,
     ) -> BoxFuture<'static, Response> {
-        let interruption = self.interruption();
+        let (interruption, admitted) = (self.interruption(), self.admit_stream());
         self.unary(move |front, request| async move {
+            let _permit = admitted?;
             tokio::select! {
-                result = method(front, request) => result,
+                biased;
                 error = interruption => Err(error),
+                result = method(front, request) => result,
             }
         })
     }
 
     /// Serves a method with streams of requests and responses.
-    pub fn streaming<In: Message, Out: Message>(
+    pub fn streaming<In: Incoming, Out: Outgoing>(
         self,
         method: fn(Arc<Front>, Messages<In>) -> Messages<Out>,
     ) -> BoxFuture<'static, Response> {
-        let admitted = self.admit().and_then(|()| STREAMS.try_acquire().map_err(|_| Error::Busy));
-        let (interruption, Call { front, request, is_grpc, meter, eviction }) =
+        let admitted = self.admit().and_then(|timeout| Ok((timeout, self.admit_stream()?)));
+        let (interruption, Call { front, request, encoding, meter, connection }) =
             (self.interruption(), self);
-        let reserved = match admitted {
-            Ok(reserved) => reserved,
+        let (timeout, permit) = match admitted {
+            Ok(admitted) => admitted,
             Err(error) => {
                 meter.count(error.code());
-                return ready(if is_grpc { grpc::failure(error) } else { json::failure(&error) })
-                    .boxed();
+                return ready(failure(error, encoding)).boxed();
             }
         };
-        let budget = front.budget.clone();
-        let requests = if is_grpc {
-            grpc::requests(request, &budget)
-        } else {
-            json::requests(request, &budget)
+        let upload = Upload::of_stream(request.into_body(), &front.budget, &connection.eviction);
+        let requests = match encoding {
+            Encoding::Grpc => grpc::requests(upload),
+            Encoding::Json => json::requests(upload),
         };
-        let outlet = Outlet { budget: front.events.clone(), eviction };
-        let mut responses = method(front, requests).take_until(interruption.boxed());
+        let end = async move {
+            tokio::select! {
+                error = interruption => error,
+                error = deadline(timeout) => error,
+            }
+        };
+        // A stream that has never had a response is of no use yet.
+        let (mut in_use, of_stream) = (None, connection.clone());
+        let outlet = Outlet { budget: front.events.clone(), connection };
+        let mut responses = method(front, requests).take_until(end.boxed());
         // Ends after the first error.
-        let mut reserved = Some((reserved, meter.stream()));
+        let mut open = Some((permit, meter.stream()));
         let responses = stream::poll_fn(move |context| {
-            if reserved.is_none() {
+            if open.is_none() {
                 return None.into();
             }
             let next = std::task::ready!(responses.try_poll_next_unpin(context));
             let next = next.or_else(|| responses.take_result().map(Err));
-            if let Some((_, metered)) = reserved.take_if(|_| !matches!(next, Some(Ok(_)))) {
+            in_use.get_or_insert_with(|| of_stream.in_use());
+            if let Some((_, metered)) = open.take_if(|_| !matches!(next, Some(Ok(_)))) {
                 metered.end(next.as_ref().and_then(|result| result.as_ref().err()));
             }
             next.into()
         });
-        ready(if is_grpc {
-            grpc::responses(responses, outlet)
-        } else {
-            json::responses(responses, outlet)
-        })
-        .boxed()
+        match encoding {
+            Encoding::Grpc => ready(grpc::responses(responses, outlet)).boxed(),
+            Encoding::Json => json::responses(responses, outlet).boxed(),
+        }
     }
 
     /// Whether the client prefers an error to a node that is cut off, as Kubernetes does.
     fn requires_leader(&self) -> bool {
-        let name = if self.is_grpc { "hasleader" } else { "grpc-metadata-hasleader" };
+        let name =
+            if self.encoding == Encoding::Grpc { "hasleader" } else { "grpc-metadata-hasleader" };
         self.request.headers().get(name).is_some_and(|value| value == "true")
     }
 
-    fn admit(&self) -> Result<()> {
-        match *self.front.condition.borrow() {
-            // Its writes still reach the leader. Streams and waiting calls are interrupted.
-            Condition::Serving | Condition::Removed => Ok(()),
-            condition => refusal(condition, self.requires_leader()).map_or(Ok(()), Err),
+    /// Returns the timeout of a call that may start. A node that is removed still passes writes on, and one that
+    /// stops still serves the calls that have crossed its notice.
+    fn admit(&self) -> Result<Option<Duration>> {
+        if *self.front.condition.borrow() == Condition::CutOff && self.requires_leader() {
+            return Err(Error::NoLeader);
         }
+        grpc::timeout(&self.request)
+    }
+
+    fn admit_stream(&self) -> Result<OwnedSemaphorePermit> {
+        if self.requires_leader() && self.front.is_leaderless() && !self.front.is_removed() {
+            return Err(Error::NoLeader);
+        }
+        self.front.streams.clone().try_acquire_owned().map_err(|_| Error::Busy)
     }
 
     /// Waits until the call must end.
@@ -156,6 +186,21 @@ impl Call {
             ended.ok().and_then(|it| refusal(*it, requires_leader)).unwrap_or(Error::Stopped)
         }
     }
+}
+
+pub fn failure(error: Error, encoding: Encoding) -> Response {
+    match encoding {
+        Encoding::Grpc => grpc::failure(error),
+        Encoding::Json => json::failure(&error),
+    }
+}
+
+async fn deadline(timeout: Option<Duration>) -> Error {
+    match timeout {
+        Some(timeout) => sleep(timeout).await,
+        None => pending().await,
+    }
+    Error::Deadline
 }
 
 fn refusal(condition: Condition, requires_leader: bool) -> Option<Error> {

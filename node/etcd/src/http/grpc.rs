@@ -1,35 +1,37 @@
 //! Requests and responses as gRPC.
 
+use std::any::TypeId;
 use std::convert::Infallible;
-use std::marker::PhantomData;
-use std::sync::{Arc, Mutex};
+use std::iter::once;
 use std::task::Poll;
+use std::time::Duration;
 
-use bytes::Bytes;
-use futures_util::{Stream, StreamExt, TryStreamExt, stream};
+use bytes::{Buf, Bytes};
+use futures_util::{Stream, StreamExt, stream};
 use http::{HeaderMap, HeaderName, HeaderValue, header};
 use http_body::Frame;
 use http_body_util::StreamBody;
+use node::kv::mvcc::{Invalid, STEPS_MAX};
+use prost::encoding::{DecodeContext, WireType, decode_key, decode_varint, skip_field};
+use tonic::Status;
 use tonic::body::Body;
-use tonic::codec::{BufferSettings, DecodeBuf, Decoder, Streaming};
-use tonic::{Code, Status};
 
-use super::body::Outlet;
-use super::call::Message;
+use super::body::{Frames, Outlet};
+use super::call::Incoming;
+use super::pieces::{Encoding, Outgoing};
+use super::upload::Upload;
 use super::{Request, Response};
 use crate::api::Messages;
 use crate::error::{Error, Result};
-use crate::front::{Budget, Reserved, locked};
+use crate::front::{Reserved, Share};
+use crate::proto::TxnRequest;
 
 /// The largest message, as in etcd. Writes have a lower limit.
 const MESSAGE_BYTES_MAX: usize = 2 << 20;
 /// The size of the header of a message.
 const PREFIX_BYTES: usize = 5;
-/// Responses that are ready share a frame up to this size.
-const FRAME_BYTES: usize = 32 << 10;
-
-/// Decodes messages of one type.
-struct Codec<T>(PhantomData<fn() -> T>);
+/// The memory of a compare or a step of a transaction, in all its forms. Two bytes can encode one.
+const STEP_BYTES: usize = 512;
 
 pub fn is_grpc(request: &Request) -> bool {
     request
@@ -42,42 +44,134 @@ pub fn is_compressed(request: &Request) -> bool {
     request.headers().get("grpc-encoding").is_some_and(|encoding| encoding != "identity")
 }
 
+/// Returns the time that the client gives a call. JSON has the same header.
+pub fn timeout(request: &Request) -> Result<Option<Duration>> {
+    let Some(value) = request.headers().get("grpc-timeout") else { return Ok(None) };
+    let parsed = value.to_str().ok().and_then(|text| {
+        let (count, unit) = text.split_at_checked(text.len().checked_sub(1)?)?;
+        let units = [
+            ("H", 3_600_000_000_000),
+            ("M", 60_000_000_000),
+            ("S", 1_000_000_000),
+            ("m", 1_000_000),
+            ("u", 1_000),
+            ("n", 1),
+        ];
+        let (_, nanos) = units.into_iter().find(|(name, _)| *name == unit)?;
+        Duration::from_nanos(nanos).checked_mul(count.parse().ok()?)
+    });
+    parsed
+        .map(Some)
+        .ok_or_else(|| Error::Malformed("malformed grpc-timeout; write it as in 5S or 200m".into()))
+}
+
 /// Reads the only request of a call. Also returns its memory.
-pub async fn request<T: Message>(request: Request, budget: &Budget) -> Result<(T, Reserved)> {
-    let (mut messages, _received) = decode::<T>(request, budget);
-    let message = messages.message().await.map_err(error)?;
-    let message = message.ok_or_else(|| Error::Malformed("the call has no request".into()))?;
+pub async fn request<T: Incoming>(mut upload: Upload) -> Result<(T, Reserved)> {
+    let request = next(&mut upload, true).await?;
+    let request = request.ok_or_else(|| Error::Malformed("the call has no request".into()))?;
     // Otherwise the response would end with a reset of the stream.
-    if messages.message().await.map_err(error)?.is_some() {
+    if upload.next(1, true).await?.is_some() {
         return Err(Error::Malformed("this method takes one request".into()));
     }
-    let reserved = budget.count(message.encoded_len());
-    Ok((message, reserved))
+    Ok(request)
 }
 
-pub fn requests<T: Message>(request: Request, budget: &Budget) -> Messages<T> {
-    let (messages, received) = decode::<T>(request, budget);
-    let release = move |message: &T| {
-        let (size_bytes, reserved) = &mut *locked(&received);
-        // All of it, unless the next message has started: another encoder may have used more bytes.
-        *size_bytes = size_bytes.saturating_sub(2 * (PREFIX_BYTES + message.encoded_len()));
-        reserved.resize(*size_bytes).expect("it shrinks");
+pub fn requests<T: Incoming>(upload: Upload) -> Messages<T> {
+    let next = |mut upload: Upload| async {
+        Ok(next(&mut upload, false).await?.map(|(request, _)| (request, upload)))
     };
-    messages.inspect_ok(release).map_err(error).boxed()
+    stream::try_unfold(upload, next).boxed()
 }
 
-/// Encodes the responses of a call, up to the first error. tonic's encoder would keep the memory of the
-/// largest message for as long as the stream is open.
-pub fn responses<T: Message>(
+/// Reads the next request; none at the end. `is_only`: whether the call has no stream.
+async fn next<T: Incoming>(upload: &mut Upload, is_only: bool) -> Result<Option<(T, Reserved)>> {
+    let cut_off = || Error::Malformed("the request ends within a message".into());
+    let (mut prefix, mut filled) = ([0; PREFIX_BYTES], 0);
+    while filled < PREFIX_BYTES {
+        let Some(bytes) = upload.next(PREFIX_BYTES - filled, is_only || filled > 0).await? else {
+            return if filled == 0 { Ok(None) } else { Err(cut_off()) };
+        };
+        prefix[filled..][..bytes.len()].copy_from_slice(&bytes);
+        filled += bytes.len();
+    }
+    let size_bytes = (&prefix[1..]).get_u32() as usize;
+    if prefix[0] != 0 {
+        return Err(Error::Compressed);
+    } else if size_bytes > MESSAGE_BYTES_MAX {
+        return Err(Error::LargeMessage);
+    }
+    let share = if !is_only && size_bytes < 64 { Share::Renewal } else { Share::of(size_bytes) };
+    let mut reserved = upload.budget.acquire(size_bytes, share).await?;
+    let mut bytes = Vec::with_capacity(size_bytes);
+    while bytes.len() < size_bytes {
+        bytes.extend_from_slice(
+            &upload.next(size_bytes - bytes.len(), true).await?.ok_or_else(cut_off)?,
+        );
+    }
+    upload.settle();
+    if TypeId::of::<T>() == TypeId::of::<TxnRequest>() {
+        let steps_bytes = STEP_BYTES * count_steps(&bytes, 0)?;
+        reserved.merge(upload.budget.reserve(steps_bytes, Share::of(steps_bytes))?);
+    }
+    let request = T::decode(Bytes::from(bytes)).map_err(|error| Error::of_decoding(&error))?;
+    Ok(Some((request, reserved)))
+}
+
+/// Counts the compares and steps of an encoded transaction, also nested ones, before they take memory. Stops at
+/// malformed bytes, which the decoder reports.
+fn count_steps(txn: &[u8], depth: usize) -> Result<usize> {
+    let (mut counts, mut nested) = ([0; 3], 0);
+    for (number, step) in messages(txn) {
+        let Some(count) = counts.get_mut(number as usize - 1) else { continue };
+        *count += 1;
+        if *count > STEPS_MAX || depth > STEPS_MAX {
+            return Err(Error::Invalid(Invalid::TooManySteps));
+        }
+        // Field 1 has the compares, and field 4 of a step is a transaction.
+        for (_, inner) in messages(step).filter(|(field, _)| number > 1 && *field == 4) {
+            nested += count_steps(inner, depth + 1)?;
+        }
+    }
+    Ok(counts.iter().sum::<usize>() + nested)
+}
+
+/// Returns the numbers and the bytes of the fields that have a length.
+fn messages(mut bytes: &[u8]) -> impl Iterator<Item = (u32, &[u8])> {
+    std::iter::from_fn(move || {
+        loop {
+            let (number, kind) = bytes.has_remaining().then(|| decode_key(&mut bytes).ok())??;
+            if kind == WireType::LengthDelimited {
+                let size_bytes = decode_varint(&mut bytes).ok()?.try_into().ok()?;
+                return Some((number, bytes.split_off(..size_bytes)?));
+            }
+            skip_field(kind, number, &mut bytes, DecodeContext::default()).ok()?;
+        }
+    })
+}
+
+/// Encodes the responses of a call, up to the first error. Small ones that are ready share a frame.
+pub fn responses<T: Outgoing>(
     messages: impl Stream<Item = Result<T>> + Send + Unpin + 'static,
     outlet: Outlet,
 ) -> Response {
-    let (mut messages, mut end) = (Some(messages), None);
+    let (mut messages, mut large, mut end) = (Some(messages), None::<Frames>, None);
     let frames = stream::poll_fn(move |context| {
         let mut bytes = Vec::new();
-        while let Some(open) = messages.as_mut().filter(|_| bytes.len() < FRAME_BYTES) {
+        while bytes.len() < Share::SMALL_BYTES_MAX {
+            if let Some(frames) = &mut large {
+                if !bytes.is_empty() {
+                    break;
+                } else if let Some(frame) = frames.next() {
+                    return Poll::Ready(Some(Ok(Frame::data(frame))));
+                }
+                large = None;
+            }
+            let Some(open) = &mut messages else { break };
             match open.poll_next_unpin(context) {
-                Poll::Ready(Some(Ok(message))) => put(&message, &mut bytes),
+                Poll::Ready(Some(Ok(message))) => match message.encoded_len() {
+                    size_bytes @ ..=Share::SMALL_BYTES_MAX => put(&message, size_bytes, &mut bytes),
+                    size_bytes => large = Some(in_frames(message, size_bytes, &outlet)),
+                },
                 Poll::Ready(last) => {
                     (messages, end) = (None, Some(trailers(last.and_then(Result::err))))
                 }
@@ -94,13 +188,22 @@ pub fn responses<T: Message>(
     of_frames(frames)
 }
 
-/// Encodes the only response of a call at once, so that it is counted even if its client reads nothing.
-pub fn response(message: &impl Message, outlet: &Outlet) -> Response {
+/// Returns the only response of a call, of `size_bytes`. It is counted at once, even if its client reads nothing.
+pub fn response(message: impl Outgoing, size_bytes: usize, outlet: &Outlet) -> Response {
+    let end = Frame::trailers(trailers(None));
+    if size_bytes > Share::SMALL_BYTES_MAX {
+        let frames = in_frames(message, size_bytes, outlet).map(Frame::data);
+        return of_frames(stream::iter(frames.chain([end]).map(Ok)));
+    }
     let mut bytes = Vec::new();
-    put(message, &mut bytes);
-    of_frames(stream::iter(
-        [Frame::data(outlet.counted(bytes)), Frame::trailers(trailers(None))].map(Ok),
-    ))
+    put(&message, size_bytes, &mut bytes);
+    of_frames(stream::iter([Frame::data(outlet.counted(bytes)), end].map(Ok)))
+}
+
+fn in_frames(message: impl Outgoing, size_bytes: usize, outlet: &Outlet) -> Frames {
+    outlet.frames(message, size_bytes, |message| {
+        Box::new(once(prefix(size_bytes).to_vec()).chain(message.pieces(Encoding::Grpc)))
+    })
 }
 
 fn of_frames(
@@ -122,46 +225,15 @@ pub fn failure(error: Error) -> Response {
     Status::from(error).into_http()
 }
 
-/// Returns the messages of a request, and the count of the bytes that have arrived.
-fn decode<T: Message>(
-    request: Request,
-    budget: &Budget,
-) -> (Streaming<T>, Arc<Mutex<(usize, Reserved)>>) {
-    let received = Arc::new(Mutex::new((0, budget.count(0))));
-    let (counter, mut incoming) = (received.clone(), request.into_body());
-    let frames = stream::poll_fn(move |context| {
-        http_body::Body::poll_frame(std::pin::Pin::new(&mut incoming), context)
-    });
-    let frames = frames.map(move |frame| {
-        let frame = frame.map_err(|error| Status::cancelled(error.to_string()))?;
-        let (size_bytes, reserved) = &mut *locked(&counter);
-        *size_bytes += frame.data_ref().map_or(0, |data| data.len());
-        reserved.resize(*size_bytes).map(|()| frame).map_err(Status::from)
-    });
-    (
-        Streaming::new_request(
-            Codec(PhantomData),
-            StreamBody::new(frames),
-            None,
-            Some(MESSAGE_BYTES_MAX),
-        ),
-        received,
-    )
+/// Returns the header of a message that is not compressed.
+fn prefix(size_bytes: usize) -> [u8; PREFIX_BYTES] {
+    let [a, b, c, d] = u32::try_from(size_bytes).unwrap_or(u32::MAX).to_be_bytes();
+    [0, a, b, c, d]
 }
 
-fn error(status: Status) -> Error {
-    match status.code() {
-        Code::OutOfRange => Error::LargeMessage,
-        code => Error::Transport(code, status.message().to_owned()),
-    }
-}
-
-fn put(message: &impl Message, bytes: &mut Vec<u8>) {
-    let size_bytes = message.encoded_len();
+fn put(message: &impl Outgoing, size_bytes: usize, bytes: &mut Vec<u8>) {
     bytes.reserve(PREFIX_BYTES + size_bytes);
-    // Not compressed.
-    bytes.push(0);
-    bytes.extend_from_slice(&u32::try_from(size_bytes).unwrap_or(u32::MAX).to_be_bytes());
+    bytes.extend_from_slice(&prefix(size_bytes));
     message.encode_raw(bytes);
 }
 
@@ -172,16 +244,28 @@ fn trailers(error: Option<Error>) -> HeaderMap {
     trailers
 }
 
-impl<T: Message> Decoder for Codec<T> {
-    type Item = T;
-    type Error = Status;
+#[cfg(test)]
+mod tests {
+    use prost::Message;
 
-    fn decode(&mut self, bytes: &mut DecodeBuf<'_>) -> std::result::Result<Option<T>, Status> {
-        T::decode(bytes).map(Some).map_err(|error| Error::of_decoding(&error).into())
-    }
+    use super::*;
+    use crate::proto::request_op::Request;
+    use crate::proto::{Compare, RequestOp};
 
-    fn buffer_settings(&self) -> BufferSettings {
-        // Small, because each call has its own buffer.
-        BufferSettings::new(256, FRAME_BYTES)
+    #[test]
+    fn steps_are_counted_before_they_are_decoded() {
+        let txn = |count, step: RequestOp| TxnRequest {
+            compare: vec![Compare { key: "\"\x02ab".into(), ..Default::default() }],
+            success: vec![step; count],
+            failure: vec![RequestOp::default()],
+        };
+        let nested = RequestOp { request: Some(Request::RequestTxn(txn(3, RequestOp::default()))) };
+        let count = |txn: TxnRequest| count_steps(&txn.encode_to_vec(), 0);
+        assert_eq!(count(txn(10, nested)), Ok(12 + 10 * 5));
+        assert_eq!(
+            count(txn(129, RequestOp::default())),
+            Err(Error::Invalid(Invalid::TooManySteps))
+        );
+        assert_eq!(count_steps(b"\x12\x00\x12\x7f", 0), Ok(1));
     }
 }

@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use http::StatusCode;
 use serde_json::json;
-use tokio::sync::Notify;
 use tokio::time::timeout;
 
+use super::connections::Connection;
+use super::listener::Port;
 use super::{Request, Response, json, metrics};
 use crate::api::cluster::VERSION;
 use crate::error::{Error, Result};
@@ -18,21 +19,26 @@ const ALIVE: Duration = Duration::from_secs(15);
 /// The time for a barrier in a check. Probes usually wait for a few seconds.
 const READY: Duration = Duration::from_secs(2);
 
-pub async fn respond(front: Arc<Front>, request: Request, eviction: Arc<Notify>) -> Response {
-    let mut conditions = request.uri().query().unwrap_or_default().split('&');
-    let is_local =
-        conditions.any(|it| ["serializable=true", "exclude=linearizable_read"].contains(&it));
+pub async fn respond(port: Port, request: Request, connection: Arc<Connection>) -> Response {
+    let (front, _in_use) = (port.front.clone(), connection.in_use());
+    let has =
+        |condition| request.uri().query().unwrap_or_default().split('&').any(|it| it == condition);
+    let is_local = has("serializable=true") || has("exclude=linearizable_read");
     match request.uri().path() {
         "/version" => {
             json::value(StatusCode::OK, &json!({"etcdserver": VERSION, "etcdcluster": "3.5.0"}))
         }
-        "/metrics" => metrics::respond(front, eviction).await,
+        "/metrics" => metrics::respond(port, connection).await,
         "/livez"
         | "/livez/serializable_read"
         | "/readyz/serializable_read"
         | "/readyz/data_corruption" => plain(alive(&front)),
         "/readyz" if is_local => plain(alive(&front)),
         "/readyz" | "/readyz/linearizable_read" => plain(ready(&front).await),
+        "/health" if front.is_full(&front.state()) && !has("exclude=NOSPACE") => json::value(
+            StatusCode::SERVICE_UNAVAILABLE,
+            &json!({"health": "false", "reason": "ALARM NOSPACE"}),
+        ),
         "/health" => match if is_local { alive(&front) } else { ready(&front).await } {
             Ok(()) => json::value(StatusCode::OK, &json!({"health": "true", "reason": ""})),
             Err(error) => json::value(

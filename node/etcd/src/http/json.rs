@@ -1,24 +1,28 @@
 //! Requests and responses as JSON, as etcd's gateway has them. A stream has one response in each line.
 
 use std::convert::Infallible;
+use std::iter::once;
+use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt, stream};
 use http::{HeaderValue, StatusCode, header};
 use http_body::Frame;
-use http_body_util::{BodyExt, Full, StreamBody};
-use hyper::body::Incoming;
+use http_body_util::{Full, StreamBody};
 use serde::Serialize;
 use serde_json::{Value, json};
+use tokio::time::timeout;
 use tonic::Code;
 use tonic::body::Body;
 
+use super::Response;
 use super::body::Outlet;
-use super::call::Message;
-use super::{Request, Response};
+use super::call::Incoming;
+use super::pieces::{Encoding, Outgoing, whole};
+use super::upload::Upload;
 use crate::api::Messages;
 use crate::error::{Error, Result};
-use crate::front::{Budget, Reserved};
+use crate::front::{Reserved, Share};
 
 /// The largest request. Base64 makes one of 1.5 MiB a third larger.
 const REQUEST_BYTES_MAX: usize = 3 << 20;
@@ -26,53 +30,86 @@ const REQUEST_BYTES_MAX: usize = 3 << 20;
 const STREAMED_BYTES_MAX: usize = 64 << 10;
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
+/// The memory of an object and of a further element while they are decoded. Each can have two bytes.
+const OBJECT_BYTES: usize = 1 << 10;
+const ELEMENT_BYTES: usize = 64;
+/// The status of a stream waits for its first response, but not for longer than a request may take.
+const FIRST_RESPONSE: Duration = Duration::from_secs(10);
+
 /// The text of a request that is not decoded yet.
 struct Text {
-    incoming: Incoming,
+    upload: Upload,
     bytes: Vec<u8>,
+    /// The capacity of `bytes`.
     reserved: Reserved,
+    is_stream: bool,
 }
 
 /// Reads the only request of a call; without any text, one without fields. Also returns its memory.
-pub async fn request<T: Message>(request: Request, budget: &Budget) -> Result<(T, Reserved)> {
-    let mut text = Text::new(request, budget);
-    while text.receive(REQUEST_BYTES_MAX).await? {}
+pub async fn request<T: Incoming>(upload: Upload) -> Result<(T, Reserved)> {
+    let mut text = Text::new(upload, false);
+    if let Err(error) = text.receive_all().await {
+        let Text { mut upload, bytes, reserved, .. } = text;
+        drop((bytes, reserved));
+        upload.discard().await;
+        return Err(error);
+    }
+    let structure = text.reserve_structure()?;
     let message = match text.bytes.trim_ascii() {
         [] => T::default(),
         bytes => {
             message(serde_json::from_slice(bytes).map_err(|error| Error::of_decoding(&error))?)?
         }
     };
+    text.reserved.merge(structure);
     Ok((message, text.reserved))
 }
 
-pub fn requests<T: Message>(request: Request, budget: &Budget) -> Messages<T> {
+pub fn requests<T: Incoming>(upload: Upload) -> Messages<T> {
     let next = |mut text: Text| async { Ok(text.next().await?.map(|message| (message, text))) };
-    stream::try_unfold(Text::new(request, budget), next).boxed()
+    stream::try_unfold(Text::new(upload, true), next).boxed()
 }
 
-pub fn response(message: &impl Serialize, outlet: &Outlet) -> Response {
-    typed(StatusCode::OK, Body::new(Full::new(outlet.counted(encode(message)))))
+/// Returns the only response of a call, of `size_bytes` as protobuf.
+pub fn response(message: impl Outgoing, size_bytes: usize, outlet: &Outlet) -> Response {
+    if size_bytes <= Share::SMALL_BYTES_MAX {
+        let text = outlet.counted(whole(&message, Encoding::Json));
+        return typed(StatusCode::OK, Body::new(Full::new(text)));
+    }
+    let frames = outlet.frames(message, size_bytes, |message| message.pieces(Encoding::Json));
+    of_frames(StatusCode::OK, stream::iter(frames))
 }
 
-pub fn responses<T: Message>(
-    messages: impl Stream<Item = Result<T>> + Send + 'static,
+/// As in etcd, an error in place of the first response determines the status. Some clients look only at that.
+pub async fn responses<T: Outgoing>(
+    mut messages: impl Stream<Item = Result<T>> + Send + Unpin + 'static,
     outlet: Outlet,
 ) -> Response {
-    #[derive(Serialize)]
-    struct Line<T> {
-        result: T,
-    }
+    let first = timeout(FIRST_RESPONSE, messages.next()).await.ok().flatten();
+    let status = first.as_ref().and_then(|it| it.as_ref().err()).map_or(StatusCode::OK, status);
+    let line = move |message: Result<T>| -> Box<dyn Iterator<Item = Bytes> + Send> {
+        let (start, end) = (b"{\"result\":".to_vec(), b"}\n".to_vec());
+        let text = match message.map(|it| (it.encoded_len(), it)) {
+            Err(error) => [encode(&json!({"error": of_stream(&error)})), b"\n".to_vec()].concat(),
+            Ok((..=Share::SMALL_BYTES_MAX, it)) => {
+                [start, whole(&it, Encoding::Json), end].concat()
+            }
+            Ok((size_bytes, it)) => {
+                return Box::new(outlet.frames(it, size_bytes, |it| {
+                    Box::new(once(start).chain(it.pieces(Encoding::Json)).chain(once(end)))
+                }));
+            }
+        };
+        Box::new(once(outlet.counted(text)))
+    };
+    // The first one is counted at once, even if the client reads nothing.
+    let first = stream::iter(first.map(&line).into_iter().flatten());
+    of_frames(status, first.chain(messages.flat_map(move |it| stream::iter(line(it)))))
+}
 
-    let lines = messages.map(move |message| {
-        let mut line = message.map_or_else(
-            |error| encode(&json!({"error": of_stream(&error)})),
-            |result| encode(&Line { result }),
-        );
-        line.push(b'\n');
-        Ok::<_, Infallible>(Frame::data(outlet.counted(line)))
-    });
-    typed(StatusCode::OK, Body::new(StreamBody::new(lines)))
+fn of_frames(status: StatusCode, frames: impl Stream<Item = Bytes> + Send + 'static) -> Response {
+    let frames = frames.map(|bytes| Ok::<_, Infallible>(Frame::data(bytes)));
+    typed(status, Body::new(StreamBody::new(frames)))
 }
 
 pub fn failure(error: &Error) -> Response {
@@ -96,50 +133,89 @@ pub fn text(status: StatusCode, text: impl Into<Bytes>) -> Response {
 }
 
 impl Text {
-    fn new(request: Request, budget: &Budget) -> Text {
-        Text { incoming: request.into_body(), bytes: Vec::new(), reserved: budget.count(0) }
+    fn new(upload: Upload, is_stream: bool) -> Text {
+        Text { reserved: upload.budget.count(0), upload, bytes: Vec::new(), is_stream }
+    }
+
+    async fn receive_all(&mut self) -> Result<()> {
+        self.make_room(self.upload.announced_bytes().unwrap_or(0)).await?;
+        while self.receive().await? {}
+        Ok(())
     }
 
     /// Appends the next bytes. Returns false at the end.
-    async fn receive(&mut self, bytes_max: usize) -> Result<bool> {
-        if self.bytes.len() > bytes_max {
-            // A client that is still sending would see a broken connection instead of the error.
-            for _ in 0..10_000 {
-                let Some(Ok(_)) = self.incoming.frame().await else { break };
-            }
-            return Err(Error::LargeRequest);
-        }
-        let Some(frame) = self.incoming.frame().await else { return Ok(false) };
-        let frame = frame.map_err(|error| Error::Transport(Code::Cancelled, error.to_string()))?;
-        let data = frame.data_ref().map_or(&[][..], |data| data);
-        let data =
-            data.strip_prefix(BYTE_ORDER_MARK).filter(|_| self.bytes.is_empty()).unwrap_or(data);
-        self.reserved.resize(self.bytes.len() + data.len())?;
-        self.bytes.extend_from_slice(data);
+    async fn receive(&mut self) -> Result<bool> {
+        // A stream takes little at a time, so that one request is limited, and not all that have arrived.
+        let taken_bytes = if self.is_stream { 16 << 10 } else { usize::MAX };
+        let is_owed = !self.is_stream || !self.bytes.is_empty();
+        let Some(chunk) = self.upload.next(taken_bytes, is_owed).await? else { return Ok(false) };
+        let chunk =
+            chunk.strip_prefix(BYTE_ORDER_MARK).filter(|_| self.bytes.is_empty()).unwrap_or(&chunk);
+        self.make_room(self.bytes.len() + chunk.len()).await?;
+        self.bytes.extend_from_slice(chunk);
         Ok(true)
     }
 
-    async fn next<T: Message>(&mut self) -> Result<Option<T>> {
+    async fn make_room(&mut self, size_bytes: usize) -> Result<()> {
+        let is_too_large = if self.is_stream {
+            self.bytes.len() > STREAMED_BYTES_MAX
+        } else {
+            size_bytes > REQUEST_BYTES_MAX
+        };
+        if is_too_large {
+            return Err(Error::LargeRequest);
+        }
+        if size_bytes > self.reserved.size_bytes() {
+            let size_bytes = size_bytes.max(2 * self.reserved.size_bytes());
+            let more_bytes = size_bytes - self.reserved.size_bytes();
+            self.reserved
+                .merge(self.upload.budget.acquire(more_bytes, self.share(size_bytes)).await?);
+            self.bytes.reserve_exact(size_bytes - self.bytes.len());
+        }
+        Ok(())
+    }
+
+    /// Reserves what the objects and lists in the text take beyond their bytes.
+    fn reserve_structure(&self) -> Result<Reserved> {
+        let count = |mark: u8| self.bytes.iter().filter(|byte| **byte == mark).count();
+        let size_bytes = OBJECT_BYTES * count(b'{') + ELEMENT_BYTES * (count(b',') + count(b'['));
+        self.upload.budget.reserve(size_bytes, self.share(size_bytes))
+    }
+
+    fn share(&self, size_bytes: usize) -> Share {
+        if self.is_stream && size_bytes <= OBJECT_BYTES {
+            Share::Renewal
+        } else {
+            Share::of(size_bytes)
+        }
+    }
+
+    async fn next<T: Incoming>(&mut self) -> Result<Option<T>> {
         loop {
             let mut values = serde_json::Deserializer::from_slice(&self.bytes).into_iter::<Value>();
             let (value, end) = (values.next(), values.byte_offset());
             let unfinished = match value {
                 Some(Ok(value)) => {
                     self.bytes.drain(..end);
+                    self.upload.settle();
                     return message(value).map(Some);
                 }
                 Some(Err(error)) if !error.is_eof() => return Err(Error::of_decoding(&error)),
                 Some(Err(error)) => Some(error),
-                None => None,
+                None => {
+                    self.bytes = Vec::new();
+                    self.reserved.shrink_to(0);
+                    None
+                }
             };
-            if !self.receive(STREAMED_BYTES_MAX).await? {
+            if !self.receive().await? {
                 return unfinished.map_or(Ok(None), |error| Err(Error::of_decoding(&error)));
             }
         }
     }
 }
 
-fn message<T: Message>(mut value: Value) -> Result<T> {
+fn message<T: Incoming>(mut value: Value) -> Result<T> {
     remove_nulls(&mut value);
     T::deserialize(value).map_err(|error| Error::of_decoding(&error))
 }
@@ -182,6 +258,7 @@ fn status(error: &Error) -> StatusCode {
         Code::ResourceExhausted => StatusCode::TOO_MANY_REQUESTS,
         Code::Unimplemented => StatusCode::NOT_IMPLEMENTED,
         Code::Unavailable => StatusCode::SERVICE_UNAVAILABLE,
+        Code::DeadlineExceeded => StatusCode::GATEWAY_TIMEOUT,
         _ => StatusCode::INTERNAL_SERVER_ERROR,
     }
 }

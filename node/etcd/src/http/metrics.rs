@@ -4,30 +4,32 @@ use std::sync::Arc;
 
 use http::{HeaderValue, StatusCode, header};
 use node::metrics::{CONTENT_TYPE, Kind, Page};
-use tokio::sync::{Mutex, Notify};
+use tokio::sync::Mutex;
 use tokio::task::spawn_blocking;
 
 use super::body::Outlet;
-use super::{Response, json, listener, routes};
-use crate::front::{BUDGET_BYTES, Front, State};
+use super::connections::Connection;
+use super::listener::Port;
+use super::{Response, json, routes};
+use crate::front::{Budget, State};
 
 /// One scrape at a time, so that the other blocking threads stay free for long reads.
 static SCRAPE: Mutex<()> = Mutex::const_new(());
 
-pub async fn respond(front: Arc<Front>, eviction: Arc<Notify>) -> Response {
-    let (scrape, probed) = (SCRAPE.lock().await, front.clone());
+pub async fn respond(port: Port, connection: Arc<Connection>) -> Response {
+    let (scrape, front) = (SCRAPE.lock().await, port.front.clone());
     // A node that refuses requests must still have metrics.
     let state = front.latest().await.unwrap_or_else(|_| front.state());
     let written = spawn_blocking(move || {
         let _scrape = scrape;
-        let mut page = probed.probe.page_for_etcd().map_err(|error| error.to_string())?;
-        write_front(&mut page, &probed, &state);
+        let mut page = port.front.probe.page_for_etcd().map_err(|error| error.to_string())?;
+        write_front(&mut page, &port, &state);
         write_calls(&mut page);
         Ok(page.into_text())
     });
     match written.await.unwrap_or_else(|_| Err("the node is stopping".to_owned())) {
         Ok(text) => {
-            let outlet = Outlet { budget: front.budget.clone(), eviction };
+            let outlet = Outlet { budget: front.replies.clone(), connection };
             let mut response = json::text(StatusCode::OK, outlet.counted(text.into()));
             response
                 .headers_mut()
@@ -38,13 +40,19 @@ pub async fn respond(front: Arc<Front>, eviction: Arc<Notify>) -> Response {
     }
 }
 
-fn write_front(page: &mut Page, front: &Front, state: &State) {
+fn write_front(page: &mut Page, port: &Port, state: &State) {
+    let front = &port.front;
     let (watches, streams) = front.watchers.counts();
     let (leases, oldest, (history_bytes, history_bytes_max)) = state
         .store
         .view()
         .map_or((0, 0, (0, 0)), |view| (view.lease_count(), view.oldest(), view.history_bytes()));
-    page.gauge("quorate_etcd_connections", "Open connections.", listener::connection_count());
+    page.gauge("quorate_etcd_connections", "Open connections.", port.connection_count());
+    page.gauge(
+        "quorate_etcd_connections_max",
+        "Limit for the connections of clients.",
+        front.limits.connections,
+    );
     page.gauge("quorate_etcd_watch_streams", "Open streams of watches.", streams);
     page.gauge("quorate_etcd_watches", "Watches in all streams.", watches);
     page.gauge("quorate_etcd_leases", "Leases in the store.", leases);
@@ -53,8 +61,21 @@ fn write_front(page: &mut Page, front: &Front, state: &State) {
     page.gauge("quorate_etcd_history_bytes", "Size of the history.", history_bytes);
     page.gauge("quorate_etcd_history_max_bytes", "Limit for the history.", history_bytes_max);
     let help = "Memory of unfinished requests and unread replies.";
-    page.gauge("quorate_etcd_budget_used_bytes", help, front.budget.used_bytes());
-    page.gauge("quorate_etcd_budget_max_bytes", "Limit for that memory.", BUDGET_BYTES);
+    let budgets = [&front.budget, &front.replies];
+    page.gauge(
+        "quorate_etcd_budget_used_bytes",
+        help,
+        budgets.map(Budget::used_bytes).iter().sum::<usize>(),
+    );
+    let limit_bytes: usize = budgets.map(Budget::limit_bytes).iter().sum();
+    page.gauge("quorate_etcd_budget_max_bytes", "Limit for that memory.", limit_bytes);
+    let help = "Size of the keys and leases, as the quota counts it.";
+    page.gauge("quorate_etcd_quota_used_bytes", help, state.store.memory_bytes());
+    page.gauge(
+        "quorate_etcd_quota_max_bytes",
+        "The lowest quota of all members.",
+        front.quota_bytes(),
+    );
     let help = "Memory of events that their clients have not read.";
     page.gauge("quorate_etcd_unread_events_bytes", help, front.events.used_bytes());
 }

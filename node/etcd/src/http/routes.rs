@@ -5,14 +5,15 @@ use std::sync::Arc;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use http::{Method, StatusCode, header};
-use tokio::sync::Notify;
 
-use super::call::Call;
+use super::call::{Call, failure};
+use super::connections::Connection;
+use super::listener::Port;
 use super::meter::Meter;
+use super::pieces::Encoding;
 use super::{Request, Response, Scope, grpc, health, json};
 use crate::api::{cluster, election, kv, lease, lock, watch};
 use crate::error::Error;
-use crate::front::Front;
 
 /// A method of the API.
 struct Route {
@@ -47,7 +48,7 @@ static ROUTES: [Route; 25] = [
     route("/etcdserverpb.Lease/LeaseLeases", &["lease/leases", "kv/lease/leases"], |call| call.unary(lease::list)),
     route("/etcdserverpb.Cluster/MemberList", &["cluster/member/list"], |call| call.unary(cluster::members)),
     route("/etcdserverpb.Maintenance/Status", &["maintenance/status"], |call| call.unary(cluster::status)),
-    route("/etcdserverpb.Maintenance/Alarm", &["maintenance/alarm"], |call| call.unary(cluster::nothing)),
+    route("/etcdserverpb.Maintenance/Alarm", &["maintenance/alarm"], |call| call.unary(cluster::alarm)),
     route("/etcdserverpb.Maintenance/Defragment", &["maintenance/defragment"], |call| call.unary(cluster::nothing)),
     route("/etcdserverpb.Auth/Authenticate", &["auth/authenticate"], |call| call.unary(cluster::authenticate)),
     route("/etcdserverpb.Auth/AuthStatus", &["auth/status"], |call| call.unary(cluster::nothing)),
@@ -71,10 +72,9 @@ pub fn meters() -> impl Iterator<Item = (&'static str, &'static Meter)> {
 }
 
 pub fn respond(
-    front: Arc<Front>,
-    scope: Scope,
+    port: &Port,
     request: Request,
-    eviction: Arc<Notify>,
+    connection: Arc<Connection>,
 ) -> BoxFuture<'static, Response> {
     let ready = |response: Response| std::future::ready(response).boxed();
     // A web page in the user's browser can reach a port on the loopback address.
@@ -87,9 +87,10 @@ pub fn respond(
     let (path, is_grpc) = (request.uri().path(), grpc::is_grpc(&request));
     let versioned =
         ["/v3/", "/v3beta/", "/v3alpha/"].into_iter().find_map(|prefix| path.strip_prefix(prefix));
-    if scope == Scope::Metrics || !is_grpc && versioned.is_none() {
-        return health::respond(front, request, eviction).boxed();
+    if port.scope == Scope::Metrics || !is_grpc && versioned.is_none() {
+        return health::respond(port.clone(), request, connection).boxed();
     }
+    let encoding = if is_grpc { Encoding::Grpc } else { Encoding::Json };
     let is_it = |route: &&Route| {
         if is_grpc {
             route.grpc == path
@@ -101,7 +102,7 @@ pub fn respond(
         None => {
             let error = Error::Unsupported(path.to_owned());
             OTHERS.count(error.code());
-            ready(if is_grpc { grpc::failure(error) } else { json::failure(&error) })
+            ready(failure(error, encoding))
         }
         Some(_) if request.method() != Method::POST => {
             ready(json::text(StatusCode::METHOD_NOT_ALLOWED, "use POST\n"))
@@ -111,7 +112,8 @@ pub fn respond(
             ready(grpc::failure(Error::Compressed))
         }
         Some(route) => {
-            (route.serve)(Call { front, request, is_grpc, meter: &route.meter, eviction })
+            let (front, meter) = (port.front.clone(), &route.meter);
+            (route.serve)(Call { front, request, encoding, meter, connection })
         }
     }
 }

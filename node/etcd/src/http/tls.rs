@@ -1,5 +1,8 @@
 //! The certificates of the node and of its clients. New connections use the files as they are now.
 
+mod remedies;
+mod trust;
+
 use std::fmt::Display;
 use std::net::SocketAddr;
 use std::path::Path;
@@ -9,13 +12,16 @@ use std::{fs, io};
 
 use tokio::net::TcpStream;
 use tokio_rustls::TlsAcceptor;
+use tokio_rustls::rustls::ServerConfig;
 use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
 use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use tokio_rustls::rustls::server::WebPkiClientVerifier;
-use tokio_rustls::rustls::{RootCertStore, ServerConfig};
+use tokio_rustls::rustls::server::NoServerSessionStorage;
 use tokio_rustls::server::TlsStream;
 use tracing::{info, warn};
+
+pub use remedies::{Peer, explained};
+use trust::Trust;
 
 use crate::cli;
 use crate::front::locked;
@@ -63,7 +69,7 @@ impl Tls {
                 && warned.is_none_or(|at| at.elapsed() > INTERVAL)
             {
                 *warned = Some(Instant::now());
-                warn!(%from, "refused a client: {error}; {}", remedy(&error.to_string()));
+                warn!(%from, "refused a client: {}", explained(&error.to_string(), Peer::Client));
             }
         })
     }
@@ -105,21 +111,20 @@ fn acceptor(files: &cli::Tls, contents: &Contents) -> Result<TlsAcceptor, String
         (chain.expect("checked by load")?, key.expect("required by clap")?);
     let (key, provider) = (private_key(key_file, &key)?, provider());
     let builder =
-        ServerConfig::builder_with_provider(provider.clone()).with_safe_default_protocol_versions();
+        ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
     let builder = builder.expect("ring supports TLS 1.2 and 1.3");
     let builder = match trusted.transpose()? {
         None => builder.with_no_client_auth(),
-        Some((file, text)) => {
-            let roots = authorities(file, &text)?;
-            let verifier = WebPkiClientVerifier::builder_with_provider(roots.into(), provider)
-                .build()
-                .map_err(|error| not_authorities(file, &error))?;
-            builder.with_client_cert_verifier(verifier)
-        }
+        Some((file, text)) => builder.with_client_cert_verifier(trust(file, &text)?),
     };
     let mut config = builder
         .with_single_cert(certificates(chain_file, &chain)?, key)
         .map_err(|error| mismatch(chain_file, key_file, &error))?;
+    if files.trusted_ca_file.is_some() {
+        // A resumed session shows no certificate, so a client would keep its rights after the expiry.
+        (config.session_storage, config.send_tls13_tickets) =
+            (Arc::new(NoServerSessionStorage {}), 0);
+    }
     config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
     Ok(Arc::new(config).into())
 }
@@ -146,41 +151,18 @@ pub fn private_key(file: &Path, text: &[u8]) -> Result<PrivateKeyDer<'static>, S
     })
 }
 
-pub fn authorities(file: &Path, text: &[u8]) -> Result<RootCertStore, String> {
-    let mut roots = RootCertStore::empty();
-    let added = certificates(file, text)?.into_iter().try_for_each(|it| roots.add(it));
-    added.map(|()| roots).map_err(|error| not_authorities(file, &error))
-}
-
-/// Returns what to do about a failed handshake. rustls names some causes only in its text.
-fn remedy(error: &str) -> &'static str {
-    let remedies = [
-        (
-            "UnsupportedCertVersion",
-            "its certificate has X.509 version 1; sign it again with an extension, such as basicConstraints=CA:FALSE",
-        ),
-        (
-            "CaUsedAsEndEntity",
-            "its certificate is that of an authority; give it one with basicConstraints=CA:FALSE",
-        ),
-        ("HandshakeFailure", "it needs a key of RSA, P-256, P-384 or Ed25519"),
-        (
-            "received fatal alert",
-            "it does not accept the certificate of this node; check its names, dates and authority",
-        ),
-    ];
-    let found = remedies.into_iter().find(|(cause, _)| error.contains(cause));
-    found.map_or(
-        "it needs https, and a valid certificate from an authority in --trusted-ca-file",
-        |(_, remedy)| remedy,
-    )
+pub fn trust(file: &Path, text: &[u8]) -> Result<Arc<Trust>, String> {
+    let trust = Trust::new(certificates(file, text)?);
+    trust.map(Arc::new).map_err(|error| {
+        format!("{}: {error}; use the certificates of authorities", file.display())
+    })
 }
 
 /// Returns the line about a certificate that cannot be used with a key.
 pub fn mismatch(chain_file: &Path, key_file: &Path, error: &dyn Display) -> String {
     let (chain_file, key_file) = (chain_file.display(), key_file.display());
     format!(
-        "{chain_file} and {key_file}: {error}; use a certificate of X.509 version 3, and its own key: RSA, P-256, P-384 or Ed25519"
+        "{chain_file} and {key_file}: {error}; use a certificate of X.509 version 3, and its own key: RSA of 2,048 to 4,096 bits, P-256, P-384 or Ed25519"
     )
 }
 
@@ -192,8 +174,4 @@ pub fn certificates(file: &Path, text: &[u8]) -> Result<Vec<CertificateDer<'stat
             file.display()
         )),
     }
-}
-
-fn not_authorities(file: &Path, error: &dyn Display) -> String {
-    format!("{}: {error}; use the certificates of authorities", file.display())
 }

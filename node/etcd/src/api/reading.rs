@@ -1,0 +1,151 @@
+//! Runs the reads of a transaction on a state: at once if that is quick, and otherwise in another thread.
+//!
+//! A read waits for a thread, and with a large reply for memory, inside its call and without a state. So a call
+//! that its client has given up leaves nothing behind, and one that runs stops at its next step.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use node::kv::mvcc::{Pair, Revision, Room, Txn};
+
+use super::convert;
+use crate::error::{Error, Result};
+use crate::front::{Front, Reserved, Share, State};
+use crate::proto::TxnRequest;
+
+/// The memory of a pair or an event in a response, besides its bytes.
+pub const ITEM_BYTES: usize = 256;
+/// A read of more keys and changes runs in another thread, so that it delays no other call.
+const QUICK_MAX: usize = 2_000;
+/// The largest message of gRPC, less the other fields of a response.
+const REPLY_BYTES_MAX: usize = (2 << 30) - (1 << 20);
+
+/// A transaction, and the request from which it was made.
+#[derive(Clone, Copy)]
+pub struct Checked<'a> {
+    pub request: &'a TxnRequest,
+    pub txn: &'a Txn<'a>,
+}
+
+/// The size of a reply that is being built.
+struct Size<'a> {
+    front: &'a Front,
+    /// With the values that it shares with the store. It keeps them after their deletion.
+    total_bytes: usize,
+    own_bytes: usize,
+    own_bytes_max: usize,
+    has_turn: bool,
+    is_given_up: &'a AtomicBool,
+    obstacle: Option<Obstacle>,
+}
+
+#[derive(Clone, Copy)]
+enum Obstacle {
+    NoRoom,
+    TooLarge,
+}
+
+/// Tells a thread that the call has ended.
+#[derive(Default)]
+struct Interest(Arc<AtomicBool>);
+
+/// Calls `read` on `state` or a later one. `before`: the revision on which the transaction runs, unless that is
+/// the latest. The memory of the result is reserved until the caller has passed it on.
+pub async fn on_view<T: Send + 'static>(
+    front: &Arc<Front>,
+    Checked { request, txn }: Checked<'_>,
+    mut state: Arc<State>,
+    before: Option<Revision>,
+    read: impl Fn(&State, &Txn<'_>, Room<'_>) -> T + Clone + Send + 'static,
+) -> Result<(T, Reserved)> {
+    let mut turn = None;
+    loop {
+        let view = state.view();
+        let built = if view.is_quick(txn, before.unwrap_or(view.revision()), QUICK_MAX) {
+            let is_given_up = AtomicBool::new(false);
+            let built = Size::new(front, &state, turn.is_some(), &is_given_up)
+                .of(|it| read(&state, txn, it));
+            drop(state);
+            built
+        } else {
+            drop(state);
+            Box::pin(in_thread(front.clone(), request, turn.is_some(), read.clone())).await?
+        };
+        match built {
+            Ok(built) => return Ok(built),
+            Err(Obstacle::TooLarge) => return Err(Error::LargeReply),
+            Err(Obstacle::NoRoom) => turn = Some(Box::pin(front.await_room()).await?),
+        }
+        state = front.state();
+    }
+}
+
+async fn in_thread<T: Send + 'static>(
+    front: Arc<Front>,
+    request: &TxnRequest,
+    has_turn: bool,
+    read: impl Fn(&State, &Txn<'_>, Room<'_>) -> T + Send + 'static,
+) -> Result<std::result::Result<(T, Reserved), Obstacle>> {
+    let waiting = front.budget.reserve(Share::SMALL_BYTES_MAX, Share::Large)?;
+    let permit = front.readers.clone().acquire_owned().await;
+    let (interest, request) = (Interest::default(), request.clone());
+    let is_given_up = interest.0.clone();
+    let work = move || {
+        let (_held, state, txn) = ((waiting, permit), front.state(), convert::txn(&request)?);
+        Ok(Size::new(&front, &state, has_turn, &is_given_up).of(|it| read(&state, &txn, it)))
+    };
+    tokio::task::spawn_blocking(work).await.unwrap_or(Err(Error::Stopped))
+}
+
+impl<'a> Size<'a> {
+    fn new(
+        front: &'a Front,
+        state: &State,
+        has_turn: bool,
+        is_given_up: &'a AtomicBool,
+    ) -> Size<'a> {
+        // One read of all keys is possible, but not a transaction that repeats it.
+        let all_bytes = state.store.key_count() * ITEM_BYTES + state.store.pairs_bytes() as usize;
+        let own_bytes_max = all_bytes.max(front.replies.limit_bytes());
+        Size {
+            front,
+            total_bytes: 0,
+            own_bytes: 0,
+            own_bytes_max,
+            has_turn,
+            is_given_up,
+            obstacle: None,
+        }
+    }
+
+    fn of<T>(
+        mut self,
+        read: impl FnOnce(Room<'_>) -> T,
+    ) -> std::result::Result<(T, Reserved), Obstacle> {
+        let result = read(&mut |pairs| self.add(pairs));
+        self.obstacle.map_or_else(|| Ok((result, self.front.replies.count(self.total_bytes))), Err)
+    }
+
+    /// Returns whether the reply may have these pairs, too.
+    fn add(&mut self, pairs: &[Pair]) -> bool {
+        for pair in pairs {
+            self.total_bytes += pair.size_bytes();
+            self.own_bytes += ITEM_BYTES + pair.own_bytes();
+        }
+        if self.total_bytes > REPLY_BYTES_MAX || self.own_bytes > self.own_bytes_max {
+            self.obstacle = Some(Obstacle::TooLarge);
+        } else if self.total_bytes > Share::SMALL_BYTES_MAX
+            && !self.has_turn
+            && !self.front.replies.has_room()
+        {
+            self.obstacle = Some(Obstacle::NoRoom);
+        }
+        self.obstacle.is_none() && !self.is_given_up.load(Ordering::Relaxed)
+    }
+}
+
+impl Drop for Interest {
+    fn drop(&mut self) {
+        self.0.store(true, Ordering::Relaxed);
+    }
+}

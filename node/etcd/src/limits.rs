@@ -1,0 +1,103 @@
+//! What clients may take of a node. Each limit is a share of the memory or of the open files of the process, up
+//! to a fixed size. So no client can end the node, nor take what its log and its snapshots need.
+//!
+//! | held by | share of the memory | at most | at the limit |
+//! |---|---|---|---|
+//! | connections | 1/6 | 10,000 | the most idle one is closed |
+//! | requests, and small unread replies | 1/8 | 512 MiB | "too many requests" |
+//! | large unread replies | 1/16 | 512 MiB | reads with large replies wait |
+//! | unread events | 1/16 | 256 MiB | watches wait |
+//! | watches | 1/16 | 256 MiB | "too many requests" |
+//! | streams and waiting calls | 1/16 | 120,000 | "too many requests" |
+//! | the history of a new cluster | 1/16 | 128 MiB | old revisions are dropped |
+//! | the log | 1/8 | 512 MiB | writes wait for a snapshot |
+//! | keys and leases | a third of the rest | | "database space exceeded" |
+//!
+//! The rest counts the first six with half of their size, because they do not peak together. A node that copies
+//! a snapshot holds its old keys, the image and the new keys.
+
+use node::kv::mvcc::HISTORY_BYTES;
+use node::server::memory;
+
+/// The buffers of a connection with TLS and HTTP/2, or of one that uploads with HTTP/1.
+const CONNECTION_BYTES: u64 = 64 << 10;
+/// The state of a stream, its tasks and its buffers.
+const STREAM_BYTES: u64 = 6 << 10;
+/// The memory of a node without keys and clients.
+const BASE_BYTES: u64 = 32 << 20;
+/// The files that the node keeps for itself: segments, snapshots, sockets and certificates.
+const OWN_FILES: u64 = 96;
+/// The connections to the ports for metrics. They have their own count, so that probes work beside any clients.
+pub const METRICS_CONNECTIONS: usize = 24;
+/// The lowest limit of open files at which a node starts.
+pub const FILES_MIN: u64 = OWN_FILES + METRICS_CONNECTIONS as u64 + 8;
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Limits {
+    pub memory_bytes: u64,
+    pub connections: usize,
+    pub requests_bytes: usize,
+    pub replies_bytes: usize,
+    pub events_bytes: usize,
+    pub watches_bytes: usize,
+    pub streams: usize,
+    /// The threads for long reads. Each may copy all small keys.
+    pub readers: usize,
+    pub history_bytes: u64,
+    /// The size of the store from which writes are refused: see [`Store::memory_bytes`](node::kv::Store::memory_bytes).
+    pub quota_bytes: u64,
+}
+
+impl Limits {
+    /// Returns the limits of a process that may use this memory and open this many files.
+    pub fn of(memory_bytes: u64, files: u64) -> Limits {
+        let share =
+            |fraction: u64, bytes_max: u64| (memory_bytes / fraction).clamp(8 << 20, bytes_max);
+        let connections_bytes = share(6, 10_000 * CONNECTION_BYTES);
+        let spare_files = files.saturating_sub(OWN_FILES + METRICS_CONNECTIONS as u64);
+        let [requests_bytes, replies_bytes] = [share(8, 512 << 20), share(16, 512 << 20)];
+        let [events_bytes, streams_bytes] =
+            [share(16, 256 << 20), share(16, 120_000 * STREAM_BYTES)];
+        let (watches_bytes, history_bytes) = (events_bytes, share(16, HISTORY_BYTES));
+        let of_clients = connections_bytes
+            + requests_bytes
+            + replies_bytes
+            + events_bytes
+            + watches_bytes
+            + streams_bytes;
+        let taken =
+            BASE_BYTES + of_clients / 2 + history_bytes + memory::log_bytes_max(memory_bytes);
+        Limits {
+            memory_bytes,
+            connections: spare_files.min(connections_bytes / CONNECTION_BYTES) as usize,
+            requests_bytes: requests_bytes as usize,
+            replies_bytes: replies_bytes as usize,
+            events_bytes: events_bytes as usize,
+            watches_bytes: watches_bytes as usize,
+            streams: (streams_bytes / STREAM_BYTES) as usize,
+            readers: (memory_bytes >> 31).clamp(1, 4) as usize,
+            history_bytes,
+            quota_bytes: (memory_bytes.saturating_sub(taken) / 3).max(4 << 20),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn large_machine_has_the_fixed_limits() {
+        let limits = Limits::of(16 << 30, 1 << 20);
+        assert_eq!((limits.connections, limits.streams), (10_000, 120_000));
+        assert_eq!((limits.requests_bytes, limits.history_bytes), (512 << 20, 128 << 20));
+        assert_eq!(limits.quota_bytes >> 20, 4_752);
+    }
+
+    #[test]
+    fn small_process_keeps_memory_and_files_for_itself() {
+        let limits = Limits::of(700_000_000, 1 << 20);
+        assert_eq!((limits.connections, limits.quota_bytes / 1_000_000), (1_780, 115));
+        assert_eq!([1_024, FILES_MIN].map(|it| Limits::of(16 << 30, it).connections), [904, 8]);
+    }
+}
