@@ -132,8 +132,7 @@ fn watch(
     let mut first = None;
     let mut early = EarlyCheck::new(context.history.to_path_buf(), context.plan.verifying().into());
     loop {
-        // Read before `ended`: if the nemesis failed because a node had ended, `ended` must contain
-        // that node.
+        // Read before `ended`, which must contain a node that has ended just before the load.
         let is_over = progress.is_over.load(Ordering::Acquire);
         let ended = context.nodes.ended();
         let is_lost = context.recorder.has_failed();

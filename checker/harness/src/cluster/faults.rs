@@ -164,7 +164,10 @@ impl Nodes {
     fn check(&self, is_affected: bool, id: NodeId) -> io::Result<()> {
         match is_affected || self.is_frozen() {
             true => Ok(()),
-            false => Err(io::Error::other(format!("node {} does not run", id.0))),
+            false => Err(io::Error::new(
+                io::ErrorKind::NotConnected,
+                format!("node {} does not run", id.0),
+            )),
         }
     }
 }

@@ -120,9 +120,12 @@ impl Nodes {
     /// node.
     pub fn start_as(&self, id: NodeId, mut command: Command) -> Result<(), Error> {
         let mut running = self.running();
-        let has_ended = |child: &mut Child| matches!(child.try_wait(), Ok(Some(_)));
+        // On a busy machine, process 1 may not have noticed yet that it is the last one.
+        let has_ended = |child: &mut Child| {
+            matches!(child.try_wait(), Ok(Some(_))) || sandbox::largest(child).is_none()
+        };
         if lock(&self.exhausted).remove(&id) && running.get_mut(&id).is_some_and(has_ended) {
-            running.remove(&id);
+            running.remove(&id).into_iter().for_each(|child| self.end(child));
         }
         if running.contains_key(&id) || self.is_frozen() {
             return Ok(());

@@ -118,7 +118,7 @@ impl Scene<'_> {
 
     /// Resumes the nodes that no other fault keeps down or paused. Continues after an error.
     pub fn resume(&mut self) -> io::Result<()> {
-        for_all(self.working(), |node| self.cluster.resume(node))
+        for_all(self.working(), |node| reached(self.cluster.resume(node)).map(drop))
     }
 
     /// Replaces the link faults of this fault.
@@ -138,6 +138,14 @@ impl Scene<'_> {
             let link_faults = extents.filter_map(|extent| extent.links.get(link));
             self.proxy.set(*link, link_faults.fold(LinkFaults::NONE, |all, one| all.and(*one)));
         }
+    }
+}
+
+/// Returns whether a signal has reached its node: see [`Cluster`].
+pub(super) fn reached(sent: io::Result<()>) -> io::Result<bool> {
+    match sent {
+        Err(error) if error.kind() == io::ErrorKind::NotConnected => Ok(false),
+        sent => sent.map(|()| true),
     }
 }
 

@@ -13,6 +13,10 @@ use crate::disk::DiskFault;
 use crate::proxy::{Link, Proxy, Triggered};
 
 /// Control over the nodes of a cluster.
+///
+/// A signal for a node that has no process fails with [`io::ErrorKind::NotConnected`]. The fault then has
+/// no effect on that node, and the plan goes on: the node may be slow to start, or may have crashed, which
+/// the owner of the cluster reports.
 pub trait Cluster {
     /// Kills a node, paused or not, and returns after it has ended.
     fn kill(&mut self, node: NodeId) -> io::Result<()>;

@@ -127,6 +127,8 @@ struct Nodes<'a> {
     random: Rng,
     /// Number of actions before one fails.
     until_failure: Option<u32>,
+    /// A node that never has a process.
+    absent: Option<NodeId>,
     /// Each action with its node, and the links that were cut at that time.
     actions: Vec<(&'static str, NodeId, String)>,
 }
@@ -148,6 +150,7 @@ impl Nodes<'_> {
             leader,
             random,
             until_failure,
+            absent: None,
             actions,
         }
     }
@@ -164,6 +167,9 @@ impl Nodes<'_> {
         let cut = links.filter(|link| self.proxy.link_faults(*link) == LinkFaults::CUT);
         let cut: Vec<String> = cut.map(|link| link.to_string()).collect();
         self.actions.push((what, node, cut.join(" ")));
+        if self.absent == Some(node) && matches!(what, "kill" | "pause" | "resume") {
+            return Err(io::ErrorKind::NotConnected.into());
+        }
         let left = self.until_failure;
         self.until_failure = left.and_then(|left| left.checked_sub(1));
         if left == Some(0) { Err(io::Error::other("planned failure")) } else { Ok(()) }
@@ -318,6 +324,24 @@ fn everything_is_healed_after_success_interrupt_and_failure() {
         started += began;
     }
     assert!(started > 100, "{started} faults");
+}
+
+#[test]
+fn node_without_a_process_never_stops_a_plan() {
+    let mut random = Rng::with_seed(3);
+    let kinds = Kind::value_variants().iter().copied().filter(|kind| *kind != Kind::PowerLoss);
+    let mut options = options(3, &kinds.collect::<Vec<Kind>>());
+    options.time_limit_ms = 200_000;
+    for absent in 1..=3 {
+        let (network, plan) = (Network::of(3, random.u64(..)), draw(random.u64(..), &options));
+        let mut nodes = Nodes { absent: Some(NodeId(absent)), ..Nodes::of(&network, 1) };
+        let (result, events) = run(&network, &mut nodes, &plan, u64::MAX);
+        result.expect("the plan goes on");
+        assert_lives(&events);
+        let began = events.iter().filter(|event| matches!(event.kind, EventKind::Started { .. }));
+        assert_eq!(began.count(), plan.steps.len());
+        assert!(nodes.is_well() && network.is_clear());
+    }
 }
 
 #[test]

@@ -274,8 +274,8 @@ fn in_thread<T: Send>(run: impl FnOnce() -> T + Send) -> io::Result<T> {
 const STOP: Duration = Duration::from_secs(1);
 
 /// Sends `signal` to all processes of a node except `init`, its process 1. Returns whether this had
-/// an effect: for SIGSTOP, whether all processes have stopped; for other signals, whether a process
-/// received it.
+/// an effect: whether a process received it. After SIGSTOP it waits for the processes to stop, but one
+/// that waits for a slow disk or for the processor may stop later.
 pub fn signal(init: &Child, signal: Signal) -> bool {
     let deadline = Instant::now() + STOP;
     loop {
@@ -292,7 +292,8 @@ pub fn signal(init: &Child, signal: Signal) -> bool {
                 > 0;
         }
         if running.is_empty() || Instant::now() > deadline {
-            return !processes.is_empty() && running.is_empty();
+            running.iter().for_each(|pid| _ = kill_process(*pid, signal));
+            return !processes.is_empty();
         }
         for pid in running {
             // An error means that the process has ended.
@@ -328,8 +329,9 @@ pub fn set_time(init: &Child, offset_ms: i64) -> io::Result<u64> {
 /// Stops the process meanwhile.
 fn offset_time(pid: Pid, offset_ms: i64) -> io::Result<()> {
     let was_stopped = is_stopped(pid);
-    let deadline = Instant::now() + STOP;
-    while Instant::now() < deadline {
+    // A limit of time would leave a busy machine with a single attempt.
+    const ATTEMPTS: u32 = 1_000;
+    for _ in 0..ATTEMPTS {
         if !was_stopped {
             kill_process(pid, Signal::STOP)?;
             while !is_stopped(pid) {
@@ -361,7 +363,8 @@ pub fn largest(init: &Child) -> Option<Pid> {
         let memory = fs::read_to_string(format!("/proc/{}/statm", pid.as_raw_nonzero())).ok()?;
         memory.split(' ').nth(1)?.parse::<u64>().ok()
     };
-    processes_of(init).into_iter().max_by_key(pages)
+    // A process that has ended has no pages.
+    processes_of(init).into_iter().filter(|pid| pages(pid) > Some(0)).max_by_key(pages)
 }
 
 /// Returns all processes in the PID namespace of `init`, except `init`.

@@ -2,7 +2,7 @@
 
 use std::io;
 
-use super::{Blocks, Fault, Hold, Injection, Options, Scene, Supply, Target, aimed};
+use super::{Blocks, Fault, Hold, Injection, Options, Scene, Supply, Target, aimed, reached};
 
 /// How long a node with little processor time runs, and how long it is stopped.
 const RUNS_MS: u64 = 10;
@@ -49,10 +49,9 @@ impl Injection for Cpu {
         }
         for node in scene.working() {
             if self.is_stopped {
-                scene.cluster.resume(node)?;
+                reached(scene.cluster.resume(node))?;
             } else {
-                scene.cluster.pause(node)?;
-                self.affected += 1;
+                self.affected += u64::from(reached(scene.cluster.pause(node))?);
             }
         }
         self.is_stopped = !self.is_stopped;

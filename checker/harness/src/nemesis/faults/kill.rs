@@ -2,7 +2,9 @@
 
 use std::io;
 
-use super::{Blocks, Fault, Hold, Injection, Options, Scene, Supply, Target, few, in_turn, voters};
+use super::{
+    Blocks, Fault, Hold, Injection, Options, Scene, Supply, Target, few, in_turn, reached, voters,
+};
 
 /// Draws kills of a few nodes, and of voters where that is possible.
 pub fn draw(options: &Options) -> Supply {
@@ -66,11 +68,11 @@ impl Injection for Kill {
             return Ok(());
         }
         for node in running {
-            match self.cause {
-                Cause::Memory => scene.cluster.exhaust_memory(node)?,
-                _ => scene.cluster.kill(node)?,
-            }
-            self.affected += 1;
+            let sent = match self.cause {
+                Cause::Memory => scene.cluster.exhaust_memory(node),
+                _ => scene.cluster.kill(node),
+            };
+            self.affected += u64::from(reached(sent)?);
         }
         Ok(())
     }

@@ -4,7 +4,9 @@ use std::io;
 
 use quorate_client::wire::NodeId;
 
-use super::{Blocks, Fault, Hold, Injection, Others, Scene, Supply, Target, for_all, in_turn};
+use super::{
+    Blocks, Fault, Hold, Injection, Others, Scene, Supply, Target, for_all, in_turn, reached,
+};
 
 /// How long a change of members may take after all other faults are healed. The final checks wait
 /// longer, and report a change that does not end.
@@ -107,7 +109,7 @@ fn replace_disk(scene: &mut Scene<'_>, node: NodeId) -> io::Result<()> {
     if scene.others.keep(node, Hold::Down) {
         return Ok(());
     }
-    scene.cluster.kill(node)?;
+    reached(scene.cluster.kill(node))?;
     scene.cluster.restart(node)?;
-    if scene.others.let_work(node) { Ok(()) } else { scene.cluster.pause(node) }
+    if scene.others.let_work(node) { Ok(()) } else { reached(scene.cluster.pause(node)).map(drop) }
 }

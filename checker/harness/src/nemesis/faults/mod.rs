@@ -10,7 +10,7 @@ pub mod partition;
 pub mod pause;
 pub mod voters;
 
-use super::active::{Links, Others, Scene, cut, cut_off, for_all};
+use super::active::{Links, Others, Scene, cut, cut_off, for_all, reached};
 use super::draw::{Bag, Options, Supply, aimed, few, in_turn};
 use super::injection::{Blocks, Hold, Injection};
 use super::plan::{Fault, Kind, Shape, Target};

@@ -3,7 +3,7 @@
 use std::{io, iter};
 
 use super::{Blocks, Fault, Hold, Injection, Links, Options, Scene, Supply, Target};
-use super::{cut_off, few, in_turn};
+use super::{cut_off, few, in_turn, reached};
 
 /// How long a suspended node stays cut off after it resumes: long enough to serve some reads, and
 /// then to detect by timeout that it no longer leads.
@@ -56,8 +56,7 @@ impl Injection for Pause {
 
     fn start(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
         for node in scene.working() {
-            scene.cluster.pause(node)?;
-            self.affected += 1;
+            self.affected += u64::from(reached(scene.cluster.pause(node))?);
         }
         Ok(())
     }

@@ -4,7 +4,9 @@ use std::io;
 
 use quorate_client::wire::NodeId;
 
-use super::{Blocks, Fault, Hold, Injection, Kind, Links, Options, Scene, Target, cut_off};
+use super::{
+    Blocks, Fault, Hold, Injection, Kind, Links, Options, Scene, Target, cut_off, reached,
+};
 use crate::nemesis::EventKind;
 use crate::proxy::Triggered;
 
@@ -101,8 +103,9 @@ impl KillVoters {
         scene.own.nodes.extend(voters);
         let mut killed = voters.to_vec();
         killed.retain(|voter| !scene.others.keep(*voter, Hold::Down));
-        killed.iter().try_for_each(|voter| scene.cluster.kill(*voter))?;
-        self.affected += killed.len() as u64;
+        for voter in &killed {
+            self.affected += u64::from(reached(scene.cluster.kill(*voter))?);
+        }
         scene.set_links(cut_off(&scene.own.nodes, &scene.own.order));
         killed.iter().try_for_each(|voter| scene.cluster.restart(*voter))
     }
