@@ -5,6 +5,7 @@
 //! add NUMBER          read -> NUMBER            a counter
 //! enqueue ELEMENT     dequeue -> ELEMENT        a queue; drain -> [ELEMENT ...] empties it
 //! acquire             release                   a lock; with keys, acquire -> TOKEN for fencing
+//!                     release -> "lost"         the lock was gone before its lease
 //! transfer {from ACCOUNT, to ACCOUNT, amount NUMBER}     read -> {ACCOUNT BALANCE ...}
 //! broadcast MESSAGE   read -> [MESSAGE ...]     kept as a set
 //! generate -> ID                                kept as reads
@@ -243,7 +244,10 @@ impl Builder {
                 let has_token = open.action.function == Function::Acquire
                     && matches!(value, Datum::Int(_))
                     && self.keys_are != Some(KeysAre::Nowhere);
-                if !has_token {
+                let is_lost = open.action.function == Function::Release
+                    && value.name() == Some("lost")
+                    && self.keys_are != Some(KeysAre::Nowhere);
+                if !has_token && !is_lost {
                     check_lock(open.action.function, &value, event)?;
                 }
                 let data = Data::of_event(event, &value, values);

@@ -1,15 +1,16 @@
 //! A lock with fencing tokens. It may expire at any time, and go to another client while the first
-//! one still relies on it. A resource is safe nevertheless if it refuses old tokens. That needs two
-//! rules:
+//! one still relies on it. A resource is safe nevertheless if it refuses old tokens. That needs the
+//! first two rules:
 //!
 //! 1. Each acquire returns a higher token than all before it.
 //! 2. A release succeeds only if no other client has acquired the lock meanwhile.
+//! 3. A lock lasts as long as its lease: no release finds the lock gone and the lease alive.
 //!
 //! The tokens give the only possible order. Source: Kleppmann 2016, "How to do distributed locking".
 
 use std::collections::HashMap;
 
-use super::rules::{Calls, Contradiction, Decision, Object};
+use super::rules::{CallOf, Calls, Contradiction, Decision, Object};
 use crate::history::objects::{Data, Done, Function, ObjectHistory};
 use crate::history::{Operation, Values};
 use crate::specification::SequentialSpec;
@@ -27,12 +28,15 @@ pub(super) struct Fenced {
 pub(super) enum Op {
     Acquire(u64),
     Release(u64),
+    /// A release that found the lock gone, and its lease alive.
+    Lose,
 }
 
-/// Whether any acquire of `history` returned a token.
+/// Whether any acquire of `history` returned a token, or any release found its lock lost.
 pub(super) fn has_tokens(history: &ObjectHistory) -> bool {
     history.operations.iter().any(|operation| {
-        operation.action.function == Function::Acquire && operation.action.data != Data::Nil
+        let Done { function, data } = &operation.action;
+        Fenced::FUNCTIONS.contains(function) && *data != Data::Nil
     })
 }
 
@@ -52,6 +56,7 @@ impl SequentialSpec for Fenced {
                 token.is_none() || std::mem::replace(&mut self.token, *token) < *token
             }
             Op::Release(process) => self.holder.take() == Some(process),
+            Op::Lose => false,
         }
     }
 }
@@ -68,6 +73,7 @@ impl Object for Fenced {
         Ok(match (operation.action.function, &operation.action.data) {
             // No result can depend on it, because the lock may also expire.
             _ if operation.is_indeterminate() => Vec::new(),
+            (Function::Release, Data::One(_)) => vec![(Op::Lose, None)],
             (Function::Release, _) => vec![(Op::Release(process), None)],
             (_, Data::One(token)) => vec![(Op::Acquire(process), values.integer(*token))],
             _ => vec![(Op::Acquire(process), None)],
@@ -75,6 +81,10 @@ impl Object for Fenced {
     }
 
     fn decide(calls: &Calls<'_, Self>) -> Decision<Self> {
+        let losses = losses(calls);
+        if !losses.is_empty() {
+            return Decision::Impossible(losses);
+        }
         let Some(mut holdings) = holdings(calls) else {
             return stray_release(calls)
                 .map_or(Decision::Open, |one| Decision::Impossible(vec![one]));
@@ -102,7 +112,8 @@ impl Object for Fenced {
 
     fn describe(op: &Op, token: &Option<i64>, _: &Values) -> [String; 2] {
         let call = if matches!(op, Op::Acquire(_)) { "acquire" } else { "release" };
-        [String::from(call), token.map_or(String::from("ok"), |token| format!("token {token}"))]
+        let plain = if *op == Op::Lose { "lost" } else { "ok" };
+        [String::from(call), token.map_or(String::from(plain), |token| format!("token {token}"))]
     }
 }
 
@@ -123,9 +134,24 @@ fn holdings(calls: &Calls<'_, Fenced>) -> Option<Vec<Holding>> {
                 holdings.push(Holding { token: call.completed?.1?, acquire: at, release: None });
             }
             Op::Release(process) => holdings[held.remove(&process)?].release = Some(at),
+            Op::Lose => return None,
         }
     }
     Some(holdings)
+}
+
+/// Finds the releases that found their lock gone, each with its acquire.
+fn losses(calls: &Calls<'_, Fenced>) -> Vec<Contradiction<Fenced>> {
+    let mut latest: HashMap<u64, usize> = HashMap::new();
+    let loss = |(at, call): (usize, &CallOf<Fenced>)| {
+        let (process, before) = (call.process, latest.insert(call.process, at));
+        (call.op == Op::Lose).then(|| {
+            let sentence =
+                format!("lost lock: process {process} lost it before its lease had ended");
+            calls.contradiction(sentence, before.into_iter().chain([at]).collect())
+        })
+    };
+    calls.all.iter().enumerate().filter_map(loss).collect()
 }
 
 /// Finds a release by a process that has not acquired the lock since its last release.

@@ -66,3 +66,19 @@ fn tokens_increase_and_old_ones_are_refused() {
     }
     assert!(invalid > count / 20 && invalid < count - count / 20, "too few of a kind");
 }
+
+#[test]
+fn lock_lasts_as_long_as_its_lease() {
+    let history = |outcome: &str, result: &str| {
+        let events =
+            [("invoke", "acquire", "null"), ("ok", "acquire", "7"), ("invoke", "release", "null")];
+        let line = |(outcome, f, value)| {
+            format!(r#"{{"process":0,"type":"{outcome}","f":"{f}","value":["k",{value}]}}"#) + "\n"
+        };
+        events.into_iter().chain([(outcome, "release", result)]).map(line).collect::<String>()
+    };
+    let of = |outcome, result| verdict(Kind::Mutex, &history(outcome, result), 0);
+    assert!(matches!(of("ok", r#""lost""#), Verdict::Invalid { .. }));
+    assert!(matches!(of("ok", "null"), Verdict::Valid { .. }));
+    assert!(matches!(of("info", r#""lost""#), Verdict::Valid { .. }));
+}

@@ -1,4 +1,4 @@
-//! The client of etcd. It uses the JSON gateway.
+//! The client of etcd. It uses gRPC or the JSON gateway.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -10,10 +10,15 @@ use serde_json::{Value as Json, json};
 use super::{Connection, has_fencing, http};
 use crate::workload::{Action, Completion, Operation, Request};
 
+mod endpoint;
+mod grpc;
 mod lock;
+mod protobuf;
 mod queue;
 mod transactions;
 mod watch;
+
+use endpoint::Endpoint;
 
 pub(super) const CLIENT: super::BuiltIn = super::BuiltIn {
     name: "etcd",
@@ -33,14 +38,15 @@ pub(super) const CLIENT: super::BuiltIn = super::BuiltIn {
         let is_serializable = set.get("reads").is_some_and(|reads| reads == "serializable");
         let requests_progress = set.get("progress").is_none_or(|progress| progress != "off");
         let locks = lock::Locks::new(has_fencing(set));
-        Ok(Box::new(Etcd { address, timeout, is_serializable, requests_progress, locks }))
+        let endpoint = Endpoint::new(address, set.get("transport").is_some_and(|it| it == "grpc"));
+        Ok(Box::new(Etcd { endpoint, timeout, is_serializable, requests_progress, locks }))
     },
     leads: Etcd::leads,
 };
 
 /// A connection to one node of etcd.
 pub(crate) struct Etcd {
-    pub address: SocketAddr,
+    endpoint: Endpoint,
     pub timeout: Duration,
     /// Whether a node answers reads from its own copy, which may be old.
     pub is_serializable: bool,
@@ -88,14 +94,11 @@ impl Etcd {
     /// Sends a request. Returns the body of the reply, or the outcome if the request failed.
     /// `only_reads`: whether the request changes nothing.
     fn call(&self, path: &str, body: &Json, only_reads: bool) -> Result<Json, Completion> {
-        match http::request(self.address, "POST", path, &body.to_string(), self.timeout) {
-            Ok(reply) => accepted(&reply, only_reads),
-            // Each request has a connection of its own, so a late reply does no harm.
-            Err(http::Error::NoReply(error)) if only_reads => {
-                Err(Completion::NotExecuted(error.to_string()))
-            }
-            Err(error) => Err(error.completion()),
-        }
+        let replied = match only_reads {
+            true => self.endpoint.repeat(path, body, self.timeout).0,
+            false => self.endpoint.call(path, body, self.timeout),
+        };
+        replied.map_err(|error| error.completion(only_reads))
     }
 
     /// The path and the body of the request for an operation.
@@ -154,24 +157,6 @@ fn below(name: &str) -> Json {
     json!({ "key": key, "range_end": end })
 }
 
-/// Returns the body of a successful reply, or the outcome of a failed one.
-fn accepted(reply: &http::Reply, only_reads: bool) -> Result<Json, Completion> {
-    let Ok(body) = serde_json::from_slice::<Json>(&reply.body) else {
-        return Err(Completion::Indeterminate(format!("status {}, not JSON", reply.status)));
-    };
-    if reply.status == 200 {
-        return Ok(body);
-    }
-    // From version 3.6, the reason is only in `message`.
-    let error = body["error"].as_str().or(body["message"].as_str());
-    let error = error.unwrap_or("an error without a reason").to_string();
-    // After a timeout, a write may still take effect.
-    Err(match only_reads || error.contains("too many requests") {
-        true => Completion::NotExecuted(error),
-        false => Completion::Indeterminate(error),
-    })
-}
-
 fn completion(operation: &Operation, body: &Json) -> Completion {
     match operation.action {
         Action::Read => Completion::Ok(values(body).next()),
@@ -205,8 +190,8 @@ mod tests {
     fn of(action: Action, status: u16, body: &str) -> Completion {
         let reply = http::Reply { status, body: body.as_bytes().to_vec() };
         let operation = Operation { key: 7, action };
-        let accepted = accepted(&reply, operation.written_keys().is_empty());
-        accepted.map_or_else(|failed| failed, |body| completion(&operation, &body))
+        let failed = |error: endpoint::Error| error.completion(operation.written_keys().is_empty());
+        endpoint::accepted(&reply).map_or_else(failed, |body| completion(&operation, &body))
     }
 
     #[test]

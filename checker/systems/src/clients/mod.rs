@@ -7,6 +7,7 @@ use std::time::Duration;
 
 mod etcd;
 pub(crate) mod http;
+mod http2;
 mod keep_alive;
 mod postgres;
 pub(crate) mod program;

@@ -16,6 +16,9 @@ pub struct Lock;
 /// The time after which a lock expires unless it is renewed. etcd grants no shorter lease.
 pub const LEASE: Duration = Duration::from_secs(2);
 
+/// The result of a release which finds that the lock is gone, although its lease has not ended.
+pub const LOST: &str = "lost";
+
 /// Most locks are held just long enough for other clients to find them taken.
 const SHORT_HOLD_MS: Range<u64> = 0..40;
 
@@ -30,7 +33,7 @@ pub enum Call {
     /// fencing token as [`Completion::Ok`], if the lock has tokens.
     Acquire(usize, Duration),
     /// Frees the lock that the same connection acquired last. With tokens, it must fail if the lock
-    /// has expired.
+    /// has expired. It may complete with [`LOST`], which is a violation.
     Release(usize),
 }
 
@@ -103,6 +106,9 @@ impl Request for Call {
             (Call::Acquire(key, _), Completion::Ok(Some(token))) => {
                 json!([key_name(key), number(token)])
             }
+            (Call::Release(key), Completion::Ok(Some(result))) if result == LOST => {
+                json!([key_name(key), LOST])
+            }
             _ => self.invoked(),
         }
     }
@@ -110,6 +116,7 @@ impl Request for Call {
     fn parse(&self, value: &Json) -> Option<Completion> {
         Some(Completion::Ok(match self {
             Call::Acquire(..) if !value[1].is_null() => Some(integer(&value[1])?.to_string()),
+            Call::Release(_) if value[1] == LOST => Some(String::from(LOST)),
             _ => None,
         }))
     }

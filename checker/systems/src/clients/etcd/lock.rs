@@ -5,10 +5,9 @@ use base64::Engine;
 use serde_json::{Value as Json, json};
 
 use super::{BASE64, Etcd, Performed, below};
-use crate::clients::http;
 use crate::clients::keep_alive::KeepAlive;
 use crate::workload::Completion;
-use crate::workload::mixes::lock::{Call, LEASE};
+use crate::workload::mixes::lock::{Call, LEASE, LOST};
 
 /// The state of a connection that uses locks.
 pub(super) struct Locks {
@@ -18,11 +17,13 @@ pub(super) struct Locks {
     session: Option<(Json, KeepAlive)>,
     /// The key that stands for the lock that is held, and its token if it has one.
     held: Option<(Json, Option<String>)>,
+    /// Whether a call for the lock was given up. It may still create a key after the release.
+    has_repeated: bool,
 }
 
 impl Locks {
     pub fn new(has_fencing: bool) -> Locks {
-        Locks { has_fencing, session: None, held: None }
+        Locks { has_fencing, session: None, held: None, has_repeated: false }
     }
 }
 
@@ -32,8 +33,11 @@ impl Etcd {
             Call::Acquire(..) => self.acquire(name),
             Call::Release(_) => self.release(),
         };
-        // After an error, the lease may have a key of which the client does not know.
-        performed.inspect_err(|_| self.locks.session = None)
+        // The lease may have a key of which the client does not know.
+        if performed.is_err() || self.locks.has_repeated && self.locks.held.is_none() {
+            (self.locks.session, self.locks.has_repeated) = (None, false);
+        }
+        performed
     }
 
     fn acquire(&mut self, name: &str) -> Performed {
@@ -42,15 +46,28 @@ impl Etcd {
             return Ok(Completion::NotExecuted(String::from("the lock is taken")));
         }
         let lock = json!({ "name": BASE64.encode(name), "lease": self.lease()? });
-        let key = self.call("/v3/lock/lock", &lock, false)?["key"].take();
-        let token = self.locks.has_fencing.then(|| self.token(&key)).transpose()?;
-        self.locks.held = Some((key, token.clone()));
+        let locked;
+        (locked, self.locks.has_repeated) =
+            self.endpoint.repeat("/v3/lock/lock", &lock, self.timeout);
+        let key = locked.map_err(|error| error.completion(false))?["key"].take();
+        if !self.locks.has_fencing {
+            self.locks.held = Some((key, None));
+            return Ok(Completion::Ok(None));
+        }
+        let found = self.call("/v3/kv/range", &json!({ "key": key }), true)?;
+        let token = found["kvs"][0]["create_revision"].as_str().map(String::from);
+        if token.is_none() {
+            self.call("/v3/kv/put", &self.probe()?, true)?;
+        }
+        // Without a token the lock is lost already, which its release reports: no key has this revision.
+        self.locks.held = Some((key, Some(token.clone().unwrap_or(String::from("-1")))));
         Ok(Completion::Ok(token))
     }
 
-    fn token(&self, key: &Json) -> Result<String, Completion> {
-        let found = self.call("/v3/kv/range", &json!({ "key": key }), true)?;
-        found["kvs"][0]["create_revision"].as_str().map(String::from).ok_or_else(expired)
+    /// Returns a put that fails if the lease of the session has ended.
+    fn probe(&self) -> Result<Json, Completion> {
+        let (lease, _) = self.locks.session.as_ref().ok_or_else(expired)?;
+        Ok(json!({ "key": BASE64.encode("lease-probe"), "lease": lease }))
     }
 
     fn release(&mut self) -> Performed {
@@ -61,9 +78,11 @@ impl Etcd {
         };
         let guard = json!({ "key": key, "target": "CREATE", "create_revision": token });
         let delete = json!({ "request_delete_range": { "key": key } });
-        let txn = json!({ "compare": [guard], "success": [delete] });
+        // If the key is gone, this put decides at the same revision whether its lease is, too.
+        let probe = json!({ "request_put": self.probe()? });
+        let txn = json!({ "compare": [guard], "success": [delete], "failure": [probe] });
         let is_held = self.call("/v3/kv/txn", &txn, false)?["succeeded"] == true;
-        is_held.then_some(Completion::Ok(None)).ok_or_else(expired)
+        Ok(Completion::Ok((!is_held).then(|| String::from(LOST))))
     }
 
     /// The id of the lease of the session, which this starts if there is none.
@@ -74,9 +93,8 @@ impl Etcd {
         // A lease without keys has no effect on any lock, so a timeout is as harmless as for a read.
         let id =
             self.call("/v3/lease/grant", &json!({ "TTL": LEASE.as_secs() }), true)?["ID"].take();
-        let (address, body) = (self.address, json!({ "ID": id }).to_string());
-        let renew =
-            move || drop(http::request(address, "POST", "/v3/lease/keepalive", &body, LEASE / 2));
+        let (endpoint, body) = (self.endpoint.clone(), json!({ "ID": id }));
+        let renew = move || drop(endpoint.call("/v3/lease/keepalive", &body, LEASE / 2));
         let keep_alive = KeepAlive::start(renew);
         let keep_alive = keep_alive.map_err(|error| Completion::NotExecuted(error.to_string()))?;
         self.locks.session = Some((id.clone(), keep_alive));

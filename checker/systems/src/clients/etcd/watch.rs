@@ -5,12 +5,10 @@ use std::time::Instant;
 use base64::Engine;
 use serde_json::{Value as Json, json};
 
+use super::endpoint::Watch;
 use super::{BASE64, Etcd, Performed, below, value};
-use crate::clients::http::Stream;
 use crate::workload::Completion;
 use crate::workload::mixes::watch::{Call, Message, Reading, Write, changed, revision, watched};
-
-const PROGRESS_REQUEST: &str = "{\"progress_request\":{}}\n";
 
 impl Etcd {
     pub(super) fn watch(&self, range: &str, call: &Call) -> Performed {
@@ -62,19 +60,18 @@ impl Etcd {
         let mut create = below(range);
         create["start_revision"] = json!(from.to_string());
         create["progress_notify"] = json!(true);
-        let progress = if self.requests_progress { PROGRESS_REQUEST } else { "" };
-        let first = format!("{}\n{progress}", json!({ "create_request": create }));
+        let progress = self.requests_progress.then(|| json!({ "progress_request": {} }));
+        let first = [json!({ "create_request": create })].into_iter().chain(progress.clone());
         let deadline = Instant::now() + self.timeout;
-        let stream = Stream::post(self.address, "/v3/watch", &first, progress.len(), self.timeout);
-        let mut stream = stream.map_err(|error| error.to_string())?;
-        let created =
-            response(&mut stream, deadline)?.ok_or("the watch was not created in time")?;
+        let mut stream =
+            self.endpoint.watch(&Vec::from_iter(first), progress.as_ref(), self.timeout)?;
+        let created = stream.response(deadline)?.ok_or("the watch was not created in time")?;
         if created["created"] != true || created["canceled"] == true {
             return Err(format!("the watch was not created: {}", created["cancel_reason"]));
         }
         let (started, mut messages) = (Instant::now(), Vec::new());
         if receive(&mut stream, range, started + lasts / 2, &mut messages)
-            && stream.send(progress).is_ok()
+            && progress.is_none_or(|progress| stream.send(&progress, started + lasts).is_ok())
         {
             receive(&mut stream, range, started + lasts, &mut messages);
         }
@@ -83,9 +80,9 @@ impl Etcd {
 }
 
 /// Adds the messages that arrive until `deadline`. Returns whether the stream goes on.
-fn receive(stream: &mut Stream, range: &str, deadline: Instant, all: &mut Vec<Message>) -> bool {
+fn receive(stream: &mut Watch, range: &str, deadline: Instant, all: &mut Vec<Message>) -> bool {
     loop {
-        match response(stream, deadline) {
+        match stream.response(deadline) {
             Ok(Some(response)) => {
                 all.extend(message(range, &response));
                 if is_last(&response) {
@@ -95,16 +92,6 @@ fn receive(stream: &mut Stream, range: &str, deadline: Instant, all: &mut Vec<Me
             ended => return ended.is_ok(),
         }
     }
-}
-
-/// The next response; `None` if there is none until `deadline`. Fails at the end of the stream.
-fn response(stream: &mut Stream, deadline: Instant) -> Result<Option<Json>, String> {
-    let Some(line) = stream.line(deadline).map_err(|error| error.to_string())? else {
-        return Ok(None);
-    };
-    let mut line: Json = serde_json::from_slice(&line).map_err(|_| "the reply is not JSON")?;
-    let result = line.get_mut("result").map(Json::take);
-    result.map(Some).ok_or_else(|| line["error"]["message"].to_string())
 }
 
 fn is_last(response: &Json) -> bool {
