@@ -96,7 +96,7 @@ impl Plan {
     }
 
     /// The clock that faults change: that of a stored schedule, or else that of the system.
-    fn clock(&self) -> Clock {
+    pub(super) fn clock(&self) -> Clock {
         let mut stored = self.test.schedule.steps.iter().filter(|_| self.test.is_replay);
         let stored = stored.find_map(|step| match step.fault {
             Fault::Clock { .. } => Some(Clock::Monotonic),

@@ -1,6 +1,8 @@
 //! Power losses and clock faults are fair to an unknown system only if the checker answers some of its
 //! system calls. This module arranges that, and withdraws accusations where the machine forbids it.
 
+use quorate_harness::subject::Clock;
+
 use super::Plan;
 use super::outcome::Outcome;
 use crate::cluster::Nodes;
@@ -22,7 +24,7 @@ pub(super) fn prepare(plan: &Plan, nodes: &Nodes) {
         plan.test.nemesis.contains(&kind)
             || plan.test.schedule.steps.iter().any(|step| is_of_kind(step.fault))
     };
-    if plan.test.system.is_some() && is_planned(Kind::Clock) {
+    if depends_on_calls(plan, Kind::Clock) && is_planned(Kind::Clock) {
         let hosts = nodes.ids().into_iter().filter_map(|id| nodes.system().host(id));
         hosts.for_each(sandbox::Host::prepare_set_time);
     }
@@ -43,10 +45,16 @@ pub(super) fn excuse(plan: &Plan, faults: &[recorder::Fault], mut outcome: Outco
 }
 
 /// Returns the limits of the kinds that `is_used` selects, with their cause and the remedy. `None` if
-/// there are none. Quorate makes none of the system calls in question.
+/// there are none.
 fn limits(plan: &Plan, is_used: impl Fn(Kind) -> bool) -> Option<String> {
-    let used = LIMITS.iter().filter(|(kind, _)| plan.test.system.is_some() && is_used(*kind));
+    let used = LIMITS.iter().filter(|(kind, _)| depends_on_calls(plan, *kind) && is_used(*kind));
     let limits: Vec<&str> = used.map(|(_, limit)| *limit).collect();
     let why = (!limits.is_empty()).then(sandbox::check_seccomp)?.err()?;
     Some(format!("{}: {why}", limits.join(", and ")))
+}
+
+/// Whether faults of this kind are fair only if the checker answers system calls. Quorate makes none of the
+/// calls in question, and libfaketime adapts timed waits itself.
+fn depends_on_calls(plan: &Plan, kind: Kind) -> bool {
+    plan.test.system.is_some() && (kind != Kind::Clock || plan.clock() == Clock::TimeOfDay)
 }

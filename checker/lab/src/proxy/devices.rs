@@ -139,6 +139,10 @@ fn header(packet: &[u8]) -> usize {
 /// The functions that damage IP packets.
 pub(super) const EDITS: Edits = Edits { corrupt: |packet, random| corrupt(packet, random), reset };
 
+/// As [`EDITS`], but the bytes of TCP connections stay intact.
+pub(super) const EDITS_OF_DATAGRAMS: Edits =
+    Edits { corrupt: |packet, random| packet[9] != TCP && corrupt(packet, random), reset };
+
 /// Returns the ports of the sender and the receiver; `None` if `packet` is not a TCP packet.
 fn tcp_ports(packet: &[u8]) -> Option<[u8; 4]> {
     let at = header(packet);

@@ -201,7 +201,7 @@ fn flip_or_truncate(bytes: &mut Vec<u8>, random: &mut Rng) -> bool {
 pub(super) struct LinkState<R> {
     pub link_faults: LinkFaults,
     pub counts: Counts,
-    edits: Edits,
+    pub edits: Edits,
     random: Rng,
     /// Number of further datagrams that the current burst of losses drops.
     losing: u16,

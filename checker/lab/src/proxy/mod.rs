@@ -103,6 +103,12 @@ impl Proxy {
         self.addresses[&(from, to)]
     }
 
+    /// In a sandbox: lets corruption spare TCP, for a system that checks only its datagrams itself.
+    #[doc(hidden)]
+    pub fn corrupt_only_datagrams(&self) {
+        self.lock_links().set_edits(devices::EDITS_OF_DATAGRAMS);
+    }
+
     /// All links.
     pub fn links(&self) -> Vec<Link> {
         self.lock_links().links().collect()

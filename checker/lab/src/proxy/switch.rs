@@ -91,6 +91,10 @@ impl Links {
         self.states[self.numbers[&link]].set(link_faults);
     }
 
+    pub fn set_edits(&mut self, edits: Edits) {
+        self.states.iter_mut().for_each(|state| state.edits = edits);
+    }
+
     pub fn link_faults(&self, link: Link) -> LinkFaults {
         self.states[self.numbers[&link]].link_faults
     }

@@ -74,6 +74,12 @@ impl From<Failure> for cluster::Error {
 impl Config {
     /// Writes the files of a node and runs its `setup`.
     pub(super) fn set_up(&self, id: NodeId) -> Result<(), cluster::Error> {
+        self.write_files(id)?;
+        let Some(setup) = &self.description.setup else { return Ok(()) };
+        Ok(self.run(Hook::Setup, id, setup.get_ref()).map(drop)?)
+    }
+
+    pub(super) fn write_files(&self, id: NodeId) -> Result<(), cluster::Error> {
         for (name, template) in &self.description.files {
             let (file, failed) = (self.data(id).join(name), cluster::Error::io);
             let text = self.fill(template.get_ref(), id).map_err(cluster::Error::InitFailed)?;
@@ -81,8 +87,7 @@ impl Config {
             fs::create_dir_all(dir).map_err(failed(dir))?;
             fs::write(&file, text + "\n").map_err(failed(&file))?;
         }
-        let Some(setup) = &self.description.setup else { return Ok(()) };
-        Ok(self.run(Hook::Setup, id, setup.get_ref()).map(drop)?)
+        Ok(())
     }
 
     /// Fills the template of a shell command, and adds the directories of `path`. `None` if the

@@ -10,6 +10,7 @@ use toml::Spanned;
 
 use super::documented::Documented;
 use super::needs::Need;
+use super::quorate::QuorateNodes;
 use super::template::Names;
 use super::workloads::Promises;
 use super::{catalogue, template};
@@ -92,6 +93,7 @@ pub(super) struct Description {
     pub promises: Promises,
     #[serde(default)]
     pub set: BTreeMap<String, String>,
+    pub quorate: Option<QuorateNodes>,
 }
 
 /// The loss of nodes after which the system must accept writes again.
@@ -298,6 +300,7 @@ impl Description {
         let of_node = self.run.iter().chain(self.processes.values()).chain(self.files.values());
         let of_node =
             of_node.chain(self.promises.templates()).chain(&self.version).chain(&self.init);
+        let of_node = of_node.chain(self.quorate.iter().map(|nodes| &nodes.join));
         of_node.chain(&self.path).chain(&self.setup).chain(&self.ready).chain(&self.leader)
     }
 

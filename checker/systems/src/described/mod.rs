@@ -13,10 +13,11 @@ use quorate_harness::clients::Mistake;
 
 use crate::clients::program::Mistakes;
 use crate::clients::{Access, Client};
-use crate::cluster::{self, NotReady, Replica, Status, StatusReader, System};
+use crate::cluster::{self, MemberCommands, NotReady, Replica, Status, StatusReader, System};
 use crate::disk::Disk;
 use crate::lock::lock;
 use crate::proxy::Proxy;
+use crate::quorate::Operator;
 use crate::sandbox::{self, Host};
 use crate::stdio;
 use crate::subject::Site;
@@ -29,6 +30,7 @@ mod documented;
 mod limits;
 mod needs;
 mod new;
+mod quorate;
 mod readiness;
 mod subject;
 mod template;
@@ -58,6 +60,8 @@ pub struct Described {
     version: Option<String>,
     readiness: Mutex<Readiness>,
     mistakes: Arc<Mistakes>,
+    /// Present if the nodes are those of Quorate.
+    operator: Option<Operator>,
 }
 
 /// A description with the values and the hosts of a run.
@@ -117,7 +121,11 @@ impl Described {
         let version = config.description.version.as_ref();
         let version = version.map(|command| config.run(Hook::Version, ids[0], command.get_ref()));
         let version = version.transpose()?;
-        Ok((Described { config, version, readiness: Mutex::default(), mistakes }, proxy))
+        let operator = config.operator()?;
+        if operator.is_some() {
+            proxy.corrupt_only_datagrams();
+        }
+        Ok((Described { config, version, readiness: Mutex::default(), mistakes, operator }, proxy))
     }
 }
 
@@ -200,6 +208,14 @@ impl System for Described {
         Some(self.config.host(id))
     }
 
+    fn replace_disk(&self, id: NodeId) -> io::Result<()> {
+        self.config.replace_disk(id)
+    }
+
+    fn member_commands(&self, id: NodeId) -> io::Result<MemberCommands> {
+        self.operator.as_ref().ok_or(io::ErrorKind::Unsupported)?.member_commands(id)
+    }
+
     fn check_ready(&self, id: NodeId) -> Result<(), NotReady> {
         lock(&self.readiness).check(&self.config, id)
     }
@@ -230,6 +246,9 @@ impl System for Described {
     }
 
     fn status(&self, id: NodeId) -> Option<Status> {
+        if let Some(operator) = &self.operator {
+            return operator.status(id);
+        }
         let has_leader = self.config.description.leader.is_some();
         // `leader` may need a node that is ready, and does not decide whether it is.
         let replica = match has_leader && !lock(&self.readiness).has_served() {
@@ -241,6 +260,9 @@ impl System for Described {
     }
 
     fn status_reader(&self) -> io::Result<StatusReader> {
+        if let Some(operator) = &self.operator {
+            return operator.status_reader();
+        }
         let config = self.config.clone();
         let leader = config.description.leader.as_ref();
         let is_command = leader.is_some_and(|leader| !leader.get_ref().starts_with("http://"));

@@ -4,6 +4,7 @@ use super::{Described, Source};
 use crate::cluster::System;
 use crate::nemesis::Kind;
 use crate::proxy::Proxy;
+use crate::quorate::member_refusal;
 use crate::subject::{Clock, Error, Profile, Site, Subject};
 
 impl Subject for Source {
@@ -12,6 +13,7 @@ impl Subject for Source {
     }
 
     fn profile(&self) -> Profile {
+        let is_quorate = self.checked().quorate.is_some();
         Profile {
             name: Some(self.short_name().to_string()),
             operations: self.operations(),
@@ -19,18 +21,22 @@ impl Subject for Source {
             failover: self.failover(),
             survives_minority: self.survives_minority(),
             finds_leader: self.finds_leader(),
-            shows_votes: false,
-            checks_packets: false,
-            reports_digests: false,
+            shows_votes: is_quorate,
+            checks_packets: is_quorate,
+            reports_digests: is_quorate,
             alarms: self.alarms(),
             // libfaketime does not reach programs that are linked statically, or written in Go.
-            clock: Clock::TimeOfDay,
+            clock: if is_quorate { Clock::Monotonic } else { Clock::TimeOfDay },
         }
     }
 
     fn refusal(&self, kind: Kind) -> Option<&'static str> {
         let unfair = "the system need not survive them; see the field `unfair` of its description";
-        let refusal = (kind == Kind::Member).then_some("changes only members of Quorate");
+        let refusal = match kind {
+            Kind::Member if self.checked().quorate.is_some() => member_refusal(None),
+            Kind::Member => Some("changes only members of Quorate"),
+            _ => None,
+        };
         refusal.or(self.is_unfair(kind).then_some(unfair))
     }
 

@@ -8,7 +8,7 @@ use quorate_client::wire::NodeId;
 use rustix::fs::{Access, access};
 use serde_json::{Value as Json, json};
 
-use super::{ClusterConfig, Quorate};
+use super::{ClusterConfig, Quorate, kv_beside};
 use crate::cluster::{self, System};
 use crate::nemesis::Kind;
 use crate::proxy::{Endpoint, Proxy};
@@ -70,12 +70,6 @@ impl LocalCluster {
         let (dir, program) = (dir.to_path_buf(), program(node_bin.as_deref())?);
         Ok(ClusterConfig { dir, program, partitions, nodes, limits, arguments })
     }
-
-    /// Whether the node program is there, but not `kv`, which replaces members.
-    fn lacks_kv(&self) -> bool {
-        let program = program(self.node_bin.as_deref());
-        program.is_ok_and(|program| !program.with_file_name("kv").is_file())
-    }
 }
 
 impl Subject for LocalCluster {
@@ -98,7 +92,7 @@ impl Subject for LocalCluster {
 
     fn refusal(&self, kind: Kind) -> Option<&'static str> {
         match kind {
-            Kind::Member if self.lacks_kv() => Some("needs the program kv beside that of the node"),
+            Kind::Member => member_refusal(self.node_bin.as_deref()),
             Kind::Reset => Some("Quorate has no TCP connections"),
             Kind::Memory => Some("a node of Quorate is one process, so kill has the same effect"),
             _ => None,
@@ -109,6 +103,12 @@ impl Subject for LocalCluster {
         let (quorate, proxy) = self.with_proxy(site)?;
         Ok((Box::new(quorate), proxy))
     }
+}
+
+/// Refuses changes of members if the node program is there, but not `kv`, which makes them.
+pub(crate) fn member_refusal(node_bin: Option<&Path>) -> Option<&'static str> {
+    let lacks_kv = program(node_bin).is_ok_and(|program| !kv_beside(&program).is_file());
+    lacks_kv.then_some("needs the program kv beside that of the node")
 }
 
 /// Returns the absolute path of the node program: `node_bin`, or `quorate-node` beside this

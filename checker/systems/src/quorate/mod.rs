@@ -6,7 +6,7 @@ use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::sync::{Mutex, OnceLock};
+use std::sync::OnceLock;
 use std::{fs, io, iter};
 
 use quorate_client::client::{Cluster, Secret, Table};
@@ -16,7 +16,6 @@ use crate::clients::{Access, Client};
 use crate::cluster::{Error, MemberCommands, Status, StatusReader, System};
 use crate::disk::Disk;
 use crate::guard;
-use crate::lock::lock;
 use crate::proxy::{Endpoint, Proxy};
 use crate::sandbox::Host;
 use quorate_terminal::quoted;
@@ -24,21 +23,22 @@ use quorate_terminal::quoted;
 mod client;
 mod files;
 mod local;
+mod operator;
 mod status_client;
 
 use client::QuorateClient;
 #[doc(hidden)]
 pub use client::WORKLOADS;
 pub use files::ClusterConfig;
+pub(crate) use local::member_refusal;
 pub use local::{LocalCluster, program};
+pub(crate) use operator::{Operator, kv_beside};
 pub use status_client::StatusClient;
 
 /// A Quorate cluster: its files, its addresses and its hosts.
 pub struct Quorate {
     config: ClusterConfig,
-    cluster: Cluster,
-    secret: Option<Secret>,
-    status_client: Mutex<StatusClient>,
+    operator: Operator,
     /// A socket that discards all datagrams. A client that uses only one node has this address for
     /// all others.
     void: UdpSocket,
@@ -62,22 +62,9 @@ impl Quorate {
         let file = files::write(&config, view)?;
         format_all(&config)?;
         hosts.iter().filter_map(|host| host.disk.as_ref()).for_each(Disk::sync);
-        if let (cluster, Some(secret)) = Cluster::load_for_node(&file).map_err(Error::File)? {
-            crate::proxy::reveal_votes(secret.bytes(), cluster.tag());
-        }
-        let (cluster, secret) = Cluster::load(&file).map_err(Error::File)?;
-        let status_client = StatusClient::new(&cluster, secret.as_ref()).map_err(Error::Socket)?;
+        let operator = Operator::new(file, kv_beside(&config.program))?;
         let void = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).map_err(Error::Socket)?;
-        let status_client = Mutex::new(status_client);
-        Ok(Quorate {
-            config,
-            cluster,
-            secret,
-            status_client,
-            void,
-            hosts,
-            version: OnceLock::new(),
-        })
+        Ok(Quorate { config, operator, void, hosts, version: OnceLock::new() })
     }
 
     /// Returns the configuration of the cluster for a client, and the secret, if there is one.
@@ -87,16 +74,16 @@ impl Quorate {
         &self,
         address: impl Fn(NodeId, SocketAddr) -> SocketAddr,
     ) -> (Cluster, Option<Secret>) {
-        let mut cluster = self.cluster.clone();
+        let mut cluster = self.operator.cluster.clone();
         for node in &mut cluster.nodes {
             node.address = address(node.id, node.address);
         }
-        (cluster, self.secret.clone())
+        (cluster, self.operator.secret.clone())
     }
 
     /// The assignment of keys and nodes to replication groups.
     fn table(&self) -> Table {
-        Table::new(&self.cluster)
+        Table::new(&self.operator.cluster)
     }
 }
 
@@ -145,26 +132,7 @@ impl System for Quorate {
     }
 
     fn member_commands(&self, id: NodeId) -> io::Result<MemberCommands> {
-        let ClusterConfig { program, dir, .. } = &self.config;
-        let kv = |timeout_ms: &str, words: [&str; 3]| {
-            let mut kv = guard::command(&program.with_file_name("kv"))?;
-            kv.arg("--cluster").arg(files::all(dir)).args(["--timeout-ms", timeout_ms]).args(words);
-            io::Result::Ok(kv)
-        };
-        let member = |verb, node| kv("600000", ["member", verb, node]);
-        let address = self.cluster.node(id).expect("a node of this cluster").address;
-        let (number, address) = (&id.0.to_string(), &address.to_string());
-        Ok(MemberCommands {
-            remove: member("remove", number)?,
-            // `replace` changes the groups that still list the node, and `add` the others.
-            // `promote` succeeds only if it then votes in all.
-            admit: vec![
-                member("replace", number)?,
-                member("add", address)?,
-                member("promote", number)?,
-            ],
-            lead: kv("500", ["leader", "move", number])?,
-        })
+        self.operator.member_commands(id)
     }
 
     fn version(&self) -> Option<&str> {
@@ -172,12 +140,11 @@ impl System for Quorate {
     }
 
     fn status(&self, id: NodeId) -> Option<Status> {
-        lock(&self.status_client).status(id)
+        self.operator.status(id)
     }
 
     fn status_reader(&self) -> io::Result<StatusReader> {
-        let mut client = StatusClient::new(&self.cluster, self.secret.as_ref())?;
-        Ok(Box::new(move |id| client.status(id).map(|status| status.replicas)))
+        self.operator.status_reader()
     }
 
     fn groups(&self) -> Vec<Vec<NodeId>> {
