@@ -70,8 +70,8 @@ patched() { # patched NAME [--check | --reverse]: applies a patch, only checks t
         stop 255 "$1.patch does not apply: $(head -n 1 "$place/log")"
 }
 
-# Builds the crates of the workspace without debug information, which is faster, and without debug
-# assertions, which would stop a node before a client can observe the bug. All else is as in
+# Builds the crates of the workspace without debug information, which is faster, and without
+# assertions of invariants, which would stop a node before a client can observe the bug. All else is as in
 # `cargo test`, so that its builds of dependencies can be reused.
 profile=()
 for crate in quorate-{core,client,etcd,terminal,consistency,lab,harness,systems} node checker models; do
@@ -86,7 +86,7 @@ build() { # build NAME ARGUMENTS...: builds programs and tests. Always selects t
     local name=$1
     shift
     progress "$name: building"
-    (cd "$tree" && CARGO_TARGET_DIR=$place/target CARGO_TERM_COLOR=never \
+    (cd "$tree" && CARGO_TARGET_DIR=$place/target CARGO_TERM_COLOR=never QUORATE_WITHOUT_INVARIANTS=1 \
         cargo test --no-run --workspace "${profile[@]}" "$@") >"$place/log" 2>&1 || {
         progress ''
         grep -E -A 6 '^error' "$place/log" >&2 || tail -n 20 "$place/log" >&2
