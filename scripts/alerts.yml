@@ -12,7 +12,7 @@ groups:
 
       # A node that was removed, or is not added yet, has no leader either.
       - alert: QuorateNoLeader
-        expr: count without (group) (quorate_has_leader == 0 and quorate_is_voter == 1) > 0
+        expr: count without (group, exported_group) (quorate_has_leader == 0 and quorate_is_voter == 1) > 0
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -26,7 +26,7 @@ groups:
           summary: "Nodes of {{ $labels.job }} get no datagrams from n{{ $labels.peer }}. Start it, or check its UDP port and its secret; if it is gone, run kv member replace."
 
       - alert: QuorateNodeHasNoVote
-        expr: count without (group) (quorate_is_voter == 0) > 0
+        expr: count without (group, exported_group) (quorate_is_voter == 0) > 0
         for: 30m
         labels: {severity: warning}
         annotations:
@@ -34,15 +34,16 @@ groups:
 
       # A start counts as one change, and a restart of the preferred leader as two.
       - alert: QuorateLeaderChangesOften
-        expr: max without (group) (increase(quorate_leader_changes_total[15m])) > 6
+        expr: max without (group, exported_group) (increase(quorate_leader_changes_total[15m])) > 6
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} sees frequent elections. Check the disks and the network; for a slow network, raise timing in the cluster file."
 
-      # Nodes are scraped at different moments, so the comparison is with an earlier time.
+      # Nodes are scraped at different moments, so the comparison is with an earlier time. If the targets have a
+      # label group, Prometheus calls that of Quorate exported_group.
       - alert: QuorateNodeLags
-        expr: count without (group) (quorate_applied_entries < on (job, group) group_left () max by (job, group) (quorate_decided_entries offset 1m)) > 0
+        expr: count without (group, exported_group) (label_replace(quorate_applied_entries, "group", "$1", "exported_group", "(.+)") < on (job, group) group_left () max by (job, group) (label_replace(quorate_decided_entries offset 1m, "group", "$1", "exported_group", "(.+)"))) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -63,7 +64,7 @@ groups:
           summary: "{{ $labels.instance }} stops when its disk is full. Make room, but never delete single files of its data directory."
 
       - alert: QuorateLogIsFull
-        expr: count without (group) (quorate_log_is_full == 1) > 0
+        expr: count without (group, exported_group) (quorate_log_is_full == 1) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -82,3 +83,10 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} fails more than 5 % of its calls. Run kv health; if the cluster serves, reduce the load or the size of replies."
+
+      - alert: QuorateEtcdQuotaIsAlmostUsed
+        expr: quorate_etcd_quota_used_bytes > 0.8 * quorate_etcd_quota_max_bytes
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} refuses puts at its quota. Delete keys, or give all nodes more memory or a higher --quota-backend-bytes."

@@ -172,11 +172,13 @@ fn documented(manual: &str) -> BTreeMap<&str, BTreeSet<&str>> {
 /// Checks that each word in the expression of a rule is part of the language, an exported metric, or a
 /// label of its metrics; and that the values of labels and the labels in the summary exist.
 fn check_rule(rule: &str, families: &Families<'_>) {
-    const LANGUAGE: &str =
-        "and by count group_left histogram_quantile increase max offset on rate sum up without";
+    const LANGUAGE: &str = "and by count group_left histogram_quantile increase label_replace max offset on rate sum up without";
     let field =
         |name: &str| rule.lines().find_map(|line| line.trim().strip_prefix(name)).expect("a field");
-    let pieces: Vec<&str> = field("expr: ").split('"').collect();
+    // Prometheus renames the label if the target has one of the same name.
+    let renamed = r#", "group", "$1", "exported_group", "(.+)""#;
+    let expression = field("expr: ").replace(renamed, "").replace("exported_group", "group");
+    let pieces: Vec<&str> = expression.split('"').collect();
     let mut used: Vec<&str> = pieces.iter().copied().step_by(2).flat_map(words).collect();
     used.extend(field("summary: ").split("$labels.").skip(1).filter_map(|rest| words(rest).next()));
     let family = |word: &str| {
