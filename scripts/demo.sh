@@ -17,21 +17,21 @@ need() { # need PROGRAM HOW-TO-GET-IT
 need cargo "https://rustup.rs, or apt-get install rustup && rustup default stable"
 need cc "apt-get install gcc libc6-dev, or similar"
 
-echo "== building the node and the checker; the first time, this takes a few minutes"
-target=${CARGO_TARGET_DIR:-$PWD/target}
-cargo build --release --bins -p node -p checker
+echo "== building the node and the checker without optimisation; the first time, this takes about a minute"
+checker=${CARGO_TARGET_DIR:-$PWD/target}/demo/checker
+cargo build --locked --profile demo --bins -p node -p checker
 
 # Long enough for at least three kills with any seed, one of them of the leader.
 [ $# -gt 0 ] || set -- --time-limit 20 --nemesis-interval 2
 printf '\n== checker run %s\n' "$*"
 code=0
-"$target/release/checker" run --store store "$@" || code=$?
+"$checker" run --store store "$@" || code=$?
 # The run did not start. The checker has printed the reason.
 [ $code -lt 254 ] || exit $code
 
 printf '\n== the faults, and the longest time without a write for each kind of fault\n'
 # It exits with the code of the run, which is printed below.
-"$target/release/checker" summary store/latest || true
+"$checker" summary store/latest || true
 
 words=(valid invalid unknown vacuous crashed)
 printf '\n%s; the report shows every operation and fault: %s\n' \
