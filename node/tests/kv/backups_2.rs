@@ -46,8 +46,17 @@ fn fill(dir: &Path) -> Pairs {
     vec![(b"a".into(), stamp(2, 5, 2), Vec::new()), (b"large".into(), stamp(3, 3, 1), large)]
 }
 
+/// Returns the microseconds since 1970.
+fn clock() -> i64 {
+    std::time::UNIX_EPOCH.elapsed().expect("the clock is set").as_micros() as i64
+}
+
+fn revision(dir: &Path) -> i64 {
+    succeeded(dir, &["upgrade"])["revision"].as_i64().expect("a revision")
+}
+
 #[test]
-fn restore_keeps_stamps_and_large_values_and_continues_a_billion_revisions_later() {
+fn restore_keeps_stamps_and_large_values_and_continues_at_the_clock() {
     let dirs = [cluster(1), cluster(1)];
     let [from, to] = [dirs[0].path(), dirs[1].path()];
     let _nodes = [upgraded(from), serving(to)];
@@ -60,15 +69,19 @@ fn restore_keeps_stamps_and_large_values_and_continues_a_billion_revisions_later
     let whole = fs::read(&file).expect("it was written");
     assert_eq!(restore(&whole[..whole.len() - 1]).0, Some(1));
     assert_eq!(succeeded(to, &["status", "1"])["groups"][0]["level"], 1, "nothing has changed");
-    let done = "2 keys restored; the revision is 1000000007; the cluster was raised to level 2\n";
-    assert_eq!(restore(&whole), (Some(0), done.into(), String::new()));
+    let (before, (code, done, error)) = (clock(), restore(&whole));
+    let revision = revision(to);
+    assert!((before..clock()).contains(&revision), "{before} {revision}");
+    let text_of_done =
+        format!("2 keys restored; the revision is {revision}; the cluster was raised to level 2\n");
+    assert_eq!((code, done, error), (Some(0), text_of_done, String::new()));
     let (code, _, error) = restore(&whole);
     assert!(code == Some(1) && error.contains("the cluster holds 2 keys"), "{error}");
 
     let again = to.join("a.backup");
     succeeded(to, &["backup", text(&again)]);
     assert!(read(&again).1 == expected);
-    assert_eq!(propose(to, &Operation::Compact(1_000_000_005)).result, Err(Refusal::Compacted));
+    assert_eq!(propose(to, &Operation::Compact(revision - 2)).result, Err(Refusal::Compacted));
 }
 
 #[test]
@@ -106,8 +119,9 @@ fn backup_of_format_1_is_restored_at_level_2() {
     let dir = cluster(1);
     let _node = upgraded(dir.path());
     let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/releases/e7f1d74/cluster/keys.backup");
+    let before = clock();
     assert_eq!(succeeded(dir.path(), &["restore", file])["keys"], 200);
-    assert_eq!(succeeded(dir.path(), &["upgrade"])["revision"], 1_000_000_201);
+    assert!((before..clock()).contains(&revision(dir.path())));
 }
 
 #[test]
@@ -115,9 +129,11 @@ fn sample_of_format_2_is_restored_with_its_lease() {
     let dir = cluster(1);
     let _node = upgraded(dir.path());
     let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/golden/level-2/keys.backup");
+    let revision = 9_000_000_000_000_002_i64;
     let expected =
-        json!({"outcome": "ok", "keys": 3, "leases": 1, "left_out": 1, "revision": 1_000_000_011});
-    assert_eq!(succeeded(dir.path(), &["restore", file]), expected);
+        json!({"outcome": "ok", "keys": 3, "leases": 1, "left_out": 1, "revision": revision});
+    let restore = ["restore", file, "--revision-min=9000000000000000"];
+    assert_eq!(succeeded(dir.path(), &restore), expected);
     assert_eq!(succeeded(dir.path(), &["get", "lock"])["value"], "mine");
     assert_eq!(propose(dir.path(), &Operation::Renew(LEASE)).count, 60);
     assert_eq!(propose(dir.path(), &Operation::Revoke(LEASE)).count, 1);

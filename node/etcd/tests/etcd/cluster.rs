@@ -80,8 +80,20 @@ pub fn refused(dir: &Path, flags: &[&str]) -> (i32, String) {
 
 impl Node {
     pub async fn start(dir: &Path, flags: &[&str]) -> Node {
+        Node::spawn(dir, command(dir, flags)).await
+    }
+
+    /// Starts a node that may open only this many files.
+    pub async fn start_with_files(dir: &Path, flags: &[&str], count: u32) -> Node {
+        let mut shell = Command::new("sh");
+        shell.current_dir(dir).arg("-c").arg(format!(r#"ulimit -n {count} && exec "$0" "$@""#));
+        shell.arg(program(dir).get_program()).args(flags);
+        Node::spawn(dir, shell).await
+    }
+
+    async fn spawn(dir: &Path, mut command: Command) -> Node {
         let log = tempfile::NamedTempFile::new_in(dir).unwrap().keep().unwrap().1;
-        let child = command(dir, flags).stderr(File::create(&log).unwrap()).spawn().unwrap();
+        let child = command.stderr(File::create(&log).unwrap()).spawn().unwrap();
         let mut node = Node { child, port: 0, log };
         node.port = eventually("the node serves", async || {
             assert!(node.child.try_wait().unwrap().is_none(), "{}", node.log());

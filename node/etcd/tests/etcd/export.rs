@@ -15,6 +15,9 @@ use crate::proto::request_op::Request;
 use crate::proto::*;
 use crate::tls::{authority, issue};
 
+/// Above the clock, so that the revision after a restore is known.
+const REVISION_MIN: &str = "--revision-min=9000000000000000";
+
 /// Runs kv for the single node in `dir`.
 fn kv(dir: &Path, words: &[&str]) -> (i32, String) {
     cluster::kv(dir, &[&["--cluster=default.quorate/cluster.json"], words].concat())
@@ -51,13 +54,13 @@ async fn keys_keep_their_revisions_and_leases() {
         .unwrap();
 
     let restore = ["restore", "--from-etcd", &url(&source), "--user", "ignored:without users"];
-    let done = "102 keys and 1 lease restored; the revision is 1000000007\n";
-    assert_eq!(kv(dir.path(), &restore), (0, done.into()));
+    let done = "102 keys and 1 lease restored; the revision is 9000000000000002\n";
+    assert_eq!(kv(dir.path(), &[&restore[..], &[REVISION_MIN]].concat()), (0, done.into()));
     assert!(all(&to, 0).await.unwrap() == all(&from, 0).await.unwrap());
-    assert_eq!(all(&to, 1_000_000_006).await, Err(Code::OutOfRange));
+    assert_eq!(all(&to, 9_000_000_000_000_001).await, Err(Code::OutOfRange));
     let renewed = to.call::<LeaseResponse>("Lease/LeaseKeepAlive", LeaseId { id }).await;
     assert_eq!(renewed.unwrap().ttl, 600);
-    assert_eq!(to.put("later", "").await, 1_000_000_008);
+    assert_eq!(to.put("later", "").await, 9_000_000_000_000_003);
 
     let (code, error) = kv(dir.path(), &restore);
     assert!(code == 1 && error.contains("the cluster holds 103 keys"), "{error}");
@@ -114,8 +117,9 @@ async fn source_with_tls_needs_the_right_certificates() {
         source.log().contains("to level 2").then_some(())
     })
     .await;
-    let done = "0 keys restored; the revision is 1000000003\n";
-    assert_eq!(restore(&["--cacert=ca.pem", "--cert=own.pem", "--key=own.key"]), (0, done.into()));
+    let done = "0 keys restored; the revision is 9000000000000002\n";
+    let flags = ["--cacert=ca.pem", "--cert=own.pem", "--key=own.key", REVISION_MIN];
+    assert_eq!(restore(&flags), (0, done.into()));
 }
 
 #[tokio::test]

@@ -35,6 +35,23 @@ async fn lock_has_one_holder_at_a_time() {
 }
 
 #[tokio::test]
+async fn call_that_was_given_up_spares_the_lock_of_its_repetition() {
+    let (_node, client, _dir) = Node::single(&[]).await;
+    let lease = client.grant(600).await;
+    for round in 0..100 {
+        let request = LockRequest { name: bytes(&format!("l{round}")), lease };
+        let mut first = client.open("v3lockpb.Lock/Lock").await.unwrap();
+        first.send(request.clone(), true);
+        // A call that is cancelled before the node has read it does not run.
+        client.call::<StatusResponse>("Maintenance/Status", Empty {}).await.unwrap();
+        drop(first);
+        let LockResponse { key, .. } = client.call("v3lockpb.Lock/Lock", request).await.unwrap();
+        client.put("later", "").await;
+        assert!(client.get(str::from_utf8(&key).unwrap()).await.is_some(), "round {round}");
+    }
+}
+
+#[tokio::test]
 async fn election_passes_over_candidates_that_have_left() {
     let (_node, client, _dir) = Node::single(&[]).await;
     let mut observer = client.open("v3electionpb.Election/Observe").await.unwrap();

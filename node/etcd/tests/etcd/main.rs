@@ -5,6 +5,7 @@ mod cluster;
 mod export;
 mod failures;
 mod input;
+mod limits;
 mod locks;
 #[path = "../../src/proto.rs"]
 mod proto;

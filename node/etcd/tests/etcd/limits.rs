@@ -1,0 +1,85 @@
+//! Clients that take too much: space, connections, time, and the size of a response.
+
+use std::net::TcpStream;
+
+use tonic::Code;
+
+use crate::client::{Client, bytes, http, put};
+use crate::cluster::{ANY_PORT, Node, eventually};
+use crate::proto::alarm_request::AlarmAction;
+use crate::proto::watch_request::RequestUnion;
+use crate::proto::*;
+
+async fn delete_all(client: &Client) -> i64 {
+    let all = DeleteRangeRequest { key: bytes("\0"), range_end: bytes("\0"), prev_kv: false };
+    client.call::<DeleteRangeResponse>("KV/DeleteRange", all).await.unwrap().deleted
+}
+
+#[tokio::test]
+async fn quota_refuses_puts_until_keys_are_deleted() {
+    let (_node, client, _dir) = Node::single(&["--quota-backend-bytes", "1000000"]).await;
+    let alarm = async |action: AlarmAction| {
+        let request = AlarmRequest { action: action.into(), member_id: 0, alarm: 1 };
+        client.call::<AlarmResponse>("Maintenance/Alarm", request).await.map(|it| it.alarms.len())
+    };
+    let (lease, value, mut count) = (client.grant(600).await, "v".repeat(100_000), 0);
+    assert_eq!(alarm(AlarmAction::Get).await, Ok(0));
+    let refused = loop {
+        match client.call::<PutResponse>("KV/Put", put(&count.to_string(), &value)).await {
+            Ok(_) => count += 1,
+            Err(refused) => break refused,
+        }
+        assert!(count < 12, "the quota has no effect");
+    };
+    let no_space = "etcdserver: mvcc: database space exceeded";
+    assert_eq!(refused, (Code::ResourceExhausted, no_space.into()));
+    assert_eq!(alarm(AlarmAction::Get).await, Ok(1));
+    assert_eq!(alarm(AlarmAction::Activate).await.unwrap_err().0, Code::Unimplemented);
+    let renewed = client.call::<LeaseResponse>("Lease/LeaseKeepAlive", LeaseId { id: lease }).await;
+    assert_eq!(renewed.unwrap().ttl, 600);
+    assert_eq!(delete_all(&client).await, count);
+    client.put("again", &value).await;
+    assert_eq!(alarm(AlarmAction::Get).await, Ok(0));
+}
+
+#[tokio::test]
+async fn silent_connections_leave_files_to_the_log_and_make_way() {
+    let dir = tempfile::tempdir().unwrap();
+    let node = Node::start_with_files(dir.path(), &ANY_PORT, 160).await;
+    node.ready().await;
+    let _silent = [(); 300].map(|()| TcpStream::connect(("127.0.0.1", node.port)).unwrap());
+    eventually("a new client is served", async || {
+        let stream = tokio::net::TcpStream::connect(("127.0.0.1", node.port)).await.ok()?;
+        Client::over(stream).await.ok()?.call::<PutResponse>("KV/Put", put("k", "v")).await.ok()
+    })
+    .await;
+    assert!(!node.log().contains("Too many open files"));
+}
+
+#[tokio::test]
+async fn call_ends_at_its_deadline() {
+    let (node, client, _dir) = Node::single(&[]).await;
+    let held = LockRequest { name: bytes("l"), lease: client.grant(600).await };
+    client.call::<LockResponse>("v3lockpb.Lock/Lock", held).await.unwrap();
+    let waiting =
+        http(node.port, "POST /v3/lock/lock", "Grpc-Timeout: 200m\r\n", r#"{"name":"bA=="}"#);
+    assert_eq!(waiting.0, 504, "{}", waiting.1);
+}
+
+#[tokio::test]
+async fn large_revision_comes_in_fragments_on_request() {
+    let (_node, client, _dir) = Node::single(&[]).await;
+    for key in ["a", "b", "c", "d", "e"] {
+        client.put(key, &"v".repeat(1_000_000)).await;
+    }
+    let mut watch = client.open("Watch/Watch").await.unwrap();
+    let (range_end, prev_kv, fragment) = (bytes("\0"), true, true);
+    let create = WatchCreateRequest { range_end, prev_kv, fragment, ..Default::default() };
+    watch.send(WatchRequest { request_union: Some(RequestUnion::CreateRequest(create)) }, false);
+    assert!(watch.next::<WatchResponse>().await.unwrap().created);
+    assert_eq!(delete_all(&client).await, 5);
+    for left in (0..5).rev() {
+        let WatchResponse { events, fragment, .. } = watch.next().await.unwrap();
+        assert_eq!((events.len(), fragment), (1, left > 0));
+    }
+}
