@@ -13,6 +13,7 @@ use node::kv::mvcc::{Receipt, Upgrade};
 use node::protocol::NodeId;
 use node::wire::{ClusterId, ResponseBody};
 use quorate_consistency::check::{self, Operation, Seen};
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::LazyLock;
 use std::time::Instant;
@@ -41,6 +42,8 @@ pub struct Client {
     process: u64,
     proposer: Proposer<Link>,
     file: File,
+    /// The nodes that responses have listed.
+    listed: BTreeSet<NodeId>,
     sizes: Sizes,
     /// The operation in progress.
     pending: Option<Pending>,
@@ -112,6 +115,7 @@ impl Client {
             process: own,
             proposer: Proposer::simulated(link, &ONE_GROUP, own, &nodes, sizes),
             file: File::new(),
+            listed: BTreeSet::new(),
             sizes,
             pending: None,
             timeout_us: None,
@@ -226,23 +230,38 @@ impl Client {
         self.timeout_us.take_if(|at| *at == now_us).is_some()
     }
 
-    /// Takes a response, which may belong to an earlier operation. Returns false if the user of the client
-    /// starts it again: it was refused, or lost its session after its time. Clients could otherwise evict each
-    /// other's sessions without end.
-    pub fn receive(&mut self, response: Response, now_us: u64) -> bool {
+    /// Takes a response, which may belong to an earlier operation. Returns the end of the operation if the user
+    /// gives it up: the client was refused, or lost its session after its time. Clients could otherwise evict
+    /// each other's sessions without end.
+    pub fn receive(&mut self, response: Response, now_us: u64, ids: &mut Counter) -> Option<End> {
         self.set_time(now_us);
+        if let Some(ResponseBody::Joined { nodes, .. }) = &response.body {
+            self.listed.extend(nodes.iter().map(|(node, _)| *node));
+        }
         let pending = self.pending.as_mut().filter(|pending| response.id > pending.earlier);
         let is_expired = response.body == Some(ResponseBody::Reply(Reply::Expired));
         let is_result =
             matches!(&response.body, Some(ResponseBody::Reply(it)) if *it != Reply::Overfull);
         let is_ours = self.proposer.transport().arrive(response);
         self.was_refused |= !is_ours;
-        let Some(pending) = pending else { return true };
+        let pending = pending?;
         if is_ours && is_result {
             pending.since_us = now_us;
         }
         let is_late = self.until_us.is_some_and(|until_us| now_us >= until_us);
-        self.is_persistent || is_ours && !(is_expired && is_late)
+        if self.is_persistent || is_ours && !(is_expired && is_late) {
+            return None;
+        }
+        let directory = self.proposer.transport().directory().clone();
+        let listed = std::mem::take(&mut self.listed);
+        let recorded = self.restart(None, now_us, ids);
+        // Only a refused program must start again. Another one still knows where the cluster has moved.
+        if is_ours {
+            *self.proposer.transport().directory() = directory;
+            listed.iter().for_each(|node| self.proposer.introduce(*node, None));
+            self.listed = listed;
+        }
+        Some(End::Done(recorded))
     }
 
     /// Lets the library act, after anything above.

@@ -125,11 +125,10 @@ impl World {
         });
         self.tally.expired += u64::from(*body == Some(ResponseBody::Reply(Reply::Expired)));
         let now_us = self.queue.now_us();
-        if self.clients[at].receive(response, now_us) {
-            return self.turn(at);
+        match self.clients[at].receive(response, now_us, &mut self.ids) {
+            Some(end) => self.end(at, end),
+            None => self.turn(at),
         }
-        let recorded = self.clients[at].restart(None, now_us, &mut self.ids);
-        self.end(at, End::Done(recorded))
     }
 
     /// Lets a client act, and carries out what it does.

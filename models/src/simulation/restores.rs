@@ -11,6 +11,7 @@ use super::queue::Event;
 use super::world::World;
 use node::backup::continued_revision;
 use node::kv::mvcc::{LeaseId, Operation, Pair, Receipt, Revision, Upgrade, View};
+use node::session::Limits;
 use node::wire::ClusterId;
 use std::time::Duration;
 
@@ -43,6 +44,8 @@ impl World {
     pub(super) fn restore_twice(&mut self) -> Result<(), Violation> {
         let Some(mut backup) = self.backup() else { return Ok(()) };
         self.tally.injected(Fault::Restore);
+        // A restore whose session is evicted ends with an unknown outcome, and its operator starts again.
+        self.plan.sessions.sessions_max = Limits::default().sessions_max;
         self.format_and_restore(&backup)?;
         if self.random.bool() {
             backup = self.backup().unwrap_or(backup);
