@@ -4,8 +4,6 @@ use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream, ToSocketAddrs};
 use std::time::{Duration, Instant};
 
-use crate::workload::Completion;
-
 /// The reply to a request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Reply {
@@ -21,16 +19,6 @@ pub(crate) enum Error {
     NotSent(io::Error),
     /// The request was sent, so it may have had an effect.
     NoReply(io::Error),
-}
-
-impl Error {
-    /// The outcome of the operation that needed this request.
-    pub fn completion(self) -> Completion {
-        match self {
-            Error::NotSent(error) => Completion::NotExecuted(error.to_string()),
-            Error::NoReply(error) => Completion::Indeterminate(error.to_string()),
-        }
-    }
 }
 
 /// Sends a request and returns the reply. `timeout`: for both together.
