@@ -11,6 +11,7 @@
 //!
 //! [`export`] is a separate command: a client that reads another etcd.
 
+mod allocator;
 mod api;
 mod cli;
 mod error;
@@ -26,9 +27,6 @@ use std::io::{self, Write};
 use std::process::ExitCode;
 
 use tracing::level_filters::LevelFilter;
-
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
     if std::env::args_os().nth(1).is_some_and(|word| word == export::NAME) {

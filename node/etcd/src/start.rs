@@ -92,6 +92,7 @@ pub fn run(plan: &Plan) -> Result<(), Failure> {
         info!(url = %listener.url, "serves {}", listener.scope);
         listener.serve(front.clone(), connections.clone()).map_err(machine)?;
     }
+    runtime.spawn(crate::allocator::release_free_memory());
     drop(entered);
 
     let (runs, has_stopped) = oneshot::channel::<()>();
