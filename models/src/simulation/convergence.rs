@@ -33,6 +33,8 @@ const SLOWED_TICKS_MAX: u64 = 2_000;
 const ALONE_US_MAX: u64 = 2_000_000;
 /// The longest delay of a message, and of a write to disk, without faults.
 const FAST_US: u64 = 300;
+/// The snapshots that may follow the last write, one after another, with the syncs of their trims.
+const SAVES_IN_A_ROW: u64 = 4;
 /// Datagrams that are lost even on a healthy network, per mille.
 const HEALED_LOSS: u64 = 10;
 
@@ -56,6 +58,8 @@ impl World {
         self.run_until(self.queue.now_us() + quiet_timeouts * self.plan.deadline_unit_us())?;
         let again_us = self.serve(1, STEADY_TIMEOUTS_MAX, true)?;
         self.tally.steady_us_max = steady_us.max(again_us);
+        // A log may be full until the snapshots of the last writes are saved.
+        self.run_until(self.queue.now_us() + SAVES_IN_A_ROW * self.plan.save_us.end)?;
         self.wait(STEADY_TIMEOUTS_MAX, World::missing)?;
         self.burst()?;
         self.sweep()
