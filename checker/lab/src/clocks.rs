@@ -87,7 +87,8 @@ impl Clock {
         percent: u32,
     ) -> io::Result<Clock> {
         command.env("LD_PRELOAD", &library.preload);
-        command.env("FAKETIME_TIMESTAMP_FILE", &file);
+        // The node may run in another directory.
+        command.env("FAKETIME_TIMESTAMP_FILE", std::path::absolute(&file)?);
         command.env("FAKETIME_NO_CACHE", "1");
         let line = Line { offset_s: 0.0, rate: f64::from(percent) / 100.0 };
         fs::write(&file, line.to_string())?;

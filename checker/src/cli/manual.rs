@@ -40,7 +40,7 @@ Kinds of faults:
   disk-full    let writes that need more space fail
   disk-slow    delay each sync
   member       replace the disk of a member, or remove a member and add it
-               again; only for Quorate
+               again; only for Quorate and quorate-etcd
   `checker doctor` lists the features that work on this machine.
   KIND:leader, KIND:one, KIND:minority and KIND:all aim a fault at these nodes;
   a partition takes a shape, as in partition:bridge. all,-KIND leaves a kind

@@ -62,7 +62,7 @@ fn assert_ends(output: &Output, code: i32, words: &str) {
 }
 
 #[test]
-fn watchers_of_quorate_etcd_get_all_changes_although_nodes_are_killed() {
+fn quorate_etcd_keeps_watches_and_locks_under_the_faults_of_quorate() {
     // This builds the programs beside the checker.
     super::node();
     let dir = tempfile::tempdir().expect("a directory");
@@ -79,6 +79,13 @@ fn watchers_of_quorate_etcd_get_all_changes_although_nodes_are_killed() {
     assert_ends(&checker("verify store/latest"), 0, ", progress: ");
     let report = fs::read_to_string(dir.path().join("store/latest/report.html")).expect("a report");
     assert!(report.contains("<td>watch</td>"));
+    let has_clocks = checker::cluster::clocks::Library::find().is_some();
+    if !has_clocks {
+        eprintln!("skipped: the clocks of quorate-etcd, which need faketime");
+    }
+    let kinds = if has_clocks { "member,clock" } else { "member" };
+    let options = format!("--nemesis {kinds} --time-limit 2 --rate 100 --keys 2 --seed 1");
+    assert_ends(&checker(&format!("run quorate-etcd --workload lock {options}")), 0, "valid · ");
 }
 
 #[test]
