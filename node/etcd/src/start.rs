@@ -123,7 +123,7 @@ fn limits(plan: &Plan) -> Result<Limits, Failure> {
     };
     if quota_bytes > limits.quota_bytes {
         warn!(
-            "--quota-backend-bytes is above the {} bytes that the memory of this node allows for, so clients can end it",
+            "this node has memory for {} bytes of keys, but --quota-backend-bytes allows more; it may run out of memory",
             limits.quota_bytes
         );
     }

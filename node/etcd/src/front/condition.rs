@@ -67,7 +67,7 @@ pub(super) async fn run(front: Arc<Front>) {
             (false, true) => warn!(
                 quota_bytes,
                 "alarm NOSPACE: puts and new leases are refused; delete keys, or give all nodes more memory \
-                 or a higher --quota-backend-bytes"
+                 or a higher --quota-backend-bytes; the lowest quota_bytes in kv status --json counts"
             ),
             (true, false) => info!("the alarm NOSPACE is over"),
             _ => {}

@@ -164,7 +164,8 @@ fn grammar() -> clap::Command {
     let revision_min = Arg::new("revision_min")
         .long("revision-min")
         .value_name("N")
-        .value_parser(value_parser!(Revision).range(1..REVISION_MAX))
+        .value_parser(value_parser!(Revision).range(1..=REVISION_MAX / 2))
+        .allow_negative_numbers(true)
         .help("At level 2, continue at least at this revision, if clients may have seen a higher one than the clock gives");
     let with_etcd = |restore: clap::Command| {
         restore
