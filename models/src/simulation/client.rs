@@ -196,7 +196,7 @@ impl Client {
     /// Starts an operation on a key.
     pub fn start(&mut self, plan: &Plan, now_us: u64, ids: &mut Counter, random: &mut Rng) {
         let (key, action) = (random.u8(0..plan.keys), draw(ids.next(), plan.reads, random));
-        self.begin(Some((key, action.clone())), plan, now_us, random);
+        self.begin(Some((key, action)), plan, now_us, random);
         // These keys sort before all that transactions write, so the history has all their writes.
         let (key, width) = (&[b'K', b'0' + key], plan.value_bytes);
         let bytes = |value: Option<u64>| value.map(|value| format!("{value:0width$}").into_bytes());
@@ -308,7 +308,7 @@ impl Client {
         ids: &mut Counter,
     ) -> Result<Option<Recorded>, String> {
         let pending = self.pending.take().expect("an outcome follows an operation");
-        let (key, action) = pending.action.clone().expect("requests of level 2 have receipts");
+        let (key, action) = pending.action.expect("requests of level 2 have receipts");
         let action = match (action, outcome) {
             (_, Outcome::Indeterminate(why)) if why != Cause::UnexpectedReply => {
                 return Ok(pending.indeterminate(std::mem::replace(&mut self.process, ids.next())));

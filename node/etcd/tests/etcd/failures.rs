@@ -76,7 +76,7 @@ async fn node_shows_a_write_as_soon_as_it_has_acknowledged_it() {
 }
 
 #[tokio::test]
-async fn node_that_lags_serves_nothing_older_than_a_write_that_it_has_acknowledged() {
+async fn removed_node_passes_on_writes_and_serves_no_old_values() {
     let (cluster, clients) = Cluster::new(&[]).await;
     clients[2].put("k", "old").await;
     assert_eq!(clients[2].get("k").await.unwrap().value, "old");
@@ -91,8 +91,9 @@ async fn node_that_lags_serves_nothing_older_than_a_write_that_it_has_acknowledg
     eventually("the node knows that it is removed", removed).await;
     let local = RangeRequest { key: bytes("k"), serializable: true, ..Default::default() };
     let read = async || clients[2].call::<RangeResponse>("KV/Range", local.clone()).await;
-    assert_eq!(read().await.unwrap().kvs[0].value, "old");
+    assert!(read().await.unwrap_err().1.contains("not a member"));
     clients[2].put("k", "new").await;
+    assert_eq!(clients[0].get("k").await.unwrap().value, "new");
     assert!(read().await.unwrap_err().1.contains("not a member"));
 }
 
