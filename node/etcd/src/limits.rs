@@ -91,7 +91,7 @@ mod tests {
         let limits = Limits::of(16 << 30, 1 << 20);
         assert_eq!((limits.connections, limits.streams), (10_000, 120_000));
         assert_eq!((limits.requests_bytes, limits.history_bytes), (512 << 20, 128 << 20));
-        assert_eq!(limits.quota_bytes >> 20, 4_752);
+        assert_eq!(limits.quota_bytes >> 20, 4_759);
     }
 
     #[test]

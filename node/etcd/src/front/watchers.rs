@@ -213,7 +213,7 @@ mod tests {
 
     #[test]
     fn memory_of_watches_is_limited_until_they_end() {
-        let watchers = Watchers::new(Arc::default(), Mailbox::new(|| ()), usize::MAX);
+        let watchers = Watchers::new(Arc::default(), Mailbox::new(|| ()), 256 << 20);
         let end = vec![b'z'; 1 << 20];
         for _ in 0..2 {
             let mut subscription = watchers.subscribe();
