@@ -2,11 +2,12 @@
 # Measures a cluster of three nodes on this machine, and prints a table: puts and gets, with few and many
 # in flight, with and without syncs, and the hardware minimum. Then prints a comparison as Markdown: with
 # etcd if that is installed, with large values, and with a million keys.
-# Usage: bench.sh [--compare | --etcd] [SECONDS]
+# Usage: bench.sh [--compare | --etcd | --regression] [SECONDS]
 #   SECONDS         the time for each measurement, by default 5
 #   --compare       only the comparison
 #   --etcd          only quorate-etcd beside etcd, both through gRPC: speed, watchers, failed writes while
 #                   leaders are killed; and its memory, and the deletion of a million keys
+#   --regression    only puts and gets beside BEFORE, with the Rust client and through gRPC
 # Environment:
 #   BIN=DIR         measure the checker and quorate-node in DIR, instead of building them
 #   BEFORE=DIR      put the programs in DIR beside them in the comparison
@@ -24,10 +25,10 @@ refuse() {
 
 only='' numbers=()
 for argument; do
-    case $argument in --compare) only=compare ;; --etcd) only=compare_grpc ;; *) numbers+=("$argument") ;; esac
+    case $argument in --compare) only=compare ;; --etcd) only=compare_grpc ;; --regression) only=compare_builds ;; *) numbers+=("$argument") ;; esac
 done
 seconds=${numbers[0]-5} rounds=${ROUNDS:-3} large_rounds=${LARGE_ROUNDS:-1}
-[[ $seconds =~ ^[1-9][0-9]*$ && ${#numbers[@]} -le 1 ]] || refuse "usage: bench.sh [--compare | --etcd] [SECONDS]"
+[[ $seconds =~ ^[1-9][0-9]*$ && ${#numbers[@]} -le 1 ]] || refuse "usage: bench.sh [--compare | --etcd | --regression] [SECONDS]"
 for name in ROUNDS LARGE_ROUNDS; do
     [[ ${!name:-1} =~ ^[1-9][0-9]*$ ]] || refuse "bench.sh: $name is '${!name}'; set it to a whole number from 1"
 done
@@ -46,6 +47,8 @@ bin=${bin:-$target/release}
 source scripts/bench/compare.sh
 # shellcheck source=scripts/bench/grpc.sh
 source scripts/bench/grpc.sh
+# shellcheck source=scripts/bench/regression.sh
+source scripts/bench/regression.sh
 mkdir -p "$target"
 # In the target directory, because the directory for temporary files may be in memory.
 store=$(mktemp -d "$target/bench-XXXXXX")

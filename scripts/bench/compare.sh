@@ -17,6 +17,10 @@ await() { # await COMMAND...
     wait "$!"
 }
 
+programs_of() { # programs_of SYSTEM: prints the directory of this build, or of the one before
+    if [ "$1" = before ]; then echo "$before"; else echo "$bin"; fi
+}
+
 stop_all() {
     local job
     stop_etcd
@@ -53,7 +57,7 @@ start_member() { # start_member SYSTEM POSITION: starts etcd or quorate-etcd, on
             --listen-peer-urls "$peer" --initial-advertise-peer-urls "$peer" \
             --quota-backend-bytes $((8 << 30)) --logger zap --log-level error &>>"$store/etcd-$i.log" &
     else
-        "$bin/quorate-etcd" --id $((i + 1)) --cluster "$store/etcd/cluster.json" --data "$store/etcd/$i" \
+        "$(programs_of "$1")/quorate-etcd" --id $((i + 1)) --cluster "$store/etcd/cluster.json" --data "$store/etcd/$i" \
             --listen-client-urls "$client" &>>"$store/etcd-$i.log" &
     fi
     etcd_processes[i]=$!
@@ -63,10 +67,10 @@ start_etcd() { # start_etcd SYSTEM: starts three members that serve etcd's API, 
     local i
     mapfile -t etcd_ports < <("$generator" ports 6)
     etcd_members=127.0.0.1:${etcd_ports[0]},127.0.0.1:${etcd_ports[1]},127.0.0.1:${etcd_ports[2]}
-    if [ "$1" = quorate ]; then
-        "$bin/quorate-node" init --nodes 3 --dir "$store/etcd" >/dev/null
+    if [ "$1" != etcd ]; then
+        "$(programs_of "$1")/quorate-node" init --nodes 3 --dir "$store/etcd" >/dev/null
         for i in 0 1 2; do
-            "$bin/quorate-node" format --id $((i + 1)) --cluster "$store/etcd/cluster.json" --data "$store/etcd/$i" >/dev/null
+            "$(programs_of "$1")/quorate-node" format --id $((i + 1)) --cluster "$store/etcd/cluster.json" --data "$store/etcd/$i" >/dev/null
         done
     fi
     for i in 0 1 2; do start_member "$1" "$i"; done
@@ -96,8 +100,8 @@ record() { # record SYSTEM LOAD [JQ_FLAG...] FILTER: adds the latest result to t
 }
 
 start_quorate() { # start_quorate SYSTEM FLAG...: starts `checker bench` in the background
-    local programs=$bin
-    [ "$1" != before ] || programs=$before
+    local programs
+    programs=$(programs_of "$1")
     "$programs/checker" bench --json --store "$store" --node-bin "$programs/quorate-node" \
         --warm-up "$warm_up" "${@:2}" >"$store/result" &
 }
