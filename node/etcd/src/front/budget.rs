@@ -1,12 +1,12 @@
 //! A limit for memory that clients hold. While it is reached, clients that neither send nor read what they owe
 //! lose their connections.
 
-use std::collections::HashMap;
+use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::atomic::{AtomicU64, AtomicUsize};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use slab::Slab;
 use tokio::sync::Notify;
 use tokio::time::sleep;
 
@@ -40,8 +40,7 @@ struct Shared {
     used_bytes: AtomicUsize,
     started: Instant,
     /// By the number of each [`Debt`]: when it is overdue, in milliseconds, and what closes its connection.
-    debts: Mutex<HashMap<u64, (u64, Arc<Notify>)>>,
-    debt_count: AtomicU64,
+    debts: Mutex<Slab<(u64, Arc<Notify>)>>,
     /// The time of the last search for overdue clients, and whether it found one.
     searched: Mutex<Option<(Instant, bool)>>,
 }
@@ -55,7 +54,7 @@ pub struct Reserved {
 /// The node waits for a client to send or to read, until this is dropped.
 pub struct Debt {
     budget: Budget,
-    number: u64,
+    number: usize,
 }
 
 impl Share {
@@ -69,9 +68,9 @@ impl Share {
 
 impl Budget {
     pub fn new(limit_bytes: usize) -> Budget {
-        let (used_bytes, debts, debt_count, searched) = Default::default();
+        let (used_bytes, debts, searched) = Default::default();
         let started = Instant::now();
-        Budget(Arc::new(Shared { limit_bytes, used_bytes, started, debts, debt_count, searched }))
+        Budget(Arc::new(Shared { limit_bytes, used_bytes, started, debts, searched }))
     }
 
     pub fn limit_bytes(&self) -> usize {
@@ -124,9 +123,8 @@ impl Budget {
 
     /// Starts to wait for a client. `eviction`: closes its connection.
     pub fn debt(&self, eviction: &Arc<Notify>) -> Debt {
-        let (number, due_ms) =
-            (self.0.debt_count.fetch_add(1, Relaxed), self.now_ms() + STALL_MS_MAX);
-        locked(&self.0.debts).insert(number, (due_ms, eviction.clone()));
+        let due_ms = self.now_ms() + STALL_MS_MAX;
+        let number = locked(&self.0.debts).insert((due_ms, eviction.clone()));
         Debt { budget: self.clone(), number }
     }
 
@@ -141,7 +139,7 @@ impl Budget {
 
     fn evict_overdue(&self, now_ms: u64) -> bool {
         let debts = locked(&self.0.debts);
-        let overdue = debts.values().filter(|(due_ms, _)| *due_ms < now_ms);
+        let overdue = debts.iter().map(|(_, debt)| debt).filter(|(due_ms, _)| *due_ms < now_ms);
         overdue.inspect(|(_, eviction)| eviction.notify_one()).count() > 0
     }
 
@@ -180,7 +178,7 @@ impl Debt {
     /// Gives the client more time for the bytes that it has moved. A trickle does not keep it from being overdue.
     pub fn advance(&self, moved_bytes: usize) {
         let latest_ms = self.budget.now_ms() + STALL_MS_MAX;
-        if let Some((due_ms, _)) = locked(&self.budget.0.debts).get_mut(&self.number) {
+        if let Some((due_ms, _)) = locked(&self.budget.0.debts).get_mut(self.number) {
             *due_ms = latest_ms.min(*due_ms + moved_bytes as u64 / BYTES_PER_MS_MIN);
         }
     }
@@ -188,7 +186,7 @@ impl Debt {
 
 impl Drop for Debt {
     fn drop(&mut self) {
-        locked(&self.budget.0.debts).remove(&self.number);
+        locked(&self.budget.0.debts).remove(self.number);
     }
 }
 
@@ -216,7 +214,7 @@ mod tests {
         let [stalled, trickling, moving, done] = clients.each_ref().map(|it| budget.debt(it));
         drop(done);
         // As if all had started a minute ago.
-        locked(&budget.0.debts).values_mut().for_each(|(due_ms, _)| *due_ms = 0);
+        locked(&budget.0.debts).iter_mut().for_each(|(_, (due_ms, _))| *due_ms = 0);
         trickling.advance(1_000);
         moving.advance(64 << 20);
         assert!(budget.evict_overdue(1_000));

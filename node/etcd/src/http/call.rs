@@ -52,19 +52,18 @@ impl Call {
         let served = async move {
             let mut in_use = None;
             let timeout = admitted.clone().unwrap_or_default();
-            let result = async {
-                let _reserved =
-                    admitted.and(front.budget.acquire(CALL_BYTES, Share::Small).await)?;
-                let (request, _held) = match encoding {
-                    Encoding::Grpc => grpc::request(upload).await?,
-                    Encoding::Json => Box::pin(json::request(upload)).await?,
-                };
-                in_use = Some(connection.in_use());
-                method(front.clone(), request).await
-            };
+            // In place: a future that is moved into `select!` would take its room twice.
             let result = tokio::select! {
                 biased;
-                result = result => result,
+                result = async {
+                    let _reserved = admitted.and(front.budget.acquire(CALL_BYTES, Share::Small).await)?;
+                    let (request, _held) = match encoding {
+                        Encoding::Grpc => grpc::request(upload).await?,
+                        Encoding::Json => Box::pin(json::request(upload)).await?,
+                    };
+                    in_use = Some(connection.in_use());
+                    method(front.clone(), request).await
+                } => result,
                 error = deadline(timeout) => Err(error),
             };
             metered.end(result.as_ref().err());
@@ -197,7 +196,8 @@ pub fn failure(error: Error, encoding: Encoding) -> Response {
 
 async fn deadline(timeout: Option<Duration>) -> Error {
     match timeout {
-        Some(timeout) => sleep(timeout).await,
+        // On the heap, because the state of each call is copied when it starts.
+        Some(timeout) => Box::pin(sleep(timeout)).await,
         None => pending().await,
     }
     Error::Deadline
