@@ -17,7 +17,7 @@ need() { # need PROGRAM HOW-TO-GET-IT
 need cargo "https://rustup.rs, or apt-get install rustup && rustup default stable"
 need cc "apt-get install gcc libc6-dev, or similar"
 
-echo "== building the node and the checker without optimisation; the first time, this takes about a minute"
+echo "== building the node and the checker without optimisation; the first time, this takes about two minutes"
 checker=${CARGO_TARGET_DIR:-$PWD/target}/demo/checker
 cargo build --locked --profile demo --bins -p node -p checker
 
