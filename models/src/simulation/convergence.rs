@@ -237,9 +237,13 @@ impl World {
         let mut entry = Vec::new();
         Command::OPEN.encode(&mut entry);
         let (limits, bytes) = (&self.plan.limits, entry.len() as u64);
-        // A copy may keep a log nearly full, and a full log takes no entries while others wait to be applied.
-        let free =
-            self.voters().map(|it| limits.log_bytes_max.saturating_sub(it.log().size_bytes()));
+        // A full log takes no entries, and a leader slows writes down once a copy keeps half of its log.
+        let free = self.voters().map(|replica| {
+            let is_kept =
+                replica.log().first().plus(limits.keep as usize) < replica.status().snapshot;
+            let bytes_max = limits.log_bytes_max / if is_kept { 2 } else { 1 };
+            bytes_max.saturating_sub(replica.log().size_bytes())
+        });
         let room_bytes = free.fold(limits.undecided_bytes_max.min(limits.snapshot_bytes), u64::min);
         let count = (room_bytes / bytes).min(limits.undecided_max).min(400) / 2;
         let turns = 2 + count * bytes / limits.window_bytes.max(bytes);

@@ -56,7 +56,7 @@ impl World {
         self.run_former_front(former)
     }
 
-    /// Returns the keys of the leader, without those of leases and those whose history starts anew.
+    /// Returns the keys of the leader, without those of leases and those whose history starts again.
     fn backup(&self) -> Option<Backup> {
         let view = self.view(self.leader()?)?;
         let is_saved = |it: &Pair| it.stamp().lease == LeaseId::NONE && !it.key().starts_with(b"K");

@@ -72,7 +72,7 @@ impl World {
         true
     }
 
-    /// Tells the reference what a command of level 2 that a client sends stands for.
+    /// Records in the reference what a command of level 2 that a client sends stands for.
     pub fn notice_command(&mut self, client: usize, request: &Request) {
         let (Some(reference), Body::Write(entry)) = (&mut self.oracle.reference, &request.body)
         else {
