@@ -45,7 +45,7 @@ enum Obstacle {
     TooLarge,
 }
 
-/// Tells a thread that the call has ended.
+/// Signals to a thread that the call has ended.
 #[derive(Default)]
 struct Interest(Arc<AtomicBool>);
 

@@ -83,7 +83,7 @@ impl Call {
         served.boxed()
     }
 
-    /// As [`Call::unary`], for a method that may wait for ever. It counts and ends as a stream does.
+    /// As [`Call::unary`], for a method that may wait forever. It counts and ends as a stream does.
     pub fn waiting<
         In: Incoming,
         Out: Outgoing,

@@ -29,10 +29,12 @@ async fn quota_refuses_puts_until_keys_are_deleted() {
             Ok(_) => count += 1,
             Err(refused) => break refused,
         }
-        assert!(count < 12, "the quota has no effect");
+        // The front may see a state late, but the leader refuses an eighth above the quota.
+        assert!(count <= 12, "the quota has no effect");
     };
     let no_space = "etcdserver: mvcc: database space exceeded";
     assert_eq!(refused, (Code::ResourceExhausted, no_space.into()));
+    assert!(count >= 9, "only {count} puts fit");
     assert_eq!(alarm(AlarmAction::Get).await, Ok(1));
     assert_eq!(alarm(AlarmAction::Activate).await.unwrap_err().0, Code::Unimplemented);
     let renewed = client.call::<LeaseResponse>("Lease/LeaseKeepAlive", LeaseId { id: lease }).await;
