@@ -1,5 +1,5 @@
 //! What the requests of a client need from the world: the time, and a way to the nodes. A program has the
-//! [link](super::link) with its socket, and the simulator its own network.
+//! link with its socket, and the simulator its own network.
 
 use std::time::Instant;
 
