@@ -142,8 +142,17 @@ impl Drop for Node {
 impl Cluster {
     /// Starts three new nodes, and returns a client of each.
     pub async fn new(flags: &[&str]) -> (Cluster, Vec<Client>) {
+        Cluster::with_timing(flags, serde_json::json!({})).await
+    }
+
+    /// As `new`, with this field `timing` in the cluster file.
+    pub async fn with_timing(flags: &[&str], timing: serde_json::Value) -> (Cluster, Vec<Client>) {
         let dir = tempfile::tempdir().unwrap();
         let cluster = init(dir.path(), 1);
+        let mut file: serde_json::Value =
+            serde_json::from_slice(&fs::read(&cluster).unwrap()).unwrap();
+        file["timing"] = timing;
+        fs::write(&cluster, file.to_string()).unwrap();
         std::thread::scope(|scope| {
             for id in 1..=3 {
                 let member = Member {

@@ -4,7 +4,9 @@ use std::cell::Cell;
 use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
+use node::client::Outcome;
 use rustix::process::Signal;
+use serde_json::json;
 use tokio::time::timeout;
 use tonic::Code;
 
@@ -150,6 +152,53 @@ async fn lease_outlives_the_leader_and_then_ends_in_one_revision() {
     let renewal: LeaseResponse =
         client.call("Lease/LeaseKeepAlive", LeaseId { id: lease }).await.unwrap();
     assert_eq!(renewal.ttl, 0);
+}
+
+#[tokio::test]
+async fn renewed_leases_outlive_an_election_that_takes_longer_than_they_do() {
+    let timing = json!({ "heartbeat_ms": 500, "election_ticks": 12, "retransmit_ms": 250 });
+    let (cluster, clients) = Cluster::with_timing(&[], timing).await;
+    let at = leader(&clients[0]).await;
+    let client = &clients[(at + 1) % 3];
+    let leases = join_all((0..20).map(|_| client.grant(5))).await;
+    cluster.nodes[at].signal(Signal::KILL);
+    let keep = async |&id: &i64| {
+        // The first renewal waits for the election, and the others follow any expiry.
+        for _ in 0..4 {
+            let renew = async || client.call("Lease/LeaseKeepAlive", LeaseId { id }).await.ok();
+            let renewal: LeaseResponse = eventually("a renewal succeeds", renew).await;
+            assert_eq!(renewal.ttl, 5);
+            tokio::time::sleep(Duration::from_millis(400)).await;
+        }
+    };
+    join_all(leases.iter().map(keep)).await;
+}
+
+#[tokio::test]
+async fn idle_node_writes_at_a_new_leader_after_its_session_was_evicted() {
+    let (cluster, clients) = Cluster::new(&[]).await;
+    let at = leader(&clients[0]).await;
+    let (idle, next) = (&clients[(at + 1) % 3], (at + 2) % 3);
+    idle.put("k", "before").await;
+    let (file, secret) =
+        node::client::Cluster::load(&cluster.dir.path().join("cluster.json")).unwrap();
+    let open_session = || {
+        let client = node::client::Client::connect(&file, secret.as_ref(), Duration::from_secs(60));
+        assert!(matches!(client.unwrap().put(b"other", b""), Outcome::Ok(())));
+    };
+    let count = node::session::Limits::default().sessions_max / 32 + 1;
+    std::thread::scope(|scope| {
+        for _ in 0..32 {
+            scope.spawn(|| (0..count).for_each(|_| open_session()));
+        }
+    });
+    let id = (next + 1).to_string();
+    let (code, text) = kv(cluster.dir.path(), &["--cluster=cluster.json", "leader", "move", &id]);
+    assert_eq!(code, 0, "{text}");
+    eventually("the node has seen the change", async || (leader(idle).await == next).then_some(()))
+        .await;
+    idle.put("k", "after").await;
+    assert_eq!(idle.get("k").await.unwrap().value, "after");
 }
 
 #[tokio::test]
