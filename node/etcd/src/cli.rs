@@ -17,48 +17,53 @@ const AFTER_HELP: &str = "\
 Examples:
   quorate-etcd                 one node on 127.0.0.1:2379, with its data in default.quorate
   quorate-etcd --id 1 --cluster cluster.json --data n1 --listen-client-urls http://127.0.0.1:2379
-                               a node of a cluster from `quorate-node init` and `quorate-node format`
-  quorate-etcd export --help   writes the keys of a running etcd as a backup
+                               a node of a cluster, after `quorate-node init` and `format`
+  quorate-etcd export --help   how to save the keys of a running etcd as a backup
 
-The flags that etcd has, too, can be variables: ETCD_DATA_DIR stands for --data-dir.
+Flags that etcd also has can be environment variables, such as ETCD_DATA_DIR for --data-dir.
+
+Manual, in Quorate's repository:
+  docs/etcd.md        TLS, supported calls, differences from etcd
+  docs/operating.md   several machines, members, backups
 
 Exit codes:
   0    stopped by SIGTERM or SIGINT
   1    the node cannot start or continue
-  254  bad arguments, certificates or a bad cluster file";
+  254  bad arguments, bad certificates or a bad cluster file";
 
 /// Run a node of Quorate that also serves version 3 of etcd's API, as gRPC and as JSON
 ///
 /// Without --id, --cluster and --data, it runs a cluster of one node. Otherwise it is `quorate-node` with a
 /// port for etcd's clients; both programs use the same files, and can be mixed in a cluster. The cluster
-/// must have one group. A new cluster serves at once, and any other after `kv upgrade`.
+/// must have one group. A new cluster serves etcd's API at once; a cluster that `quorate-node` has used
+/// needs `kv upgrade` first.
 #[derive(Debug, Parser)]
 #[command(name = "quorate-etcd", version, after_help = AFTER_HELP)]
 pub struct Plan {
     #[command(flatten)]
     pub member: Option<Member>,
-    /// The directory of a cluster of one node; created if it is missing
+    /// The data directory of a single-node cluster; created if it is missing
     #[arg(long, value_name = "DIR", default_value = "default.quorate", conflicts_with = "Member")]
     pub data_dir: PathBuf,
     #[command(flatten)]
     pub run: Run,
-    /// Where to serve clients, separated by commas. Port 0 takes a free port, which the log names
+    /// The URLs at which to serve clients, separated by commas. With port 0, a free port is picked and logged
     #[arg(long, value_name = "URLS", value_delimiter = ',', value_parser = Url::parse)]
     #[arg(default_value = "http://127.0.0.1:2379")]
     pub listen_client_urls: Vec<Url>,
-    /// Where clients reach this node, for the list of members [default: as it listens]
+    /// The URLs that the member list shows for this node [default: --listen-client-urls]
     #[arg(long, value_name = "URLS", value_delimiter = ',', value_parser = Url::parse)]
     pub advertise_client_urls: Vec<Url>,
-    /// Where to serve only /metrics and the checks of health, as well
+    /// Additional URLs that serve only /metrics and the health checks
     #[arg(long, value_name = "URLS", value_delimiter = ',', value_parser = Url::parse)]
     pub listen_metrics_urls: Vec<Url>,
-    /// The flag of quorate-node for --listen-metrics-urls http://HOST:PORT
+    /// The same as --listen-metrics-urls http://HOST:PORT
     #[arg(long, value_name = "ADDRESS", value_parser = node::config::address_argument)]
     metrics: Option<SocketAddr>,
     #[command(flatten)]
     pub tls: Tls,
     /// For a new cluster: the size of the history, which serves watches and reads of earlier revisions
-    /// [default: 134217728, or a sixteenth of a smaller memory]
+    /// [default: 134217728, or a sixteenth of the memory if that is less]
     #[arg(long, value_name = "N")]
     pub history_bytes: Option<u64>,
     /// Refuse puts and new leases while the keys take this much memory; -1 for no quota
@@ -71,7 +76,7 @@ pub struct Plan {
         hide_default_value = true
     )]
     pub quota_backend_bytes: i64,
-    /// Serve other machines without client certificates: all that reach the port can read and write
+    /// Serve other machines without client certificates: any client that reaches the port can read and write
     #[arg(long)]
     pub insecure: bool,
     /// The variables of etcd that are set, and have no effect.
@@ -88,7 +93,7 @@ pub struct Tls {
     /// The private key of that certificate, as PEM
     #[arg(long, value_name = "FILE", requires = "cert_file")]
     pub key_file: Option<PathBuf>,
-    /// Require a client certificate from one of these authorities, as PEM. It gives all rights
+    /// Require a client certificate from one of these authorities, as PEM. Such a client has all rights
     #[arg(long, value_name = "FILE", requires = "cert_file")]
     pub trusted_ca_file: Option<PathBuf>,
     /// Refuse to start without --trusted-ca-file
