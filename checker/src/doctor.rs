@@ -6,9 +6,8 @@ use std::sync::OnceLock;
 
 use quorate_systems::quorate::program;
 
-use crate::cluster::clocks::Library;
 use crate::disk::Disk;
-use crate::run;
+use crate::nodes::clocks::Library;
 use crate::sandbox::{self, Host};
 use crate::stdio;
 
@@ -22,7 +21,7 @@ const PROBING: &str = "CHECKER_PROBING";
 /// tested except Quorate.
 pub fn doctor() -> Result<(), String> {
     let clocks = Library::find().map(drop).ok_or("install the package faketime".to_string());
-    let node = program(None).map(drop).map_err(|error| run::Error::from(error).to_string());
+    let node = program(None).map(drop).map_err(|error| error.to_string());
     let others = start_host();
     let disks = others.clone().and_then(|()| mount_disk());
     let time = others.clone().and_then(|()| Ok(sandbox::check_time()?));

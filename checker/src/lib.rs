@@ -11,7 +11,7 @@
 //!
 //! Read the modules in this order:
 //!
-//! 1. [`history`]: reads recorded operations in one of five formats, by key;
+//! 1. [`history`]: reads recorded operations in one of seven formats, by key;
 //! 2. [`linearizability`]: searches for a legal order of all operations that respects real time;
 //!    [`check`] does the same for a history of your own types, in one call, and [`object`] for any
 //!    object with a stateright specification. [`objects`] checks sets, queues, locks, counters and
@@ -29,40 +29,33 @@
 //! 10. [`verify`], [`cli`], [`exit`] and [`stdio`]: the program.
 
 mod arguments;
-pub mod bench;
-pub mod cli;
-mod deprecated;
+mod benchmark;
+mod checking;
+mod command_line;
+mod compat;
 mod doctor;
-pub mod exit;
+mod program;
+mod records;
 pub mod report;
-pub mod run;
-pub mod store;
+mod runner;
 pub mod summary;
-pub mod verify;
+mod verdict;
+mod verifier;
 
 #[allow(deprecated, reason = "only its users are to be warned")]
-pub use deprecated::say;
-use quorate_consistency::smallest;
+pub use compat::say;
+pub use compat::{bench, cli, cluster, exit, run, store, systems, verify};
+#[doc(hidden)]
+pub use program::main;
 pub use quorate_consistency::{
     check, explain, history, linearizability, object, objects, transactions,
 };
+use quorate_harness::{client, faults, load, nodes, workloads};
 pub use quorate_harness::{clients, nemesis, process, recorder, workload};
 use quorate_lab::scratch;
 pub use quorate_lab::{disk, guard, proxy, sandbox};
+use quorate_systems::described;
 pub use quorate_terminal::stdio;
-
-/// Node processes on this machine, and Quorate as the system that they run.
-pub mod cluster {
-    pub use crate::deprecated::cluster::*;
-    pub use quorate_harness::cluster::*;
-    pub use quorate_systems::quorate::{ClusterConfig, Quorate, StatusClient};
-}
-
-/// Systems that a description starts, such as etcd.
-pub mod systems {
-    pub use crate::doctor::doctor;
-    pub use quorate_systems::described::*;
-}
 
 /// The examples of the client in the manual must compile. They are tested here, because this crate
 /// rebuilds quickly, and its tests run the rest of the manual.

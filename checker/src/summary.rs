@@ -7,13 +7,13 @@ use std::path::{Path, PathBuf};
 
 use quorate_terminal::counted;
 
-use crate::exit::{CRASHED, Finding};
+use crate::records::{self, Error, Label, Results, Settings};
 use crate::stdio;
-use crate::store::{self, Additions, Error, Label, Results, Test};
+use crate::verdict::{CHECKER_FAILED, Verdict};
 
 #[derive(Clone, Debug)]
 struct Run {
-    test: Test,
+    test: Settings,
     label: Label,
     /// The results of the run; `None` if it has no verdict.
     results: Option<Results>,
@@ -34,7 +34,7 @@ struct Cost {
 }
 
 /// Prints the tables of the runs at or below this directory. Returns the worst verdict of all.
-pub fn print(dir: &Path) -> Result<Finding, Error> {
+pub fn print(dir: &Path) -> Result<Verdict, Error> {
     let summary = Summary::read(dir)?;
     let printed = stdio::print(&summary);
     printed.map_err(|error| Error::io(Path::new("standard output"), error))?;
@@ -58,8 +58,8 @@ impl Summary {
     }
 
     /// Returns the worst verdict of all runs. A run without a verdict counts as crashed.
-    fn worst(&self) -> Finding {
-        let verdict = |run: &Run| run.results.as_ref().map_or(Finding::Crashed, |of| of.verdict);
+    fn worst(&self) -> Verdict {
+        let verdict = |run: &Run| run.results.as_ref().map_or(Verdict::Crashed, |of| of.verdict);
         self.0.iter().map(verdict).max().expect("there is at least one run")
     }
 
@@ -85,7 +85,7 @@ impl Summary {
 /// twice.
 fn find(dir: &Path, found: &mut Vec<PathBuf>) -> Result<(), Error> {
     let failed = |error| Error::io(dir, error);
-    if dir.join(store::TEST).exists() {
+    if dir.join(records::TEST).exists() {
         found.push(dir.to_path_buf());
         return Ok(());
     }
@@ -100,13 +100,13 @@ fn find(dir: &Path, found: &mut Vec<PathBuf>) -> Result<(), Error> {
 
 impl Run {
     fn read(dir: &Path) -> Result<Run, Error> {
-        let is_finished = dir.join(store::RESULTS).exists();
+        let is_finished = dir.join(records::RESULTS).exists();
         let results = is_finished.then(|| Results::read(dir)).transpose()?;
         // A run whose load did not start has results, but is unfinished.
         let results =
-            results.filter(|of| (of.verdict, of.exit_code) != (Finding::Vacuous, CRASHED));
-        let test = Test::read(dir)?;
-        Ok(Run { label: Label::of(&test, &Additions::read(dir)?), test, results })
+            results.filter(|of| (of.verdict, of.exit_code) != (Verdict::Vacuous, CHECKER_FAILED));
+        let test = Settings::read(dir)?;
+        Ok(Run { label: Label::of(&test), test, results })
     }
 
     /// The kinds of faults, after the name of the system unless that is Quorate.
@@ -138,7 +138,7 @@ impl fmt::Display for Summary {
             let (nemesis, settings) = (run.nemesis(), label.settings.join(" "));
             let names = format!("{nemesis:<width$}  {:<11}  {settings}", label.workload);
             let names = names.trim_end();
-            let Test { nodes, partitions, seed, .. } = test;
+            let Settings { nodes, partitions, seed, .. } = test;
             let Some(results) = results else {
                 writeln!(
                     f,
@@ -153,11 +153,11 @@ impl fmt::Display for Summary {
                 f,
                 "{:<10} {nodes:>5} {partitions:>6} {seed:>10} {:>10} {:>13} {:>9}  {names}",
                 results.verdict.name(),
-                results.counts.invoked,
-                results.counts.indeterminate,
+                results.totals.invoked,
+                results.totals.indeterminate,
                 format!("{affecting}/{faults}"),
             )?;
-            operations += results.counts.invoked;
+            operations += results.totals.invoked;
             (effective, all) = (effective + affecting, all + faults);
         }
         writeln!(
@@ -191,20 +191,20 @@ impl fmt::Display for Summary {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::exit::BAD_ARGUMENTS;
-    use crate::nemesis::Kind;
-    use crate::recorder::{Counts, Fault};
+    use crate::faults::kinds::kill::KILL;
+    use crate::load::{FaultRecord, Totals};
+    use crate::verdict::BAD_ARGUMENTS;
 
-    fn leave(store: &Path, name: &str, verdict: Finding, faults: &[(&str, u64, u64)]) {
+    fn leave(store: &Path, name: &str, verdict: Verdict, faults: &[(&str, u64, u64)]) {
         let dir = store.join("kill").join(name);
         fs::create_dir_all(dir.join("nodes")).expect("a directory");
-        let (seed, nodes, partitions, nemesis) = (7, 3, 4, vec![Kind::Kill]);
-        let test = Test { seed, nodes, partitions, nemesis, ..Test::default() };
-        fs::write(dir.join("test.json"), test.json(&Additions::default()).to_string())
-            .expect("a file");
+        let (seed, nodes, partitions, nemesis) = (7, 3, 4, vec![KILL]);
+        let test = Settings { seed, nodes, partitions, nemesis, ..Settings::default() };
+        fs::write(dir.join("test.json"), test.json().to_string()).expect("a file");
         let faults = faults.iter().map(|&(what, affected, ms)| {
-            let (what, write_outage_ns) = (what.to_string(), ms * 1_000_000);
-            Fault { what, affected, write_outage_ns, ..Fault::default() }
+            let mut fault = FaultRecord::new(KILL, what.to_string(), 0);
+            (fault.affected, fault.write_outage_ns) = (affected, ms * 1_000_000);
+            fault
         });
         let results = Results {
             verdict,
@@ -215,25 +215,24 @@ mod tests {
             replay: String::new(),
             seed,
             begun_at: String::new(),
-            counts: Counts { invoked: 100, indeterminate: 2, ..Counts::default() },
+            totals: Totals { invoked: 100, indeterminate: 2, ..Totals::default() },
             final_reads: 0,
             replicas_compared: true,
             faults: faults.collect(),
             history: serde_json::Value::Null,
         };
-        fs::write(dir.join("results.json"), results.json(test.workload.mix(), &[]).to_string())
-            .expect("a file");
+        fs::write(dir.join("results.json"), results.json(&[]).to_string()).expect("a file");
     }
 
     #[test]
     fn summary_counts_runs_and_faults_and_returns_the_worst_verdict() {
         let store = tempfile::tempdir().expect("a directory");
         let leader = "kill leader: n1, n1 leads";
-        leave(store.path(), "2", Finding::Vacuous, &[(leader, 1, 100), (leader, 1, 300)]);
-        leave(store.path(), "1", Finding::Valid, &[(leader, 1, 200), ("kill one: n2", 0, 0)]);
+        leave(store.path(), "2", Verdict::Vacuous, &[(leader, 1, 100), (leader, 1, 300)]);
+        leave(store.path(), "1", Verdict::Valid, &[(leader, 1, 200), ("kill one: n2", 0, 0)]);
         std::os::unix::fs::symlink("kill/2", store.path().join("latest")).expect("a link");
         let summary = Summary::read(store.path()).expect("runs");
-        assert_eq!(summary.worst(), Finding::Vacuous);
+        assert_eq!(summary.worst(), Verdict::Vacuous);
         let text = summary.to_string();
         let lines: Vec<Vec<&str>> =
             text.lines().map(|line| line.split_whitespace().collect()).collect();
@@ -243,11 +242,11 @@ mod tests {
         assert_eq!(lines[6], ["kill", "leader", "3", "200", "300"]);
         assert_eq!(lines[7].join(" "), "kill one 1 - - 1 without effect");
 
-        leave(store.path(), "3", Finding::Invalid, &[]);
-        assert_eq!(Summary::read(store.path()).expect("runs").worst(), Finding::Invalid);
+        leave(store.path(), "3", Verdict::Invalid, &[]);
+        assert_eq!(Summary::read(store.path()).expect("runs").worst(), Verdict::Invalid);
         fs::remove_file(store.path().join("kill/3/results.json")).expect("it was there");
         let summary = Summary::read(store.path()).expect("runs");
-        assert_eq!(summary.worst(), Finding::Crashed, "a run without a verdict proves nothing");
+        assert_eq!(summary.worst(), Verdict::Crashed, "a run without a verdict proves nothing");
         assert!(summary.to_string().contains("unfinished"));
     }
 
@@ -255,9 +254,13 @@ mod tests {
     fn row_has_the_workload_and_the_given_settings_on_one_line() {
         let store = tempfile::tempdir().expect("a directory");
         let set = ["reads=serializable", "flags=--a\n--b"].map(String::from);
-        let system = Some(crate::systems::Source::read("etcd", &set).expect("it is built in"));
-        let test = Test { system, workload: crate::workload::Workload::Append, ..Test::default() };
-        let json = test.json(&Additions::default());
+        let system = Some(crate::described::Source::read("etcd", &set).expect("it is built in"));
+        let test = Settings {
+            system,
+            workload: &crate::workloads::transactions::APPEND,
+            ..Settings::default()
+        };
+        let json = test.json();
         fs::write(store.path().join("test.json"), json.to_string()).expect("a file");
         let text = Summary::read(store.path()).expect("a run").to_string();
         let row = r"etcd: none  append       flags='--a\n--b' reads=serializable";

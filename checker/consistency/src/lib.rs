@@ -1,7 +1,7 @@
 #![doc = include_str!("../README.md")]
 
 pub mod check;
-mod deprecated;
+mod compat;
 pub mod explain;
 pub mod history;
 pub mod linearizability;

@@ -8,7 +8,7 @@
 //! - [`guard`]: processes that end with the checker.
 
 pub mod clocks;
-mod deprecated;
+mod compat;
 pub mod disk;
 pub mod guard;
 #[doc(hidden)]

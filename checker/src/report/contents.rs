@@ -9,20 +9,20 @@ use super::operations::{self, Span};
 use super::rates::Rates;
 use super::selection::{self, Selection};
 use super::violations::{self, ViolationView};
-use crate::store::{self, Additions, Error, Label, Results, Test};
-use crate::verify::CheckedFile;
-use crate::workload::Mix;
+use crate::checking::CheckedFile;
+use crate::records::{self, Error, Label, Results, Settings};
 
 pub(super) struct Contents<'a> {
     pub checked: &'a CheckedFile<'a>,
-    pub test: Test,
-    pub mix: &'static dyn Mix,
+    pub test: Settings,
     pub label: Label,
     pub results: Results,
     pub started_at: SystemTime,
     /// Time of the last event, in nanoseconds since the start of the run.
     pub end_ns: u64,
     pub history: PathBuf,
+    /// The names of the functions, which `spans` refer to by position.
+    pub functions: Vec<String>,
     pub spans: Vec<Span>,
     pub violations: Vec<ViolationView>,
     pub violations_more: u64,
@@ -36,11 +36,12 @@ pub(super) struct Contents<'a> {
 
 impl Contents<'_> {
     pub fn read<'a>(dir: &Path, checked: &'a CheckedFile<'a>) -> Result<Contents<'a>, Error> {
-        let (test, results) = (Test::read(dir)?, Results::read(dir)?);
+        let (test, results) = (Settings::read(dir)?, Results::read(dir)?);
         let started_at = humantime::parse_rfc3339(&results.begun_at)
-            .map_err(|error| Error::malformed(&dir.join(store::RESULTS), error))?;
-        let history = dir.join(store::HISTORY);
-        let spans = operations::read(&history)?;
+            .map_err(|error| Error::malformed(&dir.join(records::RESULTS), error))?;
+        let history = dir.join(records::HISTORY);
+        let mut functions = Vec::from_iter(test.workload.functions.iter().map(|it| it.name.into()));
+        let spans = operations::read(&history, &mut functions)?;
         let healed = results.faults.iter().map(|fault| fault.healed.unwrap_or(fault.started));
         let ends = spans.iter().map(|span| span.ended).chain(healed);
         // At least a millisecond, so that the charts have a time range.
@@ -54,11 +55,11 @@ impl Contents<'_> {
             started_at,
             end_ns,
             selection: selection::select(&spans, &core, selection::OPERATIONS_MAX),
-            rates: Rates::of(&spans, end_ns),
+            rates: Rates::of(&spans, functions.len(), end_ns),
             leaders: Leaders::of(&leaders::read(dir)?, end_ns),
             logs: logs::read(dir, test.nodes, started_at, around)?,
-            mix: Additions::read(dir)?.mix(&test),
-            label: Label::of(&test, &Additions::read(dir)?),
+            functions,
+            label: Label::of(&test),
             test,
             results,
             history,

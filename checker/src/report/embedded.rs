@@ -9,9 +9,8 @@ use super::contents::{Contents, invoked_in};
 use super::leaders::Leaders;
 use super::operations::OperationTexts;
 use super::rates::Rates;
-use crate::recorder::{CONTRADICTION_READERS, FINAL_READERS, Fault};
-use crate::store::{Error, Test};
-use crate::workload::Kind;
+use crate::load::{CONTRADICTION_READERS, FINAL_READERS, FaultRecord};
+use crate::records::{Error, Settings};
 
 /// Returns the run as JSON. Escapes `<` as `\u003c`, because it can only occur in strings.
 pub(super) fn json(contents: &Contents<'_>) -> Result<String, Error> {
@@ -21,7 +20,7 @@ pub(super) fn json(contents: &Contents<'_>) -> Result<String, Error> {
     let run = Run {
         end_us: contents.end_ns.div_ceil(1_000),
         lanes: lanes(test),
-        functions: Kind::ALL.map(|kind| contents.mix.name_of(kind)),
+        functions: &contents.functions,
         operations: operations.map_err(|error| Error::io(&contents.history, error))?,
         core: contents.core.iter().filter_map(|&index| selection.place(index)).collect(),
         offending: offending.and_then(|index| selection.place(index)),
@@ -38,8 +37,7 @@ pub(super) fn json(contents: &Contents<'_>) -> Result<String, Error> {
 struct Run<'a> {
     end_us: u64,
     lanes: Vec<String>,
-    /// The name of the operations of each kind in this workload.
-    functions: [&'static str; Kind::ALL.len()],
+    functions: &'a [String],
     operations: Columns,
     /// Positions in `operations` of the operations that are part of counterexamples.
     core: Vec<usize>,
@@ -59,8 +57,8 @@ struct Columns {
     process: Vec<u64>,
     /// The number of the node that served each operation; 0 if it is not known.
     node: Vec<u16>,
-    /// The kind and the outcome of each operation, as the numbers of `Kind` and `Outcome`.
-    kind: Vec<u8>,
+    /// The position of the function of each operation, and the number of its `Outcome`.
+    function: Vec<u8>,
     outcome: Vec<u8>,
     started: Vec<u64>,
     took: Vec<u64>,
@@ -86,7 +84,7 @@ impl Columns {
             columns.lane.push(lane(span.process, &contents.test));
             columns.process.push(span.process);
             columns.node.push(span.node);
-            columns.kind.push(span.kind as u8);
+            columns.function.push(span.function);
             columns.outcome.push(span.outcome as u8);
             columns.started.push(span.started / 1_000);
             columns.took.push(span.ended.div_ceil(1_000) - span.started / 1_000);
@@ -98,7 +96,7 @@ impl Columns {
 }
 
 impl Band<'_> {
-    fn of(fault: &Fault) -> Band<'_> {
+    fn of(fault: &FaultRecord) -> Band<'_> {
         let to = fault.healed.map(|ns| ns / 1_000);
         Band { from: fault.started / 1_000, to, what: &fault.what }
     }
@@ -106,14 +104,14 @@ impl Band<'_> {
 
 /// Returns the names of the lanes: one lane per client, which may consist of several processes, and
 /// one per node for the final reads.
-fn lanes(test: &Test) -> Vec<String> {
+fn lanes(test: &Settings) -> Vec<String> {
     let clients = (0..test.concurrency).map(|client| format!("client {client}"));
     clients.chain((1..=test.nodes).map(|node| format!("final n{node}"))).collect()
 }
 
 /// The number of the lane that shows a process. An impossible result of a compare-and-set has a
 /// process of its own, which shares the lane of the process that received the result.
-fn lane(process: u64, test: &Test) -> u64 {
+fn lane(process: u64, test: &Settings) -> u64 {
     let process = process.checked_sub(CONTRADICTION_READERS).unwrap_or(process);
     match process.checked_sub(FINAL_READERS) {
         None => process % test.concurrency.max(1) as u64,
@@ -127,7 +125,7 @@ mod tests {
 
     #[test]
     fn lane_follows_from_the_process_number() {
-        let test = Test { nodes: 3, concurrency: 6, ..Test::default() };
+        let test = Settings { nodes: 3, concurrency: 6, ..Settings::default() };
         assert_eq!(lanes(&test).len(), 9);
         for (process, expected) in
             [(4, 4), (16, 4), (FINAL_READERS + 2, 8), (CONTRADICTION_READERS + 16, 4)]

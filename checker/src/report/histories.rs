@@ -9,8 +9,8 @@ use serde::Serialize;
 use super::lanes::Lanes;
 use super::violations::{self, ViolationView};
 use super::{neighbours, recorded, template};
-use crate::exit::Finding;
-use crate::verify::CheckedFile;
+use crate::checking::CheckedFile;
+use crate::verdict::Verdict;
 
 /// Maximum number of histories with pictures. The others have only their verdicts.
 const DRAWN_MAX: usize = 20;
@@ -25,7 +25,7 @@ pub(crate) struct Histories(Vec<Entry>);
 #[derive(Serialize)]
 struct Entry {
     name: String,
-    verdict: Finding,
+    verdict: Verdict,
     /// The main reason for the verdict.
     sentence: String,
     details: Option<Details>,
@@ -60,7 +60,7 @@ struct Drawn {
 impl Histories {
     /// Adds a history. `summary`: its verdict in one line. `command`: checks it again.
     pub fn add(&mut self, name: &str, checked: &CheckedFile<'_>, summary: String, command: String) {
-        let verdict = checked.finding;
+        let verdict = checked.verdict;
         let mut reasons = reasons(checked);
         let sentence = reasons.remove(0);
         let details = self.make_room(verdict).then(|| details(checked, summary, command, reasons));
@@ -69,7 +69,7 @@ impl Histories {
 
     /// Adds a file that is not a history.
     pub fn add_unreadable(&mut self, name: &str, why: String) {
-        let verdict = Finding::Unreadable;
+        let verdict = Verdict::Unreadable;
         self.0.push(Entry { name: name.into(), verdict, sentence: why, details: None });
     }
 
@@ -89,7 +89,7 @@ impl Histories {
     }
 
     /// Whether a history with this verdict gets pictures. It takes them from a better one if it must.
-    fn make_room(&mut self, verdict: Finding) -> bool {
+    fn make_room(&mut self, verdict: Verdict) -> bool {
         let drawn: Vec<&mut Entry> =
             self.0.iter_mut().filter(|one| one.details.is_some()).collect();
         if drawn.len() < DRAWN_MAX {
@@ -103,7 +103,7 @@ impl Histories {
 /// The reasons for the verdict, the main one first. Never empty.
 fn reasons(checked: &CheckedFile<'_>) -> Vec<String> {
     let mut undecided = checked.undecided();
-    undecided.sort_by_key(|one| std::cmp::Reverse(one.finding));
+    undecided.sort_by_key(|one| std::cmp::Reverse(one.verdict));
     let listed = undecided.iter().take(UNDECIDED_MAX);
     let mut reasons = Vec::from_iter(checked.first_violation());
     reasons.extend(listed.map(|one| format!("{}{}", one.sentence, one.advice)));
@@ -111,8 +111,8 @@ fn reasons(checked: &CheckedFile<'_>) -> Vec<String> {
         reasons.push(format!("and {}", counted(more as u64, "more key")));
     }
     if reasons.is_empty() {
-        reasons.push(match checked.finding {
-            Finding::Valid => violations::guarantee(checked),
+        reasons.push(match checked.verdict {
+            Verdict::Valid => violations::guarantee(checked),
             _ => String::from("nothing is proven: these results are possible for any system"),
         });
     }

@@ -8,7 +8,7 @@ use std::time::SystemTime;
 use serde::Serialize;
 
 use super::text::cut;
-use crate::store::Error;
+use crate::records::Error;
 
 /// Number of lines shown from the end of each log.
 const LAST_LINES: usize = 10;

@@ -14,11 +14,11 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::exit::Finding;
+use crate::checking::{self, CheckedFile};
 use crate::history::ReadError;
+use crate::records::{self, Error, Results, Settings};
 use crate::stdio;
-use crate::store::{self, Error, Results, Test};
-use crate::verify::{self, CheckedFile};
+use crate::verdict::Verdict;
 
 mod contents;
 mod embedded;
@@ -41,21 +41,21 @@ pub(crate) use histories::Histories;
 
 /// Writes the report of the run in `dir` again and prints its path. Returns `Valid` whatever the
 /// verdict on the run is.
-pub fn print(dir: &Path) -> Result<Finding, Error> {
+pub fn print(dir: &Path) -> Result<Verdict, Error> {
     let file = rebuild(dir)?;
     let printed = stdio::print(format_args!("{}\n", file.display()));
     printed.map_err(|error| Error::io(Path::new("standard output"), error))?;
-    Ok(Finding::Valid)
+    Ok(Verdict::Valid)
 }
 
 /// Checks the history of a run again and writes the report. Returns its path.
 pub fn rebuild(dir: &Path) -> Result<PathBuf, Error> {
     // Read first, to fail early: the check of the history may take minutes.
-    let test = Test::read(dir)?;
+    let test = Settings::read(dir)?;
     Results::read(dir)?;
-    let file = dir.join(store::HISTORY);
+    let file = dir.join(records::HISTORY);
     let name = file.to_string_lossy();
-    let checked = verify::check_file(&verify::Job::of_own(test.consistency), &file, &name);
+    let checked = checking::check_file(&checking::Settings::of_own(test.consistency), &file, &name);
     let checked = checked.map_err(|error| match error {
         ReadError::Io(error) => Error::io(&file, error),
         error => Error::malformed(&file, error),
@@ -65,7 +65,7 @@ pub fn rebuild(dir: &Path) -> Result<PathBuf, Error> {
 
 /// Writes the report of a run whose history has just been checked. Returns its path.
 pub(crate) fn write(dir: &Path, checked: &CheckedFile<'_>) -> Result<PathBuf, Error> {
-    let file = dir.join(store::REPORT);
+    let file = dir.join(records::REPORT);
     let page = page::page(dir, checked)?;
     fs::write(&file, page).map_err(|error| Error::io(&file, error))?;
     Ok(file)

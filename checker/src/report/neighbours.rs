@@ -3,10 +3,10 @@
 use super::lanes::{Entry, Lanes, Role};
 use super::recorded::{self, Recorded};
 use super::violations::ROWS_MAX;
+use crate::checking::Violation;
 use crate::explain;
 use crate::history::{Fault, History, Rank};
 use crate::objects::Row;
-use crate::verify::Violation;
 
 /// The width up to which the first picture of a violation gains neighbours: that of a laptop.
 const CLOSE_PX_MAX: u32 = 1_120;

@@ -11,8 +11,7 @@ use serde::de::IgnoredAny;
 use serde_json::Value as Json;
 
 use crate::history::Shown;
-use crate::store::Error;
-use crate::workload::{Kind, mixes};
+use crate::records::Error;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Outcome {
@@ -29,7 +28,8 @@ pub(super) struct Span {
     pub process: u64,
     /// The number of the node that served the operation; 0 if it is not known.
     pub node: u16,
-    pub kind: Kind,
+    /// The position of the name of its function.
+    pub function: u8,
     pub outcome: Outcome,
     /// Time of the invocation, in nanoseconds since the start of the run.
     pub started: u64,
@@ -46,9 +46,9 @@ pub(super) struct Span {
 impl Span {
     /// Creates an operation without a file, for tests.
     #[cfg(test)]
-    pub fn made(process: u64, kind: Kind, outcome: Outcome, started: u64, ended: u64) -> Span {
+    pub fn made(process: u64, function: u8, outcome: Outcome, started: u64, ended: u64) -> Span {
         let (line, invoked_at, completed_at) = (1, 0, None);
-        Span { process, node: 0, kind, outcome, started, ended, line, invoked_at, completed_at }
+        Span { process, node: 0, function, outcome, started, ended, line, invoked_at, completed_at }
     }
 }
 
@@ -88,8 +88,8 @@ enum Type {
     Info,
 }
 
-/// Reads the operations of a checked history, sorted by invocation.
-pub(super) fn read(file: &Path) -> Result<Vec<Span>, Error> {
+/// Reads the operations of a checked history, sorted by invocation. Adds the names that `functions` lacks.
+pub(super) fn read(file: &Path, functions: &mut Vec<String>) -> Result<Vec<Span>, Error> {
     let input = File::open(file).map_err(|error| Error::io(file, error))?;
     let mut input = BufReader::with_capacity(1 << 18, input);
     let (mut spans, mut open, mut latest) = (Vec::<Span>::new(), HashMap::<u64, usize>::new(), 0);
@@ -104,7 +104,7 @@ pub(super) fn read(file: &Path) -> Result<Vec<Span>, Error> {
             let event: Event = serde_json::from_slice(&line)
                 .map_err(|error| Error::malformed(file, format!("line {number}: {error}")))?;
             latest = latest.max(event.time);
-            take(event, number, at, &mut spans, &mut open);
+            take(event, number, at, functions, &mut spans, &mut open);
         }
         at += length as u64;
     }
@@ -115,11 +115,20 @@ pub(super) fn read(file: &Path) -> Result<Vec<Span>, Error> {
 }
 
 /// Adds the event in line `line`, which starts at offset `at` of the file.
-fn take(event: Event, line: u32, at: u64, spans: &mut Vec<Span>, open: &mut HashMap<u64, usize>) {
+fn take(
+    event: Event,
+    line: u32,
+    at: u64,
+    functions: &mut Vec<String>,
+    spans: &mut Vec<Span>,
+    open: &mut HashMap<u64, usize>,
+) {
     let (Process::Client(process), Some(Function::Named(name))) = (event.process, event.f) else {
         return;
     };
-    let Some(kind) = mixes::function(&name).map(|function| function.kind) else { return };
+    let known = functions.iter().position(|known| *known == name);
+    let Ok(function) = u8::try_from(known.unwrap_or(functions.len())) else { return };
+    functions.extend(known.is_none().then_some(name));
     let started = event.time;
     let node = event.node.as_u64().and_then(|node| u16::try_from(node).ok());
     let outcome = match event.r#type {
@@ -128,7 +137,7 @@ fn take(event: Event, line: u32, at: u64, spans: &mut Vec<Span>, open: &mut Hash
             spans.push(Span {
                 process,
                 node: node.unwrap_or(0),
-                kind,
+                function,
                 outcome: Outcome::Indeterminate,
                 started,
                 ended: started,
@@ -166,10 +175,10 @@ impl OperationTexts {
         let name = invoked["f"].as_str().unwrap_or_default();
         let key = word(&invoked["value"][0]);
         let argument = &invoked["value"][1];
-        let call = match span.kind {
-            Kind::Txn => invoked["value"].to_string(),
+        let call = match name {
+            "txn" => invoked["value"].to_string(),
             _ if argument.is_null() => format!("{name} {key}"),
-            Kind::Cas => format!("{name} {key} {} {}", word(&argument[0]), word(&argument[1])),
+            "cas" => format!("{name} {key} {} {}", word(&argument[0]), word(&argument[1])),
             _ => format!("{name} {key} {}", word(argument)),
         };
         let Some(at) = span.completed_at else { return Ok((call, String::from("no reply"))) };
@@ -177,7 +186,7 @@ impl OperationTexts {
         let error = &completed["error"];
         let has_result = matches!(name, "read" | "dequeue") || completed["value"][1] != *argument;
         let result = match (span.outcome, error[0].as_str()) {
-            (Outcome::Ok, _) if span.kind == Kind::Txn => completed["value"].to_string(),
+            (Outcome::Ok, _) if name == "txn" => completed["value"].to_string(),
             (Outcome::Ok, _) if has_result => word(&completed["value"][1]),
             (Outcome::Ok, _) => String::from("ok"),
             (_, Some("mismatch")) => format!("mismatch, found {}", word(&error[1])),
@@ -233,7 +242,7 @@ mod tests {
 {"index":7,"time":70,"process":0,"type":"info","f":"write","value":["k","d"],"error":["unknown","no reply"]}
 "#;
         std::fs::write(&file, text).expect("it can be written");
-        let spans = read(&file).expect("it is a history");
+        let spans = read(&file, &mut Vec::new()).expect("it is a history");
         let mut texts = OperationTexts::of(&file).expect("it is there");
         // In reverse, because the order of reading may be arbitrary.
         let found: Vec<_> =

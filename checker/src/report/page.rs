@@ -15,10 +15,10 @@ use super::rates;
 use super::selection::Selection;
 use super::template;
 use super::violations::{self, ViolationView};
-use crate::exit::Finding;
+use crate::checking::CheckedFile;
 use crate::explain::Duration;
-use crate::store::{Error, Results};
-use crate::verify::CheckedFile;
+use crate::records::{Error, Results};
+use crate::verdict::Verdict;
 
 /// Maximum number of faults in the table; `results.json` has all.
 const FAULTS_MAX: usize = 500;
@@ -73,7 +73,7 @@ impl Contents<'_> {
             leaders => !leaders.rows.is_empty(),
             leaders_cut_ns => leaders.cut_us.map(|us| us * 1_000),
             overlapping_claims => overlapping_claims(leaders),
-            kinds => Serde(rates::by_kind(self.mix, spans)),
+            functions => Serde(rates::by_function(&self.functions, spans)),
             faults => Serde(faults),
             faults_more => results.faults.len() - faults.len(),
             logs => Serde(&self.logs),
@@ -87,9 +87,9 @@ fn headline(
     checked: &CheckedFile<'_>,
     results: &Results,
     violations: &[ViolationView],
-) -> (Finding, String, Vec<String>) {
+) -> (Verdict, String, Vec<String>) {
     let mut reasons = results.reasons.clone();
-    let (now, then) = (checked.finding, results.history["verdict"].as_str().unwrap_or("missing"));
+    let (now, then) = (checked.verdict, results.history["verdict"].as_str().unwrap_or("missing"));
     let verdict = if now.name() == then { results.verdict } else { now };
     if now.name() != then {
         reasons.push(format!(
@@ -101,7 +101,7 @@ fn headline(
     let why = why.or_else(|| checked.undecided().into_iter().next().map(|one| one.sentence));
     let sentence = match why {
         Some(why) => why,
-        None if verdict == Finding::Valid => {
+        None if verdict == Verdict::Valid => {
             let replicas = match results.replicas_compared {
                 true => ", and all replicas ended in the same state",
                 false => "",

@@ -3,7 +3,6 @@
 use serde::Serialize;
 
 use super::operations::{Outcome, Span};
-use crate::workload::{Kind, Mix};
 
 /// Maximum number of intervals. More would be narrower than a pixel.
 const INTERVALS_MAX: u64 = 600;
@@ -18,8 +17,8 @@ const WIDTHS_MS: [u64; 12] =
 pub(super) struct Rates {
     /// Length of an interval.
     pub width_ms: u64,
-    /// Number of successful operations, by [`Kind`].
-    pub ok: [Vec<u32>; Kind::ALL.len()],
+    /// Number of successful operations, by function.
+    pub ok: Vec<Vec<u32>>,
     /// Number of operations that did not happen.
     pub fail: Vec<u32>,
     /// Number of operations that became indeterminate.
@@ -32,19 +31,19 @@ pub(super) struct Rates {
 
 impl Rates {
     /// Computes the rates of a run of length `end_ns`.
-    pub fn of(spans: &[Span], end_ns: u64) -> Rates {
+    pub fn of(spans: &[Span], functions: usize, end_ns: u64) -> Rates {
         let end_ms = end_ns / 1_000_000 + 1;
         let fits = |width: &u64| end_ms.div_ceil(*width) <= INTERVALS_MAX;
         let width_ms = WIDTHS_MS.into_iter().find(fits).unwrap_or(end_ms.div_ceil(INTERVALS_MAX));
         let count = end_ms.div_ceil(width_ms) as usize;
         let zeros = || vec![0u32; count];
-        let (mut ok, mut fail) = (std::array::from_fn(|_| zeros()), zeros());
+        let (mut ok, mut fail) = (vec![zeros(); functions], zeros());
         let mut indeterminate = zeros();
         let mut took = vec![Vec::new(); count];
         for span in spans {
             let at = ((span.ended / 1_000_000 / width_ms) as usize).min(count - 1);
             let list: &mut Vec<u32> = match span.outcome {
-                Outcome::Ok => &mut ok[span.kind.index()],
+                Outcome::Ok => &mut ok[usize::from(span.function)],
                 Outcome::Fail => &mut fail,
                 Outcome::Indeterminate => &mut indeterminate,
             };
@@ -61,10 +60,10 @@ impl Rates {
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
-pub(super) struct KindTotals {
-    pub kind: &'static str,
-    /// The name of these operations in the workload.
-    pub name: &'static str,
+pub(super) struct FunctionTotals<'a> {
+    /// The position of the function, which decides its colour.
+    pub position: u8,
+    pub name: &'a str,
     pub ok: usize,
     pub fail: usize,
     pub indeterminate: usize,
@@ -74,18 +73,18 @@ pub(super) struct KindTotals {
     pub max_us: Option<u64>,
 }
 
-/// Totals of each kind of operation that occurred.
-pub(super) fn by_kind(mix: &'static dyn Mix, spans: &[Span]) -> Vec<KindTotals> {
-    let of = |kind: Kind| {
-        let all = || spans.iter().filter(move |span| span.kind == kind);
+/// Totals of each function that occurred.
+pub(super) fn by_function<'a>(names: &'a [String], spans: &[Span]) -> Vec<FunctionTotals<'a>> {
+    let of = |(position, name): (u8, &'a String)| {
+        let all = || spans.iter().filter(move |span| span.function == position);
         let count = |outcome| all().filter(|span| span.outcome == outcome).count();
         let completed = all().filter(|span| span.outcome != Outcome::Indeterminate);
         let mut took: Vec<u64> =
             completed.map(|span| (span.ended - span.started) / 1_000).collect();
         took.sort_unstable();
-        KindTotals {
-            kind: kind.name(),
-            name: mix.name_of(kind),
+        FunctionTotals {
+            position,
+            name,
             ok: count(Outcome::Ok),
             fail: count(Outcome::Fail),
             indeterminate: count(Outcome::Indeterminate),
@@ -94,8 +93,8 @@ pub(super) fn by_kind(mix: &'static dyn Mix, spans: &[Span]) -> Vec<KindTotals> 
             max_us: took.last().copied(),
         }
     };
-    let there = |of: &KindTotals| of.ok + of.fail + of.indeterminate > 0;
-    Kind::ALL.into_iter().map(of).filter(there).collect()
+    let there = |of: &FunctionTotals<'_>| of.ok + of.fail + of.indeterminate > 0;
+    (0..=u8::MAX).zip(names).map(of).filter(there).collect()
 }
 
 /// Returns the smallest value such that at least the part `share` of `sorted` is not greater.
@@ -108,22 +107,21 @@ fn quantile(sorted: &[u64], share: f64) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::workload::Workload;
 
-    fn span(kind: Kind, outcome: Outcome, begun_ms: u64, took_ms: u64) -> Span {
+    fn span(function: u8, outcome: Outcome, begun_ms: u64, took_ms: u64) -> Span {
         let started = begun_ms * 1_000_000;
-        Span::made(0, kind, outcome, started, started + took_ms * 1_000_000)
+        Span::made(0, function, outcome, started, started + took_ms * 1_000_000)
     }
 
     #[test]
     fn operations_count_in_the_interval_in_which_they_end() {
         let spans = [
-            span(Kind::Read, Outcome::Ok, 0, 5),
-            span(Kind::Read, Outcome::Ok, 99, 2),
-            span(Kind::Cas, Outcome::Fail, 150, 4),
-            span(Kind::Write, Outcome::Indeterminate, 20, 1_000),
+            span(0, Outcome::Ok, 0, 5),
+            span(0, Outcome::Ok, 99, 2),
+            span(2, Outcome::Fail, 150, 4),
+            span(1, Outcome::Indeterminate, 20, 1_000),
         ];
-        let rates = Rates::of(&spans, 1_020_000_000);
+        let rates = Rates::of(&spans, 3, 1_020_000_000);
         assert_eq!((rates.width_ms, rates.fail.len()), (100, 11));
         assert_eq!(rates.ok[0][..2], [1, 1]);
         assert_eq!((rates.fail[1], rates.indeterminate[10]), (1, 1));
@@ -134,9 +132,9 @@ mod tests {
 
     #[test]
     fn number_of_intervals_is_limited() {
-        let rates = Rates::of(&[], 86_400_000_000_000);
+        let rates = Rates::of(&[], 0, 86_400_000_000_000);
         assert_eq!((rates.width_ms, rates.fail.len()), (300_000, 289));
-        assert!(Rates::of(&[], u64::MAX).fail.len() <= 600);
+        assert!(Rates::of(&[], 0, u64::MAX).fail.len() <= 600);
     }
 
     #[test]
@@ -144,7 +142,8 @@ mod tests {
         assert_eq!(quantile(&[], 0.5), None);
         assert_eq!(quantile(&[1, 2, 3, 4], 0.5), Some(2));
         assert_eq!(quantile(&[1, 2, 3, 4], 0.99), Some(4));
-        let table = by_kind(Workload::Register.mix(), &[span(Kind::Cas, Outcome::Fail, 0, 3)]);
+        let names = ["read", "write", "cas"].map(String::from);
+        let table = by_function(&names, &[span(2, Outcome::Fail, 0, 3)]);
         assert_eq!((table.len(), table[0].fail, table[0].max_us), (1, 1, Some(3_000)));
     }
 }

@@ -115,14 +115,13 @@ fn slowest(spans: &[Span], of_each: usize, is_shown: &mut [bool]) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::workload::Kind;
 
     /// One operation per microsecond. Each takes 10 µs, but every 997th takes a second.
     fn spans(count: u64) -> Vec<Span> {
         let took = |index| if index % 997 == 0 { 1_000_000_000 } else { 10_000 };
         let span = |index| {
             let started = index * 1_000;
-            Span::made(index % 8, Kind::Read, Outcome::Ok, started, started + took(index))
+            Span::made(index % 8, 0, Outcome::Ok, started, started + took(index))
         };
         (0..count).map(span).collect()
     }
@@ -159,7 +158,7 @@ mod tests {
 
     #[test]
     fn simultaneous_operations_are_reduced() {
-        let span = Span::made(0, Kind::Cas, Outcome::Indeterminate, 7, 7);
+        let span = Span::made(0, 2, Outcome::Indeterminate, 7, 7);
         let selection = select(&[span; 1_000], &[999], 100);
         assert!(selection.shown.len() <= 100, "{}", selection.shown.len());
         assert_eq!(selection.shown.last(), Some(&999), "the violation is always shown");

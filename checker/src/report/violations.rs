@@ -5,10 +5,10 @@ use serde::Serialize;
 
 use super::graph::Graph;
 use super::logs::{Around, Log};
+use crate::checking::{self, CheckedFile, Violation};
 use crate::explain;
 use crate::history::{History, Rank};
 use crate::objects;
-use crate::verify::{self, CheckedFile, Violation};
 
 /// Maximum number of rows per counterexample; `checker verify --proof` has all.
 pub(super) const ROWS_MAX: usize = 40;
@@ -85,7 +85,7 @@ pub(super) fn guarantee(checked: &CheckedFile<'_>) -> String {
 }
 
 pub(super) fn view(history: &History, violation: Violation) -> ViolationView {
-    let faults = verify::faults_of(history, &violation);
+    let faults = checking::faults_of(history, &violation);
     let graph = |cycle| Graph::of(cycle, &violation.operations, &history.events);
     let graphs = violation.cycles.iter().map(graph).collect();
     let Violation {

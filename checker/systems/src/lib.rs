@@ -2,11 +2,13 @@
 //! ([`described`]), with the built-in clients for etcd, Redis and PostgreSQL.
 
 mod clients;
+mod compat;
 pub mod described;
 pub mod quorate;
 mod text;
 
 use quorate_consistency::transactions;
-use quorate_harness::{cluster, nemesis, subject, workload};
+use quorate_harness::nodes::{self, subject};
+use quorate_harness::{faults, workloads};
 use quorate_lab::{disk, guard, lock, proxy, sandbox, scratch};
 use quorate_terminal::stdio;

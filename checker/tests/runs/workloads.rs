@@ -8,11 +8,11 @@ use std::path::Path;
 use std::process::Command;
 use std::sync::{Arc, Mutex};
 
-use checker::clients::Client;
-use checker::process::Process;
-use checker::recorder::Recorder;
-use checker::workload::mixes::{self, bank, counter, lock, queue, rw_register};
-use checker::workload::{Action, Completion, Generator, Operation, Request, SeenValues, Workload};
+use quorate_harness::client::Client;
+use quorate_harness::load::{Process, Recorder};
+use quorate_harness::workloads::{
+    Completion, Generator, Operation, SeenValues, Workload, bank, counter,
+};
 
 use super::{read_json, text};
 
@@ -63,75 +63,77 @@ impl Store {
     }
 
     fn register(&mut self, process: u64, operation: &Operation) -> Completion {
-        if let Action::Write(new) = &operation.action {
+        if operation.function.name == "write" {
             self.past.push(self.values.clone());
-            self.put(operation.name(), new.clone());
-            return Completion::Ok(None);
+            self.put(operation.key_name(), operation.text().to_string());
+            return Completion::DONE;
         }
         let lags = is_reader(process) && (self.flaw == Flaw::Lags || self.shows(Flaw::GoesBack));
         let old = self.past.get(self.past.len().saturating_sub(5)).filter(|_| lags);
-        Completion::Ok(old.unwrap_or(&self.values).get(&operation.name()).cloned())
+        Completion::ok(old.unwrap_or(&self.values).get(&operation.key_name()).cloned())
     }
 
-    fn rw_register(&mut self, call: &rw_register::Call) -> Completion {
+    fn rw_register(&mut self, operation: &Operation) -> Completion {
         let mut read = Vec::new();
-        for step in &call.0 {
-            match &step.write {
-                Some(new) => self.put(step.name(), new.clone()),
-                None => read.push(self.values.get(&step.name()).cloned()),
+        for step in operation.steps() {
+            match step.new {
+                Some(new) => self.put(step.key.to_string(), new.to_string()),
+                None => read.push(self.values.get(step.key).cloned()),
             }
         }
-        rw_register::values(read)
+        operation.committed(read)
     }
 
-    fn counter(&mut self, name: String, call: &counter::Call) -> Completion {
-        let sum = self.values.get(&name).cloned();
-        if let counter::Call::Add(_) = call {
-            self.put(name, counter::incremented(sum.as_deref()).expect("a number"));
+    fn counter(&mut self, operation: &Operation) -> Completion {
+        let sum = self.values.get(&operation.key_name()).cloned();
+        if operation.function.name == "add" {
+            self.put(operation.key_name(), counter::incremented(sum.as_deref()).expect("a number"));
         }
-        Completion::Ok(sum)
+        counter::sum(sum.as_deref())
     }
 
-    fn queue(&mut self, key: usize, call: &queue::Call) -> Completion {
+    fn queue(&mut self, operation: &Operation) -> Completion {
         let is_lost = self.shows(Flaw::LosesWrites);
-        let queue = self.queues.entry(key).or_default();
-        match call {
-            queue::Call::Enqueue(_, new) => queue.extend((!is_lost).then(|| new.clone())),
-            queue::Call::Dequeue(_) => return Completion::Ok(queue.pop_front()),
-            queue::Call::Drain(_) => return Completion::Lists(vec![queue.drain(..).collect()]),
+        let queue = self.queues.entry(operation.key).or_default();
+        match operation.function.name {
+            "dequeue" => return Completion::ok(queue.pop_front()),
+            "drain" => return Completion::ok(Vec::from_iter(queue.drain(..))),
+            _ => queue.extend((!is_lost).then(|| operation.text().to_string())),
         }
-        Completion::Ok(None)
+        Completion::DONE
     }
 
-    fn bank(&mut self, name: &str, call: &bank::Call) -> Completion {
-        let account = |number| format!("{name}/{number}");
+    fn bank(&mut self, operation: &Operation) -> Completion {
+        let account = |number| format!("{}/{number}", operation.key_name());
         let get = |number| self.values.get(&account(number)).map(String::as_str);
-        let bank::Call::Transfer(_, transfer) = call else {
-            return bank::balances((0..bank::ACCOUNTS).map(|number| get(number).map(String::from)));
+        let Some(transfer) = bank::Transfer::of(operation) else {
+            let stored = (0..bank::ACCOUNTS).map(|number| get(number).map(String::from));
+            return Completion::Ok(bank::balances(stored));
         };
         match transfer.apply([get(transfer.from), get(transfer.to)]) {
             Ok([less, more]) => {
                 self.values.insert(account(transfer.from), less);
                 self.put(account(transfer.to), more);
-                Completion::Ok(None)
+                Completion::DONE
             }
             Err(refused) => refused,
         }
     }
 
-    fn lock(&mut self, process: u64, call: &lock::Call) -> Completion {
+    fn lock(&mut self, process: u64, operation: &Operation) -> Completion {
         let expires = self.shows(Flaw::Expires) || self.shows(Flaw::IgnoresTokens);
-        match *call {
-            lock::Call::Acquire(key, _) if expires || !self.holders.contains_key(&key) => {
+        let key = operation.key;
+        match operation.function.name {
+            "acquire" if expires || !self.holders.contains_key(&key) => {
                 self.holders.insert(key, process);
                 self.token = if self.shows(Flaw::ForgetsTokens) { 0 } else { self.token + 1 };
-                Completion::Ok(self.has_fencing.then(|| self.token.to_string()))
+                Completion::ok(self.has_fencing.then_some(self.token))
             }
-            lock::Call::Release(key)
+            "release"
                 if self.flaw == Flaw::IgnoresTokens || self.holders.get(&key) == Some(&process) =>
             {
                 self.holders.remove(&key);
-                Completion::Ok(None)
+                Completion::DONE
             }
             _ => Completion::NotExecuted(String::from("another client holds the lock")),
         }
@@ -142,24 +144,15 @@ struct Toy(Arc<Mutex<Store>>);
 
 impl Client for Toy {
     fn perform(&mut self, process: u64, operation: &Operation) -> Completion {
-        self.request(process, operation)
-    }
-
-    fn request(&mut self, process: u64, request: &dyn Request) -> Completion {
         let mut store = self.0.lock().expect("no test panicked");
         store.operations += 1;
-        if let Some(operation) = request.get() {
-            store.register(process, operation)
-        } else if let Some(call) = request.get() {
-            store.rw_register(call)
-        } else if let Some(call) = request.get() {
-            store.counter(request.name(), call)
-        } else if let Some(call) = request.get() {
-            store.queue(request.key(), call)
-        } else if let Some(call) = request.get() {
-            store.bank(&request.name(), call)
-        } else {
-            store.lock(process, request.get().expect("the last workload"))
+        match operation.workload.name {
+            "register" => store.register(process, operation),
+            "rw-register" => store.rw_register(operation),
+            "counter" => store.counter(operation),
+            "queue" => store.queue(operation),
+            "bank" => store.bank(operation),
+            _ => store.lock(process, operation),
         }
     }
 
@@ -174,28 +167,30 @@ fn is_reader(process: u64) -> bool {
 
 /// Records the history of a workload on `store` in `file`.
 fn record(workload: &str, store: Store, file: &Path) {
-    let (mix, store) = (mixes::named(workload).expect("a workload"), Arc::new(Mutex::new(store)));
+    let workload = Workload::named(workload).expect("a workload");
+    let store = Arc::new(Mutex::new(store));
     let (recorder, seen_values) = (Recorder::create(file).expect("a file"), SeenValues::new(KEYS));
-    let perform = |process: usize, request: &dyn Request| {
-        Process::new(process as u64, Box::new(Toy(store.clone())), &recorder).request(request)
+    let perform = |process: usize, operation: &Operation| {
+        Process::of(process as u64, Box::new(Toy(store.clone())), &recorder).run(operation)
     };
     let clients = (0..CLIENTS).map(|client| {
-        let generator =
-            Generator::new(Workload::Register, 7, client, KEYS, is_reader(client as u64));
-        (client, generator.without_cas().with_mix(mix), None)
+        let generator = Generator::of(workload, 7, client, KEYS, is_reader(client as u64));
+        (client, generator.without_cas(), None)
     });
-    let mut clients: Vec<(_, _, Option<Box<dyn Request>>)> = clients.collect();
+    let mut clients: Vec<(_, _, Option<Operation>)> = clients.collect();
     for turn in 0..100 * CLIENTS {
         let (process, generator, due) = &mut clients[turn % CLIENTS];
-        let request = due.take().unwrap_or_else(|| generator.request(&seen_values));
-        match perform(*process, &*request) {
+        let operation = due.take().unwrap_or_else(|| generator.draw(&seen_values));
+        match perform(*process, &operation) {
             Completion::Indeterminate(_) => *process += CLIENTS,
-            completion if completion.is_ok() => *due = request.follow_up().map(|(_, next)| next),
+            Completion::Ok(_) => {
+                *due = (workload.hooks.follow_up)(&operation).map(|(_, next)| next)
+            }
             _ => {}
         }
     }
-    for read in (0..recorder.keys(KEYS)).filter_map(|key| mix.final_read(key)) {
-        assert!(perform(1_000_000, &*read).is_ok());
+    for read in (0..recorder.keys(KEYS)).filter_map(|key| Some(workload.final_read?(key))) {
+        assert!(perform(1_000_000, &read).is_ok());
     }
     recorder.finish().expect("it is written");
 }
@@ -304,7 +299,7 @@ fn client_program_is_tried_and_run_and_replayed_with_each_workload() {
         let test = read_json(&dir.join("store/latest/test.json"));
         assert_eq!((&test["workload"], &test["format"]), (&workload.into(), &2.into()));
         let report = fs::read_to_string(dir.join("store/latest/report.html")).expect("a report");
-        let function = mixes::named(workload).expect("a workload").functions()[0].name;
+        let function = Workload::named(workload).expect("a workload").functions[0].name;
         assert!(report.contains(&format!("<td>{function}</td>")), "{workload}");
         match workload {
             "lock" => drop(run("run --replay store/latest", " release")),

@@ -7,7 +7,7 @@
 
 use std::fmt;
 
-pub use crate::deprecated::explain::*;
+pub use crate::compat::explain::*;
 use crate::history::{Action, Events, History, KeyHistory, Operation, Rank, Seen, Shown, Value};
 use crate::linearizability::spec::{observed, written};
 use crate::linearizability::{Cause, Violation};

@@ -42,13 +42,14 @@ mod values;
 pub mod watches;
 mod window;
 
+pub use crate::compat::history::{Format, read};
 use clients::Clients;
 pub use error::ReadError;
 pub use objects::ObjectHistory;
 pub use options::{FailedCas, Keyed, Nil, Pairing};
+pub use read::value;
 #[doc(hidden)]
-pub use read::{AnyFormat, read_any};
-pub use read::{Format, read, value};
+pub use read::{Syntax, read_any};
 #[doc(hidden)]
 pub use time::Skew;
 pub use transactions::Transactions;

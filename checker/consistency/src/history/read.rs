@@ -11,7 +11,8 @@ use super::{History, Pairing, Skew, edn, etcd, gzip, jsonl, log, sessions, table
 /// The format of a history.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[cfg_attr(feature = "clap", derive(clap::ValueEnum))]
-pub enum Format {
+#[non_exhaustive]
+pub enum Syntax {
     /// One collection of maps, or a sequence of maps
     Edn,
     /// One JSON object per line, or an array of them
@@ -22,34 +23,17 @@ pub enum Format {
     Text,
     /// Steps of transactions, as r(KEY,VALUE,SESSION,TRANSACTION)
     Sessions,
-}
-
-/// A [`Format`], or one that it cannot express, because programs match all its variants.
-#[doc(hidden)]
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum AnyFormat {
-    Listed(Format),
-    /// A table with a header.
+    /// A table with a header, and commas, semicolons or tabs
     Csv,
-    /// The `operations.json` of etcd's robustness tests.
+    /// The operations.json of etcd's robustness tests
     Etcd,
 }
 
-/// Reads a whole history, which may be compressed with gzip.
-/// `format`: detected from the first lines if `None`.
-pub fn read(
-    input: impl Read,
-    format: Option<Format>,
-    pairing: &Pairing,
-) -> Result<History, ReadError> {
-    read_any(input, format.map(AnyFormat::Listed), pairing, None, false)
-}
-
-/// As [`read()`], with all options. `has_initial`: whether keys start with a value.
-#[doc(hidden)]
+/// Reads a whole history, which may be compressed with gzip. `format`: detected from the first lines if
+/// `None`. `has_initial`: whether keys start with a value.
 pub fn read_any(
     input: impl Read,
-    format: Option<AnyFormat>,
+    format: Option<Syntax>,
     pairing: &Pairing,
     skew: Option<Skew>,
     has_initial: bool,
@@ -63,7 +47,7 @@ pub fn read_any(
 
 fn read_contents(
     input: &mut dyn Read,
-    format: Option<AnyFormat>,
+    format: Option<Syntax>,
     mut intake: Intake<'_>,
 ) -> Result<History, ReadError> {
     let mut window = Window::new(input);
@@ -71,18 +55,18 @@ fn read_contents(
     let comment = skip_comments(&mut window)?;
     let format = match format {
         Some(format) => Some(format),
-        None => detect_any(&mut window, comment)?,
+        None => detect(&mut window, comment)?,
     };
-    intake.order.is_jepsen = format == Some(AnyFormat::Listed(Format::Edn));
+    intake.order.is_jepsen = format == Some(Syntax::Edn);
     let take = |line: u64, event: &Event<'_>| intake.take(line, event);
     let taken = match format {
-        Some(AnyFormat::Csv) => table::read(&mut window, &mut intake),
-        Some(AnyFormat::Etcd) => etcd::read(&mut window, &mut intake),
-        Some(AnyFormat::Listed(Format::Edn)) => edn::read(&mut window, take),
-        Some(AnyFormat::Listed(Format::Jsonl)) => jsonl::read(&mut window, take),
-        Some(AnyFormat::Listed(Format::Text)) => text::read(&mut window, take),
-        Some(AnyFormat::Listed(Format::Log)) => log::read(&mut window, take),
-        Some(AnyFormat::Listed(Format::Sessions)) => {
+        Some(Syntax::Csv) => table::read(&mut window, &mut intake),
+        Some(Syntax::Etcd) => etcd::read(&mut window, &mut intake),
+        Some(Syntax::Edn) => edn::read(&mut window, take),
+        Some(Syntax::Jsonl) => jsonl::read(&mut window, take),
+        Some(Syntax::Text) => text::read(&mut window, take),
+        Some(Syntax::Log) => log::read(&mut window, take),
+        Some(Syntax::Sessions) => {
             let mut history = History::default();
             let transactions = sessions::read(&mut window, &mut history.events)?;
             transactions.count(&mut history.counts);
@@ -159,34 +143,26 @@ fn skip_comments(window: &mut Window<impl Read>) -> Result<Option<u64>, ReadErro
 /// format.
 const PREAMBLE_BYTES_MAX: usize = 1 << 20;
 
-/// As [`detect`], for all formats.
-fn detect_any(
-    window: &mut Window<impl Read>,
-    comment: Option<u64>,
-) -> Result<Option<AnyFormat>, ReadError> {
-    let first = find_line(window, |_| true)?.map(|(line, _)| line).unwrap_or_default();
-    if etcd::is_start(window.unread()) {
-        return Ok(Some(AnyFormat::Etcd));
-    }
-    if table::is_header(&first) && !first.starts_with(';') {
-        return Ok(Some(AnyFormat::Csv));
-    }
-    Ok(detect(window, comment)?.map(AnyFormat::Listed))
-}
-
 /// Detects the format. `None` if there are no events.
 /// `comment`: the line number of a comment that was skipped.
 fn detect(
     window: &mut Window<impl Read>,
     comment: Option<u64>,
-) -> Result<Option<Format>, ReadError> {
+) -> Result<Option<Syntax>, ReadError> {
+    let first = find_line(window, |_| true)?.map(|(line, _)| line).unwrap_or_default();
+    if etcd::is_start(window.unread()) {
+        return Ok(Some(Syntax::Etcd));
+    }
+    if table::is_header(&first) && !first.starts_with(';') {
+        return Ok(Some(Syntax::Csv));
+    }
     if is_json_array(window)? {
-        return Ok(Some(Format::Jsonl));
+        return Ok(Some(Syntax::Jsonl));
     }
     let Some((first, number)) = find_line(window, |line| !line.starts_with(';'))? else {
         // Only EDN has so many comments.
         if window.unread().len() > PREAMBLE_BYTES_MAX {
-            return Ok(Some(Format::Edn));
+            return Ok(Some(Syntax::Edn));
         }
         let refused = |line| Err(ReadError::malformed(line, "the file has only comments"));
         return comment.map_or(Ok(None), refused);
@@ -197,11 +173,11 @@ fn detect(
     if find_line(window, |line| !text::is_comment(line))?
         .is_some_and(|(line, _)| text::is_event(&line))
     {
-        return Ok(Some(Format::Text));
+        return Ok(Some(Syntax::Text));
     }
     // Leiningen and the shell print anything before a log.
     if find_line(window, log::is_log_line)?.is_some() {
-        return Ok(Some(Format::Log));
+        return Ok(Some(Syntax::Log));
     }
     let is_table = comment.is_some() && first.starts_with('[');
     if is_table || is_toml(&first) {
@@ -210,7 +186,7 @@ fn detect(
         return Err(ReadError::malformed(comment.unwrap_or(number), why));
     }
     if first.starts_with(['{', '[', '(', '#']) {
-        return Ok(Some(Format::Edn));
+        return Ok(Some(Syntax::Edn));
     }
     let expected = "expected EDN, JSON, CSV, a log of Jepsen, a history.txt or steps of sessions";
     Err(ReadError::malformed(number, format!("{expected}, found {:?}", start(&first))))
@@ -260,17 +236,17 @@ fn is_json_array(window: &mut Window<impl Read>) -> Result<bool, ReadError> {
 
 /// The format that `text` shows, the first line that is neither empty nor a comment. `None` if
 /// later lines must decide.
-fn format_of(text: &str) -> Option<Format> {
+fn format_of(text: &str) -> Option<Syntax> {
     match text.as_bytes() {
         // Tested before logs, because a value may look like part of a log line.
-        _ if text::is_event(text) && !text.starts_with(['{', '[', '(']) => Some(Format::Text),
+        _ if text::is_event(text) && !text.starts_with(['{', '[', '(']) => Some(Syntax::Text),
         [b'{', rest @ ..] if rest.trim_ascii_start().starts_with(b"\"") => {
             let is_log = log::is_log_line(text) && !text.contains("\"process\"");
-            Some(if is_log { Format::Log } else { Format::Jsonl })
+            Some(if is_log { Syntax::Log } else { Syntax::Jsonl })
         }
-        _ if is_edn(text) => Some(Format::Edn),
-        [b'r' | b'w', ..] if sessions::is_step(text) => Some(Format::Sessions),
-        _ => log::is_log_line(text).then_some(Format::Log),
+        _ if is_edn(text) => Some(Syntax::Edn),
+        [b'r' | b'w', ..] if sessions::is_step(text) => Some(Syntax::Sessions),
+        _ => log::is_log_line(text).then_some(Syntax::Log),
     }
 }
 

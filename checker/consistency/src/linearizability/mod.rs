@@ -37,6 +37,6 @@ pub mod spec;
 mod verdict;
 mod zones;
 
-pub use crate::deprecated::linearizability::*;
+pub use crate::compat::linearizability::*;
 pub use check::{check, check_all, check_all_until};
 pub use verdict::{Bounds, Cause, Evidence, Limit, Undecided, Unproven, Verdict, Violation};

@@ -1,5 +1,5 @@
 //! Tests of the harness through its public items.
 
-mod mixes;
 mod nemesis;
 mod seeds;
+mod workloads;

@@ -7,8 +7,7 @@ use std::path::Path;
 
 use clap::ValueEnum;
 use quorate_harness::nemesis::{Kind, Options, draw};
-use quorate_harness::recorder::value;
-use quorate_harness::workload::{Generator, SeenValues, Workload};
+use quorate_harness::workloads::{Generator, SeenValues, Workload};
 
 use crate::nemesis::options;
 
@@ -58,12 +57,13 @@ fn seeds_draw_the_same_schedules() -> std::fmt::Result {
 #[test]
 fn seeds_draw_the_same_operations() -> std::fmt::Result {
     let mut text = String::new();
-    for workload in [Workload::Register, Workload::Append, Workload::Set] {
+    for name in ["Register", "Append", "Set"] {
+        let workload = Workload::named(&name.to_lowercase()).expect("a workload");
         for seed in [0, 7, u64::MAX] {
-            for (client, only_reads, has_cas) in
+            for (client, is_pinned, has_cas) in
                 [(0, false, true), (1, true, true), (2, false, false)]
             {
-                let generator = Generator::new(workload, seed, client, 3, only_reads);
+                let generator = Generator::of(workload, seed, client, 3, is_pinned);
                 let mut generator = if has_cas { generator } else { generator.without_cas() };
                 let mut operations = Vec::new();
                 for number in 0..200 {
@@ -71,15 +71,16 @@ fn seeds_draw_the_same_operations() -> std::fmt::Result {
                     let seen_values = SeenValues::new(3);
                     seen_values.record(number % 3, Some(String::from("before")));
                     seen_values.record(number % 3, Some(String::from("last")));
-                    let operation = generator.next(&seen_values);
-                    operations.push(format!("{} {}", operation.kind().name(), value(&operation)));
+                    let operation = generator.draw(&seen_values);
+                    operations.push(format!("{} {}", operation.function.name, operation.invoked()));
                 }
                 let (first, all) = (operations[..4].join(", "), digest(&operations.concat()));
-                writeln!(text, "{workload:?}, seed {seed}, client {client}: {first}; {all}")?;
+                writeln!(text, "{name}, seed {seed}, client {client}: {first}; {all}")?;
             }
         }
-        let [read, write] = [workload.read(1), workload.write(1, String::from("new"))];
-        writeln!(text, "{workload:?}, final: {} {}", value(&read), value(&write))?;
+        let read = workload.final_read.expect("it has reads")(1);
+        let write = (workload.final_write)(1, String::from("new"));
+        writeln!(text, "{name}, final: {} {}", read.invoked(), write.invoked())?;
     }
     assert_golden("operations.txt", &text);
     Ok(())

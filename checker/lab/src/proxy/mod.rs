@@ -37,14 +37,14 @@ use std::thread::{self, JoinHandle};
 use mio::{Poll, Waker};
 use quorate_client::wire::NodeId;
 
-pub use crate::deprecated::proxy::*;
+pub use crate::compat::proxy::*;
 pub use devices::Device;
 use devices::Devices;
 pub use link::{Endpoint, Link};
 use link_faults::Edits;
 pub use link_faults::{Counts, LinkFaults, OVERTAKEN_MAX};
 #[doc(hidden)]
-pub use observer::reveal_votes;
+pub use observer::Secrets;
 use sockets::Sockets;
 use switch::{Adapter, Links, WAKER};
 pub use vote_trigger::Triggered;
@@ -58,37 +58,53 @@ pub struct Proxy {
     thread: Option<JoinHandle<()>>,
 }
 
+#[doc(hidden)]
 impl Proxy {
-    /// Starts a proxy without link faults. `nodes`: the nodes, each with its own address. `groups`:
-    /// the number of sets of clients, which are numbered from 0. `seed`: decides which datagrams
-    /// later faults affect. Fails if a socket or the thread cannot be created.
-    pub fn start(nodes: &[(NodeId, SocketAddr)], groups: u32, seed: u64) -> io::Result<Proxy> {
+    /// Starts a proxy between UDP sockets, for `nodes` and `client_count` sets of clients.
+    pub fn of_sockets(
+        nodes: &[(NodeId, SocketAddr)],
+        client_count: u32,
+        seed: u64,
+        secrets: Secrets,
+    ) -> io::Result<Proxy> {
         let poll = Poll::new()?;
         let ends = nodes.iter().map(|(node, _)| Endpoint::Node(*node));
-        let ends: Vec<Endpoint> = ends.chain((0..groups).map(Endpoint::Client)).collect();
+        let ends: Vec<Endpoint> = ends.chain((0..client_count).map(Endpoint::Client)).collect();
         let sockets = Sockets::bind(poll.registry().try_clone()?, nodes, &ends)?;
         let addresses = sockets.addresses()?;
         let links = Links::new(&ends, seed, Edits::UDP);
-        Proxy::run(poll, links, sockets, addresses)
+        Proxy::run(poll, links, sockets, addresses, secrets)
     }
 
-    /// Starts the network between the hosts of a sandbox, without link faults. Nodes and clients
-    /// use the addresses of their hosts, so there are no proxy addresses. Fails if a device cannot
-    /// be polled or the thread cannot be created.
-    pub fn start_between(hosts: Vec<Device>, seed: u64) -> io::Result<Proxy> {
+    /// Starts the network between the hosts of a sandbox.
+    pub fn of_devices(hosts: Vec<Device>, seed: u64, secrets: Secrets) -> io::Result<Proxy> {
         let poll = Poll::new()?;
         let ends: Vec<Endpoint> = hosts.iter().map(|host| host.end).collect();
         let links = Links::new(&ends, seed, devices::EDITS);
         let devices = Devices::new(poll.registry(), hosts)?;
-        Proxy::run(poll, links, devices, BTreeMap::new())
+        Proxy::run(poll, links, devices, BTreeMap::new(), secrets)
     }
 
+    /// The secrets with which the vote trigger reads datagrams.
+    pub fn secrets(&self) -> Secrets {
+        self.lock_links().observer.secrets.clone()
+    }
+
+    /// In a sandbox: lets corruption spare TCP, for a system that checks only its datagrams itself.
+    pub fn corrupt_only_datagrams(&self) {
+        self.lock_links().set_edits(devices::EDITS_OF_DATAGRAMS);
+    }
+}
+
+impl Proxy {
     fn run(
         poll: Poll,
-        links: Links,
+        mut links: Links,
         adapter: impl Adapter + Send + 'static,
         addresses: BTreeMap<(Endpoint, NodeId), SocketAddr>,
+        secrets: Secrets,
     ) -> io::Result<Proxy> {
+        links.observer.secrets = secrets;
         let waker = Waker::new(poll.registry(), WAKER)?;
         let links = Arc::new(Mutex::new(links));
         let shared = links.clone();
@@ -101,12 +117,6 @@ impl Proxy {
     /// exist or is `to`, and in a sandbox.
     pub fn address(&self, from: Endpoint, to: NodeId) -> SocketAddr {
         self.addresses[&(from, to)]
-    }
-
-    /// In a sandbox: lets corruption spare TCP, for a system that checks only its datagrams itself.
-    #[doc(hidden)]
-    pub fn corrupt_only_datagrams(&self) {
-        self.lock_links().set_edits(devices::EDITS_OF_DATAGRAMS);
     }
 
     /// All links.

@@ -1,7 +1,7 @@
 //! Reads the votes in the datagrams between nodes of Quorate.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 
 use quorate_client::wire::{Keyring, NodeId, Vote, votes, votes_in};
 
@@ -11,22 +11,26 @@ use crate::lock::lock;
 /// The number of clusters whose secrets are kept.
 const CLUSTERS_MAX: usize = 64;
 
-/// The secret and the tag of the latest clusters, newest first. They belong to the process, because a program
-/// creates its proxy and its cluster apart, and never passes one to the other.
-static CLUSTERS: Mutex<VecDeque<(Vec<u8>, u64)>> = Mutex::new(VecDeque::new());
+/// The secrets with which a proxy reads votes, each with the tag of its cluster, newest first. Clones share
+/// them, because a proxy starts before its cluster has a secret.
+#[derive(Clone, Default)]
+pub struct Secrets(Arc<Mutex<VecDeque<Secret>>>);
 
-/// Lets the vote triggers of all proxies read the datagrams of a cluster. `secret`: that of its nodes.
-/// `cluster`: its tag.
-#[doc(hidden)]
-pub fn reveal_votes(secret: &[u8], cluster: u64) {
-    let mut clusters = lock(&CLUSTERS);
-    clusters.push_front((secret.to_vec(), cluster));
-    clusters.truncate(CLUSTERS_MAX);
+type Secret = (Vec<u8>, u64);
+
+impl Secrets {
+    /// Adds the secret of the nodes of the cluster with this tag.
+    pub fn add(&self, secret: &[u8], tag: u64) {
+        let mut clusters = lock(&self.0);
+        clusters.push_front((secret.to_vec(), tag));
+        clusters.truncate(CLUSTERS_MAX);
+    }
 }
 
 /// Decrypts datagrams as their receivers do. Without their secret, it reads only unencrypted ones.
 #[derive(Default)]
 pub(super) struct Observer {
+    pub secrets: Secrets,
     /// The keys with which each node has last opened a datagram.
     keyrings: BTreeMap<NodeId, Keyring>,
 }
@@ -46,7 +50,7 @@ impl Observer {
         if let Some(votes) = self.keyrings.get_mut(&to).and_then(read) {
             return votes;
         }
-        for (secret, cluster) in lock(&CLUSTERS).iter() {
+        for (secret, cluster) in lock(&self.secrets.0).iter() {
             let mut keyring = Keyring::new([&secret[..]], *cluster, to);
             if let Some(votes) = read(&mut keyring) {
                 self.keyrings.insert(to, keyring);

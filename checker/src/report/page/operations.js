@@ -3,7 +3,8 @@
 // lane.
 
 const operations = run.operations;
-const KINDS = ["read", "write", "cas", "add", "txn"];
+/** The name of the colour of the function at this position. */
+const functionColour = (position) => `function-${position % 4}`;
 const [OK, FAIL, INDETERMINATE] = [0, 1, 2];
 
 const core = new Set(run.core);
@@ -110,7 +111,7 @@ function drawOperation(context, colour, place, index) {
   const gap = isCore ? 0 : lanePx > 8 ? 2 : 0.5;
   const top = lanesTop + operations.lane[index] * lanePx + gap;
   const height = lanePx - 2 * gap;
-  const fill = colour(isCore ? "core" : KINDS[operations.kind[index]]);
+  const fill = colour(isCore ? "core" : functionColour(operations.function[index]));
   context.fillStyle = fill;
   const outcome = operations.outcome[index];
   if (outcome === OK || width < 6) {

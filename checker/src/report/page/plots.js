@@ -113,7 +113,7 @@ function paintPoints(drawn) {
     const x = drawn.valToPos((operations.started[index] + operations.took[index]) / 1e6, "x", true);
     const y = drawn.valToPos(Math.max(operations.took[index], 1) / 1e3, "y", true);
     const isCore = core.has(index);
-    const ink = colour(isCore ? "core" : KINDS[operations.kind[index]]);
+    const ink = colour(isCore ? "core" : functionColour(operations.function[index]));
     drawPoint(context, ink, operations.outcome[index], x, y, (isCore ? 4 : 1.7) * ratio);
   });
   context.restore();
@@ -159,7 +159,7 @@ const stepped = {
   value: (_, rate) => (rate === null ? "" : `${Math.round(rate)}/s`),
 };
 const counted = [
-  ...KINDS.map((kind, index) => line(rates.ok[index], `${run.functions[index]} ok`, kind, stepped)),
+  ...run.functions.map((name, at) => line(rates.ok[at], `${name} ok`, functionColour(at), stepped)),
   line(rates.fail, "did not happen", "faint", { ...stepped, dash: [4, 3] }),
   line(rates.indeterminate, "indeterminate", "ink", { ...stepped, dash: [2, 2] }),
 ];

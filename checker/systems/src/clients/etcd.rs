@@ -8,7 +8,7 @@ use base64::engine::general_purpose::STANDARD as BASE64;
 use serde_json::{Value as Json, json};
 
 use super::{Connection, has_fencing, http};
-use crate::workload::{Action, Completion, Operation, Request};
+use crate::workloads::{Completion, Operation, register};
 
 mod endpoint;
 mod grpc;
@@ -56,23 +56,20 @@ pub(crate) struct Etcd {
 }
 
 impl Connection for Etcd {
-    fn perform(&mut self, _process: u64, request: &dyn Request) -> Completion {
-        let performed = if let Some(operation) = request.get() {
-            self.operation(operation)
-        } else if let Some(call) = request.get() {
-            self.rw_register(call)
-        } else if let Some(call) = request.get() {
-            self.counter(&request.name(), call)
-        } else if let Some(call) = request.get() {
-            self.bank(&request.name(), call)
-        } else if let Some(call) = request.get() {
-            self.queue(&request.name(), call)
-        } else if let Some(call) = request.get() {
-            self.lock(&request.name(), call)
-        } else if let Some(call) = request.get() {
-            self.watch(&request.name(), call)
-        } else {
-            Err(request.unsupported())
+    fn perform(&mut self, _process: u64, operation: &Operation) -> Completion {
+        let performed = match operation.workload.name {
+            "register" | "set" => {
+                let (path, body) = self.request(operation);
+                let replied = self.call(path, &body, operation.function.name == "read");
+                replied.map(|body| completion(operation, &body))
+            }
+            "append" | "rw-register" => self.transaction(operation),
+            "counter" => self.counter(operation),
+            "bank" => self.bank(operation),
+            "queue" => self.queue(operation),
+            "lock" => self.lock(operation),
+            "watch" => self.watch(operation),
+            _ => Err(operation.unsupported()),
         };
         performed.unwrap_or_else(|failed| failed)
     }
@@ -82,15 +79,6 @@ impl Connection for Etcd {
 type Performed = Result<Completion, Completion>;
 
 impl Etcd {
-    fn operation(&self, operation: &Operation) -> Performed {
-        if let Action::Transaction(steps) = &operation.action {
-            return self.append(steps);
-        }
-        let (path, body) = self.request(operation);
-        let replied = self.call(path, &body, operation.written_keys().is_empty());
-        replied.map(|body| completion(operation, &body))
-    }
-
     /// Sends a request. Returns the body of the reply, or the outcome if the request failed.
     /// `only_reads`: whether the request changes nothing.
     fn call(&self, path: &str, body: &Json, only_reads: bool) -> Result<Json, Completion> {
@@ -101,37 +89,32 @@ impl Etcd {
         replied.map_err(|error| error.completion(only_reads))
     }
 
-    /// The path and the body of the request for an operation.
+    /// The path and the body of the request for an operation on a register or a set.
     fn request(&self, operation: &Operation) -> (&'static str, Json) {
-        let key = BASE64.encode(operation.name());
-        match &operation.action {
-            Action::Read => ("/v3/kv/range", range(&operation.name(), self.is_serializable)),
-            Action::Write(new) => {
-                ("/v3/kv/put", json!({ "key": key, "value": BASE64.encode(new) }))
-            }
-            Action::Cas { old, new } => {
+        let (name, new) = (operation.key_name(), operation.text());
+        match operation.names() {
+            ("register", "read") => ("/v3/kv/range", range(&name, self.is_serializable)),
+            (_, "write") => ("/v3/kv/put", put(&name, new)),
+            (_, "cas") => {
+                let (key, (old, new)) = (BASE64.encode(&name), register::swap(operation));
                 let compare = match old {
                     Some(old) => {
                         json!({ "key": key, "target": "VALUE", "value": BASE64.encode(old) })
                     }
                     None => json!({ "key": key, "target": "CREATE", "create_revision": "0" }),
                 };
-                let put = json!({ "request_put": { "key": key, "value": BASE64.encode(new) } });
+                let put = json!({ "request_put": put(&name, new) });
                 let read = json!({ "request_range": { "key": key } });
                 let txn = json!({ "compare": [compare], "success": [put], "failure": [read] });
                 ("/v3/kv/txn", txn)
             }
             // Each element has a key of its own, below that of the set.
-            Action::Add(element) => {
-                let key = BASE64.encode(format!("{}/{element}", operation.name()));
-                ("/v3/kv/put", json!({ "key": key, "value": BASE64.encode(element) }))
-            }
-            Action::Elements => {
-                let mut range = below(&operation.name());
+            (_, "add") => ("/v3/kv/put", put(&format!("{name}/{new}"), new)),
+            _ => {
+                let mut range = below(&name);
                 range["serializable"] = json!(self.is_serializable);
                 ("/v3/kv/range", range)
             }
-            Action::Transaction(_) => unreachable!("a transaction needs two requests"),
         }
     }
 
@@ -150,6 +133,11 @@ fn range(name: &str, may_be_old: bool) -> Json {
     json!({ "key": BASE64.encode(name), "serializable": may_be_old })
 }
 
+/// The request to set the key `name`.
+fn put(name: &str, value: &str) -> Json {
+    json!({ "key": BASE64.encode(name), "value": BASE64.encode(value) })
+}
+
 /// The range of all keys below `name`.
 fn below(name: &str) -> Json {
     // `0` is the character after the slash.
@@ -158,15 +146,13 @@ fn below(name: &str) -> Json {
 }
 
 fn completion(operation: &Operation, body: &Json) -> Completion {
-    match operation.action {
-        Action::Read => Completion::Ok(values(body).next()),
-        Action::Elements => Completion::Lists(vec![values(body).collect()]),
-        Action::Write(_) | Action::Add(_) | Action::Transaction(_) => Completion::Ok(None),
-        Action::Cas { .. } if body["succeeded"] == true => Completion::Ok(None),
-        Action::Cas { .. } => match values(&body["responses"][0]["response_range"]).next() {
-            Some(found) => Completion::Mismatch(found),
-            None => Completion::Missing,
-        },
+    match operation.names() {
+        ("register", "read") => Completion::ok(values(body).next()),
+        ("set", "read") => Completion::Ok(values(body).collect()),
+        (_, "cas") if body["succeeded"] != true => {
+            Completion::Mismatch(values(&body["responses"][0]["response_range"]).next())
+        }
+        _ => Completion::DONE,
     }
 }
 
@@ -185,11 +171,11 @@ fn value(found: &Json) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::workloads::set::SET;
 
     /// The completion that the client derives from a reply of etcd 3.4.
-    fn of(action: Action, status: u16, body: &str) -> Completion {
+    fn of(operation: Operation, status: u16, body: &str) -> Completion {
         let reply = http::Reply { status, body: body.as_bytes().to_vec() };
-        let operation = Operation { key: 7, action };
         let failed = |error: endpoint::Error| error.completion(operation.written_keys().is_empty());
         endpoint::accepted(&reply).map_or_else(failed, |body| completion(&operation, &body))
     }
@@ -198,35 +184,35 @@ mod tests {
     fn recorded_replies_are_understood() {
         let header =
             r#""header":{"cluster_id":"1","member_id":"2","revision":"9","raft_term":"2"}"#;
-        let write = || Action::Write("3.1".to_string());
-        let cas = || Action::Cas { old: Some("1".to_string()), new: "2".to_string() };
+        let write = || register::write(7, "3.1".to_string());
+        let cas = || register::cas(7, Some("1"), "2");
         let found = r#""kvs":[{"key":"azc=","create_revision":"2","version":"4","value":"My4x"}]"#;
         let found_text = || "3.1".to_string();
         let read = format!(r#"{{{header},{found},"count":"1"}}"#);
-        assert_eq!(of(Action::Read, 200, &read), Completion::Ok(Some(found_text())));
+        assert_eq!(of(register::read(7), 200, &read), Completion::ok(found_text()));
         let none = format!("{{{header}}}");
-        assert_eq!(of(Action::Read, 200, &none), Completion::Ok(None));
-        assert_eq!(of(Action::Elements, 200, &read), Completion::Lists(vec![vec![found_text()]]));
-        assert_eq!(of(write(), 200, &none), Completion::Ok(None));
+        assert_eq!(of(register::read(7), 200, &none), Completion::DONE);
+        assert_eq!(of(SET.call("read", 7, ()), 200, &read), Completion::ok([found_text()]));
+        assert_eq!(of(write(), 200, &none), Completion::DONE);
         let swapped =
             format!(r#"{{{header},"succeeded":true,"responses":[{{"response_put":{{}}}}]}}"#);
-        assert_eq!(of(cas(), 200, &swapped), Completion::Ok(None));
+        assert_eq!(of(cas(), 200, &swapped), Completion::DONE);
         let differs = format!(r#"{{{header},"responses":[{{"response_range":{{{found}}}}}]}}"#);
-        assert_eq!(of(cas(), 200, &differs), Completion::Mismatch(found_text()));
+        assert_eq!(of(cas(), 200, &differs), Completion::Mismatch(Some(found_text())));
         let missing = format!(r#"{{{header},"responses":[{{"response_range":{{}}}}]}}"#);
-        assert_eq!(of(cas(), 200, &missing), Completion::Missing);
+        assert_eq!(of(cas(), 200, &missing), Completion::Mismatch(None));
     }
 
     #[test]
     fn only_errors_before_the_log_mean_that_a_write_did_not_happen() {
         let timeout = r#"{"error":"etcdserver: request timed out","code":14}"#;
         let busy = r#"{"error":"etcdserver: too many requests","code":8}"#;
-        let write = || Action::Write("3.1".to_string());
+        let write = || register::write(7, "3.1".to_string());
         assert!(matches!(of(write(), 503, timeout), Completion::Indeterminate(_)));
         assert!(matches!(of(write(), 429, busy), Completion::NotExecuted(_)));
         let busy_in_3_6 = r#"{"code":8,"message":"etcdserver: too many requests"}"#;
         assert_eq!(of(write(), 429, busy_in_3_6), of(write(), 429, busy));
-        assert!(matches!(of(Action::Read, 503, timeout), Completion::NotExecuted(_)));
+        assert!(matches!(of(register::read(7), 503, timeout), Completion::NotExecuted(_)));
         assert!(matches!(of(write(), 502, "<html>"), Completion::Indeterminate(_)));
     }
 }

@@ -4,7 +4,7 @@ use std::io;
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::thread;
 
-use crate::workload::mixes::lock::LEASE;
+use crate::workloads::lock::LEASE;
 
 /// A thread that renews a lease until this is dropped.
 pub(super) struct KeepAlive {

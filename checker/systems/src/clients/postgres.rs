@@ -7,8 +7,8 @@ use std::io::{self, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
-use super::{Connection, SEPARATOR, elements, has_fencing};
-use crate::workload::{Action, Completion, Operation, Request, Step};
+use super::{Connection, has_fencing};
+use crate::workloads::{Completion, Operation};
 
 mod objects;
 
@@ -110,17 +110,6 @@ impl Postgres {
         })
     }
 
-    fn operation(&mut self, operation: &Operation) -> io::Result<Completion> {
-        let query = query(operation);
-        match &operation.action {
-            Action::Transaction(_) => self.transact(&query, |rows| {
-                let lists = rows.iter().map(|list| elements(list.as_deref()));
-                Ok((String::new(), Completion::Lists(lists.collect())))
-            }),
-            _ => self.query(&query).map(|reply| completion(operation, reply)),
-        }
-    }
-
     fn send(&mut self, kind: &[u8], body: &[u8]) -> io::Result<()> {
         let size_bytes = (body.len() as u32 + 4).to_be_bytes();
         self.stream.get_mut().write_all(&[kind, &size_bytes, body].concat())
@@ -128,21 +117,17 @@ impl Postgres {
 }
 
 impl Connection for Postgres {
-    fn perform(&mut self, _process: u64, request: &dyn Request) -> Completion {
-        let performed = if let Some(operation) = request.get() {
-            self.operation(operation)
-        } else if let Some(call) = request.get() {
-            self.rw_register(call)
-        } else if let Some(call) = request.get() {
-            self.counter(&request.name(), call)
-        } else if let Some(call) = request.get() {
-            self.bank(&request.name(), call)
-        } else if let Some(call) = request.get() {
-            self.queue(&request.name(), call)
-        } else if let Some(call) = request.get() {
-            self.lock(request.key(), &request.name(), call)
-        } else {
-            Ok(request.unsupported())
+    fn perform(&mut self, _process: u64, operation: &Operation) -> Completion {
+        let performed = match operation.workload.name {
+            "append" | "rw-register" => self.transaction(operation),
+            "bank" => self.bank(operation),
+            "lock" => self.lock(operation),
+            _ => match objects::statement(operation) {
+                Some(query) => {
+                    self.query(&query).map(|reply| objects::completion(operation, reply))
+                }
+                None => Ok(operation.unsupported()),
+            },
         };
         performed.unwrap_or_else(|error| Completion::Indeterminate(error.to_string()))
     }
@@ -151,62 +136,6 @@ impl Connection for Postgres {
 /// The name of an isolation level in SQL. `repeatable read` is snapshot isolation in PostgreSQL.
 fn level(isolation: &str) -> String {
     isolation.replace("snapshot-isolation", "repeatable-read").replace('-', " ")
-}
-
-/// The query for an operation. Keys and values of the workload contain no quotes.
-fn query(operation: &Operation) -> String {
-    let key = operation.name();
-    match &operation.action {
-        Action::Read => format!("SELECT v FROM kv WHERE k = '{key}'"),
-        Action::Write(new) => put(&key, new),
-        // Both return a row only if they changed it.
-        Action::Cas { old: Some(old), new } => {
-            format!("UPDATE kv SET v = '{new}' WHERE k = '{key}' AND v = '{old}' RETURNING v")
-        }
-        Action::Cas { old: None, new } => {
-            format!("INSERT INTO kv VALUES ('{key}', '{new}') ON CONFLICT DO NOTHING RETURNING v")
-        }
-        Action::Add(element) => format!("INSERT INTO elements VALUES ('{key}', '{element}')"),
-        Action::Elements => format!("SELECT e FROM elements WHERE k = '{key}'"),
-        Action::Transaction(steps) => steps.iter().map(query_of).collect::<Vec<_>>().join("; "),
-    }
-}
-
-/// The query for a step of a transaction. Only reads return a row, and they always do.
-fn query_of(step: &Step) -> String {
-    let key = step.name();
-    match &step.append {
-        None => get(&key),
-        Some(element) => format!(
-            "INSERT INTO kv VALUES ('{key}', '{element}') \
-             ON CONFLICT (k) DO UPDATE SET v = kv.v || '{SEPARATOR}' || excluded.v"
-        ),
-    }
-}
-
-/// The query that returns one row with the value of `key`, which is null if it is missing.
-fn get(key: &str) -> String {
-    format!("SELECT (SELECT v FROM kv WHERE k = '{key}')")
-}
-
-/// The query that sets `key` to `new`.
-fn put(key: &str, new: &str) -> String {
-    format!("INSERT INTO kv VALUES ('{key}', '{new}') ON CONFLICT (k) DO UPDATE SET v = excluded.v")
-}
-
-fn completion(operation: &Operation, reply: Result<Rows, Rejection>) -> Completion {
-    match (&operation.action, reply) {
-        (Action::Read, Ok(rows)) => Completion::Ok(rows.into_iter().next().flatten()),
-        (Action::Cas { .. }, Ok(rows)) if rows.is_empty() => {
-            Completion::NotExecuted(String::from("the key has another value"))
-        }
-        (Action::Elements, Ok(rows)) => {
-            Completion::Lists(vec![rows.into_iter().flatten().collect()])
-        }
-        (_, Ok(_)) => Completion::Ok(None),
-        (Action::Read | Action::Elements, Err(error)) => Completion::NotExecuted(error.message),
-        (_, Err(error)) => error.completion(),
-    }
 }
 
 /// Reads the reply to a query: all messages until the server is ready for the next query.
@@ -288,16 +217,17 @@ impl Rejection {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::workloads::register;
 
     /// The completion that the client derives from messages of PostgreSQL 15, each a letter and its
     /// body.
-    fn of(action: Action, messages: &[(u8, &[u8])]) -> Completion {
+    fn of(operation: Operation, messages: &[(u8, &[u8])]) -> Completion {
         let messages = messages.iter().copied().chain([(b'Z', &b"I"[..])]).map(|(kind, body)| {
             [&[kind][..], &(body.len() as u32 + 4).to_be_bytes(), body].concat()
         });
         let bytes = messages.collect::<Vec<_>>().concat();
         let reply = reply(&mut &bytes[..]).expect("complete messages");
-        completion(&Operation { key: 7, action }, reply)
+        objects::completion(&operation, reply)
     }
 
     #[test]
@@ -305,11 +235,11 @@ mod tests {
         let row = (b'D', &b"\0\x01\0\0\0\x033.1"[..]);
         let [selected, inserted] = [&b"SELECT 1\0"[..], b"INSERT 0 1\0"].map(|tag| (b'C', tag));
         let text = || String::from("3.1");
-        let cas = || Action::Cas { old: None, new: text() };
-        assert_eq!(of(Action::Read, &[row, selected]), Completion::Ok(Some(text())));
-        assert_eq!(of(Action::Read, &[selected]), Completion::Ok(None));
-        assert_eq!(of(Action::Write(text()), &[inserted]), Completion::Ok(None));
-        assert_eq!(of(cas(), &[row, inserted]), Completion::Ok(None));
+        let cas = || register::cas(7, None, "3.1");
+        assert_eq!(of(register::read(7), &[row, selected]), Completion::ok(text()));
+        assert_eq!(of(register::read(7), &[selected]), Completion::DONE);
+        assert_eq!(of(register::write(7, text()), &[inserted]), Completion::DONE);
+        assert_eq!(of(cas(), &[row, inserted]), Completion::DONE);
         assert!(matches!(of(cas(), &[inserted]), Completion::NotExecuted(_)));
     }
 
@@ -317,7 +247,7 @@ mod tests {
     fn only_writes_that_the_server_undid_did_not_happen() {
         let conflict = b"SERROR\0C40001\0Mcould not serialize access\0\0";
         let shutdown = b"SFATAL\0C57P01\0Mterminating connection\0\0";
-        let write = || Action::Write(String::from("3.1"));
+        let write = || register::write(7, String::from("3.1"));
         let undone = Completion::NotExecuted(String::from("could not serialize access"));
         assert_eq!(of(write(), &[(b'E', conflict)]), undone);
         assert!(matches!(of(write(), &[(b'E', shutdown)]), Completion::Indeterminate(_)));

@@ -9,7 +9,7 @@ use std::time::Duration;
 use quorate_client::wire::NodeId;
 
 use super::{Connection, has_fencing};
-use crate::workload::{Action, Completion, Operation, Request, Step};
+use crate::workloads::{Completion, Operation};
 
 mod lock;
 mod objects;
@@ -33,12 +33,6 @@ const SENTINEL: u16 = 26379;
 
 /// The name of the master in the configuration of Sentinel.
 const MASTER: &str = "main";
-
-/// A script that replaces a value if it is the expected one. A missing key is `false`. Returns 1,
-/// or the other value that it found.
-const CAS: &str = "local now = redis.call('GET', KEYS[1]) \
-                   if now ~= (ARGV[2] or false) then return now end \
-                   redis.call('SET', KEYS[1], ARGV[1]) return 1";
 
 /// A connection to the master.
 struct Master {
@@ -144,62 +138,14 @@ impl Connection for Master {
         self.node
     }
 
-    fn perform(&mut self, _process: u64, request: &dyn Request) -> Completion {
+    fn perform(&mut self, _process: u64, operation: &Operation) -> Completion {
         let Master { redis, locks, .. } = self;
-        let performed = if let Some(operation) = request.get() {
-            redis.operation(operation)
-        } else if let Some(call) = request.get() {
-            redis.rw_register(call)
-        } else if let Some(call) = request.get() {
-            redis.counter(&request.name(), call)
-        } else if let Some(call) = request.get() {
-            redis.bank(&request.name(), call)
-        } else if let Some(call) = request.get() {
-            redis.queue(&request.name(), call)
-        } else if let Some(call) = request.get() {
-            locks.perform(redis, &request.name(), call)
-        } else {
-            Ok(request.unsupported())
+        let performed = match operation.names() {
+            ("lock", "acquire") => locks.acquire(redis, &operation.key_name()),
+            ("lock", _) => locks.release(redis, &operation.key_name()),
+            _ => redis.request(operation).map(|reply| objects::completion(operation, reply)),
         };
         performed.unwrap_or_else(|error| Completion::Indeterminate(error.to_string()))
-    }
-}
-
-impl Redis {
-    fn operation(&mut self, operation: &Operation) -> io::Result<Completion> {
-        let key = operation.name();
-        let reply = match &operation.action {
-            Action::Read => self.call(&["GET", &key]),
-            Action::Write(new) => self.call(&["SET", &key, new]),
-            Action::Cas { old, new } => {
-                let words = ["EVAL", CAS, "1", &key, new].into_iter();
-                self.call(&words.chain(old.as_deref()).collect::<Vec<&str>>())
-            }
-            Action::Add(element) => self.call(&["SADD", &key, element]),
-            Action::Elements => self.call(&["SMEMBERS", &key]),
-            Action::Transaction(steps) => {
-                self.transact(steps.iter().map(|step: &Step| match &step.append {
-                    Some(element) => command(&["RPUSH", &step.name(), element]),
-                    None => command(&["LRANGE", &step.name(), "0", "-1"]),
-                }))
-            }
-        };
-        Ok(completion(operation, reply?))
-    }
-}
-
-fn completion(operation: &Operation, reply: Reply) -> Completion {
-    match (&operation.action, reply) {
-        (Action::Read, Reply::Bulk(value)) => Completion::Ok(Some(value)),
-        (Action::Read, Reply::Nil) => Completion::Ok(None),
-        (Action::Write(_), Reply::Status(_))
-        | (Action::Cas { .. } | Action::Add(_), Reply::Integer(_)) => Completion::Ok(None),
-        (Action::Cas { .. }, Reply::Bulk(found)) => Completion::Mismatch(found),
-        (Action::Cas { .. }, Reply::Nil) => Completion::Missing,
-        (Action::Elements, reply @ Reply::Array(_)) => lists([reply]),
-        (Action::Transaction(_), Reply::Array(results)) => lists(results),
-        (Action::Read | Action::Elements, Reply::Error(error)) => Completion::NotExecuted(error),
-        (_, reply) => failure(reply),
     }
 }
 
@@ -214,21 +160,6 @@ fn failure(reply: Reply) -> Completion {
         }
         reply => Completion::Indeterminate(format!("{reply:?}")),
     }
-}
-
-/// The lists among the results of commands. Other commands return a number if they succeed.
-fn lists(results: impl IntoIterator<Item = Reply>) -> Completion {
-    let mut lists = Vec::new();
-    for result in results {
-        match result {
-            Reply::Integer(_) => {}
-            Reply::Array(elements) => {
-                lists.push(elements.into_iter().filter_map(Reply::text).collect())
-            }
-            other => return Completion::Indeterminate(format!("{other:?}")),
-        }
-    }
-    Completion::Lists(lists)
 }
 
 /// Encodes a command for the server.
@@ -266,11 +197,13 @@ fn reply(input: &mut impl BufRead) -> io::Result<Reply> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::workloads::transactions::{self, APPEND};
+    use crate::workloads::{register, set::SET};
 
     /// The completion that the client derives from recorded bytes of Redis 7.
-    fn of(action: Action, bytes: &str) -> Completion {
+    fn of(operation: Operation, bytes: &str) -> Completion {
         match reply(&mut bytes.as_bytes()) {
-            Ok(reply) => completion(&Operation { key: 7, action }, reply),
+            Ok(reply) => objects::completion(&operation, reply),
             Err(error) => Completion::Indeterminate(error.to_string()),
         }
     }
@@ -278,18 +211,20 @@ mod tests {
     #[test]
     fn recorded_replies_are_understood() {
         let text = || "3.1".to_string();
-        let cas = || Action::Cas { old: None, new: text() };
-        assert_eq!(of(Action::Read, "$3\r\n3.1\r\n"), Completion::Ok(Some(text())));
-        assert_eq!(of(Action::Read, "$-1\r\n"), Completion::Ok(None));
-        assert_eq!(of(Action::Write(text()), "+OK\r\n"), Completion::Ok(None));
-        assert_eq!(of(cas(), ":1\r\n"), Completion::Ok(None));
-        assert_eq!(of(cas(), "$3\r\n3.1\r\n"), Completion::Mismatch(text()));
-        assert_eq!(of(cas(), "$-1\r\n"), Completion::Missing);
-        let steps = [Some(text()), None].map(|append| Step { key: 7, append });
-        let transaction = || Action::Transaction(steps.to_vec());
-        let lists = Completion::Lists(vec![vec![text()]]);
-        assert_eq!(of(Action::Elements, "*1\r\n$3\r\n3.1\r\n"), lists);
-        assert_eq!(of(transaction(), "*2\r\n:1\r\n*1\r\n$3\r\n3.1\r\n"), lists);
+        let cas = || register::cas(7, None, "3.1");
+        assert_eq!(of(register::read(7), "$3\r\n3.1\r\n"), Completion::ok(text()));
+        assert_eq!(of(register::read(7), "$-1\r\n"), Completion::DONE);
+        assert_eq!(of(register::write(7, text()), "+OK\r\n"), Completion::DONE);
+        assert_eq!(of(cas(), ":1\r\n"), Completion::DONE);
+        assert_eq!(of(cas(), "$3\r\n3.1\r\n"), Completion::Mismatch(Some(text())));
+        assert_eq!(of(cas(), "$-1\r\n"), Completion::Mismatch(None));
+        let transaction = || transactions::of(&APPEND, &[(7, Some(text())), (7, None)]);
+        let lists = Completion::ok([text()]);
+        assert_eq!(of(SET.call("read", 7, ()), "*1\r\n$3\r\n3.1\r\n"), lists);
+        assert_eq!(
+            of(transaction(), "*2\r\n:1\r\n*1\r\n$3\r\n3.1\r\n"),
+            transaction().committed([["3.1"]])
+        );
         let half = of(transaction(), "*2\r\n-OOM\r\n*0\r\n");
         assert!(matches!(half, Completion::Indeterminate(_)), "{half:?}");
         let discarded = of(transaction(), "-EXECABORT Transaction discarded\r\n");
@@ -299,7 +234,7 @@ mod tests {
     #[test]
     fn only_rejected_writes_did_not_happen() {
         let readonly = "-READONLY You can't write against a read only replica.\r\n";
-        let write = || Action::Write("3.1".to_string());
+        let write = || register::write(7, "3.1".to_string());
         assert!(matches!(of(write(), readonly), Completion::NotExecuted(_)));
         for unclear in ["-ERR unknown\r\n", "", "$3\r\n3.", "$5\r\n3.1\r\n", "+OK", "HTTP/1.1\r\n"]
         {

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::{fs, io};
 
 use super::Source;
-use crate::cluster::Error;
+use crate::nodes::Error;
 
 /// The directory with the files beside a built-in description, in that of the nodes.
 const UNPACKED: &str = "description";

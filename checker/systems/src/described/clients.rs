@@ -11,7 +11,7 @@ use super::Config;
 use super::description::ClientName;
 use crate::clients::program::{Launch, Mistakes, Pool, Program};
 use crate::clients::{Access, Client, Connect, Roaming};
-use crate::workload::{Completion, Operation, Request};
+use crate::workloads::{Completion, Operation, register};
 
 /// The file in the directory of the nodes with the standard error of all client programs.
 const CLIENTS_LOG: &str = "clients.log";
@@ -111,7 +111,7 @@ impl Started {
     }
 
     fn start(&mut self) {
-        if let Completion::Indeterminate(_) = self.0.perform(0, &Operation::read(PROBED_KEY)) {
+        if let Completion::Indeterminate(_) = self.0.perform(0, &register::read(PROBED_KEY)) {
             self.0.leave();
         }
     }
@@ -120,10 +120,6 @@ impl Started {
 impl Client for Started {
     fn perform(&mut self, process: u64, operation: &Operation) -> Completion {
         self.0.perform(process, operation)
-    }
-
-    fn request(&mut self, process: u64, request: &dyn Request) -> Completion {
-        self.0.request(process, request)
     }
 
     fn current_node(&self) -> Option<NodeId> {

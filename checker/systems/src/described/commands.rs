@@ -11,7 +11,7 @@ use quorate_client::wire::NodeId;
 use super::Config;
 use crate::clients::http;
 use crate::text::printable;
-use crate::{cluster, stdio};
+use crate::{nodes, stdio};
 
 /// The exit code of a shell that does not find a program.
 pub(super) const NOT_FOUND: i32 = 127;
@@ -65,24 +65,24 @@ impl fmt::Display for Failure {
     }
 }
 
-impl From<Failure> for cluster::Error {
-    fn from(failure: Failure) -> cluster::Error {
-        cluster::Error::InitFailed(failure.to_string())
+impl From<Failure> for nodes::Error {
+    fn from(failure: Failure) -> nodes::Error {
+        nodes::Error::InitFailed(failure.to_string())
     }
 }
 
 impl Config {
     /// Writes the files of a node and runs its `setup`.
-    pub(super) fn set_up(&self, id: NodeId) -> Result<(), cluster::Error> {
+    pub(super) fn set_up(&self, id: NodeId) -> Result<(), nodes::Error> {
         self.write_files(id)?;
         let Some(setup) = &self.description.setup else { return Ok(()) };
         Ok(self.run(Hook::Setup, id, setup.get_ref()).map(drop)?)
     }
 
-    pub(super) fn write_files(&self, id: NodeId) -> Result<(), cluster::Error> {
+    pub(super) fn write_files(&self, id: NodeId) -> Result<(), nodes::Error> {
         for (name, template) in &self.description.files {
-            let (file, failed) = (self.data(id).join(name), cluster::Error::io);
-            let text = self.fill(template.get_ref(), id).map_err(cluster::Error::InitFailed)?;
+            let (file, failed) = (self.data(id).join(name), nodes::Error::io);
+            let text = self.fill(template.get_ref(), id).map_err(nodes::Error::InitFailed)?;
             let dir = file.parent().unwrap_or(&file);
             fs::create_dir_all(dir).map_err(failed(dir))?;
             fs::write(&file, text + "\n").map_err(failed(&file))?;

@@ -12,10 +12,9 @@ use super::documented::Documented;
 use super::needs::Need;
 use super::quorate::QuorateNodes;
 use super::template::Names;
-use super::workloads::Promises;
+use super::workloads::{Promises, basic_functions, functions};
 use super::{catalogue, template};
 use crate::clients::{self, BuiltIn};
-use crate::workload::Kind;
 
 /// The description and the settings of a system under test, with all that a replay needs.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -85,8 +84,8 @@ pub(super) struct Description {
     pub choices: BTreeMap<String, Vec<String>>,
     #[serde(default)]
     pub alarm: Vec<String>,
-    #[serde(default = "all")]
-    pub operations: Vec<Kind>,
+    #[serde(default = "basic_functions", deserialize_with = "functions")]
+    pub operations: Vec<FunctionName>,
     /// The workloads that the client supports, by name.
     pub workloads: Option<Vec<String>>,
     #[serde(default)]
@@ -95,6 +94,8 @@ pub(super) struct Description {
     pub set: BTreeMap<String, String>,
     pub quorate: Option<QuorateNodes>,
 }
+
+type FunctionName = &'static str;
 
 /// The loss of nodes after which the system must accept writes again.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Deserialize)]
@@ -146,10 +147,6 @@ fn three() -> u16 {
 
 fn five() -> f64 {
     5.0
-}
-
-fn all() -> Vec<Kind> {
-    Kind::ALL.to_vec()
 }
 
 impl Source {
@@ -231,8 +228,8 @@ impl Source {
         leader.is_some() || matches!(client, ClientName::BuiltIn(_))
     }
 
-    /// The operations that the client supports.
-    pub fn operations(&self) -> Vec<Kind> {
+    /// The functions of basic workloads that the client supports.
+    pub(crate) fn functions(&self) -> Vec<&'static str> {
         self.checked().operations
     }
 

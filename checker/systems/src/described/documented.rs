@@ -6,7 +6,7 @@ use minijinja::context;
 use serde::Deserialize;
 
 use super::{Source, template};
-use crate::nemesis::Kind;
+use crate::faults::Kind;
 
 /// An anomaly that the manual allows in some runs.
 #[derive(Clone, Debug, Deserialize)]

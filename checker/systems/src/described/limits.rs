@@ -6,7 +6,7 @@ use super::description::Description;
 use super::documented::Circumstances;
 use super::needs::Need;
 use super::{Source, template};
-use crate::nemesis::Kind;
+use crate::faults::Kind;
 
 impl Source {
     /// Whether the system does not claim to survive faults of this kind.
@@ -51,8 +51,8 @@ impl Description {
         let Some(template) = &self.unfair else { return Ok(Vec::new()) };
         let names = template::fill_settings(template.get_ref(), &self.set)?;
         let kind = |name: &str| {
-            let unknown = |_| format!("unfair: {name:?} is not a kind of fault; see --nemesis");
-            serde_json::from_value(name.into()).map_err(unknown)
+            name.parse()
+                .map_err(|_| format!("unfair: {name:?} is not a kind of fault; see --nemesis"))
         };
         names.split(',').map(str::trim).filter(|name| !name.is_empty()).map(kind).collect()
     }

@@ -9,13 +9,13 @@ use std::thread;
 use std::time::Duration;
 
 use quorate_client::wire::NodeId;
-use quorate_harness::clients::Mistake;
+use quorate_harness::client::Mistake;
 
 use crate::clients::program::Mistakes;
 use crate::clients::{Access, Client};
-use crate::cluster::{self, MemberCommands, NotReady, Replica, Status, StatusReader, System};
 use crate::disk::Disk;
 use crate::lock::lock;
+use crate::nodes::{self, MemberCommands, NotReady, Replica, Status, StatusReader, System};
 use crate::proxy::Proxy;
 use crate::quorate::Operator;
 use crate::sandbox::{self, Host};
@@ -90,16 +90,16 @@ impl Described {
         dir: PathBuf,
         has_disks: bool,
         seed: u64,
-    ) -> Result<(Described, Proxy), cluster::Error> {
+    ) -> Result<(Described, Proxy), nodes::Error> {
         let workload = String::from("register");
         Described::at(source, &Site { dir, nodes, clients: 0, has_disks, seed, workload })
     }
 
     /// As [`Described::prepare`].
-    fn at(source: &Source, site: &Site) -> Result<(Described, Proxy), cluster::Error> {
+    fn at(source: &Source, site: &Site) -> Result<(Described, Proxy), nodes::Error> {
         let Site { dir, nodes, has_disks, seed, workload, .. } = site.clone();
         let ids: Vec<NodeId> = (1..=nodes).map(NodeId).collect();
-        let (hosts, proxy) = cluster::create_hosts(&ids, &dir, has_disks, seed)?;
+        let (hosts, proxy) = nodes::create_hosts(&ids, &dir, has_disks, seed)?;
         let description = source.checked();
         let names = Names {
             nodes,
@@ -114,14 +114,14 @@ impl Described {
         let name = source.name.clone();
         let (hosts, leader_warning) = (hosts.into(), Arc::new(Once::new()));
         let config = Config { name, description, names, workload, hosts, dir, leader_warning };
-        config.check_client().map_err(cluster::Error::InitFailed)?;
+        config.check_client().map_err(nodes::Error::InitFailed)?;
         ids.iter().try_for_each(|id| config.set_up(*id))?;
         // The machine was installed long before its first power loss.
         config.hosts.iter().filter_map(|host| host.disk.as_ref()).for_each(Disk::sync);
         let version = config.description.version.as_ref();
         let version = version.map(|command| config.run(Hook::Version, ids[0], command.get_ref()));
         let version = version.transpose()?;
-        let operator = config.operator()?;
+        let operator = config.operator(&proxy.secrets())?;
         if operator.is_some() {
             proxy.corrupt_only_datagrams();
         }
@@ -160,7 +160,7 @@ impl Config {
     }
 
     fn data(&self, id: NodeId) -> PathBuf {
-        cluster::data(&self.dir, id)
+        nodes::data(&self.dir, id)
     }
 
     fn address(&self, id: NodeId) -> SocketAddr {

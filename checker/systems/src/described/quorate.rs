@@ -10,7 +10,8 @@ use toml::Spanned;
 
 use super::Config;
 use super::commands::Hook;
-use crate::cluster::{Error, files};
+use crate::nodes::{Error, files};
+use crate::proxy::Secrets;
 use crate::quorate::{Operator, kv_beside, program};
 
 /// The table, as in the file. The nodes have the cluster file `cluster.json` in their directories.
@@ -26,7 +27,7 @@ pub(super) struct QuorateNodes {
 impl Config {
     /// Returns the operator of the nodes, if they are those of Quorate. It has copies of the files of the
     /// first node, whose disk may fail.
-    pub(super) fn operator(&self) -> Result<Option<Operator>, Error> {
+    pub(super) fn operator(&self, secrets: &Secrets) -> Result<Option<Operator>, Error> {
         let Some(QuorateNodes { secret, .. }) = &self.description.quorate else { return Ok(None) };
         let file = files::all(&self.dir);
         for name in [file.file_name(), Path::new(secret).file_name()].into_iter().flatten() {
@@ -35,7 +36,7 @@ impl Config {
         }
         // Without the program, changes of members were refused.
         let kv = program(None).map(|program| kv_beside(&program)).unwrap_or_default();
-        Operator::new(file, kv).map(Some)
+        Operator::new(file, kv, secrets).map(Some)
     }
 
     /// Gives a stopped node an empty disk, with which it does not vote yet.

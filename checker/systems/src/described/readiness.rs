@@ -12,8 +12,8 @@ use super::commands::{Failure, Hook};
 use super::description::ClientName;
 use super::{COMMAND_PAUSE, Config, STATUS_TIMEOUT};
 use crate::clients::program::{Program, State};
-use crate::cluster::NotReady;
-use crate::workload::{Completion, Operation};
+use crate::nodes::NotReady;
+use crate::workloads::{Completion, register};
 
 /// How long a new node may take for its first operation. A client program must also start.
 const FIRST_TIMEOUT: Duration = Duration::from_secs(2);
@@ -87,7 +87,7 @@ impl Readiness {
 
     fn read(&mut self, config: &Config, id: NodeId) -> Result<(), NotReady> {
         let timeout = FIRST_TIMEOUT.max(config.description.timeout(false).unwrap_or_default());
-        let read = Operation::read(PROBED_KEY);
+        let read = register::read(PROBED_KEY);
         if let ClientName::BuiltIn(client) = &config.description.client {
             let connected = (client.connect)(config.address(id), timeout, &config.description.set);
             let completion = connected.map_err(|error| error.to_string())?.perform(0, &read);
@@ -118,7 +118,7 @@ impl Readiness {
         self.client_advice = (!self.has_client_read).then(|| {
             format!(
                 "{name}: client: `{words}` cannot read the key {}: {why}; {remedy}",
-                read.name()
+                read.key_name()
             )
         });
         // Most programs take long to start.

@@ -1,11 +1,11 @@
 //! A description as the subject of a run.
 
 use super::{Described, Source};
-use crate::cluster::System;
-use crate::nemesis::Kind;
+use crate::faults::{Clock, Kind, Needs};
+use crate::nodes::System;
 use crate::proxy::Proxy;
 use crate::quorate::member_refusal;
-use crate::subject::{Clock, Error, Profile, Site, Subject};
+use crate::subject::{Error, Profile, Site, Subject};
 
 impl Subject for Source {
     fn check(&self) -> Result<(), String> {
@@ -16,7 +16,8 @@ impl Subject for Source {
         let is_quorate = self.checked().quorate.is_some();
         Profile {
             name: Some(self.short_name().to_string()),
-            operations: self.operations(),
+            workloads: self.workloads(),
+            operations: self.functions(),
             promises: self.promises().map(|(workload, level)| (workload, level.name())).collect(),
             failover: self.failover(),
             survives_minority: self.survives_minority(),
@@ -32,9 +33,9 @@ impl Subject for Source {
 
     fn refusal(&self, kind: Kind) -> Option<&'static str> {
         let unfair = "the system need not survive them; see the field `unfair` of its description";
-        let refusal = match kind {
-            Kind::Member if self.checked().quorate.is_some() => member_refusal(None),
-            Kind::Member => Some("changes only members of Quorate"),
+        let refusal = match kind.needs {
+            Needs::Members if self.checked().quorate.is_some() => member_refusal(None),
+            Needs::Members => Some("changes only members of Quorate"),
             _ => None,
         };
         refusal.or(self.is_unfair(kind).then_some(unfair))

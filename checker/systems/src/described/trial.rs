@@ -6,15 +6,17 @@ use std::time::{Duration, Instant};
 use std::{fmt, thread};
 
 use quorate_client::wire::NodeId;
+use serde_json::Value as Json;
 
 use super::{Config, Described, Source};
 use crate::clients::program::Mistakes;
 use crate::clients::{Access, Client};
-use crate::cluster::{self, Nodes};
+use crate::nodes::{self, Nodes};
 use crate::proxy::Proxy;
 use crate::scratch::Scratch;
 use crate::stdio;
-use crate::workload::{Action, Completion, Kind, Mix, Operation, Request, Workload};
+use crate::workloads::register::{self, REGISTER};
+use crate::workloads::{Completion, Operation, Workload};
 
 /// How long an operation may take.
 const TIMEOUT: Duration = Duration::from_secs(2);
@@ -48,12 +50,12 @@ pub fn try_description(source: &Source) -> Result<(), TrialError> {
     let tried = match Described::prepare(source, source.nodes(), path.clone(), false, 0) {
         Ok((system, proxy)) => {
             let (config, mistakes) = (system.config.clone(), system.mistakes.clone());
-            let nodes = Nodes::new(Box::new(system), path, None);
+            let nodes = <Nodes>::new(Box::new(system), path, None);
             let trial = Trial { nodes, config, mistakes, _proxy: proxy };
             let tried = trial.start(source).and_then(|()| trial.run(source));
             trial.explain(tried)
         }
-        Err(error @ (cluster::Error::Sandbox(_) | cluster::Error::Socket(_))) => {
+        Err(error @ (nodes::Error::Sandbox(_) | nodes::Error::Socket(_))) => {
             return Err(TrialError::Machine(error.to_string()));
         }
         Err(error) => Err(error.to_string()),
@@ -125,20 +127,18 @@ impl Trial {
     }
 
     fn run(&self, source: &Source) -> Result<(), String> {
-        let mixes = source.mixes();
+        let workloads = source.workloads();
         // Each workload has its own key, because an object cannot change its type.
-        for (key, &mix) in mixes.iter().enumerate() {
-            let mut client = self.client(NodeId(1), mix);
-            for (request, expected) in mix.trial(key) {
-                perform(&mut *client, &*request, expected)?;
+        for (key, &workload) in workloads.iter().enumerate() {
+            let mut client = self.client(NodeId(1), workload);
+            for (operation, expected) in (workload.trial)(key) {
+                perform(&mut *client, &operation, expected)?;
             }
-            if Workload::of(mix) == Some(Workload::Register) {
+            if *workload == REGISTER {
                 self.find_separate(key)?;
-                if source.operations().contains(&Kind::Cas) {
-                    let swap = Action::Cas { old: Some("1".to_string()), new: "2".to_string() };
-                    perform(&mut *client, &Operation { key, action: swap }, None)?;
-                    let new = Completion::Ok(Some("2".to_string()));
-                    perform(&mut *client, &Operation::read(key), Some(new))?;
+                if source.functions().contains(&"cas") {
+                    perform(&mut *client, &register::cas(key, Some("1"), "2"), None)?;
+                    perform(&mut *client, &register::read(key), Some("2".into()))?;
                 }
             }
         }
@@ -150,7 +150,7 @@ impl Trial {
         }
         self.check_running()?;
         let patience = source.survives_minority().then(|| source.failover() + PATIENCE);
-        self.replace(leader.unwrap_or(NodeId(1)), &mixes, patience)?;
+        self.replace(leader.unwrap_or(NodeId(1)), workloads[0], patience)?;
         self.check_running()
     }
 
@@ -159,8 +159,8 @@ impl Trial {
     fn find_separate(&self, key: usize) -> Result<(), String> {
         let started = Instant::now();
         for id in self.nodes.ids() {
-            let mut client = self.client(id, Workload::Register.mix());
-            while client.perform(0, &Operation::read(key)) == Completion::Ok(None) {
+            let mut client = self.client(id, &REGISTER);
+            while client.perform(0, &register::read(key)) == Completion::DONE {
                 if started.elapsed() > TIMEOUT {
                     let advice = "if the nodes do not replicate writes, add `nodes = 1`";
                     return report(&format!(
@@ -179,15 +179,15 @@ impl Trial {
     fn replace(
         &self,
         node: NodeId,
-        mixes: &[&'static dyn Mix],
+        workload: &Workload,
         patience: Option<Duration>,
     ) -> Result<(), String> {
         let killed = Instant::now();
         self.nodes.kill(node);
         if let Some(patience) = patience.filter(|_| self.nodes.ids().len() > 2) {
-            let mut client = self.client(node, mixes[0]);
-            let write = mixes[0].final_write(0, "3".to_string());
-            while !client.request(0, &*write).is_ok() {
+            let mut client = self.client(node, workload);
+            let write = (workload.final_write)(0, "3".to_string());
+            while !client.perform(0, &write).is_ok() {
                 if killed.elapsed() > patience {
                     let limit = patience.as_secs();
                     return Err(format!("killed n{}: no write succeeded within {limit} s", node.0));
@@ -201,9 +201,9 @@ impl Trial {
         report(&format!("restarted n{}: it serves clients after {took}", node.0))
     }
 
-    fn client(&self, node: NodeId, mix: &dyn Mix) -> Box<dyn Client> {
+    fn client(&self, node: NodeId, workload: &Workload) -> Box<dyn Client> {
         let access = Access { client: 0, node, is_pinned: false, timeout: TIMEOUT };
-        let config = Config { workload: String::from(mix.name()), ..self.config.clone() };
+        let config = Config { workload: String::from(workload.name), ..self.config.clone() };
         config.client(&access, &self.mistakes)
     }
 }
@@ -212,17 +212,23 @@ impl Trial {
 /// for any success.
 fn perform(
     client: &mut dyn Client,
-    request: &dyn Request,
-    expected: Option<Completion>,
+    operation: &Operation,
+    expected: Option<Json>,
 ) -> Result<(), String> {
-    let key = request.name();
-    let what = match request.get().map(|operation: &Operation| &operation.action) {
-        Some(Action::Read) => format!("read {key}"),
-        Some(Action::Write(new)) => format!("write {key} {new:?}"),
-        Some(Action::Cas { new, .. }) => format!("cas {key} to {new:?}"),
-        _ => format!("{} {}", request.function().name, request.invoked()),
+    let key = operation.key_name();
+    let what = match operation.names() {
+        ("register", "read") => format!("read {key}"),
+        ("register", "write") => format!("write {key} {}", operation.argument),
+        ("register", _) => format!("cas {key} to {}", operation.argument[1]),
+        (_, function) => format!("{function} {}", operation.invoked()),
     };
-    match (request.foreseeable(client.request(0, request)), expected) {
+    let completion = match client.perform(0, operation) {
+        Completion::Ok(result) => {
+            Completion::Ok((operation.workload.hooks.foreseeable)(operation, result))
+        }
+        failed => failed,
+    };
+    match (completion, expected.map(Completion::Ok)) {
         (completion, None) if !completion.is_ok() => {
             Err(format!("{what}: {completion}; expected: ok"))
         }

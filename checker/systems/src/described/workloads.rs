@@ -1,12 +1,12 @@
 //! The workloads that the client of a description supports, and what the system promises in each.
 
-use serde::Deserialize;
+use serde::{Deserialize, Deserializer, de};
 use toml::Spanned;
 
 use super::description::{ClientName, Description};
 use super::{Source, template};
 use crate::transactions::Level;
-use crate::workload::{Kind, Mix, Workload, mixes};
+use crate::workloads::{ALL, Workload};
 
 /// The guarantees against which the system is tested, if they are weaker than the strictest.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -32,29 +32,47 @@ impl Promises {
     }
 }
 
+/// The functions that the field `operations` can name.
+pub(super) fn basic_functions() -> Vec<&'static str> {
+    let mut names = Vec::new();
+    for name in ALL.iter().filter(|workload| workload.is_basic).flat_map(|it| it.of_load()) {
+        names.extend((!names.contains(&name)).then_some(name));
+    }
+    names
+}
+
+/// Reads the field `operations`.
+pub(super) fn functions<'de, D: Deserializer<'de>>(
+    field: D,
+) -> Result<Vec<&'static str>, D::Error> {
+    let known = basic_functions();
+    let find = |name: String| {
+        let unknown = || format!("operations contains {name:?}; use any of {}", known.join(", "));
+        known.iter().copied().find(|it| *it == name).ok_or_else(|| de::Error::custom(unknown()))
+    };
+    Vec::<String>::deserialize(field)?.into_iter().map(find).collect()
+}
+
 impl Source {
     /// Checks that the client supports a workload. A compare-and-set is not necessary.
-    pub fn check_workload(&self, workload: Workload) -> Result<(), String> {
-        self.check_mix(workload.mix())
-    }
-
-    /// As [`Source::check_workload`], for any workload.
     #[doc(hidden)]
-    pub fn check_mix(&self, mix: &dyn Mix) -> Result<(), String> {
-        self.checked().refusal(mix).map_or(Ok(()), |why| Err(format!("{}: {why}", self.name)))
+    pub fn check_support(&self, workload: &Workload) -> Result<(), String> {
+        self.checked().refusal(workload).map_or(Ok(()), |why| Err(format!("{}: {why}", self.name)))
     }
 
     /// The workloads that the client supports; at least one. The first is the default.
-    #[doc(hidden)]
-    pub fn mixes(&self) -> Vec<&'static dyn Mix> {
-        self.checked().mixes()
+    pub(super) fn workloads(&self) -> Vec<&'static Workload> {
+        let description = self.checked();
+        match &description.workloads {
+            Some(names) => names.iter().filter_map(|name| Workload::named(name)).collect(),
+            None => ALL.iter().copied().filter(|it| description.refusal(it).is_none()).collect(),
+        }
     }
 
     /// The consistency level that the system promises for transactions; `None` if it is the
     /// strictest.
     pub fn promise(&self) -> Option<Level> {
-        let append = Workload::Append.mix().name();
-        self.promises().find(|(workload, _)| *workload == append).map(|(_, level)| level)
+        self.promises().find(|(workload, _)| *workload == "append").map(|(_, level)| level)
     }
 
     /// The promised levels, by the name of the workload.
@@ -67,12 +85,12 @@ impl Description {
     /// Checks the fields `workloads`, `operations` and `promises`.
     pub(super) fn check_workloads(&self) -> Result<(), String> {
         for name in self.workloads.iter().flatten() {
-            let known = || mixes::ALL.iter().map(|mix| mix.name()).collect::<Vec<_>>().join(", ");
+            let known = || ALL.iter().map(|it| it.name).collect::<Vec<_>>().join(", ");
             let unknown = || format!("workloads contains {name:?}; expected any of {}", known());
-            self.refusal(mixes::named(name).ok_or_else(unknown)?).map_or(Ok(()), Err)?;
+            self.refusal(Workload::named(name).ok_or_else(unknown)?).map_or(Ok(()), Err)?;
         }
         match &self.workloads {
-            None if self.refusal(Workload::Register.mix()).is_some() => {
+            None if self.refusal(Default::default()).is_some() => {
                 Err(String::from("operations must contain read and write"))
             }
             Some(names) if names.is_empty() => {
@@ -82,18 +100,9 @@ impl Description {
         }
     }
 
-    fn mixes(&self) -> Vec<&'static dyn Mix> {
-        match &self.workloads {
-            Some(names) => names.iter().filter_map(|name| mixes::named(name)).collect(),
-            None => mixes::ALL.iter().copied().filter(|mix| self.refusal(*mix).is_none()).collect(),
-        }
-    }
-
     /// The reason why the client does not support a workload, and the remedy; `None` if it does.
-    fn refusal(&self, mix: &dyn Mix) -> Option<String> {
-        let name = mix.name();
-        // The field `operations` can name only the operations of these workloads.
-        let kinds = Workload::of(mix).map(Workload::kinds);
+    fn refusal(&self, workload: &Workload) -> Option<String> {
+        let name = workload.name;
         let is_listed = match (&self.workloads, &self.client) {
             (_, ClientName::BuiltIn(client)) if !client.workloads.contains(&name) => {
                 let (client, others) = (client.name, client.workloads.join(", "));
@@ -103,18 +112,18 @@ impl Description {
             }
             (Some(names), _) => names.iter().any(|listed| listed == name),
             (None, ClientName::BuiltIn(_)) => true,
-            (None, ClientName::Program(_)) => kinds.is_some(),
+            (None, ClientName::Program(_)) => workload.is_basic,
         };
         if !is_listed {
             return Some(format!(
                 "the client lacks the workload {name}; if it supports it, add {name:?} to workloads"
             ));
         }
-        let is_missing = |kind: &&Kind| **kind != Kind::Cas && !self.operations.contains(kind);
+        let is_missing = |name: &&str| *name != "cas" && !self.operations.contains(name);
         Some(format!(
             "the workload needs an operation that the client lacks; if it supports it, add {:?} to \
              operations",
-            kinds?.iter().find(is_missing)?.name()
+            workload.of_load().into_iter().find(is_missing).filter(|_| workload.is_basic)?
         ))
     }
 

@@ -8,12 +8,7 @@ use quorate_client::client::{Client as Connection, Cluster, Failure, Outcome, Se
 use quorate_client::wire::NodeId;
 
 use crate::clients::Client;
-use crate::workload::mixes::{counter, register};
-use crate::workload::{Action, Completion, Mix, Operation, Request};
-
-/// The workloads of Quorate. The others need transactions or leases.
-#[doc(hidden)]
-pub const WORKLOADS: &[&dyn Mix] = &[&register::Register, &counter::Counter];
+use crate::workloads::{Completion, Operation, counter, register};
 
 /// A client of Quorate. Its library finds the leader.
 pub(crate) struct QuorateClient {
@@ -37,49 +32,44 @@ impl QuorateClient {
         Ok(QuorateClient { cluster, secret, timeout, connection, only: None })
     }
 
-    /// Adds 1 to a counter: reads it, and sets the next number unless it has changed since.
-    fn add(&mut self, process: u64, key: usize) -> Completion {
-        let old = match self.perform(process, &Operation::read(key)) {
-            Completion::Ok(old) => old,
-            failed => return failed,
-        };
-        match counter::incremented(old.as_deref()) {
-            Ok(new) => self.perform(process, &Operation { key, action: Action::Cas { old, new } }),
-            Err(failed) => failed,
+    /// Returns the value of a key, or else the completion.
+    fn get(&mut self, key: &[u8]) -> Result<Option<String>, Completion> {
+        match self.connection.get(key) {
+            Outcome::Ok(value) => Ok(Some(text(&value))),
+            Outcome::Fail(Failure::Missing) => Ok(None),
+            failed => Err(completion(failed, |_| None)),
         }
+    }
+
+    fn cas(&mut self, key: &[u8], old: Option<&str>, new: &str) -> Completion {
+        let swapped = self.connection.cas(key, old.map(str::as_bytes), new.as_bytes());
+        completion(swapped, |now| (*now != *new.as_bytes()).then(|| text(&now)))
+    }
+
+    fn try_perform(&mut self, operation: &Operation) -> Result<Completion, Completion> {
+        let key = &operation.key_name().into_bytes();
+        Ok(match operation.names() {
+            ("register", "read") => Completion::ok(self.get(key)?),
+            ("register", "write") => {
+                completion(self.connection.put(key, operation.text().as_bytes()), |()| None)
+            }
+            ("register", "cas") => {
+                let (old, new) = register::swap(operation);
+                self.cas(key, old, new)
+            }
+            ("counter", "read") => counter::sum(self.get(key)?.as_deref()),
+            ("counter", "add") => {
+                let old = self.get(key)?;
+                self.cas(key, old.as_deref(), &counter::incremented(old.as_deref())?)
+            }
+            _ => Completion::NotExecuted(String::from("Quorate has only registers")),
+        })
     }
 }
 
 impl Client for QuorateClient {
     fn perform(&mut self, _process: u64, operation: &Operation) -> Completion {
-        let key = operation.name();
-        let key = key.as_bytes();
-        match &operation.action {
-            Action::Read => match self.connection.get(key) {
-                Outcome::Fail(Failure::Missing) => Completion::Ok(None),
-                outcome => completion(outcome, |value| Some(text(&value))),
-            },
-            Action::Write(value) => {
-                completion(self.connection.put(key, value.as_bytes()), |()| None)
-            }
-            Action::Cas { old, new } => {
-                let (old, new) = (old.as_ref().map(|old| old.as_bytes()), new.as_bytes());
-                let other = |now: Arc<[u8]>| (*now != *new).then(|| text(&now));
-                completion(self.connection.cas(key, old, new), other)
-            }
-            Action::Add(_) | Action::Elements | Action::Transaction(_) => {
-                Completion::NotExecuted(String::from("Quorate has only registers"))
-            }
-        }
-    }
-
-    fn request(&mut self, process: u64, request: &dyn Request) -> Completion {
-        match (request.get(), request.get()) {
-            (Some(operation), _) => self.perform(process, operation),
-            (_, Some(&counter::Call::Read(key))) => self.perform(process, &Operation::read(key)),
-            (_, Some(&counter::Call::Add(key))) => self.add(process, key),
-            _ => request.unsupported(),
-        }
+        self.try_perform(operation).unwrap_or_else(|failed| failed)
     }
 
     fn reconnect(&mut self) -> io::Result<()> {
@@ -99,9 +89,9 @@ impl Client for QuorateClient {
 /// Converts an outcome of the client library. `ok`: returns the contents of [`Completion::Ok`].
 fn completion<T>(outcome: Outcome<T>, ok: impl FnOnce(T) -> Option<String>) -> Completion {
     match outcome {
-        Outcome::Ok(value) => Completion::Ok(ok(value)),
-        Outcome::Fail(Failure::Mismatch(value)) => Completion::Mismatch(text(&value)),
-        Outcome::Fail(Failure::Missing) => Completion::Missing,
+        Outcome::Ok(value) => Completion::ok(ok(value)),
+        Outcome::Fail(Failure::Mismatch(value)) => Completion::Mismatch(Some(text(&value))),
+        Outcome::Fail(Failure::Missing) => Completion::Mismatch(None),
         Outcome::Fail(failure) => Completion::NotExecuted(failure.to_string()),
         Outcome::Indeterminate(why) => Completion::Indeterminate(why.to_string()),
     }

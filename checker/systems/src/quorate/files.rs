@@ -7,8 +7,8 @@ use std::path::PathBuf;
 use quorate_client::wire::NodeId;
 use serde_json::json;
 
-use crate::cluster::Error;
-pub(super) use crate::cluster::files::{all, cluster, data};
+use crate::nodes::Error;
+pub(super) use crate::nodes::files::{all, cluster, data};
 
 /// Configuration of a Quorate cluster.
 #[derive(Clone, Debug)]

@@ -9,12 +9,12 @@ use rustix::fs::{Access, access};
 use serde_json::{Value as Json, json};
 
 use super::{ClusterConfig, Quorate, kv_beside};
-use crate::cluster::{self, System};
-use crate::nemesis::Kind;
-use crate::proxy::{Endpoint, Proxy};
+use crate::faults::{Clock, Kind, Needs};
+use crate::nodes::{self, System};
+use crate::proxy::{Endpoint, Proxy, Secrets};
 use crate::sandbox;
-use crate::subject::{Clock, Error, Profile, Site, Subject};
-use crate::workload::Workload;
+use crate::subject::{Error, Profile, Site, Subject};
+use crate::workloads::{counter::COUNTER, register::REGISTER};
 
 /// The port of nodes in a sandbox.
 const PORT: u16 = 7001;
@@ -44,7 +44,8 @@ impl LocalCluster {
     pub fn without_proxy(&self, dir: &Path, count: u16) -> Result<Quorate, Error> {
         let nodes = on_loopback(count)?;
         let config = self.config(dir, nodes.clone())?;
-        Ok(Quorate::prepare(config, Vec::new(), |_, to| nodes[usize::from(to.0) - 1].1)?)
+        let view = |_, to: NodeId| nodes[usize::from(to.0) - 1].1;
+        Ok(Quorate::install(config, Vec::new(), view, &Secrets::default())?)
     }
 
     /// Starts the proxy, and writes the files of nodes that reach each other through it. Uses a
@@ -55,14 +56,15 @@ impl LocalCluster {
             let address = |id: NodeId| SocketAddr::from((sandbox::address(id.0), PORT));
             let nodes = ids.iter().map(|id| (*id, address(*id))).collect();
             let config = self.config(&site.dir, nodes)?;
-            let (hosts, proxy) = cluster::create_hosts(&ids, &site.dir, true, site.seed)?;
-            return Ok((Quorate::prepare(config, hosts, |_, to| address(to))?, proxy));
+            let (hosts, proxy) = nodes::create_hosts(&ids, &site.dir, true, site.seed)?;
+            let quorate = Quorate::install(config, hosts, |_, to| address(to), &proxy.secrets())?;
+            return Ok((quorate, proxy));
         }
         let config = self.config(&site.dir, on_loopback(site.nodes)?)?;
-        let proxy = Proxy::start(&config.nodes, site.clients, site.seed);
+        let proxy = Proxy::of_sockets(&config.nodes, site.clients, site.seed, Secrets::default());
         let proxy = proxy.map_err(|error| Error::Io("the proxy", error))?;
         let view = |from, to| proxy.address(Endpoint::Node(from), to);
-        Ok((Quorate::prepare(config, Vec::new(), view)?, proxy))
+        Ok((Quorate::install(config, Vec::new(), view, &proxy.secrets())?, proxy))
     }
 
     fn config(&self, dir: &Path, nodes: Vec<(NodeId, SocketAddr)>) -> Result<ClusterConfig, Error> {
@@ -76,7 +78,9 @@ impl Subject for LocalCluster {
     fn profile(&self) -> Profile {
         Profile {
             name: None,
-            operations: Workload::Register.kinds().to_vec(),
+            // The others need transactions or leases.
+            workloads: vec![&REGISTER, &COUNTER],
+            operations: REGISTER.of_load(),
             promises: Default::default(),
             failover: Duration::ZERO,
             survives_minority: true,
@@ -91,10 +95,12 @@ impl Subject for LocalCluster {
     }
 
     fn refusal(&self, kind: Kind) -> Option<&'static str> {
-        match kind {
-            Kind::Member => member_refusal(self.node_bin.as_deref()),
-            Kind::Reset => Some("Quorate has no TCP connections"),
-            Kind::Memory => Some("a node of Quorate is one process, so kill has the same effect"),
+        match kind.needs {
+            Needs::Members => member_refusal(self.node_bin.as_deref()),
+            Needs::Tcp => Some("Quorate has no TCP connections"),
+            Needs::Processes => {
+                Some("a node of Quorate is one process, so kill has the same effect")
+            }
             _ => None,
         }
     }
@@ -131,7 +137,7 @@ pub fn program(node_bin: Option<&Path>) -> Result<PathBuf, Error> {
 
 /// Returns `count` nodes with free addresses.
 fn on_loopback(count: u16) -> Result<Vec<(NodeId, SocketAddr)>, Error> {
-    let addresses = cluster::free_addresses(count.into());
+    let addresses = nodes::free_addresses(count.into());
     let addresses = addresses.map_err(|error| Error::Io("addresses", error))?;
     Ok((1..=count).map(NodeId).zip(addresses).collect())
 }

@@ -13,10 +13,10 @@ use quorate_client::client::{Cluster, Secret, Table};
 use quorate_client::wire::NodeId;
 
 use crate::clients::{Access, Client};
-use crate::cluster::{Error, MemberCommands, Status, StatusReader, System};
 use crate::disk::Disk;
 use crate::guard;
-use crate::proxy::{Endpoint, Proxy};
+use crate::nodes::{Error, MemberCommands, Status, StatusReader, System};
+use crate::proxy::{Endpoint, Proxy, Secrets};
 use crate::sandbox::Host;
 use quorate_terminal::quoted;
 
@@ -27,8 +27,6 @@ mod operator;
 mod status_client;
 
 use client::QuorateClient;
-#[doc(hidden)]
-pub use client::WORKLOADS;
 pub use files::ClusterConfig;
 pub(crate) use local::member_refusal;
 pub use local::{LocalCluster, program};
@@ -48,13 +46,14 @@ pub struct Quorate {
 }
 
 impl Quorate {
-    /// Writes the files of a cluster without starting a node. `hosts`: the hosts of the nodes in a
-    /// sandbox; empty if the nodes run behind the proxy. `view`: returns the address at which its
-    /// first argument, a node, reaches the second.
-    pub fn prepare(
+    /// Writes the files of a cluster without starting a node, and adds its secret to `secrets`. `hosts`:
+    /// empty unless the nodes run in a sandbox. `view`: returns the address at which one node reaches
+    /// another.
+    pub(crate) fn install(
         config: ClusterConfig,
         hosts: Vec<Host>,
         view: impl Fn(NodeId, NodeId) -> SocketAddr,
+        secrets: &Secrets,
     ) -> Result<Quorate, Error> {
         let mut init = Command::new(&config.program);
         init.args(["init", "--nodes", &config.nodes.len().to_string(), "--dir"]).arg(&config.dir);
@@ -62,7 +61,7 @@ impl Quorate {
         let file = files::write(&config, view)?;
         format_all(&config)?;
         hosts.iter().filter_map(|host| host.disk.as_ref()).for_each(Disk::sync);
-        let operator = Operator::new(file, kv_beside(&config.program))?;
+        let operator = Operator::new(file, kv_beside(&config.program), secrets)?;
         let void = UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).map_err(Error::Socket)?;
         Ok(Quorate { config, operator, void, hosts, version: OnceLock::new() })
     }

@@ -9,9 +9,10 @@ use quorate_client::client::{Cluster, Secret};
 use quorate_client::wire::NodeId;
 
 use super::StatusClient;
-use crate::cluster::{Error, MemberCommands, Status, StatusReader};
 use crate::guard;
 use crate::lock::lock;
+use crate::nodes::{Error, MemberCommands, Status, StatusReader};
+use crate::proxy::Secrets;
 
 pub(crate) struct Operator {
     pub cluster: Cluster,
@@ -28,10 +29,10 @@ pub(crate) fn kv_beside(node_program: &Path) -> PathBuf {
 }
 
 impl Operator {
-    /// Reads the cluster file, and lets the proxy read the votes of this cluster.
-    pub fn new(file: PathBuf, kv: PathBuf) -> Result<Operator, Error> {
+    /// Reads the cluster file, and adds the secret of its nodes to `secrets`, those of a proxy.
+    pub fn new(file: PathBuf, kv: PathBuf, secrets: &Secrets) -> Result<Operator, Error> {
         if let (cluster, Some(secret)) = Cluster::load_for_node(&file).map_err(Error::File)? {
-            crate::proxy::reveal_votes(secret.bytes(), cluster.tag());
+            secrets.add(secret.bytes(), cluster.tag());
         }
         let (cluster, secret) = Cluster::load(&file).map_err(Error::File)?;
         let status_client = StatusClient::new(&cluster, secret.as_ref()).map_err(Error::Socket)?;

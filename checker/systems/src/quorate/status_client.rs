@@ -7,7 +7,7 @@ use quorate_client::client::{Client, Cluster, Outcome, Secret};
 use quorate_client::wire::NodeId;
 use serde_json::Value as Json;
 
-use crate::cluster::{Replica, Status};
+use crate::nodes::{Replica, Status};
 
 /// Timeout for the reply of a running node.
 const TIMEOUT: Duration = Duration::from_millis(200);

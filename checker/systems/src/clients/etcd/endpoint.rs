@@ -9,7 +9,7 @@ use serde_json::Value as Json;
 use super::grpc::Call;
 use crate::clients::{http, http2};
 use crate::lock::lock;
-use crate::workload::Completion;
+use crate::workloads::Completion;
 
 /// One in so many calls that may be repeated is given up at once, so that the node handles a call, its
 /// cancellation and its repetition together.

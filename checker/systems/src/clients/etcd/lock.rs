@@ -6,8 +6,8 @@ use serde_json::{Value as Json, json};
 
 use super::{BASE64, Etcd, Performed, below};
 use crate::clients::keep_alive::KeepAlive;
-use crate::workload::Completion;
-use crate::workload::mixes::lock::{Call, LEASE, LOST};
+use crate::workloads::lock::{LEASE, LOST};
+use crate::workloads::{Completion, Operation, number};
 
 /// The state of a connection that uses locks.
 pub(super) struct Locks {
@@ -28,10 +28,10 @@ impl Locks {
 }
 
 impl Etcd {
-    pub(super) fn lock(&mut self, name: &str, call: &Call) -> Performed {
-        let performed = match call {
-            Call::Acquire(..) => self.acquire(name),
-            Call::Release(_) => self.release(),
+    pub(super) fn lock(&mut self, operation: &Operation) -> Performed {
+        let performed = match operation.function.name {
+            "acquire" => self.acquire(&operation.key_name()),
+            _ => self.release(),
         };
         // The lease may have a key of which the client does not know.
         if performed.is_err() || self.locks.has_repeated && self.locks.held.is_none() {
@@ -52,7 +52,7 @@ impl Etcd {
         let key = locked.map_err(|error| error.completion(false))?["key"].take();
         if !self.locks.has_fencing {
             self.locks.held = Some((key, None));
-            return Ok(Completion::Ok(None));
+            return Ok(Completion::DONE);
         }
         let found = self.call("/v3/kv/range", &json!({ "key": key }), true)?;
         let token = found["kvs"][0]["create_revision"].as_str().map(String::from);
@@ -61,7 +61,7 @@ impl Etcd {
         }
         // Without a token the lock is lost already, which its release reports: no key has this revision.
         self.locks.held = Some((key, Some(token.clone().unwrap_or(String::from("-1")))));
-        Ok(Completion::Ok(token))
+        Ok(Completion::ok(token.as_deref().map(number)))
     }
 
     /// Returns a put that fails if the lease of the session has ended.
@@ -74,7 +74,7 @@ impl Etcd {
         let (key, token) = self.locks.held.take().ok_or_else(expired)?;
         let Some(token) = token else {
             self.call("/v3/lock/unlock", &json!({ "key": key }), false)?;
-            return Ok(Completion::Ok(None));
+            return Ok(Completion::DONE);
         };
         let guard = json!({ "key": key, "target": "CREATE", "create_revision": token });
         let delete = json!({ "request_delete_range": { "key": key } });
@@ -82,7 +82,7 @@ impl Etcd {
         let probe = json!({ "request_put": self.probe()? });
         let txn = json!({ "compare": [guard], "success": [delete], "failure": [probe] });
         let is_held = self.call("/v3/kv/txn", &txn, false)?["succeeded"] == true;
-        Ok(Completion::Ok((!is_held).then(|| String::from(LOST))))
+        Ok(Completion::ok((!is_held).then_some(LOST)))
     }
 
     /// The id of the lease of the session, which this starts if there is none.

@@ -1,30 +1,28 @@
 //! Queues as in etcd's package `recipes`: each element has a key of its own, and their revisions give
 //! the order.
 
-use base64::Engine;
 use serde_json::{Value as Json, json};
 
-use super::{BASE64, Etcd, Performed, below, value};
-use crate::workload::Completion;
-use crate::workload::mixes::queue::Call;
+use super::{Etcd, Performed, below, put, value};
+use crate::workloads::{Completion, Operation};
 
 impl Etcd {
-    pub(super) fn queue(&self, name: &str, call: &Call) -> Performed {
-        match call {
-            Call::Enqueue(_, element) => {
-                let key = BASE64.encode(format!("{name}/{element}"));
-                let put = json!({ "key": key, "value": BASE64.encode(element) });
-                self.call("/v3/kv/put", &put, false).map(|_| Completion::Ok(None))
+    pub(super) fn queue(&self, operation: &Operation) -> Performed {
+        let (name, element) = (&operation.key_name(), operation.text());
+        match operation.function.name {
+            "enqueue" => {
+                let put = put(&format!("{name}/{element}"), element);
+                self.call("/v3/kv/put", &put, false).map(|_| Completion::DONE)
             }
-            Call::Dequeue(_) => self.dequeue(name),
-            Call::Drain(_) => {
+            "dequeue" => self.dequeue(name),
+            _ => {
                 let mut all = below(name);
                 all["prev_kv"] = json!(true);
                 let deleted = self.call("/v3/kv/deleterange", &all, false)?;
                 let mut all: Vec<&Json> =
                     deleted["prev_kvs"].as_array().into_iter().flatten().collect();
                 all.sort_by_key(|one| one["mod_revision"].as_str()?.parse::<u64>().ok());
-                Ok(Completion::Lists(vec![all.into_iter().map(value).collect()]))
+                Ok(Completion::Ok(all.into_iter().map(value).collect()))
             }
         }
     }
@@ -37,10 +35,10 @@ impl Etcd {
         oldest["limit"] = json!("1");
         oldest["serializable"] = json!(self.is_serializable);
         let found = self.call("/v3/kv/range", &oldest, true)?;
-        let Some(first) = found["kvs"].get(0) else { return Ok(Completion::Ok(None)) };
+        let Some(first) = found["kvs"].get(0) else { return Ok(Completion::DONE) };
         let deleted = self.call("/v3/kv/deleterange", &json!({ "key": first["key"] }), false)?;
         match deleted["deleted"] == "1" {
-            true => Ok(Completion::Ok(Some(value(first)))),
+            true => Ok(Completion::ok(value(first))),
             false => Err(Completion::NotExecuted(String::from("another client took the element"))),
         }
     }

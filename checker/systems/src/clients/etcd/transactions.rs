@@ -6,10 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use base64::Engine;
 use serde_json::{Value as Json, json};
 
-use super::{BASE64, Etcd, Performed, range, values};
+use super::{BASE64, Etcd, Performed, put, range, values};
 use crate::clients::{SEPARATOR, account, elements};
-use crate::workload::mixes::{bank, counter, rw_register};
-use crate::workload::{Completion, Step};
+use crate::workloads::{Completion, Operation, Step, bank, counter};
 
 /// The keys of a transaction, with its own writes.
 #[derive(Default)]
@@ -30,54 +29,43 @@ impl Keys {
 }
 
 impl Etcd {
-    pub(super) fn append(&self, steps: &[Step]) -> Performed {
-        let only_reads = steps.iter().all(|step| step.append.is_none());
-        self.transact(steps.iter().map(Step::name), only_reads, |keys| {
-            let mut lists = Vec::new();
-            for step in steps {
-                let mut list = elements(keys.get(&step.name()));
-                match &step.append {
-                    None => lists.push(list),
-                    Some(element) => {
-                        list.push(element.clone());
-                        keys.put(&step.name(), list.join(&SEPARATOR.to_string()));
-                    }
-                }
-            }
-            Ok(Completion::Lists(lists))
-        })
-    }
-
-    pub(super) fn rw_register(&self, rw_register::Call(steps): &rw_register::Call) -> Performed {
-        let only_reads = steps.iter().all(|step| step.write.is_none());
-        self.transact(steps.iter().map(rw_register::Step::name), only_reads, |keys| {
+    pub(super) fn transaction(&self, operation: &Operation) -> Performed {
+        let (steps, has_lists) = (operation.steps(), operation.workload.name == "append");
+        let only_reads = steps.iter().all(|step| step.new.is_none());
+        self.transact(steps.iter().map(|step| step.key.to_string()), only_reads, |keys| {
             let mut read = Vec::new();
-            for step in steps {
-                match &step.write {
-                    None => read.push(keys.get(&step.name()).map(String::from)),
-                    Some(new) => keys.put(&step.name(), new.clone()),
+            for &Step { key, new, .. } in &steps {
+                match (new, keys.get(key)) {
+                    (None, old) if has_lists => read.push(json!(elements(old))),
+                    (None, old) => read.push(json!(old)),
+                    (Some(new), Some(old)) if has_lists => {
+                        keys.put(key, format!("{old}{SEPARATOR}{new}"))
+                    }
+                    (Some(new), _) => keys.put(key, new.to_string()),
                 }
             }
-            Ok(rw_register::values(read))
+            Ok(operation.committed(read))
         })
     }
 
-    pub(super) fn counter(&self, name: &str, call: &counter::Call) -> Performed {
-        let only_reads = matches!(call, counter::Call::Read(_));
-        self.transact([String::from(name)], only_reads, |keys| {
+    pub(super) fn counter(&self, operation: &Operation) -> Performed {
+        let (name, only_reads) = (&operation.key_name(), operation.function.name == "read");
+        self.transact([name.clone()], only_reads, |keys| {
             if only_reads {
-                return Ok(Completion::Ok(keys.get(name).map(String::from)));
+                return Ok(counter::sum(keys.get(name)));
             }
             keys.put(name, counter::incremented(keys.get(name))?);
-            Ok(Completion::Ok(None))
+            Ok(Completion::DONE)
         })
     }
 
-    pub(super) fn bank(&self, name: &str, call: &bank::Call) -> Performed {
-        let bank::Call::Transfer(_, transfer) = call else {
+    pub(super) fn bank(&self, operation: &Operation) -> Performed {
+        let name = &operation.key_name();
+        let Some(transfer) = bank::Transfer::of(operation) else {
             let all = (0..bank::ACCOUNTS).map(|number| account(name, number));
             return self.transact(all.clone(), true, |keys| {
-                Ok(bank::balances(all.map(|account| keys.get(&account).map(String::from))))
+                let stored = all.map(|account| keys.get(&account).map(String::from));
+                Ok(Completion::Ok(bank::balances(stored)))
             });
         };
         let [from, to] = [transfer.from, transfer.to].map(|number| account(name, number));
@@ -85,7 +73,7 @@ impl Etcd {
             let [less, more] = transfer.apply([keys.get(&from), keys.get(&to)])?;
             keys.put(&from, less);
             keys.put(&to, more);
-            Ok(Completion::Ok(None))
+            Ok(Completion::DONE)
         })
     }
 
@@ -114,10 +102,7 @@ impl Etcd {
         if keys.written.is_empty() {
             return Ok(completion);
         }
-        let put = |name: &String| {
-            let [key, value] = [name, &keys.values[name]].map(|text| BASE64.encode(text));
-            json!({ "request_put": { "key": key, "value": value } })
-        };
+        let put = |name: &String| json!({ "request_put": put(name, &keys.values[name]) });
         let puts: Json = keys.written.iter().map(put).collect();
         let txn = json!({ "compare": compare, "success": puts });
         match self.call("/v3/kv/txn", &txn, false)?["succeeded"] == true {

@@ -7,14 +7,14 @@ use serde_json::{Value as Json, json};
 
 use super::endpoint::Watch;
 use super::{BASE64, Etcd, Performed, below, value};
-use crate::workload::Completion;
-use crate::workload::mixes::watch::{Call, Message, Reading, Write, changed, revision, watched};
+use crate::workloads::watch::{self, Message, Write, revision};
+use crate::workloads::{Completion, Operation};
 
 impl Etcd {
-    pub(super) fn watch(&self, range: &str, call: &Call) -> Performed {
-        match call {
-            Call::Change(_, writes) => self.change(range, writes),
-            Call::Watch(_, reading) => self.read(range, *reading).map_err(Completion::NotExecuted),
+    pub(super) fn watch(&self, operation: &Operation) -> Performed {
+        match operation.function.name {
+            "change" => self.change(&operation.key_name(), &watch::writes(operation)),
+            _ => self.read(operation).map_err(Completion::NotExecuted),
         }
     }
 
@@ -47,16 +47,13 @@ impl Etcd {
         let deleted = (0..writes.len()).filter(has_deleted).map(|at| writes[at].0.as_str());
         let number = revision(&reply["header"]["revision"]);
         let number = number.ok_or(Completion::Indeterminate(String::from("no revision")))?;
-        Ok(changed(number, &deleted.collect::<Vec<&str>>()))
+        Ok(Completion::Ok(json!([number, Vec::from_iter(deleted)])))
     }
 
     /// Reads one stream. It requests progress at its start, while old events are still to come, and at
     /// half time. Fails if the watch is not created; after that, an error only ends the stream.
-    fn read(
-        &self,
-        range: &str,
-        Reading { from, lasts, .. }: Reading,
-    ) -> Result<Completion, String> {
+    fn read(&self, operation: &Operation) -> Result<Completion, String> {
+        let (range, (from, lasts)) = (&operation.key_name(), watch::stream(operation));
         let mut create = below(range);
         create["start_revision"] = json!(from.to_string());
         create["progress_notify"] = json!(true);
@@ -75,7 +72,7 @@ impl Etcd {
         {
             receive(&mut stream, range, started + lasts, &mut messages);
         }
-        Ok(watched(&messages))
+        Ok(Completion::ok(messages))
     }
 }
 

@@ -1,38 +1,44 @@
-//! Counters, queues, accounts, locks, and transactions on registers.
+//! The queries of all workloads, and the meaning of their rows. Keys and values contain no quotes.
 
 use std::io;
 
-use super::{Postgres, Rejection, Rows, get, put};
-use crate::clients::account;
-use crate::workload::Completion;
-use crate::workload::mixes::{bank, counter, lock, queue, rw_register};
+use super::{Postgres, Rejection, Rows};
+use crate::clients::{SEPARATOR, account, elements};
+use crate::workloads::{Completion, Operation, Step, bank, counter, number, register};
 
 /// The end of an `INSERT` into `kv` of the value 1, which adds 1 if the row exists.
 const OR_INCREMENT: &str = "ON CONFLICT (k) DO UPDATE SET v = kv.v::bigint + 1";
 
 impl Postgres {
-    pub(super) fn rw_register(&mut self, call: &rw_register::Call) -> io::Result<Completion> {
-        let steps = call.0.iter().map(|step| match &step.write {
-            Some(new) => put(&step.name(), new),
-            None => get(&step.name()),
+    /// Only reads return a row, and they always do.
+    pub(super) fn transaction(&mut self, operation: &Operation) -> io::Result<Completion> {
+        let has_lists = operation.workload.name == "append";
+        let steps = operation.steps().into_iter().map(|Step { key, new, .. }| match new {
+            None => get(key),
+            Some(element) if has_lists => format!(
+                "INSERT INTO kv VALUES ('{key}', '{element}') \
+                 ON CONFLICT (k) DO UPDATE SET v = kv.v || '{SEPARATOR}' || excluded.v"
+            ),
+            Some(new) => put(key, new),
         });
-        self.transact(&joined(steps), |rows| Ok((String::new(), rw_register::values(rows))))
-    }
-
-    pub(super) fn counter(&mut self, name: &str, call: &counter::Call) -> io::Result<Completion> {
-        let query = match call {
-            counter::Call::Add(_) => format!("INSERT INTO kv VALUES ('{name}', 1) {OR_INCREMENT}"),
-            counter::Call::Read(_) => get(name),
-        };
-        self.statement(&query, |rows| Completion::Ok(first(rows)))
+        self.transact(&joined(steps), |rows| {
+            let lists = rows.iter().map(|list| elements(list.as_deref()));
+            Ok((
+                String::new(),
+                if has_lists { operation.committed(lists) } else { operation.committed(rows) },
+            ))
+        })
     }
 
     /// The client computes the new balances, as applications do. So only the isolation level keeps
     /// the total.
-    pub(super) fn bank(&mut self, name: &str, call: &bank::Call) -> io::Result<Completion> {
-        let bank::Call::Transfer(_, transfer) = call else {
+    pub(super) fn bank(&mut self, operation: &Operation) -> io::Result<Completion> {
+        let name = &operation.key_name();
+        let Some(transfer) = bank::Transfer::of(operation) else {
             let reads = joined((0..bank::ACCOUNTS).map(|number| get(&account(name, number))));
-            return self.transact(&reads, |rows| Ok((String::new(), bank::balances(rows))));
+            return self.transact(&reads, |rows| {
+                Ok((String::new(), Completion::Ok(bank::balances(rows))))
+            });
         };
         let accounts = [transfer.from, transfer.to].map(|number| account(name, number));
         self.transact(&joined(accounts.iter().map(|account| get(account))), |rows| {
@@ -40,66 +46,91 @@ impl Postgres {
             let mut writes = [0, 1].map(|at| put(&accounts[at], &balances[at]));
             // Rows that are locked in one order cause no deadlocks.
             writes.sort();
-            Ok((joined(writes.into_iter()), Completion::Ok(None)))
-        })
-    }
-
-    /// A dequeue waits for a locked row. With `SKIP LOCKED`, it could overtake one that is undone.
-    pub(super) fn queue(&mut self, name: &str, call: &queue::Call) -> io::Result<Completion> {
-        let query = match call {
-            queue::Call::Enqueue(_, new) => {
-                format!("INSERT INTO queue (k, e) VALUES ('{name}', '{new}')")
-            }
-            queue::Call::Dequeue(_) => format!(
-                "DELETE FROM queue WHERE k = '{name}' AND id = \
-                 (SELECT id FROM queue WHERE k = '{name}' ORDER BY id LIMIT 1 FOR UPDATE) RETURNING e"
-            ),
-            queue::Call::Drain(_) => format!(
-                "WITH gone AS (DELETE FROM queue WHERE k = '{name}' RETURNING id, e) \
-                 SELECT e FROM gone ORDER BY id"
-            ),
-        };
-        self.statement(&query, |rows| match call {
-            queue::Call::Drain(_) => Completion::Lists(vec![rows.into_iter().flatten().collect()]),
-            _ => Completion::Ok(first(rows)),
+            Ok((joined(writes.into_iter()), Completion::DONE))
         })
     }
 
     /// An advisory lock, which lasts as long as the connection. Its token is a counter.
-    pub(super) fn lock(
-        &mut self,
-        key: usize,
-        name: &str,
-        call: &lock::Call,
-    ) -> io::Result<Completion> {
-        let (query, why) = match call {
-            lock::Call::Acquire(..) => (
+    pub(super) fn lock(&mut self, operation: &Operation) -> io::Result<Completion> {
+        let (key, name) = (operation.key, operation.key_name());
+        let (query, why) = match operation.function.name {
+            "acquire" => (
                 format!(
                     "INSERT INTO kv SELECT '{name}', 1 WHERE pg_try_advisory_lock({key}) \
                      {OR_INCREMENT} RETURNING v"
                 ),
                 "the lock is taken",
             ),
-            lock::Call::Release(_) => {
-                (format!("SELECT NULL WHERE pg_advisory_unlock({key})"), "the lock is not held")
-            }
+            _ => (format!("SELECT NULL WHERE pg_advisory_unlock({key})"), "the lock is not held"),
         };
         Ok(match self.query(&query)? {
             Ok(rows) if rows.is_empty() => Completion::NotExecuted(String::from(why)),
-            Ok(rows) => Completion::Ok(first(rows).filter(|_| self.has_fencing)),
+            Ok(rows) => {
+                Completion::ok(first(rows).filter(|_| self.has_fencing).as_deref().map(number))
+            }
             // A rollback does not free the lock; the end of this connection does.
             Err(error) => Completion::Indeterminate(error.message),
         })
     }
+}
 
-    /// Performs one statement, which commits by itself.
-    fn statement(
-        &mut self,
-        query: &str,
-        ok: impl FnOnce(Rows) -> Completion,
-    ) -> io::Result<Completion> {
-        Ok(self.query(query)?.map_or_else(Rejection::completion, ok))
+/// The query of an operation that is one statement, which commits by itself.
+pub(super) fn statement(operation: &Operation) -> Option<String> {
+    let (key, new) = (&operation.key_name(), operation.text());
+    Some(match operation.names() {
+        ("register" | "counter", "read") => get(key),
+        (_, "write") => put(key, new),
+        // Both return a row only if they changed it.
+        (_, "cas") => match register::swap(operation) {
+            (Some(old), new) => {
+                format!("UPDATE kv SET v = '{new}' WHERE k = '{key}' AND v = '{old}' RETURNING v")
+            }
+            (None, new) => {
+                format!(
+                    "INSERT INTO kv VALUES ('{key}', '{new}') ON CONFLICT DO NOTHING RETURNING v"
+                )
+            }
+        },
+        ("set", "add") => format!("INSERT INTO elements VALUES ('{key}', '{new}')"),
+        ("set", _) => format!("SELECT e FROM elements WHERE k = '{key}'"),
+        ("counter", _) => format!("INSERT INTO kv VALUES ('{key}', 1) {OR_INCREMENT}"),
+        (_, "enqueue") => format!("INSERT INTO queue (k, e) VALUES ('{key}', '{new}')"),
+        // It waits for a locked row. With `SKIP LOCKED`, it could overtake a dequeue that is undone.
+        (_, "dequeue") => format!(
+            "DELETE FROM queue WHERE k = '{key}' AND id = \
+             (SELECT id FROM queue WHERE k = '{key}' ORDER BY id LIMIT 1 FOR UPDATE) RETURNING e"
+        ),
+        (_, "drain") => format!(
+            "WITH gone AS (DELETE FROM queue WHERE k = '{key}' RETURNING id, e) \
+             SELECT e FROM gone ORDER BY id"
+        ),
+        _ => return None,
+    })
+}
+
+/// The completion of a [`statement`].
+pub(super) fn completion(operation: &Operation, reply: Result<Rows, Rejection>) -> Completion {
+    match (operation.names(), reply) {
+        ((_, "read"), Err(error)) => Completion::NotExecuted(error.message),
+        (_, Err(error)) => error.completion(),
+        (("register", "read") | (_, "dequeue"), Ok(rows)) => Completion::ok(first(rows)),
+        (("counter", "read"), Ok(rows)) => counter::sum(first(rows).as_deref()),
+        ((_, "read" | "drain"), Ok(rows)) => Completion::Ok(rows.into_iter().flatten().collect()),
+        ((_, "cas"), Ok(rows)) if rows.is_empty() => {
+            Completion::NotExecuted(String::from("the key has another value"))
+        }
+        (_, Ok(_)) => Completion::DONE,
     }
+}
+
+/// The query that returns one row with the value of `key`, which is null if it is missing.
+fn get(key: &str) -> String {
+    format!("SELECT (SELECT v FROM kv WHERE k = '{key}')")
+}
+
+/// The query that sets `key` to `new`.
+fn put(key: &str, new: &str) -> String {
+    format!("INSERT INTO kv VALUES ('{key}', '{new}') ON CONFLICT (k) DO UPDATE SET v = excluded.v")
 }
 
 fn joined(steps: impl Iterator<Item = String>) -> String {

@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use quorate_harness::clients::Mistake;
+use quorate_harness::client::Mistake;
+use serde_json::Value as Json;
 
 use crate::lock::lock;
-use crate::workload::{Action, Completion, Operation};
+use crate::workloads::{Completion, Operation};
 
 /// Kinds of mistakes.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -107,20 +108,17 @@ impl Mistakes {
             self.count(Kind::WrongFail, why, true);
         };
         let Values { doubtful, read } = &mut *lock(&self.values);
-        let mut observe_read = |value: &String| {
-            if !read.contains(value) {
-                read.insert(value.clone());
-                doubtful.remove(value).inspect(|why| wrong_fail(value, why));
-            }
-        };
         match completion {
-            Completion::Ok(value) => value.iter().for_each(observe_read),
-            Completion::Lists(lists) => lists.iter().flatten().for_each(&mut observe_read),
+            Completion::Ok(result) => {
+                for value in texts(result).into_iter().filter(|it| read.insert(it.to_string())) {
+                    doubtful.remove(value).inspect(|why| wrong_fail(value, why));
+                }
+            }
             Completion::NotExecuted(why) if is_doubtful(why) => {
                 for value in written_values(operation) {
                     match read.contains(value) {
                         true => wrong_fail(value, why),
-                        false => drop(doubtful.insert(value.clone(), why.clone())),
+                        false => drop(doubtful.insert(value.to_string(), why.clone())),
                     }
                 }
             }
@@ -129,12 +127,16 @@ impl Mistakes {
     }
 }
 
-fn written_values(operation: &Operation) -> Vec<&String> {
-    match &operation.action {
-        Action::Write(new) | Action::Cas { new, .. } | Action::Add(new) => vec![new],
-        Action::Transaction(steps) => steps.iter().flat_map(|step| &step.append).collect(),
-        Action::Read | Action::Elements => Vec::new(),
-    }
+/// All texts in a result. Those of a transaction include its keys, which no operation writes as a value.
+fn texts(result: &Json) -> Vec<&str> {
+    let parts = result.as_array().into_iter().flatten();
+    parts.flat_map(texts).chain(result.as_str()).collect()
+}
+
+fn written_values(operation: &Operation) -> Vec<&str> {
+    let argument = &operation.argument;
+    let of_steps = operation.steps().into_iter().filter_map(|step| step.new);
+    of_steps.chain(argument.as_str()).chain(argument[1].as_str()).collect()
 }
 
 /// Whether the `error` of a reply names an event that can follow the effect of a request.
@@ -160,10 +162,11 @@ fn is_doubtful(error: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::workloads::register;
 
     #[test]
     fn fail_is_wrong_only_if_it_is_doubtful_and_its_value_is_read() {
-        let write = Operation { key: 0, action: Action::Write("1.1".to_string()) };
+        let write = register::write(0, "1.1".to_string());
         for (error, value, is_wrong) in [
             ("408", "1.1", true),
             ("HTTP Error 303: See Other", "1.1", true),
@@ -173,7 +176,7 @@ mod tests {
             ("the transaction was rolled back", "1.1", false),
         ] {
             let failed = (write.clone(), Completion::NotExecuted(error.to_string()));
-            let read = (Operation::read(0), Completion::Ok(Some(value.to_string())));
+            let read = (register::read(0), Completion::ok(value));
             for events in [[&failed, &read, &read], [&read, &failed, &read]] {
                 let mistakes = Mistakes::default();
                 events.iter().for_each(|(operation, result)| mistakes.observe(operation, result));

@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 use serde_json::{Value as Json, json};
 
 use crate::text::printable;
-use crate::workload::{Completion, Request};
+use crate::workloads::{Completion, Operation};
 
 mod mistakes;
 mod pool;
@@ -87,9 +87,9 @@ impl Program {
     }
 
     /// Performs an operation. Call it only in the state [`State::Ready`].
-    pub fn perform(&mut self, process: u64, operation: &dyn Request) -> Completion {
+    pub fn perform(&mut self, process: u64, operation: &Operation) -> Completion {
         let (f, value, id) =
-            (operation.function().name, operation.invoked(), FIRST_ID + self.requests);
+            (operation.function.name, operation.invoked(), FIRST_ID + self.requests);
         let request =
             json!({ "f": f, "id": id, "process": process, "type": "invoke", "value": value });
         let completion = self.exchange(&request).and_then(|reply| {
@@ -99,7 +99,7 @@ impl Program {
         });
         self.count_traceback();
         let completion = completion.unwrap_or_else(Completion::Indeterminate);
-        if let Some(operation) = operation.get() {
+        if operation.workload.is_basic {
             self.mistakes.observe(operation, &completion);
         }
         completion
@@ -211,7 +211,7 @@ impl Program {
 
     fn completion(
         &mut self,
-        operation: &dyn Request,
+        operation: &Operation,
         request: &Json,
         reply: &Reply,
     ) -> Result<Completion, String> {

@@ -10,7 +10,7 @@ use quorate_client::wire::NodeId;
 use super::{Program, State};
 use crate::clients::Connection;
 use crate::lock::lock;
-use crate::workload::{Completion, Request};
+use crate::workloads::{Completion, Operation};
 
 /// The most programs that a client keeps.
 const IDLE_MAX: usize = 7;
@@ -63,7 +63,7 @@ impl Pool {
 }
 
 impl Connection for Lease {
-    fn perform(&mut self, process: u64, operation: &dyn Request) -> Completion {
+    fn perform(&mut self, process: u64, operation: &Operation) -> Completion {
         let Member { program, failing_since } = self.member.as_mut().expect("it is not dropped");
         let completion = program.perform(process, operation);
         *failing_since = (!completion.is_ok()).then(|| failing_since.unwrap_or_else(Instant::now));

@@ -5,7 +5,7 @@ use std::fmt;
 use serde_json::Value as Json;
 
 use crate::text::printable;
-use crate::workload::{Completion, Request};
+use crate::workloads::{Completion, Operation};
 
 /// The form of a reply, for errors.
 pub(super) const FORM: &str = "a JSON object with \"type\": \"ok\", \"fail\" or \"info\"";
@@ -56,7 +56,7 @@ impl Reply {
     }
 
     /// The completion of `operation`; `None` if its result is missing or malformed.
-    pub fn completion(&self, operation: &dyn Request) -> Option<Completion> {
+    pub fn completion(&self, operation: &Operation) -> Option<Completion> {
         let why = || match &self.0["error"] {
             Json::Null => String::from("no reason given"),
             Json::String(why) => printable(why),
@@ -81,7 +81,9 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::workload::{Action, Operation, Step};
+    use crate::workloads::register;
+    use crate::workloads::set::SET;
+    use crate::workloads::transactions::{self, APPEND};
 
     fn reply(line: &str) -> Reply {
         Reply::parse(line.as_bytes()).expect(line)
@@ -89,24 +91,24 @@ mod tests {
 
     #[test]
     fn reply_is_an_outcome() {
-        let of = |action, line| reply(line).completion(&Operation { key: 7, action });
-        let read = |line| of(Action::Read, line);
-        let value = Completion::Ok(Some("3.1".to_string()));
+        let of = |operation: Operation, line| reply(line).completion(&operation);
+        let read = |line| of(register::read(7), line);
+        let value = Completion::ok("3.1".to_string());
         assert_eq!(read(r#"{"type":"ok","value":["k7","3.1"]}"#), Some(value));
-        assert_eq!(read(r#"{"type":"ok","value":["k7",null]}"#), Some(Completion::Ok(None)));
+        assert_eq!(read(r#"{"type":"ok","value":["k7",null]}"#), Some(Completion::DONE));
         assert_eq!(read(r#"{"type":"ok"}"#), None);
         assert_eq!(read(r#"{"type":"ok","value":["k7",7]}"#), None);
-        let write = |line| of(Action::Write("3.1".to_string()), line).expect(line);
-        assert_eq!(write("\u{feff}{\"type\":\"ok\"}\r"), Completion::Ok(None));
+        let write = |line| of(register::write(7, "3.1".to_string()), line).expect(line);
+        assert_eq!(write("\u{feff}{\"type\":\"ok\"}\r"), Completion::DONE);
         let refused = Completion::NotExecuted("re\\u{1b}fused".to_string());
         assert_eq!(write(r#"{"type":"fail","error":"re\u001bfused"}"#), refused);
         let unknown = Completion::Indeterminate("503".into());
         assert_eq!(write(r#"{"type":"info","error":503}"#), unknown);
-        let lists = Some(Completion::Lists(vec![vec!["3.1".to_string()]]));
-        assert_eq!(of(Action::Elements, r#"{"type":"ok","value":["k7",["3.1"]]}"#), lists);
-        let steps = [Some("3.1".to_string()), None].map(|append| Step { key: 7, append });
+        let lists = Some(Completion::ok(["3.1".to_string()]));
+        assert_eq!(of(SET.call("read", 7, ()), r#"{"type":"ok","value":["k7",["3.1"]]}"#), lists);
+        let txn = transactions::of(&APPEND, &[(7, Some("3.1".to_string())), (7, None)]);
         let line = r#"{"type":"ok","value":[["append","k7","3.1"],["r","k7",["3.1"]]]}"#;
-        assert_eq!(of(Action::Transaction(steps.to_vec()), line), lists);
+        assert_eq!(of(txn.clone(), line), Some(txn.committed([["3.1"]])));
     }
 
     #[test]

@@ -5,8 +5,8 @@ use std::io;
 
 use super::{Redis, Reply, failure};
 use crate::clients::keep_alive::KeepAlive;
-use crate::workload::Completion;
-use crate::workload::mixes::lock::{Call, LEASE};
+use crate::workloads::Completion;
+use crate::workloads::lock::LEASE;
 
 /// A script that takes a lock. Returns the next number of a counter, or nil if the lock is taken.
 const ACQUIRE: &str = "if not redis.call('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2]) \
@@ -30,19 +30,7 @@ impl Locks {
         Locks { has_fencing, held: None }
     }
 
-    pub fn perform(
-        &mut self,
-        redis: &mut Redis,
-        name: &str,
-        call: &Call,
-    ) -> io::Result<Completion> {
-        match call {
-            Call::Acquire(..) => self.acquire(redis, name),
-            Call::Release(_) => self.release(redis, name),
-        }
-    }
-
-    fn acquire(&mut self, redis: &mut Redis, name: &str) -> io::Result<Completion> {
+    pub fn acquire(&mut self, redis: &mut Redis, name: &str) -> io::Result<Completion> {
         let (holder, lease_ms) = (fastrand::u128(..).to_string(), LEASE.as_millis().to_string());
         let counter = format!("{name}/token");
         let token = match redis.call(&["EVAL", ACQUIRE, "2", name, &counter, &holder, &lease_ms])? {
@@ -57,15 +45,15 @@ impl Locks {
             drop(Redis::open(master, LEASE / 2).and_then(|mut redis| redis.call(&renew)));
         })?;
         self.held = Some((holder, keep_alive));
-        Ok(Completion::Ok(self.has_fencing.then(|| token.to_string())))
+        Ok(Completion::ok(self.has_fencing.then_some(token)))
     }
 
-    fn release(&mut self, redis: &mut Redis, name: &str) -> io::Result<Completion> {
+    pub fn release(&mut self, redis: &mut Redis, name: &str) -> io::Result<Completion> {
         let expired = || Completion::NotExecuted(String::from("the lease has expired"));
         let Some((holder, _)) = self.held.take() else { return Ok(expired()) };
         Ok(match redis.call(&["EVAL", EXPIRE, "1", name, &holder, "0"])? {
             Reply::Integer(0) => expired(),
-            Reply::Integer(_) => Completion::Ok(None),
+            Reply::Integer(_) => Completion::DONE,
             other => failure(other),
         })
     }

@@ -1,0 +1,182 @@
+//! The active faults, and what each of them sees of the cluster and of the others. If faults
+//! overlap, a node or link recovers only after the last of them is healed.
+
+use std::any::Any;
+use std::collections::BTreeMap;
+use std::io;
+
+use quorate_client::wire::NodeId;
+
+use super::cluster::{Cluster, EventKind};
+use super::injection::{Hold, Injection};
+use crate::proxy::{Counts, Link, LinkFaults, Proxy};
+
+/// The faults of each affected link.
+pub(super) type Links = BTreeMap<Link, LinkFaults>;
+
+/// A fault that has started and is not yet healed.
+pub(super) struct ActiveFault {
+    pub step: usize,
+    pub injection: Box<dyn Injection>,
+    pub extent: Extent,
+    pub took_effect: bool,
+}
+
+/// Where and until when a fault acts.
+pub(super) struct Extent {
+    /// The nodes that the fault affects.
+    pub nodes: Vec<NodeId>,
+    /// All nodes, with the targets of the fault first.
+    pub order: Vec<NodeId>,
+    pub heal_ms: u64,
+    /// Number of affected nodes or requests so far. The nemesis adds the affected datagrams.
+    pub affected: u64,
+    links: Links,
+    /// The counters of all links at the last change of `links`.
+    before: BTreeMap<Link, Counts>,
+    /// Number of datagrams that were affected before that change.
+    datagrams: u64,
+}
+
+/// Active faults other than the one that acts, in the order of their starts.
+#[derive(Clone, Copy)]
+pub(super) struct Others<'a>(pub &'a [ActiveFault], pub &'a [ActiveFault]);
+
+/// Everything that a fault acts on.
+pub(super) struct Scene<'a> {
+    pub cluster: &'a mut dyn Cluster,
+    pub proxy: &'a Proxy,
+    pub now_ms: u64,
+    pub own: &'a mut Extent,
+    pub others: Others<'a>,
+    /// Events of the fault that the nemesis has yet to report.
+    pub events: Vec<EventKind>,
+}
+
+impl Extent {
+    /// Creates the extent of a fault of the first `count` nodes of `order`, without link faults.
+    pub fn new(order: Vec<NodeId>, count: usize, heal_ms: u64) -> Extent {
+        let (affected, links, before, datagrams) = Default::default();
+        Extent {
+            nodes: order[..count].to_vec(),
+            order,
+            heal_ms,
+            affected,
+            links,
+            before,
+            datagrams,
+        }
+    }
+
+    /// Number of affected datagrams. `counters`: the current counters of all links.
+    pub fn datagrams(&self, counters: &BTreeMap<Link, Counts>) -> u64 {
+        let of = |(link, link_faults): (&Link, &LinkFaults)| {
+            counters[link].affected(link_faults) - self.before[link].affected(link_faults)
+        };
+        self.datagrams + self.links.iter().map(of).sum::<u64>()
+    }
+}
+
+impl<'a> Others<'a> {
+    pub fn iter(self) -> impl Iterator<Item = &'a ActiveFault> {
+        self.0.iter().chain(self.1)
+    }
+
+    /// The faults of the type `T`, with their nodes.
+    pub fn of<T: Injection>(self) -> impl Iterator<Item = (&'a T, &'a [NodeId])> {
+        self.iter().filter_map(|other| {
+            let injection: &dyn Any = &*other.injection;
+            Some((injection.downcast_ref()?, &other.extent.nodes[..]))
+        })
+    }
+
+    /// Whether a fault holds the node in this way.
+    pub fn keep(self, node: NodeId, hold: Hold) -> bool {
+        let holds = |other: &&ActiveFault| other.injection.hold() == Some(hold);
+        self.iter().filter(holds).any(|other| other.extent.nodes.contains(&node))
+    }
+
+    /// Whether no fault keeps the node down or paused.
+    pub fn let_work(self, node: NodeId) -> bool {
+        !self.keep(node, Hold::Down) && !self.keep(node, Hold::Paused)
+    }
+}
+
+impl Scene<'_> {
+    /// The time until the fault is healed.
+    pub fn left_ms(&self) -> u64 {
+        self.own.heal_ms.saturating_sub(self.now_ms)
+    }
+
+    /// The nodes of the fault that no other fault keeps down.
+    pub fn running(&self) -> Vec<NodeId> {
+        let nodes = self.own.nodes.iter().copied();
+        nodes.filter(|node| !self.others.keep(*node, Hold::Down)).collect()
+    }
+
+    /// The nodes of the fault that no other fault keeps down or paused.
+    pub fn working(&self) -> Vec<NodeId> {
+        self.own.nodes.iter().copied().filter(|node| self.others.let_work(*node)).collect()
+    }
+
+    /// Restarts the nodes that no other fault keeps down. Continues after an error.
+    pub fn restart(&mut self) -> io::Result<()> {
+        for_all(self.running(), |node| self.cluster.restart(node))
+    }
+
+    /// Resumes the nodes that no other fault keeps down or paused. Continues after an error.
+    pub fn resume(&mut self) -> io::Result<()> {
+        for_all(self.working(), |node| reached(self.cluster.resume(node)).map(drop))
+    }
+
+    /// Replaces the link faults of this fault.
+    pub fn set_links(&mut self, links: Links) {
+        let counters = self.proxy.counters();
+        self.own.datagrams = self.own.datagrams(&counters);
+        self.own.before = counters;
+        let changed: Vec<Link> = links.keys().chain(self.own.links.keys()).copied().collect();
+        self.own.links = links;
+        self.apply(&changed);
+    }
+
+    /// Sets each link to the combination of all active faults on it.
+    pub fn apply(&self, links: &[Link]) {
+        for link in links {
+            let extents = self.others.iter().map(|other| &other.extent).chain([&*self.own]);
+            let link_faults = extents.filter_map(|extent| extent.links.get(link));
+            self.proxy.set(*link, link_faults.fold(LinkFaults::NONE, |all, one| all.and(*one)));
+        }
+    }
+}
+
+/// Returns whether a signal has reached its node: see [`Cluster`].
+pub(super) fn reached(sent: io::Result<()>) -> io::Result<bool> {
+    match sent {
+        Err(error) if error.kind() == io::ErrorKind::NotConnected => Ok(false),
+        sent => sent.map(|()| true),
+    }
+}
+
+/// Calls `act` for all nodes, also after an error. Returns the first error.
+pub(super) fn for_all(
+    nodes: Vec<NodeId>,
+    mut act: impl FnMut(NodeId) -> io::Result<()>,
+) -> io::Result<()> {
+    let mut result = Ok(());
+    for node in nodes {
+        result = result.and(act(node));
+    }
+    result
+}
+
+/// Returns link faults that cut these links.
+pub(super) fn cut(links: impl IntoIterator<Item = Link>) -> Links {
+    links.into_iter().map(|link| (link, LinkFaults::CUT)).collect()
+}
+
+/// Returns link faults that cut all links between `these` and the other nodes of `all`.
+pub(super) fn cut_off(these: &[NodeId], all: &[NodeId]) -> Links {
+    let others = all.iter().filter(|node| !these.contains(node));
+    let links = others.flat_map(|other| these.iter().map(|node| Link::between(*node, *other)));
+    cut(links.flat_map(|link| [link, link.back()]))
+}

@@ -1,0 +1,239 @@
+//! Executes a schedule: starts each fault, reports when it takes effect, and heals it.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::ops::Range;
+
+use quorate_client::wire::NodeId;
+
+use super::active::{ActiveFault, Extent, Links, Others, Scene};
+use super::cluster::{Cluster, Event, EventKind, RunClock};
+use super::injection::Injection;
+use super::schedule::{Schedule, Step};
+use crate::proxy::{Link, Proxy};
+
+/// How long a fault waits for a leader, or for readings of clocks.
+const AIM_MS: u64 = 1_500;
+/// Interval of checks for a leader and for first effects.
+const CHECK_MS: u64 = 20;
+
+/// Executes the `steps` of a schedule, and passes events to `events`. Returns when all faults are
+/// healed: after the last one, at the end of the load, or at the first error.
+pub fn execute(
+    schedule: &Schedule,
+    steps: Range<usize>,
+    cluster: &mut dyn Cluster,
+    proxy: &Proxy,
+    clock: &mut dyn RunClock,
+    events: &mut dyn FnMut(Event),
+) -> io::Result<()> {
+    let (active, next, steps) = (Vec::new(), steps.start, &schedule.steps[..steps.end]);
+    let mut nemesis = Nemesis { steps, cluster, proxy, clock, events, active, is_muted: false };
+    let ran = nemesis.run(next);
+    ran.and(nemesis.heal_all())
+}
+
+struct Nemesis<'a> {
+    steps: &'a [Step],
+    cluster: &'a mut dyn Cluster,
+    proxy: &'a Proxy,
+    clock: &'a mut dyn RunClock,
+    events: &'a mut dyn FnMut(Event),
+    active: Vec<ActiveFault>,
+    /// Whether events are no longer reported, because of a panic.
+    is_muted: bool,
+}
+
+impl Nemesis<'_> {
+    /// Executes the steps from the position `next` on.
+    fn run(&mut self, mut next: usize) -> io::Result<()> {
+        loop {
+            let now_ms = self.clock.now_ms();
+            self.heal_due(now_ms)?;
+            for at in 0..self.active.len() {
+                self.call(at, self.clock.now_ms(), |fault, scene| fault.tick(scene))?;
+            }
+            while let Some(step) = self.steps.get(next).filter(|step| step.at_ms <= now_ms) {
+                if !self.start(next, step, now_ms)? {
+                    break;
+                }
+                next += 1;
+            }
+            self.report_effects();
+            let Some(until_ms) = self.next_ms(next, now_ms) else { return Ok(()) };
+            if !self.clock.wait_until(until_ms) {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Returns the time of the next action; `None` if the plan is finished. `next`: the position of
+    /// the next step.
+    fn next_ms(&self, next: usize, now_ms: u64) -> Option<u64> {
+        let starts = self.steps.get(next).map(|step| match step.at_ms > now_ms {
+            true => step.at_ms,
+            false => now_ms + CHECK_MS,
+        });
+        let of = |active: &ActiveFault| {
+            let is_unconfirmed = !active.took_effect || !active.injection.unconfirmed().is_empty();
+            let check_ms = is_unconfirmed.then_some(now_ms + CHECK_MS);
+            [Some(active.extent.heal_ms), active.injection.due_ms(now_ms), check_ms]
+        };
+        self.active.iter().flat_map(of).flatten().chain(starts).min()
+    }
+
+    /// Starts a step. `number`: its position in the plan. Returns `false` if the step must wait for
+    /// a target, for readings of clocks, or for the end of another fault.
+    fn start(&mut self, number: usize, step: &Step, now_ms: u64) -> io::Result<bool> {
+        let (injection, others) = (step.fault.injection(), Others(&self.active, &[]));
+        let wants_leader = step.fault.wants_leader();
+        let leader = wants_leader.then(|| self.cluster.leader(number)).flatten();
+        let leader = leader.filter(|leader| others.let_work(*leader));
+        // Wait while all nodes are down, because they will be restarted. A leader may not appear at
+        // all, so the wait for one is limited.
+        let are_all_down = !step.order.iter().any(|node| others.let_work(*node));
+        let has_no_leader = wants_leader && leader.is_none();
+        // A killed node would never show the effect of another fault, so wait until it does.
+        let mut unconfirmed = self.active.iter().flat_map(|other| other.injection.unconfirmed());
+        let hides_effect =
+            injection.traits().ends_nodes && unconfirmed.any(|node| others.let_work(*node));
+        let is_too_early = (has_no_leader || hides_effect) && now_ms < step.at_ms + AIM_MS;
+        if are_all_down || injection.collides(others) || is_too_early {
+            return Ok(false);
+        }
+        let mut order = step.order.clone();
+        // Prefer nodes that work: a fault has no effect on a node that is already down.
+        order.sort_by_key(|node| (!others.let_work(*node), !injection.suits(*node, others)));
+        if let Some(at) = order.iter().position(|node| Some(*node) == leader) {
+            order[..=at].rotate_right(1);
+        }
+        let count = step.fault.target().of(order.len());
+        let extent = Extent::new(order, count, now_ms + step.heal_ms.saturating_sub(step.at_ms));
+        let active = ActiveFault { step: number, injection, extent, took_effect: false };
+        self.inject(active, leader, now_ms).map(|()| true)
+    }
+
+    /// Reports the start of a fault, and applies it to its links and nodes.
+    fn inject(
+        &mut self,
+        mut active: ActiveFault,
+        leader: Option<NodeId>,
+        now_ms: u64,
+    ) -> io::Result<()> {
+        let (cluster, proxy, others) = (&mut *self.cluster, self.proxy, Others(&self.active, &[]));
+        let (own, events) = (&mut active.extent, Vec::new());
+        let mut scene = Scene { cluster, proxy, now_ms, own, others, events };
+        let first = active.injection.aim(&scene);
+        active.injection.await_moment(&mut scene);
+        // Includes links that are cut later: together with other faults, they may leave no quorum.
+        let links: BTreeSet<Link> =
+            first.keys().copied().chain(active.injection.later_links()).collect();
+        let (nodes, links) = (active.extent.nodes.clone(), links.into_iter().collect());
+        self.report(active.step, EventKind::Started { nodes, links, leader });
+        let at = self.active.len();
+        self.active.push(active);
+        self.call(at, now_ms, |fault, scene| {
+            scene.set_links(first);
+            fault.start(scene)
+        })?;
+        // Waiting for a sync or for the clock of a new node must not shorten the fault.
+        self.active[at].extent.heal_ms += self.clock.now_ms() - now_ms;
+        Ok(())
+    }
+
+    /// Heals the faults whose time is over, unless they linger.
+    fn heal_due(&mut self, now_ms: u64) -> io::Result<()> {
+        let is_due = |active: &ActiveFault| active.extent.heal_ms <= now_ms;
+        for at in 0..self.active.len() {
+            if is_due(&self.active[at])
+                && self.call(at, now_ms, |fault, scene| fault.lingers(scene))?
+            {
+                self.active[at].extent.heal_ms = now_ms + CHECK_MS;
+            }
+        }
+        while let Some(at) = self.active.iter().position(is_due) {
+            self.heal(at)?;
+        }
+        Ok(())
+    }
+
+    /// Heals all faults, the latest first. Continues after an error and returns the first one.
+    fn heal_all(&mut self) -> io::Result<()> {
+        let mut healed = Ok(());
+        while let Some(last) = self.active.len().checked_sub(1) {
+            healed = healed.and(self.heal(last));
+        }
+        self.proxy.heal();
+        healed
+    }
+
+    /// Heals a fault, except for nodes and links that another fault affects. Continues after an
+    /// error.
+    fn heal(&mut self, at: usize) -> io::Result<()> {
+        self.report_effects();
+        // Removed first, so that a panic while it is healed does not repeat on drop.
+        let mut healed = self.active.remove(at);
+        let (cluster, proxy, others) = (&mut *self.cluster, self.proxy, Others(&self.active, &[]));
+        let (now_ms, own, events) = (self.clock.now_ms(), &mut healed.extent, Vec::new());
+        let mut scene = Scene { cluster, proxy, now_ms, own, others, events };
+        scene.set_links(Links::new());
+        let result = healed.injection.heal(&mut scene);
+        scene.events.into_iter().for_each(|kind| self.report(healed.step, kind));
+        let affected = healed.extent.affected + healed.extent.datagrams(&self.proxy.counters());
+        self.report(healed.step, EventKind::Healed { affected });
+        result
+    }
+
+    /// Reports faults that took effect since the last check.
+    fn report_effects(&mut self) {
+        let now_ms = self.clock.now_ms();
+        for at in 0..self.active.len() {
+            self.call(at, now_ms, |fault, scene| fault.observe(scene));
+        }
+        if self.active.iter().all(|active| active.took_effect) {
+            return;
+        }
+        let counters = self.proxy.counters();
+        let mut effective = Vec::new();
+        for active in self.active.iter_mut().filter(|active| !active.took_effect) {
+            active.took_effect = active.extent.affected + active.extent.datagrams(&counters) > 0;
+            effective.extend(active.took_effect.then_some(active.step));
+        }
+        effective.into_iter().for_each(|step| self.report(step, EventKind::TookEffect));
+    }
+
+    /// Lets the active fault at the position `at` act, and reports its events.
+    fn call<T>(
+        &mut self,
+        at: usize,
+        now_ms: u64,
+        act: impl FnOnce(&mut dyn Injection, &mut Scene<'_>) -> T,
+    ) -> T {
+        let (earlier, rest) = self.active.split_at_mut(at);
+        let (active, later) = rest.split_first_mut().expect("the fault is active");
+        let (cluster, proxy, others) = (&mut *self.cluster, self.proxy, Others(earlier, later));
+        let (step, own, events) = (active.step, &mut active.extent, Vec::new());
+        let mut scene = Scene { cluster, proxy, now_ms, own, others, events };
+        let result = act(&mut *active.injection, &mut scene);
+        scene.events.into_iter().for_each(|kind| self.report(step, kind));
+        result
+    }
+
+    fn report(&mut self, step: usize, kind: EventKind) {
+        let at_ms = self.clock.now_ms();
+        if !self.is_muted {
+            (self.events)(Event { at_ms, step, kind });
+        }
+    }
+}
+
+/// Heals all faults after a panic, so that no node stays paused and no link stays cut.
+impl Drop for Nemesis<'_> {
+    fn drop(&mut self) {
+        if !self.active.is_empty() {
+            // The panic may come from the receiver of events.
+            self.is_muted = true;
+            let _ = self.heal_all();
+        }
+    }
+}

@@ -1,0 +1,199 @@
+//! A kind of fault: a row of properties. The rest of the checker treats kinds only by these.
+
+use std::cmp::Ordering;
+use std::fmt::{self, Debug, Display};
+use std::ops::Deref;
+use std::str::FromStr;
+
+use serde::{Deserialize, Serialize};
+
+use super::aim::Target::{self, All, Leader, Minority, One};
+use super::draw::{Options, Supply, aimed};
+use super::fault::Fault;
+use super::injection::Injection;
+use super::kinds::ALL;
+
+/// A kind of fault, as `--nemesis` names it. Kinds are ordered as in [`ALL`].
+#[derive(Clone, Copy, Serialize)]
+#[serde(into = "&'static str")]
+pub struct Kind(pub(super) &'static Row);
+
+/// The properties of a [`Kind`].
+pub struct Row {
+    /// The name on the command line and in files.
+    pub name: &'static str,
+    /// What the system and the machine must offer.
+    pub needs: Needs,
+    /// The least number of nodes.
+    pub nodes_min: u16,
+    /// What it means if a fault has no effect.
+    pub idle: Idle,
+    /// How the faults may wrong a sound system if the checker cannot answer its system calls.
+    pub limit_without_seccomp: Option<&'static str>,
+    pub(super) aims: Aims,
+    /// The target without which a run on several nodes has not tested this kind.
+    pub(super) required_target: Option<Target>,
+    /// The names under which its faults are stored, the plain fault first. Empty for `name` alone.
+    pub(super) variants: &'static [&'static str],
+    /// Returns the function that draws its faults.
+    pub(super) draw: fn(Kind, &Options) -> Supply,
+    /// Converts a drawn fault to the one that a [`Script`](super::Script) chooses.
+    pub(super) choose: fn(Fault, &Options) -> Fault,
+    /// Returns the implementation of a fault. Fails if it has the wrong parameters for this kind.
+    pub(super) build: Build,
+}
+
+pub(super) type Build = fn(&Fault) -> Result<Box<dyn Injection>, String>;
+
+/// Something that faults need, and that not every system or machine has.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Needs {
+    /// Only processes and a network.
+    Nothing,
+    /// Disks that the checker simulates.
+    Disks,
+    /// Clocks that the checker can set.
+    Clocks,
+    /// Commands that change members.
+    Members,
+    /// TCP connections.
+    Tcp,
+    /// Nodes that may have several processes.
+    Processes,
+    /// Checksums of the system's own. Without them, a sound system may fail.
+    Checksums,
+}
+
+/// What it means if a fault has no effect.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Idle {
+    /// The run has not tested the fault, and repeats it.
+    Repeated,
+    /// The fault was skipped. One effective fault of its kind suffices.
+    Skipped,
+    /// As `Skipped`, but the fault has still ended its nodes.
+    Lossless,
+    /// The system may seldom or never do what the fault affects. The fault is repeated for longer
+    /// each time; then `all` leaves its kind out, for this reason.
+    Unused(&'static str),
+}
+
+/// What the faults of a kind can be aimed at.
+#[derive(Clone, Copy)]
+pub(super) enum Aims {
+    Nothing,
+    Links,
+    /// `allowed`: the targets that users may request. `revealing`: those that a script chooses, the
+    /// most revealing first.
+    Nodes {
+        allowed: &'static [Target],
+        revealing: &'static [Target],
+    },
+}
+
+impl Aims {
+    /// Allows every target.
+    pub const fn revealing(revealing: &'static [Target]) -> Aims {
+        Aims::Nodes { allowed: &[Leader, One, Minority, All], revealing }
+    }
+}
+
+impl Row {
+    /// A kind that needs nothing, and whose faults have only a target.
+    pub(super) const fn new(name: &'static str, build: Build) -> Row {
+        Row {
+            name,
+            needs: Needs::Nothing,
+            nodes_min: 1,
+            idle: Idle::Repeated,
+            limit_without_seccomp: None,
+            aims: Aims::revealing(&[Leader, One]),
+            required_target: None,
+            variants: &[],
+            draw: |kind, options| aimed(options, Fault::new(kind)),
+            choose: |fault, _| fault,
+            build,
+        }
+    }
+
+    pub(super) fn variants(&self) -> &[&'static str] {
+        if self.variants.is_empty() { std::slice::from_ref(&self.name) } else { self.variants }
+    }
+}
+
+impl Kind {
+    /// The position in [`ALL`].
+    pub(super) fn number(self) -> usize {
+        ALL.iter().position(|kind| *kind == self).expect("each kind is listed")
+    }
+
+    /// Joins the names of `kinds`.
+    pub fn join(kinds: &[Kind], separator: &str) -> String {
+        kinds.iter().map(|kind| kind.name).collect::<Vec<&str>>().join(separator)
+    }
+}
+
+impl Deref for Kind {
+    type Target = Row;
+
+    fn deref(&self) -> &Row {
+        self.0
+    }
+}
+
+impl FromStr for Kind {
+    type Err = String;
+
+    fn from_str(name: &str) -> Result<Kind, String> {
+        let kind = ALL.iter().copied().find(|kind| kind.name == name);
+        kind.ok_or_else(|| {
+            format!("expected {}, all or none, found {name:?}", Kind::join(ALL, ", "))
+        })
+    }
+}
+
+impl<'de> Deserialize<'de> for Kind {
+    fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<Kind, D::Error> {
+        String::deserialize(from)?.parse().map_err(serde::de::Error::custom)
+    }
+}
+
+impl From<Kind> for &'static str {
+    fn from(kind: Kind) -> &'static str {
+        kind.name
+    }
+}
+
+impl PartialEq for Kind {
+    fn eq(&self, other: &Kind) -> bool {
+        self.name == other.name
+    }
+}
+
+impl Eq for Kind {}
+
+impl Ord for Kind {
+    fn cmp(&self, other: &Kind) -> Ordering {
+        self.number().cmp(&other.number())
+    }
+}
+
+impl PartialOrd for Kind {
+    fn partial_cmp(&self, other: &Kind) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl Display for Kind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self.name)
+    }
+}
+
+impl Debug for Kind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self.name)
+    }
+}

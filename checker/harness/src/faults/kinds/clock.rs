@@ -1,0 +1,132 @@
+//! Faults of clocks. The variant `clock` changes the monotonic clock, and `time` the time of day.
+
+use std::io;
+
+use quorate_client::wire::NodeId;
+use serde::{Deserialize, Serialize};
+
+use super::Target::{All, Leader};
+use super::{Aims, Bag, Blocks, Clock, Fault, Hold, Injection, Kind, Needs, Options, Row};
+use super::{Scene, Supply, Traits, for_all};
+
+/// Clocks run too fast or too slow, or jump.
+pub const CLOCK: Kind = Kind(&Row {
+    needs: Needs::Clocks,
+    limit_without_seccomp: Some("clock faults change the length of timed waits"),
+    aims: Aims::revealing(&[Leader, All]),
+    variants: &["clock", "time"],
+    draw,
+    ..Row::new("clock", |fault| match fault.variant {
+        "time" => Ok(Box::new(fault.parameters::<TimeOfDay>()?)),
+        _ => Ok(Box::new(fault.parameters::<Rate>()?)),
+    })
+});
+
+const OFFSETS_MS: [i64; 6] = [-3_600_000, -60_000, -500, 500, 60_000, 3_600_000];
+/// Rates in percent, with jumps in milliseconds.
+const RATES: [(u32, u32); 6] = [(25, 0), (50, 0), (80, 0), (125, 0), (200, 0), (400, 0)];
+const JUMPS: [(u32, u32); 3] = [(100, 150), (100, 3_000), (100, 3_600_000)];
+
+fn draw(kind: Kind, options: &Options) -> Supply {
+    let (mut targets, clock) = (Bag::of_targets(options), options.clock);
+    let settings = [&RATES[..], &JUMPS].concat();
+    Box::new(move |random| {
+        let fault = if clock == Clock::TimeOfDay {
+            let offset_ms = OFFSETS_MS[random.usize(0..OFFSETS_MS.len())];
+            Fault::new(kind).named("time").with(TimeOfDay { offset_ms })
+        } else {
+            let (percent, jump_ms) = settings[random.usize(0..settings.len())];
+            Fault::new(kind).with(Rate { percent, jump_ms, unconfirmed: Vec::new() })
+        };
+        fault.at(targets.draw(random))
+    })
+}
+
+/// Monotonic clocks jump forward and run at another rate. They are never set back.
+#[derive(Serialize, Deserialize)]
+struct Rate {
+    /// 100 is correct.
+    percent: u32,
+    jump_ms: u32,
+    /// Nodes whose clock was set, but whose readings do not show a change yet.
+    #[serde(skip)]
+    unconfirmed: Vec<NodeId>,
+}
+
+impl Injection for Rate {
+    fn traits(&self) -> Traits {
+        Traits { blocks: Blocks::Nothing, clock: Some(Clock::Monotonic), ..Traits::default() }
+    }
+
+    fn detail(&self) -> String {
+        match (self.percent, self.jump_ms) {
+            (percent, 0) => format!(": {percent} %"),
+            (100, jump_ms) => format!(": {jump_ms} ms ahead"),
+            (percent, jump_ms) => format!(": {percent} %, {jump_ms} ms ahead"),
+        }
+    }
+
+    fn check(&self) -> Result<(), String> {
+        match self.percent {
+            1..=10_000 => Ok(()),
+            percent => Err(format!("percent is {percent}; expected a number from 1 to 10000")),
+        }
+    }
+
+    fn start(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
+        for &node in &scene.own.nodes {
+            scene.cluster.set_clock(node, self.percent, self.jump_ms)?;
+            self.unconfirmed.push(node);
+        }
+        Ok(())
+    }
+
+    /// Counts a clock as affected once readings prove that it has changed.
+    fn observe(&mut self, scene: &mut Scene<'_>) {
+        let replies = |node| scene.others.let_work(node) && !scene.others.keep(node, Hold::Stopped);
+        let before = self.unconfirmed.len();
+        self.unconfirmed.retain(|node| !(replies(*node) && scene.cluster.clock_is_off(*node)));
+        scene.own.affected += (before - self.unconfirmed.len()) as u64;
+    }
+
+    fn unconfirmed(&self) -> &[NodeId] {
+        &self.unconfirmed
+    }
+
+    /// Gives each clock the rate of the latest other fault, or the true one.
+    fn heal(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
+        for_all(scene.own.nodes.clone(), |node| {
+            let others = scene.others.of::<Rate>().filter(|(_, nodes)| nodes.contains(&node));
+            let percent = others.last().map_or(100, |(other, _)| other.percent);
+            scene.cluster.set_clock(node, percent, 0)
+        })
+    }
+}
+
+/// The time of day jumps, and jumps back to heal.
+#[derive(Serialize, Deserialize)]
+struct TimeOfDay {
+    offset_ms: i64,
+}
+
+impl Injection for TimeOfDay {
+    fn traits(&self) -> Traits {
+        Traits { blocks: Blocks::Nothing, clock: Some(Clock::TimeOfDay), ..Traits::default() }
+    }
+
+    fn detail(&self) -> String {
+        format!(": time of day {:+} s", self.offset_ms as f64 / 1_000.0)
+    }
+
+    fn start(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
+        for node in scene.running() {
+            scene.own.affected += scene.cluster.set_time(node, self.offset_ms)?;
+        }
+        Ok(())
+    }
+
+    /// A node that is down has the true time when it is restarted.
+    fn heal(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
+        for_all(scene.running(), |node| scene.cluster.set_time(node, 0).map(drop))
+    }
+}

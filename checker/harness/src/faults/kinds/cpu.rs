@@ -1,0 +1,49 @@
+//! The fault that gives nodes a tenth of the processor time, like a container at its limit.
+
+use std::io;
+
+use super::{Hold, Injection, Kind, Row, Scene, reached};
+
+/// Nodes are stopped for 90 of 100 ms.
+pub const CPU: Kind = Kind(&Row::new("cpu", |_| Ok(Box::new(Cpu::default()))));
+
+/// How long a node with little processor time runs, and how long it is stopped.
+const RUNS_MS: u64 = 10;
+const STOPS_MS: u64 = 90;
+
+#[derive(Default)]
+struct Cpu {
+    /// The time at which the nodes stop or resume next.
+    turn_ms: u64,
+    is_stopped: bool,
+}
+
+impl Injection for Cpu {
+    fn hold(&self) -> Option<Hold> {
+        self.is_stopped.then_some(Hold::Stopped)
+    }
+
+    fn due_ms(&self, now_ms: u64) -> Option<u64> {
+        Some(self.turn_ms.max(now_ms))
+    }
+
+    fn tick(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
+        if scene.now_ms < self.turn_ms {
+            return Ok(());
+        }
+        for node in scene.working() {
+            if self.is_stopped {
+                reached(scene.cluster.resume(node))?;
+            } else {
+                scene.own.affected += u64::from(reached(scene.cluster.pause(node))?);
+            }
+        }
+        self.is_stopped = !self.is_stopped;
+        self.turn_ms = scene.now_ms + if self.is_stopped { STOPS_MS } else { RUNS_MS };
+        Ok(())
+    }
+
+    fn heal(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
+        scene.resume()
+    }
+}

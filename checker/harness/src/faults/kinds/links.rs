@@ -1,0 +1,94 @@
+//! Faults of the datagrams on all links from and to some nodes, including those of clients.
+
+use fastrand::Rng;
+use serde::{Deserialize, Serialize};
+
+use super::Target::{All, Leader};
+use super::{Aims, Bag, Blocks, Fault, Injection, Kind, Links, Needs, Options, Row, Scene};
+use super::{Supply, Traits};
+use crate::proxy::{Link, LinkFaults};
+
+/// Datagrams are dropped, often several in a row.
+pub const LOSS: Kind = Kind(&row("loss"));
+/// Datagrams are delayed.
+pub const DELAY: Kind = Kind(&row("delay"));
+/// Datagrams arrive twice, or again much later.
+pub const DUPLICATE: Kind = Kind(&row("duplicate"));
+/// Datagrams arrive out of order.
+pub const REORDER: Kind = Kind(&row("reorder"));
+/// Datagrams are changed or truncated.
+pub const CORRUPT: Kind = Kind(&Row { needs: Needs::Checksums, ..row("corrupt") });
+/// TCP connections are reset.
+pub const RESET: Kind = Kind(&Row { needs: Needs::Tcp, ..row("reset") });
+
+/// The highest probability, per mille, with which a chosen fault loses or corrupts a packet. With
+/// more, TCP backs off until no operation succeeds.
+const DAMAGE_MAX: u16 = 50;
+
+const fn row(name: &'static str) -> Row {
+    Row {
+        aims: Aims::revealing(&[All, Leader]),
+        variants: &["weather"],
+        draw,
+        choose: moderate,
+        ..Row::new(name, |fault| match fault.parameters::<FaultyLinks>()? {
+            links if links.kind == fault.kind() => Ok(Box::new(links)),
+            links => Err(format!("{} is not a link fault", links.kind)),
+        })
+    }
+}
+
+#[derive(Serialize, Deserialize)]
+struct FaultyLinks {
+    kind: Kind,
+    #[serde(rename = "weather")]
+    link_faults: LinkFaults,
+}
+
+impl Injection for FaultyLinks {
+    fn traits(&self) -> Traits {
+        Traits { blocks: Blocks::Nothing, ..Traits::default() }
+    }
+
+    fn detail(&self) -> String {
+        format!(": {}", self.link_faults)
+    }
+
+    fn aim(&mut self, scene: &Scene<'_>) -> Links {
+        let around = |link: &Link| scene.own.nodes.iter().any(|node| link.has_end(*node));
+        let links = scene.proxy.links().into_iter().filter(around);
+        links.map(|link| (link, self.link_faults)).collect()
+    }
+}
+
+fn draw(kind: Kind, options: &Options) -> Supply {
+    let mut targets = Bag::of_targets(options);
+    Box::new(move |random| {
+        let link_faults = link_faults(kind, random);
+        Fault::new(kind).with(FaultyLinks { kind, link_faults }).at(targets.draw(random))
+    })
+}
+
+fn link_faults(kind: Kind, random: &mut Rng) -> LinkFaults {
+    let none = LinkFaults::NONE;
+    match kind.name {
+        "loss" => LinkFaults { loss: random.u16(30..300), burst_max: random.u16(1..=10), ..none },
+        "delay" => LinkFaults { delay_ms: random.u16(2..40), jitter_ms: random.u16(0..40), ..none },
+        "duplicate" => {
+            LinkFaults { duplicate: random.u16(50..500), replay: random.u16(10..200), ..none }
+        }
+        "reorder" => LinkFaults { reorder: random.u16(50..500), ..none },
+        "corrupt" => LinkFaults { corrupt: random.u16(20..300), ..none },
+        "reset" => LinkFaults { reset: random.u16(2..20), ..none },
+        _ => unreachable!("{kind} is not a link fault"),
+    }
+}
+
+/// Limits the damage, and makes resets frequent enough to occur in a short time.
+fn moderate(fault: Fault, _: &Options) -> Fault {
+    let mut links: FaultyLinks = fault.parameters().expect("the fault was drawn");
+    let LinkFaults { loss, burst_max, corrupt, reset, .. } = &mut links.link_faults;
+    (*loss, *corrupt) = (DAMAGE_MAX.min(*loss), DAMAGE_MAX.min(*corrupt));
+    (*burst_max, *reset) = (2.min(*burst_max), if *reset > 0 { 10.max(*reset) } else { 0 });
+    fault.with(links)
+}

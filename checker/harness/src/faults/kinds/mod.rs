@@ -1,0 +1,39 @@
+//! The kinds of faults. Each file has the rows of its kinds, and implements `Injection` for them.
+
+pub mod clock;
+pub mod cpu;
+pub mod disk;
+pub mod kill;
+pub mod links;
+pub mod member;
+pub mod partition;
+pub mod pause;
+mod voters;
+
+use super::active::{Links, Others, Scene, cut, cut_off, for_all, reached};
+use super::aim::{Aim, Shape, Target};
+use super::draw::{Bag, Options, Supply, aimed, few, in_turn};
+use super::fault::Fault;
+use super::injection::{Blocks, Clock, Hold, Injection, Traits};
+use super::kind::{Aims, Idle, Kind, Needs, Row};
+
+/// All kinds. Add a kind at the end: the faults that a seed draws depend on this order.
+pub const ALL: &[Kind] = &[
+    kill::KILL,
+    pause::PAUSE,
+    partition::PARTITION,
+    links::LOSS,
+    links::DELAY,
+    links::DUPLICATE,
+    links::REORDER,
+    links::CORRUPT,
+    links::RESET,
+    clock::CLOCK,
+    kill::RESTART_ALL,
+    kill::POWER_LOSS,
+    disk::FULL,
+    disk::SLOW,
+    cpu::CPU,
+    kill::MEMORY,
+    member::MEMBER,
+];

@@ -1,0 +1,58 @@
+//! The fault that cuts links between nodes. Clients still reach every node.
+
+use std::io;
+
+use super::{Aim, Aims, Blocks, Fault, Injection, Kind, Links, Row, Scene, Shape, Traits};
+use super::{cut, in_turn};
+use crate::proxy::Link;
+
+/// Links are cut in one of the [`Shape`]s.
+pub const PARTITION: Kind = Kind(&Row {
+    nodes_min: 2,
+    aims: Aims::Links,
+    draw: |kind, options| {
+        let shapes: &[Shape] = if options.nodes.len() < 3 { &OF_TWO_NODES } else { &Shape::ALL };
+        in_turn(shapes.iter().map(|shape| Fault::new(kind).at(*shape)).collect())
+    },
+    ..Row::new("partition", |fault| match fault.aim {
+        Some(Aim::Links(shape)) => Ok(Box::new(Partition { shape, later: None })),
+        _ => Err(String::from("partition needs a shape")),
+    })
+});
+
+/// With two nodes, each shape is equivalent to one of these.
+const OF_TWO_NODES: [Shape; 3] = [Shape::Leader, Shape::OneWayIn, Shape::OneWayOut];
+
+struct Partition {
+    shape: Shape,
+    /// The start of the second phase, and the links that it cuts.
+    later: Option<(u64, Vec<Link>)>,
+}
+
+impl Injection for Partition {
+    fn traits(&self) -> Traits {
+        Traits { blocks: Blocks::Links, isolates: true, ..Traits::default() }
+    }
+
+    fn aim(&mut self, scene: &Scene<'_>) -> Links {
+        let cuts = self.shape.cuts(&scene.own.order);
+        let Some(first) = self.shape.first_cuts(&scene.own.order) else { return cut(cuts) };
+        self.later = Some((scene.now_ms + scene.left_ms() / 3, cuts));
+        cut(first)
+    }
+
+    fn later_links(&self) -> Vec<Link> {
+        self.later.iter().flat_map(|(_, links)| links).copied().collect()
+    }
+
+    fn due_ms(&self, _: u64) -> Option<u64> {
+        self.later.as_ref().map(|(due_ms, _)| *due_ms)
+    }
+
+    fn tick(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
+        if let Some((_, links)) = self.later.take_if(|(due_ms, _)| *due_ms <= scene.now_ms) {
+            scene.set_links(cut(links));
+        }
+        Ok(())
+    }
+}

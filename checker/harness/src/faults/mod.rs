@@ -1,0 +1,32 @@
+//! The nemesis: plans faults from a seed and executes them.
+//!
+//! A [`Schedule`] is complete before the run starts and is stored with it. [`draw()`] needs only the
+//! seed and the [`Options`], and a stored schedule can be executed again. Only the current leader is
+//! determined during the run. [`execute()`] applies a schedule to a [`Cluster`] and a
+//! [`Proxy`](crate::proxy::Proxy), reports each [`Event`], and always heals everything.
+
+mod active;
+mod aim;
+mod cluster;
+mod draw;
+mod execute;
+mod fault;
+mod injection;
+mod kind;
+pub mod kinds;
+mod request;
+mod schedule;
+mod script;
+mod shapes;
+
+pub use aim::{Aim, Shape, Target};
+pub use cluster::{Cluster, Event, EventKind, RunClock};
+pub use draw::{Options, draw};
+pub use execute::execute;
+pub use fault::{Blocked, Fault};
+pub use injection::Clock;
+pub use kind::{Idle, Kind, Needs};
+pub use request::{FaultRequest, aim};
+pub(crate) use schedule::numbers;
+pub use schedule::{Schedule, Step};
+pub use script::{GAP_MS, Script};

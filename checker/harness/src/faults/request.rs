@@ -1,0 +1,150 @@
+//! A kind of fault as users request it, with an aim or without: `kill`, `power-loss:all`.
+
+use std::fmt::{self, Display};
+use std::str::FromStr;
+
+use serde::{Deserialize, Serialize};
+
+use super::aim::{Aim, Shape, Target};
+use super::fault::Fault;
+use super::kind::{Aims, Kind};
+use super::kinds::ALL;
+use super::schedule::Schedule;
+
+/// A kind of fault, and where it must strike.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(into = "String", try_from = "String")]
+pub struct FaultRequest {
+    /// The kind of the faults.
+    pub kind: Kind,
+    /// `None`: anywhere.
+    pub aim: Option<Aim>,
+}
+
+impl FaultRequest {
+    /// Returns the request for a fault of the leader, or else of one random node.
+    pub fn of_one_node(kind: Kind, is_leader: bool) -> FaultRequest {
+        let aim = match kind.aims {
+            Aims::Nothing => None,
+            Aims::Links => Some(Aim::Links(if is_leader { Shape::Leader } else { Shape::One })),
+            _ => Some(Aim::Nodes(if is_leader { Target::Leader } else { Target::One })),
+        };
+        FaultRequest { kind, aim }
+    }
+
+    /// Whether `fault` has the requested kind and aim.
+    pub fn is_met_by(self, fault: &Fault) -> bool {
+        fault.kind() == self.kind && (self.aim.is_none() || self.aim == fault.aim)
+    }
+
+    /// Whether the request names the leader.
+    pub fn names_leader(self) -> bool {
+        matches!(self.aim, Some(Aim::Nodes(Target::Leader) | Aim::Links(Shape::Leader)))
+    }
+}
+
+impl From<Kind> for FaultRequest {
+    fn from(kind: Kind) -> FaultRequest {
+        FaultRequest { kind, aim: None }
+    }
+}
+
+/// The aims that users may request for a kind.
+fn allowed(kind: Kind) -> Vec<Aim> {
+    match kind.aims {
+        Aims::Nothing => Vec::new(),
+        Aims::Links => Shape::ALL.map(Aim::Links).to_vec(),
+        Aims::Nodes { allowed, .. } => allowed.iter().copied().map(Aim::Nodes).collect(),
+    }
+}
+
+/// Aims the steps of `schedule` as requested. Several requests of one kind take turns.
+pub fn aim(schedule: &mut Schedule, requests: &[FaultRequest]) {
+    for kind in ALL {
+        let requests = requests.iter().filter(|request| request.kind == *kind);
+        let steps = schedule.steps.iter_mut().filter(|step| step.fault.kind() == *kind);
+        for (step, request) in steps.zip(requests.cycle()) {
+            if let Some(aim) = request.aim {
+                step.fault = step.fault.clone().aimed(aim);
+            }
+        }
+    }
+}
+
+impl FromStr for FaultRequest {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<FaultRequest, String> {
+        let (name, aim) =
+            text.split_once(':').map_or((text, None), |(name, aim)| (name, Some(aim)));
+        let kind: Kind = name.parse()?;
+        let Some(aim) = aim else { return Ok(kind.into()) };
+        let aims = allowed(kind);
+        match aims.iter().find(|known| known.to_string() == aim) {
+            Some(&aim) => Ok(FaultRequest { kind, aim: Some(aim) }),
+            None if aims.is_empty() => Err(format!("{kind} cannot be aimed; remove \":{aim}\"")),
+            None => {
+                let aims = Vec::from_iter(aims.iter().map(Aim::to_string)).join(", ");
+                Err(format!("expected one of {aims} after \"{kind}:\", found {aim:?}"))
+            }
+        }
+    }
+}
+
+impl TryFrom<String> for FaultRequest {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<FaultRequest, String> {
+        text.parse()
+    }
+}
+
+impl From<FaultRequest> for String {
+    fn from(request: FaultRequest) -> String {
+        request.to_string()
+    }
+}
+
+impl Display for FaultRequest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}", self.kind)?;
+        self.aim.map_or(Ok(()), |aim| write!(f, ":{aim}"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::faults::draw::{draw, tests::options};
+    use crate::faults::kinds::partition::PARTITION;
+
+    #[test]
+    fn every_request_is_parsed_and_met_by_the_drawn_faults() {
+        for &kind in ALL {
+            for request in allowed(kind).into_iter().map(|it| FaultRequest { kind, aim: Some(it) })
+            {
+                assert_eq!(request.to_string().parse(), Ok(request));
+                let mut schedule = draw(1, &options(5, &[kind, PARTITION]));
+                aim(&mut schedule, &[request]);
+                for fault in schedule.steps.iter().map(|step| &step.fault) {
+                    assert_eq!(request.is_met_by(fault), fault.kind() == kind, "{fault}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn wrong_aim_is_refused_with_the_right_ones() {
+        for (text, words) in [
+            ("kill:bridge", "leader, one, minority, all after"),
+            ("member:all", "leader, one after"),
+            ("partition:all", "halves"),
+            ("restart-all:one", "cannot be aimed"),
+            ("kill:", "found \"\""),
+            (":all", "all or none"),
+        ] {
+            let error = text.parse::<FaultRequest>().expect_err(text);
+            assert!(error.contains(words), "{error}");
+        }
+    }
+}

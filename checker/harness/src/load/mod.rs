@@ -1,0 +1,203 @@
+//! Processes: sequential clients that perform one operation at a time and record it.
+//!
+//! A process retires after an indeterminate operation, because that may still take effect. A new
+//! process then continues the load of its client. A process also retires if its client moves to
+//! another node, because guarantees for its order hold only within one session. As in Jepsen,
+//! process `p` belongs to client `p % clients`.
+
+use std::io;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use crate::client::Client;
+use crate::workloads::{Completion, Generator, Operation, RateLimit, SeenValues};
+
+mod recorder;
+
+pub use recorder::{CONTRADICTION_READERS, FINAL_READERS, FaultRecord, Recorder, Tally, Totals};
+
+/// One sequential client.
+pub struct Process<'a> {
+    number: u64,
+    client: Box<dyn Client>,
+    recorder: &'a Recorder,
+}
+
+#[doc(hidden)]
+impl<'a> Process<'a> {
+    /// Creates a process that has done nothing yet.
+    pub fn of(number: u64, client: Box<dyn Client>, recorder: &'a Recorder) -> Process<'a> {
+        Process { number, client, recorder }
+    }
+
+    /// Performs an operation and records both of its events: the invocation before anything is
+    /// sent, and the completion. After [`Completion::Indeterminate`], the process must not be used
+    /// again.
+    pub fn run(&mut self, operation: &Operation) -> Completion {
+        self.recorder.uses_node(self.number, self.client.current_node());
+        self.recorder.invoke(self.number, operation);
+        let completion = operation.settle(self.client.perform(self.number, operation));
+        // The client may have been redirected. After a rejection, it has moved to the next node.
+        if !matches!(completion, Completion::NotExecuted(_)) {
+            self.recorder.uses_node(self.number, self.client.served_by());
+        }
+        self.recorder.complete(self.number, operation, &completion);
+        completion
+    }
+
+    /// Returns the next process of the same client. Fails if no socket can be opened.
+    fn followed_by(mut self, number: u64) -> io::Result<Process<'a>> {
+        self.client.reconnect()?;
+        Ok(Process { number, ..self })
+    }
+}
+
+/// State that all clients share.
+pub struct Shared<'a> {
+    /// The recorder, which receives all events.
+    pub recorder: &'a Recorder,
+    /// Limits the rate of operations.
+    pub rate_limit: &'a RateLimit,
+    /// The latest values of each key that any client saw.
+    pub seen_values: &'a SeenValues,
+    /// Number of clients.
+    pub clients: usize,
+    /// Start of the load.
+    pub started: Instant,
+    /// Whether the load is over, so that no further operation may start.
+    pub is_over: &'a AtomicBool,
+}
+
+/// The load of one client.
+pub struct ClientLoad<'a> {
+    /// Number of the client, from 0.
+    pub number: usize,
+    /// The generator of the operations.
+    pub generator: Generator,
+    /// Start times of the first operations in nanoseconds since the start of the load, as recorded
+    /// in an earlier run. Later operations follow the common rate.
+    pub starts: &'a [u64],
+}
+
+/// Performs operations until the load is over, with a new process whenever one retires. Fails
+/// if no socket can be opened.
+pub fn run_client(
+    load: ClientLoad<'_>,
+    client: Box<dyn Client>,
+    shared: &Shared<'_>,
+) -> io::Result<()> {
+    let Shared { recorder, rate_limit, seen_values, clients, started, is_over } = *shared;
+    let ClientLoad { number, mut generator, starts } = load;
+    let mut numbers = (number as u64..).step_by(clients);
+    let mut next_number = || numbers.next().expect("the range has no end");
+    let mut starts = starts.iter().map(|after_ns| started + Duration::from_nanos(*after_ns));
+    let mut process = Process::of(next_number(), client, recorder);
+    // The node at which this process last succeeded.
+    let mut session = None;
+    while wait_until(starts.next().unwrap_or_else(|| rate_limit.next()), is_over) {
+        let operation = generator.draw(seen_values);
+        let (hooks, mut completion) = (&operation.workload.hooks, process.run(&operation));
+        (hooks.observe)(&operation, &completion, seen_values);
+        if let Some((pause, follow_up)) =
+            (hooks.follow_up)(&operation).filter(|_| completion.is_ok())
+        {
+            // The end of the load cuts only the pause short: a lock must not stay held.
+            wait_until(Instant::now() + pause, is_over);
+            completion = process.run(&follow_up);
+        }
+        let node = process.client.current_node();
+        match completion {
+            Completion::Indeterminate(_) => {
+                (process, session) = (process.followed_by(next_number())?, None)
+            }
+            completion if completion.is_ok() => session = node,
+            _ if session.is_some() && session != node => {
+                (process.number, session) = (next_number(), None)
+            }
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
+/// Waits until `time` or until the load is over. Returns whether the time was reached.
+pub fn wait_until(time: Instant, is_over: &AtomicBool) -> bool {
+    const SLICE: Duration = Duration::from_millis(50);
+    loop {
+        if is_over.load(Ordering::Relaxed) {
+            return false;
+        }
+        let left = time.saturating_duration_since(Instant::now());
+        if left.is_zero() {
+            return true;
+        }
+        thread::sleep(left.min(SLICE));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+    use std::sync::mpsc::{self, Sender};
+
+    use quorate_client::wire::NodeId;
+
+    use super::*;
+    use crate::workloads::register::REGISTER;
+
+    /// A client that follows a script: whether each operation succeeds, and its node afterwards.
+    /// Reports the process of each operation, and ends the load with the script.
+    struct Scripted {
+        script: Vec<(bool, u16)>,
+        node: u16,
+        processes: Sender<u64>,
+        is_over: Arc<AtomicBool>,
+    }
+
+    impl Client for Scripted {
+        fn perform(&mut self, process: u64, _: &Operation) -> Completion {
+            let (succeeds, node) = self.script.remove(0);
+            self.node = node;
+            self.processes.send(process).expect("the test receives it");
+            self.is_over.store(self.script.is_empty(), Ordering::Relaxed);
+            if succeeds { Completion::DONE } else { Completion::NotExecuted(String::new()) }
+        }
+
+        fn reconnect(&mut self) -> io::Result<()> {
+            Ok(())
+        }
+
+        fn current_node(&self) -> Option<NodeId> {
+            Some(NodeId(self.node))
+        }
+    }
+
+    #[test]
+    fn process_succeeds_at_only_one_node() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let recorder = &Recorder::create(&dir.path().join("history.jsonl")).expect("a file");
+        let (is_over, (processes, received)) = (Arc::new(AtomicBool::new(false)), mpsc::channel());
+        let script = vec![(true, 1), (false, 1), (false, 2), (false, 3), (true, 3)];
+        let client = Box::new(Scripted { script, node: 1, processes, is_over: is_over.clone() });
+        let (rate_limit, seen_values, started) =
+            (&RateLimit::new(0), &SeenValues::new(1), Instant::now());
+        let shared =
+            Shared { recorder, rate_limit, seen_values, clients: 2, started, is_over: &is_over };
+        let generator = Generator::of(&REGISTER, 7, 0, 1, true);
+        run_client(ClientLoad { number: 0, generator, starts: &[] }, client, &shared)
+            .expect("no socket");
+        assert_eq!(received.iter().collect::<Vec<u64>>(), [0, 0, 0, 2, 2]);
+    }
+
+    #[test]
+    fn wait_ends_on_time_or_with_the_load() {
+        let (due, is_over) = (Instant::now() + Duration::from_millis(5), AtomicBool::new(false));
+        assert!(wait_until(due, &is_over) && Instant::now() >= due);
+        thread::scope(|scope| {
+            let waiting = scope.spawn(|| wait_until(due + Duration::from_secs(1_000), &is_over));
+            is_over.store(true, Ordering::Relaxed);
+            assert!(!waiting.join().expect("the thread does not panic"));
+        });
+    }
+}

@@ -1,0 +1,483 @@
+//! Records the history of a run: all events in one order, with the times of one clock.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::File;
+use std::io::{self, BufWriter, Write};
+use std::path::Path;
+use std::sync::{Mutex, MutexGuard};
+use std::time::{Instant, SystemTime};
+
+use quorate_client::wire::NodeId;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value as Json, json};
+
+use crate::faults::Kind;
+use crate::lock::lock;
+use crate::workloads::{Completion, Operation};
+
+/// Writes `history.jsonl` and counts events. An event is recorded under a lock, so the order in the
+/// file is a possible real-time order.
+pub struct Recorder {
+    started: Instant,
+    /// The same moment by the system clock, which nodes use in their logs.
+    started_at: SystemTime,
+    records: Mutex<Records>,
+}
+
+/// Processes of the final reads have numbers from here on, above those of the load.
+pub const FINAL_READERS: u64 = 1_000_000_000;
+
+/// Processes that record a wrong result of a compare-and-set have numbers from here on, above all
+/// others.
+pub const CONTRADICTION_READERS: u64 = 2_000_000_000;
+
+/// Fewer errors of a function do not show that it always fails.
+const ERRORS_MIN: u64 = 5;
+
+struct Records {
+    out: BufWriter<File>,
+    index: u64,
+    /// The node that each process uses, if it is known.
+    nodes: BTreeMap<u64, NodeId>,
+    totals: Totals,
+    faults: Vec<FaultRecord>,
+    /// Indexes in `faults` of the faults that are active, or after which no write has succeeded
+    /// yet. There are only a few, however long the run is.
+    open: Vec<usize>,
+    /// The time since which each group has had a node that reaches a quorum of it. `None` if some
+    /// group has no such node.
+    quorum_since: Option<u64>,
+    /// Time of the latest successful write; zero if there was none.
+    written: u64,
+    /// Keys with a successful write or compare-and-set.
+    written_keys: BTreeSet<usize>,
+    /// See [`Recorder::last_error`].
+    last_error: Option<String>,
+    /// For each function, the number of its errors and the last one; `None` once it has succeeded.
+    errors: BTreeMap<&'static str, Option<(u64, String)>>,
+    /// The first error of writing the file. It makes the history unusable.
+    failed: Option<io::Error>,
+}
+
+/// Numbers of successful operations, by the name of their function.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Tally(BTreeMap<&'static str, u64>);
+
+/// Numbers of operations so far.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+pub struct Totals {
+    /// Number of invoked operations.
+    #[serde(rename = "operations")]
+    pub invoked: u64,
+    /// Numbers of successful operations.
+    #[serde(skip)]
+    pub ok: Tally,
+    /// Operations that definitely did not happen, or did not find the expected value.
+    pub failed: u64,
+    /// Operations that may still take effect.
+    pub indeterminate: u64,
+}
+
+/// A fault of the schedule and its effect. Times are nanoseconds since the start of the run.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct FaultRecord {
+    /// The kind of the fault.
+    pub kind: Kind,
+    /// The fault with its parameters and targets.
+    pub what: String,
+    /// The time at which the fault started.
+    #[serde(rename = "begun_ns")]
+    pub started: u64,
+    /// The time at which the fault was healed; `None` if it was not.
+    #[serde(rename = "healed_ns")]
+    pub healed: Option<u64>,
+    /// The time for which, while the fault was active, each group had a node that reached a quorum
+    /// in both directions. Takes all active faults into account.
+    pub quorum_ns: u64,
+    /// Number of affected processes or datagrams.
+    #[serde(rename = "touched")]
+    pub affected: u64,
+    /// Successful operations while the fault was active.
+    #[serde(skip)]
+    pub ok: Tally,
+    /// Time of the first successful write after the start. That write may have been performed
+    /// before the fault took effect: see `write_outage_ns`.
+    #[serde(rename = "written_ns")]
+    pub written: Option<u64>,
+    /// The longest time without a successful write that began while the fault was active.
+    #[serde(rename = "unwritten_ns")]
+    pub write_outage_ns: u64,
+}
+
+impl FaultRecord {
+    /// Creates the record of a fault that has had no effect yet.
+    pub fn new(kind: Kind, what: String, started: u64) -> FaultRecord {
+        let (healed, quorum_ns, affected, ok, written, write_outage_ns) = Default::default();
+        FaultRecord {
+            kind,
+            what,
+            started,
+            healed,
+            quorum_ns,
+            affected,
+            ok,
+            written,
+            write_outage_ns,
+        }
+    }
+}
+
+impl Tally {
+    /// The number of one function.
+    pub fn of(&self, function: &str) -> u64 {
+        self.0.get(function).copied().unwrap_or(0)
+    }
+
+    /// The number of all functions.
+    pub fn sum(&self) -> u64 {
+        self.0.values().sum()
+    }
+
+    /// The functions with a success, and their numbers.
+    pub fn iter(&self) -> impl Iterator<Item = (&'static str, u64)> {
+        self.0.iter().map(|(function, count)| (*function, *count))
+    }
+
+    /// Adds to the numbers of functions.
+    pub fn add(&mut self, counts: impl IntoIterator<Item = (&'static str, u64)>) {
+        for (function, count) in counts {
+            *self.0.entry(function).or_default() += count;
+        }
+    }
+}
+
+impl Recorder {
+    /// Creates a recorder that writes the history to `file`.
+    pub fn create(file: &Path) -> io::Result<Recorder> {
+        let records = Records {
+            out: BufWriter::new(File::create(file)?),
+            index: 0,
+            nodes: BTreeMap::new(),
+            totals: Totals::default(),
+            faults: Vec::new(),
+            open: Vec::new(),
+            quorum_since: Some(0),
+            written: 0,
+            written_keys: BTreeSet::new(),
+            last_error: None,
+            errors: BTreeMap::new(),
+            failed: None,
+        };
+        let (started, started_at) = (Instant::now(), SystemTime::now());
+        Ok(Recorder { started, started_at, records: Mutex::new(records) })
+    }
+
+    /// Start of the run: the zero of all times.
+    pub fn started(&self) -> Instant {
+        self.started
+    }
+
+    /// Start of the run by the system clock.
+    pub fn started_at(&self) -> SystemTime {
+        self.started_at
+    }
+
+    /// Sets the node that the further events of `process` name; `None` if it is unknown.
+    pub(crate) fn uses_node(&self, process: u64, node: Option<NodeId>) {
+        match node {
+            Some(node) => self.records().nodes.insert(process, node),
+            None => self.records().nodes.remove(&process),
+        };
+    }
+
+    /// Records the end of the fault `number`. `affected`: number of affected processes or
+    /// datagrams.
+    pub fn fault_healed(&self, number: usize, affected: u64, has_quorum: bool) {
+        let mut records = self.records();
+        let FaultRecord { kind, what, .. } = &records.faults[number];
+        let (kind, what) = (*kind, format!("healed: {what}, affected {affected}"));
+        let time = self.write_fault(&mut records, kind, &what);
+        records.set_quorum(time, has_quorum);
+        let fault = &mut records.faults[number];
+        (fault.healed, fault.affected) = (Some(time), affected);
+    }
+
+    fn write_fault(&self, records: &mut Records, kind: Kind, what: &str) -> u64 {
+        self.write(records, "nemesis".into(), "info", kind.name, &json!(what), None)
+    }
+
+    /// Records an event that is neither an operation nor a fault.
+    pub fn note(&self, what: &str) {
+        let mut records = self.records();
+        self.write(&mut records, "nemesis".into(), "info", "note", &json!(what), None);
+    }
+
+    /// The keys with numbers below `keys` that have no successful write.
+    pub fn keys_without_write(&self, keys: usize) -> Vec<usize> {
+        let records = self.records();
+        (0..keys).filter(|key| !records.written_keys.contains(key)).collect()
+    }
+
+    /// The number of keys that the run has used: `at_first`, or more if there were writes to later
+    /// keys.
+    pub fn keys(&self, at_first: usize) -> usize {
+        self.records().written_keys.last().map_or(at_first, |last| at_first.max(last + 1))
+    }
+
+    /// Descriptions of the active faults.
+    pub fn active_faults(&self) -> Vec<String> {
+        let mut records = self.records();
+        records.active().map(|fault| fault.what.clone()).collect()
+    }
+
+    /// The reason of the latest operation that was not executed or is indeterminate.
+    pub fn last_error(&self) -> Option<String> {
+        self.records().last_error.clone()
+    }
+
+    /// Flushes all events to the file. Returns its size in bytes.
+    pub fn flush(&self) -> io::Result<u64> {
+        let mut records = self.records();
+        records.out.flush()?;
+        Ok(records.out.get_ref().metadata()?.len())
+    }
+
+    /// Notes that the load is over. An outage that lasts until now counts up to now.
+    pub fn load_ended(&self) {
+        let now = self.started.elapsed().as_nanos() as u64;
+        self.records().end_outages(now);
+    }
+
+    /// Whether writing the file has failed. The history is then unusable.
+    pub fn has_failed(&self) -> bool {
+        self.records().failed.is_some()
+    }
+
+    /// Flushes the history. Fails with the first error of writing the file, if there was one.
+    pub fn finish(&self) -> io::Result<()> {
+        let mut records = self.records();
+        let flushed = records.out.flush();
+        records.failed.take().map_or(flushed, Err)
+    }
+
+    /// Writes the next line, with the order of fields that our parser reads fastest. Returns its
+    /// time.
+    fn write(
+        &self,
+        records: &mut Records,
+        process: Json,
+        what: &str,
+        function: &str,
+        value: &Json,
+        error: Option<&Json>,
+    ) -> u64 {
+        let time = self.started.elapsed().as_nanos() as u64;
+        let index = records.index;
+        let error = error.map_or(String::new(), |error| format!(",\"error\":{error}"));
+        let node = process.as_u64().and_then(|process| records.nodes.get(&process));
+        let node = node.map_or(String::new(), |node| format!(",\"node\":{}", node.0));
+        records.index += 1;
+        let written = writeln!(
+            records.out,
+            r#"{{"index":{index},"time":{time},"process":{process},"type":"{what}","f":"{function}","value":{value}{error}{node}}}"#
+        );
+        if let Err(error) = written {
+            records.failed.get_or_insert(error);
+        }
+        time
+    }
+
+    fn records(&self) -> MutexGuard<'_, Records> {
+        lock(&self.records)
+    }
+}
+
+#[doc(hidden)]
+impl Recorder {
+    /// Records an invocation. Call it before the operation is sent.
+    pub fn invoke(&self, process: u64, operation: &Operation) {
+        let (function, value) = (operation.function.name, operation.invoked());
+        let mut records = self.records();
+        records.totals.invoked += 1;
+        self.write(&mut records, process.into(), "invoke", function, &value, None);
+    }
+
+    /// Records a completion.
+    pub fn complete(&self, process: u64, operation: &Operation, completion: &Completion) {
+        let (function, value) = (operation.function.name, operation.completed(completion));
+        let (what, error) = match completion {
+            Completion::Ok(_) => ("ok", None),
+            Completion::Mismatch(Some(found)) => ("fail", Some(json!(["mismatch", found]))),
+            Completion::Mismatch(None) => ("fail", Some(json!(["missing"]))),
+            Completion::NotExecuted(why) => ("fail", Some(json!(["not-executed", why]))),
+            Completion::Indeterminate(why) => ("info", Some(json!(["unknown", why]))),
+        };
+        let (mut records, written_keys) = (self.records(), operation.written_keys());
+        records.count(function, completion);
+        let time = self.write(&mut records, process.into(), what, function, &value, error.as_ref());
+        let Completion::Ok(result) = completion else { return };
+        if !written_keys.is_empty() {
+            records.write_succeeded(time);
+            records.written_keys.extend(written_keys);
+        }
+        drop(records);
+        let contradiction = (operation.workload.hooks.contradiction)(process, operation, result);
+        if let Some((impossible, result)) = contradiction {
+            self.invoke(CONTRADICTION_READERS + process, &impossible);
+            self.complete(CONTRADICTION_READERS + process, &impossible, &Completion::Ok(result));
+        }
+    }
+
+    /// Records the start of a fault and returns its number. `has_quorum`: whether every group has a
+    /// quorum now.
+    pub fn start_fault(&self, kind: Kind, what: String, has_quorum: bool) -> usize {
+        let mut records = self.records();
+        let started = self.write_fault(&mut records, kind, &what);
+        records.set_quorum(started, has_quorum);
+        records.add_fault(FaultRecord::new(kind, what, started))
+    }
+
+    /// Numbers of operations so far.
+    pub fn totals(&self) -> Totals {
+        self.records().totals.clone()
+    }
+
+    /// All faults so far.
+    pub fn fault_records(&self) -> Vec<FaultRecord> {
+        self.records().faults.clone()
+    }
+
+    /// As [`Recorder::keys_without_write`], but none if that number of keys has a write: a workload may
+    /// have left a key for a later one.
+    pub fn keys_to_write(&self, keys: usize) -> Vec<usize> {
+        let has_enough = self.records().written_keys.len() >= keys;
+        if has_enough { Vec::new() } else { self.keys_without_write(keys) }
+    }
+
+    /// A sentence about the function with the most errors of those that never succeeded.
+    pub fn constant_failure(&self) -> Option<String> {
+        let records = self.records();
+        let errors = records.errors.iter().filter_map(|(name, of)| Some((of.as_ref()?, name)));
+        let ((count, last), name) = errors.max().filter(|((count, _), _)| *count >= ERRORS_MIN)?;
+        Some(format!("`{name}` failed {count} times and never succeeded, last with: {last}"))
+    }
+}
+
+impl Records {
+    fn add_fault(&mut self, fault: FaultRecord) -> usize {
+        self.open.push(self.faults.len());
+        self.faults.push(fault);
+        self.faults.len() - 1
+    }
+
+    fn active(&mut self) -> impl Iterator<Item = &mut FaultRecord> {
+        let first = self.open.first().copied().unwrap_or(self.faults.len());
+        self.faults[first..].iter_mut().filter(|fault| fault.healed.is_none())
+    }
+
+    /// Notes whether every group has a quorum from now on.
+    fn set_quorum(&mut self, now: u64, has_quorum: bool) {
+        if let Some(since) = self.quorum_since {
+            for fault in self.active() {
+                fault.quorum_ns += now - since.max(fault.started);
+            }
+        }
+        self.quorum_since = has_quorum.then_some(now);
+    }
+
+    /// Notes a successful write or compare-and-set.
+    fn write_succeeded(&mut self, now: u64) {
+        for &number in &self.open {
+            self.faults[number].written.get_or_insert(now);
+        }
+        self.end_outages(now);
+    }
+
+    /// Ends the time without a successful write.
+    fn end_outages(&mut self, now: u64) {
+        for &number in &self.open {
+            let fault = &mut self.faults[number];
+            let since = self.written.max(fault.started);
+            if fault.healed.is_none_or(|healed| since < healed) {
+                fault.write_outage_ns = fault.write_outage_ns.max(now - since);
+            }
+        }
+        self.open.retain(|&number| self.faults[number].healed.is_none());
+        self.written = now;
+    }
+
+    fn count(&mut self, function: &'static str, completion: &Completion) {
+        let errors = self.errors.entry(function).or_insert(Some(Default::default()));
+        if let Completion::Indeterminate(why) | Completion::NotExecuted(why) = completion {
+            *errors = errors.take().map(|(count, _)| (count + 1, why.clone()));
+            self.last_error = Some(why.clone());
+        }
+        match completion {
+            Completion::Ok(_) => {
+                *errors = None;
+                self.totals.ok.add([(function, 1)]);
+                for fault in self.active() {
+                    fault.ok.add([(function, 1)]);
+                }
+            }
+            Completion::Indeterminate(_) => self.totals.indeterminate += 1,
+            _ => self.totals.failed += 1,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn fault(started: u64) -> FaultRecord {
+        FaultRecord::new(crate::faults::kinds::kill::KILL, String::new(), started)
+    }
+
+    #[test]
+    fn later_key_makes_up_for_one_that_was_left_without_a_write() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let recorder = Recorder::create(&dir.path().join("history.jsonl")).expect("a file");
+        for (key, to_write) in [(0, vec![1, 2]), (2, vec![1]), (5, vec![])] {
+            let add = crate::workloads::set::SET.call("add", key, "x");
+            recorder.invoke(0, &add);
+            recorder.complete(0, &add, &Completion::DONE);
+            assert_eq!(recorder.keys_to_write(3), to_write);
+        }
+    }
+
+    #[test]
+    fn write_outage_may_end_after_the_fault_is_healed() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let recorder = Recorder::create(&dir.path().join("history.jsonl")).expect("a file");
+        let mut records = recorder.records();
+        records.write_succeeded(5);
+        records.add_fault(fault(10));
+        for now in [12, 20] {
+            records.write_succeeded(now);
+        }
+        records.add_fault(fault(40));
+        records.faults[0].healed = Some(50);
+        for now in [120, 500] {
+            records.write_succeeded(now);
+        }
+        let writes = |fault: &FaultRecord| (fault.written, fault.write_outage_ns);
+        assert_eq!(writes(&records.faults[0]), (Some(12), 100), "from 20 to 120");
+        assert_eq!(writes(&records.faults[1]), (Some(120), 380), "the fault is still active");
+        assert_eq!(records.open, [1]);
+    }
+
+    #[test]
+    fn write_outage_ends_with_the_load() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let recorder = Recorder::create(&dir.path().join("history.jsonl")).expect("a file");
+        let mut records = recorder.records();
+        records.write_succeeded(5);
+        records.add_fault(FaultRecord { healed: Some(50), ..fault(10) });
+        records.end_outages(120);
+        records.write_succeeded(900);
+        let fault = &records.faults[0];
+        assert_eq!((fault.written, fault.write_outage_ns), (None, 110), "no write during the load");
+    }
+}

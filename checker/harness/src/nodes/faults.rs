@@ -1,0 +1,174 @@
+//! The faults that the nemesis injects into nodes. Frozen nodes ignore them.
+
+use std::fs::File;
+use std::io;
+use std::process::Child;
+use std::time::{Duration, Instant};
+
+use quorate_client::wire::NodeId;
+use rustix::process::Signal;
+
+use super::change::{Change, Phase};
+use super::clocks::Clock;
+use super::{Nodes, POLL_INTERVAL, System, files};
+use crate::disk::{self, Disk, DiskFault};
+use crate::lock::lock;
+use crate::stdio::located;
+use crate::{faults, sandbox};
+
+/// How long to wait for the first reading of a new node's clock before the clock is set.
+const FIRST_READING_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// How long a node that has just been started may take to have a process.
+const FIRST_PROCESS_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// How long a power loss waits until a node is about to sync its disk.
+const SYNC_TIMEOUT: Duration = Duration::from_millis(1_500);
+
+impl<S: System + ?Sized> faults::Cluster for &Nodes<S> {
+    fn kill(&mut self, id: NodeId) -> io::Result<()> {
+        self.check(Nodes::kill(self, id), id)
+    }
+
+    fn arm_power_loss(&mut self, ids: &[NodeId]) {
+        disk::stop_before_sync(ids.iter().filter_map(|id| self.disk(*id)), SYNC_TIMEOUT);
+    }
+
+    /// Kills the nodes between a write and its sync.
+    fn lose_power(&mut self, ids: &[NodeId]) -> io::Result<usize> {
+        let nodes: &Nodes<S> = self;
+        let disks = || ids.iter().filter_map(|id| nodes.disk(*id));
+        if !disks().any(Disk::is_armed) {
+            disk::stop_before_sync(disks(), SYNC_TIMEOUT);
+        }
+        let taken: Vec<Child> = ids.iter().filter_map(|id| nodes.take(*id)).collect();
+        if nodes.is_frozen() {
+            return Ok(0);
+        }
+        // A process that is blocked in a FUSE call dies only when the call returns, but runs no more code
+        // after SIGKILL.
+        for node in &taken {
+            sandbox::signal(node, Signal::KILL);
+        }
+        let undone = disks().map(Disk::lose_power).collect::<io::Result<Vec<usize>>>()?;
+        taken.into_iter().for_each(|node| nodes.end(node));
+        Ok(undone.into_iter().filter(|undone| *undone > 0).count())
+    }
+
+    fn start_disk_fault(&mut self, id: NodeId, fault: DiskFault) -> io::Result<()> {
+        let no_disk = || io::Error::other(format!("node {} has no disk", id.0));
+        self.disk(id).map(|disk| disk.start(fault)).ok_or_else(no_disk)
+    }
+
+    fn disk_affected(&mut self, id: NodeId, fault: DiskFault) -> u64 {
+        self.disk(id).and_then(|disk| disk.affected(fault)).unwrap_or(0)
+    }
+
+    fn heal_disk_fault(&mut self, id: NodeId, fault: DiskFault) {
+        let Some(disk) = self.disk(id) else { return };
+        if fault == DiskFault::Full && !self.is_frozen() {
+            let node = self.running().remove(&id);
+            node.into_iter().for_each(|node| self.end(node));
+        }
+        disk.heal(fault);
+    }
+
+    fn restart(&mut self, id: NodeId) -> io::Result<()> {
+        self.start(id).map_err(|error| io::Error::other(error.to_string()))
+    }
+
+    fn exhaust_memory(&mut self, id: NodeId) -> io::Result<()> {
+        let kill = || {
+            let mut running = self.running();
+            let node = running.get_mut(&id).filter(|_| !self.is_frozen())?;
+            // A node that has ended is a crash, which this fault must not hide.
+            matches!(node.try_wait(), Ok(None)).then_some(())?;
+            let is_killed = sandbox::kill_largest(node);
+            lock(&self.exhausted).extend(is_killed.then_some(id));
+            Some(is_killed)
+        };
+        let deadline = Instant::now() + FIRST_PROCESS_TIMEOUT;
+        loop {
+            match kill() {
+                Some(false) if Instant::now() < deadline => std::thread::sleep(POLL_INTERVAL),
+                is_killed => return self.check(is_killed == Some(true), id),
+            }
+        }
+    }
+
+    fn start_change(&mut self, id: NodeId, removes: bool) -> io::Result<bool> {
+        if self.changing().is_some() || self.is_frozen() {
+            return Ok(false);
+        }
+        let log = self.dir.join("members.log");
+        let log = File::options().create(true).append(true).open(&log).map_err(located(&log))?;
+        let change = Change::start(id, self.system.member_commands(id)?, removes, log)?;
+        *lock(&self.change) = Some(change);
+        Ok(true)
+    }
+
+    fn changing(&self) -> Option<NodeId> {
+        Nodes::changing(self)
+    }
+
+    fn discard_disk(&mut self) {
+        if let Some(change) = &*lock(&self.change) {
+            *lock(&change.phase) = Phase::Discarded;
+        }
+    }
+
+    fn pause(&mut self, id: NodeId) -> io::Result<()> {
+        self.check(self.signal(&mut self.running(), id, Signal::STOP), id)
+    }
+
+    fn resume(&mut self, id: NodeId) -> io::Result<()> {
+        self.check(Nodes::resume(self, id), id)
+    }
+
+    fn set_clock(&mut self, id: NodeId, percent: u32, jump_ms: u32) -> io::Result<()> {
+        // Only a reading from before the change can prove that the clock has changed. A node that
+        // has just started has not reported its time yet.
+        let deadline = Instant::now() + FIRST_READING_TIMEOUT;
+        let is_unread = || lock(&self.clocks).get(&id).is_some_and(Clock::is_unread);
+        // Do not wait for a node that does not run: no other thread starts it.
+        let may_show = || self.process(id).is_some() && is_unread();
+        while self.status(id).is_none() && may_show() && Instant::now() < deadline {
+            std::thread::sleep(POLL_INTERVAL);
+        }
+        let mut clocks = lock(&self.clocks);
+        let clock = clocks.get_mut(&id).expect("clocks can be set");
+        let set = clock.set(percent, Duration::from_millis(jump_ms.into()));
+        set.map_err(located(&files::clock(&self.dir, id)))
+    }
+
+    fn set_time(&mut self, id: NodeId, offset_ms: i64) -> io::Result<u64> {
+        let running = self.running();
+        if self.system.host(id).is_none() {
+            return Err(io::Error::other("the time of day can be set only in a sandbox"));
+        }
+        let node = running.get(&id).filter(|_| !self.is_frozen());
+        node.map_or(Ok(0), |node| sandbox::set_time(node, offset_ms))
+    }
+
+    fn clock_is_off(&mut self, id: NodeId) -> bool {
+        self.status(id).is_some() && lock(&self.clocks).get(&id).is_some_and(Clock::is_off)
+    }
+
+    fn leader(&mut self, step: usize) -> Option<NodeId> {
+        // The groups take turns.
+        Nodes::leader(self, (step % self.system.groups().len()) as u64)
+    }
+}
+
+impl<S: System + ?Sized> Nodes<S> {
+    /// Fails if a fault did not affect the node `id`, unless the cluster is frozen.
+    fn check(&self, is_affected: bool, id: NodeId) -> io::Result<()> {
+        match is_affected || self.is_frozen() {
+            true => Ok(()),
+            false => Err(io::Error::new(
+                io::ErrorKind::NotConnected,
+                format!("node {} does not run", id.0),
+            )),
+        }
+    }
+}

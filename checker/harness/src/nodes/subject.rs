@@ -1,0 +1,109 @@
+//! A system under test before it starts: what it offers, which faults it refuses, and how to install it.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::time::Duration;
+use std::{fmt, io};
+
+use super::System;
+use crate::faults::{Clock, Kind};
+use crate::proxy::Proxy;
+use crate::workloads::Workload;
+
+/// A system before it starts. A run knows no more about a system than this and [`System`].
+pub trait Subject {
+    /// Checks a subject that was read from a stored run, whose files can be changed. If this fails,
+    /// the other methods may panic.
+    fn check(&self) -> Result<(), String> {
+        Ok(())
+    }
+
+    /// The properties of the system.
+    fn profile(&self) -> Profile;
+
+    /// Returns the reason why this system cannot have faults of this kind; `None` if it can. The
+    /// limits of the machine and of the number of nodes are the business of the caller.
+    fn refusal(&self, kind: Kind) -> Option<&'static str>;
+
+    /// Creates the network and writes the files of all nodes. Starts no node. Call it only from the
+    /// main thread; see [`sandbox::enter`](crate::sandbox::enter).
+    fn install(&self, site: &Site) -> Result<(Box<dyn System>, Proxy), Error>;
+}
+
+/// The properties of a system on which a run depends.
+#[derive(Clone, Debug)]
+pub struct Profile {
+    /// The name with which the names of its runs start; `None` if they list only their faults.
+    pub name: Option<String>,
+    /// The workloads that its client supports; at least one. The first is the default.
+    pub workloads: Vec<&'static Workload>,
+    /// The functions of basic workloads that its client supports.
+    pub operations: Vec<&'static str>,
+    /// The name of its consistency level in each workload in which that is not the strictest.
+    pub promises: BTreeMap<&'static str, String>,
+    /// How long it may take to replace a leader, beyond the time that every run allows.
+    pub failover: Duration,
+    /// Whether it must accept writes while a minority of its nodes is lost.
+    pub survives_minority: bool,
+    /// Whether faults can be aimed at its leader.
+    pub finds_leader: bool,
+    /// Whether the proxy can read the votes in its datagrams.
+    pub shows_votes: bool,
+    /// Whether it checks its packets itself, instead of relying on the checksums of TCP and UDP.
+    pub checks_packets: bool,
+    /// Whether its replicas report digests of their states, which can be compared.
+    pub reports_digests: bool,
+    /// Words in the log of a node that mean that the system is broken.
+    pub alarms: Vec<String>,
+    /// The clock that its clock faults change.
+    pub clock: Clock,
+}
+
+/// The place and the size of one installation.
+#[derive(Clone, Debug)]
+pub struct Site {
+    /// The directory for the files of all nodes; must exist.
+    pub dir: PathBuf,
+    /// Number of nodes. Their ids start at 1.
+    pub nodes: u16,
+    /// Number of clients that may have links of their own.
+    pub clients: u32,
+    /// Whether each node needs a simulated disk, and so a sandbox.
+    pub has_disks: bool,
+    /// Decides which datagrams the link faults affect.
+    pub seed: u64,
+    /// The name of the workload, for client programs.
+    pub workload: String,
+}
+
+/// The reason why a system was not installed.
+#[derive(Debug)]
+pub enum Error {
+    /// The program of the nodes does not exist.
+    NoProgram(PathBuf),
+    /// The machine refused the named resource.
+    Io(&'static str, io::Error),
+    /// The hosts or the files of the nodes could not be prepared.
+    Cluster(super::Error),
+}
+
+impl From<super::Error> for Error {
+    fn from(error: super::Error) -> Error {
+        Error::Cluster(error)
+    }
+}
+
+impl fmt::Display for Error {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Error::NoProgram(path) => write!(
+                f,
+                "{}: no such program; install quorate-node beside the checker or on PATH with `cargo \
+                 install --locked --git URL node` (in a checkout: `--path node`), or use --node-bin",
+                path.display()
+            ),
+            Error::Io(what, error) => write!(f, "{what}: {error}"),
+            Error::Cluster(error) => error.fmt(f),
+        }
+    }
+}

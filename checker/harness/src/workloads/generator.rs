@@ -1,0 +1,299 @@
+//! Draws the operations of clients from a seed, and limits their rate.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard};
+use std::time::{Duration, Instant};
+
+use super::phases::{Phase, Phases};
+use super::rotation::Rotation;
+use super::{Operation, Workload};
+use crate::lock::lock;
+
+/// The latest two values of each key that any client saw. Compare-and-sets expect one of them: they
+/// mostly succeed with the latest value, and mostly fail with the one before. Both cases need
+/// tests. If each client knew only the values that it saw itself, these would nearly always be
+/// outdated.
+pub struct SeenValues {
+    values: Mutex<Vec<[Option<String>; 2]>>,
+    rotation: Mutex<Rotation>,
+    cursors: Mutex<Cursors>,
+    started: Instant,
+}
+
+/// The revision at which each watcher continues, by its key and its number.
+type Cursors = BTreeMap<(usize, u64), u64>;
+
+/// After this time, all clients move on to new lists and sets. Otherwise, reads would take ever
+/// longer, and the history would grow with the square of its duration.
+const ROUND: Duration = Duration::from_secs(10);
+
+impl SeenValues {
+    /// Creates a table for the given number of keys, which have no values yet.
+    pub fn new(keys: usize) -> SeenValues {
+        let (values, rotation) =
+            (Mutex::new(vec![[None, None]; keys]), Mutex::new(Rotation::new(keys)));
+        SeenValues { values, rotation, cursors: Mutex::default(), started: Instant::now() }
+    }
+
+    /// Notes that a client read or wrote `value`. `None`: it found no value.
+    pub fn record(&self, key: usize, value: Option<String>) {
+        let [last, before] = &mut lock(&self.values)[key];
+        if *last != value {
+            *before = std::mem::replace(last, value);
+        }
+    }
+
+    /// The latest value of `key`, and the one before.
+    pub(super) fn of(&self, key: usize) -> [Option<String>; 2] {
+        lock(&self.values)[key].clone()
+    }
+
+    /// The keys of transactions on registers.
+    pub(super) fn rotation(&self) -> MutexGuard<'_, Rotation> {
+        lock(&self.rotation)
+    }
+
+    /// The positions of the watchers.
+    pub(super) fn cursors(&self) -> MutexGuard<'_, Cursors> {
+        lock(&self.cursors)
+    }
+
+    /// Number of times that the clients have moved on to new lists and sets.
+    pub(super) fn round(&self) -> usize {
+        (self.started.elapsed().as_secs() / ROUND.as_secs()) as usize
+    }
+}
+
+/// Draws the operations of one client from a seed. The expected value of a compare-and-set also
+/// depends on the values seen so far, and the keys of lists and sets on the time.
+#[derive(Clone)]
+pub struct Generator {
+    workload: &'static Workload,
+    draws: Draws,
+    /// The phases of the load, and the start of the run; `None` if the load does not vary.
+    phases: Option<(Phases, Instant)>,
+    /// The times that decide the phases of the next operations, in nanoseconds since the start.
+    starts: std::vec::IntoIter<u64>,
+}
+
+/// The state from which a [`Workload`] draws the operations of one client.
+#[derive(Clone)]
+pub(super) struct Draws {
+    pub(super) random: fastrand::Rng,
+    client: usize,
+    pub(super) keys: usize,
+    /// The phase of the load, which narrows the keys.
+    phase: Option<Phase>,
+    /// Whether the client stays at one node. In most workloads, it then only reads.
+    pub(super) is_pinned: bool,
+    /// Whether writes take the place of compare-and-sets.
+    pub(super) lacks_cas: bool,
+    /// Number of values written so far.
+    count: u64,
+}
+
+#[doc(hidden)]
+impl Generator {
+    /// Creates the generator for the client with the number `client`. `keys`: the number of keys in
+    /// use at a time.
+    pub fn of(
+        workload: &'static Workload,
+        seed: u64,
+        client: usize,
+        keys: usize,
+        is_pinned: bool,
+    ) -> Generator {
+        // Mixed, so that the next seed does not give the next client the same operations.
+        let mut of_seed = fastrand::Rng::with_seed(seed);
+        let seed = of_seed.u64(..) ^ (client as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+        let random = fastrand::Rng::with_seed(seed);
+        let draws =
+            Draws { random, client, keys, phase: None, is_pinned, lacks_cas: false, count: 0 };
+        Generator { workload, draws, phases: None, starts: Vec::new().into_iter() }
+    }
+
+    /// Returns the same generator for a load with these phases, which began at `started`. `starts`:
+    /// the recorded times of the first operations, which keep their phases even if they are late.
+    pub fn in_phases(self, phases: &Phases, started: Instant, starts: &[u64]) -> Generator {
+        let starts = Vec::from(starts).into_iter();
+        Generator { phases: Some((phases.clone(), started)), starts, ..self }
+    }
+
+    /// Returns the next operation. Each written value is unique among all clients.
+    pub fn draw(&mut self, seen_values: &SeenValues) -> Operation {
+        if let Some((phases, started)) = &self.phases {
+            let recorded = self.starts.next().map(Duration::from_nanos);
+            self.draws.phase = phases.at(recorded.unwrap_or_else(|| started.elapsed()));
+        }
+        (self.workload.next)(&mut self.draws, seen_values)
+    }
+}
+
+impl Generator {
+    /// Returns the same generator with writes instead of compare-and-sets, for systems that have
+    /// none.
+    pub fn without_cas(mut self) -> Generator {
+        self.draws.lacks_cas = true;
+        self
+    }
+}
+
+impl Draws {
+    /// Draws one of the first keys.
+    pub(super) fn key(&mut self) -> usize {
+        let key = self.random.usize(..self.keys);
+        self.phase.map_or(key, |phase| phase.key(key, self.keys))
+    }
+
+    /// Draws one of the keys of a round; see [`SeenValues::round`].
+    pub(super) fn key_of_round(&mut self, round: usize) -> usize {
+        round * self.keys + self.key()
+    }
+
+    /// Draws an element to add to a list or set. `None`: the client reads it instead.
+    pub(super) fn element(&mut self) -> Option<String> {
+        (!self.is_pinned && self.random.bool()).then(|| self.new_value())
+    }
+
+    /// Returns a value that is unique among all clients.
+    pub(super) fn new_value(&mut self) -> String {
+        self.count += 1;
+        format!("{}.{}", self.client, self.count)
+    }
+}
+
+/// Limits the rate of operations over all clients.
+pub struct RateLimit {
+    /// The rate if the load does not vary.
+    rate: u32,
+    phases: Phases,
+    started: Instant,
+    next: Mutex<Instant>,
+}
+
+impl RateLimit {
+    /// Creates a limit of `rate` operations per second; zero means no limit.
+    pub fn new(rate: u32) -> RateLimit {
+        let now = Instant::now();
+        RateLimit { rate, phases: Phases::default(), started: now, next: Mutex::new(now) }
+    }
+
+    /// Returns the limit for a load with these phases, which began at `started`.
+    #[doc(hidden)]
+    pub fn in_phases(self, phases: &Phases, started: Instant) -> RateLimit {
+        RateLimit { phases: phases.clone(), started, ..self }
+    }
+
+    /// Returns the time at which the next operation may start. Operations that no client started in
+    /// time are not made up for: a burst after each fault would hide what happens then.
+    pub fn next(&self) -> Instant {
+        let mut next = lock(&self.next);
+        let at = (*next).max(Instant::now());
+        let time = at.saturating_duration_since(self.started);
+        let phase = self.phases.at(time);
+        let rate = phase.map_or(self.rate, Phase::rate);
+        *next = at + Duration::from_secs(1).checked_div(rate).unwrap_or_default();
+        at - phase.map_or(Duration::ZERO, |phase| phase.lead(time))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::workloads::register::{REGISTER, swap};
+    use crate::workloads::{set::SET, transactions::APPEND};
+    use std::collections::{BTreeMap, BTreeSet};
+
+    fn drawn(seed: u64, client: usize) -> Vec<Operation> {
+        let (mut generator, seen_values) =
+            (Generator::of(&REGISTER, seed, client, 5, false), SeenValues::new(5));
+        (0..1_000).map(|_| generator.draw(&seen_values)).collect()
+    }
+
+    #[test]
+    fn operations_depend_on_the_seed_and_the_client() {
+        let calls = |seed, client| -> Vec<(&str, usize)> {
+            drawn(seed, client).iter().map(|it| (it.function.name, it.key)).collect()
+        };
+        assert_eq!(calls(7, 0), calls(7, 0));
+        assert_ne!(calls(7, 0), calls(8, 0));
+        assert_ne!(calls(7, 0), calls(7, 1));
+    }
+
+    #[test]
+    fn written_values_are_unique_and_all_functions_and_keys_occur() {
+        let all: Vec<Operation> = (0..4).flat_map(|client| drawn(7, client)).collect();
+        let written = all.iter().filter_map(|it| it.argument.as_str().or(it.argument[1].as_str()));
+        assert_eq!(BTreeSet::from_iter(written.clone()).len(), written.count());
+        let calls = BTreeSet::from_iter(all.iter().map(|it| (it.function.name, it.key)));
+        assert_eq!(calls.len(), 3 * 5);
+    }
+
+    #[test]
+    fn cas_expects_the_latest_value_more_often_than_the_one_before() {
+        let mut generator = Generator::of(&REGISTER, 7, 0, 1, false);
+        let seen_values = SeenValues::new(1);
+        for value in ["a", "b", "b"] {
+            seen_values.record(0, Some(value.to_string()));
+        }
+        let mut expected: BTreeMap<Option<String>, u32> = BTreeMap::new();
+        for _ in 0..1_000 {
+            let operation = generator.draw(&seen_values);
+            if operation.function.name == "cas" {
+                *expected.entry(swap(&operation).0.map(String::from)).or_default() += 1;
+            }
+        }
+        let [a, b] = ["a", "b"].map(|value| expected[&Some(value.to_string())]);
+        assert_eq!(expected.len(), 2);
+        assert!(a > 20 && b > 2 * a, "{expected:?}");
+    }
+
+    #[test]
+    fn lists_and_sets_are_replaced_before_they_are_long() {
+        let mut seen_values = SeenValues::new(5);
+        for round in 0..2 {
+            for workload in [&APPEND, &SET] {
+                let [writer, reader] = [false, true].map(|is_pinned| {
+                    let mut generator = Generator::of(workload, 7, 0, 5, is_pinned);
+                    (0..300).map(|_| generator.draw(&seen_values)).collect::<Vec<Operation>>()
+                });
+                assert!(reader.iter().all(|operation| operation.written_keys().is_empty()));
+                let written = writer.iter().flat_map(Operation::written_keys);
+                assert_eq!(written.collect::<BTreeSet<_>>(), (round * 5..round * 5 + 5).collect());
+            }
+            seen_values.started -= ROUND;
+        }
+    }
+
+    #[test]
+    fn contended_phase_has_few_keys_and_operations_that_start_together() {
+        let phases = Phases::draw(7, 200, 2_000, 10);
+        let is_contended = |time: &Duration| phases.at(*time).is_some_and(|at| at.rate() == 2_000);
+        let time =
+            (0..).map(Duration::from_secs).find(is_contended).expect("there is such a phase");
+        let generator = Generator::of(&REGISTER, 7, 0, 10, false);
+        let starts = [time.as_nanos() as u64; 100];
+        let mut generator = generator.in_phases(&phases, Instant::now(), &starts);
+        let keys: BTreeSet<usize> =
+            (0..100).map(|_| generator.draw(&SeenValues::new(10)).key).collect();
+        assert!(matches!(keys.len(), 2 | 3), "{keys:?}");
+
+        let started = Instant::now() + Duration::from_secs(3_600);
+        let rate_limit = RateLimit::new(200).in_phases(&phases, started);
+        *rate_limit.next.lock().expect("no thread panicked") = started + time;
+        let starts: Vec<Instant> = (0..201).map(|_| rate_limit.next()).collect();
+        assert_eq!(starts[..200], [started + time; 200]);
+        assert_eq!(starts[200], started + time + Duration::from_millis(100));
+    }
+
+    #[test]
+    fn missed_operations_are_not_made_up_for() {
+        let rate_limit = RateLimit::new(10);
+        let first = rate_limit.next();
+        assert_eq!(rate_limit.next(), first + Duration::from_millis(100));
+        *rate_limit.next.lock().expect("no thread panicked") = first - Duration::from_secs(60);
+        let late = rate_limit.next();
+        assert!(late >= first);
+        assert_eq!(rate_limit.next(), late + Duration::from_millis(100));
+    }
+}

@@ -1,0 +1,157 @@
+//! Reads a history, and checks it as the operations that it contains.
+
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use super::Settings;
+use super::verdicts::{Terms, Undecided, Verdicts, Violations};
+use super::{counting, models, notes, objects, reading, register_levels, registers, transactions};
+use crate::history::{History, ReadError};
+use crate::verdict::Verdict;
+
+/// A history with its verdicts.
+pub struct CheckedFile<'a> {
+    pub name: &'a str,
+    pub history: History,
+    pub verdicts: Box<dyn Verdicts>,
+    pub verdict: Verdict,
+    /// The verdict under `--nil any`, if this one is *invalid* and that one is not.
+    pub with_nil_any: Option<Verdict>,
+    /// The time to read and check the file. Zero if the history was not read from a file.
+    pub took: Duration,
+}
+
+impl<'a> CheckedFile<'a> {
+    fn new(name: &'a str, history: History, verdicts: Box<dyn Verdicts>) -> Self {
+        let verdict = verdicts.verdict(&history);
+        CheckedFile { name, history, verdicts, verdict, with_nil_any: None, took: Duration::ZERO }
+    }
+
+    pub fn keys(&self) -> usize {
+        self.verdicts.keys(&self.history)
+    }
+
+    pub fn terms(&self) -> Terms {
+        self.verdicts.terms()
+    }
+
+    pub fn violations(&self) -> Violations<'_> {
+        let Violations { listed, count } = self.verdicts.violations(&self.history);
+        let listed = listed.map(|violation| notes::with_names(&self.history.events, violation));
+        Violations { listed: Box::new(listed), count }
+    }
+
+    /// A result that is not linearizable, but possible at the required level, in one sentence.
+    pub fn tolerated(&self) -> Option<&str> {
+        self.verdicts.tolerated().filter(|_| self.verdict == Verdict::Valid)
+    }
+
+    /// A sentence about the verdict under `--nil any`, if that is better.
+    pub fn advice_on_nil(&self) -> Option<String> {
+        let verdict = self.with_nil_any?.name();
+        Some(format!(
+            "if a read of nil means an unknown result, the verdict is {verdict}: --nil any"
+        ))
+    }
+
+    pub fn undecided(&self) -> Vec<Undecided> {
+        self.verdicts.undecided(&self.history)
+    }
+
+    /// The time at which the earliest violation becomes apparent, in nanoseconds on the clock of
+    /// the events. `None` if nothing is invalid, or if the history has no times.
+    pub fn shows_at_ns(&self) -> Option<u64> {
+        let earliest = self.violations().listed.map(|violation| violation.shows_at).min()?;
+        self.history.events.time(earliest)?.try_into().ok()
+    }
+
+    /// Explains the first violation in one sentence. `None` if nothing is invalid.
+    pub fn first_violation(&self) -> Option<String> {
+        self.violations().listed.next().map(|violation| violation.sentence)
+    }
+}
+
+/// Reads and checks one file.
+pub fn check_file<'a>(
+    settings: &Settings,
+    file: &Path,
+    name: &'a str,
+) -> Result<CheckedFile<'a>, ReadError> {
+    let started = Instant::now();
+    let timed = settings.timed(started);
+    let settings = timed.as_ref().unwrap_or(settings);
+    let checked = match reading::read(settings, file)? {
+        Some(history) => check_history(settings, history, name)?,
+        None => CheckedFile::new(name, History::default(), Box::new(reading::Unread)),
+    };
+    let with_nil_any = notes::with_nil_any(settings, &checked, started.elapsed());
+    Ok(CheckedFile { with_nil_any, took: started.elapsed(), ..checked })
+}
+
+pub fn check_history<'a>(
+    settings: &Settings,
+    mut history: History,
+    name: &'a str,
+) -> Result<CheckedFile<'a>, ReadError> {
+    let verdicts = verdicts(settings, &mut history)?;
+    Ok(CheckedFile::new(name, history, verdicts))
+}
+
+/// Checks `history` as transactions, as objects or as registers.
+fn verdicts(settings: &Settings, history: &mut History) -> Result<Box<dyn Verdicts>, ReadError> {
+    settings.model.map_or(Ok(()), |model| models::check_fit(model, history))?;
+    if history.transactions.is_some() {
+        return Ok(Box::new(transactions::check(settings, history)?));
+    }
+    if settings.consistency.is_some() && history.counts.operations > 0 {
+        return register_levels::check(settings, history);
+    }
+    if let Some(model) = models::weak(settings.model, history) {
+        return Ok(Box::new(counting::check(settings, model, history)?));
+    }
+    let has_only_reads = !history.objects.is_empty() && !history.keys.is_empty();
+    if history.objects.is_empty() || has_only_reads && !objects::explain_reads(settings, history) {
+        return Ok(Box::new(registers::check(settings, history)?));
+    }
+    let mut keys = objects::check(settings, history)?;
+    keys.remarks.summary = counting::alternative(settings, &keys, history);
+    Ok(Box::new(keys))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::history;
+
+    /// The time of the violation in a history with one event per nanosecond, from 1.
+    /// `operations`: the function, and the values of the invocation and of the completion.
+    fn shows_at_ns(operations: &[[&str; 3]]) -> Option<u64> {
+        let events = operations
+            .iter()
+            .flat_map(|[f, invoked, completed]| [("invoke", f, invoked), ("ok", f, completed)]);
+        let lines = (1..).zip(events).map(|(time, (kind, f, value))| {
+            format!("{{:time {time} :process 0 :type :{kind} :f :{f} :value {value}}}\n")
+        });
+        let settings = Settings::of_own(None);
+        let text: String = lines.collect();
+        let history = history::read(text.as_bytes(), None, &settings.pairing).expect("a history");
+        check_history(&settings, history, "").expect("it fits").shows_at_ns()
+    }
+
+    /// `--shrink` ends the load soon after this time.
+    #[test]
+    fn violation_of_any_workload_shows_when_its_last_operation_completes() {
+        let write = ["write", "[:k 1]", "[:k 1]"];
+        let add = ["add", "[:k 1]", "[:k 1]"];
+        let append = ["txn", "[[:append :k 1]]", "[[:append :k 1]]"];
+        for (change, f, invoked, right, wrong) in [
+            (write, "read", "[:k nil]", "[:k 1]", "[:k nil]"),
+            (add, "read", "[:k nil]", "[:k [1]]", "[:k []]"),
+            (append, "txn", "[[:r :k nil]]", "[[:r :k [1]]]", "[[:r :k []]]"),
+        ] {
+            let (right, wrong) = ([f, invoked, right], [f, invoked, wrong]);
+            assert_eq!(shows_at_ns(&[change, right, right]), None, "{change:?}");
+            assert_eq!(shows_at_ns(&[change, wrong, right]), Some(4), "{change:?}");
+        }
+    }
+}

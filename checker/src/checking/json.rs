@@ -1,0 +1,57 @@
+//! Writes verdicts as JSON: one object per file, each on its own line.
+
+use std::io::{self, Write};
+
+use serde_json::{Value as Json, json};
+
+use super::check::CheckedFile;
+use super::{Settings, notes};
+use crate::history::{History, Rank, ReadError};
+
+/// The verdict on a file, with all violations and undecided keys.
+pub fn line(settings: &Settings, checked: &CheckedFile<'_>) -> Json {
+    let history = &checked.history;
+    let mut line = json!({
+        "file": checked.name,
+        "verdict": checked.verdict.name(),
+        "indeterminate": history.counts.indeterminate,
+        "failed": history.counts.failed,
+        "milliseconds": checked.took.as_millis() as u64,
+        "switches": settings.switches,
+    });
+    checked.verdicts.json(history, &mut line);
+    notes::add_json(checked, &mut line);
+    line
+}
+
+/// Formats an error as `FILE:LINE: reason`.
+pub fn located(name: &str, error: &ReadError) -> String {
+    match error {
+        ReadError::Io(error) => format!("{name}: {error}"),
+        ReadError::Malformed { line, why } => format!("{name}:{line}: {why}"),
+    }
+}
+
+/// Writes the error of a file that cannot be read.
+pub fn write_error(out: &mut impl Write, name: &str, error: &ReadError) -> io::Result<()> {
+    let error = located(name, error);
+    write_line(out, &json!({ "file": name, "verdict": "unreadable", "error": error }))
+}
+
+/// Writes an object without its closing brace, so that more fields can follow.
+pub fn write_open(out: &mut dyn Write, object: &Json) -> io::Result<()> {
+    let text = object.to_string();
+    out.write_all(text.strip_suffix('}').expect("an object ends in a brace").as_bytes())
+}
+
+pub fn write_line(out: &mut impl Write, line: &Json) -> io::Result<()> {
+    serde_json::to_writer(&mut *out, line)?;
+    out.write_all(b"\n")
+}
+
+/// The line and the time of the event with this rank. `None` for [`Rank::NEVER`].
+pub fn event(history: &History, rank: Rank) -> Option<Json> {
+    let is_known = rank != Rank::NEVER;
+    is_known
+        .then(|| json!({ "line": history.events.line(rank), "time": history.events.time(rank) }))
+}

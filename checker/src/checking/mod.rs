@@ -1,0 +1,26 @@
+//! Reads a history, checks it as the operations that it contains, and puts the verdict into words.
+
+mod anomalies;
+mod check;
+mod counting;
+pub mod json;
+mod keys;
+mod models;
+pub mod notes;
+mod objects;
+pub mod output;
+mod reading;
+mod register_levels;
+mod registers;
+mod settings;
+pub mod source;
+pub mod terminal;
+mod transactions;
+mod verdicts;
+
+pub use check::{CheckedFile, check_file, check_history};
+pub use models::Model;
+pub use output::{explain, faults_of};
+pub use settings::Settings;
+pub use terminal::typed;
+pub use verdicts::Violation;

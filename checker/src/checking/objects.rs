@@ -1,0 +1,171 @@
+//! Checks sets, queues and other objects.
+
+use std::io::{self, Write};
+
+use serde_json::{Value as Json, json};
+
+use super::json::event;
+use super::keys::{KeyType, KeyVerdict, Keys, Remarks};
+use super::verdicts;
+use super::{Model, Settings};
+use crate::explain::prefix;
+use crate::history::objects::{Data, Function, total};
+use crate::history::{History, Rank, ReadError, Value};
+use crate::linearizability::{Bounds, Limit};
+use crate::objects::{self, Kind, Verdict as OfKey, Violation};
+
+/// The keys in [`History::objects`].
+pub(super) struct Object;
+
+/// Checks all objects. Fails if an operation does not fit the object.
+pub(super) fn check(settings: &Settings, history: &History) -> Result<Keys<Object>, ReadError> {
+    let kind = match settings.model {
+        Some(Model::Object(kind)) => kind,
+        Some(_) => {
+            let why = "these are operations of other objects; omit --model";
+            return Err(ReadError::malformed(1, why));
+        }
+        None => kind_of(history),
+    };
+    let initial = initial(settings, kind)?;
+    let check = |at: usize, bounds: &Bounds| {
+        let (object, mut omitted) = (&history.objects[at], objects::Causes::new());
+        objects::check_with_causes(kind, object, &history.values, initial, bounds, &mut omitted)
+            .map(|verdict| (verdict, omitted))
+    };
+    let checked = settings.check_in_shares(history.objects.len(), check, |one| is_late(&one.0));
+    let (verdicts, omitted) =
+        checked.map_err(|misfit| malformed(history, misfit))?.into_iter().unzip();
+    let remarks = Remarks { initial, ..Remarks::default() };
+    Ok(Keys { model: Model::Object(kind), initial: Value::MISSING, verdicts, omitted, remarks })
+}
+
+/// Whether the search ran out of time.
+pub(super) fn is_late(verdict: &KeyVerdict<Object>) -> bool {
+    matches!(verdict, Ok(OfKey::Unknown(undecided)) if undecided.limit == Limit::Time)
+}
+
+/// The error for an event that does not fit its object.
+pub(super) fn malformed(history: &History, (rank, why): (Rank, String)) -> ReadError {
+    ReadError::malformed(history.events.line(rank).map_or(0, u64::from), why)
+}
+
+/// The first value of a counter, or the total of a bank. Fails if `--initial` does not fit `kind`.
+pub(super) fn initial(settings: &Settings, kind: Kind) -> Result<Option<i128>, ReadError> {
+    let Some(Some(bytes)) = &settings.initial else { return Ok(None) };
+    let is_number = bytes.last().is_some_and(u8::is_ascii_digit);
+    let why = match (kind, total(bytes)) {
+        (Kind::Bank, Some(total)) => return Ok(Some(total)),
+        (Kind::Counter, Some(number)) if is_number => return Ok(Some(number)),
+        (Kind::Bank, _) => "--initial of a bank is its total, or a list or a map of whole balances",
+        (Kind::Counter, _) => "--initial of a counter is a whole number",
+        _ => {
+            "--initial is for registers, transactions, counters and banks; other objects are empty at first"
+        }
+    };
+    Err(ReadError::malformed(1, why))
+}
+
+impl KeyType for Object {
+    type Witness = Option<Vec<Rank>>;
+    type Violation = Violation;
+
+    fn name(history: &History, at: usize) -> Option<&[u8]> {
+        history.objects[at].key.as_deref()
+    }
+
+    /// Whether no operation returned a result that could contradict others. Leaves out reads that
+    /// returned nil, because nil shows nothing about accounts, and little about other objects.
+    fn is_vacuous(history: &History) -> bool {
+        let mut operations = history.objects.iter().flat_map(|object| &object.operations);
+        !operations.any(|operation| {
+            let has_result = match operation.action.function {
+                Function::Add | Function::Enqueue | Function::Transfer => false,
+                Function::Read => operation.action.data != Data::Nil,
+                Function::Dequeue | Function::Drain | Function::Acquire | Function::Release => true,
+            };
+            has_result && !operation.is_indeterminate()
+        })
+    }
+
+    fn cause(violation: &Violation) -> String {
+        objects::cause(&violation.sentence)
+    }
+
+    fn shows_at(violation: &Violation) -> Rank {
+        verdicts::shows_at(&violation.operations)
+    }
+
+    fn explain(history: &History, at: usize, violation: &Violation) -> verdicts::Violation {
+        let sentence = prefix(Object::name(history, at)) + &violation.sentence;
+        verdicts::Violation::new(sentence, violation.operations.clone(), Some(violation.offending))
+    }
+
+    fn violation_json(history: &History, _: usize, violation: &Violation) -> Json {
+        let operations = violation.operations.iter().map(|row| {
+            let mut operation = json!({
+                "process": row.process,
+                "operation": row.call,
+                "result": row.result,
+                "invoked": event(history, row.invoke),
+                "completed": event(history, row.complete),
+            });
+            if let Some(node) = history.events.node(row.invoke, row.complete) {
+                operation["node"] = json!(node);
+            }
+            operation
+        });
+        json!({ "sentence": violation.sentence, "operations": operations.collect::<Vec<Json>>() })
+    }
+
+    /// The witness consists of the lines of the invocations, in a legal order.
+    fn write_valid(
+        history: &History,
+        _: usize,
+        mut verdict: Json,
+        witness: &Option<Vec<Rank>>,
+        out: &mut dyn Write,
+    ) -> io::Result<()> {
+        let line = |rank: &Rank| history.events.line(*rank);
+        let lines = witness.as_ref().map(|order| order.iter().map(line).collect::<Vec<_>>());
+        verdict["witness"] = json!(lines);
+        Ok(serde_json::to_writer(out, &verdict)?)
+    }
+}
+
+/// Whether `history`, which consists only of reads, has to be checked as sets or other objects, not
+/// as registers. For example, a set explains a read of an empty collection, but a register needs a
+/// write for it.
+pub(super) fn explain_reads(settings: &Settings, history: &History) -> bool {
+    let is_valid = |verdict: &_| matches!(verdict, Ok(OfKey::Valid { .. }));
+    match (settings.model, &settings.initial) {
+        (Some(model), _) => matches!(model, Model::Object(_)),
+        (None, Some(_)) => false,
+        (None, None) => {
+            !Object::is_vacuous(history)
+                && check(settings, history).is_ok_and(|keys| keys.verdicts.iter().all(is_valid))
+        }
+    }
+}
+
+/// Returns the kind of object that has the operations of `history`. Sets and counters differ only
+/// in what reads return; without a result, nothing can contradict either.
+fn kind_of(history: &History) -> Kind {
+    let operations =
+        history.objects.iter().flat_map(|object| object.operations.iter().chain(&object.failed));
+    // The balances of a bank may look like the elements of a set.
+    if operations.clone().any(|operation| operation.action.function == Function::Transfer) {
+        return Kind::Bank;
+    }
+    let mut kinds = operations.filter_map(|operation| {
+        match (operation.action.function, &operation.action.data) {
+            (Function::Add, _) | (Function::Read, Data::Nil) => None,
+            (Function::Read, Data::One(_)) => Some(Kind::Counter),
+            (Function::Read, Data::Many(_)) => Some(Kind::Set),
+            (Function::Read, Data::Map(_)) | (Function::Transfer, _) => Some(Kind::Bank),
+            (Function::Acquire | Function::Release, _) => Some(Kind::Mutex),
+            (Function::Enqueue | Function::Dequeue | Function::Drain, _) => Some(Kind::Queue),
+        }
+    });
+    kinds.next().unwrap_or(Kind::Set)
+}

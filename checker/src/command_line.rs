@@ -1,0 +1,183 @@
+//! Parses the command line into valid settings. Opens no files, except descriptions of systems.
+
+use std::ffi::{OsStr, OsString};
+use std::path::PathBuf;
+
+use clap::parser::ValueSource;
+use clap::{Arg, ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcommand};
+
+use crate::checking::typed;
+use crate::described::Source;
+use crate::{benchmark, guard, runner, sandbox};
+
+mod campaign;
+mod faults;
+mod manual;
+mod running;
+mod stop;
+mod verifying;
+
+use running::RunLine;
+pub use stop::Stop;
+use stop::unusable;
+pub(crate) use stop::usage;
+use verifying::VerifyLine;
+
+/// Parses a command line, which starts with the name of the program. Returns the subcommand, and the
+/// options that it was [`given`]. Fails if the line is wrong, or requests only help or the version.
+pub fn parse(
+    arguments: impl IntoIterator<Item = OsString>,
+) -> Result<(Command, Vec<String>), Stop> {
+    let matches = Line::command().try_get_matches_from(arguments)?;
+    let Line { command } = Line::from_arg_matches(&matches)?;
+    if let Command::Bench(plan) = &command {
+        plan.check().map_err(usage)?;
+    }
+    Ok((command, given(&matches)))
+}
+
+/// Injects faults into distributed stores, and checks the results of their clients
+///
+/// It runs Quorate, etcd, Redis, PostgreSQL or your own program unmodified, and controls the
+/// network, disks and clocks of the nodes. A store is correct if it is linearizable: each operation
+/// seems to take effect at one moment between its request and its reply. Transactions are checked
+/// against consistency levels.
+#[derive(Parser)]
+#[command(name = "checker", version, after_help = manual::CODES)]
+#[command(after_long_help = [manual::CHECKER, manual::CODES].concat())]
+struct Line {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Subcommand)]
+pub enum Command {
+    Run(RunLine),
+
+    /// Write a description of your own system and a client for it
+    ///
+    /// Writes NAME.toml and client.py to the current directory. Fill in the command that starts a
+    /// node, and the code that reads and writes a key. Then repeat `checker try NAME.toml` until
+    /// all steps succeed. For a built-in system, such as etcd, writes a copy of its description.
+    New {
+        /// The name of the system
+        name: String,
+    },
+
+    /// Test a description: start the system, use it, kill its leader
+    ///
+    /// Runs one operation of each kind, kills and restarts the leader, and reports each step.
+    /// Exits with 1 if a step fails.
+    Try(TryLine),
+
+    /// List the features that work on this machine, and how to enable the others
+    Doctor,
+
+    Verify(VerifyLine),
+
+    #[command(after_long_help = manual::BENCH)]
+    Bench(benchmark::Plan),
+
+    /// Write the report of a run again
+    ///
+    /// `checker run` writes a report, too. This command is useful after the history or the program
+    /// has changed. It checks the history again and prints the path of the report, a single HTML
+    /// file.
+    #[command(after_long_help = manual::REPORT)]
+    Report {
+        /// The directory of a run, such as store/latest
+        #[arg(value_name = "DIR")]
+        dir: PathBuf,
+    },
+
+    /// Print a table of past runs
+    ///
+    /// Prints one line for each run in the directory, and the cost of each kind of fault: the
+    /// number of faults, and the median and the maximum of the write outages.
+    #[command(after_long_help = manual::SUMMARY)]
+    Summary {
+        /// The store, or a directory in the store
+        #[arg(value_name = "DIR", default_value = runner::DEFAULT_STORE)]
+        dir: PathBuf,
+    },
+
+    #[command(name = guard::SUBCOMMAND, hide = true)]
+    Guard {
+        parent: u32,
+        #[arg(last = true, required = true)]
+        command: Vec<OsString>,
+    },
+
+    #[command(name = sandbox::SUBCOMMAND, hide = true)]
+    Init {
+        host: String,
+        #[arg(last = true, required = true)]
+        commands: Vec<String>,
+    },
+}
+
+#[derive(Args)]
+pub struct TryLine {
+    #[arg(help = format!(
+            "The system: {}, or the path of a description",
+            Source::built_in_names()
+        ))]
+    #[arg(value_name = "SYSTEM")]
+    name: String,
+
+    /// A setting of the description; may be repeated
+    #[arg(long, value_name = "NAME=VALUE")]
+    set: Vec<String>,
+}
+
+impl TryLine {
+    /// Reads the description. Fails if it is wrong, or this machine lacks what it needs.
+    pub fn source(&self) -> Result<Source, clap::Error> {
+        let source = Source::read(&self.name, &self.set).map_err(unusable)?;
+        source.check_needs().map(|()| source).map_err(unusable)
+    }
+}
+
+/// Returns the options that were given to the subcommand, quoted for a shell, in the order of
+/// `--help`.
+fn given(matches: &ArgMatches) -> Vec<String> {
+    let (name, matches) = matches.subcommand().expect("a subcommand is required");
+    let line = Line::command();
+    let options = line.find_subcommand(name).expect("it was parsed").get_arguments();
+    let texts = |option: &Arg| -> Vec<String> {
+        let id = option.get_id().as_str();
+        let (Some(long), Some(ValueSource::CommandLine)) =
+            (option.get_long(), matches.value_source(id))
+        else {
+            return Vec::new();
+        };
+        if !option.get_action().takes_values() {
+            return vec![format!("--{long}")];
+        }
+        let values = matches.get_raw(id).into_iter().flatten();
+        let text = |value: &OsStr| format!("--{long} {}", typed(&value.to_string_lossy()));
+        values.map(text).collect()
+    };
+    options.flat_map(texts).collect()
+}
+
+#[cfg(test)]
+pub(crate) mod tests {
+    use super::*;
+
+    /// Parses the options of `checker run`. Fails with the exit code.
+    pub fn campaign(options: &str) -> Result<runner::Campaign, u8> {
+        let words = ["checker", "run"].into_iter().chain(options.split_whitespace());
+        match parse(words.map(OsString::from)).map_err(|stop| stop.code())? {
+            (Command::Run(line), given) => {
+                line.campaign(&given).map_err(|it| Stop::from(it).code())
+            }
+            _ => unreachable!("the subcommand is run"),
+        }
+    }
+
+    #[test]
+    fn options_are_consistent() {
+        Line::command().debug_assert();
+    }
+}

@@ -1,0 +1,96 @@
+//! The options of `checker run` for continuous integration.
+
+use std::path::PathBuf;
+
+use clap::Args;
+
+use super::unusable;
+use crate::runner::Campaign;
+use crate::runner::campaign::{Seeds, Shard};
+
+#[derive(Args, Clone)]
+#[command(next_help_heading = "Continuous integration")]
+pub(super) struct CampaignLine {
+    /// Run N consecutive seeds from --seed on, print one table, and exit with the code of the worst
+    /// run
+    #[arg(long, value_name = "N", conflicts_with = "replay",
+          value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    seeds: Option<u32>,
+
+    /// Run only part I of N of these seeds, as in 1/4. Without --seed, the first seed is 1, so that
+    /// all parts agree
+    #[arg(long, value_name = "I/N", requires = "seeds", conflicts_with = "replay")]
+    shard: Option<Shard>,
+
+    /// Write the verdicts to this file as JUnit XML, with one test case for each seed
+    #[arg(long, value_name = "FILE", conflicts_with = "shrink")]
+    junit: Option<PathBuf>,
+
+    /// Keep the data directories of the nodes also after a valid run. Logs are always kept
+    #[arg(long)]
+    keep_data: bool,
+}
+
+impl CampaignLine {
+    /// Options that do not belong into the command of one run.
+    pub const OF_ALL_RUNS: [&str; 3] = ["--seeds ", "--shard ", "--junit "];
+
+    /// The first seed if none is given; `None` if it may be random. The jobs of a CI system share
+    /// nothing but their command line.
+    pub fn default_seed(&self) -> Option<u64> {
+        self.shard.map(|_| 1)
+    }
+
+    /// Adds these options to a campaign of one run.
+    pub fn apply(self, one: Campaign) -> Result<Campaign, clap::Error> {
+        let CampaignLine { seeds, shard, junit, keep_data } = self;
+        let seeds = seeds.map(|count| Seeds::new(one.settings.seed, count, shard));
+        let seeds = seeds.transpose().map_err(unusable)?;
+        Ok(Campaign { seeds, junit, keeps_data: keep_data, ..one })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::command_line::tests::campaign;
+
+    fn seeds(flags: &str) -> Vec<u64> {
+        campaign(flags).expect(flags).seeds.expect(flags).of_shard().collect()
+    }
+
+    #[test]
+    fn shards_agree_on_their_seeds_even_without_a_first_one() {
+        assert_eq!(seeds("--seeds 3 --seed 7"), [7, 8, 9]);
+        assert_eq!(seeds("--seeds 5 --shard 2/2 --seed 7"), [8, 10]);
+        assert_eq!(seeds("--seeds 5 --shard 1/2"), [1, 3, 5]);
+        assert_eq!(seeds("--seeds 5 --shard 2/2"), [2, 4]);
+    }
+
+    /// More than the schedule depends on the seed: the phases of the load, for example.
+    #[test]
+    fn each_run_of_a_campaign_is_the_run_of_its_own_command() {
+        let [first, alone] = ["etcd --seeds 2 --seed 7", "etcd --seed 8"];
+        let [first, alone] = [first, alone].map(|flags| campaign(flags).expect(flags).settings);
+        let second = first.with_seed(8);
+        assert_eq!(format!("{second:?}"), format!("{alone:?}"));
+    }
+
+    #[test]
+    fn invalid_options_are_refused() {
+        for flags in [
+            "--seeds 0",
+            "--shard 1/2",
+            "--seeds 4 --shard 0/2",
+            "--seeds 4 --shard 3/2",
+            "--seeds 4 --shard 1/0",
+            "--seeds 4 --shard 2",
+            "--seeds 4 --shard 1/5",
+            "--seeds 2 --seed 18446744073709551615",
+            "--seeds 2 --replay dir",
+            "--shard 1/2 --replay dir",
+            "--junit file --replay dir --shrink",
+        ] {
+            assert!(matches!(campaign(flags), Err(254)), "{flags}");
+        }
+    }
+}

@@ -1,0 +1,100 @@
+//! The value of `--nemesis`.
+
+use crate::faults::kinds::ALL;
+use crate::faults::{Aim, FaultRequest, Kind, Shape};
+
+/// The faults that a user has selected.
+#[derive(Clone)]
+pub(super) struct Selected {
+    /// All kinds, ascending.
+    pub kinds: Vec<Kind>,
+    /// The faults that were named, unlike those that `all` stands for.
+    pub requests: Vec<FaultRequest>,
+    pub is_all: bool,
+}
+
+impl Selected {
+    /// Parses `none`, or a list of `all`, requests, and kinds to leave out.
+    pub fn parse(text: &str) -> Result<Selected, String> {
+        let (mut requests, mut left_out, mut is_all) =
+            (Vec::<FaultRequest>::new(), Vec::new(), false);
+        for word in text.split(',').map(str::trim).filter(|_| text != "none") {
+            match word.strip_prefix('-').map(str::parse).transpose()? {
+                Some(FaultRequest { kind, aim: None }) => left_out.push(kind),
+                Some(FaultRequest { kind, .. }) => {
+                    return Err(format!("only a whole kind can be left out; write -{kind}"));
+                }
+                None if word == "all" => is_all = true,
+                None if word == "none" => return Err(String::from("none must stand alone")),
+                None => {
+                    let request = word.parse()?;
+                    requests.extend((!requests.contains(&request)).then_some(request));
+                }
+            }
+        }
+        let is_named = |kind: &Kind| requests.iter().any(|request| request.kind == *kind);
+        if let Some(kind) = left_out.iter().find(|kind| is_named(kind)) {
+            return Err(format!("{kind} is both requested and left out; remove one of them"));
+        }
+        if let Some(kind) = left_out.first().filter(|_| !is_all) {
+            return Err(format!("only all can leave a kind out; write all,-{kind}"));
+        }
+        let mut kinds = ALL.to_vec();
+        kinds.retain(|kind| is_named(kind) || (is_all && !left_out.contains(kind)));
+        Ok(Selected { kinds, requests, is_all })
+    }
+
+    /// Fails if a fault cannot be aimed as requested.
+    pub fn check_aims(&self, nodes: u16, finds_leader: bool) -> Result<(), String> {
+        for request in &self.requests {
+            if request.names_leader() && !finds_leader {
+                return Err(format!(
+                    "--nemesis {request}: the checker cannot find the leader; add the field \
+                     `leader` to the description, or write {}:one",
+                    request.kind
+                ));
+            }
+            let needs_third =
+                [Shape::Bridge, Shape::QuorumLoss, Shape::Chained, Shape::MajoritiesRing];
+            if nodes < 3 && needs_third.iter().any(|shape| request.aim == Some(Aim::Links(*shape)))
+            {
+                return Err(format!("--nemesis {request}: needs at least three nodes"));
+            }
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::faults::kinds::{clock, kill, pause};
+
+    #[test]
+    fn kinds_are_aimed_and_left_out() {
+        let selected = Selected::parse("all,-clock,power-loss:all,-cpu").expect("a list");
+        assert_eq!(selected.kinds.len(), ALL.len() - 2);
+        assert!(selected.is_all && !selected.kinds.contains(&clock::CLOCK));
+        assert_eq!(selected.requests, ["power-loss:all".parse().expect("a request")]);
+        let twice = Selected::parse("pause,kill:one, kill:leader,kill:one").expect("a list");
+        assert_eq!((twice.kinds, twice.requests.len()), (vec![kill::KILL, pause::PAUSE], 3));
+    }
+
+    #[test]
+    fn contradictions_are_refused_with_a_remedy() {
+        for (text, words) in [
+            ("kill,-clock", "write all,-clock"),
+            ("all,kill,-kill", "remove one"),
+            ("all,-kill:one", "write -kill"),
+            ("all,-klil", "found \"klil\""),
+            ("kill,none", "alone"),
+        ] {
+            let error = Selected::parse(text).err().expect(text);
+            assert!(error.contains(words), "{error}");
+        }
+        let check = |text, nodes, finds| Selected::parse(text)?.check_aims(nodes, finds);
+        assert!(check("kill:leader", 3, false).is_err_and(|why| why.contains("kill:one")));
+        assert!(check("partition:bridge", 2, true).is_err());
+        assert_eq!(check("kill:leader,partition:bridge", 3, true), Ok(()));
+    }
+}

@@ -1,0 +1,317 @@
+//! The command line of `checker run`.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+use clap::builder::{PossibleValue, PossibleValuesParser};
+
+use super::campaign::CampaignLine;
+use super::faults::Selected;
+use super::{manual, unusable};
+use crate::arguments::seconds;
+use crate::described::Source;
+use crate::faults::{Kind, kinds};
+use crate::records::Settings;
+use crate::runner::{self, Campaign};
+use crate::workloads::{self, Workload};
+
+/// Test a cluster under load and faults
+///
+/// Starts nodes of Quorate or of another system on this machine; all their packets pass through the
+/// checker. Injects faults that are drawn from the seed, heals them, reads every key, and checks
+/// the history. Needs neither root nor a network. Leaves no process running. Ctrl-C ends the load
+/// early; the history so far is still checked.
+#[derive(Args)]
+#[command(after_long_help = [manual::RUN, manual::CODES].concat())]
+pub struct RunLine {
+    #[arg(help = format!(
+        "The system to test: {}, or the path of a description, such as mydb.toml \
+         [default: Quorate]",
+        Source::built_in_names()
+    ))]
+    #[arg(value_name = "SYSTEM", conflicts_with_all = OF_QUORATE)]
+    system: Option<String>,
+
+    /// A setting of the description; may be repeated
+    #[arg(long, value_name = "NAME=VALUE", requires = "system")]
+    set: Vec<String>,
+
+    /// Number of nodes [default: 3, or as in the description]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=32))]
+    nodes: Option<u16>,
+
+    /// Seconds of load; the run lasts longer if a requested fault is missing [default: 30, or more
+    /// if the system is slow to replace a leader; a violation ends the load]
+    #[arg(long, value_name = "S", value_parser = clap::value_parser!(u64).range(1..=86_400))]
+    time_limit: Option<u64>,
+
+    /// Number of concurrent clients, or clients per node, as in 2n. Every other client only reads,
+    /// and only from one node [default: 2n, and at least 6]
+    #[arg(long, value_name = "C", value_parser = concurrency)]
+    concurrency: Option<Concurrency>,
+
+    /// Operations per second over all clients; 0 means no limit [default: 200; without --keys, it
+    /// varies in phases]
+    #[arg(long, value_name = "R")]
+    rate: Option<u32>,
+
+    /// The operations of the clients. Quorate has only register and counter [default: register, or
+    /// the first in the description]
+    #[arg(long, value_name = "WORKLOAD", value_parser = workloads())]
+    workload: Option<String>,
+
+    /// Number of keys in use at a time [default: 10; without --rate, it varies in phases]
+    #[arg(long, value_name = "K", value_parser = clap::value_parser!(u64).range(1..=100_000))]
+    keys: Option<u64>,
+
+    #[arg(help = format!(
+        "Kinds of faults: a list of {}; or none; or all, which leaves out those that this machine or \
+         system does not support, and prints the reasons. Aim a kind as in kill:leader or \
+         power-loss:all; leave one out as in all,-clock",
+        Kind::join(kinds::ALL, ", ")
+    ))]
+    #[arg(long, value_name = "KINDS", default_value = NEMESIS, value_parser = Selected::parse)]
+    nemesis: Selected,
+
+    /// Average time between the starts of two faults, in seconds [default: 5, or more if the system
+    /// is slow to replace a leader]
+    #[arg(long, value_name = "S", value_parser = |text: &str| seconds(text, 0.1..=3_600.0))]
+    nemesis_interval: Option<Duration>,
+
+    /// Number of replication groups that share the keys
+    #[arg(long, value_name = "P", default_value_t = 1,
+          value_parser = clap::value_parser!(u32).range(1..=64))]
+    partitions: u32,
+
+    /// Seed of the operations and the faults [default: random, and printed]
+    #[arg(long, value_name = "SEED")]
+    seed: Option<u64>,
+
+    /// Repeat the run in this directory, with the same operations and faults at the same times
+    #[arg(long, value_name = "DIR", conflicts_with_all = TO_BE_REPEATED)]
+    replay: Option<PathBuf>,
+
+    /// Remove faults from the run to replay while it still finds a violation
+    #[arg(long, requires = "replay")]
+    shrink: bool,
+
+    /// Maximum number of runs to find a violation again after each change
+    #[arg(long, value_name = "K", requires = "shrink", default_value_t = 3,
+          value_parser = clap::value_parser!(u32).range(1..=1_000))]
+    tries: u32,
+
+    /// The directory for results
+    #[arg(long, value_name = "DIR", default_value = runner::DEFAULT_STORE)]
+    store: PathBuf,
+
+    /// The program of a node [default: `quorate-node` beside this program, or on PATH]
+    #[arg(long, value_name = "PROGRAM")]
+    node_bin: Option<PathBuf>,
+
+    /// End the load at the first violation, and freeze the nodes for a debugger
+    ///
+    /// The history is checked while the load runs. At a violation, the nodes are stopped with
+    /// SIGSTOP, and their process ids are printed after the verdict. On a terminal, they stay until
+    /// you press Enter or Ctrl-C; otherwise they end at once.
+    #[arg(long, conflicts_with = "shrink")]
+    stop_at_first: bool,
+
+    // The heading of these options applies to all that follow, so they come last.
+    #[command(flatten)]
+    campaign: CampaignLine,
+}
+
+const NEMESIS: &str = "kill,pause,partition";
+
+const RATE: u32 = 200;
+const KEYS: usize = 10;
+
+/// Options that apply only to Quorate.
+const OF_QUORATE: [&str; 2] = ["partitions", "node_bin"];
+
+/// Options that `--replay` takes from the earlier run.
+const TO_BE_REPEATED: [&str; 12] = [
+    "system",
+    "set",
+    "nodes",
+    "time_limit",
+    "concurrency",
+    "rate",
+    "keys",
+    "workload",
+    "nemesis",
+    "nemesis_interval",
+    "partitions",
+    "seed",
+];
+
+#[derive(Clone, Copy)]
+enum Concurrency {
+    Total(usize),
+    EachNode(usize),
+}
+
+fn concurrency(text: &str) -> Result<Concurrency, String> {
+    let (number, is_each) = match text.strip_suffix('n') {
+        Some("") => ("1", true),
+        Some(number) => (number, true),
+        None => (text, false),
+    };
+    let number = number.parse().ok().filter(|number| (1..=1_000).contains(number));
+    let number = number.ok_or("expected a number from 1 to 1000, or one per node, as in 2n")?;
+    Ok(if is_each { Concurrency::EachNode(number) } else { Concurrency::Total(number) })
+}
+
+fn workloads() -> PossibleValuesParser {
+    workloads::ALL.iter().map(|it| PossibleValue::new(it.name).help(it.help)).into()
+}
+
+/// Returns the workload of a run, if its system supports it. `name`: the option, if it was given.
+fn workload(name: Option<&str>, settings: &Settings) -> Result<&'static Workload, String> {
+    let supported = settings.profile().workloads;
+    let workload = name.and_then(Workload::named).unwrap_or(supported[0]);
+    match &settings.system {
+        Some(system) => system.check_support(workload).map(|()| workload),
+        None if supported.contains(&workload) => Ok(workload),
+        None => Err(format!(
+            "Quorate lacks the workload {}; use {}, or name another system",
+            workload.name,
+            Vec::from_iter(supported.iter().map(|it| it.name)).join(" or ")
+        )),
+    }
+}
+
+impl RunLine {
+    /// Returns the runs to perform. `given`: the options that were given, as text.
+    pub fn campaign(self, given: &[String]) -> Result<Campaign, clap::Error> {
+        let without = |names: &[&str]| -> String {
+            let names = [names, &CampaignLine::OF_ALL_RUNS].concat();
+            let is_kept = |option: &&String| !names.iter().any(|name| option.starts_with(name));
+            given.iter().filter(is_kept).map(|option| format!(" {option}")).collect()
+        };
+        let mut settings = Settings {
+            store: self.store.clone(),
+            node_bin: self.node_bin.clone(),
+            stop_at_first: self.stop_at_first,
+            ..Settings::default()
+        };
+        if self.replay.is_some() {
+            settings.command = format!("checker run{}", without(&["--shrink", "--tries"]));
+        } else {
+            // 32 bits are easier to type, and every JSON parser keeps them.
+            let seed = self.seed.or(self.campaign.default_seed());
+            let seed = seed.unwrap_or_else(|| fastrand::u32(..).into());
+            let system = self.system.as_ref().map(|name| format!(" {}", super::typed(name)));
+            let (system, options) = (system.unwrap_or_default(), without(&["--seed"]));
+            settings.command = format!("checker run{system} --seed {seed}{options}");
+            let system = self.system.as_ref().map(|name| Source::read(name, &self.set));
+            settings.system = system.transpose().map_err(unusable)?;
+            settings = self.drawn(Settings { seed, ..settings })?;
+        }
+        let (replay, shrink_tries) = (self.replay, self.shrink.then_some(self.tries));
+        self.campaign.apply(Campaign { settings, replay, shrink_tries, ..Campaign::default() })
+    }
+
+    /// Completes the settings of a new run, which have its system and its seed.
+    fn drawn(&self, settings: Settings) -> Result<Settings, clap::Error> {
+        let system = &settings.system;
+        let workload = workload(self.workload.as_deref(), &settings).map_err(unusable)?;
+        system.iter().try_for_each(Source::check_needs).map_err(unusable)?;
+        let nodes = self.nodes.unwrap_or(system.as_ref().map_or(3, Source::nodes));
+        // Several nodes of a system that does not replicate are several systems.
+        if let Some(name) = self.system.as_ref().filter(|_| nodes > 1)
+            && system.as_ref().is_some_and(|system| system.nodes() == 1)
+        {
+            return Err(unusable(format!("--nodes {nodes}: {name} has a single node")));
+        }
+        // Each of several groups has three replicas.
+        if self.partitions > 1 && 3 * self.partitions < nodes.into() {
+            return Err(unusable(format!(
+                "--partitions {} leaves some of {nodes} nodes without a group; use 1, or at least {}",
+                self.partitions,
+                nodes.div_ceil(3)
+            )));
+        }
+        // A fault must last long enough to replace a leader, and the load for a fault of each kind.
+        let replicated = system.as_ref().filter(|_| nodes > 1);
+        let failover = replicated.map_or(Duration::ZERO, Source::failover);
+        let interval = self.nemesis_interval.unwrap_or(Duration::from_secs(5).max(3 * failover));
+        let time_limit_s = (9 * failover).as_secs_f64().ceil() as u64;
+        let finds_leader = system.as_ref().is_none_or(Source::finds_leader);
+        self.nemesis.check_aims(nodes, finds_leader).map_err(unusable)?;
+        let mut nemesis = self.nemesis.kinds.clone();
+        let is_default = Selected::parse(NEMESIS).is_ok_and(|default| default.kinds == nemesis);
+        if let Some(system) = system.as_ref().filter(|_| is_default) {
+            nemesis.retain(|kind| kind.nodes_min <= nodes && !system.is_unfair(*kind));
+        }
+        let mut settings = Settings {
+            nodes,
+            time_limit_ms: self.time_limit.unwrap_or(time_limit_s.max(30)) * 1_000,
+            concurrency: match self.concurrency {
+                Some(Concurrency::Total(number)) => number,
+                Some(Concurrency::EachNode(number)) => number * usize::from(nodes),
+                None => usize::from(2 * nodes).max(6),
+            },
+            rate: self.rate.unwrap_or(RATE),
+            keys: self.keys.map_or(KEYS, |keys| keys as usize),
+            workload,
+            nemesis,
+            nemesis_interval_ms: interval.as_millis() as u64,
+            partitions: self.partitions,
+            requests: self.nemesis.requests.clone(),
+            is_all: self.nemesis.is_all,
+            has_opening: self.time_limit.is_none() && self.nemesis_interval.is_none(),
+            ends_at_violation: self.time_limit.is_none(),
+            ..settings
+        };
+        if self.rate.is_none() && self.keys.is_none() {
+            settings.draw_phases();
+        }
+        Ok(settings)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::command_line::tests::campaign;
+
+    fn plan(line: &str) -> super::Settings {
+        campaign(&line["checker run".len()..]).expect(line).settings
+    }
+
+    #[test]
+    fn command_repeats_the_plan() {
+        assert_eq!(plan("checker run --seed 7").command, "checker run --seed 7");
+        let all = "checker run --seed 7 --nodes 5 --time-limit 3 --concurrency 4 --rate 0 --keys 2 \
+                   --nemesis kill,loss --nemesis-interval 0.5 --partitions 4 --store s \
+                   --node-bin n --stop-at-first";
+        assert_eq!(plan(all).command, all);
+        let drawn = plan("checker run");
+        assert_eq!(plan(&drawn.command).seed, drawn.seed);
+        assert_eq!(drawn.concurrency, 6);
+    }
+
+    #[test]
+    fn repeated_fault_counts_once() {
+        assert_eq!(plan("checker run --nemesis kill,loss,kill").nemesis.len(), 2);
+    }
+
+    #[test]
+    fn invalid_options_are_refused() {
+        for flags in [
+            "--nodes 0",
+            "--nodes 7 --partitions 2",
+            "--time-limit 0",
+            "--concurrency n2",
+            "--concurrency 0",
+            "--nemesis kil",
+            "--nemesis kill,",
+            "--nemesis-interval 0",
+            "--nemesis-interval NaN",
+            "--seed x",
+        ] {
+            assert!(matches!(campaign(flags), Err(254)), "{flags}");
+        }
+    }
+}

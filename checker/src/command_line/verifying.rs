@@ -1,0 +1,145 @@
+//! The command line of `checker verify`.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+
+use super::{manual, usage};
+use crate::checking::{Model, Settings};
+use crate::history::{self, FailedCas, Keyed, Nil, Pairing, Skew, Syntax};
+use crate::linearizability::Bounds;
+use crate::transactions::Level;
+
+/// Check recorded histories of any system: registers, other objects and transactions
+///
+/// A history is linearizable if each operation can take effect at one moment between its invocation
+/// and its completion, such that the order of these moments explains all results. Every verdict has
+/// a proof, which is verified independently: a legal order of all operations, or a few operations
+/// that no order explains. Models that promise less than an order
+/// have none if they are valid.
+#[derive(Args)]
+#[command(after_long_help = manual::VERIFY)]
+pub struct VerifyLine {
+    /// Recorded histories; - is standard input
+    #[arg(value_name = "FILE", required = true)]
+    files: Vec<PathBuf>,
+
+    /// The format of the files [default: detected from the first lines]
+    #[arg(long, value_name = "FORMAT")]
+    format: Option<Syntax>,
+
+    /// The operations of the histories [default: detected from their names and results]
+    #[arg(long, value_name = "MODEL", help_heading = VERDICTS)]
+    model: Option<Model>,
+
+    /// The consistency level that transactions must satisfy [default: the strictest that the file
+    /// can be checked for]
+    #[arg(long, value_name = "LEVEL", help_heading = VERDICTS)]
+    consistency: Option<Level>,
+
+    /// Whether operations have keys
+    ///
+    /// With auto, the first operation decides: there are keys if it has a field `key` or if its
+    /// value is a pair. For a cas, the second part must be a pair, too, as in ["key", ["old",
+    /// "new"]]. A later operation that differs is an error.
+    #[arg(long, value_name = "WHETHER", default_value = "auto", help_heading = VERDICTS)]
+    keyed: Keyed,
+
+    /// The initial value of each key in JSON or EDN; nil means missing, and a plain word is a
+    /// string. For a bank, its total or its balances
+    /// [default: nil, or "" for kv-append unless a read returned nil]
+    #[arg(long, value_name = "VALUE", allow_hyphen_values = true, help_heading = VERDICTS)]
+    initial: Option<String>,
+
+    /// How to interpret a read that returned nil
+    #[arg(long, value_name = "MEANING", default_value = "missing", help_heading = VERDICTS)]
+    nil: Nil,
+
+    /// How to interpret a cas that failed without an error
+    #[arg(long, value_name = "MEANING", default_value = "dropped", help_heading = VERDICTS)]
+    failed_cas: FailedCas,
+
+    /// The greatest difference between the clocks of two clients, such as 50ms, or a number in the
+    /// unit of the file
+    ///
+    /// Operations of different clients are then ordered only if more than this time lies between
+    /// them.
+    #[arg(long, value_name = "DURATION", help_heading = VERDICTS)]
+    clock_skew: Option<Skew>,
+
+    /// Print one JSON object for each file
+    #[arg(long)]
+    json: bool,
+
+    /// Write the proofs to this file, as one JSON object for each history
+    #[arg(long, value_name = "PROOF")]
+    proof: Option<PathBuf>,
+
+    /// Draw the violations of all histories on this page, which works without a network
+    #[arg(long, value_name = "FILE.html")]
+    report: Option<PathBuf>,
+
+    /// Maximum number of configurations to search for one key
+    #[arg(long, value_name = "N", default_value_t = Bounds::default().configurations,
+          help_heading = BOUNDS, value_parser = clap::value_parser!(u64).range(1..))]
+    max_configurations: u64,
+
+    /// Maximum memory of the search for one key or for one level of transactions, in MiB; the history
+    /// itself does not count
+    #[arg(long, value_name = "MIB", default_value_t = Bounds::default().memory_bytes >> 20,
+          help_heading = BOUNDS, value_parser = clap::value_parser!(u64).range(1..1 << 40))]
+    max_memory_mib: u64,
+
+    /// Maximum time for one file, in seconds; 0 means no limit [default: 60 for each key, or for all
+    /// transactions]
+    #[arg(long, value_name = "S", help_heading = BOUNDS)]
+    max_time_s: Option<u64>,
+}
+
+const VERDICTS: &str = "Interpretation of histories";
+const BOUNDS: &str = "Bounds (if one is exceeded, the verdict is unknown)";
+
+impl VerifyLine {
+    /// Converts the options to settings. `given`: see [`given`](super::given).
+    pub fn settings(self, mut given: Vec<String>) -> Result<Settings, clap::Error> {
+        let twice = self.files.iter().filter(|file| file.as_os_str() == "-").count() > 1;
+        if twice {
+            return Err(usage("standard input can be read only once: give - only once"));
+        }
+        if self.proof.as_deref().is_some_and(|proof| self.files.iter().any(|file| file == proof)) {
+            return Err(usage("--proof would overwrite a history: give another file"));
+        }
+        let initial = self.initial.as_deref().map(history::value).transpose();
+        let initial = initial.map_err(|why| usage(&format!("--initial: {why}")))?;
+        given.retain(|option| !option.starts_with("--report "));
+        given.retain(|option| option != "--json" && !option.starts_with("--proof "));
+        if let Some(Model::Lacking(name)) = self.model {
+            return Err(usage(&format!(
+                "--model {name}: this check of elle-cli is not implemented; record the operations as \
+                 transactions, and choose a level with --consistency"
+            )));
+        }
+        let file_time = self.max_time_s.filter(|&seconds| seconds > 0).map(Duration::from_secs);
+        Ok(Settings {
+            switches: given,
+            model: self.model,
+            format: self.format,
+            initial,
+            consistency: self.consistency.or(self.model.and_then(Model::level)),
+            pairing: Pairing { keyed: self.keyed, nil: self.nil, failed_cas: self.failed_cas },
+            bounds: Bounds {
+                configurations: self.max_configurations,
+                memory_bytes: self.max_memory_mib << 20,
+                time: self.max_time_s.map_or(Bounds::default().time, |_| file_time),
+            },
+            json: self.json,
+            proof: self.proof,
+            files: self.files,
+            file_time,
+            deadline: None,
+            clock_skew: self.clock_skew,
+            report: self.report,
+        })
+    }
+}

@@ -1,0 +1,250 @@
+//! `checker run`: one test of a real cluster, from start to verdict.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+use std::{fmt, io};
+
+use quorate_client::client::ClusterError;
+use quorate_client::wire::NodeId;
+use serde::Deserialize;
+use serde_json::json;
+
+use super::cluster::{self, clocks::Library};
+use super::exit::{BAD_ARGUMENTS, CRASHED, Finding};
+use super::store::{self, RunDir, Test};
+use super::{cli, verify};
+use crate::history::ReadError;
+use crate::records::Settings;
+pub use crate::runner::DEFAULT_STORE;
+use crate::runner::{self, Campaign};
+use crate::workload::{self, Generator};
+use crate::{disk, nemesis};
+
+/// Records the history of a run.
+#[deprecated(note = "use `checker::recorder::Recorder`")]
+pub type Recorder = crate::recorder::Recorder;
+
+/// Numbers of operations.
+#[deprecated(note = "use `checker::recorder::Counts`")]
+pub type Counts = crate::recorder::Counts;
+
+/// The configuration of a run that has not started.
+#[derive(Clone, Debug)]
+pub struct Plan {
+    /// The part of the configuration that is stored with the results.
+    pub test: Test,
+    /// Whether to leave out faults that this machine does not support.
+    pub is_lenient: bool,
+    /// Directory for the results of all runs.
+    pub store: PathBuf,
+    /// The node program; by default `quorate-node` beside this program, or on PATH.
+    pub node_bin: Option<PathBuf>,
+    /// Start times of the operations of the replayed run, by client, in nanoseconds since its
+    /// start. Empty for a new run.
+    pub starts: Arc<[Vec<u64>]>,
+}
+
+/// Configuration of a replay.
+#[derive(Clone, Debug)]
+pub struct Replay {
+    /// Directory of the earlier run.
+    pub dir: PathBuf,
+    /// Directory for the results of all runs.
+    pub store: PathBuf,
+    /// Whether the first violation ends the load and freezes the nodes for a debugger.
+    pub stop_at_first: bool,
+    /// The node program; by default `quorate-node` beside this program, or on PATH.
+    pub node_bin: Option<PathBuf>,
+    /// The command line of this run.
+    pub command: String,
+}
+
+/// Configuration of a search.
+#[derive(Clone, Debug)]
+pub struct Shrink {
+    /// The run to start with.
+    pub replay: Replay,
+    /// Number of tries after which a plan counts as one without a violation.
+    pub tries: u32,
+}
+
+/// An error that prevents a verdict.
+#[derive(Debug)]
+pub enum Error {
+    /// The node program does not exist.
+    NoProgram(PathBuf),
+    /// This machine or system does not support a kind of fault. Contains the reason.
+    Impossible(nemesis::Kind, &'static str),
+    /// The run to replay cannot be read.
+    Replay(store::Error),
+    /// The cluster file of a running cluster is invalid.
+    File(ClusterError),
+    /// The cluster could not be started.
+    Cluster(cluster::Error),
+    /// A file, a socket or a signal handler failed.
+    Io {
+        /// The resource or task that failed.
+        what: &'static str,
+        /// The error of the operating system.
+        error: io::Error,
+    },
+    /// The checker cannot read the history that it recorded.
+    History(ReadError),
+}
+
+/// Runs a test, prints the results and returns the verdict. Call it only from the main thread,
+/// because nodes end with the thread that starts them.
+pub fn run(plan: &Plan) -> Result<Finding, Error> {
+    runner::run(&plan.current()).map_err(Error::of)
+}
+
+/// Repeats an earlier run. Prints and returns the same as [`run`], and also needs the main thread.
+pub fn replay(replay: &Replay) -> Result<Finding, Error> {
+    replay.current().and_then(|settings| runner::run(&settings)).map_err(Error::of)
+}
+
+/// Searches for the smallest set of faults, prints the result and returns the verdict: vacuous if no try
+/// was invalid. Needs the main thread, like [`run`].
+pub fn shrink(Shrink { replay, tries }: &Shrink) -> Result<Finding, Error> {
+    replay.current().and_then(|settings| runner::shrink(settings, *tries)).map_err(Error::of)
+}
+
+/// `None` if no plan can express the campaign.
+pub(super) fn plan_of(campaign: Campaign) -> Option<cli::Plan> {
+    let Settings { store, stop_at_first, node_bin, command, is_all, starts, .. } =
+        campaign.settings.clone();
+    let is_single = campaign.seeds.is_none() && campaign.junit.is_none() && !campaign.keeps_data;
+    let Some(dir) = campaign.replay else {
+        let test = Test::of(campaign.settings).ok().filter(|_| is_single)?;
+        return Some(cli::Plan::Run(Plan { test, is_lenient: is_all, store, node_bin, starts }));
+    };
+    let replay = Replay { dir, store, stop_at_first, node_bin, command };
+    match campaign.shrink_tries {
+        Some(tries) => Some(cli::Plan::Shrink(Shrink { replay, tries })),
+        None => is_single.then_some(cli::Plan::Replay(replay)),
+    }
+}
+
+impl Plan {
+    /// Duration of the load.
+    pub fn time_limit(&self) -> Duration {
+        self.current().time_limit()
+    }
+
+    /// Checks that this machine and the system support all faults, or removes the others if the
+    /// plan is lenient. Then draws the schedule of a new run. `ids`: all nodes. Returns the library
+    /// that sets clocks, if the plan needs it.
+    pub fn complete(&mut self, ids: &[NodeId]) -> Result<Option<Library>, Error> {
+        let disks = || disk::is_supported().then_some(()).ok_or("needs /dev/fuse".to_string());
+        let mut settings = self.current();
+        let library = settings.complete(ids, disks).map_err(Error::of)?;
+        self.test = Test::of(settings).expect("it has no other kinds than before");
+        Ok(library)
+    }
+
+    /// Whether the nodes need disks that the checker simulates.
+    pub fn has_disks(&self) -> bool {
+        self.current().has_disks()
+    }
+
+    /// How long the system may take to replace a leader.
+    pub fn failover(&self) -> Duration {
+        self.current().profile().failover
+    }
+
+    /// Whether the system must accept writes while a minority of its nodes is lost.
+    pub fn survives_minority(&self) -> bool {
+        self.current().profile().survives_minority
+    }
+
+    /// Whether faults can be aimed at the leader.
+    pub fn finds_leader(&self) -> bool {
+        self.current().profile().finds_leader
+    }
+
+    /// The operations of the workload that the system supports.
+    pub fn operations(&self) -> Vec<workload::Kind> {
+        Vec::deserialize(json!(self.current().functions())).expect("the workload is a basic one")
+    }
+
+    /// Returns the options for checking the history.
+    pub fn verifying(&self) -> verify::Plan {
+        verify::Plan::of(self.current().checking()).expect("it has only the first options")
+    }
+
+    /// The name of the run in the store.
+    pub fn name(&self) -> String {
+        self.current().name()
+    }
+
+    /// Returns the command that replays the run whose results are in `dir`.
+    pub fn replay_command(&self, dir: &RunDir) -> String {
+        self.current().replay_command(dir)
+    }
+
+    /// Returns the generator of the operations of `client`.
+    pub fn generator(&self, client: usize) -> Generator {
+        self.current().generator(client)
+    }
+
+    fn current(&self) -> Settings {
+        let Plan { test, is_lenient, store, node_bin, starts } = self.clone();
+        Settings { is_all: is_lenient, store, node_bin, starts, ..test.current() }
+    }
+}
+
+impl Replay {
+    fn current(&self) -> Result<Settings, runner::Error> {
+        let Replay { dir, store, stop_at_first, node_bin, command } = self.clone();
+        Settings { store, stop_at_first, node_bin, command, ..Settings::default() }.replaying(&dir)
+    }
+}
+
+impl Error {
+    /// The exit code of this error.
+    pub fn code(&self) -> u8 {
+        match self {
+            Error::NoProgram(_) | Error::Impossible(..) | Error::File(_) => BAD_ARGUMENTS,
+            Error::Replay(error) => error.code(),
+            _ => CRASHED,
+        }
+    }
+
+    pub(super) fn of(error: runner::Error) -> Error {
+        match error {
+            runner::Error::NoProgram(path) => Error::NoProgram(path),
+            runner::Error::Impossible(kind, why) => match Deserialize::deserialize(json!(kind)) {
+                Ok(kind) => Error::Impossible(kind, why),
+                Err(_) => Error::Cluster(cluster::Error::InitFailed(error.to_string())),
+            },
+            runner::Error::Replay(error) => Error::Replay(error),
+            runner::Error::File(error) => Error::File(error),
+            runner::Error::Cluster(error) => Error::Cluster(error),
+            runner::Error::Io { what, error } => Error::Io { what, error },
+            runner::Error::History(error) => Error::History(error),
+        }
+    }
+}
+
+impl From<cluster::Error> for Error {
+    fn from(error: cluster::Error) -> Error {
+        Error::Cluster(error)
+    }
+}
+
+impl fmt::Display for Error {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Error::NoProgram(path) => runner::Error::NoProgram(path.clone()).fmt(f),
+            Error::Impossible(kind, why) => write!(f, "--nemesis {kind}: {why}; leave {kind} out"),
+            Error::Replay(error) => write!(f, "--replay {error}"),
+            Error::File(error) => error.fmt(f),
+            Error::Cluster(error) => error.fmt(f),
+            Error::Io { what, error } => write!(f, "{what}: {}", runner::with_remedy(error)),
+            Error::History(error) => write!(f, "cannot read the recorded history: {error}"),
+        }
+    }
+}
+
+impl std::error::Error for Error {}

@@ -1,0 +1,70 @@
+//! The program `checker`: parses its arguments and runs the subcommand.
+
+use std::fmt::Display;
+use std::panic::{self, AssertUnwindSafe};
+use std::process::ExitCode;
+
+use crate::command_line::{self, Command, Stop};
+use crate::described::{TrialError, try_description, write_new};
+use crate::verdict::{CHECKER_FAILED, Verdict};
+use crate::{benchmark, doctor, guard, records, report, runner, sandbox, stdio, summary, verifier};
+
+/// The exit code of `checker try` if the description, the client or the system does not work.
+const STEP_FAILED: u8 = 1;
+
+/// Runs the command line of this process.
+pub fn main() -> ExitCode {
+    let ended = panic::catch_unwind(AssertUnwindSafe(|| {
+        command_line::parse(std::env::args_os()).and_then(|(command, given)| run(command, given))
+    }));
+    // The panic message is already printed. Return one of the documented exit codes.
+    ended.unwrap_or(Ok(CHECKER_FAILED)).map_or_else(|stop| stop.report(), ExitCode::from)
+}
+
+/// Runs a subcommand, and returns its exit code. `given`: the options that it was given.
+fn run(command: Command, given: Vec<String>) -> Result<u8, Stop> {
+    Ok(match command {
+        Command::Verify(line) => code(verifier::verify(&line.settings(given)?), failed),
+        Command::Run(line) => {
+            let ended = line.campaign(&given)?.run();
+            ended.unwrap_or_else(|error| code(Err(error), runner::Error::code))
+        }
+        Command::Bench(plan) => code(benchmark::run(&plan), runner::Error::code),
+        Command::Report { dir } => code(report::print(&dir), records::Error::code),
+        Command::Summary { dir } => code(summary::print(&dir), records::Error::code),
+        Command::New { name } => code(done(write_new(&name)), failed),
+        Command::Try(line) => code(done(try_description(&line.source()?)), |error| match error {
+            TrialError::Step(_) => STEP_FAILED,
+            TrialError::Machine(_) => CHECKER_FAILED,
+        }),
+        Command::Doctor => code(done(doctor::doctor()), failed),
+        Command::Guard { parent, command } => {
+            code(Err(guard::become_guarded(parent, &command[0], &command[1..])), failed)
+        }
+        Command::Init { host, commands } => {
+            sandbox::become_init(&host, &commands).unwrap_or_else(|error| code(Err(error), failed))
+        }
+    })
+}
+
+/// Returns the exit code for the result of a subcommand, and prints its error. `of_error`: returns
+/// the exit code of an error.
+fn code<E: Display>(ended: Result<Verdict, E>, of_error: impl Fn(&E) -> u8) -> u8 {
+    ended.map_or_else(
+        |error| {
+            stdio::print_error(format_args!("checker: {error}"));
+            of_error(&error)
+        },
+        Verdict::code,
+    )
+}
+
+/// Returns the exit code of an error that has no code of its own.
+fn failed<E>(_: &E) -> u8 {
+    CHECKER_FAILED
+}
+
+/// Converts the result of a subcommand without a verdict: success counts as valid.
+fn done<E>(ended: Result<(), E>) -> Result<Verdict, E> {
+    ended.map(|()| Verdict::Valid)
+}

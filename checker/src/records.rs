@@ -1,0 +1,151 @@
+//! The records of runs: one directory for each, below `--store`.
+//!
+//! ```text
+//!   store/NAME/TIMESTAMP/   test.json       configuration and faults, for `checker run --replay`
+//!                           history.jsonl   invocations and completions, for `checker verify`
+//!                           leaders.jsonl   which nodes claimed to lead, and when
+//!                           results.json    the verdict and its reasons
+//!                           report.html     the report for users
+//!                           nodes/N/        log, cluster file and data of node N, and the rate of
+//!                                           its clock, if the run could set clocks
+//!   store/latest            link to the newest of these directories
+//! ```
+
+use std::fs;
+use std::io;
+use std::os::unix::fs::symlink;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime};
+
+use quorate_client::wire::NodeId;
+use serde::Serialize;
+
+use crate::stdio::located;
+
+mod error;
+mod label;
+mod results;
+mod settings;
+
+pub use error::Error;
+pub(crate) use label::Label;
+pub(crate) use results::{RESULTS, Results};
+pub(crate) use settings::{Settings, TEST};
+
+// Names of further files in the directory of a run.
+pub(crate) const HISTORY: &str = "history.jsonl";
+pub(crate) const LEADERS: &str = "leaders.jsonl";
+pub(crate) const REPORT: &str = "report.html";
+
+/// The directory of one run.
+#[derive(Clone, Debug)]
+pub struct RunDir(PathBuf);
+
+impl RunDir {
+    /// Creates a directory in `store` for a run with this name. Errors contain the path.
+    pub fn create(store: &Path, name: &str) -> io::Result<RunDir> {
+        fs::create_dir_all(store.join(name)).map_err(located(store))?;
+        let mut time = SystemTime::now();
+        loop {
+            let text = humantime::format_rfc3339_millis(time).to_string();
+            // Like Jepsen: without colons, which have a meaning in some tools.
+            let dir = store.join(name).join(text.replace([':', '-'], ""));
+            match fs::create_dir(&dir) {
+                // Two runs never share a directory, even if they are shards that start at once.
+                Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
+                    time += Duration::from_millis(1);
+                }
+                created => {
+                    created
+                        .and_then(|()| fs::create_dir(dir.join("nodes")))
+                        .map_err(located(&dir))?;
+                    return Ok(RunDir(dir));
+                }
+            }
+        }
+    }
+
+    /// Makes `latest` of its store point to this run. The change is atomic, so that `latest` always
+    /// exists, even if other runs change it.
+    pub fn make_latest(&self, store: &Path) -> io::Result<()> {
+        let latest = store.join("latest");
+        let new = store.join(format!(".latest-{}", std::process::id()));
+        let relative = self.0.strip_prefix(store).expect("the directory was created in this store");
+        symlink(relative, &new).map_err(located(&new))?;
+        fs::rename(&new, &latest).map_err(located(&latest))
+    }
+
+    /// Deletes the directory with its contents.
+    pub fn remove(self) -> io::Result<()> {
+        fs::remove_dir_all(&self.0).map_err(located(&self.0))?;
+        // Fails if the directory contains other runs, which is fine.
+        let _ = self.0.parent().map(fs::remove_dir);
+        Ok(())
+    }
+
+    /// Deletes the data directories of all nodes, but not their logs. `nodes`: their number.
+    pub(crate) fn remove_data(&self, nodes: u16) -> io::Result<()> {
+        (1..=nodes).try_for_each(|node| {
+            let data = crate::nodes::data(&self.nodes(), NodeId(node));
+            match fs::remove_dir_all(&data) {
+                Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+                removed => removed.map_err(located(&data)),
+            }
+        })
+    }
+
+    /// The path of the directory.
+    pub fn path(&self) -> &Path {
+        &self.0
+    }
+
+    /// The directory for the files of the nodes.
+    pub fn nodes(&self) -> PathBuf {
+        self.0.join("nodes")
+    }
+
+    /// The path of the history.
+    pub fn history(&self) -> PathBuf {
+        self.0.join(HISTORY)
+    }
+
+    /// The path of the record of leaders.
+    pub fn leaders(&self) -> PathBuf {
+        self.0.join(LEADERS)
+    }
+
+    /// Writes the settings of the run.
+    pub(crate) fn write_settings(&self, settings: &Settings) -> io::Result<()> {
+        self.write(TEST, &settings.json())
+    }
+
+    /// Writes the results of the run.
+    pub fn write_results(&self, results: &impl Serialize) -> io::Result<()> {
+        self.write(RESULTS, results)
+    }
+
+    fn write(&self, name: &str, contents: &impl Serialize) -> io::Result<()> {
+        let file = self.0.join(name);
+        let json = serde_json::to_string_pretty(contents).expect("all keys are text");
+        fs::write(&file, json + "\n").map_err(located(&file))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn latest_points_to_the_newest_run() {
+        let store = tempfile::tempdir().expect("a directory");
+        for seed in [1, 2] {
+            let dir = RunDir::create(store.path(), "kill").expect("it can be made");
+            dir.make_latest(store.path()).expect("it can be linked");
+            dir.write_settings(&Settings { seed, ..Settings::default() })
+                .expect("it can be written");
+            let test = Settings::read(&store.path().join("latest")).expect("it was written");
+            assert_eq!(test.seed, seed);
+        }
+        assert_eq!(fs::read_dir(store.path().join("kill")).expect("a directory").count(), 2);
+    }
+}

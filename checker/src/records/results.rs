@@ -1,0 +1,63 @@
+//! The contents of `results.json`.
+
+use std::path::Path;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value as Json;
+
+use super::error::{Error, read};
+use crate::load::{FaultRecord, Tally, Totals};
+use crate::verdict::Verdict;
+
+pub const RESULTS: &str = "results.json";
+
+/// Results of a run.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Results {
+    /// The verdict.
+    pub verdict: Verdict,
+    /// The exit code of the verdict.
+    pub exit_code: u8,
+    /// Reasons for the verdict that do not come from the history, the worst first.
+    pub reasons: Vec<String>,
+    /// Whether a signal ended the load early.
+    pub ended_early: bool,
+    /// Whether a violation ended the load, with the nodes frozen.
+    pub stopped_at_first: bool,
+    /// The command that repeats this run, as far as possible.
+    pub replay: String,
+    /// Seed for operations and faults.
+    pub seed: u64,
+    /// Start of the run by the system clock, which the logs use.
+    pub begun_at: String,
+    /// The numbers of operations in the whole run.
+    #[serde(flatten)]
+    pub totals: Totals,
+    /// Number of successful final reads.
+    pub final_reads: u64,
+    /// Whether the states of all replicas were compared.
+    pub replicas_compared: bool,
+    /// All faults of the run, with their effects.
+    pub faults: Vec<FaultRecord>,
+    /// The verdict on the history, as `checker verify --json` prints it.
+    pub history: Json,
+}
+
+impl Results {
+    /// Reads the results of the run in `dir`.
+    pub fn read(dir: &Path) -> Result<Results, Error> {
+        read(&dir.join(RESULTS))
+    }
+
+    /// The contents of [`RESULTS`]. `functions`: those whose successes it lists.
+    pub fn json(&self, functions: &[&str]) -> Json {
+        let listed =
+            |ok: &Tally| Json::from_iter(functions.iter().map(|name| (*name, ok.of(name))));
+        let mut json = serde_json::to_value(self).expect("all keys are text");
+        json["ok"] = listed(&self.totals.ok);
+        for (index, fault) in self.faults.iter().enumerate() {
+            json["faults"][index]["ok_meanwhile"] = listed(&fault.ok);
+        }
+        json
+    }
+}

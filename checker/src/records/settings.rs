@@ -1,0 +1,126 @@
+//! The settings of a run, and their form in `test.json`.
+
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value as Json;
+
+use super::error::{Error, read};
+use crate::described::Source;
+use crate::faults::{FaultRequest, Kind, Schedule};
+use crate::transactions::Level;
+use crate::workloads::{Phases, Workload};
+
+pub const TEST: &str = "test.json";
+
+/// The format of the files of a run, which [`TEST`] contains. Raise it only if an earlier program would
+/// misread them, and keep reading the earlier formats. A run without the number has format 1.
+/// Format 2 is for workloads that are not basic; other runs are written in format 1.
+const FORMAT: u64 = 2;
+
+/// The version of this program, which [`TEST`] contains for information.
+const VERSION: &str = env!("CARGO_PKG_VERSION");
+
+/// The settings of a run. A field that an earlier release did not store needs a default.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Settings {
+    /// The command line that starts a run with this configuration.
+    pub command: String,
+    /// The system under test, unless it is Quorate.
+    pub system: Option<Source>,
+    /// The version that the system reports, if it is known.
+    pub system_version: Option<String>,
+    /// Seed for operations and faults.
+    pub seed: u64,
+    /// Number of nodes.
+    pub nodes: u16,
+    /// Duration of the load.
+    pub time_limit_ms: u64,
+    /// Number of clients.
+    pub concurrency: usize,
+    /// Operations per second over all clients; 0 means as fast as they complete.
+    pub rate: u32,
+    /// Number of keys in use at a time.
+    pub keys: usize,
+    /// The operations of the clients.
+    #[serde(default, bound(deserialize = ""))]
+    pub workload: &'static Workload,
+    /// The level at which transactions are checked, if it is not the strictest.
+    pub consistency: Option<Level>,
+    /// Kinds of faults.
+    pub nemesis: Vec<Kind>,
+    /// Approximate time between the starts of two faults.
+    pub nemesis_interval_ms: u64,
+    /// Number of replication groups.
+    pub partitions: u32,
+    /// Whether the first violation ends the load and freezes the nodes for a debugger.
+    pub stop_at_first: bool,
+    /// Whether the schedule comes from an earlier run instead of the seed.
+    pub is_replay: bool,
+    /// The faults, which are drawn when the run starts.
+    pub schedule: Schedule,
+    /// The faults that the user has named, with their aims.
+    #[serde(default)]
+    pub requests: Vec<FaultRequest>,
+    /// The part of the schedule whose faults are chosen. Each waits until the system has recovered.
+    #[serde(default)]
+    pub chosen_ms: Range<u64>,
+    /// The phases of the load.
+    #[serde(default)]
+    pub phases: Phases,
+    /// Whether the load ends after the first violation, as soon as no fault is active.
+    #[serde(default)]
+    pub ends_at_violation: bool,
+    /// Whether `all` was requested, which leaves out kinds that the machine or the system lacks.
+    #[serde(skip)]
+    pub is_all: bool,
+    /// Whether a new schedule starts with chosen faults, instead of ending with the missing ones.
+    #[serde(skip)]
+    pub has_opening: bool,
+    /// Whether the run only tests if a violation shows, and so gets no further faults.
+    #[serde(skip)]
+    pub is_shrinking: bool,
+    /// Directory for the results of all runs.
+    #[serde(skip)]
+    pub store: PathBuf,
+    /// The node program; by default `quorate-node` beside this program, or on PATH.
+    #[serde(skip)]
+    pub node_bin: Option<PathBuf>,
+    /// Start times of the operations of the replayed run, by client, in nanoseconds since its start.
+    #[serde(skip)]
+    pub starts: Arc<[Vec<u64>]>,
+}
+
+impl Settings {
+    /// Reads the settings of the run in `dir`.
+    pub fn read(dir: &Path) -> Result<Settings, Error> {
+        let file = dir.join(TEST);
+        let test: Json = read(&file)?;
+        let why = match (test["version"].as_str(), test.get("format").map(Json::as_u64)) {
+            (Some(_), None | Some(Some(1..=FORMAT))) => None,
+            (Some(version), Some(Some(found))) if found > FORMAT => Some(format!(
+                "found format {found}, expected format {FORMAT}; version {} wrote it: use that \
+                 version or a newer one",
+                version.escape_debug()
+            )),
+            (Some(_), _) => {
+                Some(String::from("unknown format; expected a file that `checker run` wrote"))
+            }
+            (None, _) => Some(String::from("no version; expected a file that `checker run` wrote")),
+        };
+        if let Some(why) = why {
+            return Err(Error::malformed(&file, why));
+        }
+        serde_json::from_value(test).map_err(|error| Error::malformed(&file, error))
+    }
+
+    /// The contents of [`TEST`].
+    pub fn json(&self) -> Json {
+        let mut json = serde_json::to_value(self).expect("all keys are text");
+        json["format"] = (if self.workload.is_basic { 1 } else { FORMAT }).into();
+        json["version"] = VERSION.into();
+        json
+    }
+}

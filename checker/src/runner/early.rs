@@ -1,0 +1,116 @@
+//! Finds violations while a run lasts: repeatedly checks the history so far, in the same way as at
+//! the end.
+//!
+//! A history that is not linearizable stays so, whatever follows. So the first violation found is
+//! final, but the verdict, which covers more, comes from the whole history.
+
+use std::fs::File;
+use std::io::Read;
+use std::path::{Path, PathBuf};
+use std::sync::mpsc::{self, Receiver, TryRecvError};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use crate::load::Recorder;
+use crate::{checking, history};
+
+/// Shortest time from one check to the next.
+const PAUSE: Duration = Duration::from_millis(200);
+/// The pause after a check, as a multiple of its duration, because checks take processor time from
+/// the nodes.
+const SHARE: u32 = 20;
+
+/// Checks the history of a run while it is recorded.
+pub(super) struct EarlyCheck {
+    file: PathBuf,
+    settings: checking::Settings,
+    started: Instant,
+    /// Receives the result of a running check: the first violation in one sentence, if there is
+    /// one.
+    running: Option<Receiver<Option<String>>>,
+    next: Instant,
+}
+
+impl EarlyCheck {
+    /// Prepares to check `file`, the history that the recorder writes. `settings`: how the history is
+    /// checked at the end.
+    pub fn new(file: PathBuf, settings: checking::Settings) -> EarlyCheck {
+        let now = Instant::now();
+        EarlyCheck { file, settings, started: now, running: None, next: now + PAUSE }
+    }
+
+    /// Starts a check if one is due. Returns a violation if one was found. Never waits.
+    pub fn poll(&mut self, recorder: &Recorder) -> Option<String> {
+        if let Some(running) = &self.running {
+            let found = match running.try_recv() {
+                Err(TryRecvError::Empty) => return None,
+                found => found.ok().flatten(),
+            };
+            self.running = None;
+            self.next = Instant::now() + PAUSE.max(self.started.elapsed() * SHARE);
+            return found;
+        }
+        // If the history cannot be written, the run ends with that error.
+        if Instant::now() >= self.next
+            && let Ok(size_bytes) = recorder.flush()
+        {
+            let (send, running) = mpsc::channel();
+            let (file, settings) = (self.file.clone(), self.settings.clone());
+            self.started = Instant::now();
+            // Never joined: the run does not wait for the last check.
+            thread::spawn(move || send.send(first_violation(&settings, &file, size_bytes)));
+            self.running = Some(running);
+        }
+        None
+    }
+}
+
+/// Returns the first violation in the first `size_bytes` of a history, which may still grow. `None`
+/// if there is none, or the history cannot be read.
+fn first_violation(settings: &checking::Settings, file: &Path, size_bytes: u64) -> Option<String> {
+    let recorded = File::open(file).ok()?.take(size_bytes);
+    // The final check reports a history that cannot be read.
+    let history =
+        history::read_any(recorded, settings.format, &settings.pairing, None, false).ok()?;
+    checking::check_history(settings, history, "").ok()?.first_violation()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::workloads::{Completion, register};
+
+    #[test]
+    fn violation_is_found_while_the_history_grows() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let file = dir.path().join("history.jsonl");
+        let recorder = Recorder::create(&file).expect("a file");
+        let mut early = EarlyCheck::new(file, checking::Settings::of_own(None));
+        let read = |value: Option<&str>| {
+            recorder.invoke(1, &register::read(0));
+            recorder.complete(1, &register::read(0), &Completion::ok(value));
+        };
+        read(None);
+        while early.running.is_none() {
+            assert_eq!(early.poll(&recorder), None);
+        }
+        while early.running.is_some() {
+            assert_eq!(early.poll(&recorder), None, "nothing is wrong so far");
+        }
+        read(Some("7.7"));
+        let found = std::iter::repeat_with(|| early.poll(&recorder)).find_map(|found| found);
+        let found = found.expect("the search has no end");
+        assert!(found.starts_with("key k0: phantom: process 1's"), "{found}");
+    }
+
+    #[test]
+    fn violation_of_transactions_is_found_once_it_is_recorded() {
+        let file = Path::new("tests/histories/write-skew-invalid.jsonl");
+        let text = std::fs::read_to_string(file).expect("a file");
+        let last_line = text.trim_end().rfind('\n').expect("more than one line") as u64;
+        let settings = checking::Settings::of_own(None);
+        assert_eq!(first_violation(&settings, file, last_line), None);
+        let found = first_violation(&settings, file, text.len() as u64).expect("a violation");
+        assert!(found.starts_with("write skew (G2-item in Elle)"), "{found}");
+    }
+}

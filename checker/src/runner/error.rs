@@ -1,0 +1,108 @@
+//! Errors that prevent a verdict.
+
+use std::path::{Path, PathBuf};
+use std::{fmt, io};
+
+use crate::nodes::subject;
+use quorate_client::client::ClusterError;
+use rustix::io::Errno;
+
+use crate::faults;
+use crate::history::ReadError;
+use crate::nodes;
+use crate::records;
+use crate::stdio::located;
+use crate::verdict::{BAD_ARGUMENTS, CHECKER_FAILED};
+
+/// An error that prevents a verdict.
+#[derive(Debug)]
+pub enum Error {
+    /// The node program does not exist.
+    NoProgram(PathBuf),
+    /// This machine or system does not support a kind of fault. Contains the reason.
+    Impossible(faults::Kind, &'static str),
+    /// The run to replay cannot be read.
+    Replay(records::Error),
+    /// The cluster file of a running cluster is invalid.
+    File(ClusterError),
+    /// The cluster could not be started.
+    Cluster(nodes::Error),
+    /// A file, a socket or a signal handler failed.
+    Io {
+        /// The resource or task that failed.
+        what: &'static str,
+        /// The error of the operating system.
+        error: io::Error,
+    },
+    /// The checker cannot read the history that it recorded.
+    History(ReadError),
+}
+
+impl Error {
+    /// The exit code of this error.
+    pub fn code(&self) -> u8 {
+        match self {
+            Error::NoProgram(_) | Error::Impossible(..) | Error::File(_) => BAD_ARGUMENTS,
+            Error::Replay(error) => error.code(),
+            _ => CHECKER_FAILED,
+        }
+    }
+
+    /// Returns a function for `map_err` that converts an error of the history at `path`.
+    pub(super) fn file(path: &Path) -> impl Fn(io::Error) -> Error {
+        let located = located(path);
+        move |error| Error::Io { what: "the history", error: located(error) }
+    }
+
+    pub(crate) fn io(what: &'static str) -> impl Fn(io::Error) -> Error {
+        move |error| Error::Io { what, error }
+    }
+}
+
+impl From<nodes::Error> for Error {
+    fn from(error: nodes::Error) -> Error {
+        Error::Cluster(error)
+    }
+}
+
+impl From<subject::Error> for Error {
+    fn from(error: subject::Error) -> Error {
+        match error {
+            subject::Error::NoProgram(path) => Error::NoProgram(path),
+            subject::Error::Io(what, error) => Error::Io { what, error },
+            subject::Error::Cluster(error) => Error::Cluster(error),
+        }
+    }
+}
+
+impl fmt::Display for Error {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Error::NoProgram(path) => subject::Error::NoProgram(path.clone()).fmt(f),
+            Error::Impossible(kind, why) => write!(f, "--nemesis {kind}: {why}; leave {kind} out"),
+            Error::Replay(error) => write!(f, "--replay {error}"),
+            Error::File(error) => write!(f, "{error}"),
+            Error::Cluster(error) => write!(f, "{error}"),
+            Error::Io { what, error } => write!(f, "{what}: {}", with_remedy(error)),
+            Error::History(error) => write!(f, "cannot read the recorded history: {error}"),
+        }
+    }
+}
+
+impl std::error::Error for Error {}
+
+/// Describes an error of the operating system, with the remedy if it has a usual one.
+pub fn with_remedy(error: &io::Error) -> String {
+    match error.kind() {
+        io::ErrorKind::StorageFull => format!("{error}; free some space, or use another --store"),
+        io::ErrorKind::AddrInUse => String::from(
+            "no free UDP port; stop programs that use ports, use fewer --nodes or --concurrency, or \
+             widen net.ipv4.ip_local_port_range",
+        ),
+        io::ErrorKind::WouldBlock => format!("{error}; use fewer clients, or raise `ulimit -u`"),
+        _ if Errno::from_io_error(error) == Some(Errno::MFILE) => {
+            format!("{error}; use fewer clients or nodes, or raise `ulimit -n`")
+        }
+        _ => error.to_string(),
+    }
+}

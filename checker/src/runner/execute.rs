@@ -1,0 +1,250 @@
+//! One test, from the start of the nodes to the verdict.
+
+use std::fs::File;
+use std::io::{BufRead, BufReader};
+use std::time::SystemTime;
+
+use crate::nodes::subject::Site;
+use quorate_client::wire::NodeId;
+use serde_json::{Value as Json, json};
+
+use super::client_mistakes;
+use super::context::RunContext;
+use super::final_checks::{self, FinalChecks};
+use super::load;
+use super::observer::Observer;
+use super::outcome::{Facts, LoadResults, Outcome};
+use super::output::Report;
+use super::supervision;
+use super::{Error, Interrupts};
+use crate::load::{Recorder, Totals};
+use crate::nodes::{self, Nodes};
+use crate::proxy::Proxy;
+use crate::records::{RESULTS, Results, RunDir, Settings};
+use crate::verdict::BAD_ARGUMENTS;
+use crate::verdict::Verdict;
+use crate::{checking, doctor, report, stdio};
+
+pub(super) struct FinishedRun {
+    pub outcome: Outcome,
+    pub dir: RunDir,
+    pub results: Results,
+    /// The most important reason why the run is not valid, in one sentence.
+    pub main_reason: Option<String>,
+    /// When the first violation becomes visible in the history, in nanoseconds from its start.
+    pub shows_at_ns: Option<u64>,
+    /// Text with the verdict and the command to repeat the run.
+    pub headline: String,
+    /// Text with the reasons and the location of the results.
+    pub reasons: String,
+    /// The nodes and their network, if they were frozen after a violation for a debugger.
+    pub frozen: Option<(Nodes, Proxy)>,
+}
+
+/// Runs a test and writes the results to the store. `is_latest`: whether to link `latest` to them.
+pub(super) fn execute(
+    mut settings: Settings,
+    interrupts: &Interrupts,
+    is_latest: bool,
+) -> Result<FinishedRun, Error> {
+    let ids: Vec<NodeId> = (1..=settings.nodes).map(NodeId).collect();
+    let clocks = settings.complete(&ids, doctor::probe_disks)?;
+    settings.complete_schedule();
+    let dir = RunDir::create(&settings.store, &settings.name()).map_err(Error::io("the store"))?;
+    let site = Site {
+        dir: dir.nodes(),
+        nodes: settings.nodes,
+        // Each final reader is a client, too.
+        clients: (settings.concurrency + ids.len()) as u32,
+        has_disks: settings.has_disks(),
+        seed: settings.seed,
+        workload: settings.workload.name.to_string(),
+    };
+    let prepared = settings.subject().install(&site).map_err(Error::from);
+    if prepared.as_ref().is_err_and(|error| error.code() == BAD_ARGUMENTS) {
+        // A refused run has left nothing to look at. If this fails, only an empty run remains.
+        let _ = dir.clone().remove();
+    } else if is_latest {
+        dir.make_latest(&settings.store).map_err(Error::io("the store"))?;
+    }
+    let (system, proxy) =
+        prepared.inspect_err(|error| write_failed_start(&settings, &dir, error))?;
+    let nodes = <Nodes>::new(system, site.dir, clocks);
+    settings.system_version = nodes.system().version().map(String::from);
+    let (settings, profile) = (&settings, &settings.profile());
+    dir.write_settings(settings).map_err(Error::io("the store"))?;
+    supervision::prepare(settings, &nodes);
+    let is_cancelled = |_, _: &str| interrupts.received();
+    let history = dir.history();
+    let recorder = (nodes.start_all_or_cancel(&is_cancelled).map_err(Error::from))
+        .and_then(|()| Recorder::create(&history).map_err(Error::file(&history)))
+        .inspect_err(|error| write_failed_start(settings, &dir, error))?;
+    let context = RunContext {
+        settings,
+        profile,
+        nodes: &nodes,
+        proxy: &proxy,
+        recorder: &recorder,
+        history: &history,
+    };
+    let finished = observe(&context, &dir, interrupts).and_then(|(load_results, final_checks)| {
+        check_history(settings, dir.clone(), &recorder, &load_results, &final_checks, nodes, proxy)
+    });
+    finished.inspect_err(|error| write_failure(settings, &dir, &recorder, error))
+}
+
+/// Runs the load and the final checks. Fails if the load cannot start, or its history is incomplete.
+/// Other failures of the checker become reasons of the verdict.
+fn observe(
+    context: &RunContext<'_>,
+    dir: &RunDir,
+    interrupts: &Interrupts,
+) -> Result<(LoadResults, FinalChecks), Error> {
+    let RunContext { profile, nodes, recorder, history, .. } = context;
+    let observer = Observer::start(nodes, recorder.started(), &dir.leaders());
+    let observer = observer.map_err(Error::io("the record of leaders"))?;
+    let load_results = load::run(context, interrupts)?;
+    if recorder.has_failed() {
+        // A verdict needs the complete history.
+        recorder.finish().map_err(Error::file(history))?;
+    }
+    let mut final_checks = match nodes.is_frozen() {
+        true => FinalChecks::default(),
+        false => final_checks::run(context, interrupts).unwrap_or_else(|error| {
+            let why = format!("the final checks ended early, because the checker failed: {error}");
+            FinalChecks { failed: vec![why], ..FinalChecks::default() }
+        }),
+    };
+    final_checks.diverged.extend(alarms(&profile.alarms, nodes));
+    if let Err(error) = observer.finish() {
+        // The verdict does not depend on this record.
+        stdio::print_error(format_args!("checker: {}", Error::io("the record of leaders")(error)));
+    }
+    recorder.finish().map_err(Error::file(history))?;
+    Ok((load_results, final_checks))
+}
+
+/// Writes the test and the results of a run that ended before its load, unless it was refused.
+fn write_failed_start(settings: &Settings, dir: &RunDir, error: &Error) {
+    if error.code() != BAD_ARGUMENTS && dir.write_settings(settings).is_ok() {
+        write_if_possible(settings, dir, &failed_start(settings, error));
+    }
+}
+
+/// The results of a run without a load. It proves nothing, because the cause may be the description,
+/// the client or the machine.
+fn failed_start(settings: &Settings, error: &Error) -> Results {
+    Results {
+        verdict: Verdict::Vacuous,
+        exit_code: error.code(),
+        reasons: vec![format!("the load did not start: {error}")],
+        ended_early: true,
+        stopped_at_first: false,
+        replay: settings.command.clone(),
+        seed: settings.seed,
+        begun_at: humantime::format_rfc3339_nanos(SystemTime::now()).to_string(),
+        totals: Totals::default(),
+        final_reads: 0,
+        replicas_compared: false,
+        faults: Vec::new(),
+        history: Json::Null,
+    }
+}
+
+/// Writes the results of a run whose history cannot be checked.
+fn write_failure(settings: &Settings, dir: &RunDir, recorder: &Recorder, error: &Error) {
+    let results = Results {
+        verdict: Verdict::Unproven,
+        reasons: vec![format!("the checker failed: {error}")],
+        replay: settings.replay_command(dir),
+        begun_at: humantime::format_rfc3339_nanos(recorder.started_at()).to_string(),
+        totals: recorder.totals(),
+        faults: recorder.fault_records(),
+        ..failed_start(settings, error)
+    };
+    write_if_possible(settings, dir, &results);
+}
+
+fn write_if_possible(settings: &Settings, dir: &RunDir, results: &Results) {
+    if dir.write_results(&results.json(&settings.functions())).is_err() {
+        // The disk may be full. Half a file would hide the other runs from `checker summary`.
+        let _ = std::fs::remove_file(dir.path().join(RESULTS));
+    }
+}
+
+/// Returns a sentence for each node whose log contains one of `words`.
+fn alarms(words: &[String], nodes: &Nodes) -> Vec<String> {
+    let alarm = |node: nodes::NodeProcess| {
+        let lines = BufReader::new(File::open(node.log).ok()?).split(b'\n').map_while(Result::ok);
+        let mut lines = lines.map(|line| String::from_utf8_lossy(&line).into_owned());
+        let line = lines.find(|line| words.iter().any(|word| line.contains(word)))?;
+        let line = line.trim_end();
+        Some(format!("n{} reported an error that must not happen: {line}", node.id.0))
+    };
+    nodes.processes().into_iter().filter_map(alarm).collect()
+}
+
+/// Checks the history and writes the results.
+fn check_history(
+    settings: &Settings,
+    dir: RunDir,
+    recorder: &Recorder,
+    load_results: &LoadResults,
+    final_checks: &FinalChecks,
+    nodes: Nodes,
+    proxy: Proxy,
+) -> Result<FinishedRun, Error> {
+    let (verifying, history) = (settings.checking(), dir.history());
+    let name = history.to_string_lossy();
+    let checked = checking::check_file(&verifying, &history, &name).map_err(Error::History)?;
+    if settings.stop_at_first && checked.verdict == Verdict::Invalid {
+        // The last replies or the final reads may have shown the violation.
+        nodes.freeze();
+    }
+    let mistakes = nodes.system().client_mistakes();
+    let lost = nodes.system().operations_lost_by_clients();
+    let frozen = nodes.is_frozen().then_some((nodes, proxy));
+    let facts = Facts {
+        unfairness: settings.unfairness(),
+        failover: settings.profile().failover,
+        is_frozen: frozen.is_some(),
+        is_client_at_fault: client_mistakes::explain_shortage(lost, &recorder.totals()),
+        constant_failure: recorder.constant_failure(),
+    };
+    let verdict = client_mistakes::trusted(checked.verdict, &mistakes);
+    let outcome = Outcome::of(&facts, load_results, final_checks, verdict);
+    let mut outcome = supervision::excuse(settings, &recorder.fault_records(), outcome);
+    outcome.reasons.splice(0..0, client_mistakes::reasons(&mistakes));
+    if let Some(system) = settings.system.as_ref().filter(|_| verdict == Verdict::Invalid) {
+        outcome.reasons.extend(system.documented(
+            settings.workload.name,
+            &settings.nemesis,
+            settings.nodes,
+        ));
+    }
+    let report = Report { settings, dir: &dir, outcome: &outcome, checked: &checked };
+    let results = report.results(&verifying, recorder, final_checks);
+    let mut json = results.json(&settings.functions());
+    json["live"] = live(&checked);
+    json["client_mistakes"] = json!(mistakes);
+    dir.write_results(&json).map_err(Error::io("the store"))?;
+    let (headline, mut reasons) = (report.headline(recorder), report.reasons(recorder));
+    match report::write(dir.path(), &checked) {
+        Ok(file) => reasons.push_str(&format!("  report: {}\n", file.display())),
+        // The verdict is valid without a report.
+        Err(error) => stdio::print_error(format_args!("checker: no report: {error}")),
+    }
+    let shows_at_ns = checked.shows_at_ns();
+    let undecided = || checked.undecided().into_iter().next().map(|one| one.sentence);
+    let main_reason = checked.first_violation().or(outcome.reasons.first().cloned());
+    let main_reason = main_reason.or_else(undecided);
+    Ok(FinishedRun { outcome, dir, results, main_reason, shows_at_ns, headline, reasons, frozen })
+}
+
+/// Returns the value of the key `live` in `results.json`. `impossible` has the first violation, if there
+/// is one. `kept` counted the operations that a check held in memory during the run; none does now.
+fn live(checked: &checking::CheckedFile<'_>) -> Json {
+    let first = checked.first_violation();
+    let first = first.map(|what| json!({ "time_ns": checked.shows_at_ns(), "what": what }));
+    json!({ "impossible": first.as_slice(), "kept": 0 })
+}

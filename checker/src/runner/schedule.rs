@@ -1,0 +1,175 @@
+//! The schedule of a run, which has a fault for every request, and what it must prove.
+
+use quorate_client::wire::NodeId;
+
+use super::coverage::Demands;
+use crate::faults::{self, FaultRequest, GAP_MS, Kind, Schedule, Script, Step, aim};
+use crate::records::Settings;
+
+impl Settings {
+    /// Adds chosen faults to the drawn schedule of a new run: an opening before it, or else the missing
+    /// faults after it. Raises the time limit if they need more time.
+    pub(super) fn complete_schedule(&mut self) {
+        if self.is_replay {
+            return;
+        }
+        let mut script = self.script();
+        let requests: Vec<FaultRequest> = self.requests().collect();
+        let mut drawn = self.schedule.clone();
+        let mut chosen = Schedule::default();
+        if self.has_opening {
+            chosen = script.opening(&requests);
+            let end_ms = chosen.end_ms();
+            script.options.time_limit_ms = self.time_limit_ms.saturating_sub(end_ms);
+            drawn = faults::draw(self.seed, &script.options);
+            for Step { at_ms, heal_ms, .. } in &mut drawn.steps {
+                (*at_ms, *heal_ms) = (*at_ms + end_ms, *heal_ms + end_ms);
+            }
+        }
+        aim(&mut drawn, &requests);
+        if !self.has_opening {
+            chosen = script.missing(&drawn, &requests);
+        }
+        if let Some(first) = chosen.steps.first() {
+            self.chosen_ms = first.at_ms..chosen.end_ms();
+            self.time_limit_ms = self.time_limit_ms.max(chosen.end_ms() + GAP_MS);
+        }
+        drawn.steps.extend(chosen.steps);
+        drawn.steps.sort_by_key(|step| step.at_ms);
+        self.schedule = drawn;
+    }
+
+    /// The source of the chosen faults of this run.
+    pub(super) fn script(&self) -> Script {
+        let ids: Vec<NodeId> = (1..=self.nodes).map(NodeId).collect();
+        let failover_ms = self.profile().failover.as_millis() as u64;
+        Script { options: self.options(&ids), seed: self.seed, failover_ms }
+    }
+
+    /// What the load must cover. A replay is responsible only for the faults in its schedule.
+    pub(super) fn demands(&self) -> Demands {
+        let (profile, script, steps) = (self.profile(), self.script(), &self.schedule.steps);
+        let mut kinds: Vec<Kind> = steps.iter().map(|step| step.fault.kind()).collect();
+        kinds.sort();
+        kinds.dedup();
+        let requests = kinds.into_iter().flat_map(|kind| self.requests_of(kind));
+        let is_planned =
+            |request: &FaultRequest| steps.iter().any(|step| request.is_met_by(&step.fault));
+        let allows =
+            |request| (request, script.allows_operations(request, profile.survives_minority));
+        let (mut unnamed, named) = (self.nemesis.clone(), self.named_kinds());
+        unnamed.retain(|kind| self.is_all && !named.contains(kind));
+        Demands {
+            requests: requests.filter(is_planned).map(allows).collect(),
+            wants_faults: !self.nemesis.is_empty(),
+            functions: self.functions(),
+            failover: profile.failover,
+            finds_leader: profile.finds_leader,
+            unnamed,
+        }
+    }
+
+    /// The kinds that the user has named, unlike those that `all` stands for.
+    pub(super) fn named_kinds(&self) -> Vec<Kind> {
+        self.requests.iter().map(|request| request.kind).collect()
+    }
+
+    /// The requests of one kind; never empty.
+    pub(super) fn requests_of(&self, kind: Kind) -> Vec<FaultRequest> {
+        let mut requests = self.requests.clone();
+        requests.retain(|request| request.kind == kind);
+        if requests.is_empty() { vec![kind.into()] } else { requests }
+    }
+
+    fn requests(&self) -> impl Iterator<Item = FaultRequest> {
+        self.nemesis.iter().flat_map(|kind| self.requests_of(*kind))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::command_line::tests::campaign;
+    use crate::faults::kinds::{clock::CLOCK, pause::PAUSE};
+
+    /// Returns the drawn schedule of a command line, and its complete settings.
+    fn planned(options: &str) -> (Schedule, Settings) {
+        let mut settings = campaign(options).expect(options).settings;
+        settings.complete(&[1, 2, 3].map(NodeId), || Ok(())).expect("the faults are possible");
+        let drawn = settings.schedule.clone();
+        settings.complete_schedule();
+        (drawn, settings)
+    }
+
+    fn faults(settings: &Settings) -> Vec<String> {
+        settings.schedule.steps.iter().map(|step| step.fault.to_string()).collect()
+    }
+
+    #[test]
+    fn short_run_keeps_its_drawn_faults_and_gets_the_missing_ones() {
+        let (drawn, settings) = planned("etcd --time-limit 12 --seed 1");
+        assert_eq!(settings.schedule.steps[..1], drawn.steps);
+        assert_eq!(drawn.steps[0].fault.kind(), PAUSE);
+        assert_eq!(faults(&settings)[1..], ["kill leader", "partition leader"]);
+        assert!(settings.time_limit_ms > settings.schedule.end_ms());
+        assert_eq!(settings.demands().requests.len(), 3);
+
+        let (drawn, settings) = planned("--time-limit 60 --seed 1");
+        assert_eq!((&settings.schedule, settings.time_limit_ms), (&drawn, 60_000));
+        assert!(settings.chosen_ms.is_empty());
+    }
+
+    #[test]
+    fn default_run_opens_with_the_most_revealing_faults_and_draws_the_rest() {
+        for seed in 0..20 {
+            let (_, settings) = planned(&format!("etcd --nemesis power-loss --seed {seed}"));
+            assert_eq!(faults(&settings)[0], "power-loss all");
+            let is_chosen = |step: &&Step| settings.chosen_ms.contains(&step.at_ms);
+            let steps = &settings.schedule.steps;
+            assert_eq!(steps.iter().take_while(is_chosen).count(), 3);
+            assert!(steps.len() > 3 && settings.schedule.end_ms() < settings.time_limit_ms);
+        }
+    }
+
+    #[test]
+    fn all_faults_of_an_aimed_kind_have_the_aim() {
+        for limit in ["", " --time-limit 1", " --time-limit 100"] {
+            let (_, settings) =
+                planned(&format!("--nemesis kill:leader,pause:all --seed 1{limit}"));
+            let mut faults = faults(&settings);
+            faults.sort();
+            faults.dedup();
+            assert_eq!(faults, ["kill leader", "pause all"]);
+        }
+    }
+
+    #[test]
+    fn directory_of_a_run_has_a_short_name() {
+        for (options, name) in [
+            ("", "kill+pause+partition"),
+            ("--nemesis none", "calm"),
+            ("--nemesis kill,pause,loss,delay", "mixed"),
+            ("etcd --nemesis all,-clock", "etcd-all"),
+        ] {
+            assert_eq!(planned(options).1.name(), name);
+        }
+    }
+
+    #[test]
+    fn all_corrupts_other_systems_only_by_name_and_with_a_warning() {
+        for (options, corrupts, warns) in [
+            ("etcd --nemesis all,-clock", false, false),
+            ("etcd --nemesis all,-clock,corrupt", true, true),
+            ("etcd --nemesis corrupt", true, true),
+            ("--nemesis all,-clock", true, false),
+        ] {
+            let (_, settings) = planned(options);
+            assert_eq!(
+                faults(&settings).iter().any(|fault| fault.starts_with("corrupt")),
+                corrupts
+            );
+            assert_eq!(settings.unfairness().is_some(), warns, "{options}");
+            assert!(!settings.nemesis.contains(&CLOCK));
+        }
+    }
+}
