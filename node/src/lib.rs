@@ -27,9 +27,9 @@
 //! 8. [`backup`] defines the files of `kv backup`; [`cli`] parses the command lines.
 
 pub mod backup;
-pub mod cli;
+mod command_line;
+mod compat;
 pub mod config;
-mod deprecated;
 mod formats;
 pub mod identity;
 #[doc(hidden)]
@@ -47,7 +47,7 @@ pub mod snapshot;
 pub mod storage;
 pub mod wal;
 
-pub use deprecated::partition;
+pub use compat::{cli, partition};
 pub use quorate_client::{client, placement, wire};
 use quorate_client::{fields, socket};
 use quorate_core::bytes;

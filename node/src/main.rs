@@ -1,7 +1,9 @@
 //! The program `quorate-node`.
 
-use node::cli::{self, BAD_ARGUMENTS, Member, NodeCommand, NodePlan, Run, Salvage};
+use clap::Parser;
+use node::cli::{self, BAD_ARGUMENTS, Member, Run, Salvage};
 use node::config;
+use node::internal::{self, NodeCommand, NodeLine};
 use node::metrics::Endpoint;
 use node::server::{self, Failure, Salvaged, Server};
 use serde_json::json;
@@ -15,29 +17,28 @@ use tracing::level_filters::LevelFilter;
 // exit code must stay. So this file uses `writeln`; `println` and `eprintln` would panic.
 
 fn main() -> ExitCode {
-    match cli::node_command_line(std::env::args_os()) {
-        Err(stop) => cli::refuse_start(&stop),
-        Ok(NodeCommand::Plan(plan)) => match plan {
-            NodePlan::Init(plan) => report_files(config::init_with(&plan, true).map(|file| [file])),
-            NodePlan::Format { member, join } => format(&member, join),
-            NodePlan::Salvage(plan) => salvage(&plan),
-            NodePlan::Run(member, plan) => run(&member, &plan, None, None),
-        },
-        Ok(NodeCommand::ClientSecret { cluster, to }) => {
+    let line = match NodeLine::try_parse() {
+        Ok(line) => line,
+        Err(error) => return internal::refuse_start(&error.into()),
+    };
+    match line.command {
+        None => {
+            let member = line.member.expect("without a command, clap requires these flags");
+            run(&member, &line.run, line.metrics, line.trace.as_deref())
+        }
+        Some(NodeCommand::Init { init, allow_unencrypted }) => {
+            report_files(config::init_with(&init, !allow_unencrypted).map(|file| [file]))
+        }
+        Some(NodeCommand::Format { member, join }) => format(&member, join),
+        Some(NodeCommand::Salvage(plan)) => salvage(&plan),
+        Some(NodeCommand::ClientSecret { cluster, to }) => {
             report_files(config::write_client_secret(&cluster, to.as_deref()).map(|file| [file]))
         }
-        Ok(NodeCommand::InitUnencrypted(plan)) => {
-            report_files(config::init(&plan).map(|file| [file]))
-        }
-        Ok(NodeCommand::Secret { step, cluster }) => {
+        Some(NodeCommand::Secret { step, cluster }) => {
             report_files(config::rotate(&cluster, step).map(|(files, line)| {
                 let _ = writeln!(io::stderr(), "{line}");
                 files
             }))
-        }
-        Ok(NodeCommand::RunWithTrace(member, plan, file)) => run(&member, &plan, None, Some(&file)),
-        Ok(NodeCommand::RunWithMetrics(member, plan, address, file)) => {
-            run(&member, &plan, Some(address), file.as_deref())
         }
     }
 }

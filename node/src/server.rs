@@ -57,7 +57,7 @@ pub use logging::start as start_logging;
 pub use observed::{Embedder, Observed};
 pub use salvage::{Salvaged, salvage};
 
-use crate::cli::{Member, Run};
+use crate::command_line::{Member, Run};
 use crate::config::Cluster;
 use crate::identity::DiskId;
 use crate::socket::Socket;

@@ -8,13 +8,10 @@ use super::queue::Event;
 use super::world::World;
 use node::internal::{self, recovery};
 use node::kv::Reply;
-use node::kv::mvcc::BARRIER;
+use node::kv::mvcc::Entry;
 use node::protocol::{self, Answer, Input, NodeId, Outcome};
 use node::wire::{ClusterId, Format, ResponseBody};
 use std::net::SocketAddr;
-
-/// Marks the number of a client while a replica handles its barrier.
-const IS_BARRIER: u64 = 1 << 63;
 
 /// A request on its way to a node.
 #[derive(Clone)]
@@ -66,12 +63,13 @@ impl World {
         if let Some(announcement) = internal::announcement(format, listed, border.digest) {
             self.respond(at, (client, 0), Some(announcement));
         }
-        let (client, body) = match &body {
-            Body::Write(entry) if entry == BARRIER => {
-                (client | IS_BARRIER, protocol::Body::Read(&[]))
+        let body = match &body {
+            Body::Write(bytes) if Entry::decode(bytes) == Ok(Entry::Barrier) => {
+                self.barriers.insert((client, id));
+                protocol::Body::Read(&[])
             }
-            Body::Write(entry) => (client, protocol::Body::Write(entry)),
-            Body::Read(key) => (client, protocol::Body::Read(key)),
+            Body::Write(entry) => protocol::Body::Write(entry),
+            Body::Read(key) => protocol::Body::Read(key),
             Body::Route => {
                 let node = &self.nodes[at];
                 let leader = internal::known_leader(node.memory.replica.as_ref().expect("it runs"));
@@ -90,14 +88,14 @@ impl World {
         let Some(border) = &self.nodes[at].border else { return };
         if border.takes_part() || recovery::may_answer(&answer.outcome) {
             let body = match answer.outcome {
-                Outcome::Reply(_) if answer.client & IS_BARRIER != 0 => {
+                Outcome::Reply(_) if self.barriers.contains(&(answer.client, answer.number)) => {
                     internal::barrier(self.nodes[at].memory.replica.as_ref().expect("it answers"))
                 }
                 Outcome::Reply(reply) => ResponseBody::Reply(reply),
                 Outcome::Redirect(leader) => internal::redirect(leader, border.peers.listed()),
                 Outcome::Busy => ResponseBody::Busy,
             };
-            self.respond(at, (answer.client & !IS_BARRIER, answer.number), Some(body));
+            self.respond(at, (answer.client, answer.number), Some(body));
         }
     }
 

@@ -27,6 +27,8 @@ pub struct World {
     pub(super) links: Links,
     pub(super) clients: Vec<Client>,
     pub(super) callers: Callers,
+    /// The requests that were barriers, by their clients and ids.
+    pub(super) barriers: std::collections::BTreeSet<(u64, u64)>,
     pub(super) ids: Counter,
     pub(super) oracle: Oracle,
     pub(super) tally: Tally,
@@ -69,6 +71,7 @@ impl World {
             links,
             clients,
             callers: Callers::default(),
+            barriers: Default::default(),
             ids,
             oracle: Oracle::default(),
             tally: Tally::default(),

@@ -37,8 +37,8 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub use crate::compat::client::*;
 pub use crate::config::{Cluster, Error as ClusterError, Secret};
-pub use crate::deprecated::client::*;
 pub use crate::placement::Table;
 pub use crate::socket::Traffic;
 pub use crate::wire::Mismatch;

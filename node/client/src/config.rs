@@ -32,7 +32,7 @@ mod limits;
 mod secret;
 mod text;
 
-pub use crate::deprecated::config::*;
+pub use crate::compat::config::*;
 pub use cluster::{Cluster, GROUPS_MAX, ID_MAX, NODES_MAX, Node};
 pub use error::Error;
 pub use files::{CLIENT_SECRET_FILE, CLUSTER_FILE, SECRET_FILE};

@@ -6,16 +6,19 @@
 //! 3. [`wire`] defines the datagrams between nodes and clients.
 
 pub mod client;
+mod compat;
 pub mod config;
-mod deprecated;
 #[doc(hidden)]
 pub mod fields;
+#[doc(hidden)]
+pub mod internal;
 pub mod placement;
 #[cfg(test)]
 #[path = "../../core/src/random.rs"]
 mod random;
 #[doc(hidden)]
 pub mod socket;
+mod status;
 pub mod wire;
 
 #[cfg(test)]

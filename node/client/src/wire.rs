@@ -138,7 +138,7 @@ mod votes;
 mod window;
 
 pub use crate::command::{Command, Operation, Reply, SessionId};
-pub use crate::deprecated::wire::*;
+pub use crate::compat::wire::*;
 pub use crate::protocol::{Envelope, GroupId, Malformed, NodeId};
 #[doc(hidden)]
 pub use client::members_digest;

@@ -56,6 +56,12 @@ impl Fingerprint {
         Fingerprint(0x243f_6a88_85a3_08d3).number(kind as u64)
     }
 
+    /// Starts the hash of an item of level 2, whose kinds have names. [`Kind`] cannot grow, and stored
+    /// digests depend on this encoding.
+    pub(crate) fn named(kind: &str) -> Fingerprint {
+        Fingerprint::of(Kind::Limits).bytes(kind.as_bytes())
+    }
+
     /// Adds a number to the hash.
     pub fn number(self, number: u64) -> Fingerprint {
         // The high half of a product depends on all lower bits and the low half on all higher ones.

@@ -17,6 +17,7 @@
 //! Version 1 has complete replies instead of tags, each as a `u32` length and its bytes. It can
 //! still be read.
 
+mod entry;
 mod key;
 mod keys;
 mod leaf;
@@ -29,9 +30,10 @@ use alloc::vec::Vec;
 use alloc::boxed::Box;
 use core::hash::{Hash, Hasher};
 
+use self::entry::Entry;
 use self::keys::Keys;
 use self::leaf::NewValue;
-use self::mvcc::{Horizon, Upgrade, View};
+use self::mvcc::{Horizon, View};
 use self::tree::Tree;
 use crate::bytes::{Reader, put_bytes};
 pub use crate::command::{Command, Operation, Reply};
@@ -157,15 +159,14 @@ impl Store {
 
     /// Applies an upgrade or, after it, a command of level 2. Before it, such a command is malformed, as it
     /// is for programs that know only level 1.
-    fn apply_at_level_2(&mut self, index: Index, entry: &[u8]) -> Option<Reply> {
+    fn apply_at_level_2(&mut self, index: Index, entry: Entry<'_>) -> Option<Reply> {
         let Store { map, sessions, mvcc } = self;
-        if let Ok(upgrade) = Upgrade::decode(entry) {
+        if let Entry::Upgrade(upgrade) = entry {
             let state = mvcc.get_or_insert_with(|| mvcc::State::upgrade(map, upgrade).into());
             return Some(mvcc::Receipt::of_barrier(index.plus(1), state.revision()).encode());
         }
-        let state = mvcc.as_mut()?;
-        let mvcc::Command { session, number, acknowledged, operation } =
-            mvcc::Command::decode(entry).ok()?;
+        let (state, Entry::Level2(command)) = (mvcc.as_mut()?, entry) else { return None };
+        let mvcc::Command { session, number, acknowledged, operation } = command;
         let run = || state.run(map, index, &operation).encode();
         Some(sessions.once(index, session, (number, acknowledged), run))
     }
@@ -188,8 +189,10 @@ impl StateMachine for Store {
     type Reply = Reply;
 
     fn apply(&mut self, index: Index, entry: &[u8]) -> Reply {
-        let Ok(command) = Command::decode(entry) else {
-            return self.apply_at_level_2(index, entry).unwrap_or(Reply::Malformed);
+        let command = match Entry::decode(entry) {
+            Ok(Entry::Level1(command)) => command,
+            Ok(entry) => return self.apply_at_level_2(index, entry).unwrap_or(Reply::Malformed),
+            Err(Malformed) => return Reply::Malformed,
         };
         let Command { session, number, acknowledged, operation } = command;
         let Store { map, sessions, mvcc } = self;
@@ -217,16 +220,16 @@ impl StateMachine for Store {
 
     fn cost(&self, entry: &[u8], limit: u64) -> u64 {
         let Some(state) = &self.mvcc else {
-            return Upgrade::decode(entry).map_or(0, |_| u64::MAX);
+            return mvcc::Upgrade::decode(entry).map_or(0, |_| u64::MAX);
         };
         let own = (entry.len() / mvcc::BYTES_PER_COST) as u64;
-        own.saturating_add(match Command::decode(entry) {
-            Ok(command) => {
+        own.saturating_add(match Entry::decode(entry) {
+            Ok(Entry::Level1(command)) => {
                 let key = command.operation.key_and_values().0.unwrap_or_default();
                 state.cost_of_key(&self.map, key, limit)
             }
-            Err(Malformed) => mvcc::Command::decode(entry)
-                .map_or(0, |it| state.cost(&self.map, &it.operation, limit)),
+            Ok(Entry::Level2(command)) => state.cost(&self.map, &command.operation, limit),
+            _ => 0,
         })
     }
 

@@ -11,7 +11,7 @@ use super::sample::Sample;
 use super::service::{self, Service, renumbered};
 use super::status::{self, Process};
 use crate::config::{Cluster, Refresher, Secret, is_unresolved};
-use crate::kv::mvcc::{BARRIER, TimerQuery};
+use crate::kv::mvcc::Entry;
 use crate::protocol::{Body, Index, Members, NodeId, Outcome};
 use crate::socket::{Socket, Traffic};
 use crate::wire::{
@@ -415,8 +415,8 @@ impl Driver {
                     continue;
                 }
             };
-            let is_barrier = body == RequestBody::Write(BARRIER);
-            let mut forward = |body: Body<'_>| match service.find(group, &body, groups) {
+            let mut forward = |body: Body<'_>, is_barrier| match service.find(group, &body, groups)
+            {
                 Ok(at) => {
                     if std::mem::take(&mut is_first) {
                         responder.announce(packet.format, client, group);
@@ -427,18 +427,18 @@ impl Driver {
                 Err(response) => Some(response),
             };
             let response = match body {
-                RequestBody::Read(key) => forward(Body::Read(key)),
-                RequestBody::Write(BARRIER) => forward(Body::Read(&[])),
-                RequestBody::Write(entry) if let Ok(query) = TimerQuery::decode(entry) => {
-                    Some((group, service::timer(embedder, query)))
-                }
-                RequestBody::Write(entry) if is_full && service::needs_space(entry) => {
-                    Some((group, ResponseBody::TooLarge { size_bytes_max: 0 }))
-                }
-                RequestBody::Write(entry) => {
-                    let renumbered = is_renumbered.then(|| renumbered(entry, client)).flatten();
-                    forward(Body::Write(renumbered.as_deref().unwrap_or(entry)))
-                }
+                RequestBody::Read(key) => forward(Body::Read(key), false),
+                RequestBody::Write(bytes) => match Entry::decode(bytes) {
+                    Ok(Entry::Barrier) => forward(Body::Read(&[]), true),
+                    Ok(Entry::Timer(query)) => Some((group, service::timer(embedder, query))),
+                    Ok(entry) if is_full && entry.needs_space() => {
+                        Some((group, ResponseBody::TooLarge { size_bytes_max: 0 }))
+                    }
+                    _ => {
+                        let renumbered = is_renumbered.then(|| renumbered(bytes, client)).flatten();
+                        forward(Body::Write(renumbered.as_deref().unwrap_or(bytes)), false)
+                    }
+                },
                 RequestBody::Route(key) => Some(service.route(key, groups)),
                 RequestBody::HandOver(to) => {
                     Some((group, ResponseBody::Redirect(groups.hand_over_to(group, to))))

@@ -43,7 +43,7 @@ impl Failure {
     /// Returns the exit code.
     pub fn code(&self) -> u8 {
         match self {
-            Failure::Config(_) => crate::cli::BAD_ARGUMENTS,
+            Failure::Config(_) => quorate_terminal::BAD_ARGUMENTS,
             _ => 1,
         }
     }

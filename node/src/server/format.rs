@@ -2,14 +2,15 @@
 //! first start with an empty directory in a cluster that already serves.
 
 use super::failure::{Failure, restore_or_replace};
-use crate::cli::{Member, counted};
 use crate::client::{Completion, Done, Outcome, Pipeline, Request};
+use crate::command_line::Member;
 use crate::config::{Cluster, Secret};
 use crate::identity::{self, DiskId, Identity, Record};
 use crate::placement::Table;
 use crate::protocol::NodeId;
 use crate::storage::Disk;
-use serde_json::Value;
+use quorate_client::internal::status::Status;
+use quorate_terminal::counted;
 use std::time::Duration;
 use tracing::warn;
 
@@ -78,8 +79,6 @@ fn find_use(
     while members.in_flight() > 0 {
         let Some(Completion { tag, outcome, .. }) = members.poll(TIMEOUT) else { continue };
         let Outcome::Ok(Done::Status(status)) = outcome else { continue };
-        // A status that is not JSON comes from another version, whose cluster is not new either.
-        let status = serde_json::from_str(&status).unwrap_or_default();
         if let Some(found) = trace_of_use(&status, id) {
             return Ok(Some(format!("{} {found}", NodeId(tag as u16))));
         }
@@ -89,27 +88,27 @@ fn find_use(
 
 /// Returns the evidence, in the status of a member, that the cluster or the node to be formatted has
 /// run.
-fn trace_of_use(status: &Value, node: NodeId) -> Option<String> {
-    let Some(groups) = status["groups"].as_array() else {
+fn trace_of_use(json: &str, node: NodeId) -> Option<String> {
+    // The cluster of another version is not new either.
+    let Some(status) = Status::parse(json) else {
         return Some("runs another version".to_owned());
     };
-    if let Some(disk) = status["disks"][node.0.to_string()].as_str() {
+    if let Some(disk) = status.disks.get(&node.0.to_string()) {
         return Some(format!("knows {node} by another disk ({disk})"));
     }
-    let entries: u64 = groups.iter().filter_map(|group| group["accepted"].as_u64()).sum();
+    let entries: u64 = status.groups.iter().map(|group| group.accepted).sum();
     (entries > 0).then(|| format!("has {}", counted(entries, "entry")))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     #[test]
     fn member_with_entries_or_another_disk_shows_that_the_cluster_is_not_new() {
-        let status =
-            |accepted: u64, disks| json!({"groups": [{"accepted": accepted}], "disks": disks});
-        let found = |status| trace_of_use(&status, NodeId(3));
+        let status = |accepted: u64, disks| json!({"node": 1, "groups": [{"accepted": accepted}], "disks": disks});
+        let found = |status: Value| trace_of_use(&status.to_string(), NodeId(3));
         assert_eq!(found(status(0, json!({"2": "0c55d1e0"}))), None);
         assert_eq!(found(status(7, json!({}))).as_deref(), Some("has 7 entries"));
         let known = found(status(0, json!({"3": "0c55d1e0"})));

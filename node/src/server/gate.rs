@@ -4,7 +4,7 @@ use super::senders::{Origin, Senders, Unusual};
 use crate::config::{Cluster, Secret};
 use crate::protocol::NodeId;
 use crate::wire::{CLIENT, DUPLICATE, Format, Keyring, Keys, Packet, PacketKind, Token};
-use serde_json::Value;
+use quorate_client::internal::status::Encryption;
 use std::net::SocketAddr;
 use std::time::Instant;
 
@@ -76,14 +76,16 @@ impl Gate {
     }
 
     /// Returns the field `encryption` of the status.
-    pub fn report(&self, now: Instant) -> Value {
-        let mut report = self.senders.report(now);
-        let names: Vec<String> = self.secret.iter().flat_map(Secret::names).collect();
-        report.insert("required".into(), self.requires_encryption().into());
-        report.insert("secrets".into(), names.into());
-        let age_ms = now.saturating_duration_since(self.changed).as_millis() as u64;
-        report.insert("secrets_age_ms".into(), age_ms.into());
-        report.into()
+    pub fn report(&self, now: Instant) -> Encryption {
+        Encryption {
+            required: self.requires_encryption(),
+            secrets: self.secret.iter().flat_map(Secret::names).collect(),
+            secrets_age_ms: now.saturating_duration_since(self.changed).as_millis() as u64,
+            unencrypted: self.senders.report(Unusual::Unencrypted, now),
+            refused: self.senders.report(Unusual::Refused, now),
+            second_secret: self.senders.report(Unusual::SecondSecret, now),
+            unknown_secret: self.senders.report(Unusual::UnknownSecret, now),
+        }
     }
 }
 

@@ -4,7 +4,7 @@ use crate::kv::Store;
 use crate::kv::mvcc::TimerQuery;
 use crate::protocol::{Index, NodeId, Replica, Roster};
 use crate::wire::ClusterId;
-use serde_json::{Map, Value};
+use quorate_client::internal::status;
 
 /// A program that embeds a node. The node calls it in its loop, so no method may block.
 pub trait Embedder: Send + Sync {
@@ -12,7 +12,7 @@ pub trait Embedder: Send + Sync {
     fn observe(&self, observed: &Observed<'_>);
 
     /// Returns fields for the status of the node.
-    fn describe(&self) -> Map<String, Value>;
+    fn describe(&self) -> status::Front;
 
     /// Returns the milliseconds after which the program will end a lease; none if it does not count them.
     fn time_left_ms(&self, query: TimerQuery) -> Option<u64>;

@@ -30,10 +30,7 @@ pub fn receive(
         // The sender runs, and may be in a later roster.
         Message::HeartbeatRequest { .. } => {
             let config = replica.config();
-            // No log is that long, so the reply is an offer.
-            let (from, end) = (Index::ZERO, Index(1 << 48));
-            let (ballot, accepted_ballot) = (Ballot::NONE, Ballot::NONE);
-            let message = Message::Pull { ballot, accepted_ballot, from, end };
+            let message = request_for_offer();
             let (group, from, disk) = (config.group, config.node, config.disk);
             output.messages.push(Envelope { group, from, disk, to: envelope.from, message });
             Handling::Done
@@ -72,4 +69,11 @@ pub fn may_send(message: &Message) -> bool {
 /// Whether a replica in recovery may give this answer to a client.
 pub fn may_answer<R>(outcome: &Outcome<R>) -> bool {
     matches!(outcome, Outcome::Redirect(_))
+}
+
+/// Asks a peer for its roster. No log is as long as the range, so the reply is the offer of a snapshot.
+/// Nodes of earlier releases know no other such request.
+fn request_for_offer() -> Message {
+    let (ballot, accepted_ballot) = (Ballot::NONE, Ballot::NONE);
+    Message::Pull { ballot, accepted_ballot, from: Index::ZERO, end: Index(1 << 48) }
 }

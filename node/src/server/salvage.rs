@@ -11,7 +11,7 @@ mod read_only;
 
 use super::failure::Failure;
 use crate::backup::{self, Head, Writer};
-use crate::cli::{Salvage, counted};
+use crate::command_line::Salvage;
 use crate::identity::{self, Identity, Record, Stored};
 use crate::kv::Store;
 use crate::kv::mvcc::{LeaseId, Span};
@@ -21,6 +21,7 @@ use crate::protocol::{
 use crate::wal::{self, Options};
 use crate::wire::ClusterId;
 use crate::{formats, migration};
+use quorate_terminal::counted;
 use read_only::ReadOnly;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;

@@ -1,7 +1,7 @@
 //! The nodes and clients that do not use encryption with the first secret, for the status.
 
 use crate::protocol::NodeId;
-use serde_json::{Map, Value, json};
+use quorate_client::internal::status::{Datagrams, Sender};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
@@ -40,7 +40,7 @@ pub struct Senders {
 }
 
 impl Unusual {
-    /// All kinds, with their names in the status.
+    /// All kinds, with their names in the metrics.
     const ALL: [(Unusual, &str); 4] = [
         (Unusual::Unencrypted, "unencrypted"),
         (Unusual::Refused, "refused"),
@@ -80,21 +80,17 @@ impl Senders {
         Unusual::ALL.map(|(kind, name)| (name, self.counts[kind as usize])).into()
     }
 
-    /// Returns the count and the recent senders of each kind.
-    pub fn report(&self, now: Instant) -> Map<String, Value> {
-        let of_kind = |(kind, name): (Unusual, &str)| {
-            let recent = self.recent.iter().filter(|(_, of, at)| *of == kind && now < *at + RECENT);
-            let senders = recent.map(|(origin, _, at)| {
-                let from = match origin {
-                    Origin::Node(node) => node.to_string(),
-                    Origin::Address(address) => address.to_string(),
-                };
-                json!({"from": from, "ago_ms": now.duration_since(*at).as_millis() as u64})
-            });
-            let senders: Vec<Value> = senders.collect();
-            (name.to_owned(), json!({"count": self.counts[kind as usize], "senders": senders}))
-        };
-        Unusual::ALL.into_iter().map(of_kind).collect()
+    /// Returns the count and the recent senders of a kind.
+    pub fn report(&self, kind: Unusual, now: Instant) -> Datagrams {
+        let recent = self.recent.iter().filter(|(_, of, at)| *of == kind && now < *at + RECENT);
+        let senders = recent.map(|(origin, _, at)| {
+            let from = match origin {
+                Origin::Node(node) => node.to_string(),
+                Origin::Address(address) => address.to_string(),
+            };
+            Sender { from, ago_ms: now.duration_since(*at).as_millis() as u64 }
+        });
+        Datagrams { count: self.counts[kind as usize], senders: senders.collect() }
     }
 }
 
@@ -106,9 +102,7 @@ mod tests {
     fn sender_is_listed_until_it_changes_or_is_silent_and_strangers_displace_only_each_other() {
         let (mut senders, now, node) =
             (Senders::default(), Instant::now(), Origin::Node(NodeId(2)));
-        let listed = |senders: &Senders, name: &str, now| {
-            senders.report(now)[name]["senders"].as_array().expect("a list").len()
-        };
+        let listed = |senders: &Senders, kind, now| senders.report(kind, now).senders.len();
         senders.see(node, [Unusual::Unencrypted, Unusual::SecondSecret], now);
         for port in 0..100 {
             senders.see(
@@ -118,11 +112,17 @@ mod tests {
             );
         }
         senders.add(node, Unusual::UnknownSecret, now);
-        let expected = json!({"count": 1, "senders": [{"from": "n2", "ago_ms": 0}]});
-        assert_eq!(senders.report(now)["second_secret"], expected);
-        assert_eq!(listed(&senders, "unknown_secret", now), LISTED_MAX);
-        assert_eq!(listed(&senders, "unknown_secret", now + RECENT), 0);
+        let expected = vec![Sender { from: "n2".into(), ago_ms: 0 }];
+        assert_eq!(
+            senders.report(Unusual::SecondSecret, now),
+            Datagrams { count: 1, senders: expected }
+        );
+        assert_eq!(listed(&senders, Unusual::UnknownSecret, now), LISTED_MAX);
+        assert_eq!(listed(&senders, Unusual::UnknownSecret, now + RECENT), 0);
         senders.see(node, [Unusual::SecondSecret], now);
-        assert_eq!(senders.report(now)["unencrypted"], json!({"count": 1, "senders": []}));
+        assert_eq!(
+            senders.report(Unusual::Unencrypted, now),
+            Datagrams { count: 1, senders: vec![] }
+        );
     }
 }

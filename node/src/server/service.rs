@@ -4,10 +4,10 @@ use super::Embedder;
 use super::groups::Groups;
 use crate::config::{Cluster, ID_MAX};
 use crate::kv::Store;
-use crate::kv::mvcc::{self, PART_BYTES_MAX, Receipt, TimerQuery, Upgrade};
+use crate::kv::mvcc::{Entry, PART_BYTES_MAX, Receipt, TimerQuery};
 use crate::placement::Table;
 use crate::protocol::{Body, DiskId, GroupId, Malformed, Member, NodeId, Replica, Roster};
-use crate::wire::{Command, Operation, PAIR_BYTES_MAX, Reply, ResponseBody, SessionId};
+use crate::wire::{Command, PAIR_BYTES_MAX, Reply, ResponseBody, SessionId};
 
 /// Returns a command with numbers that no other client uses. For clients of format 3 in a cluster with an id.
 ///
@@ -57,14 +57,6 @@ pub fn is_full(embedder: Option<&dyn Embedder>, replica: &Replica<Store>) -> boo
     embedder.is_some_and(|it| is_over(it.quota_bytes())) && replica.status().leads.is_some()
 }
 
-/// Whether the command in `entry` may add keys or a lease.
-pub fn needs_space(entry: &[u8]) -> bool {
-    match Command::decode(entry) {
-        Ok(it) => matches!(it.operation, Operation::Put { .. } | Operation::Cas { .. }),
-        Err(Malformed) => mvcc::Command::decode(entry).is_ok_and(|it| it.operation.needs_space()),
-    }
-}
-
 /// Finds replicas by the lookup table and the cluster file.
 pub struct Service {
     table: Table,
@@ -87,10 +79,15 @@ impl Service {
     ) -> Result<usize, (GroupId, ResponseBody)> {
         let (key, values) = match body {
             Body::Read(key) => (Some(*key), [&[][..]; 2]),
-            Body::Write(entry) => match Command::decode(entry) {
-                Ok(command) => command.operation.key_and_values(),
-                Err(Malformed) if self.admits_at_level_2(entry) => (None, [&[][..]; 2]),
-                Err(Malformed) => return Err((group, ResponseBody::Reply(Reply::Malformed))),
+            Body::Write(bytes) => match Entry::decode(bytes) {
+                Ok(Entry::Level1(command)) => command.operation.key_and_values(),
+                // Several groups share no order of revisions, so they cannot have level 2.
+                Ok(Entry::Level2(_) | Entry::Upgrade(_))
+                    if self.cluster.group_count == 1 && bytes.len() <= PART_BYTES_MAX + 64 =>
+                {
+                    (None, [&[][..]; 2])
+                }
+                _ => return Err((group, ResponseBody::Reply(Reply::Malformed))),
             },
         };
         if let Some(limit) = self.cluster.limits.exceeded(key.unwrap_or_default(), values) {
@@ -125,14 +122,6 @@ impl Service {
         let next = Roster::of_entry(change).ok_or(Malformed)?;
         let can_join = next.members.list().iter().all(|member| self.can_join(member));
         if can_join { Ok(Some(next)) } else { Err(Malformed) }
-    }
-
-    /// Whether `entry` is an upgrade or a command of level 2, and the cluster can have that level: groups
-    /// share no order of revisions.
-    fn admits_at_level_2(&self, entry: &[u8]) -> bool {
-        let is_command =
-            || entry.len() <= PART_BYTES_MAX + 64 && mvcc::Command::decode(entry).is_ok();
-        self.cluster.group_count == 1 && (Upgrade::decode(entry).is_ok() || is_command())
     }
 
     /// Whether the nodes can reach a member, and distinguish it from one with another disk.

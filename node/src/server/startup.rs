@@ -9,7 +9,7 @@ use super::peers::Peers;
 use super::status::Process;
 use super::timers::Timers;
 use super::{applier, format, recorder, saver};
-use crate::cli::{Member, Run};
+use crate::command_line::{Member, Run};
 use crate::config::{Cluster, Secret, is_unresolved};
 use crate::identity::{self, DataDir, Identity};
 use crate::kv::Store;

@@ -1,47 +1,4 @@
-//! The status of the node, as a JSON object. The names and meanings of its fields do not change.
-//!
-//! | field | |
-//! |---|---|
-//! | `node`, `boot` | its id; its number of starts |
-//! | `cluster_id` | the id of its cluster, or null until the cluster has formed or has listed this node |
-//! | `wire_format` | the highest wire format that it reads |
-//! | `level_max` | the highest level of the store that it supports; missing if that is 1 |
-//! | `client_urls` | where it serves etcd's API; empty for `quorate-node` |
-//! | `member_urls`, `quota_bytes` | only of `quorate-etcd`: the `client_urls` that it knows of each member, by id; its own quota |
-//! | `disk`, `disks` | the number of its data directory; those recorded for other nodes, by id |
-//! | `waits_for` | before this node takes part: members that have not replied since it started |
-//! | `rejected_by` | members that know it by another disk, or a later version of its data directory |
-//! | `uptime_ms` | milliseconds since this start |
-//! | `groups` | one object for each replica of the node, see below |
-//! | `groups_left_out` | the number of replicas that did not fit into `groups` |
-//! | `clients` | verified addresses of clients, without that of a client whose first request is this |
-//! | `packets_in`, `_out`, `_unsent` | datagrams received, sent, and refused by the kernel |
-//! | `bytes_in`, `_out` | bytes in the datagrams received and sent |
-//! | `log_lines_dropped` | lines of the event log that were not read in time |
-//! | `drops` | received datagrams that were discarded, by reason ([`Dropped`](crate::wire::Dropped)) |
-//! | `drops.kernel` | datagrams that the kernel dropped ([`KernelDrops::count`]), or null |
-//! | `encryption.required` | whether unencrypted datagrams are dropped; they count as `drops.version` |
-//! | `encryption.secrets` | names of the secrets that it accepts; it sends with the first |
-//! | `encryption.secrets_age_ms` | the time for which it has had these secrets in this order |
-//! | `encryption.unencrypted`, `.refused` | unencrypted datagrams that it has accepted, and dropped: their `count`, and up to 8 `senders` of the last minute, each with `from` and `ago_ms` |
-//! | `encryption.second_secret`, `.unknown_secret` | the same for datagrams with the second secret, and with none of its secrets |
-//! | `log` | the log of all groups: the number of `segments` (files), and their `bytes` |
-//! | `sync` | syncs of the log since this start, or null with `--sync os` |
-//! | `sync.count`, `.p50_us`, `.p99_us`, `.max_us` | the number of syncs, and percentiles of their time |
-//! | *of a group* | |
-//! | `group`, `phase` | its id; `recover`, `follower`, `prepare` or `leader` |
-//! | `leader`, `ballot` | the node with the highest known ballot of a leader, or null; this ballot |
-//! | `connected` | whether a quorum replies |
-//! | `promised`, `accepted_ballot` | the ballots of the promise and of the latest accepted write |
-//! | `first` | the first entry in the log |
-//! | `full` | whether the log takes no more entries until a snapshot is saved |
-//! | `snapshot`, `snapshot_bytes` | entries covered by the newest durable snapshot; size of its file |
-//! | `applied`, `decided`, `accepted` | numbers of entries |
-//! | `digest` | hash of the map and the sessions: equal on replicas with equal `applied` |
-//! | `keys`, `sessions` | numbers of keys and of open sessions |
-//! | `level`, `revision` | the level of the store; its revision, or null at level 1 |
-//! | `suspects` | peers that are suspected to have crashed |
-//! | `votes` | whether the node is a voter, with its current data directory |
+//! Collects the [`Status`] of the node, and its view of the members of a group.
 
 use super::Embedder;
 use super::admission::Admission;
@@ -49,11 +6,12 @@ use super::groups::{Group, Groups};
 use super::logging;
 use crate::identity::DiskId;
 use crate::kv::mvcc::LEVEL_MAX;
-use crate::protocol::{Member, NodeId, Refusal, Roster, StateMachine, Status};
+use crate::protocol::{Member, NodeId, Refusal, Roster, StateMachine};
 use crate::snapshot;
 use crate::socket::{KernelDrops, Traffic};
 use crate::wire::{Drops, Format, MESSAGE_BYTES_MAX};
-use serde_json::{Map, Value, json};
+use quorate_client::internal::status::{Encryption, Log, Replica, Status, Syncs};
+use serde_json::{Value, json};
 use std::fs;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -93,62 +51,58 @@ pub fn report(
     groups: &Groups,
     client_count: usize,
     (traffic, drops): (Traffic, &Drops),
-    encryption: Value,
+    encryption: Encryption,
 ) -> String {
     let Process { node, boot, data, kernel_drops, started, .. } = process;
-    let mut drops: Map<String, Value> =
-        drops.iter().map(|(reason, count)| (reason.name().to_owned(), count.into())).collect();
-    drops.insert(BY_KERNEL.to_owned(), kernel_drops.count().into());
-    let of_groups = groups.iter().map(|group| of_group(group, data));
-    let (shown, groups_left_out) = fitting(of_groups, GROUPS_BYTES_MAX);
+    let drops = drops.iter().map(|(reason, count)| (reason.name().to_owned(), Some(count)));
+    let replicas = groups.iter().map(|group| of_group(group, data));
+    let (shown, groups_left_out) = fitting(replicas, GROUPS_BYTES_MAX);
     let size = groups.wal().size();
-    let sync = groups.wal().sync_times().map(|times| {
-        let (count, p50_us) = (times.count, times.p50_us);
-        json!({"count": count, "p50_us": p50_us, "p99_us": times.p99_us, "max_us": times.max_us})
-    });
-    let ids = |nodes: Vec<NodeId>| nodes.iter().map(|node| node.0).collect::<Vec<u16>>();
-    let disks: Map<String, Value> = admission
-        .recorded()
-        .map(|(node, disk)| (node.0.to_string(), disk.to_string().into()))
-        .collect();
-    let mut report = json!({
-        "node": node.0,
-        "boot": DiskId::starts(*boot),
-        "cluster_id": admission.cluster_id().map(|id| id.to_string()),
-        "wire_format": Format::LATEST,
-        "level_max": LEVEL_MAX,
-        "client_urls": [],
-        "disk": admission.disk().to_string(),
-        "disks": disks,
-        "waits_for": ids(admission.silent()),
-        "rejected_by": ids(admission.rejecting()),
-        "uptime_ms": started.elapsed().as_millis() as u64,
-        "groups": shown,
-        "groups_left_out": groups_left_out,
-        "log_lines_dropped": logging::dropped_lines(),
-        "clients": client_count,
-        "bytes_in": traffic.received_bytes,
-        "bytes_out": traffic.sent_bytes,
-        "packets_in": traffic.received,
-        "packets_out": traffic.sent,
-        "packets_unsent": traffic.unsent,
-        "drops": drops,
-        "encryption": encryption,
-        "log": {"segments": size.segments, "bytes": size.size_bytes},
-        "sync": sync,
-    });
-    for (name, value) in process.embedder.iter().flat_map(|embedder| embedder.describe()) {
-        report[name] = value;
-    }
-    report.to_string()
+    let ids = |nodes: Vec<NodeId>| nodes.iter().map(|node| node.0).collect();
+    let disks = admission.recorded().map(|(node, disk)| (node.0.to_string(), disk.to_string()));
+    let status = Status {
+        node: node.0,
+        boot: DiskId::starts(*boot),
+        cluster_id: admission.cluster_id().map(|id| id.to_string()),
+        wire_format: Format::LATEST,
+        level_max: Some(LEVEL_MAX),
+        front: process.embedder.as_ref().map(|it| it.describe()).unwrap_or_default(),
+        disk: admission.disk().to_string(),
+        disks: disks.collect(),
+        waits_for: ids(admission.silent()),
+        rejected_by: ids(admission.rejecting()),
+        uptime_ms: started.elapsed().as_millis() as u64,
+        groups: shown,
+        groups_left_out,
+        log_lines_dropped: logging::dropped_lines() as u64,
+        clients: client_count,
+        bytes_in: traffic.received_bytes,
+        bytes_out: traffic.sent_bytes,
+        packets_in: traffic.received,
+        packets_out: traffic.sent,
+        packets_unsent: traffic.unsent,
+        drops: drops.chain([(BY_KERNEL.to_owned(), kernel_drops.count())]).collect(),
+        encryption: Some(encryption),
+        log: Log { segments: size.segments, bytes: size.size_bytes },
+        sync: groups.wal().sync_times().map(|it| Syncs {
+            count: it.count,
+            p50_us: it.p50_us,
+            p99_us: it.p99_us,
+            max_us: it.max_us,
+        }),
+    };
+    json!(status).to_string()
 }
 
 /// Returns the values that fit into `bytes_max`, and the number of the others.
-fn fitting(values: impl Iterator<Item = Value>, bytes_max: usize) -> (Vec<Value>, usize) {
+fn fitting<T: serde::Serialize>(
+    values: impl Iterator<Item = T>,
+    bytes_max: usize,
+) -> (Vec<T>, usize) {
     let (mut shown, mut left_out, mut size_bytes) = (Vec::new(), 0, 0);
     for value in values {
         // Including the comma.
-        size_bytes += value.to_string().len() + 1;
+        size_bytes += json!(value).to_string().len() + 1;
         if size_bytes <= bytes_max {
             shown.push(value);
         } else {
@@ -198,37 +152,34 @@ pub fn members(
     })
 }
 
-fn of_group(group: &Group, data: &Path) -> Value {
+fn of_group(group: &Group, data: &Path) -> Replica {
     let replica = group.replica();
-    let (id, status) = (replica.config().group, replica.status());
-    let Status { phase, leader, connected, promised, accepted_ballot, suspects, .. } = &status;
-    let suspects: Vec<u16> = suspects.iter().map(|node| node.0).collect();
+    let (id, status, store) = (replica.config().group, replica.status(), replica.machine());
     let snapshot = fs::metadata(data.join(snapshot::name(id, status.snapshot)));
-    json!({
-        "group": id.0,
-        "phase": phase,
-        "leader": leader.is_raised().then_some(leader.node.0),
-        "connected": connected,
-        "ballot": leader.to_string(),
-        "promised": promised.to_string(),
-        "accepted_ballot": accepted_ballot.to_string(),
-        "full": replica.is_full(),
-        "first": status.first.0,
-        "snapshot": status.snapshot.0,
+    Replica {
+        group: id.0,
+        phase: status.phase.to_string(),
+        leader: status.leader.is_raised().then_some(status.leader.node.0),
+        connected: status.connected,
+        ballot: status.leader.to_string(),
+        promised: status.promised.to_string(),
+        accepted_ballot: status.accepted_ballot.to_string(),
+        full: replica.is_full(),
+        first: status.first.0,
+        snapshot: status.snapshot.0,
         // Without a snapshot there is no such file.
-        "snapshot_bytes": snapshot.map_or(0, |file| file.len()),
-        "applied": status.applied.0,
-        "decided": status.decided.0,
-        "accepted": status.accepted.0,
-        // As text, because not every JSON parser keeps 64 bits of a number.
-        "digest": format!("{:016x}", replica.machine().digest()),
-        "level": replica.machine().level(),
-        "revision": replica.machine().view().map(|view| view.revision()),
-        "keys": replica.machine().key_count(),
-        "sessions": replica.machine().session_count(),
-        "suspects": suspects,
-        "votes": replica.votes(),
-    })
+        snapshot_bytes: snapshot.map_or(0, |file| file.len()),
+        applied: status.applied.0,
+        decided: status.decided.0,
+        accepted: status.accepted.0,
+        digest: Some(format!("{:016x}", store.digest())),
+        level: Some(store.level()),
+        revision: store.view().map(|view| view.revision()),
+        keys: store.key_count(),
+        sessions: store.session_count(),
+        suspects: status.suspects.iter().map(|node| node.0).collect(),
+        votes: Some(replica.votes()),
+    }
 }
 
 #[cfg(test)]

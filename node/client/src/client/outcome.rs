@@ -4,8 +4,6 @@ use std::fmt;
 use std::io;
 use std::sync::Arc;
 
-use crate::wire::Mismatch;
-
 /// The outcome of a request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[must_use = "the request may have failed"]
@@ -49,27 +47,6 @@ pub enum Cause {
     UnexpectedReply,
     /// The client's own socket failed, or the nodes refuse its packets: see [`Cause::mismatch`].
     Socket(io::ErrorKind),
-}
-
-impl Cause {
-    /// Returns why the nodes refuse this client, if that is the cause. Another attempt will not help.
-    pub fn mismatch(self) -> Option<Mismatch> {
-        Mismatch::ALL.into_iter().find(|mismatch| Cause::from(*mismatch) == self)
-    }
-}
-
-impl From<Mismatch> for Cause {
-    /// Returns the error that a connected socket would report. No socket of a client has these errors itself.
-    fn from(mismatch: Mismatch) -> Cause {
-        Cause::Socket(match mismatch {
-            Mismatch::Version => io::ErrorKind::Unsupported,
-            Mismatch::ClusterFile => io::ErrorKind::ConnectionRefused,
-            Mismatch::Address => io::ErrorKind::HostUnreachable,
-            Mismatch::Secret => io::ErrorKind::PermissionDenied,
-            Mismatch::ClusterId => io::ErrorKind::ConnectionReset,
-            Mismatch::Encryption => io::ErrorKind::ConnectionAborted,
-        })
-    }
 }
 
 impl<T> Outcome<T> {

@@ -26,6 +26,7 @@ mod txn;
 mod view;
 mod watch;
 
+pub use super::entry::Entry;
 pub use command::{BARRIER, Command, Operation, TimerQuery, Upgrade};
 pub use history::{Change, Horizon};
 pub use leases::{Lease, LeaseId};

@@ -1,8 +1,8 @@
 //! What the node gets from its front.
 
+use node::internal::status;
 use node::kv::mvcc::TimerQuery;
 use node::server::{Embedder, Observed};
-use serde_json::{Map, Value};
 
 use super::{Condition, Front};
 
@@ -11,7 +11,7 @@ impl Embedder for Front {
         self.mailbox.post(observed);
     }
 
-    fn describe(&self) -> Map<String, Value> {
+    fn describe(&self) -> status::Front {
         self.members.describe()
     }
 

@@ -13,10 +13,11 @@ use std::time::{Duration, Instant};
 use futures_util::future::join_all;
 use node::client::Done;
 use node::config::Cluster;
+use node::internal::status::{self, Status};
 use node::kv::mvcc::TimerQuery;
 use node::protocol::{NodeId, Roster};
 use node::storage::{self, Disk};
-use serde_json::{Map, Value, json};
+use serde_json::json;
 use tokio::time::sleep;
 use tracing::warn;
 
@@ -32,7 +33,7 @@ const FRESH: Duration = Duration::from_millis(200);
 const INTERVALS: [Duration; 2] = [Duration::from_millis(500), Duration::from_secs(2)];
 
 /// The status of the members that have replied.
-pub type Statuses = Arc<BTreeMap<NodeId, Value>>;
+pub type Statuses = Arc<BTreeMap<NodeId, Status>>;
 
 type Urls = BTreeMap<u16, Vec<String>>;
 
@@ -99,31 +100,27 @@ impl Members {
     }
 
     /// Returns the fields for the status of this node.
-    pub(super) fn describe(&self) -> Map<String, Value> {
+    pub(super) fn describe(&self) -> status::Front {
         let urls = &locked(&self.known).urls;
-        let fields = [
-            ("client_urls", json!(urls[&self.node.0])),
-            ("member_urls", json!(urls)),
-            ("quota_bytes", json!(self.own_quota_bytes)),
-        ];
-        fields.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
+        status::Front {
+            client_urls: urls[&self.node.0].clone(),
+            member_urls: urls.iter().map(|(id, urls)| (id.to_string(), urls.clone())).collect(),
+            quota_bytes: Some(self.own_quota_bytes),
+        }
     }
 
     /// Takes the replies of a round.
-    fn learn(&self, roster: &Roster, statuses: &BTreeMap<NodeId, Value>) {
+    fn learn(&self, roster: &Roster, statuses: &BTreeMap<NodeId, Status>) {
         let Known { urls, quotas, silent, .. } = &mut *locked(&self.known);
         *silent = roster.members.iter().filter(|node| !statuses.contains_key(node)).collect();
         for (node, status) in statuses.iter().filter(|(node, _)| **node != self.node) {
-            let of_others: Urls =
-                serde_json::from_value(status["member_urls"].clone()).unwrap_or_default();
-            for (other, theirs) in of_others {
-                urls.entry(other).or_insert(theirs);
+            for (other, theirs) in &status.front.member_urls {
+                if let Ok(other) = other.parse() {
+                    urls.entry(other).or_insert_with(|| theirs.clone());
+                }
             }
-            urls.insert(
-                node.0,
-                serde_json::from_value(status["client_urls"].clone()).unwrap_or_default(),
-            );
-            quotas.insert(*node, status["quota_bytes"].as_u64().unwrap_or(u64::MAX));
+            urls.insert(node.0, status.front.client_urls.clone());
+            quotas.insert(*node, status.front.quota_bytes.unwrap_or(u64::MAX));
         }
         let is_member = |node: NodeId| node == self.node || roster.members.position(node).is_some();
         // After a start, the first rosters may be old.
@@ -162,7 +159,7 @@ impl Front {
             return statuses.clone();
         }
         let status = async |node| match self.ask(node, None).await? {
-            Done::Status(json) => Some((node, serde_json::from_str(&json).ok()?)),
+            Done::Status(json) => Some((node, Status::parse(&json)?)),
             _ => None,
         };
         let replies = join_all(roster.members.iter().map(status)).await;

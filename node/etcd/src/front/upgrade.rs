@@ -55,9 +55,7 @@ async fn attempt(front: &Front, upgrade: Upgrade) -> Option<String> {
         return Some("it has been in use; when all nodes run this release, run: kv upgrade".into());
     }
     let statuses = front.statuses(roster).await;
-    let is_old = |node: &NodeId| {
-        statuses.get(node).is_some_and(|it| it["level_max"].as_u64() < Some(LEVEL_MAX.into()))
-    };
+    let is_old = |node: &NodeId| statuses.get(node).is_some_and(|it| it.level_max() < LEVEL_MAX);
     if let Some(node) = roster.members.iter().find(is_old) {
         return Some(format!("{node} runs an earlier release; start it with this one"));
     }

@@ -10,11 +10,11 @@ mod etcd;
 mod load;
 mod verified;
 
-use super::arguments::is_stream;
 use super::{Kv, Report, Stop, status};
 use node::backup::{self, Head, Writer, pages};
 use node::cli::counted;
 use node::client::{Completion, Done, Failure, Outcome, Page, Pipeline, Request};
+use node::internal::is_stream;
 use node::kv::mvcc::{LeaseId, Revision};
 use node::wire::GroupId;
 use serde_json::json;

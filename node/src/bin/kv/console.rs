@@ -14,8 +14,8 @@ use rustyline::DefaultEditor;
 use rustyline::error::ReadlineError;
 use serde_json::json;
 
-use super::arguments::{self, Plan};
 use super::{Exit, Kv, OK, Stop, complain};
+use node::internal::{KvLine, parse_kv};
 use words::Words;
 
 /// The limit for the text of a piped command, so that an unclosed quote cannot fill the memory. The
@@ -160,18 +160,18 @@ impl Kv {
         }
         let words: Vec<OsString> = ["kv".into()].into_iter().chain(command).collect();
         let invalid = |why: &str| Step::Invalid(why.to_owned());
-        Ok(match arguments::parse(&words) {
+        Ok(match parse_kv(&words) {
             Ok(plan) if plan.keep_going || !plan.options.are_allowed_in_console() => invalid(
                 "--cluster, --timeout-ms and --keep-going can only be set when you start the console",
             ),
-            Ok(Plan { task: Some(task), .. }) if task.has_stream() => {
+            Ok(KvLine { command: Some(command), .. }) if command.has_stream() => {
                 invalid("the console needs standard input and output for itself; name a file")
             }
-            Ok(Plan { task: Some(task), options, .. }) => {
+            Ok(KvLine { command: Some(command), options, .. }) => {
                 let json = json || options.json;
-                Step::Ran(self.run(&task, json)?, json)
+                Step::Ran(self.run(&command, json)?, json)
             }
-            Ok(Plan { task: None, .. }) => done,
+            Ok(KvLine { command: None, .. }) => done,
             Err(help) if help.code() == OK => {
                 help.report();
                 done

@@ -1,6 +1,5 @@
 //! The program `kv`: runs one command, or a console.
 
-mod arguments;
 mod backup;
 mod console;
 mod encryption;
@@ -20,7 +19,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use node::cli::{BAD_ARGUMENTS, Command, KvOptions, LeaderCommand};
+use node::cli::{BAD_ARGUMENTS, KvOptions, LeaderCommand};
 use node::client::{
     Client, Cluster, Completion, Done, Failure, Outcome, Pipeline, Request, Secret, Table,
 };
@@ -28,7 +27,7 @@ use node::kv::mvcc::Revision;
 use node::wire::{GroupId, NodeId};
 use serde_json::{Value, json};
 
-use arguments::Task;
+use node::internal::{KvCommand as Command, is_stream, parse_kv};
 
 /// Exit codes of commands; `--help` lists them.
 const OK: u8 = 0;
@@ -39,13 +38,13 @@ const INDETERMINATE: u8 = 2;
 const STATUS_TIMEOUT_MAX: Duration = Duration::from_secs(1);
 
 fn main() -> ExitCode {
-    let plan = match arguments::parse(&std::env::args_os().collect::<Vec<OsString>>()) {
+    let plan = match parse_kv(&std::env::args_os().collect::<Vec<OsString>>()) {
         Ok(plan) => plan,
         Err(stop) => return stop.report(),
     };
     let opened = Kv::open(&plan.options);
-    let code = opened.and_then(|mut kv| match &plan.task {
-        Some(task) => kv.run(task, plan.options.json).map(Exit::code),
+    let code = opened.and_then(|mut kv| match &plan.command {
+        Some(command) => kv.run(command, plan.options.json).map(Exit::code),
         None => kv.console(&plan.options, plan.keep_going),
     });
     match code {
@@ -141,29 +140,7 @@ impl Kv {
     }
 
     /// Runs a command and prints the result.
-    fn run(&mut self, task: &Task, json: bool) -> Result<Exit, Stop> {
-        match task {
-            Task::Basic(command) => self.run_basic(command, json),
-            Task::PutFile { key, file } => match value::read(file, self.cluster.limits.value_bytes)
-            {
-                Ok(value) => {
-                    print_outcome(self.client.put(key.as_bytes(), &value), json, |()| Output::Done)
-                }
-                Err(stop) => print_report(Err(stop), json),
-            },
-            Task::RestoreFrom { revision_min, restore } => {
-                self.revision_min = Some(*revision_min);
-                let restored = self.run(restore, json);
-                self.revision_min = None;
-                restored
-            }
-            Task::Health => self.health(json).map(Exit::Code),
-            Task::FromEtcd(etcd) => print_report(self.restore_from_etcd(etcd), json),
-            Task::Upgrade { history_bytes } => print_report(self.upgrade(*history_bytes), json),
-        }
-    }
-
-    fn run_basic(&mut self, command: &Command, json: bool) -> Result<Exit, Stop> {
+    fn run(&mut self, command: &Command, json: bool) -> Result<Exit, Stop> {
         let (client, limits) = (&mut self.client, self.cluster.limits);
         match command {
             Command::Member { command, start_timeout_s } => print_report(
@@ -176,7 +153,16 @@ impl Kv {
                 }
                 got => print_outcome(got, json, |value| Output::Value(value.to_vec())),
             },
-            Command::Put { key, value } => {
+            Command::Put { key, file: Some(file), .. } => {
+                match value::read(file, limits.value_bytes) {
+                    Ok(value) => {
+                        print_outcome(client.put(key.as_bytes(), &value), json, |()| Output::Done)
+                    }
+                    Err(stop) => print_report(Err(stop), json),
+                }
+            }
+            Command::Put { key, value, .. } => {
+                let value = value.as_ref().expect("clap requires a value or a file");
                 value::warn_if_like_flag(value);
                 let put = client.put(key.as_bytes(), value.as_bytes());
                 print_outcome(put, json, |()| Output::Done)
@@ -213,11 +199,20 @@ impl Kv {
                 print_report(self.move_leader(*node, group.map(GroupId)), json)
             }
             Command::Leader(LeaderCommand::Drain { node }) => print_report(self.drain(*node), json),
-            Command::Backup { file } if arguments::is_stream(file) => {
+            Command::Backup { file } if is_stream(file) => {
                 print_report_to(io::stderr(), self.backup_to_output(), json)
             }
             Command::Backup { file } => print_report(self.backup(file), json),
-            Command::Restore { file } => print_report(self.restore(file), json),
+            Command::Restore { file, revision_min, etcd } => {
+                self.revision_min = *revision_min;
+                let restored = match etcd {
+                    Some(etcd) => self.restore_from_etcd(etcd),
+                    None => self.restore(file.as_ref().expect("clap requires a file or a URL")),
+                };
+                print_report(restored, json)
+            }
+            Command::Health => self.health(json).map(Exit::Code),
+            Command::Upgrade { history_bytes } => print_report(self.upgrade(*history_bytes), json),
             Command::Route { key: None } => table(client.table(), json)
                 .map(|()| Exit::Code(OK))
                 .map_err(|error| Stop::unprinted(&error, OK, true)),

@@ -3,17 +3,21 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
 
+use node::internal::status::Status;
 use node::wire::NodeId;
 use serde_json::{Value, json};
 
-/// The status of each node, or why it is unknown.
-pub type Statuses = BTreeMap<NodeId, Result<Value, String>>;
+/// The status of each node as it sent it, or why it is unknown.
+pub type Replies = BTreeMap<NodeId, Result<Value, String>>;
+
+/// The same, as far as this release understands it.
+pub type Statuses = BTreeMap<NodeId, Result<Status, String>>;
 
 /// The largest number of groups that are all listed. If there are more, only those in trouble are.
 const GROUPS_MAX: usize = 16;
 
 /// Returns one JSON object per line for each node, as the node sent it.
-pub fn lines(statuses: &Statuses) -> String {
+pub fn lines(statuses: &Replies) -> String {
     let line = |(node, status): (&NodeId, &Result<Value, String>)| match status {
         Ok(status) => format!("{status}\n"),
         Err(why) => {
@@ -23,8 +27,14 @@ pub fn lines(statuses: &Statuses) -> String {
     statuses.iter().map(line).collect()
 }
 
+fn parsed(replies: &Replies) -> Statuses {
+    let parse = |json: Value| Status::parse(&json.to_string()).ok_or("runs another version".into());
+    replies.iter().map(|(node, reply)| (*node, reply.clone().and_then(parse))).collect()
+}
+
 /// Returns a table with a line for each node and a line for each group.
-pub fn table(statuses: &Statuses) -> String {
+pub fn table(replies: &Replies) -> String {
+    let statuses = &parsed(replies);
     let titles = "node|up|boot|leading|clients|received|sent|log size|syncs|p50/p99/max ms|dropped";
     let mut rows = vec![titles.split('|').map(str::to_owned).collect()];
     for (node, status) in statuses {
@@ -42,7 +52,9 @@ pub fn table(statuses: &Statuses) -> String {
         text += &status.as_ref().map_or(String::new(), |it| super::encryption::lines(*node, it));
     }
     text += &super::encryption::differences(statuses);
-    if statuses.values().any(is_rejected) && statuses.values().all(is_without_entries) {
+    let is_rejected = statuses.values().flatten().any(|it| !it.rejected_by.is_empty());
+    let is_empty = |it: &Status| it.groups.iter().all(|group| group.accepted == 0);
+    if is_rejected && statuses.values().all(|it| it.as_ref().is_ok_and(is_empty)) {
         text += "no node has entries yet: stop all nodes, remove their data directories, and format each \
                  again: quorate-node format --id ID --cluster FILE --data DIR\n";
     }
@@ -59,12 +71,14 @@ pub fn table(statuses: &Statuses) -> String {
 /// no node knows levels.
 fn level(statuses: &Statuses) -> String {
     let replied = statuses.iter().filter_map(|(node, status)| Some((node, status.as_ref().ok()?)));
-    let highest =
-        |field: &str| replied.clone().filter_map(|(_, it)| it["groups"][0][field].as_u64()).max();
-    let Some(level) = highest("level") else { return String::new() };
-    let revision = highest("revision").map_or(String::new(), |it| format!(", revision {it}"));
+    let first_groups = replied.clone().filter_map(|(_, it)| it.groups.first());
+    let Some(level) = first_groups.clone().filter_map(|it| it.level).max() else {
+        return String::new();
+    };
+    let revision = first_groups.filter_map(|it| it.revision).max();
+    let revision = revision.map_or(String::new(), |it| format!(", revision {it}"));
     let mut text = format!("\nlevel {level}{revision}\n");
-    for (node, _) in replied.filter(|(_, it)| it["level_max"].as_u64().unwrap_or(1) < level) {
+    for (node, _) in replied.filter(|(_, it)| it.level_max() < level) {
         let _ = writeln!(
             text,
             "{node} cannot follow: it runs an earlier release, which lacks level {level}; start it with this one"
@@ -74,12 +88,9 @@ fn level(statuses: &Statuses) -> String {
 }
 
 /// Returns why a node does not vote and what to do; empty if it votes.
-fn not_voting(node: NodeId, status: &Value) -> String {
-    let members = |field: &str| {
-        let ids = status[field].as_array().into_iter().flatten().filter_map(Value::as_u64);
-        NodeId::list(&ids.map(|id| NodeId(id as u16)).collect::<Vec<_>>())
-    };
-    match (members("rejected_by"), members("waits_for")) {
+fn not_voting(node: NodeId, status: &Status) -> String {
+    let members = |ids: &[u16]| NodeId::list(&Vec::from_iter(ids.iter().copied().map(NodeId)));
+    match (members(&status.rejected_by), members(&status.waits_for)) {
         (others, _) if !others.is_empty() => format!(
             "{node} does not vote: its data directory is not the latest one known to {others}; restore \
              that one, or keep {node} stopped\n"
@@ -89,10 +100,7 @@ fn not_voting(node: NodeId, status: &Value) -> String {
                 "{node} does not vote yet: no reply from {others}; start them, or see their logs\n"
             )
         }
-        _ if status["groups"].as_array().is_some_and(|groups| {
-            !groups.is_empty() && groups.iter().all(|group| group["votes"] == false)
-        }) =>
-        {
+        _ if !status.groups.is_empty() && status.groups.iter().all(|group| !group.votes()) => {
             format!("{node} does not vote: it is a learner, or not a member; see: kv member list\n")
         }
         _ => String::new(),
@@ -100,9 +108,8 @@ fn not_voting(node: NodeId, status: &Value) -> String {
 }
 
 /// Returns in how many groups the log of a node is full, and what to do; empty if there is none.
-fn full_logs(node: NodeId, status: &Value) -> String {
-    let replicas = status["groups"].as_array().into_iter().flatten();
-    match replicas.filter(|replica| replica["full"] == true).count() as u64 {
+fn full_logs(node: NodeId, status: &Status) -> String {
+    match status.groups.iter().filter(|replica| replica.full).count() as u64 {
         0 => String::new(),
         count => format!(
             "{node} takes no writes in {}: its log is full until a snapshot is saved; check its disk\n",
@@ -111,51 +118,29 @@ fn full_logs(node: NodeId, status: &Value) -> String {
     }
 }
 
-/// Whether a node does not vote, because another one knows it by another data directory.
-fn is_rejected(status: &Result<Value, String>) -> bool {
-    let rejecting = |status: &Value| Some(!status["rejected_by"].as_array()?.is_empty());
-    status.as_ref().ok().and_then(rejecting).unwrap_or(false)
-}
-
-/// Whether a node is known to have no entry in any group.
-fn is_without_entries(status: &Result<Value, String>) -> bool {
-    let groups = status.as_ref().ok().and_then(|status| status["groups"].as_array());
-    groups.is_some_and(|groups| groups.iter().all(|group| group["accepted"] == 0))
-}
-
-/// Whether a replica leads. A leader that has lost its majority keeps its phase, but cannot serve.
-fn leads(replica: &Value) -> bool {
-    replica["phase"] == "leader" && replica["connected"] == true
-}
-
-fn of_node(node: NodeId, status: &Value) -> Vec<String> {
-    let number = |field: &str| status[field].as_u64().unwrap_or_default();
-    let held = status["groups"].as_array().map_or(&[][..], Vec::as_slice);
-    let led = held.iter().filter(|replica| leads(replica)).count();
-    let held = held.len() as u64 + number("groups_left_out");
-    let (log, sync) = (&status["log"], &status["sync"]);
-    let ms = |field: &str| format!("{:.1}", sync[field].as_u64().unwrap_or_default() as f64 / 1e3);
-    let (syncs, times) = match sync["count"].as_u64() {
-        Some(count) => (count.to_string(), ["p50_us", "p99_us", "max_us"].map(ms).join("/")),
+fn of_node(node: NodeId, status: &Status) -> Vec<String> {
+    let led = status.groups.iter().filter(|replica| replica.leads()).count();
+    let held = status.groups.len() + status.groups_left_out;
+    let ms = |us: u64| format!("{:.1}", us as f64 / 1e3);
+    let (syncs, times) = match &status.sync {
+        Some(it) => (it.count.to_string(), [it.p50_us, it.p99_us, it.max_us].map(ms).join("/")),
         None => ("off".to_owned(), "-".to_owned()),
     };
-    let drops = status["drops"].as_object().into_iter().flatten();
-    let own = [("packets_unsent", "unsent"), ("log_lines_dropped", "log lines")];
-    let own = own.map(|(field, name)| (name.to_owned(), status[field].clone()));
+    let drops = status.drops.iter().map(|(reason, count)| (reason.as_str(), count.unwrap_or(0)));
     let dropped: Vec<String> = drops
-        .chain(own.iter().map(|(name, count)| (name, count)))
-        .filter(|(_, count)| count.as_u64().is_some_and(|count| count > 0))
+        .chain([("unsent", status.packets_unsent), ("log lines", status.log_lines_dropped)])
+        .filter(|(_, count)| *count > 0)
         .map(|(reason, count)| format!("{count} {reason}"))
         .collect();
     vec![
         node.to_string(),
-        time(number("uptime_ms") / 1_000),
-        number("boot").to_string(),
+        time(status.uptime_ms / 1_000),
+        status.boot.to_string(),
         format!("{led} of {held}"),
-        number("clients").to_string(),
-        number("packets_in").to_string(),
-        number("packets_out").to_string(),
-        size(log["bytes"].as_u64().unwrap_or_default()),
+        status.clients.to_string(),
+        status.packets_in.to_string(),
+        status.packets_out.to_string(),
+        size(status.log.bytes),
         syncs,
         times,
         if dropped.is_empty() { "-".to_owned() } else { dropped.join(", ") },
@@ -165,7 +150,7 @@ fn of_node(node: NodeId, status: &Value) -> Vec<String> {
 /// The state of a group, combined from all nodes that replied.
 #[derive(Default)]
 struct Group {
-    id: u64,
+    id: u32,
     /// The node that reports to lead the group. If no status was requested from the leader: the
     /// node that its followers name.
     leader: Option<NodeId>,
@@ -173,12 +158,12 @@ struct Group {
     /// The number of entries that each replica has applied.
     applied: BTreeMap<NodeId, u64>,
     /// Number of keys, as reported by the replica that has applied the most entries.
-    keys: u64,
-    sessions: u64,
+    keys: usize,
+    sessions: usize,
     /// The snapshot of the leader, or else of the replica that has applied the most entries: the number
     /// of entries that it covers, and its size in bytes.
     snapshot: (u64, u64),
-    suspects: BTreeSet<u64>,
+    suspects: BTreeSet<u16>,
 }
 
 impl Group {
@@ -188,34 +173,31 @@ impl Group {
 }
 
 fn groups(statuses: &Statuses) -> Vec<Group> {
-    let mut groups: BTreeMap<u64, Group> = BTreeMap::new();
+    let mut groups: BTreeMap<u32, Group> = BTreeMap::new();
     for (node, status) in
         statuses.iter().filter_map(|(node, status)| Some((node, status.as_ref().ok()?)))
     {
-        for replica in status["groups"].as_array().into_iter().flatten() {
-            let number = |field: &str| replica[field].as_u64().unwrap_or_default();
-            let id = number("group");
+        for replica in &status.groups {
+            let id = replica.group;
             let group = groups.entry(id).or_insert_with(|| Group { id, ..Group::default() });
-            let is_furthest = group.applied.values().all(|applied| *applied <= number("applied"));
-            group.applied.insert(*node, number("applied"));
-            group.decided = group.decided.max(number("decided"));
+            let is_furthest = group.applied.values().all(|applied| *applied <= replica.applied);
+            group.applied.insert(*node, replica.applied);
+            group.decided = group.decided.max(replica.decided);
             if is_furthest {
-                (group.keys, group.sessions) = (number("keys"), number("sessions"));
+                (group.keys, group.sessions) = (replica.keys, replica.sessions);
             }
-            if leads(replica) || is_furthest && group.leader.is_none() {
-                group.snapshot = (number("snapshot"), number("snapshot_bytes"));
+            if replica.leads() || is_furthest && group.leader.is_none() {
+                group.snapshot = (replica.snapshot, replica.snapshot_bytes);
             }
-            let followed = replica["leader"].as_u64().and_then(|id| u16::try_from(id).ok());
-            if leads(replica) {
+            if replica.leads() {
                 group.leader = Some(*node);
-            } else if replica["connected"] == true
-                && let Some(leader) = followed.map(NodeId)
+            } else if replica.connected
+                && let Some(leader) = replica.leader.map(NodeId)
                 && !statuses.contains_key(&leader)
             {
                 group.leader = group.leader.or(Some(leader));
             }
-            let suspects = replica["suspects"].as_array().into_iter().flatten();
-            group.suspects.extend(suspects.filter_map(Value::as_u64));
+            group.suspects.extend(&replica.suspects);
         }
     }
     groups.into_values().collect()
@@ -312,7 +294,7 @@ mod tests {
         })
     }
 
-    fn statuses(groups: u64) -> Statuses {
+    fn statuses(groups: u64) -> Replies {
         let reply = |node| (NodeId(node), Ok(status(node.into(), groups)));
         let silent = (NodeId(3), Err("no reply in time".to_owned()));
         [reply(1), reply(2), silent].into()
@@ -322,8 +304,8 @@ mod tests {
     fn leader_is_known_from_its_followers_unless_it_does_not_reply() {
         let mut follower = status(2, 1);
         follower["groups"][0]["leader"] = json!(1);
-        let leader = |statuses: &Statuses| groups(statuses)[0].leader;
-        let alone: Statuses = [(NodeId(2), Ok(follower))].into();
+        let leader = |replies: &Replies| groups(&parsed(replies))[0].leader;
+        let alone: Replies = [(NodeId(2), Ok(follower))].into();
         assert_eq!(leader(&alone), Some(NodeId(1)));
         // A leader without a reply is not reported.
         let silent = (NodeId(1), Err("no reply in time".to_owned()));

@@ -10,8 +10,8 @@ use node::client::{Failure, Outcome};
 use node::config::Limits;
 use node::wire::PAIR_BYTES_MAX;
 
-use super::arguments::is_stream;
 use super::{Stop, complain};
+use node::internal::is_stream;
 
 /// Reads a value from a file or from standard input. Stops one byte after `bytes_max`: then the
 /// client refuses the value, and an endless input does not fill the memory.

@@ -13,7 +13,7 @@ use imbl::Vector;
 
 use super::{Revision, Span};
 use crate::bytes::{Reader, put_bytes, put_count};
-use crate::digest::{Digest, Fingerprint, Kind};
+use crate::digest::{Digest, Fingerprint};
 use crate::protocol::Malformed;
 
 /// The most entries, and their longest prefix. Both are part of the format: all replicas must merge alike.
@@ -85,7 +85,7 @@ impl Deletions {
     }
 
     fn push(&mut self, entry: Entry) {
-        let kind = Fingerprint::of(Kind::Limits).bytes(b"deleted");
+        let kind = Fingerprint::named("deleted");
         self.digest
             .add(kind.number(entry.first as u64).number(entry.last as u64).bytes(&entry.prefix));
         self.size_bytes += HEAD_BYTES + entry.prefix.len() as u64;

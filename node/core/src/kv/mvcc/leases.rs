@@ -6,7 +6,7 @@ use imbl::{OrdMap, OrdSet};
 
 use super::super::key::Key;
 use crate::bytes::{Reader, put_count};
-use crate::digest::{Digest, Fingerprint, Kind};
+use crate::digest::{Digest, Fingerprint};
 use crate::protocol::{Index, Malformed};
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
@@ -41,7 +41,7 @@ impl Lease {
     }
 
     fn fingerprint(&self, id: LeaseId) -> Fingerprint {
-        let head = Fingerprint::of(Kind::Limits).bytes(b"lease").number(id.0 as u64);
+        let head = Fingerprint::named("lease").number(id.0 as u64);
         head.number(self.ttl_s).number(self.renewed_at.0)
     }
 }

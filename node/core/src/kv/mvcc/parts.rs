@@ -9,7 +9,7 @@ use imbl::OrdMap;
 
 use super::Refusal;
 use crate::bytes::{Reader, put_bytes, put_count};
-use crate::digest::{Digest, Fingerprint, Kind};
+use crate::digest::{Digest, Fingerprint};
 use crate::protocol::{Index, Malformed};
 
 /// The largest part, and the largest operation that is sent without parts.
@@ -82,5 +82,5 @@ impl Parts {
 }
 
 fn fingerprint(index: Index, part: &[u8]) -> Fingerprint {
-    Fingerprint::of(Kind::Limits).bytes(b"part").number(index.0).bytes(part)
+    Fingerprint::named("part").number(index.0).bytes(part)
 }

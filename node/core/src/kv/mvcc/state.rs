@@ -140,7 +140,7 @@ impl State {
 
     pub fn digest(&self) -> Digest {
         let mut digest = self.leases.digest.and(self.parts.digest).and(self.deletions.digest);
-        let head = Fingerprint::of(Kind::Limits).bytes(b"level 2");
+        let head = Fingerprint::named("level 2");
         digest.add(self.numbers().into_iter().fold(head, Fingerprint::number));
         digest
     }

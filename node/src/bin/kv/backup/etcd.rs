@@ -6,9 +6,9 @@ use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use super::super::arguments::Etcd;
 use super::super::{Kv, Report, Stop};
 use super::verified::Verified;
+use node::internal::Etcd;
 
 const PROGRAM: &str = "quorate-etcd";
 

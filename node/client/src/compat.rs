@@ -1,8 +1,9 @@
-//! Names of the release d4d5065 that were changed later. Each module here is re-exported by the module
-//! of the same name. `docs/upgrading.md` lists the items for which an alias is not enough.
+//! Names and forms that released programs depend on. Each module here is re-exported by the module of the
+//! same name. `docs/upgrading.md` lists the items for which an alias is not enough.
 
 pub mod client {
     use crate::client::{Cause, Request};
+    use crate::wire::Mismatch;
     use std::io::ErrorKind;
 
     /// A request to a cluster.
@@ -12,6 +13,27 @@ pub mod client {
     /// Why an outcome is unknown.
     #[deprecated(note = "use `Cause`")]
     pub type Why = Cause;
+
+    impl Cause {
+        /// Returns why the nodes refuse this client, if that is the cause. Another attempt will not help.
+        pub fn mismatch(self) -> Option<Mismatch> {
+            Mismatch::ALL.into_iter().find(|mismatch| Cause::from(*mismatch) == self)
+        }
+    }
+
+    impl From<Mismatch> for Cause {
+        /// `Cause` cannot grow, so this is the error that a connected socket would report. No socket of a client has these errors itself.
+        fn from(mismatch: Mismatch) -> Cause {
+            Cause::Socket(match mismatch {
+                Mismatch::Version => ErrorKind::Unsupported,
+                Mismatch::ClusterFile => ErrorKind::ConnectionRefused,
+                Mismatch::Address => ErrorKind::HostUnreachable,
+                Mismatch::Secret => ErrorKind::PermissionDenied,
+                Mismatch::ClusterId => ErrorKind::ConnectionReset,
+                Mismatch::Encryption => ErrorKind::ConnectionAborted,
+            })
+        }
+    }
 
     #[allow(non_upper_case_globals, reason = "they were variants")]
     impl Cause {

@@ -1,5 +1,7 @@
-//! Names of the release d4d5065 that were changed later; `quorate-client` has those of its modules.
-//! `docs/upgrading.md` lists the items for which an alias is not enough.
+//! The names and types that released programs depend on. `docs/upgrading.md` lists the items for which an
+//! alias is not enough.
+
+pub mod cli;
 
 /// The earlier name of [`placement`](crate::placement).
 pub mod partition {

@@ -163,3 +163,27 @@ Exit codes:
   2    a node has not replied within --timeout-ms (at most one second if the
        status of all nodes is requested)
   254  bad arguments, a bad cluster file, or no such node";
+
+pub(super) const HEALTH: &str = "\
+Reads one key in each group. The leader replies only after a majority has
+confirmed it, so a cluster with a minority down is healthy; `kv status` shows
+which nodes are down. Nothing is written.
+
+Exit codes:
+  0    every group serves
+  1    at least one group has not served the read within --timeout-ms
+  254  bad arguments or a bad cluster file";
+
+pub(super) const UPGRADE: &str = "\
+Level 2 adds what quorate-etcd needs: revisions, transactions, watches and leases.
+The keys stay, and the cluster continues to serve. It must have one group, and all
+members, learners too, must reply and run release 0.2 or later.
+
+There is no way back: nodes of earlier releases cannot follow afterwards. Run
+`kv backup` first. To repeat the command does no harm.
+
+Exit codes:
+  0    the cluster is at level 2
+  1    refused: nothing has changed; names each member that prevents it
+  2    outcome unknown, because the leader did not reply in time; repeat the command
+  254  bad arguments or a bad cluster file";
