@@ -65,8 +65,11 @@ fn wrong_transactions_are_refused_with_their_line() {
             "2: unknown step [\"inc\" \"y\" 1]; expected [append KEY ELEMENT], [w KEY VALUE] or [r \
              KEY RESULT]",
         ),
-        (events(&[append, append]), "2: process 0 invokes again, but its transaction of line 1"),
-        (events(&[append, (1, "ok", "[]")]), "2: process 1 completes what it did not invoke"),
+        (events(&[append, append]), "2: process 0 invokes an operation before that of line 1"),
+        (
+            events(&[append, (1, "ok", "[]")]),
+            "2: process 1 completes an operation without invocation",
+        ),
         (events(&[append, (0, "ok", "null")]), "2: expected a list of steps, found nil"),
         (
             events(&[append, done])

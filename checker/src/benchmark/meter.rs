@@ -5,10 +5,10 @@ use std::ops::Sub;
 use std::time::{Duration, Instant};
 
 use quorate_client::client::{Client, Outcome};
+use quorate_client::internal::status::Status;
 use quorate_client::wire::NodeId;
 use rustix::param::clock_ticks_per_second;
 use serde::Serialize;
-use serde_json::Value as Json;
 
 use super::{Error, MeasuredCluster};
 
@@ -72,11 +72,10 @@ impl Meter {
     pub fn read(&mut self) -> Reading {
         let Meter { client, nodes } = self;
         let nodes = nodes.iter().map(|&(id, process)| {
-            let status = match client.status(id) {
-                Outcome::Ok(status) => serde_json::from_str(&status).ok(),
+            let counters = match client.status(id) {
+                Outcome::Ok(status) => Counters::of(&status),
                 Outcome::Fail(_) | Outcome::Indeterminate(_) => None,
             };
-            let counters = status.as_ref().and_then(Counters::of);
             NodeUsage { node: id.0, cpu: process.and_then(Cpu::of), counters }
         });
         let nodes = nodes.collect();
@@ -126,18 +125,17 @@ impl Sub for Cpu {
 }
 
 impl Counters {
-    fn of(status: &Json) -> Option<Counters> {
-        let count = |field: &str| status[field].as_u64();
-        let groups = status["groups"].as_array()?;
-        let applied = groups.iter().filter_map(|group| group["applied"].as_u64());
+    fn of(json: &str) -> Option<Counters> {
+        let Status { packets_in, packets_out, bytes_in, bytes_out, sync, groups, .. } =
+            Status::parse(json)?;
         Some(Counters {
-            packets_in: count("packets_in")?,
-            packets_out: count("packets_out")?,
-            bytes_in: count("bytes_in")?,
-            bytes_out: count("bytes_out")?,
-            syncs: status["sync"]["count"].as_u64(),
-            entries: applied.sum(),
-            leads: groups.iter().filter(|group| group["phase"] == "leader").count() as u64,
+            packets_in,
+            packets_out,
+            bytes_in,
+            bytes_out,
+            syncs: sync.map(|sync| sync.count),
+            entries: groups.iter().map(|group| group.applied).sum(),
+            leads: groups.iter().filter(|group| group.phase == "leader").count() as u64,
         })
     }
 }
@@ -176,10 +174,10 @@ mod tests {
 
     #[test]
     fn status_without_counters_is_none() {
-        let status = |text: &str| Counters::of(&serde_json::from_str(text).expect("JSON"));
+        let status = Counters::of;
         assert_eq!(status(r#"{"groups": []}"#), None);
         let whole = r#"{
-            "packets_in": 1, "packets_out": 2, "bytes_in": 3, "bytes_out": 4, "sync": null,
+            "node": 1, "packets_in": 1, "packets_out": 2, "bytes_in": 3, "bytes_out": 4, "sync": null,
             "groups": [{"applied": 5, "phase": "leader"}, {"applied": 6, "phase": "follower"}]
         }"#;
         let counters = status(whole).expect("all counters are present");

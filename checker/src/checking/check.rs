@@ -36,9 +36,7 @@ impl<'a> CheckedFile<'a> {
     }
 
     pub fn violations(&self) -> Violations<'_> {
-        let Violations { listed, count } = self.verdicts.violations(&self.history);
-        let listed = listed.map(|violation| notes::with_names(&self.history.events, violation));
-        Violations { listed: Box::new(listed), count }
+        self.verdicts.violations(&self.history)
     }
 
     /// A result that is not linearizable, but possible at the required level, in one sentence.

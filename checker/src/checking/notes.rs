@@ -7,7 +7,6 @@ use serde_json::{Value as Json, json};
 
 use super::Settings;
 use super::check::{CheckedFile, check_history};
-use super::verdicts::Violation;
 use crate::history::objects::{Data, Function};
 use crate::history::{Action, Events, Nil, Shown, Value};
 use crate::verdict::Verdict;
@@ -52,15 +51,6 @@ pub fn add_json(checked: &CheckedFile<'_>, line: &mut Json) {
     }
 }
 
-/// Returns `violation` with the names of clients in its sentences.
-pub fn with_names(events: &Events, mut violation: Violation) -> Violation {
-    let Violation { sentence, reasons, text, .. } = &mut violation;
-    for text in reasons.iter_mut().chain(text).chain([sentence]) {
-        *text = events.named(text);
-    }
-    violation
-}
-
 /// The verdict under `--nil any`, if `checked` is invalid only because of reads of nil.
 /// `took`: the time of the first check, which bounds the second.
 pub fn with_nil_any(
@@ -100,10 +90,9 @@ pub fn with_nil_any(
     matches!(verdict, Verdict::Valid | Verdict::Vacuous).then_some(verdict)
 }
 
-/// Replaces the numbers of clients in texts, and adds `client` beside each `process` with a name.
+/// Adds `client` beside each `process` with a name.
 pub fn name_clients(events: &Events, json: &mut Json) {
     match json {
-        Json::String(text) => *text = events.named(text),
         Json::Array(parts) => parts.iter_mut().for_each(|part| name_clients(events, part)),
         Json::Object(fields) => {
             fields.values_mut().for_each(|part| name_clients(events, part));

@@ -54,12 +54,12 @@ impl Graph {
                 ),
                 _ => (
                     name.into(),
-                    events.named(&format!("process {}", row.process)) + &line,
+                    format!("process {}", events.who(row.process)) + &line,
                     call.into(),
                 ),
             };
             let (area, edge_area, direction) = place(index, count);
-            let (kind, reason) = (edge.kind, events.named(&edge.reason));
+            let (kind, reason) = (edge.kind, edge.reason.clone());
             Step { name, source, call, area, edge_area, direction, kind, reason }
         });
         Graph { assumed: cycle.assumed.clone(), steps: steps.collect() }

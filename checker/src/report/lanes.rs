@@ -188,7 +188,7 @@ impl Lanes {
         let Row { process, invoke, complete, .. } = entry.row;
         let is_free = |lane: &Lane| lane.process == process && lane.last < invoke;
         let index = self.lanes.iter().position(is_free).unwrap_or_else(|| {
-            let name = events.named(&process.to_string());
+            let name = events.who(process);
             self.lanes.push(Lane { name, process, bars: Vec::new(), last: invoke, free: 0 });
             self.lanes.len() - 1
         });
@@ -233,7 +233,7 @@ fn points(entries: &[Entry], faults: &[&Fault]) -> Vec<(Rank, Point)> {
 fn bar(Entry { row, role, has_failed }: &Entry, left: u32, events: &Events) -> Bar {
     let chars_max = if *role == Role::Neighbour { LABEL_CHARS_MAX } else { CORE_CHARS_MAX };
     let call = cut(&row.call, chars_max);
-    let result = events.named(&row.result);
+    let result = &row.result;
     let label = match result.as_str() {
         "ok" | "committed" => call,
         result => format!("{call} → {}", cut(result, chars_max)),

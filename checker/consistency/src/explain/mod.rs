@@ -163,7 +163,11 @@ impl<'a> Explainer<'a> {
 
     fn subject(&self, operation: &Operation) -> String {
         let node = on_node(&self.history.events, operation.invoke, operation.complete);
-        format!("process {}'s `{}`{node}", operation.process, self.call(operation))
+        format!(
+            "process {}'s `{}`{node}",
+            self.history.events.who(operation.process),
+            self.call(operation)
+        )
     }
 
     /// Describes what an operation changed, as a participle.

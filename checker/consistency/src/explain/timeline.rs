@@ -67,7 +67,10 @@ impl Explainer<'_> {
         let Evidence { operation, counts_as, shown_by } = one;
         let mut result = self.result(operation);
         if let Some(witness) = shown_by.and_then(|index| evidence.get(index)) {
-            result.push_str(&format!(", seen by {}", witness.operation.process));
+            result.push_str(&format!(
+                ", seen by {}",
+                self.history.events.who(witness.operation.process)
+            ));
         }
         if counts_as.action != operation.action {
             result.push_str(&format!(" (as {})", self.call(counts_as)));
@@ -100,7 +103,7 @@ pub fn cells(events: &Events, row: &Row) -> [String; 6] {
             (None, None) => format!("#{rank}"),
         });
     let node = events.node(row.invoke, row.complete).unwrap_or_default();
-    let [process, result] = [&row.process.to_string(), &row.result].map(|text| events.named(text));
+    let [process, result] = [events.who(row.process), row.result.clone()];
     [process, cut(&node), cut(&row.call), cut(&result), invoked, completed]
 }
 

@@ -178,7 +178,11 @@ impl Explainer<'_> {
         let line = self.history.events.line(recorded.invoke);
         let line = line.map_or(String::new(), |line| format!("line {line}, "));
         let node = on_node(&self.history.events, recorded.invoke, recorded.complete);
-        format!("{line}process {}{node}: {}", recorded.process, self.steps(transaction, keys))
+        format!(
+            "{line}process {}{node}: {}",
+            self.history.events.who(recorded.process),
+            self.steps(transaction, keys)
+        )
     }
 
     /// The steps in the [`row`](Self::row) of a transaction. `keys`: those that matter.
@@ -341,7 +345,7 @@ impl Explainer<'_> {
                 self.key(older.key)
             ),
             Why::Process => format!("process {} executed them in this order", {
-                self.transactions.all[from as usize].process
+                self.history.events.who(self.transactions.all[from as usize].process)
             }),
             Why::RealTime => {
                 let committed = self.transactions.all[from as usize].complete;

@@ -77,23 +77,14 @@ impl Intake<'_> {
     /// Returns the history. `taken`: the result of adding all events.
     pub fn finish(self, taken: Result<(), ReadError>) -> Result<History, ReadError> {
         let Intake { pairs, order, maps, .. } = self;
-        let history = taken.and_then(|()| {
-            let mut history = pairs.into_history()?;
-            maps.finish(|| has_results(&history))?;
-            order.finish(&mut history)?;
-            Ok(history)
-        });
-        match history {
-            Ok(mut history) => {
-                history.events.clients = maps.clients;
-                history.events.notes.ignored = maps.ignored.into_iter().collect();
-                Ok(history)
-            }
-            Err(ReadError::Malformed { line, why }) => {
-                Err(ReadError::malformed(line, maps.clients.named(&why)))
-            }
-            Err(error) => Err(error),
-        }
+        taken?;
+        let mut history = pairs.into_history()?;
+        history.events.clients = maps.clients.clone();
+        history.values.clients = maps.clients.clone();
+        maps.finish(|| has_results(&history))?;
+        order.finish(&mut history)?;
+        history.events.notes.ignored = maps.ignored.into_iter().collect();
+        Ok(history)
     }
 
     fn take_timed(&mut self, line: u64, (event, time): Timed<'_>) -> Result<(), ReadError> {
@@ -113,7 +104,7 @@ impl Intake<'_> {
             _ => self.order.push(0, event.kind, event.index.is_some()),
         }
         self.counts[usize::from(event.process == Process::Nemesis)] += 1;
-        self.pairs.take(line, event)
+        self.pairs.take(line, event, &self.maps.clients)
     }
 }
 

@@ -29,6 +29,7 @@ mod order;
 mod outcome;
 mod pairing;
 mod plain;
+mod processes;
 mod read;
 mod recent;
 mod roles;
@@ -43,7 +44,7 @@ pub mod watches;
 mod window;
 
 pub use crate::compat::history::{Format, read};
-use clients::Clients;
+use clients::{Clients, Who};
 pub use error::ReadError;
 pub use objects::ObjectHistory;
 pub use options::{FailedCas, Keyed, Nil, Pairing};
@@ -276,7 +277,8 @@ impl Events {
 
     /// The name of the client with this number. `None` if it has none.
     pub fn client(&self, process: u64) -> Option<String> {
-        self.clients.name(process)
+        let Who::Name(name) = self.clients.who(process) else { return None };
+        Some(name.to_string())
     }
 
     /// Whether any client has a name.
@@ -285,15 +287,20 @@ impl Events {
         self.clients.has_names()
     }
 
-    /// Returns `text` with the names of clients in place of their numbers.
+    /// The name of the client with this number, or else that number.
     #[doc(hidden)]
-    pub fn named(&self, text: &str) -> String {
-        self.clients.named(text)
+    pub fn who(&self, process: u64) -> String {
+        self.clients.who(process).to_string()
     }
 
+    /// The decisions of the reader.
     #[doc(hidden)]
     pub fn notes(&self) -> &Notes {
         &self.notes
+    }
+
+    fn line_of(&self, rank: Rank) -> u32 {
+        self.line(rank).expect("every event has a line")
     }
 
     const UNTIMED: i64 = i64::MIN;

@@ -20,6 +20,7 @@ use hashbrown::HashMap;
 
 use super::event::{Arena, Datum, Event, Kind};
 use super::keys::{self, KeysAre, key_and_value};
+use super::processes::{At, Processes};
 use super::{Counts, Events, Keyed, Nil, Operation, Pairing, Rank, Value, Values, edn};
 
 /// The history of one object.
@@ -98,7 +99,7 @@ pub(super) struct Builder {
     /// Where events have their keys. `None` before the first operation.
     keys_are: Option<KeysAre>,
     /// For each process, its operation that has not completed yet, with the index of the object.
-    open: HashMap<u64, (usize, Operation<Done>)>,
+    open: Processes<(usize, Operation<Done>)>,
     counts: Counts,
     /// Whether there was an operation other than a read. Then the operations are certainly not
     /// those of a register.
@@ -115,8 +116,7 @@ impl Builder {
     /// Adds `event`, the next one of `process`. Fails with the reason if the event is invalid.
     pub fn take(
         &mut self,
-        process: u64,
-        rank: Rank,
+        at: At<'_>,
         event: &Event<'_>,
         options: &Pairing,
         (values, events): (&mut Values, &Events),
@@ -142,14 +142,9 @@ impl Builder {
             }
         }
         self.workload = self.workload.or(workload);
-        let open = self.open.remove(&process);
-        let line = |rank| events.line(rank).expect("every event has a line");
-        match (event.kind, open) {
-            (Kind::Invoke, Some((_, open))) => Err(format!(
-                "process {process} invokes again, but what it invoked in line {} has no completion",
-                line(open.invoke)
-            )),
-            (Kind::Invoke, None) => {
+        let At { process, rank, .. } = at;
+        match event.kind {
+            Kind::Invoke => {
                 let keys_are = &mut self.keys_are;
                 // A message may be a pair.
                 let is_whole = workload == Some(Workload::Broadcast)
@@ -167,18 +162,15 @@ impl Builder {
                 let place = self.place(&key)?;
                 let action = Done { function, data: Data::of_event(event, &value, values) };
                 let operation = Operation { process, invoke: rank, complete: Rank::NEVER, action };
-                self.open.insert(process, (place, operation));
+                self.open.invoke(at, (place, operation), events)?;
                 self.counts.operations += 1;
                 Ok(())
             }
-            (_, None) => Err(format!("process {process} completes what it did not invoke")),
-            (_, Some((_, open))) if open.action.function != function => Err(format!(
-                "process {process} completes {:?}, but in line {} it invoked something else",
-                event.function,
-                line(open.invoke)
-            )),
-            (_, Some((place, open))) => {
-                let invoked = line(open.invoke);
+            _ => {
+                let is_same =
+                    |(_, it): &(usize, Operation<Done>)| Ok(it.action.function == function);
+                let (place, open) = self.open.complete(at, (name, events), is_same)?;
+                let invoked = events.line_of(open.invoke);
                 self.complete(place, open, rank, event, options.nil, values)
                     .map_err(|why| format!("{why}; see the invocation in line {invoked}"))
             }
@@ -188,7 +180,7 @@ impl Builder {
     /// Returns the history of each object, and sets the numbers of operations in `counts`.
     /// Operations without a completion are indeterminate.
     pub fn finish(mut self, counts: &mut Counts) -> Vec<ObjectHistory> {
-        for (_, (place, open)) in std::mem::take(&mut self.open) {
+        for (_, (place, open)) in self.open.take_open() {
             self.keep_indeterminate(place, open);
         }
         for key in &mut self.keys {

@@ -210,7 +210,8 @@ impl Order {
             let before = timed.and_then(|before| times[before]);
             match (times[at], *timed) {
                 (Some(_), Some(other)) if times[at] < before => {
-                    let (client, other) = (self.clients[at], line(events, other));
+                    let (client, other) =
+                        (events.clients.who(self.clients[at]), line(events, other));
                     let why = match (self.own, self.kinds[at]) {
                         (Own::Lines, Kind::Invoke) => format!(
                             "the time of process {client} goes back from line {other}; if its \

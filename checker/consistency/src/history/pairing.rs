@@ -10,12 +10,12 @@
 
 use std::sync::Arc;
 
-use hashbrown::HashMap;
-
+use super::clients::Clients;
 use super::error::ReadError;
 use super::event::{Datum, Event, Kind, Process};
 use super::keys::{KeysAre, key_and_value};
 use super::options::{FailedCas, Nil, Pairing};
+use super::processes::{At, Processes};
 use super::recent::Recent;
 use super::transactions::Builder;
 use super::{Action, Fault, History, KeyHistory, Operation, Rank, Seen, Value, Values, objects};
@@ -35,7 +35,7 @@ pub(super) struct Pairs<'o> {
     names: Values,
     recent_names: Recent,
     recent_values: Recent,
-    processes: HashMap<u64, Client>,
+    processes: Processes<Invoked>,
     /// Replaces `processes` if the first event of a client belongs to a transaction.
     transactions: Option<Builder>,
     /// Operations on sets, queues and other objects. While there are only reads, events are added
@@ -61,15 +61,6 @@ pub(super) struct Pairs<'o> {
     /// Whether a process may invoke again after an indeterminate operation.
     pub may_continue: bool,
     scratch: Vec<u8>,
-}
-
-/// The state of a process.
-enum Client {
-    Idle,
-    /// The client waits for the completion of this operation.
-    Busy(Invoked),
-    /// The last operation completed as indeterminate, at this rank.
-    Retired(Rank),
 }
 
 /// An operation without a completion.
@@ -104,7 +95,7 @@ impl Pairs<'_> {
             names: Values::new(),
             recent_names: Recent::new(),
             recent_values: Recent::new(),
-            processes: HashMap::new(),
+            processes: Processes::default(),
             transactions: None,
             objects: Some(objects::Builder::default()),
             no_register: None,
@@ -121,7 +112,12 @@ impl Pairs<'_> {
     }
 
     /// Adds the next event, recorded in `line`. Fails if it contradicts the events before it.
-    pub fn take(&mut self, line: u64, event: &Event<'_>) -> Result<(), ReadError> {
+    pub fn take(
+        &mut self,
+        line: u64,
+        event: &Event<'_>,
+        clients: &Clients,
+    ) -> Result<(), ReadError> {
         // The events of the nemesis do not affect the verdict, and may be recorded late.
         if let Some(time) = event.time.filter(|_| event.process != Process::Nemesis) {
             let latest = self.latest.replace(time).unwrap_or(time);
@@ -158,6 +154,7 @@ impl Pairs<'_> {
         if !matches!(event.node, Datum::Nil) {
             self.history.events.nodes.set(rank, event.node);
         }
+        let at = At { process, rank, clients };
         let has_objects = self.objects.as_ref().is_some_and(|objects| objects.are_certain());
         if self.processes.is_empty() && !has_objects && event.is_transaction() {
             self.transactions.get_or_insert_default();
@@ -169,13 +166,11 @@ impl Pairs<'_> {
                     "f is {function}, but the history has transactions"
                 )));
             }
-            return transactions
-                .take(process, rank, event, &self.history.events)
-                .map_err(malformed);
+            return transactions.take(at, event, &self.history.events).map_err(malformed);
         }
         if let Some(objects) = &mut self.objects {
             let history = (&mut self.history.values, &self.history.events);
-            let taken = objects.take(process, rank, event, self.options, history);
+            let taken = objects.take(at, event, self.options, history);
             if objects.are_certain() {
                 return taken.map_err(malformed);
             }
@@ -185,8 +180,8 @@ impl Pairs<'_> {
             }
         }
         let taken = match event.kind {
-            Kind::Invoke => self.invoke(process, rank, event),
-            _ => self.complete(process, rank, event),
+            Kind::Invoke => self.invoke(at, event),
+            _ => self.complete(at, event),
         }
         .map_err(malformed);
         if self.objects.is_none() {
@@ -210,11 +205,8 @@ impl Pairs<'_> {
             return Ok(self.history);
         }
         self.no_register.take().map_or(Ok(()), Err)?;
-        let processes = std::mem::take(&mut self.processes);
-        for (process, client) in processes {
-            if let Client::Busy(invoked) = client {
-                self.keep_indeterminate(process, &invoked);
-            }
+        for (process, invoked) in self.processes.take_open() {
+            self.keep_indeterminate(process, &invoked);
         }
         if self.has_late_values && self.nil_write != Rank::NEVER {
             let why = "the value of this write is unknown, because its client chose it later, and \
@@ -233,51 +225,27 @@ impl Pairs<'_> {
     }
 
     #[inline(always)]
-    fn invoke(&mut self, process: u64, rank: Rank, event: &Event<'_>) -> Result<(), String> {
+    fn invoke(&mut self, at: At<'_>, event: &Event<'_>) -> Result<(), String> {
         let function = function_named(event.function)?;
         let (key, value) = self.key_and_value(function, event.key, event.value)?;
         let key = self.place(&key)?;
         let action = self.action(function, value)?;
-        let invoked = Invoked { key, rank, function, action };
-        let client = self.processes.entry(process).or_insert(Client::Idle);
-        match *client {
-            Client::Idle => *client = Client::Busy(invoked),
-            Client::Busy(before) => {
-                return Err(format!(
-                    "process {process} invokes an operation before that of line {} has completed",
-                    self.line_of(before.rank)
-                ));
-            }
-            Client::Retired(_) if self.may_continue => *client = Client::Busy(invoked),
-            Client::Retired(before) => {
-                return Err(format!(
-                    "process {process} continues after its operation completed as indeterminate \
-                     in line {}; use a new process",
-                    self.line_of(before)
-                ));
-            }
-        }
+        let invoked = Invoked { key, rank: at.rank, function, action };
+        self.processes.invoke(at, invoked, &self.history.events)?;
         self.history.counts.operations += 1;
         if function == Function::Append {
-            let line = self.line_of(rank);
+            let line = self.line_of(at.rank);
             self.history.counts.first_append.get_or_insert(line.into());
         }
         Ok(())
     }
 
     #[inline(always)]
-    fn complete(&mut self, process: u64, rank: Rank, event: &Event<'_>) -> Result<(), String> {
-        let client = self.processes.get_mut(&process).map(|it| std::mem::replace(it, Client::Idle));
-        let Some(Client::Busy(invoked)) = client else {
-            return Err(format!("process {process} completes an operation without invocation"));
-        };
-        if function_named(event.function)? != invoked.function {
-            return Err(format!(
-                "process {process} completes {:?}, but invoked another f in line {}",
-                event.function,
-                self.line_of(invoked.rank)
-            ));
-        }
+    fn complete(&mut self, at: At<'_>, event: &Event<'_>) -> Result<(), String> {
+        let At { process, rank, .. } = at;
+        let is_same = |it: &Invoked| Ok(function_named(event.function)? == it.function);
+        let invoked =
+            self.processes.complete(at, (event.function, &self.history.events), is_same)?;
         match event.kind {
             Kind::Ok => self.complete_ok(process, rank, &invoked, event),
             Kind::Fail => {
@@ -285,7 +253,9 @@ impl Pairs<'_> {
                 Ok(())
             }
             Kind::Info => {
-                self.processes.insert(process, Client::Retired(rank));
+                if !self.may_continue {
+                    self.processes.retire(at);
+                }
                 let action = self.late_write(&invoked, event).or(invoked.action);
                 self.keep_indeterminate(process, &Invoked { action, ..invoked });
                 Ok(())
@@ -504,7 +474,7 @@ impl Pairs<'_> {
     }
 
     fn line_of(&self, rank: Rank) -> u32 {
-        self.history.events.line(rank).expect("every event has a line")
+        self.history.events.line_of(rank)
     }
 }
 

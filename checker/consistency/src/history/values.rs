@@ -6,6 +6,7 @@ use std::hash::BuildHasher;
 use hashbrown::{DefaultHashBuilder, HashTable};
 
 use super::Value;
+use super::clients::{Clients, Who};
 use crate::printable::printable;
 
 /// The bytes of all values of a history, by number. Equal values have equal numbers.
@@ -22,6 +23,8 @@ pub struct Values {
     bytes: Vec<u8>,
     /// The end of each value in `bytes`, by number. The first end, 0, is that of the missing value.
     ends: Vec<usize>,
+    /// The names of the clients, for the sentences of checks that get only the values.
+    pub(super) clients: Clients,
 }
 
 /// The first byte of a stored value that is not a string. UTF-8 never contains this byte.
@@ -35,7 +38,13 @@ impl Values {
             numbers: HashTable::new(),
             bytes: Vec::new(),
             ends: vec![0],
+            clients: Clients::default(),
         }
+    }
+
+    /// The client with this number, in a sentence.
+    pub(crate) fn who(&self, process: u64) -> Who<'_> {
+        self.clients.who(process)
     }
 
     /// Returns the number of the value that consists of `bytes`. Adds the value if it is new.

@@ -13,7 +13,15 @@ pub fn cause(sentence: &str) -> String {
     let is_word = |word: &&str| word.chars().all(|c| c.is_ascii_alphabetic() || c == ',');
     match sentence.split_once(": ") {
         Some((name, _)) if name.split(' ').all(|word| is_word(&word)) => name.to_string(),
-        _ => sentence.split(' ').filter(is_word).collect::<Vec<&str>>().join(" "),
+        _ => {
+            let words: Vec<&str> = sentence.split(' ').collect();
+            // The name of a client may look like any word.
+            let is_client = |at: usize| {
+                matches!(words[..at], [.., "process" | "processes"] | [.., "processes", _, "and"])
+            };
+            let kept = (0..words.len()).filter(|at| !is_client(*at)).map(|at| words[at]);
+            kept.filter(is_word).collect::<Vec<&str>>().join(" ")
+        }
     }
 }
 
@@ -26,6 +34,7 @@ mod tests {
         assert_eq!(cause("lost element: process 3's read did not return 1"), "lost element");
         let twice = cause("process 3's read returned \"0.1\" twice");
         assert_eq!(twice, cause("process 14's read returned 7 twice"));
+        assert_eq!(cause("processes ann and bob held it"), cause("processes 1 and 2 held it"));
         assert_ne!(twice, cause("process 3's read returned 7 before it was added"));
     }
 }

@@ -144,7 +144,7 @@ fn holdings(calls: &Calls<'_, Fenced>) -> Option<Vec<Holding>> {
 fn losses(calls: &Calls<'_, Fenced>) -> Vec<Contradiction<Fenced>> {
     let mut latest: HashMap<u64, usize> = HashMap::new();
     let loss = |(at, call): (usize, &CallOf<Fenced>)| {
-        let (process, before) = (call.process, latest.insert(call.process, at));
+        let (process, before) = (calls.values.who(call.process), latest.insert(call.process, at));
         (call.op == Op::Lose).then(|| {
             let sentence =
                 format!("lost lock: process {process} lost it before its lease had ended");
@@ -161,7 +161,10 @@ fn stray_release(calls: &Calls<'_, Fenced>) -> Option<Contradiction<Fenced>> {
         let before = latest.insert(call.process, at);
         let is_release = |at: usize| matches!(calls.all[at].op, Op::Release(_));
         (is_release(at) && before.is_none_or(is_release)).then(|| {
-            let sentence = format!("process {} released a lock that it did not hold", call.process);
+            let sentence = format!(
+                "process {} released a lock that it did not hold",
+                calls.values.who(call.process)
+            );
             calls.contradiction(sentence, before.into_iter().chain([at]).collect())
         })
     })
@@ -174,7 +177,7 @@ fn conflict(
     other: &Holding,
 ) -> Option<Contradiction<Fenced>> {
     let [(process, token), (rival, higher)] =
-        [one, other].map(|holding| (calls.all[holding.acquire].process, holding.token));
+        [one, other].map(|holding| (calls.who(holding.acquire), holding.token));
     let is_late = |at: &usize| calls.end(other.acquire) < calls.all[*at].invoked;
     let (sentence, evidence) = if token == higher {
         let sentence = format!("processes {process} and {rival} got the same token {token}");

@@ -63,7 +63,7 @@ impl Object for Mutex {
         let (mut found, mut longest): (Vec<Contradiction<Mutex>>, Option<Holding>) = (vec![], None);
         for holding in holdings {
             if let Some(other) = longest.as_ref().filter(|other| holding.from < other.to) {
-                let process = |holding: &Holding| calls.all[holding.acquire].process;
+                let process = |holding: &Holding| calls.who(holding.acquire);
                 let (one, two) = (process(other), process(&holding));
                 let sentence = format!("processes {one} and {two} held the lock at the same time");
                 let evidence = [other.acquire].into_iter().chain(other.release);
@@ -111,13 +111,13 @@ fn alternate(calls: &Calls<'_, Mutex>) -> Decision<Mutex> {
 /// Explains why the call `due` cannot follow `order`, which has all calls of the other function that were
 /// invoked before it completed.
 fn surplus(calls: &Calls<'_, Mutex>, order: &[usize], due: usize) -> Contradiction<Mutex> {
-    let (op, two) = (&calls.all[due].op, calls.all[due].process);
+    let (op, two) = (&calls.all[due].op, calls.who(due));
     let Some((&last, earlier)) = order.split_last() else {
         let sentence =
             format!("release of a free lock: process {two} released it before any acquire");
         return calls.contradiction(sentence, vec![due]);
     };
-    let (one, start) = (calls.all[last].process, calls.all[last.min(due)].invoked);
+    let (one, start) = (calls.who(last), calls.all[last.min(due)].invoked);
     let is_open = |at: &&usize| calls.all[**at].op != *op && calls.end(**at) > start;
     let (own, other) =
         if *op == Op::Acquire { ("acquires", "release") } else { ("releases", "acquire") };
@@ -128,7 +128,8 @@ fn surplus(calls: &Calls<'_, Mutex>, order: &[usize], due: usize) -> Contradicti
     };
     let (sentence, context) = match op {
         Op::Acquire => {
-            let next = (last + 1..calls.all.len()).find(|&at| calls.all[at].process == one);
+            let next = (last + 1..calls.all.len())
+                .find(|&at| calls.all[at].process == calls.all[last].process);
             let is_late = |at: &usize| calls.all[*at].invoked > calls.end(due);
             let release = next.filter(is_late).filter(|&at| calls.all[at].op == Op::Release);
             (

@@ -223,7 +223,8 @@ impl Search<'_> {
                 let loss = if is_lost { "; its first removal completed, but was lost" } else { "" };
                 let sentence = format!(
                     "{name} was dequeued twice, by processes {} and {}{loss}",
-                    self.calls.all[other].process, call.process
+                    self.calls.who(other),
+                    self.calls.values.who(call.process)
                 );
                 self.add(sentence, vec![enqueue, other, at]);
             } else if end < self.calls.all[enqueue].invoked {

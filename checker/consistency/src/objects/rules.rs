@@ -106,6 +106,11 @@ pub(super) struct Calls<'a, S: SequentialSpec> {
 }
 
 impl<S: Object> Calls<'_, S> {
+    /// The client of the call at `at`, in a sentence.
+    pub fn who(&self, at: usize) -> impl std::fmt::Display {
+        self.values.who(self.all[at].process)
+    }
+
     /// Creates a contradiction between the calls at the indexes `places`. The last call does not
     /// fit the others.
     pub fn contradiction(&self, sentence: String, places: Vec<usize>) -> Contradiction<S> {
@@ -130,7 +135,7 @@ impl<S: Object> Calls<'_, S> {
 
     /// Names the call at the index `at` in a sentence, such as `process 3's read`.
     pub fn name(&self, at: usize, function: &str) -> String {
-        format!("process {}'s {function}", self.all[at].process)
+        format!("process {}'s {function}", self.who(at))
     }
 }
 

@@ -45,7 +45,10 @@ pub static LOCK: Workload = Workload {
         names.into_iter().map(|name| (LOCK.call(name, key, ()), None)).collect()
     },
     hooks: Hooks {
-        follow_up: |it| Some((Duration::from_millis(it.memo), LOCK.call("release", it.key, ()))),
+        follow_up: |it| {
+            let release = || (Duration::from_millis(it.memo), LOCK.call("release", it.key, ()));
+            (it.function.name == "acquire").then(release)
+        },
         ..Hooks::PLAIN
     },
 };

@@ -7,6 +7,7 @@ use hashbrown::HashMap;
 use super::spellings::Spellings;
 use super::{Access, Key, Objects, Outcome, Step, Transaction, Transactions, Write};
 use crate::history::event::{Datum, Event, Kind, Process};
+use crate::history::processes::{At, Processes};
 use crate::history::{Events, Rank, ReadError, Value};
 
 /// Converts events to transactions, one after another.
@@ -15,7 +16,7 @@ pub(in crate::history) struct Builder {
     transactions: Transactions,
     lists: Spellings,
     /// For each process, the index of its transaction that has not completed yet.
-    open: HashMap<u64, u32>,
+    open: Processes<u32>,
     /// The type of the keys, and the first line that shows it.
     objects: Option<(Objects, u64)>,
     scratch: Vec<u8>,
@@ -57,39 +58,26 @@ impl Builder {
     }
 
     /// Adds `event`, the next one of `process`. Fails with the reason if the event is invalid.
-    pub fn take(
-        &mut self,
-        process: u64,
-        rank: Rank,
-        event: &Event<'_>,
-        events: &Events,
-    ) -> Result<(), String> {
-        let line = events.line(rank).expect("every event has a line").into();
+    pub fn take(&mut self, at: At<'_>, event: &Event<'_>, events: &Events) -> Result<(), String> {
+        let At { process, rank, .. } = at;
+        let line = events.line_of(rank).into();
         let next = self.transactions.all.len() as u32;
         if next == 0 {
             self.transactions.has_real_time = event.kind == Kind::Invoke;
         }
-        match (event.kind, self.open.remove(&process)) {
-            (Kind::Invoke, Some(open)) => {
-                let invoked = self.transactions.all[open as usize].invoke;
-                let line = events.line(invoked).expect("every event has a line");
-                Err(format!(
-                    "process {process} invokes again, but its transaction of line {line} has no \
-                     completion"
-                ))
-            }
-            (Kind::Invoke, None) if self.transactions.has_real_time => {
-                self.open.insert(process, next);
+        match (event.kind, self.transactions.has_real_time) {
+            (Kind::Invoke, true) => {
+                self.open.invoke(at, next, events)?;
                 self.start(process, rank, &event.value, line)
             }
-            (Kind::Invoke, None) => {
+            (Kind::Invoke, false) => {
                 Err(String::from("an invocation, but the transactions before it have none"))
             }
-            (kind, Some(open)) => self.complete(open, kind, rank, &event.value, line),
-            (_, None) if self.transactions.has_real_time => {
-                Err(format!("process {process} completes what it did not invoke"))
+            (kind, true) => {
+                let open = self.open.complete(at, (event.function, events), |_| Ok(true))?;
+                self.complete(open, kind, rank, &event.value, line)
             }
-            (kind, None) => {
+            (kind, false) => {
                 // Without invocations and processes, nothing shows the order of transactions.
                 let process = if event.process == Process::Only { next.into() } else { process };
                 self.start(process, rank, &event.value, line)?;

@@ -15,7 +15,8 @@ pub(super) fn check(history: &ObjectHistory, found: &mut Found<'_>) -> bool {
         (*times, count) = (*times + 1, count + 1);
         if *times == 2 {
             let id = found.values.shown(id).to_string();
-            let (one, other) = (first.process, operation.process);
+            let (one, other) =
+                (found.values.who(first.process), found.values.who(operation.process));
             let sentence = format!("duplicate id: process {other} got {id}, as did process {one}");
             found.violation(
                 sentence,

@@ -56,7 +56,8 @@ pub(super) fn check(
             _ => row(one, "dequeue", shown.to_string()),
         });
         if *attempts == 0 {
-            let (process, function) = (dequeues[0].process, dequeues[0].action.function.name());
+            let (process, function) =
+                (found.values.who(dequeues[0].process), dequeues[0].action.function.name());
             let sentence = format!(
                 "unexpected element: process {process}'s {function} returned {shown}, which was \
                  never enqueued"

@@ -62,7 +62,7 @@ pub(super) fn check(
     found.count("duplicated", wrong.iter().filter(|one| one.2).count());
     found.count("unexpected", wrong.iter().filter(|one| !one.2).count());
     for (read, value, is_twice) in wrong {
-        let (process, shown) = (read.process, found.values.shown(value));
+        let (process, shown) = (found.values.who(read.process), found.values.shown(value));
         if !is_twice {
             let sentence = format!(
                 "unexpected element: process {process}'s read returned {shown}, which nobody tried \
@@ -115,7 +115,7 @@ impl<'a> Element<'a> {
         let sentence = format!(
             "lost element: the last read, by process {}, did not return {shown}, which {how} before \
              it was invoked",
-            last.process
+            found.values.who(last.process)
         );
         found.violation(sentence, vec![first, row(last, "read", format!("[…] without {shown}"))]);
     }

@@ -26,6 +26,7 @@ use stream::Stream;
 
 /// A change with its record.
 struct Writer<'a> {
+    values: &'a Values,
     recorded: &'a Recorded,
     change: Change,
     has_failed: bool,
@@ -33,6 +34,7 @@ struct Writer<'a> {
 
 /// A watch that succeeded, with its record.
 struct Watcher<'a> {
+    values: &'a Values,
     recorded: &'a Recorded,
     watch: Watch,
 }
@@ -105,7 +107,7 @@ pub(super) fn check(
 /// ordered by completion.
 fn parse<'a>(
     history: &'a ObjectHistory,
-    values: &Values,
+    values: &'a Values,
 ) -> Result<(Vec<Writer<'a>>, Vec<Watcher<'a>>), (Rank, String)> {
     let (mut writers, mut watchers) = (Vec::new(), Vec::new());
     for (operations, has_failed) in [(&history.operations, false), (&history.failed, true)] {
@@ -113,8 +115,10 @@ fn parse<'a>(
             let is_ok = !recorded.is_indeterminate();
             let rank = if is_ok { recorded.complete } else { recorded.invoke };
             match Call::parse(&recorded.action, values).map_err(|why| (rank, why))? {
-                Call::Change(change) => writers.push(Writer { recorded, change, has_failed }),
-                Call::Watch(watch) if is_ok => watchers.push(Watcher { recorded, watch }),
+                Call::Change(change) => {
+                    writers.push(Writer { values, recorded, change, has_failed })
+                }
+                Call::Watch(watch) if is_ok => watchers.push(Watcher { values, recorded, watch }),
                 Call::Watch(_) => {}
             }
         }
@@ -333,7 +337,7 @@ impl Seen<'_> {
 
 impl Writer<'_> {
     fn name(&self) -> String {
-        format!("process {}'s change", self.recorded.process)
+        format!("process {}'s change", self.values.who(self.recorded.process))
     }
 
     fn row(&self) -> Row {
@@ -345,7 +349,11 @@ impl Writer<'_> {
 
 impl Watcher<'_> {
     fn name(&self) -> String {
-        format!("process {}'s watch from {}", self.recorded.process, self.watch.from)
+        format!(
+            "process {}'s watch from {}",
+            self.values.who(self.recorded.process),
+            self.watch.from
+        )
     }
 
     /// `result`: the part of its messages that matters.
