@@ -24,8 +24,8 @@ pub fn doctor() -> Result<(), String> {
     let node = program(None).map(drop).map_err(|error| error.to_string());
     let others = start_host();
     let disks = others.clone().and_then(|()| mount_disk());
-    let time = others.clone().and_then(|()| Ok(sandbox::check_time()?));
-    let calls = others.clone().and_then(|()| Ok(sandbox::check_seccomp()?));
+    let time = others.clone().and_then(|()| Ok(quorate_lab::internal::check_time()?));
+    let calls = others.clone().and_then(|()| Ok(quorate_lab::internal::check_seccomp()?));
     let features = [
         ("Quorate: checker run", node),
         ("faults of its clocks: --nemesis clock", clocks),

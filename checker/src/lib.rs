@@ -50,9 +50,9 @@ pub use program::main;
 pub use quorate_consistency::{
     check, explain, history, linearizability, object, objects, transactions,
 };
-use quorate_harness::{client, faults, load, nodes, workloads};
+use quorate_harness::internal::{client, faults, load, nodes, workloads};
 pub use quorate_harness::{clients, nemesis, process, recorder, workload};
-use quorate_lab::scratch;
+use quorate_lab::internal::scratch;
 pub use quorate_lab::{disk, guard, proxy, sandbox};
 use quorate_systems::described;
 pub use quorate_terminal::stdio;

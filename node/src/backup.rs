@@ -15,10 +15,10 @@
 //! it, so a lost or moved block is noticed like a damaged one. In format 2, each value starts with
 //! its stamp: the revisions of its creation and of its latest put, its version and its lease, 8 each.
 
-mod draft;
-#[doc(hidden)]
-pub mod pages;
-mod revision;
+pub(crate) mod draft;
+pub(crate) mod pages;
+pub(crate) mod revision;
+pub(crate) mod stamps;
 
 use crate::bytes;
 use crate::kv::mvcc::{JOINED_BYTES_MAX, LeaseId, Revision, Stamp};
@@ -31,10 +31,7 @@ use std::fs::File;
 use std::io::{self, BufReader, Read, Write};
 use std::path::{Path, PathBuf};
 
-#[doc(hidden)]
-pub use draft::scratch;
-#[doc(hidden)]
-pub use revision::continued_revision;
+pub(crate) use stamps::{Head, stamped};
 
 const MAGIC: [u8; 8] = *b"QUOBACK\n";
 const VERSION_OF_LEVEL_1: u16 = 1;
@@ -43,16 +40,6 @@ const VERSION: u16 = 2;
 /// The size at which a block is complete. Nodes send pairs in pages of the same size, whose
 /// datagrams fit the default buffer of a socket.
 pub const BLOCK_BYTES: usize = 48 << 10;
-
-/// What a backup of format 2 has besides its pairs.
-#[doc(hidden)]
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Head {
-    /// The revision of the pairs.
-    pub revision: Revision,
-    /// The leases to grant, with their seconds. Only a copy of etcd has any.
-    pub leases: Vec<(LeaseId, u64)>,
-}
 
 /// A backup that is being written. The file has its name only when it is complete; an incomplete one is
 /// removed.
@@ -100,50 +87,6 @@ impl Writer {
     pub fn create(path: &Path) -> io::Result<Writer> {
         let (draft, file) = Draft::create(path)?;
         Ok(Writer { draft: Some(draft), ..Writer::of_stream(file, path) })
-    }
-
-    /// Creates a backup in an open file or a pipe. `path` stands for it in errors.
-    #[doc(hidden)]
-    pub fn of_stream(file: File, path: &Path) -> Writer {
-        let (path, pending) = (path.to_owned(), Vec::new());
-        let mut writer = Writer {
-            path,
-            file,
-            draft: None,
-            pending,
-            collected: Vec::new(),
-            unsynced_bytes: 0,
-            checksum: 0,
-            pair_count: 0,
-        };
-        writer.put(&MAGIC);
-        writer.put(&VERSION_OF_LEVEL_1.to_le_bytes());
-        writer
-    }
-
-    /// Selects format 2, before the first pair. All values must then have stamps.
-    #[doc(hidden)]
-    pub fn set_head(&mut self, Head { revision, leases }: &Head) {
-        assert!(self.pair_count == 0 && self.collected.is_empty(), "the head comes first");
-        (self.pending, self.checksum) = (Vec::new(), 0);
-        self.put(&MAGIC);
-        self.put(&VERSION.to_le_bytes());
-        self.put(&revision.to_le_bytes());
-        self.put(&u32::try_from(leases.len()).expect("they fit a reply").to_le_bytes());
-        for (LeaseId(id), ttl_s) in leases {
-            self.put(&[id.to_le_bytes(), ttl_s.to_le_bytes()].concat());
-        }
-        self.put(&self.checksum.to_le_bytes());
-    }
-
-    /// Appends a pair of format 2. One of more than [`BLOCK_BYTES`] gets a block of its own.
-    #[doc(hidden)]
-    pub fn pair(&mut self, key: &[u8], stamp: Stamp, value: &[u8]) -> io::Result<()> {
-        if self.collected.len() + key.len() + Stamp::BYTES + value.len() > BLOCK_BYTES {
-            self.end_block()?;
-        }
-        put_stamped(&mut self.collected, key, stamp, value);
-        Ok(())
     }
 
     /// Appends a block of at least one pair, encoded as [`pairs`] reads them. Returns the number of
@@ -205,36 +148,55 @@ impl Writer {
     }
 }
 
+#[doc(hidden)]
+impl Writer {
+    /// Creates a backup in an open file or a pipe. `path` stands for it in errors.
+    pub fn of_stream(file: File, path: &Path) -> Writer {
+        let (path, pending) = (path.to_owned(), Vec::new());
+        let mut writer = Writer {
+            path,
+            file,
+            draft: None,
+            pending,
+            collected: Vec::new(),
+            unsynced_bytes: 0,
+            checksum: 0,
+            pair_count: 0,
+        };
+        writer.put(&MAGIC);
+        writer.put(&VERSION_OF_LEVEL_1.to_le_bytes());
+        writer
+    }
+
+    /// Selects format 2, before the first pair. All values must then have stamps.
+    pub fn set_head(&mut self, Head { revision, leases }: &Head) {
+        assert!(self.pair_count == 0 && self.collected.is_empty(), "the head comes first");
+        (self.pending, self.checksum) = (Vec::new(), 0);
+        self.put(&MAGIC);
+        self.put(&VERSION.to_le_bytes());
+        self.put(&revision.to_le_bytes());
+        self.put(&u32::try_from(leases.len()).expect("they fit a reply").to_le_bytes());
+        for (LeaseId(id), ttl_s) in leases {
+            self.put(&[id.to_le_bytes(), ttl_s.to_le_bytes()].concat());
+        }
+        self.put(&self.checksum.to_le_bytes());
+    }
+
+    /// Appends a pair of format 2. One of more than [`BLOCK_BYTES`] gets a block of its own.
+    pub fn pair(&mut self, key: &[u8], stamp: Stamp, value: &[u8]) -> io::Result<()> {
+        if self.collected.len() + key.len() + Stamp::BYTES + value.len() > BLOCK_BYTES {
+            self.end_block()?;
+        }
+        put_stamped(&mut self.collected, key, stamp, value);
+        Ok(())
+    }
+}
+
 impl Reader {
     /// Opens a backup, without reading its pairs.
     pub fn open(path: &Path) -> Result<Reader, Unusable> {
         let file = File::open(path).map_err(|error| Unusable::Machine(path.to_owned(), error))?;
         Reader::of_stream(file, path)
-    }
-
-    /// As [`Reader::open`], for an open file or a pipe. `path` stands for it in errors.
-    #[doc(hidden)]
-    pub fn of_stream(file: File, path: &Path) -> Result<Reader, Unusable> {
-        let (path, file) = (path.to_owned(), BufReader::new(file));
-        let mut reader = Reader { path, file, checksum: 0, offset: 0, pair_count: 0, head: None };
-        match reader.take().map_err(|unusable| match unusable {
-            Unusable::Damaged(path, _) => Unusable::NotABackup(path),
-            other => other,
-        })? {
-            MAGIC => {}
-            _ => return Err(Unusable::NotABackup(reader.path)),
-        }
-        match u16::from_le_bytes(reader.take()?) {
-            VERSION_OF_LEVEL_1 => Ok(reader),
-            VERSION => Ok(Reader { head: Some(reader.take_head()?), ..reader }),
-            found => Err(Unusable::Version(reader.path, found)),
-        }
-    }
-
-    /// Returns the head; none in format 1.
-    #[doc(hidden)]
-    pub fn head(&self) -> Option<&Head> {
-        self.head.as_ref()
     }
 
     /// Reads and verifies a whole backup, and passes each pair to `check`. Returns the number of pairs.
@@ -257,39 +219,6 @@ impl Reader {
             bytes::put_bytes(&mut plain, value);
         }
         Ok(Some(plain))
-    }
-
-    /// As [`Reader::block`], but a block of format 2 is for [`stamped`].
-    #[doc(hidden)]
-    pub fn stored_block(&mut self) -> Result<Option<Vec<u8>>, Unusable> {
-        let valid = self.offset;
-        let damaged = |reader: &Reader| Unusable::Damaged(reader.path.clone(), valid);
-        let size_bytes = u32::from_le_bytes(self.take()?) as usize;
-        // The tag and the count of a load come in addition.
-        let bytes_max = if self.head.is_some() { JOINED_BYTES_MAX - 5 } else { MESSAGE_BYTES_MAX };
-        if size_bytes > bytes_max {
-            return Err(damaged(self));
-        }
-        let mut block = vec![0; size_bytes];
-        self.fill(&mut block)?;
-        let pair_count = match size_bytes {
-            0 => Some(u64::from_le_bytes(self.take()?)),
-            _ => None,
-        };
-        let expected = self.checksum;
-        if u32::from_le_bytes(self.take()?) != expected {
-            return Err(damaged(self));
-        }
-        self.pair_count += pairs(&block).count() as u64;
-        let is_sound = match self.head {
-            Some(_) => stamped(&block).all(|pair| pair.is_ok()),
-            None => pairs(&block).all(|pair| pair.is_ok()),
-        };
-        match pair_count {
-            None if is_sound => Ok(Some(block)),
-            Some(count) if count == self.pair_count => Ok(None),
-            _ => Err(damaged(self)),
-        }
     }
 
     fn take_head(&mut self) -> Result<Head, Unusable> {
@@ -322,6 +251,64 @@ impl Reader {
     }
 }
 
+#[doc(hidden)]
+impl Reader {
+    /// As [`Reader::open`], for an open file or a pipe. `path` stands for it in errors.
+    pub fn of_stream(file: File, path: &Path) -> Result<Reader, Unusable> {
+        let (path, file) = (path.to_owned(), BufReader::new(file));
+        let mut reader = Reader { path, file, checksum: 0, offset: 0, pair_count: 0, head: None };
+        match reader.take().map_err(|unusable| match unusable {
+            Unusable::Damaged(path, _) => Unusable::NotABackup(path),
+            other => other,
+        })? {
+            MAGIC => {}
+            _ => return Err(Unusable::NotABackup(reader.path)),
+        }
+        match u16::from_le_bytes(reader.take()?) {
+            VERSION_OF_LEVEL_1 => Ok(reader),
+            VERSION => Ok(Reader { head: Some(reader.take_head()?), ..reader }),
+            found => Err(Unusable::Version(reader.path, found)),
+        }
+    }
+
+    /// Returns the head; none in format 1.
+    pub fn head(&self) -> Option<&Head> {
+        self.head.as_ref()
+    }
+
+    /// As [`Reader::block`], but a block of format 2 is for [`stamped`].
+    pub fn stored_block(&mut self) -> Result<Option<Vec<u8>>, Unusable> {
+        let valid = self.offset;
+        let damaged = |reader: &Reader| Unusable::Damaged(reader.path.clone(), valid);
+        let size_bytes = u32::from_le_bytes(self.take()?) as usize;
+        // The tag and the count of a load come in addition.
+        let bytes_max = if self.head.is_some() { JOINED_BYTES_MAX - 5 } else { MESSAGE_BYTES_MAX };
+        if size_bytes > bytes_max {
+            return Err(damaged(self));
+        }
+        let mut block = vec![0; size_bytes];
+        self.fill(&mut block)?;
+        let pair_count = match size_bytes {
+            0 => Some(u64::from_le_bytes(self.take()?)),
+            _ => None,
+        };
+        let expected = self.checksum;
+        if u32::from_le_bytes(self.take()?) != expected {
+            return Err(damaged(self));
+        }
+        self.pair_count += pairs(&block).count() as u64;
+        let is_sound = match self.head {
+            Some(_) => stamped(&block).all(|pair| pair.is_ok()),
+            None => pairs(&block).all(|pair| pair.is_ok()),
+        };
+        match pair_count {
+            None if is_sound => Ok(Some(block)),
+            Some(count) if count == self.pair_count => Ok(None),
+            _ => Err(damaged(self)),
+        }
+    }
+}
+
 /// Returns the keys and values in a block. Ends after malformed bytes.
 pub fn pairs(block: &[u8]) -> impl Iterator<Item = Result<(&[u8], &[u8]), Malformed>> {
     let mut from = bytes::Reader(block);
@@ -334,16 +321,6 @@ pub fn pairs(block: &[u8]) -> impl Iterator<Item = Result<(&[u8], &[u8]), Malfor
             from.rest();
         }
         Some(pair)
-    })
-}
-
-/// Returns the keys, stamps and values in a block of format 2.
-#[doc(hidden)]
-pub fn stamped(block: &[u8]) -> impl Iterator<Item = Result<(&[u8], Stamp, &[u8]), Malformed>> {
-    pairs(block).map(|pair| {
-        let (key, stored) = pair?;
-        let (stamp, value) = stored.split_first_chunk().ok_or(Malformed)?;
-        Ok((key, Stamp::decode(stamp), value))
     })
 }
 

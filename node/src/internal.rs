@@ -1,18 +1,44 @@
 //! What the programs, the etcd front and the simulator need beyond the interface of this crate. It may
 //! change in any release.
 
-pub use crate::client::directory::Directory;
-pub use crate::client::transport::{Event, Transport};
+#![allow(missing_docs, reason = "its modules repeat documented ones")]
+
+pub use crate::backup::draft::scratch;
+pub use crate::backup::revision::continued_revision;
+pub use crate::backup::stamps::{Head, stamped};
 pub use crate::command_line::kv::{Etcd, KvCommand, KvLine, is_stream, parse as parse_kv};
-pub use crate::command_line::{NodeCommand, NodeLine, refuse_start};
+pub use crate::command_line::kv::{KvOptions, LeaderCommand, MemberCommand};
+pub use crate::command_line::{Member, NodeCommand, NodeLine, Run, Salvage, refuse_start};
+pub use crate::config::create::{init_with, write_client_secret};
+pub use crate::config::rotation::{Step, rotate};
 pub use crate::identity::stored::Stored;
 pub use crate::server::admission::Admission;
 pub use crate::server::clients::{announcement, redirect};
+pub use crate::server::observed::{Embedder, Observed};
 pub use crate::server::peers::{Outgoing, Peers, Screened, Sender};
 pub use crate::server::service::{barrier, known_leader};
-pub use quorate_client::internal::status;
+pub use quorate_client::internal::directory::Directory;
+pub use quorate_client::internal::transport::{Event, Transport};
+pub use quorate_client::internal::*;
+pub use quorate_terminal::{BAD_ARGUMENTS, Stop, counted};
 
 /// The rules for a replica that may not vote yet.
 pub mod recovery {
     pub use crate::server::recovery::{Handling, may_answer, may_send, receive, tick};
+}
+
+pub mod pages {
+    pub use crate::backup::pages::*;
+}
+
+pub mod metrics {
+    pub use crate::metrics::*;
+}
+
+pub mod migration {
+    pub use crate::migration::*;
+}
+
+pub mod memory {
+    pub use crate::server::memory::*;
 }

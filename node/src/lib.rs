@@ -34,10 +34,8 @@ mod formats;
 pub mod identity;
 #[doc(hidden)]
 pub mod internal;
-#[doc(hidden)]
-pub mod metrics;
-#[doc(hidden)]
-pub mod migration;
+mod metrics;
+mod migration;
 #[cfg(test)]
 #[allow(dead_code, reason = "the tests of other crates use the rest")]
 #[path = "../core/src/random.rs"]
@@ -48,7 +46,7 @@ pub mod storage;
 pub mod wal;
 
 pub use compat::{cli, partition};
+use quorate_client::internal::{fields, socket};
 pub use quorate_client::{client, placement, wire};
-use quorate_client::{fields, socket};
 use quorate_core::bytes;
 pub use quorate_core::{kv, memory, protocol, session};

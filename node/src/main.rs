@@ -1,10 +1,10 @@
 //! The program `quorate-node`.
 
 use clap::Parser;
-use node::cli::{self, BAD_ARGUMENTS, Member, Run, Salvage};
 use node::config;
+use node::internal::metrics::Endpoint;
 use node::internal::{self, NodeCommand, NodeLine};
-use node::metrics::Endpoint;
+use node::internal::{BAD_ARGUMENTS, Member, Run, Salvage, counted};
 use node::server::{self, Failure, Salvaged, Server};
 use serde_json::json;
 use std::io::{self, Write};
@@ -27,15 +27,15 @@ fn main() -> ExitCode {
             run(&member, &line.run, line.metrics, line.trace.as_deref())
         }
         Some(NodeCommand::Init { init, allow_unencrypted }) => {
-            report_files(config::init_with(&init, !allow_unencrypted).map(|file| [file]))
+            report_files(node::internal::init_with(&init, !allow_unencrypted).map(|file| [file]))
         }
         Some(NodeCommand::Format { member, join }) => format(&member, join),
         Some(NodeCommand::Salvage(plan)) => salvage(&plan),
-        Some(NodeCommand::ClientSecret { cluster, to }) => {
-            report_files(config::write_client_secret(&cluster, to.as_deref()).map(|file| [file]))
-        }
+        Some(NodeCommand::ClientSecret { cluster, to }) => report_files(
+            node::internal::write_client_secret(&cluster, to.as_deref()).map(|file| [file]),
+        ),
         Some(NodeCommand::Secret { step, cluster }) => {
-            report_files(config::rotate(&cluster, step).map(|(files, line)| {
+            report_files(node::internal::rotate(&cluster, step).map(|(files, line)| {
                 let _ = writeln!(io::stderr(), "{line}");
                 files
             }))
@@ -98,7 +98,7 @@ fn salvage(plan: &Salvage) -> ExitCode {
             writeln!(out, "{result}")
         }
         Ok(Salvaged { key_count, .. }) => {
-            writeln!(out, "{}: {}", plan.to.display(), cli::counted(*key_count, "key"))
+            writeln!(out, "{}: {}", plan.to.display(), counted(*key_count, "key"))
         }
         Err((why, _)) if plan.json => writeln!(out, "{}", json!({"outcome": "fail", "why": why})),
         Err((why, _)) => writeln!(io::stderr(), "{why}"),

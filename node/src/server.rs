@@ -30,9 +30,8 @@ mod gate;
 mod groups;
 mod leaders;
 mod logging;
-#[doc(hidden)]
-pub mod memory;
-mod observed;
+pub(crate) mod memory;
+pub(crate) mod observed;
 pub(crate) mod peers;
 pub(crate) mod probe;
 mod recorder;
@@ -53,8 +52,7 @@ mod worker;
 pub use failure::Failure;
 pub use format::format;
 pub use logging::start as start_logging;
-#[doc(hidden)]
-pub use observed::{Embedder, Observed};
+pub(crate) use observed::{Embedder, Observed};
 pub use salvage::{Salvaged, salvage};
 
 use crate::command_line::{Member, Run};
@@ -141,35 +139,6 @@ impl Server {
         self.serve()
     }
 
-    /// Embeds this node in a program.
-    #[doc(hidden)]
-    pub fn embed(&mut self, embedder: Arc<dyn Embedder>) {
-        self.driver.process.embedder = Some(embedder);
-    }
-
-    /// Returns a function that causes a turn, from any thread.
-    #[doc(hidden)]
-    pub fn waker(&self) -> impl Fn() + Send + Sync + use<> {
-        let waker = self.waker.clone();
-        // The next timer causes one, too.
-        move || drop(waker.wake())
-    }
-
-    /// Returns the probe for the metrics of this node. An earlier one stops working.
-    #[doc(hidden)]
-    pub fn probe(&mut self) -> Probe {
-        let (probe, sampler) =
-            probe::connect(&self.driver.process, &self.cluster.name, self.waker.clone());
-        self.sampler = Some(sampler);
-        probe
-    }
-
-    /// Returns the cluster, with the address of this node.
-    #[doc(hidden)]
-    pub fn cluster(&self) -> &Cluster {
-        &self.cluster
-    }
-
     fn serve(mut self) -> Result<(), Failure> {
         let disk = |error| Failure::Machine("stopped, the disk failed", error);
         let mut departure: Option<Departure> = None;
@@ -247,6 +216,34 @@ impl Server {
             }
         }
         Ok(stop)
+    }
+}
+
+#[doc(hidden)]
+impl Server {
+    /// Embeds this node in a program.
+    pub fn embed(&mut self, embedder: Arc<dyn Embedder>) {
+        self.driver.process.embedder = Some(embedder);
+    }
+
+    /// Returns a function that causes a turn, from any thread.
+    pub fn waker(&self) -> impl Fn() + Send + Sync + use<> {
+        let waker = self.waker.clone();
+        // The next timer causes one, too.
+        move || drop(waker.wake())
+    }
+
+    /// Returns the probe for the metrics of this node. An earlier one stops working.
+    pub fn probe(&mut self) -> Probe {
+        let (probe, sampler) =
+            probe::connect(&self.driver.process, &self.cluster.name, self.waker.clone());
+        self.sampler = Some(sampler);
+        probe
+    }
+
+    /// Returns the cluster, with the address of this node.
+    pub fn cluster(&self) -> &Cluster {
+        &self.cluster
     }
 }
 

@@ -104,7 +104,6 @@ pub mod linearizability {
         pub initial: Value,
     }
 
-    #[doc(hidden)]
     impl Deref for History {
         type Target = HistoryFields;
 
@@ -127,7 +126,6 @@ pub mod linearizability {
         pub against: Option<usize>,
     }
 
-    #[doc(hidden)]
     impl Deref for Violation {
         type Target = ViolationFields;
 

@@ -4,13 +4,13 @@ pub mod check;
 mod compat;
 pub mod explain;
 pub mod history;
+#[doc(hidden)]
+pub mod internal;
 pub mod linearizability;
 pub mod object;
 pub mod objects;
-#[doc(hidden)]
-pub mod printable;
-#[doc(hidden)]
-pub mod smallest;
+mod printable;
+mod smallest;
 mod specification;
 pub mod transactions;
 

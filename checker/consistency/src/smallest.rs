@@ -4,7 +4,6 @@ use std::ops::Range;
 
 /// Removes items from `all` while `shows` is true for the rest. Returns the rest, from which no
 /// single item can be removed. Tries halves first. Assumes that `shows` is true for `all`.
-#[doc(hidden)]
 pub fn smallest<T: Clone + PartialEq, E>(
     all: Vec<T>,
     shows: &mut impl FnMut(&[T]) -> Result<bool, E>,

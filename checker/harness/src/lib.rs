@@ -7,19 +7,17 @@
 //! - [`recorder`]: writes the history.
 
 // The checker itself uses these modules. They may change in any release.
+mod client;
+mod faults;
 #[doc(hidden)]
-pub mod client;
-#[doc(hidden)]
-pub mod faults;
-#[doc(hidden)]
-pub mod load;
-#[doc(hidden)]
-pub mod nodes;
-#[doc(hidden)]
-pub mod workloads;
+pub mod internal;
+mod load;
+mod nodes;
+mod workloads;
 
 mod compat;
 
 pub use compat::{clients, cluster, nemesis, process, recorder, workload};
-use quorate_lab::{disk, lock, proxy, sandbox};
+use quorate_lab::internal::lock;
+use quorate_lab::{disk, proxy, sandbox};
 use quorate_terminal::stdio;

@@ -78,6 +78,12 @@ impl Library {
 }
 
 impl Clock {
+    /// Removes the shared memory that the library leaves behind when a process is killed.
+    pub fn clean_up() {
+        let is_gone = |process: u32| !Path::new("/proc").join(process.to_string()).exists();
+        clean_up_in(Path::new("/dev/shm"), is_gone);
+    }
+
     /// Creates the clock of the process that `command` will start. The clock has no offset and runs
     /// at `percent` of the true rate. `file`: the file that controls it, which is written.
     pub fn of(
@@ -181,13 +187,6 @@ impl fmt::Display for Line {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{:+.6} x{}", self.offset_s, self.rate)
     }
-}
-
-/// Removes the shared memory that the library leaves behind when a process is killed.
-#[doc(hidden)]
-pub fn clean_up() {
-    let is_gone = |process: u32| !Path::new("/proc").join(process.to_string()).exists();
-    clean_up_in(Path::new("/dev/shm"), is_gone);
 }
 
 fn clean_up_in(shared: &Path, is_gone: impl Fn(u32) -> bool) {

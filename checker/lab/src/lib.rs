@@ -12,8 +12,8 @@ mod compat;
 pub mod disk;
 pub mod guard;
 #[doc(hidden)]
-pub mod lock;
+pub mod internal;
+mod lock;
 pub mod proxy;
 pub mod sandbox;
-#[doc(hidden)]
-pub mod scratch;
+mod scratch;

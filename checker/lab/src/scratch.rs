@@ -11,7 +11,6 @@ use tempfile::TempDir;
 const REMOVE: &str = "read _; sleep 1; rm -rf \"$0\"";
 
 /// A temporary directory, which is removed on drop.
-#[doc(hidden)]
 pub struct Scratch {
     dir: TempDir,
     /// Runs [`REMOVE`]. Its standard input is closed when this program ends.
@@ -29,6 +28,7 @@ impl Scratch {
         Ok(Scratch { dir, remover })
     }
 
+    /// The directory.
     pub fn path(&self) -> &Path {
         self.dir.path()
     }

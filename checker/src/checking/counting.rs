@@ -5,8 +5,9 @@ use super::objects::{self, Object};
 use super::verdicts::Verdicts;
 use super::{Model, Settings};
 use crate::history::{History, ReadError, Value};
-use crate::objects::{Kind, Tally, Verdict as OfKey, Weak};
+use crate::objects::{Kind, Verdict as OfKey};
 use crate::verdict::Verdict;
+use quorate_consistency::internal::{Tally, Weak};
 
 /// Checks all objects. Fails if an operation does not fit `model`.
 pub(super) fn check(

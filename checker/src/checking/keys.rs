@@ -8,11 +8,11 @@ use serde_json::{Value as Json, json};
 use super::Model;
 use super::json::write_open;
 use super::verdicts::{Terms, Undecided, Verdicts, Violation, Violations};
-use crate::explain::prefix;
 use crate::history::{History, Rank, Shown, Value};
 use crate::linearizability::{self, Limit, Unproven, Verdict as OfKey};
-use crate::objects::{Causes, Tally, Weak};
 use crate::verdict::Verdict;
+use quorate_consistency::internal::prefix;
+use quorate_consistency::internal::{Causes, Tally, Weak};
 
 /// A type of object that keys can have. `at` is the index of a key.
 pub(super) trait KeyType {

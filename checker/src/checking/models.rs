@@ -5,11 +5,12 @@ use std::sync::LazyLock;
 use clap::ValueEnum;
 use clap::builder::PossibleValue;
 
-use crate::history::objects::Workload;
 use crate::history::transactions::{Access, Objects};
 use crate::history::{History, ReadError};
-use crate::objects::{Kind, Weak};
+use crate::objects::Kind;
 use crate::transactions::Level;
+use quorate_consistency::internal::Weak;
+use quorate_consistency::internal::Workload;
 
 /// The operations of a history, and what they promise.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -87,7 +88,7 @@ impl ValueEnum for Model {
 
 /// The weak model that was requested, or that the functions of `history` imply.
 pub(super) fn weak(requested: Option<Model>, history: &History) -> Option<Weak> {
-    match (requested, history.events.workload) {
+    match (requested, history.events.workload()) {
         (Some(Model::Weak(model)), _) => Some(model),
         (None, Some(Workload::Broadcast)) => Some(Weak::Broadcast),
         (None, Some(Workload::UniqueIds)) => Some(Weak::UniqueIds),

@@ -8,11 +8,12 @@ use super::json::event;
 use super::keys::{KeyType, KeyVerdict, Keys, Remarks};
 use super::verdicts;
 use super::{Model, Settings};
-use crate::explain::prefix;
-use crate::history::objects::{Data, Function, total};
+use crate::history::objects::{Data, Function};
 use crate::history::{History, Rank, ReadError, Value};
 use crate::linearizability::{Bounds, Limit};
-use crate::objects::{self, Kind, Verdict as OfKey, Violation};
+use crate::objects::{Kind, Verdict as OfKey, Violation};
+use quorate_consistency::internal::prefix;
+use quorate_consistency::internal::total;
 
 /// The keys in [`History::objects`].
 pub(super) struct Object;
@@ -29,9 +30,17 @@ pub(super) fn check(settings: &Settings, history: &History) -> Result<Keys<Objec
     };
     let initial = initial(settings, kind)?;
     let check = |at: usize, bounds: &Bounds| {
-        let (object, mut omitted) = (&history.objects[at], objects::Causes::new());
-        objects::check_with_causes(kind, object, &history.values, initial, bounds, &mut omitted)
-            .map(|verdict| (verdict, omitted))
+        let (object, mut omitted) =
+            (&history.objects[at], quorate_consistency::internal::Causes::new());
+        quorate_consistency::internal::check_with_causes(
+            kind,
+            object,
+            &history.values,
+            initial,
+            bounds,
+            &mut omitted,
+        )
+        .map(|verdict| (verdict, omitted))
     };
     let checked = settings.check_in_shares(history.objects.len(), check, |one| is_late(&one.0));
     let (verdicts, omitted) =
@@ -89,7 +98,7 @@ impl KeyType for Object {
     }
 
     fn cause(violation: &Violation) -> String {
-        objects::cause(&violation.sentence)
+        quorate_consistency::internal::cause(&violation.sentence)
     }
 
     fn shows_at(violation: &Violation) -> Rank {

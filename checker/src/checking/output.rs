@@ -4,16 +4,16 @@ use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::time::Duration;
 
-use quorate_consistency::printable::printable;
+use quorate_consistency::internal::printable::printable;
 use quorate_terminal::counted;
 
 use super::check::CheckedFile;
 use super::terminal::typed;
 use super::verdicts::{Undecided, VIOLATIONS_MAX, Violation};
 use super::{Settings, notes};
-use crate::explain::{faults_around, timeline};
 use crate::history::History;
 use crate::verdict::Verdict;
+use quorate_consistency::internal::{faults_around, timeline};
 
 /// Maximum number of faults to print for a violation.
 const FAULTS_MAX: usize = 6;

@@ -9,12 +9,12 @@ use std::time::Instant;
 use std::{panic, thread};
 
 use indicatif::{ProgressBar, ProgressStyle};
-use quorate_consistency::printable::printable;
+use quorate_consistency::internal::printable::printable;
 use serde_json::{Value as Json, json};
 
 use super::verdicts::{Terms, Undecided, Verdicts, Violations};
 use super::{Settings, source};
-use crate::history::{self, History, ReadError};
+use crate::history::{History, ReadError};
 use crate::verdict::Verdict;
 
 /// Size of a file from which reading shows a progress bar.
@@ -70,7 +70,7 @@ fn read_file(
 ) -> Result<History, ReadError> {
     let skew = settings.clock_skew;
     let read = |input: &mut dyn Read| {
-        history::read_any(
+        quorate_consistency::internal::read_any(
             Abandonable { input, is_abandoned },
             settings.format,
             &settings.pairing,

@@ -10,8 +10,8 @@ use super::verdicts;
 use super::{Model, Settings};
 use crate::explain::Explainer;
 use crate::history::{Action, History, Operation, Rank, ReadError, Seen, Value};
-use crate::linearizability::spec::observed;
 use crate::linearizability::{self, Evidence, Violation};
+use quorate_consistency::internal::observed;
 
 /// The keys in [`History::keys`].
 pub(super) struct Register;
@@ -47,9 +47,12 @@ pub(super) fn check(
     };
     let initial = initial.map_or(Value::MISSING, |bytes| history.values.intern(bytes));
     let verdicts = match settings.deadline {
-        Some(deadline) => {
-            linearizability::check_all_until(history, initial, &settings.bounds, deadline)
-        }
+        Some(deadline) => quorate_consistency::internal::check_all_until(
+            history,
+            initial,
+            &settings.bounds,
+            deadline,
+        ),
         None => linearizability::check_all(history, initial, &settings.bounds),
     };
     Ok(Keys { model, initial, verdicts, omitted: Vec::new(), remarks: Remarks::default() })

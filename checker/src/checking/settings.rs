@@ -4,9 +4,10 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use super::Model;
-use crate::history::{Keyed, Pairing, Skew, Syntax};
+use crate::history::{Keyed, Pairing};
 use crate::linearizability::Bounds;
 use crate::transactions::Level;
+use quorate_consistency::internal::{Skew, Syntax};
 
 /// The options of `checker verify`.
 #[derive(Clone, Debug, Default)]

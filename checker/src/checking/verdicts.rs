@@ -5,10 +5,10 @@ use std::io::{self, Write};
 use quorate_terminal::counted;
 use serde_json::Value as Json;
 
-use crate::explain::CycleInWords;
 use crate::history::{History, Rank};
 use crate::objects::Row;
 use crate::verdict::Verdict;
+use quorate_consistency::internal::CycleInWords;
 
 /// Maximum number of violations to explain. More explanations would hide the first one.
 pub const VIOLATIONS_MAX: usize = 3;

@@ -7,9 +7,10 @@ use clap::Args;
 
 use super::{manual, usage};
 use crate::checking::{Model, Settings};
-use crate::history::{self, FailedCas, Keyed, Nil, Pairing, Skew, Syntax};
+use crate::history::{self, FailedCas, Keyed, Nil, Pairing};
 use crate::linearizability::Bounds;
 use crate::transactions::Level;
+use quorate_consistency::internal::{Skew, Syntax};
 
 /// Check recorded histories of any system: registers, other objects and transactions
 ///

@@ -10,9 +10,9 @@
 
 use serde::Serialize;
 
-use crate::explain::CycleInWords;
 use crate::history::Events;
 use crate::objects::Row;
+use quorate_consistency::internal::CycleInWords;
 
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Graph {

@@ -12,7 +12,7 @@ use serde::Serialize;
 
 use super::recorded::Recorded;
 use super::text::cut;
-use crate::explain::{self, Duration};
+use crate::explain::Duration;
 use crate::history::{Events, Fault, Rank};
 use crate::objects::Row;
 
@@ -238,8 +238,8 @@ fn bar(Entry { row, role, has_failed }: &Entry, left: u32, events: &Events) -> B
         "ok" | "committed" => call,
         result => format!("{call} → {}", cut(result, chars_max)),
     };
-    let [process, node, ..] = explain::cells(events, row);
-    let mut tooltip = [&row.call, &result].map(|text| cut(text, TOOLTIP_CHARS_MAX)).join(" → ");
+    let [process, node, ..] = quorate_consistency::internal::cells(events, row);
+    let mut tooltip = [&row.call, result].map(|text| cut(text, TOOLTIP_CHARS_MAX)).join(" → ");
     let node = if node.is_empty() { node } else { format!(" on {node}") };
     tooltip += &format!("\nprocess {process}{node}");
     for (what, rank) in [("invoked", row.invoke), ("completed", row.complete)] {

@@ -4,7 +4,6 @@ use super::lanes::{Entry, Lanes, Role};
 use super::recorded::{self, Recorded};
 use super::violations::ROWS_MAX;
 use crate::checking::Violation;
-use crate::explain;
 use crate::history::{Fault, History, Rank};
 use crate::objects::Row;
 
@@ -40,7 +39,8 @@ pub(super) fn around(
     all: &[Recorded<'_>],
 ) -> (Lanes, Option<Lanes>) {
     let Violation { operations, offending, .. } = violation;
-    let shown = explain::shown(operations.len(), offending.unwrap_or(0), ROWS_MAX);
+    let shown =
+        quorate_consistency::internal::shown(operations.len(), offending.unwrap_or(0), ROWS_MAX);
     let core = shown.clone().map(|index| {
         let mut row = operations[index].clone();
         let found = all.binary_search_by_key(&row.invoke, |one| one.invoke).ok().map(|at| all[at]);
@@ -50,7 +50,7 @@ pub(super) fn around(
     });
     let mut entries: Vec<Entry> = core.collect();
     let rows = &operations[shown];
-    let mut marked = explain::ranks(rows);
+    let mut marked = quorate_consistency::internal::row_ranks(rows);
     marked.retain(|&rank| rank != Rank::NEVER);
 
     let related = recorded::on_keys_of(rows, all, history);
@@ -88,8 +88,10 @@ fn faults<'a>(
     count: usize,
 ) -> Vec<&'a Fault> {
     let rows: Vec<Row> = entries.iter().map(|entry| entry.row.clone()).collect();
-    let mut faults: Vec<_> =
-        explain::faults_around(&history.faults, &rows).into_iter().enumerate().collect();
+    let mut faults: Vec<_> = quorate_consistency::internal::faults_around(&history.faults, &rows)
+        .into_iter()
+        .enumerate()
+        .collect();
     faults.sort_by_key(|(_, fault)| distance(fault.before, marked));
     faults.truncate(count);
     faults.sort_by_key(|&(index, _)| index);

@@ -4,10 +4,12 @@
 use hashbrown::HashSet;
 
 use crate::explain::{self, Explainer};
-use crate::history::objects::{Data, Done, Function, Workload};
+use crate::history::objects::{Data, Done, Function};
 use crate::history::transactions::Outcome;
-use crate::history::{History, Operation, Rank, Shown, Value, watches};
+use crate::history::{History, Operation, Rank, Shown, Value};
 use crate::objects::Row;
+use quorate_consistency::internal::Workload;
+use quorate_consistency::internal::watches;
 
 /// Number of elements of a large collection to print.
 const ELEMENTS_MAX: usize = 4;
@@ -119,12 +121,12 @@ impl Recorded<'_> {
 
 /// The call of an operation on an object, and its result if it has one.
 fn describe(done: &Done, history: &History) -> (String, Option<String>) {
-    if history.events.workload == Some(Workload::Watch) {
+    if history.events.workload() == Some(Workload::Watch) {
         let call = watches::Call::parse(done, &history.values).expect("the check has parsed it");
         let [call, result] = call.describe();
         return (call, Some(result));
     }
-    let call = match (history.events.workload, done.function) {
+    let call = match (history.events.workload(), done.function) {
         (Some(Workload::UniqueIds), Function::Read) => String::from("generate"),
         (Some(Workload::Broadcast), Function::Add) => String::from("broadcast"),
         (_, function) => format!("{function:?}").to_lowercase(),

@@ -6,7 +6,6 @@ use serde::Serialize;
 use super::graph::Graph;
 use super::logs::{Around, Log};
 use crate::checking::{self, CheckedFile, Violation};
-use crate::explain;
 use crate::history::{History, Rank};
 use crate::objects;
 
@@ -95,11 +94,11 @@ pub(super) fn view(history: &History, violation: Violation) -> ViolationView {
     let end =
         |row: &objects::Row| if row.complete == Rank::NEVER { row.invoke } else { row.complete };
     let line = |row: &objects::Row| history.events.line(row.invoke).unwrap_or(0);
-    let shown = explain::shown(rows.len(), offending.unwrap_or(0), ROWS_MAX);
-    let ranks = explain::ranks(&rows[shown.clone()]);
+    let shown = quorate_consistency::internal::shown(rows.len(), offending.unwrap_or(0), ROWS_MAX);
+    let ranks = quorate_consistency::internal::row_ranks(&rows[shown.clone()]);
     let row = |index: usize| {
         let [process, node, call, result, invoked, completed] =
-            explain::cells(&history.events, &rows[index]);
+            quorate_consistency::internal::cells(&history.events, &rows[index]);
         let operation = &rows[index];
         // The reasons may refer to any part of the operation.
         let call = if text.is_some() { operation.call.clone() } else { call };

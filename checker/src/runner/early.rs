@@ -11,8 +11,8 @@ use std::sync::mpsc::{self, Receiver, TryRecvError};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use crate::checking;
 use crate::load::Recorder;
-use crate::{checking, history};
 
 /// Shortest time from one check to the next.
 const PAUSE: Duration = Duration::from_millis(200);
@@ -70,8 +70,14 @@ impl EarlyCheck {
 fn first_violation(settings: &checking::Settings, file: &Path, size_bytes: u64) -> Option<String> {
     let recorded = File::open(file).ok()?.take(size_bytes);
     // The final check reports a history that cannot be read.
-    let history =
-        history::read_any(recorded, settings.format, &settings.pairing, None, false).ok()?;
+    let history = quorate_consistency::internal::read_any(
+        recorded,
+        settings.format,
+        &settings.pairing,
+        None,
+        false,
+    )
+    .ok()?;
     checking::check_history(settings, history, "").ok()?.first_violation()
 }
 

@@ -122,7 +122,11 @@ impl Settings {
             (Needs::Clocks, _) if self.sets_rates() && !has_library => {
                 "possible only after you install the package faketime, which sets clocks"
             }
-            (Needs::Clocks, Clock::TimeOfDay) if let Err(why) = crate::sandbox::check_time() => why,
+            (Needs::Clocks, Clock::TimeOfDay)
+                if let Err(why) = quorate_lab::internal::check_time() =>
+            {
+                why
+            }
             _ => return self.subject().refusal(kind),
         })
     }

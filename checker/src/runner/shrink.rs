@@ -7,7 +7,7 @@
 
 use std::time::Duration;
 
-use quorate_consistency::smallest::smallest;
+use quorate_consistency::internal::smallest::smallest;
 use quorate_terminal::counted;
 
 use super::execute::{FinishedRun, execute};

@@ -42,7 +42,7 @@ pub(super) fn excuse(settings: &Settings, faults: &[FaultRecord], mut outcome: O
 fn limits(settings: &Settings, is_used: impl Fn(Kind) -> bool) -> Option<String> {
     let used = ALL.iter().filter(|kind| depends_on_calls(settings, **kind) && is_used(**kind));
     let limits: Vec<&str> = used.filter_map(|kind| kind.limit_without_seccomp).collect();
-    let why = (!limits.is_empty()).then(sandbox::check_seccomp)?.err()?;
+    let why = (!limits.is_empty()).then(quorate_lab::internal::check_seccomp)?.err()?;
     Some(format!("{}: {why}", limits.join(", and ")))
 }
 

@@ -7,10 +7,10 @@ use quorate_harness::workload::{Kind, Workload};
 
 use crate::described::{Described, Source};
 use crate::nodes::{Error, System};
-use crate::proxy::Secrets;
 use crate::quorate::{ClusterConfig, Quorate};
 use crate::sandbox::Host;
 use crate::workloads;
+use quorate_lab::internal::Secrets;
 
 impl Quorate {
     /// Writes the files of a cluster without starting a node. `hosts`: the hosts of the nodes in a

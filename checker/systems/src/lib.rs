@@ -8,7 +8,8 @@ pub mod quorate;
 mod text;
 
 use quorate_consistency::transactions;
-use quorate_harness::nodes::{self, subject};
-use quorate_harness::{faults, workloads};
-use quorate_lab::{disk, guard, lock, proxy, sandbox, scratch};
+use quorate_harness::internal::nodes::{self, subject};
+use quorate_harness::internal::{faults, workloads};
+use quorate_lab::internal::{lock, scratch};
+use quorate_lab::{disk, guard, proxy, sandbox};
 use quorate_terminal::stdio;

@@ -8,10 +8,10 @@ use node::client::{self, Outcome, Secret};
 use node::identity::{Known, Version};
 use node::protocol::{Ballot, DiskId, Message};
 use node::wire::{
-    CLIENT, Command, DATAGRAM_BYTES, DATAGRAM_BYTES_MAX, Dropped, Envelope, Format, Greeting,
-    GroupId, Introduction, Keys, NodeId, Operation, Packer, Packet, Request, RequestBody,
-    ResponseBody, SessionId,
+    CLIENT, Command, DATAGRAM_BYTES, DATAGRAM_BYTES_MAX, Dropped, Envelope, GroupId, Introduction,
+    Keys, NodeId, Operation, Packer, Packet, Request, RequestBody, ResponseBody, SessionId,
 };
+use quorate_client::internal::{Format, Greeting};
 
 use crate::harness::{Cluster, eventually, random, size};
 use crate::load::Load;

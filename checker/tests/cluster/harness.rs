@@ -13,7 +13,7 @@ use checker::proxy::{Endpoint, Link, Proxy};
 use fastrand::Rng;
 use node::client::{self, Client, Outcome, Pipeline, Secret};
 use node::wire::NodeId;
-use quorate_harness::nodes::subject::Site;
+use quorate_harness::internal::nodes::subject::Site;
 use quorate_systems::quorate::LocalCluster;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};

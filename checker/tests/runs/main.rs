@@ -9,6 +9,7 @@ use std::sync::LazyLock;
 use serde_json::{Value as Json, json};
 
 mod bench;
+mod borders;
 mod campaigns;
 mod catalogue;
 mod clocks;

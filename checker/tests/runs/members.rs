@@ -7,7 +7,7 @@ use std::path::Path;
 use serde_json::{Value as Json, json};
 
 use super::systems::has_disks;
-use super::{node, pretender, recorded_run, recorded_test, run_with, text};
+use super::{node, pretender, read_json, recorded_run, recorded_test, run_with, text};
 
 /// The script that runs `kv` unchanged.
 const KV: &str = r#"exec "$kv" "$@""#;
@@ -37,6 +37,17 @@ fn replay(store: &Path, nemesis: &[&str], steps: &[Json], script: &str, code: i3
     log
 }
 
+/// The faults of the last run that had an effect.
+fn injected(store: &Path) -> Vec<Json> {
+    let results = read_json(&store.join("latest/results.json"));
+    let faults = results["faults"].as_array().expect("a list").iter();
+    faults.filter(|fault| fault["touched"] != 0).cloned().collect()
+}
+
+fn of_kind(store: &Path, kind: &str) -> Vec<Json> {
+    injected(store).into_iter().filter(|fault| fault["kind"] == kind).collect()
+}
+
 #[test]
 fn removed_member_is_added_again_although_commands_fail() {
     let store = tempfile::tempdir().expect("a directory");
@@ -56,7 +67,10 @@ fn removed_member_is_added_again_although_commands_fail() {
 #[test]
 fn member_that_never_votes_again_is_reported() {
     let store = tempfile::tempdir().expect("a directory");
-    replay(store.path(), &["member"], &[change("replace")], "exit 1", 4);
+    let log = replay(store.path(), &["member"], &[change("replace")], "exit 1", 4);
+    assert!(log.contains("$ kv member replace 1") && !log.contains("votes now"), "{log}");
+    let reasons = &read_json(&store.path().join("latest/results.json"))["reasons"];
+    assert!(reasons.to_string().contains("n1"), "{reasons}");
 }
 
 #[test]
@@ -78,6 +92,8 @@ fn disk_fault_avoids_a_removed_node() {
         let remove = step(300..5_000, json!({"remove": "one"}), [1, 2, 3]);
         let steps = [remove, step(2_500..4_900, slow, [1, 2, 3])];
         replay(store.path(), &["member", "disk-slow"], &steps, KV, 0);
+        let hit = &of_kind(store.path(), "disk-slow")[0]["what"];
+        assert!(hit.as_str().is_some_and(|what| what.ends_with("n2")), "{hit}");
     }
 }
 
@@ -86,6 +102,8 @@ fn repeated_fault_waits_for_the_change_that_it_would_block() {
     let store = tempfile::tempdir().expect("a directory");
     let kill = step(1_750..6_000, json!({"kill": "one"}), [2, 1, 3]);
     replay(store.path(), &["member", "kill"], &[change("remove"), kill], KV, 0);
+    let (change, kills) = (&of_kind(store.path(), "member")[0], of_kind(store.path(), "kill"));
+    assert!(!kills.is_empty() && change["healed_ns"].is_u64(), "{:?}", injected(store.path()));
 }
 
 #[test]
@@ -93,6 +111,10 @@ fn skipped_change_of_the_leader_is_repeated() {
     let store = tempfile::tempdir().expect("a directory");
     let skipped = step(400..2_000, json!({"replace": "leader"}), [1, 2, 3]);
     replay(store.path(), &["member"], &[change("remove"), skipped], KV, 0);
+    let changes = of_kind(store.path(), "member");
+    let replaces =
+        |change: &Json| change["what"].as_str().is_some_and(|it| it.contains("replace leader"));
+    assert!(changes.len() >= 2 && changes[1..].iter().any(replaces), "{changes:?}");
 }
 
 #[test]

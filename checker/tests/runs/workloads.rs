@@ -8,9 +8,9 @@ use std::path::Path;
 use std::process::Command;
 use std::sync::{Arc, Mutex};
 
-use quorate_harness::client::Client;
-use quorate_harness::load::{Process, Recorder};
-use quorate_harness::workloads::{
+use quorate_harness::internal::client::Client;
+use quorate_harness::internal::load::{Process, Recorder};
+use quorate_harness::internal::workloads::{
     Completion, Generator, Operation, SeenValues, Workload, bank, counter,
 };
 

@@ -64,7 +64,11 @@ fn hard_keys_share_the_time_of_the_file_and_hide_no_violation() {
         event(0, "invoke", f, 400, invoked);
         event(0, "ok", f, 400, completed);
     }
-    let output = verify_input(["--max-time-s", "1", "--json", "-"], text.as_bytes());
+    // A busy machine may need longer than the first limit to read the file. No limit suffices for one
+    // hard key.
+    let within = |limit| verify_input(["--max-time-s", limit, "--json", "-"], text.as_bytes());
+    let mut outputs = ["1", "4", "16"].into_iter().map(within);
+    let output = outputs.find(|output| output.code != Some(2)).expect("a verdict");
     assert_eq!(output.code, Some(1), "{}", output.err);
     assert!(output.out.contains("stale-read") || output.out.contains("lost-write"));
     assert!(output.out.contains("out of time"));

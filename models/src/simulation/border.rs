@@ -7,8 +7,8 @@ use super::queue::Event;
 use super::world::World;
 use node::internal::recovery::{self, Handling};
 use node::internal::{Admission, Outgoing, Peers, Screened, Sender, Stored};
+use node::internal::{Format, Greeting, members_digest};
 use node::protocol::{Envelope, Input, NodeId, Synced};
-use node::wire::{Format, Greeting, members_digest};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 

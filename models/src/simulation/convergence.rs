@@ -14,9 +14,9 @@ use super::oracle::Violation;
 use super::plan::Fault;
 use super::queue::Event;
 use super::world::World;
+use node::internal::Format;
 use node::kv::Command;
 use node::protocol::{Index, Replica};
-use node::wire::Format;
 
 /// The longest acceptable operation, and lag of a replica, just after all faults have ended, in
 /// election timeouts.

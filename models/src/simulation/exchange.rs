@@ -7,10 +7,11 @@ use super::oracle::Violation;
 use super::queue::Event;
 use super::world::World;
 use node::internal::{self, recovery};
+use node::internal::{ClusterId, Format};
 use node::kv::Reply;
 use node::kv::mvcc::Entry;
 use node::protocol::{self, Answer, Input, NodeId, Outcome};
-use node::wire::{ClusterId, Format, ResponseBody};
+use node::wire::ResponseBody;
 use std::net::SocketAddr;
 
 /// A request on its way to a node.

@@ -2,7 +2,7 @@
 //! runs have few faults, others have many. Times are microseconds of virtual time.
 
 use fastrand::Rng;
-use node::client::Sizes;
+use node::internal::Sizes;
 use node::kv::mvcc::{PART_BYTES_MAX, Receipt, Stamp};
 use node::protocol::{Config, GroupId, Members, NodeId};
 use node::session::Limits;

@@ -9,10 +9,10 @@ use super::oracle::{Oracle, Violation};
 use super::plan::Fault;
 use super::queue::Event;
 use super::world::World;
-use node::backup::continued_revision;
+use node::internal::ClusterId;
+use node::internal::continued_revision;
 use node::kv::mvcc::{LeaseId, Operation, Pair, Receipt, Revision, Upgrade, View};
 use node::session::Limits;
-use node::wire::ClusterId;
 use std::time::Duration;
 
 /// The time of day at the start of a run, since 1970.

@@ -19,19 +19,17 @@
 //! of the secret: it reads the file of a secret from [`Cluster::load`] again every five seconds, and when a
 //! node refuses the secret.
 
-#[doc(hidden)]
-pub mod directory;
+pub(crate) mod directory;
 mod link;
 mod outcome;
 mod pipeline;
-mod proposer;
+pub(crate) mod proposer;
 mod request;
 mod requests;
 mod search;
 mod secrets;
 mod sessions;
-#[doc(hidden)]
-pub mod transport;
+pub(crate) mod transport;
 
 use std::io;
 use std::sync::Arc;
@@ -45,8 +43,6 @@ pub use crate::wire::Mismatch;
 use crate::wire::NodeId;
 pub use outcome::{Cause, Failure, Outcome};
 pub use pipeline::Pipeline;
-#[doc(hidden)]
-pub use proposer::{Proposer, Sizes, Unfinished};
 pub use request::{Done, Page, Request, Route};
 pub use requests::Completion;
 

@@ -23,22 +23,19 @@
 //! Every node and client has a copy. The fields that determine which replica holds which key must
 //! be equal in all copies; [`Cluster::tag`] enforces this. Addresses, timing and limits may differ.
 
-mod cluster;
+pub(crate) mod cluster;
 mod error;
 mod fields;
 mod files;
-mod hosts;
+pub(crate) mod hosts;
 mod limits;
-mod secret;
+pub(crate) mod secret;
 mod text;
 
 pub use crate::compat::config::*;
 pub use cluster::{Cluster, GROUPS_MAX, ID_MAX, NODES_MAX, Node};
 pub use error::Error;
 pub use files::{CLIENT_SECRET_FILE, CLUSTER_FILE, SECRET_FILE};
-#[doc(hidden)]
-pub use hosts::{NO_NAME_SERVICE, Refresher, address_argument, is_passing, is_unresolved};
+pub(crate) use hosts::{Refresher, is_unresolved};
 pub use limits::{Limits, Timing};
 pub use secret::Secret;
-#[doc(hidden)]
-pub use {cluster::replication_default, secret::Holder};

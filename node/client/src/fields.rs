@@ -1,5 +1,7 @@
 //! Encodes the fields of messages and of log records. [`Reader`] decodes them.
 
+#![allow(missing_docs, reason = "each method is named after its type")]
+
 use crate::bytes::Reader;
 use crate::protocol::{Ballot, Entries, Index, Leading, Malformed, NodeId, Report, Round};
 

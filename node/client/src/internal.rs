@@ -1,6 +1,38 @@
 //! What our own programs need beyond the interface of this crate. It may change in any release.
 
+#![allow(missing_docs, reason = "its modules repeat documented ones")]
+
+pub use crate::client::proposer::{Proposer, Sizes, Unfinished};
+pub use crate::config::cluster::replication_default;
+pub use crate::config::hosts::{
+    NO_NAME_SERVICE, Refresher, address_argument, is_passing, is_unresolved,
+};
+pub use crate::config::secret::Holder;
+pub use crate::wire::client::members_digest;
+pub use crate::wire::format::{ClusterId, Format};
+pub use crate::wire::greeting::{DUPLICATE, Greeting, Probe};
+pub use crate::wire::keyring::Keyring;
+pub use crate::wire::keys::first_word;
+pub use crate::wire::notice::Notice;
+pub use crate::wire::token::challenge_in;
+pub use crate::wire::votes::votes_in;
 /// The status of a node.
 pub mod status {
     pub use crate::status::*;
+}
+
+pub mod directory {
+    pub use crate::client::directory::*;
+}
+
+pub mod transport {
+    pub use crate::client::transport::*;
+}
+
+pub mod fields {
+    pub use crate::fields::*;
+}
+
+pub mod socket {
+    pub use crate::socket::*;
 }

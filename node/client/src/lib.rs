@@ -8,16 +8,14 @@
 pub mod client;
 mod compat;
 pub mod config;
-#[doc(hidden)]
-pub mod fields;
+mod fields;
 #[doc(hidden)]
 pub mod internal;
 pub mod placement;
 #[cfg(test)]
 #[path = "../../core/src/random.rs"]
 mod random;
-#[doc(hidden)]
-pub mod socket;
+mod socket;
 mod status;
 pub mod wire;
 

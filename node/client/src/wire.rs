@@ -118,57 +118,44 @@
 //!   datagram is accepted or dropped as a whole. Drops are counted by reason ([`Drops`]).
 
 mod cipher;
-mod client;
+pub(crate) mod client;
 mod drops;
-mod format;
+pub(crate) mod format;
 mod frame;
-mod greeting;
+pub(crate) mod greeting;
 mod inbox;
 mod introduction;
-mod keyring;
-mod keys;
+pub(crate) mod keyring;
+pub(crate) mod keys;
 mod message;
-mod notice;
+pub(crate) mod notice;
 mod packer;
 mod packet;
 mod reassembly;
 mod repair;
-mod token;
-mod votes;
+pub(crate) mod token;
+pub(crate) mod votes;
 mod window;
 
 pub use crate::command::{Command, Operation, Reply, SessionId};
 pub use crate::compat::wire::*;
 pub use crate::protocol::{Envelope, GroupId, Malformed, NodeId};
-#[doc(hidden)]
-pub use client::members_digest;
+pub(crate) use client::members_digest;
 pub use client::{Request, RequestBody, Response, ResponseBody};
 pub use drops::{Dropped, Drops};
-#[doc(hidden)]
-pub use format::{ClusterId, Format};
+pub(crate) use format::{ClusterId, Format};
 pub use frame::{Frame, Token};
-#[doc(hidden)]
-pub use greeting::DUPLICATE;
-#[doc(hidden)]
-pub use greeting::{Greeting, Probe};
 pub use inbox::Inbox;
 pub use introduction::{Introduction, Known, Relay, Version};
-#[doc(hidden)]
-pub use keyring::Keyring;
-#[doc(hidden)]
-pub use keys::first_word;
+pub(crate) use keyring::Keyring;
+pub(crate) use keys::first_word;
 pub use keys::{Keys, client_secret};
 pub use notice::Mismatch;
-#[doc(hidden)]
-pub use notice::Notice;
+pub(crate) use notice::Notice;
 pub use packer::{Packer, Run, TooLarge};
 pub use packet::{Packet, PacketKind};
 pub use reassembly::Reassembly;
-#[doc(hidden)]
-pub use token::challenge_in;
 pub use token::{Tokens, challenge};
-#[doc(hidden)]
-pub use votes::votes_in;
 pub use votes::{Vote, votes};
 pub use window::Window;
 

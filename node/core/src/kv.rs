@@ -99,59 +99,6 @@ impl Store {
         }
     }
 
-    /// The size of an image of this state. Takes time for each session, but not for each key.
-    #[doc(hidden)]
-    pub fn image_bytes(&self) -> u64 {
-        // The version, the number of pairs, and the digest.
-        let of_level_2 = self.mvcc.as_ref().map_or(0, |state| state.image_bytes());
-        1 + 8 + 8 + self.map.size_bytes + self.sessions.image_bytes() + of_level_2
-    }
-
-    /// The size of the keys and values in an image.
-    #[doc(hidden)]
-    pub fn pairs_bytes(&self) -> u64 {
-        self.map.size_bytes
-    }
-
-    /// Estimates the memory of the keys, values and leases, without the history. Equal for all replicas.
-    #[doc(hidden)]
-    pub fn memory_bytes(&self) -> u64 {
-        let leases = self.view().map_or(0, |view| view.lease_count() as u64);
-        self.map.size_bytes
-            + KEY_MEMORY_BYTES * self.key_count() as u64
-            + LEASE_MEMORY_BYTES * leases
-    }
-
-    /// Returns a copy without the revisions that were not needed at `horizon`; none if there are none.
-    #[doc(hidden)]
-    pub fn without_surplus(&self, horizon: Horizon) -> Option<Store> {
-        let mut mvcc = self.mvcc.clone()?;
-        let (map, sessions) = (&self.map, &self.sessions);
-        mvcc.forget(horizon).then(|| Store {
-            map: map.clone(),
-            sessions: sessions.clone(),
-            mvcc: Some(mvcc),
-        })
-    }
-
-    /// The level: 1, or 2 after an [`Upgrade`].
-    #[doc(hidden)]
-    pub fn level(&self) -> u8 {
-        1 + u8::from(self.mvcc.is_some())
-    }
-
-    /// Returns the reads of level 2; none at level 1.
-    #[doc(hidden)]
-    pub fn view(&self) -> Option<View<'_>> {
-        self.mvcc.as_deref().map(|state| View { pairs: &self.map.pairs, state })
-    }
-
-    /// Whether a session is open.
-    #[doc(hidden)]
-    pub fn has_session(&self, id: SessionId) -> bool {
-        self.sessions.has(id)
-    }
-
     /// The number of open sessions.
     pub fn session_count(&self) -> usize {
         self.sessions.count()
@@ -169,6 +116,55 @@ impl Store {
         let mvcc::Command { session, number, acknowledged, operation } = command;
         let run = || state.run(map, index, &operation).encode();
         Some(sessions.once(index, session, (number, acknowledged), run))
+    }
+}
+
+#[doc(hidden)]
+impl Store {
+    /// The size of an image of this state. Takes time for each session, but not for each key.
+    pub fn image_bytes(&self) -> u64 {
+        // The version, the number of pairs, and the digest.
+        let of_level_2 = self.mvcc.as_ref().map_or(0, |state| state.image_bytes());
+        1 + 8 + 8 + self.map.size_bytes + self.sessions.image_bytes() + of_level_2
+    }
+
+    /// The size of the keys and values in an image.
+    pub fn pairs_bytes(&self) -> u64 {
+        self.map.size_bytes
+    }
+
+    /// Estimates the memory of the keys, values and leases, without the history. Equal for all replicas.
+    pub fn memory_bytes(&self) -> u64 {
+        let leases = self.view().map_or(0, |view| view.lease_count() as u64);
+        self.map.size_bytes
+            + KEY_MEMORY_BYTES * self.key_count() as u64
+            + LEASE_MEMORY_BYTES * leases
+    }
+
+    /// Returns a copy without the revisions that were not needed at `horizon`; none if there are none.
+    pub fn without_surplus(&self, horizon: Horizon) -> Option<Store> {
+        let mut mvcc = self.mvcc.clone()?;
+        let (map, sessions) = (&self.map, &self.sessions);
+        mvcc.forget(horizon).then(|| Store {
+            map: map.clone(),
+            sessions: sessions.clone(),
+            mvcc: Some(mvcc),
+        })
+    }
+
+    /// The level: 1, or 2 after an [`Upgrade`].
+    pub fn level(&self) -> u8 {
+        1 + u8::from(self.mvcc.is_some())
+    }
+
+    /// Returns the reads of level 2; none at level 1.
+    pub fn view(&self) -> Option<View<'_>> {
+        self.mvcc.as_deref().map(|state| View { pairs: &self.map.pairs, state })
+    }
+
+    /// Whether a session is open.
+    pub fn has_session(&self, id: SessionId) -> bool {
+        self.sessions.has(id)
     }
 }
 

@@ -11,7 +11,7 @@ use clap::builder::BoolishValueParser;
 use clap::error::ErrorKind;
 use clap::{ArgAction, Args, CommandFactory, FromArgMatches, Parser};
 use http::Uri;
-use node::cli::{Member, Run, Stop};
+use node::internal::{Member, Run, Stop};
 
 const AFTER_HELP: &str = "\
 Examples:
@@ -58,7 +58,7 @@ pub struct Plan {
     #[arg(long, value_name = "URLS", value_delimiter = ',', value_parser = Url::parse)]
     pub listen_metrics_urls: Vec<Url>,
     /// The same as --listen-metrics-urls http://HOST:PORT
-    #[arg(long, value_name = "ADDRESS", value_parser = node::config::address_argument)]
+    #[arg(long, value_name = "ADDRESS", value_parser = node::internal::address_argument)]
     metrics: Option<SocketAddr>,
     #[command(flatten)]
     pub tls: Tls,

@@ -1,6 +1,6 @@
 //! The errors of the API. Clients compare their texts, so those that etcd has are etcd's, with its codes.
 
-use node::client::Unfinished;
+use node::internal::Unfinished;
 use node::kv::mvcc::{Invalid, Refusal};
 use tonic::{Code, Status};
 

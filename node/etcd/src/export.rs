@@ -14,8 +14,9 @@ use std::process::ExitCode;
 
 use clap::Parser;
 use futures_util::{StreamExt, TryStreamExt, stream};
-use node::backup::{Head, Writer};
-use node::cli::Stop;
+use node::backup::Writer;
+use node::internal::Head;
+use node::internal::Stop;
 use node::kv::mvcc::{LeaseId, Refusal, Revision, Stamp};
 use tonic::{Code, Status};
 

@@ -24,12 +24,13 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
-use node::client::{Done, Proposer};
+use node::client::Done;
 use node::config::{Cluster, Secret};
+use node::internal::ClusterId;
+use node::internal::Proposer;
+use node::internal::metrics::Probe;
 use node::kv::mvcc::{JOINED_BYTES_MAX, Operation, Receipt, Revision, TimerQuery};
-use node::metrics::Probe;
 use node::protocol::{Index, NodeId};
-use node::wire::ClusterId;
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use tokio::time::{sleep, timeout};
 

@@ -16,8 +16,8 @@
 //! The rest counts the first six with half of their size, because they do not peak together. A node that copies
 //! a snapshot holds its old keys, the image and the new keys.
 
+use node::internal::memory;
 use node::kv::mvcc::HISTORY_BYTES;
-use node::server::memory;
 
 /// The buffers of a connection with TLS and HTTP/2, or of one that uploads with HTTP/1.
 const CONNECTION_BYTES: u64 = 64 << 10;

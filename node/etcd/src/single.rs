@@ -4,8 +4,8 @@ use std::net::{Ipv4Addr, UdpSocket};
 use std::path::Path;
 use std::{fs, io};
 
-use node::cli::Member;
 use node::config::{self, CLUSTER_FILE, Init};
+use node::internal::Member;
 use node::protocol::NodeId;
 use node::server;
 use node::storage::{Disk, Storage};
@@ -46,7 +46,7 @@ pub fn open(dir: &Path, client_port: u16) -> Result<Member, Failure> {
     let (base_port, name) = (is_free.then_some(client_port), "default".to_owned());
     let init =
         Init { nodes: 1, dir: dir.to_owned(), group_count: 1, replication: None, base_port, name };
-    config::init_with(&init, true).map_err(server::Failure::Config)?;
+    node::internal::init_with(&init, true).map_err(server::Failure::Config)?;
     server::format(&member, false)?;
     finish(dir, &unfinished).map_err(failed)?;
     Ok(member)

@@ -5,9 +5,10 @@ use std::time::Duration;
 use std::{io, panic, process, thread};
 
 use futures_util::FutureExt;
-use node::cli::{BAD_ARGUMENTS, Member};
 use node::config::Cluster;
-use node::server::{self, Server, memory};
+use node::internal::memory;
+use node::internal::{BAD_ARGUMENTS, Member};
+use node::server::{self, Server};
 use rustix::process::{Resource, getrlimit};
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::oneshot;
@@ -149,7 +150,7 @@ fn bind(plan: &Plan, tls: Option<&Arc<Tls>>) -> Result<Vec<Listener>, Failure> {
         of_clients.chain(plan.listen_metrics_urls.iter().map(|url| (url, Scope::Metrics)))
     {
         let addresses = Listener::resolve(url).map_err(|error| {
-            if node::config::is_passing(&error) {
+            if node::internal::is_passing(&error) {
                 return Failure::machine(format!("{url}: {error}; start the node again"));
             }
             Failure::arguments(format!(

@@ -9,7 +9,6 @@ use clap::{Args, CommandFactory, Parser, Subcommand, value_parser};
 use quorate_terminal::Stop;
 
 use super::{manual, node_name};
-use crate::config;
 use crate::kv::mvcc::{HISTORY_BYTES, REVISION_MAX, Revision};
 use crate::protocol::NodeId;
 
@@ -220,7 +219,7 @@ pub enum MemberCommand {
         #[arg(value_parser = node_name)]
         node: NodeId,
         /// The new address of the member, if it moves to another machine
-        #[arg(long, value_name = "HOST:PORT", value_parser = config::address_argument)]
+        #[arg(long, value_name = "HOST:PORT", value_parser = quorate_client::internal::address_argument)]
         address: Option<SocketAddr>,
     },
     /// Add members, which vote as soon as they have all entries
@@ -230,7 +229,7 @@ pub enum MemberCommand {
     #[command(after_help = manual::MEMBER_CODES)]
     Add {
         /// Their addresses
-        #[arg(required = true, value_name = "HOST:PORT", value_parser = config::address_argument)]
+        #[arg(required = true, value_name = "HOST:PORT", value_parser = quorate_client::internal::address_argument)]
         addresses: Vec<SocketAddr>,
     },
     /// Let learners vote, after `replace` or `add` was interrupted

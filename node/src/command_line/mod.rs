@@ -34,7 +34,7 @@ pub struct NodeLine {
     /// Its options.
     pub run: Run,
     /// Serve /metrics for Prometheus at HOST:PORT, by HTTP without authentication [default: off]
-    #[arg(long, value_name = "ADDRESS", value_parser = config::address_argument)]
+    #[arg(long, value_name = "ADDRESS", value_parser = quorate_client::internal::address_argument)]
     pub metrics: Option<SocketAddr>,
     /// Has no effect; scripts for release 0.1 pass it.
     #[arg(long, value_name = "FILE", hide = true)]
@@ -142,7 +142,7 @@ pub struct Member {
 #[derive(Clone, PartialEq, Eq, Debug, Args)]
 pub struct Run {
     /// The address to bind, HOST:PORT; 0.0.0.0:PORT for all of this machine [default: as in the cluster file]
-    #[arg(long, value_name = "ADDRESS", value_parser = config::address_argument)]
+    #[arg(long, value_name = "ADDRESS", value_parser = quorate_client::internal::address_argument)]
     pub listen: Option<SocketAddr>,
     /// When a write counts as durable
     #[arg(long, value_name = "WHEN", default_value = "always")]
@@ -192,7 +192,11 @@ pub(crate) fn node_name(name: &str) -> Result<NodeId, String> {
 /// not start a node with bad arguments again, so a failure of the name service must not count as such.
 pub fn refuse_start(stop: &Stop) -> std::process::ExitCode {
     let code = stop.report();
-    if stop.to_string().contains(crate::config::NO_NAME_SERVICE) { 1.into() } else { code }
+    if stop.to_string().contains(quorate_client::internal::NO_NAME_SERVICE) {
+        1.into()
+    } else {
+        code
+    }
 }
 
 #[cfg(test)]

@@ -7,9 +7,9 @@ use super::buffers::{
 use super::buffers::{INCOMPLETE_OF_ONE_BYTES_MAX, INCOMPLETE_OF_ONE_MAX};
 use crate::protocol::{GroupId, NodeId};
 use crate::wire::{
-    Dropped, Format, Keys, Packer, Reassembly, Reply, Response, ResponseBody, Run, TooLarge,
-    Window, members_digest,
+    Dropped, Keys, Packer, Reassembly, Reply, Response, ResponseBody, Run, TooLarge, Window,
 };
+use quorate_client::internal::{Format, members_digest};
 use std::collections::{HashMap, VecDeque};
 use std::net::SocketAddr;
 

@@ -10,15 +10,16 @@ use super::refusals::Refusals;
 use super::sample::Sample;
 use super::service::{self, Service, renumbered};
 use super::status::{self, Process};
-use crate::config::{Cluster, Refresher, Secret, is_unresolved};
+use crate::config::{Cluster, Secret};
 use crate::kv::mvcc::Entry;
 use crate::protocol::{Body, Index, Members, NodeId, Outcome};
 use crate::socket::{Socket, Traffic};
 use crate::wire::{
-    CLIENT, ClusterId, DUPLICATE, Dropped, Drops, Format, Greeting, Inbox, Mismatch, Notice,
-    Packer, Packet, PacketKind, Reply, Request, RequestBody, Response, ResponseBody, Token, Tokens,
-    challenge_in,
+    CLIENT, Dropped, Drops, Inbox, Mismatch, Packer, Packet, PacketKind, Reply, Request,
+    RequestBody, Response, ResponseBody, Token, Tokens,
 };
+use quorate_client::internal::{ClusterId, DUPLICATE, Format, Greeting, Notice, challenge_in};
+use quorate_client::internal::{Refresher, is_unresolved};
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;

@@ -3,8 +3,9 @@
 use super::senders::{Origin, Senders, Unusual};
 use crate::config::{Cluster, Secret};
 use crate::protocol::NodeId;
-use crate::wire::{CLIENT, DUPLICATE, Format, Keyring, Keys, Packet, PacketKind, Token};
+use crate::wire::{CLIENT, Keys, Packet, PacketKind, Token};
 use quorate_client::internal::status::Encryption;
+use quorate_client::internal::{DUPLICATE, Format, Keyring};
 use std::net::SocketAddr;
 use std::time::Instant;
 

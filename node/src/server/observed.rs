@@ -3,7 +3,7 @@
 use crate::kv::Store;
 use crate::kv::mvcc::TimerQuery;
 use crate::protocol::{Index, NodeId, Replica, Roster};
-use crate::wire::ClusterId;
+use quorate_client::internal::ClusterId;
 use quorate_client::internal::status;
 
 /// A program that embeds a node. The node calls it in its loop, so no method may block.

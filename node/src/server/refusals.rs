@@ -2,7 +2,8 @@
 //! limited, so that no sender can fill the log or the network.
 
 use crate::protocol::NodeId;
-use crate::wire::{Mismatch, Notice};
+use crate::wire::Mismatch;
+use quorate_client::internal::Notice;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};

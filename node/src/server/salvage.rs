@@ -19,8 +19,8 @@ use crate::protocol::{
     Ballot, Contradiction, Durable, GroupId, Index, State, StateMachine, Summary,
 };
 use crate::wal::{self, Options};
-use crate::wire::ClusterId;
 use crate::{formats, migration};
+use quorate_client::internal::ClusterId;
 use quorate_terminal::counted;
 use read_only::ReadOnly;
 use std::collections::{BTreeMap, BTreeSet};

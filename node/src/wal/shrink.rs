@@ -13,10 +13,10 @@ use std::io;
 /// The bytes that a record adds to each of its entries: the length.
 const ENTRY_OVERHEAD_BYTES: u64 = 4;
 
+#[doc(hidden)]
 impl<S: Storage> Wal<S> {
     /// Returns the size of the entries in the logs of all groups, as records contain them. A log that
     /// has shrunk holds little else.
-    #[doc(hidden)]
     pub fn live_bytes(&self) -> u64 {
         let logs = self.groups.values().map(|group| group.durable.log());
         logs.map(|log| log.size_bytes() + ENTRY_OVERHEAD_BYTES * log.accepted().since(log.first()))
@@ -25,7 +25,6 @@ impl<S: Storage> Wal<S> {
 
     /// Starts to replace all present segments, unless the log is shrinking already. The caller must then
     /// call [`Wal::continue_shrinking`] regularly.
-    #[doc(hidden)]
     pub fn shrink(&mut self) {
         if !self.is_shrinking() {
             self.replaced = self.progress.segment;
@@ -33,14 +32,12 @@ impl<S: Storage> Wal<S> {
     }
 
     /// Whether some segment that [`Wal::shrink`] replaces is not superseded yet.
-    #[doc(hidden)]
     pub fn is_shrinking(&self) -> bool {
         self.progress.oldest <= self.replaced
     }
 
     /// Starts the next write that shrinks the log, if one is needed and all earlier writes are durable.
     /// So other writes wait for one piece at most.
-    #[doc(hidden)]
     pub fn continue_shrinking(&mut self) -> io::Result<()> {
         if !self.is_shrinking() || self.durable()?.0 < self.written || !self.is_shrinking() {
             return Ok(());

@@ -5,8 +5,9 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use node::backup::{self, Head, Reader, Writer};
+use node::backup::{self, Reader, Writer};
 use node::client::{Client, Cluster, Failure, Outcome, Request};
+use node::internal::Head;
 use node::kv::mvcc::{LeaseId, Operation, Refusal, Stamp};
 use node::wire::GroupId;
 use serde_json::json;
@@ -25,7 +26,7 @@ fn text(path: &Path) -> &str {
 fn read(file: &Path) -> (Option<Head>, Pairs) {
     let (mut reader, mut all) = (Reader::open(file).expect("a backup"), Vec::new());
     while let Some(block) = reader.stored_block().expect("intact") {
-        let pairs = backup::stamped(&block).flatten();
+        let pairs = node::internal::stamped(&block).flatten();
         all.extend(pairs.map(|(key, stamp, value)| (key.to_vec(), stamp, value.to_vec())));
     }
     (reader.head().cloned(), all)

@@ -3,7 +3,8 @@
 use std::path::Path;
 use std::time::Duration;
 
-use node::client::{Cluster, Proposer};
+use node::client::Cluster;
+use node::internal::Proposer;
 use node::kv::mvcc::{LeaseId, Operation, Put, Receipt, Step, Txn};
 use serde_json::{Value, json};
 

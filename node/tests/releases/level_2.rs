@@ -4,7 +4,8 @@
 use std::fs;
 use std::path::PathBuf;
 
-use node::backup::{Head, Reader, Writer};
+use node::backup::{Reader, Writer};
+use node::internal::Head;
 use node::kv::mvcc::{
     Command, Compare, Delete, LeaseId, Operation, Put, Range, Receipt, Relation, Span, Stamp, Step,
     Target, Txn, Upgrade,

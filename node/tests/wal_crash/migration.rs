@@ -3,8 +3,8 @@
 use crate::disk::{Crash, Fault, TestDisk};
 use node::backup;
 use node::identity::{DataDir, Identity};
+use node::internal::migration::migrate;
 use node::kv::Store;
-use node::migration::migrate;
 use node::protocol::{Ballot, Index, NodeId, StateMachine, Summary};
 use node::snapshot::Images;
 use node::storage::{Storage, UNFINISHED};

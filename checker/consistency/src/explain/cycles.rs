@@ -1,6 +1,7 @@
 //! The cycles of a violation, in a form that can be drawn as graphs.
 
 use super::transactions::{Explainer, number};
+use crate::history::transactions::Key;
 use crate::transactions::{Cycle, Link, Refutation, Violation, Why, WriteOrder};
 
 /// Maximum number of cycles of a proof by cases.
@@ -10,7 +11,6 @@ const CYCLES_MAX: usize = 4;
 const EDGES_MAX: usize = 12;
 
 /// A cycle of transactions in words.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct CycleInWords {
     /// The orders of writes that the cycle assumes: `T1 wrote key x before T2`.
@@ -23,7 +23,6 @@ pub struct CycleInWords {
 }
 
 /// A transaction that must precede another one.
-#[doc(hidden)]
 #[derive(Clone, Debug)]
 pub struct EdgeInWords {
     /// The index of the earlier transaction among those of the explanation.
@@ -88,4 +87,23 @@ fn kind(link: &Link) -> &'static str {
         Why::Process => "process",
         Why::RealTime => "realtime",
     }
+}
+
+/// The keys that are part of a violation.
+pub fn keys(violation: &Violation) -> Vec<Key> {
+    let links = match violation {
+        Violation::Observation(observation) => return vec![observation.key],
+        Violation::Counterexample(counterexample) => counterexample.proof.links(),
+        Violation::Cycle(cycle) => cycle.links.clone(),
+    };
+    let key = |link: Link| match link.why {
+        Why::Overwrote { key, .. }
+        | Why::Updated { key, .. }
+        | Why::Read { key, .. }
+        | Why::Missed { key, .. } => Some(key),
+        Why::Older(older, _) => Some(older.key),
+        Why::Replaced { order, .. } => Some(order.key),
+        Why::Process | Why::RealTime => None,
+    };
+    links.into_iter().filter_map(key).collect()
 }

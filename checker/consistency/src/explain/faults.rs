@@ -1,14 +1,13 @@
 //! Selects the events of the nemesis that may have caused a violation.
 
-use super::ranks;
+use super::row_ranks;
 use crate::history::{Fault, Rank};
 use crate::objects::Row;
 
 /// Returns the starts of the faults that were active at the first event of `operations`, the last
 /// event of the nemesis before it, and all events until their last completion.
-#[doc(hidden)]
 pub fn faults_around<'a>(faults: &'a [Fault], operations: &[Row]) -> Vec<&'a Fault> {
-    let ranks = ranks(operations);
+    let ranks = row_ranks(operations);
     let mut known = ranks.iter().filter(|rank| **rank != Rank::NEVER);
     let start = known.next().copied().unwrap_or(Rank(0));
     let end = known.next_back().copied().unwrap_or(start);

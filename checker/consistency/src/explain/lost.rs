@@ -18,7 +18,6 @@ use crate::transactions::{Anomaly, Observation, Violation};
 pub(super) mod registers;
 
 /// The committed transactions whose writes are missing from later reads, and are not merely late.
-#[doc(hidden)]
 pub struct LostCommits {
     /// The loss whose transaction was invoked first.
     first: Loss,

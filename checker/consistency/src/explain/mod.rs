@@ -13,20 +13,13 @@ use crate::linearizability::spec::{observed, written};
 use crate::linearizability::{Cause, Violation};
 use crate::objects;
 
-mod cycles;
-mod faults;
-mod lost;
-mod timeline;
+pub(crate) mod cycles;
+pub(crate) mod faults;
+pub(crate) mod lost;
+pub(crate) mod timeline;
 pub mod transactions;
 
-#[doc(hidden)]
-pub use cycles::{CycleInWords, EdgeInWords};
-#[doc(hidden)]
-pub use faults::faults_around;
-#[doc(hidden)]
-pub use lost::LostCommits;
-#[doc(hidden)]
-pub use timeline::{cells, ranks, shown, timeline};
+pub(crate) use timeline::{prefix, row_ranks};
 
 /// Explains the violations of one key.
 #[derive(Clone, Copy)]
@@ -197,12 +190,6 @@ impl<'a> Explainer<'a> {
     }
 }
 
-/// The start of a sentence about a key: `key k7: `. Empty if it has no name.
-#[doc(hidden)]
-pub fn prefix(key: Option<&[u8]>) -> String {
-    key.map_or(String::new(), |key| format!("key {}: ", Shown(Some(key))))
-}
-
 /// The node that served an operation, as in ` on n2`. Empty if it was not recorded.
 fn on_node(events: &Events, invoke: Rank, complete: Rank) -> String {
     events.node(invoke, complete).map_or(String::new(), |node| format!(" on {node}"))
@@ -368,7 +355,7 @@ mod tests {
                 call: String::new(),
                 result: String::new(),
             });
-        let faults = faults_around(&history.faults, &rows.collect::<Vec<Row>>());
+        let faults = faults::faults_around(&history.faults, &rows.collect::<Vec<Row>>());
         let faults: Vec<&str> = faults.iter().map(|fault| &*fault.what).collect();
         assert_eq!(faults, ["cut 1", "heal"]);
     }

@@ -12,7 +12,7 @@
 use std::ops::Range;
 
 use super::Explainer;
-use crate::history::{Events, Operation, Rank};
+use crate::history::{Events, Operation, Rank, Shown};
 use crate::linearizability::{Evidence, Violation};
 use crate::objects::Row;
 
@@ -30,7 +30,6 @@ const STEP_COLUMNS_MAX: usize = 9;
 
 /// Draws `all` operations of a counterexample, at most `columns` wide if the text leaves room.
 /// `offending`: the index of the inconsistent operation, if there is a single one.
-#[doc(hidden)]
 pub fn timeline(events: &Events, all: &[Row], offending: Option<usize>, columns: usize) -> String {
     let shown = shown(all.len(), offending.unwrap_or(0), ROWS_MAX);
     let rows = &all[shown.clone()];
@@ -41,7 +40,7 @@ pub fn timeline(events: &Events, all: &[Row], offending: Option<usize>, columns:
     }
     let widths = [0, 1, 2, 3, 4, 5]
         .map(|cell| lines.iter().map(|line| line[cell].chars().count()).max().unwrap_or(0));
-    let ranks = ranks(rows);
+    let ranks = row_ranks(rows);
     let left = line(&lines[0], &widths).chars().count() + 3;
     let room = columns.saturating_sub(left).max(BAR_COLUMNS_MIN);
     let step = (room / ranks.len().max(1)).clamp(1, STEP_COLUMNS_MAX);
@@ -85,7 +84,6 @@ impl Explainer<'_> {
 /// Returns the range of the operations to show: at most `rows_max` of a counterexample with
 /// `count`. They are the last ones, which show the contradiction, or start with the one at
 /// `offending`.
-#[doc(hidden)]
 pub fn shown(count: usize, offending: usize, rows_max: usize) -> Range<usize> {
     let first = count.saturating_sub(rows_max).min(offending);
     first..count.min(first + rows_max)
@@ -93,7 +91,6 @@ pub fn shown(count: usize, offending: usize, rows_max: usize) -> Range<usize> {
 
 /// Returns the texts of a row: process, node, operation, result, and the times of its invocation
 /// and completion in seconds, or their lines if the history has no times. The node may be empty.
-#[doc(hidden)]
 pub fn cells(events: &Events, row: &Row) -> [String; 6] {
     let [invoked, completed] =
         [row.invoke, row.complete].map(|rank| match (events.time(rank), events.line(rank)) {
@@ -108,8 +105,7 @@ pub fn cells(events: &Events, row: &Row) -> [String; 6] {
 }
 
 /// Returns the ranks of all events of the operations `rows`, in order and without repetitions.
-#[doc(hidden)]
-pub fn ranks(rows: &[Row]) -> Vec<Rank> {
+pub fn row_ranks(rows: &[Row]) -> Vec<Rank> {
     let mut ranks: Vec<Rank> = rows.iter().flat_map(|row| [row.invoke, row.complete]).collect();
     ranks.sort_unstable();
     ranks.dedup();
@@ -146,4 +142,9 @@ fn bar(row: &Row, ranks: &[Rank], step: usize) -> String {
     let inner = "-".repeat((end - start).saturating_sub(1));
     let last = if row.complete == Rank::NEVER { '>' } else { '|' };
     format!("{}|{inner}{last}", " ".repeat(start))
+}
+
+/// The start of a sentence about a key: `key k7: `. Empty if it has no name.
+pub fn prefix(key: Option<&[u8]>) -> String {
+    key.map_or(String::new(), |key| format!("key {}: ", Shown(Some(key))))
 }

@@ -14,6 +14,7 @@
 use hashbrown::HashMap;
 use quorate_terminal::counted;
 
+pub(super) use super::cycles::keys;
 use super::{duration, on_node};
 use crate::history::transactions::{Access, Key, Objects, Outcome, Step, Transactions};
 use crate::history::{History, Shown, Value};
@@ -60,26 +61,6 @@ impl Explainer<'_> {
     /// transactions, and the reasons. Leaves out the end of a very long proof.
     pub fn text(&self, violation: &Violation) -> String {
         self.text_of(&self.explain(violation), &keys(violation))
-    }
-
-    /// As [`text`](Self::text), for an explanation that is about `keys`.
-    #[doc(hidden)]
-    pub fn text_of(&self, explanation: &Explanation, keys: &[Key]) -> String {
-        let Explanation { sentence, transactions, reasons } = explanation;
-        let mut lines = vec![sentence.clone(), String::new()];
-        let rows = (1..).zip(transactions).take(TRANSACTIONS_MAX);
-        lines.extend(rows.map(|(number, &at)| format!("  T{number}  {}", self.row_on(at, keys))));
-        if !reasons.is_empty() {
-            lines.push(String::new());
-        }
-        let count = transactions.len();
-        // A proof by cases has several reasons for each transaction.
-        let reasons_max = if count > TRANSACTIONS_MAX { TRANSACTIONS_MAX } else { usize::MAX };
-        lines.extend(reasons.iter().take(reasons_max).map(|reason| format!("  {reason}")));
-        if count > TRANSACTIONS_MAX {
-            lines.push(format!("  and so on: {count} transactions in all"));
-        }
-        lines.join("\n")
     }
 
     /// Explains `violation` in words, with the transactions that prove it.
@@ -183,20 +164,6 @@ impl Explainer<'_> {
             self.history.events.who(recorded.process),
             self.steps(transaction, keys)
         )
-    }
-
-    /// The steps in the [`row`](Self::row) of a transaction. `keys`: those that matter.
-    #[doc(hidden)]
-    pub fn steps(&self, transaction: u32, keys: &[Key]) -> String {
-        let steps = self.transactions.steps_of(transaction);
-        let is_short = steps.len() <= STEPS_MAX || keys.is_empty();
-        let matters = |step: &&Step| is_short || keys.contains(&step.key);
-        let shown: Vec<String> = steps.iter().filter(matters).map(|step| self.step(step)).collect();
-        let omitted = match steps.len() - shown.len() {
-            0 => String::new(),
-            count => format!(", and {} on other keys", counted(count as u64, "step")),
-        };
-        shown.join(", ") + &omitted
     }
 
     /// Formats a step as it was recorded: `r x [1 2 3]`.
@@ -509,6 +476,41 @@ impl Explainer<'_> {
     }
 }
 
+#[doc(hidden)]
+impl Explainer<'_> {
+    /// As [`text`](Self::text), for an explanation that is about `keys`.
+    pub fn text_of(&self, explanation: &Explanation, keys: &[Key]) -> String {
+        let Explanation { sentence, transactions, reasons } = explanation;
+        let mut lines = vec![sentence.clone(), String::new()];
+        let rows = (1..).zip(transactions).take(TRANSACTIONS_MAX);
+        lines.extend(rows.map(|(number, &at)| format!("  T{number}  {}", self.row_on(at, keys))));
+        if !reasons.is_empty() {
+            lines.push(String::new());
+        }
+        let count = transactions.len();
+        // A proof by cases has several reasons for each transaction.
+        let reasons_max = if count > TRANSACTIONS_MAX { TRANSACTIONS_MAX } else { usize::MAX };
+        lines.extend(reasons.iter().take(reasons_max).map(|reason| format!("  {reason}")));
+        if count > TRANSACTIONS_MAX {
+            lines.push(format!("  and so on: {count} transactions in all"));
+        }
+        lines.join("\n")
+    }
+
+    /// The steps in the [`row`](Self::row) of a transaction. `keys`: those that matter.
+    pub fn steps(&self, transaction: u32, keys: &[Key]) -> String {
+        let steps = self.transactions.steps_of(transaction);
+        let is_short = steps.len() <= STEPS_MAX || keys.is_empty();
+        let matters = |step: &&Step| is_short || keys.contains(&step.key);
+        let shown: Vec<String> = steps.iter().filter(matters).map(|step| self.step(step)).collect();
+        let omitted = match steps.len() - shown.len() {
+            0 => String::new(),
+            count => format!(", and {} on other keys", counted(count as u64, "step")),
+        };
+        shown.join(", ") + &omitted
+    }
+}
+
 /// The number of `transaction` in the explanation, from 1. `all`: the transactions T1, T2 and so
 /// on.
 pub(super) fn number(transaction: u32, all: &[u32]) -> usize {
@@ -545,24 +547,4 @@ fn is_fork(cycle: &Cycle) -> bool {
         Why::Read { .. } => next.why.is_miss(),
         why => why.is_miss() && matches!(next.why, Why::Read { .. }),
     })
-}
-
-/// The keys that are part of a violation.
-#[doc(hidden)]
-pub fn keys(violation: &Violation) -> Vec<Key> {
-    let links = match violation {
-        Violation::Observation(observation) => return vec![observation.key],
-        Violation::Counterexample(counterexample) => counterexample.proof.links(),
-        Violation::Cycle(cycle) => cycle.links.clone(),
-    };
-    let key = |link: Link| match link.why {
-        Why::Overwrote { key, .. }
-        | Why::Updated { key, .. }
-        | Why::Read { key, .. }
-        | Why::Missed { key, .. } => Some(key),
-        Why::Older(older, _) => Some(older.key),
-        Why::Replaced { order, .. } => Some(order.key),
-        Why::Process | Why::RealTime => None,
-    };
-    links.into_iter().filter_map(key).collect()
 }

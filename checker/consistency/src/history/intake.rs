@@ -118,3 +118,16 @@ fn has_results(history: &History) -> bool {
                 && one.action.data != Data::Nil
         })
 }
+
+/// Decisions of the reader that a user should know.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Notes {
+    /// Whether the times of events replaced the order of their lines.
+    pub is_ordered_by_time: bool,
+    /// Number of operations that count as concurrent with the previous one of their client, because
+    /// ordering the two would order operations of different clients, too.
+    pub overlapping: u64,
+    /// The names of the fields that had no effect.
+    pub ignored: Vec<String>,
+}

@@ -15,7 +15,7 @@ mod error;
 mod etcd;
 mod event;
 mod gzip;
-mod intake;
+pub(crate) mod intake;
 mod jsonl;
 mod keys;
 mod lines;
@@ -25,34 +25,35 @@ mod nodes;
 mod number;
 pub mod objects;
 mod options;
-mod order;
+pub(crate) mod order;
 mod outcome;
 mod pairing;
 mod plain;
 mod processes;
-mod read;
+pub(crate) mod read;
 mod recent;
 mod roles;
 mod sessions;
+pub(crate) mod spelled;
 mod table;
 mod text;
-mod time;
+pub(crate) mod time;
 pub mod transactions;
 mod values;
-#[doc(hidden)]
-pub mod watches;
+pub(crate) mod watches;
 mod window;
 
 pub use crate::compat::history::{Format, read};
 use clients::{Clients, Who};
 pub use error::ReadError;
+pub(crate) use intake::Notes;
 pub use objects::ObjectHistory;
 pub use options::{FailedCas, Keyed, Nil, Pairing};
+pub(crate) use order::ranks;
 pub use read::value;
-#[doc(hidden)]
-pub use read::{Syntax, read_any};
-#[doc(hidden)]
-pub use time::Skew;
+pub(crate) use read::{Syntax, read_any};
+pub(crate) use spelled::Workload;
+pub(crate) use time::Skew;
 pub use transactions::Transactions;
 pub use values::{Shown, Values};
 
@@ -85,28 +86,13 @@ pub struct Events {
     lines: Vec<u32>,
     nodes: nodes::Nodes,
     /// The workload that the names of the functions show, if [`objects::Function`] lacks them.
-    #[doc(hidden)]
-    pub workload: Option<objects::Workload>,
+    pub(crate) workload: Option<Workload>,
     initial: transactions::Initial,
     clients: Clients,
     /// `None` if `times` are nanoseconds. Otherwise their unit is unknown, and they have this number
     /// of implied decimals.
     decimals: Option<u32>,
     notes: Notes,
-}
-
-/// Decisions of the reader that a user should know.
-#[doc(hidden)]
-#[derive(Clone, Debug, Default)]
-#[non_exhaustive]
-pub struct Notes {
-    /// Whether the times of events replaced the order of their lines.
-    pub is_ordered_by_time: bool,
-    /// Number of operations that count as concurrent with the previous one of their client, because
-    /// ordering the two would order operations of different clients, too.
-    pub overlapping: u64,
-    /// The names of the fields that had no effect.
-    pub ignored: Vec<String>,
 }
 
 /// An event that is not an operation of a client: usually the start or the end of a fault.
@@ -214,32 +200,6 @@ pub enum Seen<V = Value> {
     NotOld,
 }
 
-/// Returns the ranks of the invocation and the completion of each operation.
-/// `times`: the times of these two events, ordered by invocation. The completion is `None` if the
-/// operation is indeterminate. At equal times, invocations come first, so equal times never order
-/// two operations.
-/// Panics if an operation completes before its invocation.
-#[doc(hidden)]
-pub fn ranks(times: impl Iterator<Item = (u64, Option<u64>)>) -> Vec<(Rank, Rank)> {
-    let mut events = Vec::new();
-    for (index, (invoked, completed)) in times.enumerate() {
-        events.push((invoked, false, index));
-        if let Some(completed) = completed {
-            assert!(invoked <= completed, "completed at {completed}, before its invocation");
-            events.push((completed, true, index));
-        }
-    }
-    events.sort_unstable();
-    let mut ranks: Vec<(Rank, Rank)> = Vec::new();
-    for ((_, is_completion, index), rank) in events.into_iter().zip(0..) {
-        match is_completion {
-            true => ranks[index].1 = Rank(rank),
-            false => ranks.push((Rank(rank), Rank::NEVER)),
-        }
-    }
-    ranks
-}
-
 impl Events {
     /// The line number, from 1, of the event with this `rank`. `None` if it was not read from a
     /// file.
@@ -259,44 +219,10 @@ impl Events {
         self.nodes.name(complete).or_else(|| self.nodes.name(invoke))
     }
 
-    /// Whether the unit of the times is known.
-    #[doc(hidden)]
-    pub fn has_unit(&self) -> bool {
-        self.decimals.is_none()
-    }
-
-    /// Formats the time of an event or a fault: in seconds, or as recorded if it has no unit.
-    #[doc(hidden)]
-    pub fn shown_time(&self, time: i64) -> String {
-        let Some(decimals) = self.decimals else { return format!("{:.6}", time as f64 / 1e9) };
-        let (sign, unit) = (if time < 0 { "-" } else { "" }, 10_u64.pow(decimals));
-        let (whole, fraction) = (time.unsigned_abs() / unit, time.unsigned_abs() % unit);
-        let fraction = format!(".{fraction:00$}", decimals as usize);
-        format!("{sign}{whole}{}", fraction.trim_end_matches('0').trim_end_matches('.'))
-    }
-
     /// The name of the client with this number. `None` if it has none.
     pub fn client(&self, process: u64) -> Option<String> {
         let Who::Name(name) = self.clients.who(process) else { return None };
         Some(name.to_string())
-    }
-
-    /// Whether any client has a name.
-    #[doc(hidden)]
-    pub fn has_names(&self) -> bool {
-        self.clients.has_names()
-    }
-
-    /// The name of the client with this number, or else that number.
-    #[doc(hidden)]
-    pub fn who(&self, process: u64) -> String {
-        self.clients.who(process).to_string()
-    }
-
-    /// The decisions of the reader.
-    #[doc(hidden)]
-    pub fn notes(&self) -> &Notes {
-        &self.notes
     }
 
     fn line_of(&self, rank: Rank) -> u32 {
@@ -317,6 +243,43 @@ impl Events {
             self.times.push(time);
         }
         (rank < Rank::NEVER).then_some(rank)
+    }
+}
+
+#[doc(hidden)]
+impl Events {
+    /// Whether the unit of the times is known.
+    pub fn has_unit(&self) -> bool {
+        self.decimals.is_none()
+    }
+
+    /// Formats the time of an event or a fault: in seconds, or as recorded if it has no unit.
+    pub fn shown_time(&self, time: i64) -> String {
+        let Some(decimals) = self.decimals else { return format!("{:.6}", time as f64 / 1e9) };
+        let (sign, unit) = (if time < 0 { "-" } else { "" }, 10_u64.pow(decimals));
+        let (whole, fraction) = (time.unsigned_abs() / unit, time.unsigned_abs() % unit);
+        let fraction = format!(".{fraction:00$}", decimals as usize);
+        format!("{sign}{whole}{}", fraction.trim_end_matches('0').trim_end_matches('.'))
+    }
+
+    /// Whether any client has a name.
+    pub fn has_names(&self) -> bool {
+        self.clients.has_names()
+    }
+
+    /// The name of the client with this number, or else that number.
+    pub fn who(&self, process: u64) -> String {
+        self.clients.who(process).to_string()
+    }
+
+    /// The workload that the names of the functions show, if [`objects::Function`] lacks them.
+    pub fn workload(&self) -> Option<Workload> {
+        self.workload
+    }
+
+    /// The decisions of the reader.
+    pub fn notes(&self) -> &Notes {
+        &self.notes
     }
 }
 

@@ -21,7 +21,7 @@ use hashbrown::HashMap;
 use super::event::{Arena, Datum, Event, Kind};
 use super::keys::{self, KeysAre, key_and_value};
 use super::processes::{At, Processes};
-use super::{Counts, Events, Keyed, Nil, Operation, Pairing, Rank, Value, Values, edn};
+use super::{Counts, Events, Keyed, Nil, Operation, Pairing, Rank, Value, Values, Workload, edn};
 
 /// The history of one object.
 #[derive(Clone, Debug, Default)]
@@ -62,19 +62,6 @@ pub enum Function {
     Release,
     /// Moves money from one account to another.
     Transfer,
-}
-
-/// A workload whose function is kept as another [`Function`].
-#[doc(hidden)]
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Workload {
-    /// `broadcast` is kept as [`Function::Add`].
-    Broadcast,
-    /// `generate` is kept as [`Function::Read`].
-    UniqueIds,
-    /// `change` is kept as [`Function::Add`], and `watch` as [`Function::Read`]. The data of a
-    /// successful operation are its argument and its result.
-    Watch,
 }
 
 /// A value of an event.
@@ -350,32 +337,6 @@ impl Function {
     }
 }
 
-impl Workload {
-    fn of(function: &str) -> Option<Workload> {
-        match function {
-            "broadcast" => Some(Workload::Broadcast),
-            "generate" => Some(Workload::UniqueIds),
-            "change" | "watch" => Some(Workload::Watch),
-            _ => None,
-        }
-    }
-}
-
-/// Returns the sum of the whole numbers in a value as [`value`](super::value) returns it: one number, a
-/// list of them, or the values of a map. `None` if it is anything else.
-#[doc(hidden)]
-pub fn total(bytes: &[u8]) -> Option<i128> {
-    let spelling = std::str::from_utf8(bytes.strip_prefix(&[super::values::NO_STRING])?).ok()?;
-    let (arena, mut values) = (Arena::new(), Values::new());
-    let parts = match Data::of(&edn::value(&arena, spelling).ok()?, &mut values) {
-        Data::Nil => return None,
-        Data::One(number) => vec![number],
-        Data::Many(parts) => parts,
-        Data::Map(fields) => fields.into_iter().map(|(_, part)| part).collect(),
-    };
-    parts.into_iter().map(|part| values.integer(part).map(i128::from)).sum()
-}
-
 impl Data {
     /// Converts `datum`, the value of `event`. A message or an id is one value, whatever its parts.
     fn of_event(event: &Event<'_>, datum: &Datum<'_>, values: &mut Values) -> Data {
@@ -385,7 +346,7 @@ impl Data {
         }
     }
 
-    fn of(datum: &Datum<'_>, values: &mut Values) -> Data {
+    pub(super) fn of(datum: &Datum<'_>, values: &mut Values) -> Data {
         match datum {
             Datum::Nil => Data::Nil,
             Datum::List(parts) => {

@@ -400,3 +400,28 @@ fn rerank(history: &mut History, order: &[u32]) {
     }
     faults.sort_by_key(|fault| (fault.before, fault.time));
 }
+
+/// Returns the ranks of the invocation and the completion of each operation.
+/// `times`: the times of these two events, ordered by invocation. The completion is `None` if the
+/// operation is indeterminate. At equal times, invocations come first, so equal times never order
+/// two operations.
+/// Panics if an operation completes before its invocation.
+pub fn ranks(times: impl Iterator<Item = (u64, Option<u64>)>) -> Vec<(Rank, Rank)> {
+    let mut events = Vec::new();
+    for (index, (invoked, completed)) in times.enumerate() {
+        events.push((invoked, false, index));
+        if let Some(completed) = completed {
+            assert!(invoked <= completed, "completed at {completed}, before its invocation");
+            events.push((completed, true, index));
+        }
+    }
+    events.sort_unstable();
+    let mut ranks: Vec<(Rank, Rank)> = Vec::new();
+    for ((_, is_completion, index), rank) in events.into_iter().zip(0..) {
+        match is_completion {
+            true => ranks[index].1 = Rank(rank),
+            false => ranks.push((Rank(rank), Rank::NEVER)),
+        }
+    }
+    ranks
+}

@@ -22,7 +22,6 @@ pub(super) struct Time {
 }
 
 /// The greatest difference between the clocks of two clients.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Skew(Time);
 

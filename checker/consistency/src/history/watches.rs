@@ -27,13 +27,16 @@ pub type Writes = BTreeMap<Text, Option<Text>>;
 
 /// An operation with its result.
 pub enum Call {
+    /// A call of `change`.
     Change(Change),
+    /// A call of `watch`.
     Watch(Watch),
 }
 
 /// Writes that take effect together.
 /// Invariant: `writes` has a put, or exactly one deletion.
 pub struct Change {
+    /// The writes, as they were invoked.
     pub writes: Writes,
     /// The acknowledged revision, and the writes without deletions of missing names.
     pub result: Option<(Revision, Writes)>,
@@ -59,7 +62,9 @@ pub enum Message {
 
 /// One write, as a watcher received it.
 pub struct Event {
+    /// The revision of its change.
     pub revision: Revision,
+    /// The name that was written.
     pub name: Text,
     /// `None` for a deletion.
     pub value: Option<Text>,

@@ -27,7 +27,6 @@ pub fn check_all(
 
 /// As [`check_all`], but all keys together have time until `deadline`. A hard key cannot take the
 /// time of the others: each first gets a part of its share, and those that need more share the rest.
-#[doc(hidden)]
 pub fn check_all_until(
     history: &History,
     initial: Value,

@@ -29,14 +29,14 @@
 //! For histories of your own types, see [`crate::check`].
 
 mod appended;
-mod check;
+pub(crate) mod check;
 mod counterexample;
 pub(crate) mod proof;
 pub mod search;
 pub mod spec;
-mod verdict;
+pub(crate) mod verdict;
 mod zones;
 
 pub use crate::compat::linearizability::*;
-pub use check::{check, check_all, check_all_until};
+pub use check::{check, check_all};
 pub use verdict::{Bounds, Cause, Evidence, Limit, Undecided, Unproven, Verdict, Violation};

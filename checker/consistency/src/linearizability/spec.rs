@@ -6,6 +6,7 @@ use std::hash::Hash;
 
 use hashbrown::{HashMap, HashSet};
 
+pub(crate) use super::verdict::observed;
 use crate::history::{Action, Operation, Rank, Seen, Value};
 
 /// The number of a state of an object, assigned by its [`Spec`]. Equal states have equal numbers.
@@ -124,16 +125,6 @@ impl Register {
                 stack.extend(olds.map(|&(_, old)| old));
             }
         }
-    }
-}
-
-/// Returns the value that the key must have before `action`. `None` if the result names none.
-#[doc(hidden)]
-pub fn observed(action: &Action) -> Option<Value> {
-    match *action {
-        Action::Read(value) | Action::Cas { seen: Seen::Current(value), .. } => Some(value),
-        Action::Cas { old, seen: Seen::Matched, .. } => Some(old),
-        Action::Write(_) | Action::Append(_) | Action::Cas { seen: Seen::NotOld, .. } => None,
     }
 }
 

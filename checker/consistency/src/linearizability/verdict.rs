@@ -3,7 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use crate::history::{Operation, Rank};
+use crate::history::{Action, Operation, Rank, Seen, Value};
 
 /// The verdict on one key or other object, with its proof: a witness of type `W`, or violations of
 /// type `V`.
@@ -207,3 +207,12 @@ impl fmt::Display for Unproven {
 }
 
 impl std::error::Error for Unproven {}
+
+/// Returns the value that the key must have before `action`. `None` if the result names none.
+pub fn observed(action: &Action) -> Option<Value> {
+    match *action {
+        Action::Read(value) | Action::Cas { seen: Seen::Current(value), .. } => Some(value),
+        Action::Cas { old, seen: Seen::Matched, .. } => Some(old),
+        Action::Write(_) | Action::Append(_) | Action::Cas { seen: Seen::NotOld, .. } => None,
+    }
+}

@@ -3,12 +3,10 @@
 use std::collections::BTreeMap;
 
 /// Numbers of violations, by [`cause`].
-#[doc(hidden)]
 pub type Causes = BTreeMap<String, u64>;
 
 /// Returns the part of the sentence of a violation that others with the same cause share: its name,
 /// as in `lost element: …`, or else its words without the numbers and values.
-#[doc(hidden)]
 pub fn cause(sentence: &str) -> String {
     let is_word = |word: &&str| word.chars().all(|c| c.is_ascii_alphabetic() || c == ',');
     match sentence.split_once(": ") {

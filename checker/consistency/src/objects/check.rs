@@ -88,7 +88,6 @@ pub fn check(
 
 /// As [`check`]. Adds the violations that the verdict omits to `omitted`.
 /// `initial`: the first value of a counter, or the total of a bank.
-#[doc(hidden)]
 pub fn check_with_causes(
     kind: Kind,
     history: &ObjectHistory,

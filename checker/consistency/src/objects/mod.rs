@@ -10,20 +10,14 @@
 //! all of them together would be as long as the number of reads times the number of elements.
 
 mod bank;
-mod causes;
-mod check;
+pub(crate) mod causes;
+pub(crate) mod check;
 mod counter;
 mod fenced;
 mod mutex;
 mod queue;
 mod rules;
 mod set;
-mod weak;
+pub(crate) mod weak;
 
-#[doc(hidden)]
-pub use causes::{Causes, cause};
-#[doc(hidden)]
-pub use check::check_with_causes;
 pub use check::{Kind, Row, Verdict, Violation, check};
-#[doc(hidden)]
-pub use weak::{Tallied, Tally, Weak};

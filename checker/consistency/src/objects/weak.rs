@@ -18,7 +18,6 @@ mod set;
 mod watch;
 
 /// What an object promises, if that is less than linearizability.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Weak {
@@ -41,16 +40,16 @@ pub enum Weak {
 }
 
 /// Numbers of elements or reads, by their fate. The names are Jepsen's, if it has the model.
-#[doc(hidden)]
 pub type Tally = BTreeMap<&'static str, u64>;
 
 /// The result of [`Weak::check`].
-#[doc(hidden)]
 #[non_exhaustive]
 pub struct Tallied {
+    /// The verdict, with the first violations.
     pub verdict: Result<Verdict, Unproven>,
     /// The violations that the verdict omits.
     pub omitted: Causes,
+    /// The numbers that Jepsen reports.
     pub tally: Tally,
     /// Whether the history lacks the results that could show the promise to be kept.
     pub is_vacuous: bool,

@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fastrand::Rng;
 use quorate_consistency::history::{self, Pairing};
+use quorate_consistency::internal::{Tallied, Weak};
 use quorate_consistency::linearizability::Bounds;
-use quorate_consistency::objects::{Kind, Tallied, Verdict, Weak};
+use quorate_consistency::objects::{Kind, Verdict};
 
 use crate::objects::verdict;
 use crate::random;

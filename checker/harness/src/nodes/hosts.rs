@@ -7,8 +7,9 @@ use quorate_client::wire::NodeId;
 
 use super::{Error, files};
 use crate::disk::Disk;
-use crate::proxy::{Device, Endpoint, Proxy, Secrets};
+use crate::proxy::{Device, Endpoint, Proxy};
 use crate::sandbox::{self, Host};
+use quorate_lab::internal::Secrets;
 
 /// Creates a host for each node, in the order of `nodes`, and the network of all hosts. `dir`: the
 /// directory of the nodes' files. `has_disks`: whether each node gets a [`Disk`] in its data

@@ -89,7 +89,7 @@ impl<S: System + ?Sized> Nodes<S> {
     /// `library`: sets the clocks of nodes; `None` if no fault needs it.
     pub fn new(system: Box<S>, dir: PathBuf, library: Option<Library>) -> Nodes<S> {
         if library.is_some() {
-            clocks::clean_up();
+            Clock::clean_up();
         }
         let (running, exhausted, change, clocks, is_frozen) = Default::default();
         Nodes { system, dir, library, running, exhausted, change, is_frozen, clocks }
@@ -119,7 +119,7 @@ impl<S: System + ?Sized> Nodes<S> {
         let mut running = self.running();
         // On a busy machine, process 1 may not have noticed yet that it is the last one.
         let has_ended = |child: &mut Child| {
-            matches!(child.try_wait(), Ok(Some(_))) || sandbox::largest(child).is_none()
+            matches!(child.try_wait(), Ok(Some(_))) || sandbox::Host::largest(child).is_none()
         };
         if lock(&self.exhausted).remove(&id) && running.get_mut(&id).is_some_and(has_ended) {
             running.remove(&id).into_iter().for_each(|child| self.end(child));
@@ -231,7 +231,7 @@ impl<S: System + ?Sized> Nodes<S> {
         let _ = child.kill();
         let _ = child.wait();
         if self.library.is_some() {
-            clocks::clean_up();
+            Clock::clean_up();
         }
     }
 
@@ -284,7 +284,9 @@ impl<S: System + ?Sized> Nodes<S> {
         let process = |id| NodeProcess {
             id,
             pid: running.get(&id).and_then(|child| match self.system.host(id) {
-                Some(_) => sandbox::largest(child).map(|pid| pid.as_raw_nonzero().get() as u32),
+                Some(_) => {
+                    sandbox::Host::largest(child).map(|pid| pid.as_raw_nonzero().get() as u32)
+                }
                 None => Some(child.id()),
             }),
             data: files::data(dir, id),

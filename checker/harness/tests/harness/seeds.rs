@@ -6,8 +6,8 @@ use std::fmt::Write;
 use std::path::Path;
 
 use clap::ValueEnum;
+use quorate_harness::internal::workloads::{Generator, SeenValues, Workload};
 use quorate_harness::nemesis::{Kind, Options, draw};
-use quorate_harness::workloads::{Generator, SeenValues, Workload};
 
 use crate::nemesis::options;
 

@@ -23,7 +23,7 @@
 mod devices;
 mod link;
 mod link_faults;
-mod observer;
+pub(crate) mod observer;
 mod sockets;
 mod switch;
 mod vote_trigger;
@@ -43,8 +43,7 @@ use devices::Devices;
 pub use link::{Endpoint, Link};
 use link_faults::Edits;
 pub use link_faults::{Counts, LinkFaults, OVERTAKEN_MAX};
-#[doc(hidden)]
-pub use observer::Secrets;
+pub(crate) use observer::Secrets;
 use sockets::Sockets;
 use switch::{Adapter, Links, WAKER};
 pub use vote_trigger::Triggered;

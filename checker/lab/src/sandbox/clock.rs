@@ -75,7 +75,6 @@ const UNKNOWN_VDSO: &str =
 
 /// Fails with the reason and the remedy if this machine does not let the checker change the time of
 /// day of processes.
-#[doc(hidden)]
 pub fn check_time() -> Result<(), &'static str> {
     if !cfg!(target_arch = "x86_64") {
         return Err("the time of day in a sandbox can be set only on x86-64");

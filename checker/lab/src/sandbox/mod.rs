@@ -28,21 +28,17 @@ use rustix::thread::{LinkNameSpaceType, UnshareFlags, move_into_link_name_space}
 
 use crate::disk::Disk;
 
-mod clock;
+pub(crate) mod clock;
 mod deadlines;
 mod error;
 mod init;
 mod link;
 mod seccomp;
-mod supervisor;
+pub(crate) mod supervisor;
 
-#[doc(hidden)]
-pub use clock::check_time;
 pub use error::Error;
 pub use init::{SUBCOMMAND, become_init};
 use supervisor::Supervisor;
-#[doc(hidden)]
-pub use supervisor::check_seccomp;
 
 const NODES_MAX: u8 = 32;
 
@@ -162,18 +158,6 @@ impl Host {
         in_thread(create).map_err(Error::Namespaces)?
     }
 
-    /// Fails if this machine forbids the `/proc` of a node. Other reasons why no command can start
-    /// show at the first start.
-    #[doc(hidden)]
-    pub fn check_proc(&self) -> Result<(), Error> {
-        match self.run("true", Path::new("/")) {
-            Err(why) if why.contains(error::MASKED_PROC) => {
-                Err(Error::Namespaces(io::Error::other(error::MASKED_PROC)))
-            }
-            _ => Ok(()),
-        }
-    }
-
     /// Prepares the commands that start from now on for [`set_time`]: their waits until a time of day
     /// then follow the time that they read. This costs some microseconds for each such wait.
     pub fn prepare_set_time(&self) {
@@ -200,9 +184,57 @@ impl Host {
         self.run_within(text, dir, Duration::MAX).expect("it has no timeout")
     }
 
+    /// Starts a command that [`Host::command`] returned. Its processes end when the standard input
+    /// of the returned child is closed.
+    pub fn spawn(&self, command: &mut Command) -> io::Result<Child> {
+        command.stdin(Stdio::piped());
+        let preload = command.get_envs().find(|(name, _)| *name == "LD_PRELOAD");
+        if let Some(library) = preload.and_then(|(_, library)| Some(library?.to_owned())) {
+            command.env_remove("LD_PRELOAD").env(init::PRELOAD, library);
+        }
+        let disk = self.disk.as_ref().map(Disk::current_mount);
+        let supervisor = Supervisor::new(disk, self.sets_time.load(Ordering::Relaxed));
+        // A new thread, because a thread can create only one PID namespace, and keeps its filter.
+        let (listener, child) = in_thread(|| {
+            let network = Some(LinkNameSpaceType::Network);
+            move_into_link_name_space(self.network.as_fd(), network)?;
+            unshare(UnshareFlags::NEWPID)?;
+            let listener = supervisor.as_ref().map(Supervisor::listen).transpose()?;
+            io::Result::Ok((listener, command.spawn()?))
+        })??;
+        if let Some((supervisor, listener)) = supervisor.zip(listener) {
+            supervisor.start(listener, child.id())?;
+        }
+        Ok(child)
+    }
+}
+
+#[doc(hidden)]
+impl Host {
+    /// Returns the process of a node that uses the most memory, except `init`, its process 1.
+    pub fn largest(init: &Child) -> Option<Pid> {
+        let pages = |pid: &Pid| {
+            let memory =
+                fs::read_to_string(format!("/proc/{}/statm", pid.as_raw_nonzero())).ok()?;
+            memory.split(' ').nth(1)?.parse::<u64>().ok()
+        };
+        // A process that has ended has no pages.
+        processes_of(init).into_iter().filter(|pid| pages(pid) > Some(0)).max_by_key(pages)
+    }
+
+    /// Fails if this machine forbids the `/proc` of a node. Other reasons why no command can start
+    /// show at the first start.
+    pub fn check_proc(&self) -> Result<(), Error> {
+        match self.run("true", Path::new("/")) {
+            Err(why) if why.contains(error::MASKED_PROC) => {
+                Err(Error::Namespaces(io::Error::other(error::MASKED_PROC)))
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// As [`Host::run`], but kills the command with all its processes after `timeout`, and then
     /// returns `None`.
-    #[doc(hidden)]
     pub fn run_within(
         &self,
         text: &str,
@@ -236,30 +268,6 @@ impl Host {
             status if text.is_empty() => Err(status.to_string()),
             status => Err(format!("{status}: {text}")),
         })
-    }
-
-    /// Starts a command that [`Host::command`] returned. Its processes end when the standard input
-    /// of the returned child is closed.
-    pub fn spawn(&self, command: &mut Command) -> io::Result<Child> {
-        command.stdin(Stdio::piped());
-        let preload = command.get_envs().find(|(name, _)| *name == "LD_PRELOAD");
-        if let Some(library) = preload.and_then(|(_, library)| Some(library?.to_owned())) {
-            command.env_remove("LD_PRELOAD").env(init::PRELOAD, library);
-        }
-        let disk = self.disk.as_ref().map(Disk::current_mount);
-        let supervisor = Supervisor::new(disk, self.sets_time.load(Ordering::Relaxed));
-        // A new thread, because a thread can create only one PID namespace, and keeps its filter.
-        let (listener, child) = in_thread(|| {
-            let network = Some(LinkNameSpaceType::Network);
-            move_into_link_name_space(self.network.as_fd(), network)?;
-            unshare(UnshareFlags::NEWPID)?;
-            let listener = supervisor.as_ref().map(Supervisor::listen).transpose()?;
-            io::Result::Ok((listener, command.spawn()?))
-        })??;
-        if let Some((supervisor, listener)) = supervisor.zip(listener) {
-            supervisor.start(listener, child.id())?;
-        }
-        Ok(child)
     }
 }
 
@@ -353,18 +361,7 @@ fn offset_time(pid: Pid, offset_ms: i64) -> io::Result<()> {
 /// Kills the process of a node that uses the most memory, except `init`, its process 1. Returns
 /// whether there was such a process.
 pub fn kill_largest(init: &Child) -> bool {
-    largest(init).is_some_and(|pid| kill_process(pid, Signal::KILL).is_ok())
-}
-
-/// Returns the process of a node that uses the most memory, except `init`, its process 1.
-#[doc(hidden)]
-pub fn largest(init: &Child) -> Option<Pid> {
-    let pages = |pid: &Pid| {
-        let memory = fs::read_to_string(format!("/proc/{}/statm", pid.as_raw_nonzero())).ok()?;
-        memory.split(' ').nth(1)?.parse::<u64>().ok()
-    };
-    // A process that has ended has no pages.
-    processes_of(init).into_iter().filter(|pid| pages(pid) > Some(0)).max_by_key(pages)
+    Host::largest(init).is_some_and(|pid| kill_process(pid, Signal::KILL).is_ok())
 }
 
 /// Returns all processes in the PID namespace of `init`, except `init`.

@@ -23,7 +23,6 @@ const THREAD_END: Duration = Duration::from_secs(5);
 /// Fails with the reason and the remedy if the checker cannot answer system calls on this machine.
 /// Nodes then run nevertheless, but `sync` and `syncfs` do not reach their disks, and their waits
 /// ignore [`set_time`](super::set_time). Call [`enter`](super::enter) first.
-#[doc(hidden)]
 pub fn check_seccomp() -> Result<(), &'static str> {
     static RESULT: OnceLock<Result<(), &str>> = OnceLock::new();
     *RESULT.get_or_init(|| match in_thread(|| Listener::install(&[])).flatten() {

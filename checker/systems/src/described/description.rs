@@ -182,24 +182,10 @@ impl Source {
         source.description().map(|_| source)
     }
 
-    /// The names of the built-in descriptions, separated by commas.
-    #[doc(hidden)]
-    pub fn built_in_names() -> String {
-        catalogue::ALL.iter().map(|entry| entry.name).collect::<Vec<&str>>().join(", ")
-    }
-
     /// The name of the description without its directory and extension.
     pub fn short_name(&self) -> &str {
         let name = Path::new(&self.name).file_stem();
         name.and_then(|name| name.to_str()).unwrap_or("system")
-    }
-
-    /// The settings that keep their defaults. Empty if the description is not valid.
-    #[doc(hidden)]
-    pub fn defaults(&self) -> BTreeMap<String, String> {
-        let mut defaults = self.description().map(|read| read.set).unwrap_or_default();
-        defaults.retain(|name, _| !self.set.contains_key(name));
-        defaults
     }
 
     pub(super) fn here(&self) -> &str {
@@ -283,6 +269,21 @@ impl Source {
         checked.map_err(|why| format!("{name}: {why}"))?;
         description.check_limits().map_err(|why| format!("{name}: {why}"))?;
         Ok(description)
+    }
+}
+
+#[doc(hidden)]
+impl Source {
+    /// The names of the built-in descriptions, separated by commas.
+    pub fn built_in_names() -> String {
+        catalogue::ALL.iter().map(|entry| entry.name).collect::<Vec<&str>>().join(", ")
+    }
+
+    /// The settings that keep their defaults. Empty if the description is not valid.
+    pub fn defaults(&self) -> BTreeMap<String, String> {
+        let mut defaults = self.description().map(|read| read.set).unwrap_or_default();
+        defaults.retain(|name, _| !self.set.contains_key(name));
+        defaults
     }
 }
 

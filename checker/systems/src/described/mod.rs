@@ -9,7 +9,7 @@ use std::thread;
 use std::time::Duration;
 
 use quorate_client::wire::NodeId;
-use quorate_harness::client::Mistake;
+use quorate_harness::internal::client::Mistake;
 
 use crate::clients::program::Mistakes;
 use crate::clients::{Access, Client};

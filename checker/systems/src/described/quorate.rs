@@ -11,8 +11,8 @@ use toml::Spanned;
 use super::Config;
 use super::commands::Hook;
 use crate::nodes::{Error, files};
-use crate::proxy::Secrets;
 use crate::quorate::{Operator, kv_beside, program};
+use quorate_lab::internal::Secrets;
 
 /// The table, as in the file. The nodes have the cluster file `cluster.json` in their directories.
 #[derive(Clone, Debug, Deserialize)]

@@ -11,10 +11,11 @@ use serde_json::{Value as Json, json};
 use super::{ClusterConfig, Quorate, kv_beside};
 use crate::faults::{Clock, Kind, Needs};
 use crate::nodes::{self, System};
-use crate::proxy::{Endpoint, Proxy, Secrets};
+use crate::proxy::{Endpoint, Proxy};
 use crate::sandbox;
 use crate::subject::{Error, Profile, Site, Subject};
 use crate::workloads::{counter::COUNTER, register::REGISTER};
+use quorate_lab::internal::Secrets;
 
 /// The port of nodes in a sandbox.
 const PORT: u16 = 7001;

@@ -16,8 +16,9 @@ use crate::clients::{Access, Client};
 use crate::disk::Disk;
 use crate::guard;
 use crate::nodes::{Error, MemberCommands, Status, StatusReader, System};
-use crate::proxy::{Endpoint, Proxy, Secrets};
+use crate::proxy::{Endpoint, Proxy};
 use crate::sandbox::Host;
+use quorate_lab::internal::Secrets;
 use quorate_terminal::quoted;
 
 mod client;

@@ -10,7 +10,8 @@ use super::super::world::World;
 use super::naive::{Random, random};
 use super::reads::Purpose;
 use super::reference::{Ticket, same};
-use node::client::{Cause, Unfinished};
+use node::client::Cause;
+use node::internal::Unfinished;
 use node::kv::mvcc::{Command, KEY_BYTES_MAX, Operation, Receipt, Revision, Upgrade};
 use node::protocol::Index;
 

@@ -23,7 +23,7 @@ pub use reference::{ALL, Reference, same};
 use super::oracle::Violation;
 use super::tally::Case;
 use super::world::World;
-use node::client::Unfinished;
+use node::internal::Unfinished;
 use node::kv::mvcc::{Operation, Receipt};
 use node::protocol::Index;
 use std::collections::VecDeque;

@@ -107,7 +107,6 @@ impl Cluster {
 
 /// Returns the default number of replicas of each group. A single group uses all nodes; with
 /// several groups, three replicas survive the loss of one node at the lowest cost.
-#[doc(hidden)]
 pub fn replication_default(nodes: usize, group_count: u32) -> usize {
     if group_count == 1 { nodes.min(Members::MAX) } else { nodes.min(3) }
 }

@@ -27,18 +27,6 @@ impl Cluster {
         Cluster::load_within(file, NAMES_MAX)
     }
 
-    /// As [`Cluster::load`], but waits for host names for at most `timeout`.
-    #[doc(hidden)]
-    pub fn load_within(file: &Path, timeout: Duration) -> Result<(Cluster, Option<Secret>), Error> {
-        let (mut cluster, hosts, encryption) = Cluster::read(file)?;
-        cluster.resolve(&hosts, Some(timeout))?;
-        if cluster.all_nodes().all(|node| super::is_unresolved(node.address)) {
-            return Err(cluster.unresolved(cluster.nodes[0].id, ""));
-        }
-        let secret = cluster.secret(encryption, Holder::Clients)?;
-        Ok((cluster, secret))
-    }
-
     /// Reads a cluster file for a node, and the secret of the nodes if the file names one. Without
     /// a secret all addresses are loopback, and the node must bind only its loopback address.
     pub fn load_for_node(file: &Path) -> Result<(Cluster, Option<Secret>), Error> {
@@ -46,22 +34,6 @@ impl Cluster {
         cluster.resolve(&hosts, None)?;
         let secret = cluster.secret(encryption, Holder::Nodes)?;
         Ok((cluster, secret))
-    }
-
-    /// Reads the secrets of the nodes again, with the field `encryption` of the cluster file. Resolves no
-    /// name. Fails if the file now describes another cluster, or has no secret.
-    #[doc(hidden)]
-    pub fn reload_for_node(&self) -> Result<Secret, Error> {
-        let refuse = |found| Error::new(&self.file, "", found, "correct it, or restart the node");
-        // A pipe cannot be read twice.
-        if !self.file.is_file() {
-            return Err(refuse("is not a regular file"));
-        }
-        let (cluster, _, encryption) = Cluster::read(&self.file)?;
-        if cluster.tag() != self.tag() {
-            return Err(refuse("has another name, other founders or other groups"));
-        }
-        cluster.secret(encryption, Holder::Nodes)?.ok_or_else(|| refuse("has no secret_file"))
     }
 
     fn secret(&self, encryption: Encryption, holder: Holder) -> Result<Option<Secret>, Error> {
@@ -81,6 +53,35 @@ impl Cluster {
             Error::new(file, "", error, remedy)
         })?;
         Cluster::parse_written(file, &text)
+    }
+}
+
+#[doc(hidden)]
+impl Cluster {
+    /// As [`Cluster::load`], but waits for host names for at most `timeout`.
+    pub fn load_within(file: &Path, timeout: Duration) -> Result<(Cluster, Option<Secret>), Error> {
+        let (mut cluster, hosts, encryption) = Cluster::read(file)?;
+        cluster.resolve(&hosts, Some(timeout))?;
+        if cluster.all_nodes().all(|node| super::is_unresolved(node.address)) {
+            return Err(cluster.unresolved(cluster.nodes[0].id, ""));
+        }
+        let secret = cluster.secret(encryption, Holder::Clients)?;
+        Ok((cluster, secret))
+    }
+
+    /// Reads the secrets of the nodes again, with the field `encryption` of the cluster file. Resolves no
+    /// name. Fails if the file now describes another cluster, or has no secret.
+    pub fn reload_for_node(&self) -> Result<Secret, Error> {
+        let refuse = |found| Error::new(&self.file, "", found, "correct it, or restart the node");
+        // A pipe cannot be read twice.
+        if !self.file.is_file() {
+            return Err(refuse("is not a regular file"));
+        }
+        let (cluster, _, encryption) = Cluster::read(&self.file)?;
+        if cluster.tag() != self.tag() {
+            return Err(refuse("has another name, other founders or other groups"));
+        }
+        cluster.secret(encryption, Holder::Nodes)?.ok_or_else(|| refuse("has no secret_file"))
     }
 }
 

@@ -159,9 +159,11 @@ impl Cluster {
         }
         Ok(())
     }
+}
 
+#[doc(hidden)]
+impl Cluster {
     /// Returns the error of the name service, if it has no answer for the host of `node` for now.
-    #[doc(hidden)]
     pub fn name_service_failure(&self, node: NodeId) -> Option<io::Error> {
         let host = read(&self.file, self.tag()).remove(&node)?;
         let error = match host.look_up() {
@@ -173,7 +175,6 @@ impl Cluster {
     }
 
     /// Returns the error for a node whose host name has no address. `remedy`: another way out, if any.
-    #[doc(hidden)]
     pub fn unresolved(&self, node: NodeId, remedy: &str) -> Error {
         let host = read(&self.file, self.tag()).remove(&node);
         let name = host.map_or(String::new(), |host| format!(" in {host}"));

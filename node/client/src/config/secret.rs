@@ -29,9 +29,10 @@ pub struct Secret {
 
 /// The programs that share a secret.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[doc(hidden)]
 pub enum Holder {
+    /// The nodes of a cluster.
     Nodes,
+    /// Its clients.
     Clients,
 }
 
@@ -44,14 +45,6 @@ impl Secret {
     /// The size of a secret.
     pub const SIZE_BYTES: usize = 32;
 
-    /// Creates a random secret for the nodes. Fails if the operating system has no random numbers.
-    #[doc(hidden)]
-    pub fn fresh() -> Result<Secret, getrandom::Error> {
-        let mut bytes = [0; Secret::SIZE_BYTES];
-        getrandom::fill(&mut bytes)?;
-        Ok(Secret::of(bytes, Holder::Nodes))
-    }
-
     fn of(bytes: [u8; Secret::SIZE_BYTES], holder: Holder) -> Secret {
         Secret {
             bytes,
@@ -61,37 +54,6 @@ impl Secret {
             origin: None,
             follows_nodes: false,
         }
-    }
-
-    /// Returns the bytes of this secret, and those of the second one if there is one.
-    #[doc(hidden)]
-    pub fn all(&self) -> impl Iterator<Item = &[u8]> {
-        [&self.bytes].into_iter().chain(&self.second).map(|bytes| &bytes[..])
-    }
-
-    /// Returns a name for each of [`Secret::all`], which may be shown.
-    #[doc(hidden)]
-    pub fn names(&self) -> impl Iterator<Item = String> {
-        self.all()
-            .map(|bytes| hexadecimal(&blake3::derive_key("Quorate, name of a secret", bytes)[..4]))
-    }
-
-    /// Returns the second secret, which nodes accept but do not use.
-    #[doc(hidden)]
-    pub fn second(&self) -> Option<Secret> {
-        self.second.map(|bytes| Secret::of(bytes, self.holder))
-    }
-
-    /// Returns this secret with another second one.
-    #[doc(hidden)]
-    pub fn with_second(&self, second: Option<&Secret>) -> Secret {
-        Secret { second: second.map(|second| second.bytes), ..self.clone() }
-    }
-
-    /// Whether the cluster file that names this secret forbids unencrypted datagrams.
-    #[doc(hidden)]
-    pub fn requires_encryption(&self) -> bool {
-        self.requires_encryption
     }
 
     /// Returns the secret of the clients that is now in the place of this one; none if it cannot be read.
@@ -108,13 +70,6 @@ impl Secret {
         Some(Secret { bytes, ..self.clone() })
     }
 
-    /// As [`Secret::for_clients`], for a client within a node. It follows a change of the nodes' secret, even
-    /// if the host has an outdated `client.secret`.
-    #[doc(hidden)]
-    pub fn for_own_clients(&self) -> Secret {
-        Secret { follows_nodes: true, ..self.for_clients() }
-    }
-
     /// Derives the secret of the clients. Panics if this is not the secret of the nodes.
     pub fn for_clients(&self) -> Secret {
         assert_eq!(self.holder, Holder::Nodes, "clients have no secret to derive another from");
@@ -125,14 +80,6 @@ impl Secret {
     /// Returns the bytes of the secret. Use them only to derive keys.
     pub fn bytes(&self) -> &[u8; Secret::SIZE_BYTES] {
         &self.bytes
-    }
-
-    /// Returns the content of the secret file: a line of 64 hexadecimal digits for each secret; for
-    /// clients, with a prefix.
-    #[doc(hidden)]
-    pub fn text(&self) -> String {
-        let holder = if self.holder == Holder::Clients { CLIENTS } else { "" };
-        self.all().map(|bytes| format!("{holder}{}\n", hexadecimal(bytes))).collect()
     }
 
     /// Parses the content of a secret file. Surrounding white space is ignored, because editors and `echo`
@@ -185,11 +132,59 @@ impl Secret {
         }
         Ok(Secret::of(bytes, holder))
     }
+}
+
+#[doc(hidden)]
+impl Secret {
+    /// Creates a random secret for the nodes. Fails if the operating system has no random numbers.
+    pub fn fresh() -> Result<Secret, getrandom::Error> {
+        let mut bytes = [0; Secret::SIZE_BYTES];
+        getrandom::fill(&mut bytes)?;
+        Ok(Secret::of(bytes, Holder::Nodes))
+    }
+
+    /// Returns the bytes of this secret, and those of the second one if there is one.
+    pub fn all(&self) -> impl Iterator<Item = &[u8]> {
+        [&self.bytes].into_iter().chain(&self.second).map(|bytes| &bytes[..])
+    }
+
+    /// Returns a name for each of [`Secret::all`], which may be shown.
+    pub fn names(&self) -> impl Iterator<Item = String> {
+        self.all()
+            .map(|bytes| hexadecimal(&blake3::derive_key("Quorate, name of a secret", bytes)[..4]))
+    }
+
+    /// Returns the second secret, which nodes accept but do not use.
+    pub fn second(&self) -> Option<Secret> {
+        self.second.map(|bytes| Secret::of(bytes, self.holder))
+    }
+
+    /// Returns this secret with another second one.
+    pub fn with_second(&self, second: Option<&Secret>) -> Secret {
+        Secret { second: second.map(|second| second.bytes), ..self.clone() }
+    }
+
+    /// Whether the cluster file that names this secret forbids unencrypted datagrams.
+    pub fn requires_encryption(&self) -> bool {
+        self.requires_encryption
+    }
+
+    /// As [`Secret::for_clients`], for a client within a node. It follows a change of the nodes' secret, even
+    /// if the host has an outdated `client.secret`.
+    pub fn for_own_clients(&self) -> Secret {
+        Secret { follows_nodes: true, ..self.for_clients() }
+    }
+
+    /// Returns the content of the secret file: a line of 64 hexadecimal digits for each secret; for
+    /// clients, with a prefix.
+    pub fn text(&self) -> String {
+        let holder = if self.holder == Holder::Clients { CLIENTS } else { "" };
+        self.all().map(|bytes| format!("{holder}{}\n", hexadecimal(bytes))).collect()
+    }
 
     /// Reads a secret file. `named_by`: the cluster file, for messages. A file that other users can
     /// read or write is refused, as ssh does with private keys: the secret is all that proves a
     /// node's identity, and a warning in a log would be overlooked.
-    #[doc(hidden)]
     pub fn read(file: &Path, named_by: &Path, holder: Holder) -> Result<Secret, Error> {
         const TEXT_BYTES_MAX: u64 = 4096;
         let failed = |error: std::io::Error| {

@@ -16,13 +16,12 @@ use crate::protocol::{Malformed, NodeId};
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Version(pub u64);
 
+#[doc(hidden)]
 impl Version {
-    #[doc(hidden)]
     pub fn count(self) -> u64 {
         self.0 >> 32
     }
 
-    #[doc(hidden)]
     pub fn successor(self, random: u32) -> Version {
         Version((self.count() + 1) << 32 | u64::from(random))
     }

@@ -95,7 +95,6 @@ fn direction(secret: &[u8], source: NodeId, destination: NodeId) -> Key {
 }
 
 /// Returns the first 64 bits of a hash.
-#[doc(hidden)]
 pub fn first_word(hash: &blake3::Hasher) -> u64 {
     let hash = hash.finalize();
     u64::from_le_bytes(*hash.as_bytes().first_chunk().expect("a hash has 32 bytes"))

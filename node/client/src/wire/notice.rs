@@ -47,8 +47,20 @@ pub struct Notice {
 }
 
 impl Mismatch {
+    /// All mismatches, in the order of their numbers.
+    pub(crate) const ALL: [Mismatch; 6] = [
+        Mismatch::Version,
+        Mismatch::ClusterFile,
+        Mismatch::Address,
+        Mismatch::Secret,
+        Mismatch::ClusterId,
+        Mismatch::Encryption,
+    ];
+}
+
+#[doc(hidden)]
+impl Mismatch {
     /// Returns the name of the mismatch in a node's log, and its remedy.
-    #[doc(hidden)]
     pub fn explain(self) -> (&'static str, &'static str) {
         match self {
             Mismatch::Version => (
@@ -73,18 +85,7 @@ impl Mismatch {
         }
     }
 
-    /// All mismatches, in the order of their numbers.
-    pub(crate) const ALL: [Mismatch; 6] = [
-        Mismatch::Version,
-        Mismatch::ClusterFile,
-        Mismatch::Address,
-        Mismatch::Secret,
-        Mismatch::ClusterId,
-        Mismatch::Encryption,
-    ];
-
     /// Returns the mismatch that makes a receiver drop packets for this reason, if there is one.
-    #[doc(hidden)]
     pub fn of(reason: Dropped) -> Option<Mismatch> {
         match reason {
             Dropped::Version => Some(Mismatch::Version),

@@ -93,24 +93,6 @@ impl Packer {
         self.token = token;
     }
 
-    /// Uses `format` for all messages that are packed from now on.
-    #[doc(hidden)]
-    pub fn set_format(&mut self, format: Format) {
-        if format != self.header.format && !self.sealed {
-            self.end_packet();
-        }
-        self.header.format = format;
-    }
-
-    /// Uses the secret of `keys` for all packets that are not sealed yet. Panics as [`Packer::new`].
-    #[doc(hidden)]
-    pub fn set_keys(&mut self, keys: &Keys) {
-        let sealer = Sealer::new(keys, self.header.destination, self.header.boot);
-        if sealer.key != self.sealer.key {
-            self.sealer = sealer;
-        }
-    }
-
     /// Packs a message to another node. Panics if it has another source or destination than this
     /// packer.
     pub fn message(&mut self, envelope: &Envelope) -> Result<(), TooLarge> {
@@ -313,6 +295,25 @@ impl Packer {
         self.bytes.clear();
         self.ends.clear();
         self.sealed = false;
+    }
+}
+
+#[doc(hidden)]
+impl Packer {
+    /// Uses `format` for all messages that are packed from now on.
+    pub fn set_format(&mut self, format: Format) {
+        if format != self.header.format && !self.sealed {
+            self.end_packet();
+        }
+        self.header.format = format;
+    }
+
+    /// Uses the secret of `keys` for all packets that are not sealed yet. Panics as [`Packer::new`].
+    pub fn set_keys(&mut self, keys: &Keys) {
+        let sealer = Sealer::new(keys, self.header.destination, self.header.boot);
+        if sealer.key != self.sealer.key {
+            self.sealer = sealer;
+        }
     }
 }
 

@@ -67,7 +67,6 @@ pub fn challenge(keys: &Keys, boot: u64, token: Token, refused: u64, datagram: &
 }
 
 /// As [`challenge`], in any format.
-#[doc(hidden)]
 pub fn challenge_in(
     format: Format,
     keys: &Keys,

@@ -88,30 +88,6 @@ impl<M: StateMachine> Replica<M> {
         (ready < next.members.quorum()).then_some(Refusal::NoQuorum)
     }
 
-    /// Offers the decided entries to all other members. With [`Replica::serve_history`], for a driver that
-    /// keeps a replica from voting, even in recovery. The record of its start must be durable.
-    #[doc(hidden)]
-    pub fn offer_history_to_members(&self, out: &mut Output<M>) {
-        self.config.peers().for_each(|(_, node)| self.offer_history(node, out));
-    }
-
-    /// Replies to a pull of decided entries or of a snapshot, in any role. Ignores all other messages.
-    #[doc(hidden)]
-    pub fn serve_history(&mut self, envelope: &Envelope, out: &mut Output<M>) {
-        let (to, none) = (envelope.from, Ballot::NONE);
-        match envelope.message {
-            Message::Pull { ballot, accepted_ballot, from, end }
-                if !ballot.is_raised() && accepted_ballot == none && from <= end =>
-            {
-                self.pull(to, (ballot, none), (from, end), out);
-            }
-            Message::SnapshotPull { accepted_ballot, index, offset } if accepted_ballot == none => {
-                self.snapshot_pull(to, none, (index, offset), out);
-            }
-            _ => {}
-        }
-    }
-
     /// Appends the stop-sign that defines `next`, unless there is a reason to refuse it.
     pub(super) fn change(&mut self, next: &Roster, out: &mut Output<M>) {
         if self.refusal(next).is_none()
@@ -239,6 +215,31 @@ impl<M: StateMachine> Replica<M> {
             let decided = self.acceptor.decided;
             let source = (source, ballot, promised);
             follower.adopt_history(&self.config, source, (decided, end, first), out);
+        }
+    }
+}
+
+#[doc(hidden)]
+impl<M: StateMachine> Replica<M> {
+    /// Offers the decided entries to all other members. With [`Replica::serve_history`], for a driver that
+    /// keeps a replica from voting, even in recovery. The record of its start must be durable.
+    pub fn offer_history_to_members(&self, out: &mut Output<M>) {
+        self.config.peers().for_each(|(_, node)| self.offer_history(node, out));
+    }
+
+    /// Replies to a pull of decided entries or of a snapshot, in any role. Ignores all other messages.
+    pub fn serve_history(&mut self, envelope: &Envelope, out: &mut Output<M>) {
+        let (to, none) = (envelope.from, Ballot::NONE);
+        match envelope.message {
+            Message::Pull { ballot, accepted_ballot, from, end }
+                if !ballot.is_raised() && accepted_ballot == none && from <= end =>
+            {
+                self.pull(to, (ballot, none), (from, end), out);
+            }
+            Message::SnapshotPull { accepted_ballot, index, offset } if accepted_ballot == none => {
+                self.snapshot_pull(to, none, (index, offset), out);
+            }
+            _ => {}
         }
     }
 }

@@ -9,7 +9,6 @@ use super::interface::{Config, Output, StateMachine};
 use super::sequence_paxos::Role;
 
 /// The sizes of what a replica keeps for its applied entries.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Footprint {
     /// The newest snapshot.
@@ -20,9 +19,9 @@ pub struct Footprint {
     pub uncovered_bytes: u64,
 }
 
+#[doc(hidden)]
 impl<M: StateMachine> Replica<M> {
     /// The sizes of the snapshot and of the applied entries.
-    #[doc(hidden)]
     pub fn footprint(&self) -> Footprint {
         let log = &self.acceptor.log;
         let [first, snapshot, applied] =
@@ -36,7 +35,6 @@ impl<M: StateMachine> Replica<M> {
 
     /// Takes a snapshot now, unless the newest one is current, one is being saved, or the replica is in
     /// recovery. Returns whether it took one.
-    #[doc(hidden)]
     pub fn take_snapshot(&mut self, out: &mut Output<M>) -> bool {
         let is_free = !matches!(self.role, Role::Recover) && !self.snapshots.is_saving();
         let takes = is_free && self.applied > self.snapshots.index();
@@ -48,7 +46,6 @@ impl<M: StateMachine> Replica<M> {
 
     /// Removes the covered entries that [`Config::keep`] has kept, but not those that a peer needs after
     /// the snapshot that it pulls. Returns whether it removed any.
-    #[doc(hidden)]
     pub fn trim_covered(&mut self, out: &mut Output<M>) -> bool {
         let (config, log) = (Config { keep: 0, ..self.config.clone() }, &self.acceptor.log);
         let first = self.snapshots.needed_from(&config, log, self.election.round().number);

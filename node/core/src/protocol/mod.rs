@@ -286,19 +286,6 @@ impl<M: StateMachine> Replica<M> {
         self.config.voter().is_some()
     }
 
-    /// Whether the log has been full for an election timeout, because a snapshot is still being saved.
-    #[doc(hidden)]
-    pub fn is_full(&self) -> bool {
-        self.save_watch.is_overdue(&self.config) && self.lacks_room()
-    }
-
-    /// Whether this replica leads, and slows its clients down so that a copy to a peer can end.
-    #[doc(hidden)]
-    pub fn slows_writes(&self) -> bool {
-        matches!(self.role, Role::Leader(_))
-            && self.snapshots.copies.slows_writes(&self.config, &self.acceptor.log)
-    }
-
     /// The accepted entries.
     pub fn log(&self) -> &Log {
         &self.acceptor.log
@@ -433,5 +420,19 @@ impl<M: StateMachine> Replica<M> {
             Role::Follower(follower) => follower.adoption.is_under_way(),
             Role::Recover => false,
         }
+    }
+}
+
+#[doc(hidden)]
+impl<M: StateMachine> Replica<M> {
+    /// Whether the log has been full for an election timeout, because a snapshot is still being saved.
+    pub fn is_full(&self) -> bool {
+        self.save_watch.is_overdue(&self.config) && self.lacks_room()
+    }
+
+    /// Whether this replica leads, and slows its clients down so that a copy to a peer can end.
+    pub fn slows_writes(&self) -> bool {
+        matches!(self.role, Role::Leader(_))
+            && self.snapshots.copies.slows_writes(&self.config, &self.acceptor.log)
     }
 }

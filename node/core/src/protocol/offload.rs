@@ -76,29 +76,26 @@ impl Offload {
     }
 }
 
+#[doc(hidden)]
 impl<M: StateMachine> Replica<M> {
     /// Limits the total [cost](StateMachine::cost) of the entries that are applied until the next call.
     /// The driver must then handle [`Replica::costly_entry`]. Returns what was left of the last limit.
-    #[doc(hidden)]
     pub fn allow_cost(&mut self, cost: u64) -> u64 {
         self.offload.allowance.replace(cost).unwrap_or(cost)
     }
 
     /// Whether decided entries wait for longer than an election timeout until they are applied.
-    #[doc(hidden)]
     pub fn has_backlog(&self) -> bool {
         self.offload.is_slow && self.applied < self.acceptor.decided
     }
 
     /// Replaces the machine by one that differs only in what no entry depends on. Returns the old one.
-    #[doc(hidden)]
     pub fn replace_machine(&mut self, machine: M) -> M {
         assert_eq!(machine.digest(), self.state.machine.digest(), "the state must stay the same");
         core::mem::replace(&mut self.state.machine, machine)
     }
 
     /// The entry that the driver must apply to a clone of [`Replica::machine`], with its index.
-    #[doc(hidden)]
     pub fn costly_entry(&self) -> Option<(Index, &[u8])> {
         let index = Some(self.applied).filter(|index| self.offload.waits_at(*index))?;
         Some((index, self.acceptor.log.iter(index, index.plus(1)).next()?))
@@ -106,7 +103,6 @@ impl<M: StateMachine> Replica<M> {
 
     /// Takes the result of applying the entry at `index`, unless the replica has passed that entry
     /// meanwhile. Returns the machine that is not needed any more.
-    #[doc(hidden)]
     pub fn applied_elsewhere(
         &mut self,
         index: Index,

@@ -1,8 +1,8 @@
 //! What the node gets from its front.
 
 use node::internal::status;
+use node::internal::{Embedder, Observed};
 use node::kv::mvcc::TimerQuery;
-use node::server::{Embedder, Observed};
 
 use super::{Condition, Front};
 

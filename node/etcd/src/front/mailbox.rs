@@ -6,9 +6,9 @@
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use node::internal::ClusterId;
+use node::internal::Observed;
 use node::protocol::{Index, NodeId};
-use node::server::Observed;
-use node::wire::ClusterId;
 use tokio::sync::Notify;
 
 use super::{State, locked};

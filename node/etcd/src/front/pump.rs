@@ -6,7 +6,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use node::client::{Cause, Done, Outcome, Proposer, Unfinished};
+use node::client::{Cause, Done, Outcome};
+use node::internal::{Proposer, Unfinished};
 use node::kv::mvcc::{Receipt, TimerQuery, Upgrade};
 use node::protocol::{Index, NodeId};
 use tokio::io::Interest;
@@ -304,5 +305,31 @@ impl Caller {
 
     fn fail(self, error: Error) {
         let _ = self.reply.send(Err(error));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::budget::Budget;
+    use super::*;
+
+    #[test]
+    fn callers_are_woken_in_order_by_their_entries_or_at_the_end_of_their_patience() {
+        let (budget, state, now) = (Budget::new(1 << 20), Arc::default(), Instant::now());
+        let (mut waiting, late) = (Waiting::new(), now + Duration::from_secs(3_600));
+        let mut replies = [(3, late), (5, now), (7, late), (9, late)].map(|(applied, until)| {
+            let (reply, replied) = oneshot::channel();
+            let caller = Caller { reply, _reserved: budget.count(1) };
+            let receipt = Receipt::of_barrier(Index(applied), 0);
+            waiting.insert((receipt.applied, 0), (caller, receipt, until));
+            replied
+        });
+        let mut woken = || {
+            let replies = replies.iter_mut().filter_map(|reply| reply.try_recv().ok()?.ok());
+            replies.map(|(receipt, _)| receipt.applied.0).collect::<Vec<u64>>()
+        };
+        assert_eq!((wake(&mut waiting, Index(2), &state), woken()), (Some(late), vec![]));
+        assert_eq!((wake(&mut waiting, Index(3), &state), woken()), (Some(late), vec![3, 5]));
+        assert_eq!((wake(&mut waiting, Index(9), &state), woken()), (None, vec![7, 9]));
     }
 }

@@ -1,10 +1,10 @@
 //! The state of the node after a turn.
 
+use node::internal::ClusterId;
+use node::internal::Observed;
 use node::kv::Store;
 use node::kv::mvcc::{Revision, View};
 use node::protocol::{Index, NodeId, Roster};
-use node::server::Observed;
-use node::wire::ClusterId;
 
 /// Keeping one for long keeps all values that were replaced since, so no stream holds one while it waits.
 #[derive(Default)]

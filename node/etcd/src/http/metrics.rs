@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use http::{HeaderValue, StatusCode, header};
-use node::metrics::{CONTENT_TYPE, Kind, Page};
+use node::internal::metrics::{CONTENT_TYPE, Kind, Page};
 use tokio::sync::Mutex;
 use tokio::task::spawn_blocking;
 

@@ -6,7 +6,7 @@ use std::process::{Child, Command, Output};
 use std::time::{Duration, Instant};
 
 use node::cli::Member;
-use node::config::{self, Init};
+use node::config::Init;
 use node::protocol::NodeId;
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
@@ -200,7 +200,7 @@ impl Cluster {
 /// Writes the files of three nodes, and returns the cluster file.
 pub fn init(dir: &Path, group_count: u32) -> PathBuf {
     let (dir, name) = (dir.to_owned(), "test".to_owned());
-    config::init_with(
+    node::internal::init_with(
         &Init { nodes: 3, dir, group_count, replication: None, base_port: None, name },
         true,
     )

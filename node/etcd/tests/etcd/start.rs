@@ -6,7 +6,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::time::Duration;
 
-use node::client::{self, Outcome, Proposer};
+use node::client::{self, Outcome};
+use node::internal::Proposer;
 use node::kv::mvcc::Upgrade;
 use rustix::process::Signal;
 use serde_json::Value;

@@ -11,10 +11,11 @@ mod load;
 mod verified;
 
 use super::{Kv, Report, Stop, status};
-use node::backup::{self, Head, Writer, pages};
-use node::cli::counted;
+use node::backup::{self, Writer};
 use node::client::{Completion, Done, Failure, Outcome, Page, Pipeline, Request};
+use node::internal::counted;
 use node::internal::is_stream;
+use node::internal::{Head, pages};
 use node::kv::mvcc::{LeaseId, Revision};
 use node::wire::GroupId;
 use serde_json::json;
@@ -130,7 +131,7 @@ impl Kv {
         let (revision, _) = pages::split(&page.pairs).map_err(malformed)?;
         writer.set_head(&Head { revision, leases: Vec::new() });
         while let (_, piece @ [_, ..]) = pages::split(&page.pairs).map_err(malformed)? {
-            for pair in backup::stamped(&joiner.add(piece)) {
+            for pair in node::internal::stamped(&joiner.add(piece)) {
                 let (key, stamp, value) = pair.map_err(malformed)?;
                 if stamp.lease == LeaseId::NONE {
                     writer.pair(key, stamp, value).map_err(Stop::failed)?;

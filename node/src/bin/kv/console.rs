@@ -9,7 +9,7 @@ mod words;
 use std::ffi::OsString;
 use std::io::{self, BufRead, IsTerminal, Read, Write};
 
-use node::cli::{BAD_ARGUMENTS, KvOptions};
+use node::internal::{BAD_ARGUMENTS, KvOptions};
 use rustyline::DefaultEditor;
 use rustyline::error::ReadlineError;
 use serde_json::json;

@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 
-use node::cli::counted;
 use node::client::{Completion, Failure, Outcome, Pipeline, Request, Table};
+use node::internal::counted;
 use node::wire::GroupId;
 use serde_json::{Value, json};
 

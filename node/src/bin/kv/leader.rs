@@ -4,8 +4,8 @@
 //! repeats the request until the node itself reports the new leader.
 
 use super::{Kv, Report, STATUS_TIMEOUT_MAX, Stop};
-use node::cli::counted;
 use node::client::{Completion, Done, Outcome, Pipeline, Request, Route};
+use node::internal::counted;
 use node::wire::{GroupId, NodeId};
 use serde_json::json;
 use std::collections::BTreeMap;

@@ -19,10 +19,10 @@ use std::os::unix::ffi::OsStrExt;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use node::cli::{BAD_ARGUMENTS, KvOptions, LeaderCommand};
 use node::client::{
     Client, Cluster, Completion, Done, Failure, Outcome, Pipeline, Request, Secret, Table,
 };
+use node::internal::{BAD_ARGUMENTS, KvOptions, LeaderCommand};
 use node::kv::mvcc::Revision;
 use node::wire::{GroupId, NodeId};
 use serde_json::{Value, json};

@@ -16,12 +16,13 @@ use std::net::SocketAddr;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use node::cli::{MemberCommand, counted};
 use node::client::{
     Cause, Cluster, Completion, Done, Mismatch, Outcome, Pipeline, Request, Secret,
 };
+use node::internal::ClusterId;
+use node::internal::{MemberCommand, counted};
 use node::protocol::{DiskId, Member, Members, Roster};
-use node::wire::{ClusterId, GroupId, NodeId};
+use node::wire::{GroupId, NodeId};
 use serde::Deserialize;
 use serde_json::json;
 

@@ -113,7 +113,7 @@ fn full_logs(node: NodeId, status: &Status) -> String {
         0 => String::new(),
         count => format!(
             "{node} takes no writes in {}: its log is full until a snapshot is saved; check its disk\n",
-            node::cli::counted(count, "group")
+            node::internal::counted(count, "group")
         ),
     }
 }

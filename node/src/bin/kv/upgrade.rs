@@ -1,6 +1,7 @@
 //! `kv upgrade`: raises a cluster to level 2.
 
-use node::client::{Cause, Proposer, Unfinished};
+use node::client::Cause;
+use node::internal::{Proposer, Unfinished};
 use node::kv::mvcc::{HISTORY_BYTES, LEVEL_MAX, Receipt, Revision, Upgrade};
 use serde_json::json;
 

@@ -10,9 +10,9 @@
 use std::io::{self, Write};
 use std::time::SystemTime;
 
-use node::backup::{self, Head};
-use node::cli::counted;
-use node::client::Proposer;
+use node::internal::Head;
+use node::internal::Proposer;
+use node::internal::counted;
 use node::kv::mvcc::{HISTORY_BYTES, LeaseId, Operation, REVISION_MAX, Receipt, Refusal, Revision};
 use serde_json::json;
 
@@ -43,7 +43,7 @@ impl Kv {
     /// Returns the revision at which the cluster continues after a backup with this one.
     fn revision_after(&self, backup: Revision) -> Revision {
         let clock = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
-        let (revision, is_by_clock) = backup::continued_revision(backup, clock);
+        let (revision, is_by_clock) = node::internal::continued_revision(backup, clock);
         if !is_by_clock && self.revision_min.is_none() {
             let _ = writeln!(
                 io::stderr(),
@@ -114,7 +114,7 @@ impl Loader<'_> {
     fn load(&mut self, backup: &Verified, with_lease: bool) -> Result<(), Stop> {
         let mut reader = backup.reader().map_err(|why| self.stopped(why))?;
         while let Some(block) = reader.stored_block().map_err(|why| self.stopped(why))? {
-            let pairs = backup::stamped(&block).flatten();
+            let pairs = node::internal::stamped(&block).flatten();
             let pairs = pairs.filter(|(_, stamp, _)| (stamp.lease != LeaseId::NONE) == with_lease);
             let pairs: Vec<_> = pairs.collect();
             if !pairs.is_empty() {

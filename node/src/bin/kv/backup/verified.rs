@@ -5,8 +5,9 @@ use std::fs::File;
 use std::io::{self, Seek};
 use std::path::{Path, PathBuf};
 
-use node::backup::{self, Head, Reader, Unusable, Writer};
+use node::backup::{self, Reader, Unusable, Writer};
 use node::config::Limits;
+use node::internal::Head;
 use node::kv::mvcc::KEY_BYTES_MAX;
 
 use super::super::Stop;
@@ -54,7 +55,8 @@ impl Verified {
                 dir.display()
             ))
         };
-        let (file, name) = (backup::scratch(&dir).map_err(failed)?, Path::new("temporary file"));
+        let (file, name) =
+            (node::internal::scratch(&dir).map_err(failed)?, Path::new("temporary file"));
         let mut writer = Writer::of_stream(file.try_clone().map_err(failed)?, name);
         let head = reader.head().cloned();
         head.iter().for_each(|head| writer.set_head(head));
@@ -84,7 +86,7 @@ fn verify(
     while let Some(block) = reader.stored_block().map_err(Stop::failed)? {
         let excess = match reader.head() {
             None => backup::pairs(&block).flatten().find_map(|pair| excess(pair, limits)),
-            Some(_) => backup::stamped(&block)
+            Some(_) => node::internal::stamped(&block)
                 .flatten()
                 .find_map(|(key, _, value)| excess_at_level_2((key, value), limits)),
         };

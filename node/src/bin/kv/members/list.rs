@@ -3,8 +3,8 @@
 use std::fmt::Write;
 use std::time::{Duration, Instant};
 
-use node::cli::counted;
 use node::client::Mismatch;
+use node::internal::counted;
 use node::protocol::Member;
 use node::wire::{GroupId, NodeId};
 use serde_json::{Value, json};

@@ -1,0 +1,30 @@
+//! What our own programs need beyond the interface of this crate. It may change in any release.
+
+#![allow(missing_docs, reason = "its modules repeat documented ones")]
+
+pub use crate::explain::cycles::{CycleInWords, EdgeInWords, keys};
+pub use crate::explain::faults::faults_around;
+pub use crate::explain::lost::LostCommits;
+pub use crate::explain::timeline::{cells, prefix, row_ranks, shown, timeline};
+pub use crate::history::intake::Notes;
+pub use crate::history::order::ranks;
+pub use crate::history::read::{Syntax, read_any};
+pub use crate::history::spelled::{Workload, total};
+pub use crate::history::time::Skew;
+pub use crate::linearizability::check::check_all_until;
+pub use crate::linearizability::verdict::observed;
+pub use crate::objects::causes::{Causes, cause};
+pub use crate::objects::check::check_with_causes;
+pub use crate::objects::weak::{Tallied, Tally, Weak};
+
+pub mod watches {
+    pub use crate::history::watches::*;
+}
+
+pub mod printable {
+    pub use crate::printable::*;
+}
+
+pub mod smallest {
+    pub use crate::smallest::*;
+}

@@ -1,0 +1,15 @@
+//! What our own programs need beyond the interface of this crate. It may change in any release.
+
+#![allow(missing_docs, reason = "its modules repeat documented ones")]
+
+pub use crate::proxy::observer::Secrets;
+pub use crate::sandbox::clock::check_time;
+pub use crate::sandbox::supervisor::check_seccomp;
+
+pub mod lock {
+    pub use crate::lock::*;
+}
+
+pub mod scratch {
+    pub use crate::scratch::*;
+}

@@ -1,0 +1,89 @@
+//! The released types stay at the border: no source outside a module `compat` uses one.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+/// The name of each crate with a module `compat`, and the directory of its sources.
+const CRATES: [(&str, &str); 7] = [
+    ("checker", "checker/src"),
+    ("quorate_consistency", "checker/consistency/src"),
+    ("quorate_harness", "checker/harness/src"),
+    ("quorate_lab", "checker/lab/src"),
+    ("quorate_systems", "checker/systems/src"),
+    ("node", "node/src"),
+    ("quorate_client", "node/client/src"),
+];
+
+fn sources(dir: &Path) -> Vec<PathBuf> {
+    let paths =
+        fs::read_dir(dir).expect("a directory").map(|entry| entry.expect("an entry").path());
+    let inner = paths.filter(|path| path.file_stem().is_some_and(|name| name != "compat"));
+    let all = inner.flat_map(|path| if path.is_dir() { sources(&path) } else { vec![path] });
+    all.filter(|path| path.extension().is_some_and(|it| it == "rs")).collect()
+}
+
+/// The statements of a source, without its comments and unit tests.
+fn statements(text: &str) -> Vec<String> {
+    let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default().lines();
+    let code =
+        code.map(str::trim).filter(|line| !line.starts_with("//") && !line.starts_with("#["));
+    Vec::from_iter(code).join(" ").split(';').map(|it| it.trim().to_string()).collect()
+}
+
+/// Whether a statement uses the module `name` of `root`, in a path or in a list of imports.
+fn uses(statement: &str, root: &str, name: &str) -> bool {
+    let is_word = |c: char| c.is_alphanumeric() || c == '_';
+    let prefix = format!("{root}::");
+    !statement.starts_with("pub use ")
+        && statement.match_indices(&prefix).any(|(at, _)| {
+            let rest = &statement[at + prefix.len()..];
+            let mut paths = match rest.strip_prefix('{') {
+                Some(list) => list.split(", "),
+                None => rest.split(" "),
+            };
+            let count = if rest.starts_with('{') { usize::MAX } else { 1 };
+            !statement[..at].ends_with(is_word)
+                && paths
+                    .by_ref()
+                    .take(count)
+                    .any(|it| it.trim().split(|c| !is_word(c)).next() == Some(name))
+        })
+}
+
+#[test]
+fn only_exports_name_the_compatible_modules() {
+    let top = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let read = |path: &Path| fs::read_to_string(path).expect("a source");
+    let dirs = CRATES.iter().map(|(_, dir)| *dir).chain(["node/etcd/src", "models/src"]);
+    let files: Vec<PathBuf> = dirs.flat_map(|dir| sources(&top.join(dir))).collect();
+    let texts: Vec<Vec<String>> = files.iter().map(|file| statements(&read(file))).collect();
+    let mut found = Vec::new();
+    for (name, dir) in CRATES {
+        let root = statements(&read(&top.join(dir).join("lib.rs")));
+        let lists = root.iter().filter_map(|it| it.strip_prefix("pub use compat::"));
+        let exported = lists.flat_map(|list| list.trim_matches(['{', '}']).split(", "));
+        for module in exported.chain(["compat"]) {
+            for (file, text) in files.iter().zip(&texts) {
+                let is_own = file.starts_with(top.join(dir));
+                let is_use =
+                    |it: &&String| uses(it, name, module) || is_own && uses(it, "crate", module);
+                found.extend(
+                    text.iter().filter(is_use).map(|it| format!("{}: {it}", file.display())),
+                );
+            }
+        }
+    }
+    assert_eq!(found, [""; 0]);
+}
+
+#[test]
+fn use_is_found_in_paths_and_lists() {
+    for statement in
+        ["use crate::run::Plan", "use crate::{exit, run}", "let it = crate::run::run(plan)"]
+    {
+        assert!(uses(statement, "crate", "run"), "{statement}");
+    }
+    for statement in ["use crate::runner::run", "pub use crate::run::Plan", "use my_crate::run"] {
+        assert!(!uses(statement, "crate", "run"), "{statement}");
+    }
+}
