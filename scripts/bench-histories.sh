@@ -94,6 +94,6 @@ operations '{"index": %d, "time": %.0f, "process": %d, "type": "%s", "f": "%s", 
     row "$name, JSON with spaces" "$other"
 operations '{:index %d, :time %.0f, :process %d, :type :%s, :f :%s, :value [%d %s]}' nil | row "$name, EDN" "$other"
 transactions 10000 | row '10^4 transactions on registers' "$other"
-# Release e7f1d74 needs minutes and gigabytes for these.
+# Release 0.1 needs minutes and gigabytes for these.
 transactions 100000 | row '10^5 transactions on registers'
 transactions 1000000 | row '10^6 transactions on registers'

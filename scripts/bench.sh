@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Measures a cluster of three nodes on this machine, and prints a table: puts and gets, with few and many
-# in flight, with and without syncs, and the hardware minimum. Then prints a comparison as Markdown: with
-# etcd if that is installed, with large values, and with a million keys.
+# in flight, with and without syncs, and the hardware minimum. Then prints a comparison as Markdown: both
+# interfaces beside etcd if that is installed, with large values, and with a million keys.
 # Usage: bench.sh [--compare | --etcd | --regression] [SECONDS]
 #   SECONDS         the time for each measurement, by default 5
 #   --compare       only the comparison

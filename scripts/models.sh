@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Checks every model within its full bounds, which takes minutes; scripts/check.sh checks the small bounds.
+# Then simulates SEEDS clusters, by default 10000, from a first seed that it draws and prints, or from SEED.
 # Usage: models.sh [OPTION...]   (options of `models check`, such as --threads 1)
 # Each search uses all cores. Its threads share one set of states, so more cores need no more memory.
 # Needs cargo.
@@ -12,4 +13,11 @@ threads=(--threads "$((cores < 256 ? cores : 256))")
 [[ " $*" != *" --threads"* ]] || threads=()
 
 cargo build --quiet --release -p models
-exec "${CARGO_TARGET_DIR:-target}/release/models" check all "${threads[@]}" "$@"
+models=${CARGO_TARGET_DIR:-target}/release/models
+"$models" check all "${threads[@]}" "$@"
+
+seed=${SEED:-$(od -A n -N 4 -t u4 /dev/urandom | tr -d ' ')}
+simulate=(simulate --seed "$seed" --seeds "${SEEDS:-10000}")
+echo "models ${simulate[*]}" >&2
+[[ " $* " != *" --json "* ]] || simulate+=(--json)
+exec "$models" "${simulate[@]}"

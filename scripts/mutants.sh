@@ -5,7 +5,7 @@
 #   mutants.sh --all [...]    runs all its checks and all models, and reports which detect it
 #   mutants.sh --checks LIST  runs only these of its checks, such as scenarios,simulate
 #   mutants.sh --control      runs the checks on the unmodified code, where none may fail
-#   mutants.sh --canary       runs the scenarios on three mutants, for scripts/check.sh
+#   mutants.sh --canary       runs the scenarios on three mutants, for scripts/slow.sh
 # Exit codes: 0 all mutants detected, 1 a mutant survived, 254 bad arguments, 255 a patch does not apply
 # or build. Needs jq for the checks simulate, models and run.
 #
@@ -72,11 +72,11 @@ patched() { # patched NAME [--check | --reverse]: applies a patch, only checks t
 
 # Builds the crates of the workspace without debug information, which is faster, and without
 # assertions of invariants, which would stop a node before a client can observe the bug. All else is as in
-# `cargo test`, so that its builds of dependencies can be reused.
+# slow.sh, so that its builds of dependencies can be reused.
 profile=()
 for crate in quorate-{core,client,etcd,terminal,consistency,lab,harness,systems} node checker models; do
     for setting in debug=false debug-assertions=false; do
-        profile+=(--config "profile.dev.package.$crate.$setting")
+        profile+=(--config "profile.slow.package.$crate.$setting")
     done
 done
 
@@ -87,7 +87,7 @@ build() { # build NAME ARGUMENTS...: builds programs and tests. Always selects t
     shift
     progress "$name: building"
     (cd "$tree" && CARGO_TARGET_DIR=$place/target CARGO_TERM_COLOR=never QUORATE_WITHOUT_INVARIANTS=1 \
-        cargo test --no-run --workspace "${profile[@]}" "$@") >"$place/log" 2>&1 || {
+        cargo test --no-run --workspace --profile slow "${profile[@]}" "$@") >"$place/log" 2>&1 || {
         progress ''
         grep -E -A 6 '^error' "$place/log" >&2 || tail -n 20 "$place/log" >&2
         unbuilt=1
@@ -100,13 +100,13 @@ test_program() { # test_program TEST: prints the path of a test in the last buil
 }
 
 warm() { # copies the dependencies that the checkout has built into a new target directory
-    [ ! -d "$place/target" ] && [ -d "$target/debug/deps" ] || return 0
-    mkdir -p "$place/target/debug"
+    [ ! -d "$place/target" ] && [ -d "$target/slow/deps" ] || return 0
+    mkdir -p "$place/target/slow"
     local pack=(tar --format=posix)
-    (cd "$target/debug" && find deps build .fingerprint -type f \
+    (cd "$target/slow" && find deps build .fingerprint -type f \
         ! -regex '[^/]*/\(lib\)?\(quorate_[a-z]*\|node\|checker\|models\)-.*' \
         \( -path 'deps/*.r*' -o -path 'deps/*.so' -o ! -path 'deps/*' \) -print0) |
-        "${pack[@]}" -C "$target/debug" -c --null -T - | "${pack[@]}" -C "$place/target/debug" -x
+        "${pack[@]}" -C "$target/slow" -c --null -T - | "${pack[@]}" -C "$place/target/slow" -x
 }
 
 build_reference() { # builds the programs of the unmodified code: a mutant must not check itself
@@ -115,7 +115,7 @@ build_reference() { # builds the programs of the unmodified code: a mutant must 
     [ "$(cat "$place/reference/state" 2>/dev/null)" != "$state" ] || return 0
     build 'unmodified code' --test runs || stop 255 'the unmodified code does not build'
     mkdir -p "$place/reference"
-    cp "$place/target/debug/checker" "$place/reference/"
+    cp "$place/target/slow/checker" "$place/reference/"
     echo "$state" >"$place/reference/state"
 }
 
@@ -179,7 +179,7 @@ check_releases() {
     read -ra cases <<<"$(field Releases)"
     progress "$name: releases.sh ${cases[*]}"
     rm -rf "$place/run" && mkdir -p "$place/run"
-    cp "$place/target/debug/"{quorate-node,kv} "$place/reference/checker" "$place/run/"
+    cp "$place/target/slow/"{quorate-node,kv} "$place/reference/checker" "$place/run/"
     limited 600 env BIN="$place/run" TMPDIR="$place/run" "$root/scripts/releases.sh" "${cases[@]}" || code=$?
     [ "$code" = 1 ] || return 0
     finding=$(sed -n '/^releases.sh: failed; see /d; s/^releases.sh: //p' "$place/log" | head -n 1)
@@ -190,7 +190,7 @@ check_simulate() {
     local seeds code=0
     seeds=$(field Simulate)
     progress "$name: simulate"
-    limited 300 "$place/target/debug/models" simulate --json --seeds "${seeds:-2000}" || code=$?
+    limited 300 "$place/target/slow/models" simulate --json --seeds "${seeds:-2000}" || code=$?
     [ "$code" = 1 ] || return 0
     finding=$(logged_json '.violation.text' | head -n 1)
     seed=$(logged_json '.violation.seed')
@@ -201,12 +201,12 @@ check_models() {
     local model models code
     models=$(field Models)
     # The model `course` does not use the code of the node.
-    [ -z "$all" ] || models=$("$place/target/debug/models" list |
+    [ -z "$all" ] || models=$("$place/target/slow/models" list |
         awk '/^[a-z]/ && $1 != "course" { print $1 }')
     for model in $models; do
         progress "$name: models check $model"
         code=0
-        limited 180 "$place/target/debug/models" check "$model" --small --time 60 --json || code=$?
+        limited 180 "$place/target/slow/models" check "$model" --small --time 60 --json || code=$?
         [ "$code" -le 2 ] || [ "$code" = 124 ] ||
             problem="models check $model ended with exit code $code"
         [ "$code" = 1 ] || continue
@@ -230,15 +230,15 @@ check_run() {
     # The checker contains the client under test.
     if grep -q '^+++ b/node/client/src/client' "$header"; then
         build "$name" --test runs || return 0
-        checker=$place/target/debug/checker
+        checker=$place/target/slow/checker
     fi
     rm -rf "$run" && mkdir -p "$run"
-    cp "$place/target/debug/"{quorate-node,kv} "$run/"
+    cp "$place/target/slow/"{quorate-node,kv} "$run/"
     cp "$checker" "$run/checker"
     read -ra arguments <<<"$(field Run)"
     if [ "${arguments[0]-}" = quorate-etcd ]; then
         build "$name" --test etcd || return 0
-        cp "$place/target/debug/quorate-etcd" "$run/"
+        cp "$place/target/slow/quorate-etcd" "$run/"
     fi
     tries=$(field Seeds)
     for ((try = 1; try <= ${tries:-4}; try++)); do

@@ -1,4 +1,4 @@
-//! Converts a data directory of the first release, d4d5065, when its node starts.
+//! Converts a data directory of the first release when its node starts.
 //!
 //! | file | before | after |
 //! |---|---|---|

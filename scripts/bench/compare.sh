@@ -109,9 +109,9 @@ start_quorate() { # start_quorate SYSTEM FLAG...: starts `checker bench` in the 
 of_quorate='(.operations[] | {per_second, p50_us, p99_us}) + {not_ok: (.sent - .ok)}
     + if .baseline then {minimum_us: (.baseline.echo_us + .baseline.sync_us)} else {} end'
 
-measure() { # measure SYSTEM LOAD OPERATION IN_FLIGHT VALUE_BYTES
+measure() { # measure SYSTEM LOAD OPERATION IN_FLIGHT VALUE_BYTES. The system front is quorate-etcd
     local flags=(--keys "$keys" --in-flight "$4" --value-size "$5" --duration "$seconds")
-    if [ "$1" = etcd ]; then
+    if [[ $1 == etcd || $1 == front ]]; then
         await "$generator" "$3" "$etcd_members" "$keys" "$5" "$4" "$warm_up" "$seconds" >"$store/result"
         record "$1" "$2" .
         return
@@ -157,18 +157,22 @@ measure_many_keys() { # measure_many_keys SYSTEM
 }
 
 compare() { # prints the table as Markdown, and each result as JSON on standard error
-    local round load words systems i
+    local round load words system systems i
     find_etcd
     for ((round = 0; round < rounds; round++)); do
         echo "round $((round + 1)) of $rounds" >&2
-        [ -z "$etcd_version" ] || start_etcd etcd
-        systems=(quorate ${before:+before} ${etcd_version:+etcd})
-        for load in "${loads[@]}"; do
-            read -r -a words <<<"$load"
-            # In each round, another system is first.
-            for i in "${!systems[@]}"; do measure "${systems[(i + round) % ${#systems[@]}]}" "${words[@]}"; done
+        systems=(quorate ${before:+before} ${etcd_version:+etcd front})
+        # In each round, another system is first.
+        for i in "${!systems[@]}"; do
+            system=${systems[(i + round) % ${#systems[@]}]}
+            [[ $system != etcd && $system != front ]] || start_etcd "$system"
+            [[ $system == quorate || $system == before || -n $etcd_version ]] || continue
+            for load in "${loads[@]}"; do
+                read -r -a words <<<"$load"
+                measure "$system" "${words[@]}"
+            done
+            stop_etcd
         done
-        stop_etcd
         [ "$round" -lt "$large_rounds" ] || continue
         systems=(quorate ${before:+before})
         for i in "${!systems[@]}"; do measure_many_keys "${systems[(i + round) % ${#systems[@]}]}"; done

@@ -6,45 +6,36 @@ map(select(.system != "etcd" or $etcd != "")) as $results
 | def runs($system; $load): $results | map(select(.system == $system and .load == $load));
   def rate($system; $load): runs($system; $load) | map(.per_second) | median;
 
-  # The two cells of a build: its rate, and its ratios.
-  def cells($system; $load):
-      def middle(value): runs($system; $load) | map(value) | median;
-      if $load == "memory" then
-          runs($system; "many")
-          | ["", "\(map(.key_bytes) | median | round | commas) bytes a key; at most \(map(.key_bytes_max) | max | commas)"]
-      elif $load == "many" then
-          ["\(middle(.per_second) | figure); p99 \(middle(.p99_us) / 1000 | figure) ms",
-           "\(middle(.per_second) / rate($system; "put") | figure) of the rate with 10,000 keys"]
-      else
-          [(middle(.per_second) | figure),
-           ([(select($etcd != "") | "\(middle(.per_second) / rate("etcd"; $load) | figure) times etcd"),
-             (select($load == "single") | "\(middle(.p50_us / .minimum_us) | figure) times the hardware minimum")]
-            | join("; "))]
-      end;
+  def middle($system; $load; value): runs($system; $load) | map(value) | median;
+  def cell($system; $load):
+      (rate($system; $load) | figure)
+      + if $etcd == "" or $system == "etcd" then ""
+        else " (\(rate($system; $load) / rate("etcd"; $load) | figure) ×)" end;
 
-  any($results[]; .system == "before") as $has_before
-| ["work", (select($etcd != "") | "etcd, a second"), (select($has_before) | "before, a second", "ratio"),
-   "Quorate, a second", "ratio"] as $header
+  [(select($etcd != "") | ["etcd", "etcd"], ["front", "quorate-etcd"]), ["quorate", "Rust client"],
+   (select(any($results[]; .system == "before")) | ["before", "Rust client, before"])] as $columns
 | "Three nodes; \(if $etcd == "" then "without etcd" else "etcd \($etcd)" end). "
   + "Medians of \(runs("quorate"; "put") | length) × \($seconds) s; "
   + "with 1,000,000 keys, of \(runs("quorate"; "many") | length) × \($seconds | tonumber * 5) s.",
   "",
-  ($header | line),
-  "|" + ($header | map("---|") | add),
+  (["operations per second", $columns[][1]] | line),
+  "|---|" + ($columns | map("---|") | add),
   ({single: "put, 1 in flight",
     put: "put, 256 in flight",
     get: "get, 256 in flight",
     "1kB": "put of 1 kB, 64 in flight",
-    "16kB": "put of 16 kB, 64 in flight",
-    many: "put, 256 in flight, 1,000,000 keys",
-    memory: "memory, 1,000,000 keys of 16 + 32 bytes"}
+    "16kB": "put of 16 kB, 64 in flight"}
    | to_entries[] as {key: $load, value: $work}
-   | [$work,
-      (select($etcd != "") | if runs("etcd"; $load) == [] then "" else rate("etcd"; $load) | figure end),
-      (select($has_before) | cells("before"; $load)[]),
-      cells("quorate"; $load)[]]
+   | [$work, cell($columns[][0]; $load)]
    | line),
   "",
+  ($columns[] | select(runs(.[0]; "many") != []) as [$system, $name]
+   | "\($name): a single put takes \(middle($system; "single"; .p50_us) / 1000 | figure) ms, "
+     + "\(middle($system; "single"; .p50_us / .minimum_us) | figure) times the hardware minimum. "
+     + "With 1,000,000 keys: \(rate($system; "many") | figure) puts per second, "
+     + "p99 \(middle($system; "many"; .p99_us) / 1000 | figure) ms, "
+     + "\(middle($system; "many"; .key_bytes) | round) bytes of memory per key, "
+     + "at most \(runs($system; "many") | map(.key_bytes_max) | max)."),
   "Operations that did not succeed: "
   + ($results | group_by(.system)
      | map("\(.[0].system | sub("^q"; "Q")) \(map(.not_ok) | add | commas)") | join("; ")) + "."

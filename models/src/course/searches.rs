@@ -10,8 +10,8 @@ use crate::search::{Search, Size};
 use std::fmt;
 
 const SUFFIX: &str = "\
-The 2021 project implemented the course's protocol on links that are reliable and keep the order.
-All five of its tests pass, but none of them kills a leader.
+This is a first implementation of the course's protocol, on links that are reliable and keep the order.
+It passes every test that never kills a leader.
 A follower's promise contains its entries after *its own* decided index, but returns the leader's
 decided index. A new leader that lags joins the two, and loses the entries in between.";
 

@@ -142,7 +142,7 @@ fn cluster_text(init: &Init, ports: &[u32], requires_encryption: bool) -> String
         format!("\"partitions\": {group_count}"),
         format!("\"replication\": {replication}"),
     ];
-    // Programs of release e7f1d74 refuse a file with this field.
+    // Programs of release 0.1 refuse a file with this field.
     let encryption = requires_encryption.then(|| String::from("\"encryption\": \"required\""));
     for field in fields.into_iter().chain(encryption) {
         writeln!(text, "  {field},").expect("a string takes all");

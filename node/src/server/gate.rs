@@ -51,7 +51,7 @@ impl Gate {
         from: SocketAddr,
         now: Instant,
     ) -> bool {
-        // With these, a current client or node looks for one of release e7f1d74. They contain no key or
+        // With these, a current client or node looks for one of release 0.1. They contain no key or
         // value, and get at most an encrypted challenge.
         let is_offer = packet.token == Some(Token::OFFER)
             || packet.kind == PacketKind::Introduction && packet.number == DUPLICATE;

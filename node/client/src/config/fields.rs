@@ -38,7 +38,7 @@ struct Written {
     limits: Object<Limits>,
 }
 
-/// Whether datagrams may be unencrypted, for programs of release e7f1d74.
+/// Whether datagrams may be unencrypted, for programs of release 0.1.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum Encryption {

@@ -21,7 +21,7 @@ pub struct ClusterId(NonZeroU64);
 /// The format of a packet, with the fields that depend on it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Format {
-    /// The format of release e7f1d74.
+    /// The format of release 0.1.
     Three,
     /// The current format, which is encrypted.
     Four {

@@ -13,7 +13,7 @@ use crate::protocol::{GroupId, Malformed, NodeId};
 use std::net::{Ipv6Addr, SocketAddr};
 
 /// The packet number of an introduction in format 3 from a node that also has format 4. A receiver with
-/// format 4 drops it, because it gets the introduction in that format. Release e7f1d74 ignores the number.
+/// format 4 drops it, because it gets the introduction in that format. Release 0.1 ignores the number.
 pub const DUPLICATE: u64 = 4;
 
 /// A message between two nodes, outside their groups.

@@ -1,0 +1,44 @@
+#!/usr/bin/env bash
+# The checks that are too slow for the gate, check.sh. CI runs them after it. Lists what it proved and what
+# it skipped. Needs git and cargo with clippy; uses etcd and cargo-deny if they are installed.
+set -euo pipefail
+case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
+[ $# -eq 0 ] || {
+    echo "slow.sh: unexpected '$*'; it has no arguments" >&2
+    exit 254
+}
+cd "$(dirname "$0")/.."
+profile=slow
+# shellcheck source=scripts/gate/steps.sh
+source scripts/gate/steps.sh
+
+waiting_lane() {
+    tests waiting $((2 * $(nproc))) slow
+    optional etcd 'apt-get install etcd-server' "random requests get the same replies as from etcd" \
+        env BIN="$programs" scripts/etcd.sh random
+}
+
+computing_lane() {
+    # In the workspace, other crates turn its features on.
+    step "no clippy warning in quorate-consistency without features" \
+        cargo clippy --quiet --locked -p quorate-consistency --lib -- -D warnings
+    step "documentation builds without a warning" \
+        env RUSTDOCFLAGS="-D warnings" cargo doc --quiet --workspace --no-deps --document-private-items
+    step "the examples in the documentation pass" cargo test --quiet --workspace --profile slow --doc
+    step "all crates can be packaged" cargo package --quiet --offline --workspace --no-verify --allow-dirty
+    optional cargo-deny 'cargo install --locked cargo-deny' \
+        "licences, sources and versions of dependencies are as in deny.toml" \
+        cargo deny --log-level error check licenses bans sources
+    step "the scenarios detect three planted bugs" scripts/mutants.sh --canary
+    tests computing "$(nproc)" slow
+    step "random histories of every size agree with the oracles" \
+        env THOROUGH=1 cargo test --quiet --workspace --profile slow --test consistency
+    step "10000 simulated clusters keep every invariant, and 1000 take the same steps again" \
+        simulate_twice 10000 1000
+    for scenario in quorum-loss constrained chained; do
+        step "recovery from $scenario, 100 of 100" simulate --scenario "$scenario" --seeds 100
+    done
+}
+
+side_by_side waiting_lane computing_lane
+finish
