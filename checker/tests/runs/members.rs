@@ -70,7 +70,7 @@ fn member_that_never_votes_again_is_reported() {
     let log = replay(store.path(), &["member"], &[change("replace")], "exit 1", 4);
     assert!(log.contains("$ kv member replace 1") && !log.contains("votes now"), "{log}");
     let reasons = &read_json(&store.path().join("latest/results.json"))["reasons"];
-    assert!(reasons.to_string().contains("n1"), "{reasons}");
+    assert!(reasons.to_string().contains("node 1 does not vote"), "{reasons}");
 }
 
 #[test]
@@ -113,7 +113,7 @@ fn skipped_change_of_the_leader_is_repeated() {
     replay(store.path(), &["member"], &[change("remove"), skipped], KV, 0);
     let changes = of_kind(store.path(), "member");
     let replaces =
-        |change: &Json| change["what"].as_str().is_some_and(|it| it.contains("replace leader"));
+        |change: &Json| change["what"].as_str().is_some_and(|it| it.contains("leader, new disk"));
     assert!(changes.len() >= 2 && changes[1..].iter().any(replaces), "{changes:?}");
 }
 
