@@ -49,8 +49,8 @@ pub fn seed(default: u64) -> u64 {
     seed
 }
 
-/// The number of histories that a test draws: `HISTORIES`, or `thorough` if `THOROUGH` is set, as in the
-/// gate, or else a quarter of that, for quick results after an edit.
+/// The number of histories that a test draws: `HISTORIES`, or `thorough` if `THOROUGH` is set, as in
+/// `slow.sh`, or else a quarter of that, for quick results after an edit.
 pub fn count(thorough: u64) -> u64 {
     let default = if std::env::var_os("THOROUGH").is_some() { thorough } else { thorough / 4 };
     std::env::var("HISTORIES").map_or(default, |count| count.parse().expect("HISTORIES: a number"))
