@@ -96,7 +96,7 @@ simulate_twice() { # simulate_twice SEEDS AGAIN: another process takes the same 
 
 side_by_side() { # side_by_side WAITING COMPUTING: builds everything, and runs the two functions at once
     # Incremental builds take longer from a cold start, and their programs are slower.
-    [ -d "$programs/incremental" ] && [ -n "$(ls -A "$programs/incremental")" ] || export CARGO_INCREMENTAL=0
+    [ -n "$(ls -A "$programs/incremental" 2>/dev/null)" ] || export CARGO_INCREMENTAL=0
     step "all programs and tests build" build
     [ ! -e "$logs/failed" ] || finish
     # Some containers refuse namespaces.
