@@ -74,7 +74,7 @@ patched() { # patched NAME [--check | --reverse]: applies a patch, only checks t
 # assertions of invariants, which would stop a node before a client can observe the bug. All else is as in
 # slow.sh, so that its builds of dependencies can be reused.
 profile=()
-for crate in quorate-{core,client,etcd,terminal,consistency,lab,harness,systems} node checker models; do
+for crate in quorate-{core,client,etcd,terminal,consistency,lab,scheduler,harness,systems} node checker models; do
     for setting in debug=false debug-assertions=false; do
         profile+=(--config "profile.slow.package.$crate.$setting")
     done

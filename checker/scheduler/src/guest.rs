@@ -1,0 +1,125 @@
+//! The requests of the guest to its scheduler. Without a scheduler, they have no effect.
+
+use std::net::Ipv4Addr;
+use std::os::fd::{AsRawFd, BorrowedFd};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+/// The first argument of the `prctl` call that carries a request. Linux refuses it.
+pub(crate) const MAGIC: u32 = 0x5155_4f52;
+
+static IS_SCHEDULED: AtomicBool = AtomicBool::new(false);
+
+macro_rules! requests {
+    ($($name:ident),*) => {
+        #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+        pub(crate) enum Request { $($name),* }
+
+        impl Request {
+            pub const ALL: &[Request] = &[$(Request::$name),*];
+        }
+    };
+}
+
+requests!(
+    Connect, SetGroup, SetRate, SetOffset, Attach, SetBell, Divert, Restore, TakePacket, FreeNext,
+    AwaitFree, Suspend, MarkOrigin, EndRecord, Freeze
+);
+
+fn ask(request: Request, arguments: [u64; 3], buffer: &mut [u8]) -> i64 {
+    if request != Request::Connect && !is_scheduled() {
+        return -1;
+    }
+    std::cfg_select! {
+        target_arch = "x86_64" => { crate::sys::ask(request as u64, arguments, buffer) }
+        _ => { let _ = (arguments, buffer); -1 }
+    }
+}
+
+fn tell(request: Request, arguments: [u64; 3]) -> bool {
+    ask(request, arguments, &mut []) == 0
+}
+
+/// Looks for a scheduler. Returns whether this process is its guest.
+pub fn connect() -> bool {
+    IS_SCHEDULED.store(tell(Request::Connect, [0; 3]), Ordering::Relaxed);
+    is_scheduled()
+}
+
+/// Whether [`connect`] has found a scheduler.
+pub fn is_scheduled() -> bool {
+    IS_SCHEDULED.load(Ordering::Relaxed)
+}
+
+/// Puts the processes that this thread starts, and their children, into a group. The guest is in group 0.
+/// Group 1 is called `n1`, and so on. Only threads outside group 0 are stalled.
+pub fn set_group_of_children(group: u16) {
+    tell(Request::SetGroup, [group.into(), 0, 0]);
+}
+
+/// Moves all clocks of a group forward by `jump`, and lets them run at `percent` of the true rate.
+pub fn set_clock_rate(group: u16, percent: u32, jump: Duration) {
+    tell(Request::SetRate, [group.into(), percent.into(), jump.as_nanos() as u64]);
+}
+
+/// Makes the time of day in a group differ from the true time by `offset_ms`.
+pub fn set_time_of_day(group: u16, offset_ms: i64) {
+    tell(Request::SetOffset, [group.into(), offset_ms as u64, 0]);
+}
+
+/// Lets the scheduler forward the IP packets of a host, without delay. `tun`: its nonblocking TUN device.
+pub fn attach(address: Ipv4Addr, tun: BorrowedFd<'_>) {
+    tell(Request::Attach, [address.to_bits().into(), tun.as_raw_fd() as u64, 0]);
+}
+
+/// Sets the eventfd that signals packets for [`take_packet`].
+pub fn set_bell(bell: BorrowedFd<'_>) {
+    tell(Request::SetBell, [bell.as_raw_fd() as u64, 0, 0]);
+}
+
+/// Keeps the packets from one host to another for [`take_packet`], instead of forwarding them.
+pub fn divert(from: Ipv4Addr, to: Ipv4Addr) {
+    tell(Request::Divert, [from.to_bits().into(), to.to_bits().into(), 0]);
+}
+
+/// Ends [`divert`]. Returns `false` without effect while packets wait to be taken.
+pub fn restore(from: Ipv4Addr, to: Ipv4Addr) -> bool {
+    tell(Request::Restore, [from.to_bits().into(), to.to_bits().into(), 0])
+}
+
+/// Moves the oldest diverted packet into `buffer`. Returns its size.
+pub fn take_packet(buffer: &mut [u8]) -> Option<usize> {
+    ask(Request::TakePacket, [0; 3], buffer).try_into().ok()
+}
+
+/// Lets the next thread that this one starts run freely, beside the scheduled threads. That is for a server on
+/// which they wait inside the kernel, such as that of a file system. It must do nothing but reply.
+pub fn free_next_thread() {
+    tell(Request::FreeNext, [0; 3]);
+}
+
+/// Waits until all free threads are idle, so that they hold no lock.
+pub fn await_free_threads() {
+    tell(Request::AwaitFree, [0; 3]);
+}
+
+/// For a free thread: keeps the thread that it is serving from returning from its call for this long. `None`:
+/// until that thread is killed.
+pub fn suspend_caller(time: Option<Duration>) {
+    tell(Request::Suspend, [time.map_or(u64::MAX, |time| time.as_nanos() as u64), 0, 0]);
+}
+
+/// Makes this moment time zero of messages, traces and [`Options::stop_at_ns`](crate::Options::stop_at_ns).
+pub fn mark_origin() {
+    tell(Request::MarkOrigin, [0; 3]);
+}
+
+/// Leaves all later calls out of the record.
+pub fn end_record() {
+    tell(Request::EndRecord, [0; 3]);
+}
+
+/// Ends the run, and leaves the processes of all other groups stopped for a debugger.
+pub fn freeze() {
+    tell(Request::Freeze, [0; 3]);
+}

@@ -1,0 +1,103 @@
+//! Runs a tree of unmodified Linux programs one thread at a time, in virtual time, so that a seed repeats
+//! a run. This crate knows no system, fault or workload. It serves `checker`, and may change in any release.
+//!
+//! ```text
+//!   scheduler      traces the system calls that wait, or that read a clock or randomness
+//!     └─ guest     the program that it starts, which controls it through `guest`
+//!          └─ groups of processes, each group with its own clock
+//! ```
+//! A thread that would wait in the kernel waits in the scheduler. When no thread can run, the time jumps to
+//! the next deadline. All other calls go to the real kernel, so every run is a real execution: if the
+//! scheduler loses control, only the promise to repeat is lost, and [`Summary::caveats`] says why.
+
+use std::fs::File;
+use std::io;
+use std::process::Command;
+
+use serde::{Deserialize, Serialize};
+
+pub mod guest;
+pub mod isolation;
+
+std::cfg_select! {
+    target_arch = "x86_64" => {
+        mod calls;
+        mod clock;
+        mod filter;
+        mod network;
+        mod procfs;
+        mod record;
+        mod sys;
+        mod vdso;
+        mod world;
+    }
+    _ => {}
+}
+
+/// The settings of a run.
+#[derive(Default)]
+#[non_exhaustive]
+pub struct Options {
+    /// Decides the order of threads, their stalls, and all random numbers.
+    pub seed: u64,
+    /// The time of day at the start, in seconds since 1970.
+    pub date_s: u64,
+    /// The [`Summary::checkpoints`] of an earlier run, to compare with.
+    pub expected: Option<Vec<u8>>,
+    /// Gets a line for each call.
+    pub trace: Option<File>,
+    /// Freezes the run at this time after [`guest::mark_origin`], in nanoseconds.
+    pub stop_at_ns: Option<u64>,
+}
+
+/// What happened in a run.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Summary {
+    /// The exit code of the guest. `None` if it was frozen, or killed by a signal.
+    pub exit_code: Option<i32>,
+    /// The processes of all groups, if the run was frozen. They are stopped, and no longer traced.
+    pub frozen: Option<Vec<Frozen>>,
+    /// Number of recorded calls.
+    pub calls: u64,
+    /// The hash of all recorded calls, with their threads, times and written bytes.
+    pub hash: u64,
+    /// Two bytes of the hash after each call.
+    #[serde(skip)]
+    pub checkpoints: Vec<u8>,
+    /// The virtual duration.
+    pub virtual_ns: u64,
+    /// The first call that differs from [`Options::expected`], in words.
+    pub difference: Option<String>,
+    /// The reasons why the run may not repeat, each with its remedy.
+    pub caveats: Vec<String>,
+    /// The features that programs asked for and did not get, each with its remedy.
+    pub refusals: Vec<String>,
+    /// The paths of all programs that ran.
+    pub programs: Vec<String>,
+}
+
+/// A process of a frozen run.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Frozen {
+    /// Its group: see [`guest::set_group_of_children`].
+    pub group: u16,
+    /// Its id, as the scheduler sees it.
+    pub pid: i32,
+    /// The name of its program.
+    pub name: String,
+}
+
+/// Runs `guest` until it ends or is frozen. Call it in a process with one thread, after
+/// [`isolation::prepare`]. A byte on standard input sends SIGINT to the guest; the end of that input ends this
+/// process. Fails with the cause and the remedy if this machine does not allow it.
+pub fn run(guest: Command, options: Options) -> io::Result<Summary> {
+    std::cfg_select! {
+        target_arch = "x86_64" => { world::World::start(guest, options)?.run() }
+        _ => {
+            drop((guest, options));
+            Err(io::Error::other("deterministic runs need an x86-64 processor; leave out --deterministic"))
+        }
+    }
+}

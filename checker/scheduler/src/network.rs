@@ -1,0 +1,67 @@
+//! Forwards IP packets between the TUN devices of hosts, without delay. Packets on diverted links go to the
+//! guest instead.
+
+use std::collections::{BTreeSet, HashMap, VecDeque};
+use std::os::fd::OwnedFd;
+
+use rustix::io::{read, write};
+
+type Address = u32;
+
+#[derive(Default)]
+pub struct Network {
+    pub hosts: Vec<(Address, OwnedFd)>,
+    pub diverted: BTreeSet<(Address, Address)>,
+    /// The packets for the guest, and the eventfd that tells it so.
+    pub packets: VecDeque<Vec<u8>>,
+    pub bell: Option<OwnedFd>,
+    /// The sequence number of the last SYN, by addresses and ports.
+    syns: HashMap<[u8; 12], [u8; 4]>,
+    buffer: Vec<u8>,
+}
+
+impl Network {
+    /// Forwards packets, and the replies of the kernels to them, until there are none. `ready`: whether each
+    /// host may have packets. The order does not depend on hosts that have none.
+    pub fn forward(&mut self, mut ready: Vec<bool>) {
+        let mut buffer = std::mem::take(&mut self.buffer);
+        buffer.resize(1 << 16, 0);
+        while let Some(from) = ready.iter().position(|is_ready| *is_ready) {
+            while let Ok(size_bytes) = read(&self.hosts[from].1, &mut buffer) {
+                if let Some(to) = self.pass_on(self.hosts[from].0, &buffer[..size_bytes]) {
+                    ready[to] = true;
+                }
+            }
+            ready[from] = false;
+        }
+        self.buffer = buffer;
+    }
+
+    /// Returns the position of the host that has got the packet.
+    fn pass_on(&mut self, from: Address, packet: &[u8]) -> Option<usize> {
+        let to = Address::from_be_bytes(*packet.get(16..)?.first_chunk()?);
+        let at = self.hosts.iter().position(|(address, _)| *address == to)?;
+        if packet[0] >> 4 != 4 || self.is_repeated_syn(packet) == Some(true) {
+            return None;
+        }
+        if !self.diverted.contains(&(from, to)) {
+            return write(&self.hosts[at].1, packet).ok().map(|_| at);
+        }
+        if self.packets.is_empty() {
+            write(self.bell.as_ref()?, &1_u64.to_ne_bytes()).ok()?;
+        }
+        self.packets.push_back(packet.to_vec());
+        None
+    }
+
+    /// The kernel repeats a SYN after a second of real time, and has no setting against that.
+    fn is_repeated_syn(&mut self, packet: &[u8]) -> Option<bool> {
+        const TCP: u8 = 6;
+        const SYN: u8 = 2;
+        let tcp = packet.get(usize::from(packet[0] & 15) * 4..)?.first_chunk::<14>()?;
+        (packet[9] == TCP && tcp[13] & SYN != 0).then_some(())?;
+        let connection = [&packet[12..20], &tcp[..4]].concat().try_into().ok()?;
+        let sequence = *tcp[4..].first_chunk()?;
+        Some(self.syns.insert(connection, sequence) == Some(sequence))
+    }
+}

@@ -1,0 +1,281 @@
+//! Lets one thread run to its next stop, and follows new threads and programs.
+
+use std::collections::{BTreeSet, HashMap};
+use std::fs;
+
+use super::watchdog::Watch;
+use super::{Process, State, Thread, World};
+use crate::calls::Call;
+use crate::clock::NEVER;
+use crate::procfs;
+use crate::sys::{self, Status, Tid};
+use crate::vdso::READING_NS;
+
+/// Where a thread has stopped.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Stop {
+    /// At the start of a call, which is in [`Thread::call`].
+    Call,
+    /// At the end of a call.
+    Return,
+    Elsewhere,
+    /// It has ended.
+    Gone,
+}
+
+#[derive(Default)]
+pub struct Tracer {
+    /// The thread that runs, and whether it stops at the end of its call.
+    running: Option<(Tid, bool)>,
+    /// The time for which that thread is to wait after its call.
+    suspension: Option<u64>,
+    /// New threads that stopped before their parents reported them.
+    early: BTreeSet<Tid>,
+    /// Whether any thread may be starting, or outside.
+    has_strays: bool,
+    /// The replies to `cpuid`.
+    leaves: HashMap<(u32, u32), [u32; 4]>,
+}
+
+impl World {
+    /// Lets a stopped thread run until it stops again. `until_return`: also at the end of its call.
+    pub fn resume(&mut self, tid: Tid, until_return: bool) -> Stop {
+        let (pid, mut watch) = (self.threads[&tid].pid, Watch::default());
+        self.show_clock(tid);
+        self.tracer.running = Some((tid, until_return));
+        sys::resume(tid, until_return, 0);
+        let stop = loop {
+            match sys::wait(-1, true) {
+                // A thread that loads a program takes the id of its process.
+                Some((who, status)) if who == tid || (who, status) == (pid, Status::Executed) => {
+                    if let Some(stop) = self.arrive(who, status) {
+                        break stop;
+                    }
+                }
+                Some((who, status)) => self.stray(who, status),
+                None if self.gives_up(tid, &mut watch) => {
+                    self.thread_mut(tid).state = State::Outside;
+                    self.tracer.has_strays = true;
+                    break Stop::Elsewhere;
+                }
+                None => {}
+            }
+        };
+        self.tracer.running = None;
+        self.now += self.page.take_readings() * READING_NS;
+        if let Some(time) = self.tracer.suspension.take()
+            && let Some(thread) = self.threads.get_mut(&tid)
+        {
+            thread.stall(self.now.saturating_add(time));
+        }
+        if stop == Stop::Gone {
+            self.await_doomed();
+        }
+        stop
+    }
+
+    /// Stops the running thread before it executes more of its program, and stalls it for `time`.
+    pub fn suspend_running(&mut self, time: u64) {
+        if let Some((tid, _)) = self.tracer.running {
+            self.tracer.suspension = Some(time);
+            sys::interrupt(tid);
+        }
+    }
+
+    fn show_clock(&mut self, tid: Tid) {
+        let clock = self.clock_of(tid);
+        self.page.show(clock.monotonic(self.now), clock.scaled(READING_NS), clock.offset());
+    }
+
+    /// Takes the change of a thread that was running. Returns `None` if it runs on.
+    fn arrive(&mut self, tid: Tid, status: Status) -> Option<Stop> {
+        Some(match status {
+            Status::Ended(code) => {
+                self.bury(tid, code);
+                Stop::Gone
+            }
+            Status::Call => {
+                let (registers, thread) = (sys::registers(tid), self.thread_mut(tid));
+                thread.call = Some(Call::new(tid, registers));
+                if let (pid, false) = (thread.pid, matches!(thread.state, State::Free)) {
+                    self.page.shorten(pid, &registers);
+                }
+                Stop::Call
+            }
+            Status::Return => Stop::Return,
+            Status::Spawned { is_vfork } => {
+                self.adopt(tid, is_vfork);
+                Stop::Elsewhere
+            }
+            Status::Executed => self.executed(tid),
+            Status::Paused => Stop::Elsewhere,
+            Status::Signal(libc::SIGSTOP) => {
+                self.set_paused(self.threads[&tid].pid, true);
+                Stop::Elsewhere
+            }
+            Status::Signal(libc::SIGSEGV) if self.emulate_instruction(tid) => Stop::Elsewhere,
+            Status::Signal(signal) => {
+                sys::resume(tid, self.tracer.running == Some((tid, true)), signal);
+                return None;
+            }
+        })
+    }
+
+    /// Takes the change of a thread that does not have the turn.
+    fn stray(&mut self, tid: Tid, status: Status) {
+        match (self.threads.get(&tid).map(|thread| &thread.state), status) {
+            (None, Status::Ended(_)) => {}
+            (None, _) => drop(self.tracer.early.insert(tid)),
+            (Some(State::Free), _) => {
+                let stop = self.arrive(tid, status);
+                if let Some(call) = self.threads.get_mut(&tid).and_then(|it| it.call.take()) {
+                    self.serve_free(tid, &call);
+                }
+                if stop.is_some_and(|stop| stop != Stop::Gone) {
+                    sys::resume(tid, false, 0);
+                }
+            }
+            (Some(_), _) => {
+                if self.arrive(tid, status).is_some()
+                    && let Some(thread) = self.threads.get_mut(&tid)
+                    && matches!(thread.state, State::Starting | State::Outside)
+                {
+                    thread.wake();
+                }
+            }
+        }
+    }
+
+    /// Takes the changes of threads until `is_done`.
+    pub fn wait_until(&mut self, is_done: impl Fn(&World) -> bool) {
+        while !is_done(self) {
+            match sys::wait(-1, true) {
+                Some((tid, status)) => self.stray(tid, status),
+                None => self.watch_input(),
+            }
+        }
+    }
+
+    /// Takes the changes that have happened.
+    pub fn take_changes(&mut self) {
+        while let Some((tid, status)) = sys::wait(-1, false) {
+            self.stray(tid, status);
+        }
+    }
+
+    /// Waits for the first stops of new threads, and looks whether threads have come back from outside.
+    pub(super) fn collect_strays(&mut self) {
+        if self.tracer.has_strays {
+            self.wait_until(|world| !world.threads.values().any(|it| matches!(it.state, State::Starting)));
+            self.tracer.has_strays = self.has_outsiders();
+        }
+        if self.tracer.has_strays {
+            self.take_changes();
+        }
+    }
+
+    pub(super) fn has_outsiders(&self) -> bool {
+        self.threads.values().any(|thread| matches!(thread.state, State::Outside))
+    }
+
+    /// Waits until all free threads wait inside the kernel.
+    pub fn await_free_threads(&mut self) {
+        let is_busy = |(tid, thread): (&Tid, &Thread)| {
+            matches!(thread.state, State::Free) && procfs::activity(*tid).is_none_or(|(state, _)| state != 'S')
+        };
+        while self.threads.iter().any(is_busy) {
+            std::thread::yield_now();
+            self.take_changes();
+            self.watch_input();
+        }
+    }
+
+    /// Enters the thread or process that `tid` has started.
+    fn adopt(&mut self, tid: Tid, is_vfork: bool) {
+        let Some(child) = sys::event_number(tid) else { return };
+        let (status, has_stopped) = (procfs::Status::of(child), self.tracer.early.remove(&child));
+        let (Ok(pid), ids) = (status.field("Tgid").parse(), status.ids()) else { return };
+        let parent = self.thread_mut(tid);
+        let is_asked = std::mem::take(&mut parent.frees_next);
+        let is_free = is_asked || matches!(parent.state, State::Free);
+        let (parent_pid, group) = (parent.pid, if pid == child { parent.group_of_children } else { parent.group });
+        if is_vfork {
+            (parent.state, parent.due) = (State::Vfork(child), NEVER);
+        }
+        if pid == child {
+            let Process { inits, has_signalfd, .. } = &self.processes[&parent_pid];
+            let mut inits = inits.clone();
+            if ids.len() > inits.len() + 1 {
+                inits.push(child);
+            }
+            let Ok(mut process) = Process::new(child, parent_pid, inits) else { return };
+            process.has_signalfd = *has_signalfd;
+            self.processes.insert(child, process);
+        }
+        let state = match (is_free, has_stopped) {
+            (true, _) => State::Free,
+            (false, true) => State::Ready,
+            (false, false) => State::Starting,
+        };
+        self.threads.insert(child, Thread::new(pid, ids, group, state));
+        self.tracer.has_strays = true;
+        if is_free && has_stopped {
+            sys::resume(child, false, 0);
+        }
+        if is_asked {
+            self.await_free_threads();
+        }
+    }
+
+    fn executed(&mut self, pid: Tid) -> Stop {
+        self.threads.retain(|tid, thread| thread.pid != pid || *tid == pid);
+        self.timers.retain(|timer| timer.survives_exec(pid));
+        let thread = self.thread_mut(pid);
+        (thread.state, thread.due, thread.call) = (State::Ready, NEVER, None);
+        self.release_vfork(pid);
+        self.programs.extend(fs::read_link(format!("/proc/{pid}/exe")).map(|it| it.to_string_lossy().into_owned()));
+        if self.page.install(pid, self.entropy.u128(..).to_le_bytes()).is_none() {
+            let place = self.place(pid);
+            let why = format!("{place}: a program did not take the virtual clock; use a 64-bit build of it");
+            self.caveats.entry("clock").or_insert(why);
+        }
+        Stop::Elsewhere
+    }
+
+    /// Executes the instruction that has trapped, if it reads the cycle counter or the features of the processor.
+    fn emulate_instruction(&mut self, tid: Tid) -> bool {
+        const RDRAND: u32 = 1 << 30;
+        const RDSEED: u32 = 1 << 18;
+        const RDPID: u32 = 1 << 22;
+        let (mut it, mut code) = (sys::registers(tid), [0; 3]);
+        sys::read(tid, it.rip, &mut code);
+        match code {
+            [0x0f, 0x31, _] | [0x0f, 0x01, 0xf9] => {
+                self.now += (self.page.take_readings() + 1) * READING_NS;
+                let cycles = self.clock_of(tid).monotonic(self.now);
+                (it.rax, it.rdx) = (cycles & 0xffff_ffff, cycles >> 32);
+                (it.rip, it.rcx) = if code[1] == 0x31 { (it.rip + 2, it.rcx) } else { (it.rip + 3, 0) };
+                self.count_busy(tid);
+            }
+            [0x0f, 0xa2, _] => {
+                let leaf = (it.rax as u32, it.rcx as u32);
+                let [a, b, c, d] = *self.tracer.leaves.entry(leaf).or_insert_with(|| {
+                    sys::trap_instructions(false);
+                    let it = std::arch::x86_64::__cpuid_count(leaf.0, leaf.1);
+                    sys::trap_instructions(true);
+                    // Leaves 1, 11 and 31 have the number of the processor.
+                    match leaf {
+                        (1, _) => [it.eax, it.ebx & 0xff_ffff, it.ecx & !RDRAND, it.edx],
+                        (7, 0) => [it.eax, it.ebx & !RDSEED, it.ecx & !RDPID, it.edx],
+                        (11 | 31, _) => [it.eax, it.ebx, it.ecx, 0],
+                        _ => [it.eax, it.ebx, it.ecx, it.edx],
+                    }
+                });
+                (it.rax, it.rbx, it.rcx, it.rdx, it.rip) = (a.into(), b.into(), c.into(), d.into(), it.rip + 2);
+            }
+            _ => return false,
+        }
+        sys::set_registers(tid, &it);
+        true
+    }
+}
