@@ -123,7 +123,9 @@ pub fn run_client(
 
 /// Waits until `time` or until the load is over. Returns whether the time was reached.
 pub fn wait_until(time: Instant, is_over: &AtomicBool) -> bool {
-    const SLICE: Duration = Duration::from_millis(50);
+    // In virtual time, a late end costs nothing, but each wake-up does.
+    let slice =
+        Duration::from_millis(if quorate_scheduler::guest::is_scheduled() { 500 } else { 50 });
     loop {
         if is_over.load(Ordering::Relaxed) {
             return false;
@@ -132,7 +134,7 @@ pub fn wait_until(time: Instant, is_over: &AtomicBool) -> bool {
         if left.is_zero() {
             return true;
         }
-        thread::sleep(left.min(SLICE));
+        thread::sleep(left.min(slice));
     }
 }
 

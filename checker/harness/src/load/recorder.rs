@@ -152,6 +152,20 @@ impl Tally {
     }
 }
 
+impl Serialize for Tally {
+    fn serialize<S: serde::Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        self.0.serialize(to)
+    }
+}
+
+impl<'de> Deserialize<'de> for Tally {
+    fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<Tally, D::Error> {
+        let counts = BTreeMap::<String, u64>::deserialize(from)?;
+        let functions = crate::workloads::ALL.iter().flat_map(|workload| workload.functions);
+        Ok(Tally(functions.filter_map(|it| Some((it.name, *counts.get(it.name)?))).collect()))
+    }
+}
+
 impl Recorder {
     /// Creates a recorder that writes the history to `file`.
     pub fn create(file: &Path) -> io::Result<Recorder> {

@@ -6,6 +6,7 @@ use std::process::Child;
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
+use quorate_scheduler::guest;
 use rustix::process::Signal;
 
 use super::change::{Change, Phase};
@@ -126,6 +127,10 @@ impl<S: System + ?Sized> faults::Cluster for &Nodes<S> {
     }
 
     fn set_clock(&mut self, id: NodeId, percent: u32, jump_ms: u32) -> io::Result<()> {
+        if guest::is_scheduled() {
+            guest::set_clock_rate(id.0, percent, Duration::from_millis(jump_ms.into()));
+            return Ok(());
+        }
         // Only a reading from before the change can prove that the clock has changed. A node that
         // has just started has not reported its time yet.
         let deadline = Instant::now() + FIRST_READING_TIMEOUT;
@@ -147,10 +152,18 @@ impl<S: System + ?Sized> faults::Cluster for &Nodes<S> {
             return Err(io::Error::other("the time of day can be set only in a sandbox"));
         }
         let node = running.get(&id).filter(|_| !self.is_frozen());
+        if guest::is_scheduled() && node.is_some() {
+            guest::set_time_of_day(id.0, offset_ms);
+            return Ok(1);
+        }
         node.map_or(Ok(0), |node| sandbox::set_time(node, offset_ms))
     }
 
     fn clock_is_off(&mut self, id: NodeId) -> bool {
+        // No program can evade the clock of a scheduler.
+        if guest::is_scheduled() {
+            return self.process(id).is_some();
+        }
         self.status(id).is_some() && lock(&self.clocks).get(&id).is_some_and(Clock::is_off)
     }
 

@@ -144,6 +144,7 @@ impl<S: System + ?Sized> Nodes<S> {
             let clock = Clock::of(&mut command, library, file.clone(), percent);
             clocks.insert(id, clock.map_err(failed(&file))?);
         }
+        quorate_scheduler::guest::set_time_of_day(id.0, 0);
         // Ctrl-C must reach only the checker, which then stops the nodes.
         command.process_group(0);
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log_file);

@@ -14,9 +14,10 @@ use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, Sender};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use fastrand::Rng;
+use quorate_scheduler::guest;
 use rustix::fs::{FileType, Mode, OFlags};
 use rustix::io::Errno;
 use rustix::mount::{MountFlags, UnmountFlags, mount, unmount};
@@ -110,6 +111,11 @@ impl Disk {
         Ok(disk)
     }
 
+    fn state(&self) -> MutexGuard<'_, State> {
+        guest::await_free_threads();
+        lock(&self.shared.state)
+    }
+
     fn attach(&self) -> io::Result<()> {
         let device = File::options().read(true).write(true).open(DEVICE)?;
         let options = format!(
@@ -119,40 +125,41 @@ impl Disk {
         let options = CString::new(options)?;
         mount("disk", &self.dir, "fuse", MountFlags::NODEV, &*options)?;
         let mount = self.current_mount();
+        guest::free_next_thread();
         thread::Builder::new().name("disk".to_owned()).spawn(move || mount.serve(&device))?;
         Ok(())
     }
 
     /// Returns the disk as a program that starts now uses it.
     pub(crate) fn current_mount(&self) -> Mount {
-        let losses = lock(&self.shared.state).losses;
+        let losses = self.state().losses;
         Mount { dir: self.dir.clone(), shared: self.shared.clone(), losses }
     }
 
     /// Makes all writes so far durable.
     pub fn sync(&self) {
-        lock(&self.shared.state).files.sync_all();
+        self.state().files.sync_all();
     }
 
     /// Starts a fault, which lasts until [`Disk::heal`].
     pub fn start(&self, fault: DiskFault) {
-        lock(&self.shared.state).faults.insert(fault, 0);
+        self.state().faults.insert(fault, 0);
     }
 
     /// Number of requests that an active fault has affected; `None` if the fault is not active.
     pub fn affected(&self, fault: DiskFault) -> Option<u64> {
-        lock(&self.shared.state).faults.get(&fault).copied()
+        self.state().faults.get(&fault).copied()
     }
 
     /// Ends a fault.
     pub fn heal(&self, fault: DiskFault) {
-        lock(&self.shared.state).faults.remove(&fault);
+        self.state().faults.remove(&fault);
     }
 
     /// Whether [`stop_before_sync`] has chosen the moment of the next power loss.
     #[doc(hidden)]
     pub fn is_armed(&self) -> bool {
-        lock(&self.shared.state).is_armed
+        self.state().is_armed
     }
 
     /// Undoes changes that were not synced; some of them may survive. Kill all programs that use the
@@ -169,7 +176,7 @@ impl Disk {
 
     /// Switches the disk off, changes its files, and mounts it again.
     fn remount<T>(&self, change: impl FnOnce(&mut State) -> T) -> io::Result<T> {
-        let mut state = lock(&self.shared.state);
+        let mut state = self.state();
         state.losses += 1;
         (state.stops_at_sync, state.is_stopped, state.is_armed) = (None, false, false);
         let changed = change(&mut state);
@@ -192,12 +199,21 @@ pub fn is_supported() -> bool {
 /// already reported these writes as successful. Returns after `timeout` if no program syncs.
 pub fn stop_before_sync<'a>(disks: impl Iterator<Item = &'a Disk>, timeout: Duration) {
     let (stopped, wait) = mpsc::channel();
-    for disk in disks {
-        let mut state = lock(&disk.shared.state);
+    let disks: Vec<&Disk> = disks.collect();
+    for disk in &disks {
+        let mut state = disk.state();
         (state.stops_at_sync, state.is_armed) = (Some(stopped.clone()), true);
     }
-    // An error means that no program has synced in time.
-    let _ = wait.recv_timeout(timeout);
+    if !guest::is_scheduled() {
+        // An error means that no program has synced in time.
+        let _ = wait.recv_timeout(timeout);
+        return;
+    }
+    // The servers of the disks run outside the schedule, so they must wake no thread in it.
+    let deadline = Instant::now() + timeout;
+    while Instant::now() < deadline && !disks.iter().any(|disk| disk.state().is_stopped) {
+        thread::sleep(Duration::from_millis(2));
+    }
 }
 
 /// Unmounts the disk. A copy of its files stays in the directory.
@@ -206,7 +222,7 @@ impl Drop for Disk {
         // Processes that still use the disk keep it until they end.
         if unmount(&self.dir, UnmountFlags::DETACH).is_ok() {
             // The results of a run are complete without the copy.
-            let _ = lock(&self.shared.state).files.copy_to(&self.dir);
+            let _ = self.state().files.copy_to(&self.dir);
         }
     }
 }
@@ -235,7 +251,7 @@ impl Mount {
         // Linux keeps changes of mapped files in its cache, and writes them when a file is closed.
         let flags = OFlags::RDONLY | OFlags::NONBLOCK | OFlags::NOFOLLOW | OFlags::CLOEXEC;
         paths.iter().for_each(|path| drop(rustix::fs::open(path, flags, Mode::empty())));
-        if self.start_sync(|files| files.unsynced() > 0) {
+        if !guest::is_scheduled() && self.start_sync(|files| files.unsynced() > 0) {
             thread::sleep(SLOW_SYNC);
         }
         self.state()?.files.sync_all();
@@ -247,6 +263,10 @@ impl Mount {
         let mut buffer = vec![0; REQUEST_BYTES_MAX];
         thread::scope(|scope| {
             while let Ok(request) = Request::receive(device, &mut buffer) {
+                if request.is_sync() && guest::is_scheduled() {
+                    request.reply(device, self.sync_in_schedule(&request));
+                    continue;
+                }
                 if request.is_sync() && self.start_sync(|files| files.is_unsynced(request.inode)) {
                     let sync = request.without_body();
                     // Other requests do not wait for a slow sync.
@@ -261,6 +281,21 @@ impl Mount {
                 request.reply(device, self.apply(&request));
             }
         });
+    }
+
+    /// In a deterministic run, the disk always replies at once. The scheduler holds the thread that syncs.
+    fn sync_in_schedule(&self, request: &Request<'_>) -> Result<Vec<u8>, Errno> {
+        let mut state = self.state()?;
+        state.is_stopped |= state.is_armed && state.files.is_unsynced(request.inode);
+        if state.is_stopped {
+            guest::suspend_caller(None);
+            return Err(Errno::IO);
+        }
+        if state.affects(DiskFault::Slow) {
+            guest::suspend_caller(Some(SLOW_SYNC));
+        }
+        drop(state);
+        self.apply(request)
     }
 
     fn apply(&self, request: &Request<'_>) -> Result<Vec<u8>, Errno> {
@@ -286,7 +321,9 @@ impl Mount {
     /// Locks the state, and waits while the disk is stopped. Fails if the disk has lost power since
     /// this mount.
     fn state(&self) -> Result<MutexGuard<'_, State>, Errno> {
-        let is_stopped = |state: &mut State| state.is_stopped && state.losses == self.losses;
+        let is_stopped = |state: &mut State| {
+            state.is_stopped && state.losses == self.losses && !guest::is_scheduled()
+        };
         let state = self.shared.power_lost.wait_while(lock(&self.shared.state), is_stopped);
         let state = state.unwrap_or_else(PoisonError::into_inner);
         if state.losses == self.losses { Ok(state) } else { Err(Errno::IO) }

@@ -21,9 +21,11 @@
 //! link is treated the same in each run with the same seed and the same faults so far.
 
 mod devices;
+mod diverted;
 mod link;
 mod link_faults;
 pub(crate) mod observer;
+mod packet;
 mod sockets;
 mod switch;
 mod vote_trigger;
@@ -40,10 +42,12 @@ use quorate_client::wire::NodeId;
 pub use crate::compat::proxy::*;
 pub use devices::Device;
 use devices::Devices;
+use diverted::Diverted;
 pub use link::{Endpoint, Link};
 use link_faults::Edits;
 pub use link_faults::{Counts, LinkFaults, OVERTAKEN_MAX};
 pub(crate) use observer::Secrets;
+use quorate_scheduler::guest;
 use sockets::Sockets;
 use switch::{Adapter, Links, WAKER};
 pub use vote_trigger::Triggered;
@@ -79,7 +83,12 @@ impl Proxy {
     pub fn of_devices(hosts: Vec<Device>, seed: u64, secrets: Secrets) -> io::Result<Proxy> {
         let poll = Poll::new()?;
         let ends: Vec<Endpoint> = hosts.iter().map(|host| host.end).collect();
-        let links = Links::new(&ends, seed, devices::EDITS);
+        let mut links = Links::new(&ends, seed, packet::EDITS);
+        if guest::is_scheduled() {
+            links.scheduled = hosts.iter().map(|host| (host.end, host.address)).collect();
+            let diverted = Diverted::new(poll.registry(), hosts)?;
+            return Proxy::run(poll, links, diverted, BTreeMap::new(), secrets);
+        }
         let devices = Devices::new(poll.registry(), hosts)?;
         Proxy::run(poll, links, devices, BTreeMap::new(), secrets)
     }
@@ -91,7 +100,7 @@ impl Proxy {
 
     /// In a sandbox: lets corruption spare TCP, for a system that checks only its datagrams itself.
     pub fn corrupt_only_datagrams(&self) {
-        self.lock_links().set_edits(devices::EDITS_OF_DATAGRAMS);
+        self.lock_links().set_edits(packet::EDITS_OF_DATAGRAMS);
     }
 }
 
@@ -126,7 +135,7 @@ impl Proxy {
     /// Sets the faults of a link for all further datagrams. A cut also drops those that wait.
     /// Panics if the link does not exist.
     pub fn set(&self, link: Link, link_faults: LinkFaults) {
-        self.lock_links().set(link, link_faults);
+        self.change(|links| links.set(link, link_faults));
     }
 
     /// The faults of a link. Panics if the link does not exist.
@@ -141,12 +150,12 @@ impl Proxy {
     /// of these nodes has accepted an entry from `leader`, and cuts their links with `leader` in
     /// the same way. Then it returns [`Triggered::Accepted`].
     pub fn set_vote_trigger(&self, leader: NodeId, voters: usize) {
-        self.lock_links().vote_trigger = Some(VoteTrigger::new(leader, voters));
+        self.change(|links| links.set_vote_trigger(VoteTrigger::new(leader, voters)));
     }
 
     /// Removes the trigger. Links that it has cut stay cut.
     pub fn remove_vote_trigger(&self) {
-        self.lock_links().vote_trigger = None;
+        self.change(|links| links.vote_trigger = None);
     }
 
     /// Returns the next event of the trigger, each only once. `None` if there is no new event.
@@ -156,11 +165,18 @@ impl Proxy {
 
     /// Removes the trigger and all link faults. Delayed datagrams still arrive when they are due.
     pub fn heal(&self) {
-        let mut links = self.lock_links();
-        links.vote_trigger = None;
-        for link in links.links().collect::<Vec<Link>>() {
-            links.set(link, LinkFaults::NONE);
-        }
+        self.change(|links| {
+            links.vote_trigger = None;
+            for link in links.links().collect::<Vec<Link>>() {
+                links.set(link, LinkFaults::NONE);
+            }
+        });
+    }
+
+    fn change(&self, change: impl FnOnce(&mut Links)) {
+        change(&mut self.lock_links());
+        // Packets may wait for this. Without the wake-up, they continue with the next one.
+        let _ = self.waker.wake();
     }
 
     /// Counters of the datagrams of each link.

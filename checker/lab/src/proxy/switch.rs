@@ -2,16 +2,17 @@
 //!
 //! An [`Adapter`] receives and sends the datagrams: [`Sockets`](super::sockets::Sockets) for UDP
 //! datagrams between addresses of this machine, [`Devices`](super::devices::Devices) for IP packets
-//! between namespaces.
+//! between namespaces, and [`Diverted`](super::diverted::Diverted) for those of a deterministic run.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use fastrand::Rng;
 use mio::{Events, Poll, Token};
+use quorate_scheduler::guest;
 
 use super::link::{Endpoint, Link};
 use super::link_faults::{Counts, Datagram, Delivery, Edits, HELD_MAX, LinkFaults, LinkState};
@@ -60,6 +61,9 @@ pub(super) struct Links {
     states: Vec<LinkState<Route>>,
     pub vote_trigger: Option<VoteTrigger>,
     pub observer: Observer,
+    /// In a deterministic run: the address of each endpoint, and the links that pass through the switch.
+    pub scheduled: BTreeMap<Endpoint, Ipv4Addr>,
+    diverted: BTreeSet<Link>,
     /// Set to end the thread of the proxy.
     pub is_stopped: bool,
 }
@@ -79,6 +83,8 @@ impl Links {
             states,
             vote_trigger: None,
             observer: Observer::default(),
+            scheduled: BTreeMap::new(),
+            diverted: BTreeSet::new(),
             is_stopped: false,
         }
     }
@@ -89,6 +95,35 @@ impl Links {
 
     pub fn set(&mut self, link: Link, link_faults: LinkFaults) {
         self.states[self.numbers[&link]].set(link_faults);
+        if link_faults != LinkFaults::NONE {
+            self.divert(link);
+        }
+    }
+
+    pub fn set_vote_trigger(&mut self, vote_trigger: VoteTrigger) {
+        self.vote_trigger = Some(vote_trigger);
+        for link in self.links().collect::<Vec<Link>>() {
+            self.divert(link);
+        }
+    }
+
+    fn divert(&mut self, link: Link) {
+        if !self.scheduled.is_empty() && self.diverted.insert(link) {
+            guest::divert(self.scheduled[&link.from], self.scheduled[&link.to]);
+        }
+    }
+
+    /// Gives the links without faults back to the scheduler, if they have no packets on their way.
+    pub fn restore(&mut self, is_empty: impl Fn(Link) -> bool) {
+        let mut diverted = std::mem::take(&mut self.diverted);
+        diverted.retain(|link| {
+            let is_needed =
+                self.vote_trigger.is_some() || self.link_faults(*link) != LinkFaults::NONE;
+            is_needed
+                || !is_empty(*link)
+                || !guest::restore(self.scheduled[&link.from], self.scheduled[&link.to])
+        });
+        self.diverted = diverted;
     }
 
     pub fn set_edits(&mut self, edits: Edits) {

@@ -15,7 +15,9 @@ use super::Error;
 const TUN: &str = "/dev/net/tun";
 
 /// The name of the device on each host.
-const NAME: &str = "eth0";
+pub(super) const NAME: &str = "eth0";
+
+pub(super) const NEW_LINK: u16 = 16;
 
 /// Creates and opens a TUN device with the IP address `address`, in a network of 254 addresses.
 pub(super) fn open_tun(address: Ipv4Addr) -> Result<File, Error> {
@@ -24,6 +26,9 @@ pub(super) fn open_tun(address: Ipv4Addr) -> Result<File, Error> {
     let tun = options.open(TUN).map_err(Error::Tun)?;
     attach(&tun).map_err(Error::Tun)?;
     add_address(address).and_then(|()| set_up(NAME)).map_err(Error::Network)?;
+    if quorate_scheduler::guest::is_scheduled() {
+        super::timeless::configure(address).map_err(Error::Network)?;
+    }
     Ok(tun)
 }
 
@@ -64,18 +69,17 @@ const fn attribute(kind: u16) -> [u8; 4] {
 
 /// Activates a device, like `ip link set NAME up`.
 pub(super) fn set_up(name: &str) -> io::Result<()> {
-    const NEW_LINK: u16 = 16;
     let up = 1u32.to_ne_bytes();
     // `struct ifinfomsg`: family and type, index, flags, and which flags to change.
     request(NEW_LINK, 0, &[[0; 4], index(name)?.to_ne_bytes(), up, up].concat())
 }
 
-fn index(name: &str) -> io::Result<u32> {
+pub(super) fn index(name: &str) -> io::Result<u32> {
     Ok(name_to_index(socket(AddressFamily::INET, SocketType::DGRAM, None)?, name)?)
 }
 
 /// Sends a message of the protocol rtnetlink, and waits for its acknowledgement.
-fn request(kind: u16, flags: u16, body: &[u8]) -> io::Result<()> {
+pub(super) fn request(kind: u16, flags: u16, body: &[u8]) -> io::Result<()> {
     /// `NLM_F_REQUEST | NLM_F_ACK`: the kernel must acknowledge the message.
     const ACKNOWLEDGED: u16 = 5;
     let socket = socket(AddressFamily::NETLINK, SocketType::RAW, None)?;

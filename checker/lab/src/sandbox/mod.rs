@@ -26,6 +26,8 @@ use rustix::mount::{MountPropagationFlags, mount_bind, mount_change};
 use rustix::process::{Pid, Signal, kill_process};
 use rustix::thread::{LinkNameSpaceType, UnshareFlags, move_into_link_name_space};
 
+use quorate_scheduler::guest;
+
 use crate::disk::Disk;
 
 pub(crate) mod clock;
@@ -35,6 +37,7 @@ mod init;
 mod link;
 mod seccomp;
 pub(crate) mod supervisor;
+mod timeless;
 
 pub use error::Error;
 pub use init::{SUBCOMMAND, become_init};
@@ -50,7 +53,7 @@ const PROXIED: [&str; 8] = ["all", "ftp", "grpc", "http", "https", "socks", "ws"
 
 /// The host of one node, with a network of its own.
 pub struct Host {
-    name: String,
+    node: u16,
     /// The network namespace of the host, which exists as long as this file is open.
     network: File,
     /// The simulated disk in the data directory of the node; `None` if no fault needs one.
@@ -152,8 +155,7 @@ impl Host {
             // Nodes may use ports below 1024, unless a container protects this file.
             let _ = fs::write("/proc/sys/net/ipv4/ip_unprivileged_port_start", "0");
             let network = File::open("/proc/thread-self/ns/net").map_err(Error::Namespaces)?;
-            let (name, sets_time) = (format!("n{node}"), AtomicBool::new(false));
-            Ok((Host { name, network, disk: None, sets_time }, tun))
+            Ok((Host { node, network, disk: None, sets_time: AtomicBool::new(false) }, tun))
         };
         in_thread(create).map_err(Error::Namespaces)?
     }
@@ -171,7 +173,7 @@ impl Host {
         commands: impl Iterator<Item = (&'a str, &'a str)>,
     ) -> io::Result<Command> {
         let mut command = Command::new(std::env::current_exe()?);
-        command.arg(SUBCOMMAND).arg(&self.name).arg("--");
+        command.arg(SUBCOMMAND).arg(format!("n{}", self.node)).arg("--");
         for (name, text) in commands {
             command.args([name, text]);
         }
@@ -199,6 +201,7 @@ impl Host {
             let network = Some(LinkNameSpaceType::Network);
             move_into_link_name_space(self.network.as_fd(), network)?;
             unshare(UnshareFlags::NEWPID)?;
+            guest::set_group_of_children(self.node);
             let listener = supervisor.as_ref().map(Supervisor::listen).transpose()?;
             io::Result::Ok((listener, command.spawn()?))
         })??;
@@ -295,7 +298,8 @@ pub fn signal(init: &Child, signal: Signal) -> bool {
         }
         let running = processes.iter().filter(|pid| !is_stopped(**pid));
         let running: Vec<Pid> = running.copied().collect();
-        if signal != Signal::STOP {
+        // A scheduler stops a process at once, and `/proc` does not show that.
+        if signal != Signal::STOP || guest::is_scheduled() {
             return processes.into_iter().filter(|pid| kill_process(*pid, signal).is_ok()).count()
                 > 0;
         }

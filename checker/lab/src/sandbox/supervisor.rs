@@ -61,6 +61,7 @@ impl Supervisor {
     pub fn start(self, listener: Listener, init: u32) -> io::Result<()> {
         let deadlines = Deadlines::of(init);
         let thread = thread::Builder::new().name("supervisor".to_owned());
+        quorate_scheduler::guest::free_next_thread();
         thread.spawn(move || self.serve(&listener, deadlines)).map(drop)
     }
 

@@ -50,14 +50,14 @@ impl LocalCluster {
     }
 
     /// Starts the proxy, and writes the files of nodes that reach each other through it. Uses a
-    /// sandbox only for disks, because some machines offer none.
+    /// sandbox only for disks or a scheduler, because some machines offer none.
     pub fn with_proxy(&self, site: &Site) -> Result<(Quorate, Proxy), Error> {
-        if site.has_disks {
+        if site.has_disks || quorate_scheduler::guest::is_scheduled() {
             let ids: Vec<NodeId> = (1..=site.nodes).map(NodeId).collect();
             let address = |id: NodeId| SocketAddr::from((sandbox::address(id.0), PORT));
             let nodes = ids.iter().map(|id| (*id, address(*id))).collect();
             let config = self.config(&site.dir, nodes)?;
-            let (hosts, proxy) = nodes::create_hosts(&ids, &site.dir, true, site.seed)?;
+            let (hosts, proxy) = nodes::create_hosts(&ids, &site.dir, site.has_disks, site.seed)?;
             let quorate = Quorate::install(config, hosts, |_, to| address(to), &proxy.secrets())?;
             return Ok((quorate, proxy));
         }

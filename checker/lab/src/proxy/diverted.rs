@@ -1,0 +1,164 @@
+//! The adapter for a deterministic run. The scheduler forwards the packets of healthy links itself, and
+//! diverts those of the others to here.
+//!
+//! The timers of the kernel's TCP run in real time, and are set so that they never fire. This adapter does their
+//! work in virtual time: it keeps each TCP packet, sends it through the switch again if it is lost, and delivers the
+//! packets of a connection in order.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, VecDeque};
+use std::io::{self, Write};
+use std::net::SocketAddr;
+use std::os::fd::{AsFd, AsRawFd, OwnedFd};
+use std::time::{Duration, Instant};
+
+use mio::unix::SourceFd;
+use mio::{Interest, Registry, Token};
+use quorate_scheduler::guest;
+use rustix::event::{EventfdFlags, eventfd};
+
+use super::devices::Device;
+use super::link::Link;
+use super::packet::{self, PACKET_BYTES_MAX};
+use super::switch::{Adapter, Links, Route, Switch, WAKER};
+
+/// The time after which a lost packet is sent again, as Linux does at the earliest.
+const RETRANSMISSION: Duration = Duration::from_millis(200);
+
+/// In a [`Route`], stands for a packet that is not of TCP. Other numbers name a [`Segment`].
+const DATAGRAM: Token = Token(0);
+
+/// One direction of a TCP connection: its link and its ports.
+type Connection = (Link, [u8; 4]);
+
+pub(super) struct Diverted {
+    devices: Vec<Device>,
+    /// Readable when the scheduler has packets.
+    _bell: OwnedFd,
+    /// The packets that are not delivered yet.
+    connections: RefCell<BTreeMap<Connection, VecDeque<Segment>>>,
+    count: usize,
+    /// The time of the next retransmission.
+    due: Option<Instant>,
+    buffer: Vec<u8>,
+}
+
+struct Segment {
+    route: Route,
+    sent: Vec<u8>,
+    /// The packet as it has left the switch, perhaps changed.
+    arrived: Option<Vec<u8>>,
+    /// When to send it through the switch next.
+    due: Option<Instant>,
+}
+
+impl Diverted {
+    pub fn new(registry: &Registry, devices: Vec<Device>) -> io::Result<Diverted> {
+        let bell = eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK)?;
+        registry.register(
+            &mut SourceFd(&bell.as_raw_fd()),
+            Token(WAKER.0 + 1),
+            Interest::READABLE,
+        )?;
+        guest::set_bell(bell.as_fd());
+        for device in &devices {
+            guest::attach(device.address, device.tun.as_fd());
+        }
+        let (connections, buffer) = (RefCell::default(), vec![0; PACKET_BYTES_MAX]);
+        Ok(Diverted { devices, _bell: bell, connections, count: 0, due: None, buffer })
+    }
+
+    fn take(&mut self, packet: &[u8], links: &mut Links, switch: &mut Switch) -> Option<()> {
+        let end = |address| Some(self.devices.iter().find(|device| device.address == address)?.end);
+        let to = packet::destination(packet)?;
+        let link = Link { from: end(packet::source(packet)?)?, to: end(to)? };
+        let route = Route { by: DATAGRAM, to: SocketAddr::from((to, 0)) };
+        let Some(ports) = packet::tcp_ports(packet) else {
+            switch.forward(links, self, (link, route), packet);
+            return Some(());
+        };
+        self.count += 1;
+        let route = Route { by: Token(self.count), ..route };
+        let segment = Segment { route, sent: packet.to_vec(), arrived: None, due: None };
+        self.connections.get_mut().entry((link, ports)).or_default().push_back(segment);
+        Some(())
+    }
+
+    /// Sends new packets through the switch, and those that are due again. A cut link keeps them until it heals.
+    fn transmit(&mut self, links: &mut Links, switch: &mut Switch) {
+        let (now, mut sent, mut next) = (Instant::now(), Vec::new(), None);
+        for ((link, _), segments) in self.connections.get_mut() {
+            let faults = links.link_faults(*link);
+            let delay =
+                Duration::from_millis(u64::from(faults.delay_ms) + u64::from(faults.jitter_ms));
+            for segment in segments.iter_mut().filter(|segment| segment.arrived.is_none()) {
+                if segment.due.is_none_or(|due| due <= now && !faults.cut) {
+                    segment.due = Some(if faults.cut { now } else { now + delay + RETRANSMISSION });
+                    sent.push(((*link, segment.route), segment.sent.clone()));
+                }
+                next = next.into_iter().chain(segment.due.filter(|_| !faults.cut)).min();
+            }
+        }
+        self.due = next;
+        for (way, packet) in sent {
+            switch.forward(links, self, way, &packet);
+        }
+    }
+
+    fn write(&self, route: Route, packet: &[u8]) -> bool {
+        let device = self.devices.iter().find(|device| route.to.ip() == device.address);
+        device.is_some_and(|device| (&device.tun).write(packet).is_ok())
+    }
+}
+
+impl Adapter for Diverted {
+    fn set_ready(&mut self, _: Token) {}
+
+    fn timeout(&self) -> Option<Duration> {
+        self.due.map(|due| due.saturating_duration_since(Instant::now()))
+    }
+
+    fn receive(&mut self, links: &mut Links, switch: &mut Switch) {
+        let mut buffer = std::mem::take(&mut self.buffer);
+        while let Some(size_bytes) = guest::take_packet(&mut buffer) {
+            self.take(&buffer[..size_bytes], links, switch);
+        }
+        self.buffer = buffer;
+        self.transmit(links, switch);
+        let connections = self.connections.get_mut();
+        connections.retain(|_, segments| !segments.is_empty());
+        links.restore(|link| connections.keys().all(|(other, _)| *other != link));
+    }
+
+    fn payload<'a>(&self, packet: &'a [u8]) -> &'a [u8] {
+        packet::udp_payload(packet)
+    }
+
+    fn send(&self, route: Route, bytes: &[u8]) -> bool {
+        if route.by == DATAGRAM {
+            return self.write(route, bytes);
+        }
+        for segments in self.connections.borrow_mut().values_mut() {
+            let Ok(at) = segments.binary_search_by_key(&route.by, |segment| segment.route.by)
+            else {
+                continue;
+            };
+            segments[at].arrived.get_or_insert_with(|| bytes.to_vec());
+            // A later packet replaces a lost acknowledgement.
+            while let Some(next) = segments
+                .iter()
+                .position(|it| it.arrived.is_some() || !packet::is_bare_ack(&it.sent))
+                && segments[next].arrived.is_some()
+                && let Some(Segment { sent, arrived: Some(arrived), .. }) =
+                    segments.drain(..=next).next_back()
+            {
+                self.write(route, &arrived);
+                if packet::is_reset(&arrived) && !packet::is_reset(&sent) {
+                    // Its sender would repeat it, and learn of the reset from the reply.
+                    self.write(route, &sent);
+                }
+            }
+        }
+        true
+    }
+}
