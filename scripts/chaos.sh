@@ -14,6 +14,9 @@
 #                   25 minutes.
 #   soak [MINUTES]  --nemesis all at full load, in runs of ten minutes; by default for an hour. Also
 #                   prints the memory of the nodes over time.
+#   deterministic [MINUTES]
+#                   Searches quorate-node and quorate-etcd in virtual time, with --nemesis all, on all cores;
+#                   by default for 20 minutes. Each finding repeats exactly.
 # Environment:
 #   SECONDS_EACH  duration of each run; the default depends on KIND
 #   SEED          seed of the first run, which each further run increments; random by default
@@ -22,8 +25,8 @@
 # exit code of all runs.
 set -euo pipefail
 case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
-[[ $* =~ ^(kill|pause|partition|network|member|all|soak( [1-9][0-9]*)?)$ ]] || {
-    echo "chaos.sh: unexpected arguments '$*'; usage: chaos.sh kill|pause|partition|network|member|all|soak [MINUTES]" >&2
+[[ $* =~ ^(kill|pause|partition|network|member|all|(soak|deterministic)( [1-9][0-9]*)?)$ ]] || {
+    echo "chaos.sh: unexpected arguments '$*'; usage: chaos.sh kill|pause|partition|network|member|all, or soak|deterministic [MINUTES]" >&2
     exit 254
 }
 cd "$(dirname "$0")/.."
@@ -32,7 +35,7 @@ export CARGO_TARGET_DIR="${CARGO_TARGET_DIR:-$PWD/target}"
 cargo build --quiet --release --bins -p node -p checker
 checker="$CARGO_TARGET_DIR/release/checker"
 store="${STORE:-store/chaos-$1-$(date +%Y%m%dT%H%M%S)}"
-seed="${SEED:-$RANDOM}"
+seed="${SEED:-$((RANDOM * 32768 + RANDOM))}"
 
 stopped= failed=
 trap 'stopped=1' INT # also ends the current run, which still gets a verdict
@@ -123,6 +126,20 @@ case $1 in
                 run "$seconds" --nodes "$nodes" --partitions "$partitions" --nemesis "$kind" --nemesis-interval 3
             done
         done
+        ;;
+    deterministic)
+        cargo build --quiet --release --bins -p node -p checker -p quorate-etcd
+        worst=0
+        for system in '' 'quorate-etcd --workload append' 'quorate-etcd --workload lock' 'quorate-etcd --workload watch'; do
+            code=0
+            # shellcheck disable=SC2086
+            "$checker" run $system --deterministic --store "$store" --seed "$seed" --for $((${2:-20} * 15))s \
+                --rate 30 --nemesis all || code=$?
+            # A violation matters most.
+            [[ $worst -eq 1 || $code -eq 0 ]] || worst=$code
+            [ -z "$stopped" ] || break
+        done
+        exit "$worst"
         ;;
     soak)
         memory &

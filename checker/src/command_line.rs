@@ -8,9 +8,11 @@ use clap::{Arg, ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcom
 
 use crate::checking::typed;
 use crate::described::Source;
+use crate::runner::deterministic;
 use crate::{benchmark, guard, runner, sandbox};
 
 mod campaign;
+mod determinism;
 mod faults;
 mod manual;
 mod running;
@@ -52,7 +54,7 @@ struct Line {
 
 #[derive(Subcommand)]
 pub enum Command {
-    Run(RunLine),
+    Run(Box<RunLine>),
 
     /// Write a description of your own system and a client for it
     ///
@@ -100,6 +102,12 @@ pub enum Command {
         #[arg(value_name = "DIR", default_value = runner::DEFAULT_STORE)]
         dir: PathBuf,
     },
+
+    #[command(name = deterministic::SCHEDULE, hide = true)]
+    Schedule(deterministic::ScheduleLine),
+
+    #[command(name = deterministic::GUEST, hide = true)]
+    Guest,
 
     #[command(name = guard::SUBCOMMAND, hide = true)]
     Guard {

@@ -22,6 +22,9 @@ const PROBING: &str = "CHECKER_PROBING";
 pub fn doctor() -> Result<(), String> {
     let clocks = Library::find().map(drop).ok_or("install the package faketime".to_string());
     let node = program(None).map(drop).map_err(|error| error.to_string());
+    // First, because this process cannot leave its sandbox. `probe_disks` does not need it.
+    let scheduler =
+        env::var_os(PROBING).map_or_else(crate::runner::deterministic::probe, |_| Ok(()));
     let others = start_host();
     let disks = others.clone().and_then(|()| mount_disk());
     let time = others.clone().and_then(|()| Ok(quorate_lab::internal::check_time()?));
@@ -33,6 +36,7 @@ pub fn doctor() -> Result<(), String> {
         ("their time of day: checker run etcd --nemesis clock", time),
         (DISKS, disks),
         ("sync and syncfs before power losses, and timed waits during clock faults", calls),
+        ("runs that repeat exactly: checker run --deterministic", scheduler),
     ];
     for (feature, works) in features {
         let line = match works {
@@ -70,7 +74,7 @@ fn ask_doctor() -> Result<(), String> {
 }
 
 /// Starts a process on a host of its own, as a run does.
-fn start_host() -> Result<(), String> {
+pub(crate) fn start_host() -> Result<(), String> {
     sandbox::enter().map_err(|error| error.to_string())?;
     let (host, _tun) = Host::create(1).map_err(|error| error.to_string())?;
     host.check_proc().map_err(|error| error.to_string())?;

@@ -38,6 +38,8 @@ fn run(command: Command, given: Vec<String>) -> Result<u8, Stop> {
             TrialError::Machine(_) => CHECKER_FAILED,
         }),
         Command::Doctor => code(done(doctor::doctor()), failed),
+        Command::Schedule(line) => runner::deterministic::schedule(&line),
+        Command::Guest => code(done(runner::deterministic::guest()), failed),
         Command::Guard { parent, command } => {
             code(Err(guard::become_guarded(parent, &command[0], &command[1..])), failed)
         }

@@ -5,6 +5,7 @@
 //!                           history.jsonl   invocations and completions, for `checker verify`
 //!                           leaders.jsonl   which nodes claimed to lead, and when
 //!                           results.json    the verdict and its reasons
+//!                           calls.bin       of a deterministic run: checkpoints of its calls
 //!                           report.html     the report for users
 //!                           nodes/N/        log, cluster file and data of node N, and the rate of
 //!                                           its clock, if the run could set clocks
@@ -22,11 +23,13 @@ use serde::Serialize;
 
 use crate::stdio::located;
 
+mod determinism;
 mod error;
 mod label;
 mod results;
 mod settings;
 
+pub(crate) use determinism::{CHECKPOINTS, Calls, Determinism};
 pub use error::Error;
 pub(crate) use label::Label;
 pub(crate) use results::{RESULTS, Results};
@@ -69,7 +72,7 @@ impl RunDir {
     /// exists, even if other runs change it.
     pub fn make_latest(&self, store: &Path) -> io::Result<()> {
         let latest = store.join("latest");
-        let new = store.join(format!(".latest-{}", std::process::id()));
+        let new = store.join(format!(".latest-{}-{:x}", std::process::id(), fastrand::u64(..)));
         let relative = self.0.strip_prefix(store).expect("the directory was created in this store");
         symlink(relative, &new).map_err(located(&new))?;
         fs::rename(&new, &latest).map_err(located(&latest))
@@ -81,6 +84,11 @@ impl RunDir {
         // Fails if the directory contains other runs, which is fine.
         let _ = self.0.parent().map(fs::remove_dir);
         Ok(())
+    }
+
+    /// The directory at `path`, which exists.
+    pub(crate) fn at(path: &Path) -> RunDir {
+        RunDir(path.to_path_buf())
     }
 
     /// Deletes the data directories of all nodes, but not their logs. `nodes`: their number.

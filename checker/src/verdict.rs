@@ -30,6 +30,11 @@ pub enum Verdict {
 }
 
 impl Verdict {
+    pub(crate) const ALL: [Verdict; 7] = {
+        use Verdict::{Crashed, Invalid, Unknown, Unproven, Unreadable, Vacuous, Valid};
+        [Valid, Vacuous, Unknown, Unreadable, Crashed, Invalid, Unproven]
+    };
+
     /// The exit code of this verdict.
     pub fn code(self) -> u8 {
         match self {

@@ -8,14 +8,21 @@ use super::unusable;
 use crate::runner::Campaign;
 use crate::runner::campaign::{Seeds, Shard};
 
+const SEEDS_MAX: u32 = 100_000;
+
 #[derive(Args, Clone)]
 #[command(next_help_heading = "Continuous integration")]
 pub(super) struct CampaignLine {
     /// Run N consecutive seeds from --seed on, print one table, and exit with the code of the worst
-    /// run
+    /// run. Deterministic runs use all cores
     #[arg(long, value_name = "N", conflicts_with = "replay",
-          value_parser = clap::value_parser!(u32).range(1..=100_000))]
+          value_parser = clap::value_parser!(u32).range(1..=i64::from(SEEDS_MAX)))]
     seeds: Option<u32>,
+
+    /// Run seeds from --seed on for this long, as in 30m; with --seeds, at most that many
+    #[arg(long = "for", value_name = "TIME", requires = "deterministic", conflicts_with = "replay",
+          value_parser = super::determinism::duration)]
+    budget: Option<std::time::Duration>,
 
     /// Run only part I of N of these seeds, as in 1/4. Without --seed, the first seed is 1, so that
     /// all parts agree
@@ -33,7 +40,7 @@ pub(super) struct CampaignLine {
 
 impl CampaignLine {
     /// Options that do not belong into the command of one run.
-    pub const OF_ALL_RUNS: [&str; 3] = ["--seeds ", "--shard ", "--junit "];
+    pub const OF_ALL_RUNS: [&str; 4] = ["--seeds ", "--for ", "--shard ", "--junit "];
 
     /// The first seed if none is given; `None` if it may be random. The jobs of a CI system share
     /// nothing but their command line.
@@ -43,10 +50,11 @@ impl CampaignLine {
 
     /// Adds these options to a campaign of one run.
     pub fn apply(self, one: Campaign) -> Result<Campaign, clap::Error> {
-        let CampaignLine { seeds, shard, junit, keep_data } = self;
+        let CampaignLine { seeds, budget, shard, junit, keep_data } = self;
+        let seeds = seeds.or(budget.map(|_| SEEDS_MAX));
         let seeds = seeds.map(|count| Seeds::new(one.settings.seed, count, shard));
         let seeds = seeds.transpose().map_err(unusable)?;
-        Ok(Campaign { seeds, junit, keeps_data: keep_data, ..one })
+        Ok(Campaign { seeds, budget, junit, keeps_data: keep_data, ..one })
     }
 }
 

@@ -7,6 +7,7 @@ use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser};
 
 use super::campaign::CampaignLine;
+use super::determinism::DeterminismLine;
 use super::faults::Selected;
 use super::{manual, unusable};
 use crate::arguments::seconds;
@@ -119,6 +120,9 @@ pub struct RunLine {
 
     // The heading of these options applies to all that follow, so they come last.
     #[command(flatten)]
+    determinism: DeterminismLine,
+
+    #[command(flatten)]
     campaign: CampaignLine,
 }
 
@@ -193,6 +197,7 @@ impl RunLine {
         let mut settings = Settings {
             store: self.store.clone(),
             node_bin: self.node_bin.clone(),
+            deterministic: self.determinism.settings(),
             stop_at_first: self.stop_at_first,
             ..Settings::default()
         };

@@ -64,6 +64,7 @@ pub fn checker(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, St
         Command::Verify(line) => verify::Plan::of(line.settings(given)?).map(Plan::Verify),
         Command::Try(line) => Some(Plan::Try(line.source()?)),
         Command::New { name } => Some(Plan::New(name)),
+        Command::Schedule(_) | Command::Guest => None,
         Command::Doctor => Some(Plan::Doctor),
         Command::Bench(plan) => Some(Plan::Bench(plan)),
         Command::Report { dir } => Some(Plan::Report(dir)),

@@ -112,6 +112,9 @@ pub fn shrink(Shrink { replay, tries }: &Shrink) -> Result<Finding, Error> {
 
 /// `None` if no plan can express the campaign.
 pub(super) fn plan_of(campaign: Campaign) -> Option<cli::Plan> {
+    if campaign.settings.deterministic.is_some() {
+        return None;
+    }
     let Settings { store, stop_at_first, node_bin, command, is_all, starts, .. } =
         campaign.settings.clone();
     let is_single = campaign.seeds.is_none() && campaign.junit.is_none() && !campaign.keeps_data;
@@ -223,6 +226,8 @@ impl Error {
             runner::Error::Cluster(error) => Error::Cluster(error),
             runner::Error::Io { what, error } => Error::Io { what, error },
             runner::Error::History(error) => Error::History(error),
+            // A plan cannot ask for a deterministic run.
+            other => Error::Cluster(cluster::Error::InitFailed(other.to_string())),
         }
     }
 }

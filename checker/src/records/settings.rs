@@ -7,6 +7,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
+use super::Determinism;
 use super::error::{Error, read};
 use crate::described::Source;
 use crate::faults::{FaultRequest, Kind, Schedule};
@@ -22,6 +23,9 @@ const FORMAT: u64 = 2;
 
 /// The version of this program, which [`TEST`] contains for information.
 const VERSION: &str = env!("CARGO_PKG_VERSION");
+
+/// The fields that only an exact replay needs.
+const OF_EXACT_REPLAY: [&str; 4] = ["is_all", "has_opening", "is_shrinking", "node_bin"];
 
 /// The settings of a run. A field that an earlier release did not store needs a default.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -73,20 +77,23 @@ pub struct Settings {
     /// Whether the load ends after the first violation, as soon as no fault is active.
     #[serde(default)]
     pub ends_at_violation: bool,
+    /// The settings of the scheduler; `None` for a run in real time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub deterministic: Option<Determinism>,
     /// Whether `all` was requested, which leaves out kinds that the machine or the system lacks.
-    #[serde(skip)]
+    #[serde(default)]
     pub is_all: bool,
     /// Whether a new schedule starts with chosen faults, instead of ending with the missing ones.
-    #[serde(skip)]
+    #[serde(default)]
     pub has_opening: bool,
     /// Whether the run only tests if a violation shows, and so gets no further faults.
-    #[serde(skip)]
+    #[serde(default)]
     pub is_shrinking: bool,
     /// Directory for the results of all runs.
     #[serde(skip)]
     pub store: PathBuf,
     /// The node program; by default `quorate-node` beside this program, or on PATH.
-    #[serde(skip)]
+    #[serde(default)]
     pub node_bin: Option<PathBuf>,
     /// Start times of the operations of the replayed run, by client, in nanoseconds since its start.
     #[serde(skip)]
@@ -120,6 +127,9 @@ impl Settings {
     pub fn json(&self) -> Json {
         let mut json = serde_json::to_value(self).expect("all keys are text");
         json["format"] = (if self.workload.is_basic { 1 } else { FORMAT }).into();
+        if let (None, Some(fields)) = (&self.deterministic, json.as_object_mut()) {
+            fields.retain(|name, _| !OF_EXACT_REPLAY.contains(&name.as_str()));
+        }
         json["version"] = VERSION.into();
         json
     }

@@ -24,6 +24,7 @@ const SHARE: u32 = 20;
 pub(super) struct EarlyCheck {
     file: PathBuf,
     settings: checking::Settings,
+    created: Instant,
     started: Instant,
     /// Receives the result of a running check: the first violation in one sentence, if there is
     /// one.
@@ -36,7 +37,7 @@ impl EarlyCheck {
     /// checked at the end.
     pub fn new(file: PathBuf, settings: checking::Settings) -> EarlyCheck {
         let now = Instant::now();
-        EarlyCheck { file, settings, started: now, running: None, next: now + PAUSE }
+        EarlyCheck { file, settings, created: now, started: now, running: None, next: now + PAUSE }
     }
 
     /// Starts a check if one is due. Returns a violation if one was found. Never waits.
@@ -47,7 +48,14 @@ impl EarlyCheck {
                 found => found.ok().flatten(),
             };
             self.running = None;
-            self.next = Instant::now() + PAUSE.max(self.started.elapsed() * SHARE);
+            // In virtual time, a check takes none. Its real time grows with the history.
+            let is_virtual = quorate_scheduler::guest::is_scheduled();
+            let pause = if is_virtual {
+                self.created.elapsed() / 4
+            } else {
+                self.started.elapsed() * SHARE
+            };
+            self.next = Instant::now() + PAUSE.max(pause);
             return found;
         }
         // If the history cannot be written, the run ends with that error.

@@ -36,6 +36,12 @@ pub enum Error {
     },
     /// The checker cannot read the history that it recorded.
     History(ReadError),
+    /// A deterministic run failed, with this exit code and this message.
+    Scheduled(u8, String),
+    /// The scheduler cannot run on this machine, or has failed.
+    Unscheduled(String),
+    /// The user has stopped a replay before its end, with `--stop-at`.
+    Stopped,
 }
 
 impl Error {
@@ -44,6 +50,8 @@ impl Error {
         match self {
             Error::NoProgram(_) | Error::Impossible(..) | Error::File(_) => BAD_ARGUMENTS,
             Error::Replay(error) => error.code(),
+            Error::Stopped => 0,
+            Error::Scheduled(code, _) => *code,
             _ => CHECKER_FAILED,
         }
     }
@@ -81,6 +89,8 @@ impl fmt::Display for Error {
             Error::NoProgram(path) => subject::Error::NoProgram(path.clone()).fmt(f),
             Error::Impossible(kind, why) => write!(f, "--nemesis {kind}: {why}; leave {kind} out"),
             Error::Replay(error) => write!(f, "--replay {error}"),
+            Error::Stopped => f.write_str("the replay was stopped, and has no verdict"),
+            Error::Scheduled(_, message) | Error::Unscheduled(message) => f.write_str(message),
             Error::File(error) => write!(f, "{error}"),
             Error::Cluster(error) => write!(f, "{error}"),
             Error::Io { what, error } => write!(f, "{what}: {}", with_remedy(error)),

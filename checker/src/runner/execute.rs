@@ -12,15 +12,17 @@ use super::client_mistakes;
 use super::context::RunContext;
 use super::final_checks::{self, FinalChecks};
 use super::load;
+use super::observation::Observation;
 use super::observer::Observer;
 use super::outcome::{Facts, LoadResults, Outcome};
 use super::output::Report;
 use super::supervision;
-use super::{Error, Interrupts};
+use super::{Error, Interrupts, deterministic};
 use crate::load::{Recorder, Totals};
+use crate::nodes::clocks::Library;
 use crate::nodes::{self, Nodes};
 use crate::proxy::Proxy;
-use crate::records::{RESULTS, Results, RunDir, Settings};
+use crate::records::{Calls, RESULTS, Results, RunDir, Settings};
 use crate::verdict::BAD_ARGUMENTS;
 use crate::verdict::Verdict;
 use crate::{checking, doctor, report, stdio};
@@ -37,8 +39,24 @@ pub(super) struct FinishedRun {
     pub headline: String,
     /// Text with the reasons and the location of the results.
     pub reasons: String,
-    /// The nodes and their network, if they were frozen after a violation for a debugger.
-    pub frozen: Option<(Nodes, Proxy)>,
+    /// A reason why a deterministic run may not repeat.
+    pub caveat: Option<String>,
+    /// The nodes, if they were frozen after a violation for a debugger.
+    pub frozen: Option<Frozen>,
+}
+
+pub(super) enum Frozen {
+    Nodes(Box<(Nodes, Proxy)>),
+    Scheduled(deterministic::Frozen),
+}
+
+/// A run whose load and final checks are over. Its nodes still run.
+pub(super) struct Performed {
+    pub nodes: Nodes,
+    proxy: Proxy,
+    recorder: Recorder,
+    load_results: LoadResults,
+    final_checks: FinalChecks,
 }
 
 /// Runs a test and writes the results to the store. `is_latest`: whether to link `latest` to them.
@@ -47,15 +65,44 @@ pub(super) fn execute(
     interrupts: &Interrupts,
     is_latest: bool,
 ) -> Result<FinishedRun, Error> {
-    let ids: Vec<NodeId> = (1..=settings.nodes).map(NodeId).collect();
-    let clocks = settings.complete(&ids, doctor::probe_disks)?;
-    settings.complete_schedule();
+    let mut clocks = None;
+    if settings.deterministic.as_ref().is_none_or(|it| it.repeats.is_none()) {
+        clocks = settings
+            .complete(&Vec::from_iter((1..=settings.nodes).map(NodeId)), doctor::probe_disks)?;
+        settings.complete_schedule();
+    }
     let dir = RunDir::create(&settings.store, &settings.name()).map_err(Error::io("the store"))?;
+    if settings.deterministic.is_some() {
+        return deterministic::execute(settings, dir, interrupts, is_latest);
+    }
+    let run = perform(&mut settings, &dir, clocks, interrupts, is_latest)?;
+    let (settings, seen) = (&settings, run.observation());
+    let mut frozen = None;
+    let finished = judge(settings, &dir, &seen, None, |verdict| {
+        if settings.stop_at_first && verdict == Verdict::Invalid {
+            // The last replies or the final reads may have shown the violation.
+            run.nodes.freeze();
+        }
+        let outcome = run.outcome(settings, verdict);
+        frozen = run.nodes.is_frozen().then(|| Frozen::Nodes(Box::new((run.nodes, run.proxy))));
+        outcome
+    });
+    Ok(FinishedRun { frozen, ..finished? })
+}
+
+/// Starts the nodes, and runs the load and the final checks. `clocks`: sets the clocks of the nodes.
+pub(super) fn perform(
+    settings: &mut Settings,
+    dir: &RunDir,
+    clocks: Option<Library>,
+    interrupts: &Interrupts,
+    is_latest: bool,
+) -> Result<Performed, Error> {
     let site = Site {
         dir: dir.nodes(),
         nodes: settings.nodes,
         // Each final reader is a client, too.
-        clients: (settings.concurrency + ids.len()) as u32,
+        clients: (settings.concurrency + usize::from(settings.nodes)) as u32,
         has_disks: settings.has_disks(),
         seed: settings.seed,
         workload: settings.workload.name.to_string(),
@@ -67,18 +114,18 @@ pub(super) fn execute(
     } else if is_latest {
         dir.make_latest(&settings.store).map_err(Error::io("the store"))?;
     }
-    let (system, proxy) =
-        prepared.inspect_err(|error| write_failed_start(&settings, &dir, error))?;
+    let (system, proxy) = prepared.inspect_err(|error| write_failed_start(settings, dir, error))?;
     let nodes = <Nodes>::new(system, site.dir, clocks);
     settings.system_version = nodes.system().version().map(String::from);
-    let (settings, profile) = (&settings, &settings.profile());
+    let (settings, profile) = (&*settings, &settings.profile());
     dir.write_settings(settings).map_err(Error::io("the store"))?;
     supervision::prepare(settings, &nodes);
     let is_cancelled = |_, _: &str| interrupts.received();
     let history = dir.history();
     let recorder = (nodes.start_all_or_cancel(&is_cancelled).map_err(Error::from))
         .and_then(|()| Recorder::create(&history).map_err(Error::file(&history)))
-        .inspect_err(|error| write_failed_start(settings, &dir, error))?;
+        .inspect_err(|error| write_failed_start(settings, dir, error))?;
+    quorate_scheduler::guest::mark_origin();
     let context = RunContext {
         settings,
         profile,
@@ -87,10 +134,15 @@ pub(super) fn execute(
         recorder: &recorder,
         history: &history,
     };
-    let finished = observe(&context, &dir, interrupts).and_then(|(load_results, final_checks)| {
-        check_history(settings, dir.clone(), &recorder, &load_results, &final_checks, nodes, proxy)
-    });
-    finished.inspect_err(|error| write_failure(settings, &dir, &recorder, error))
+    let (load_results, final_checks) = observe(&context, dir, interrupts).inspect_err(|error| {
+        write_failure(
+            settings,
+            dir,
+            &Observation::of(&recorder, &FinalChecks::default(), &[]),
+            error,
+        );
+    })?;
+    Ok(Performed { nodes, proxy, recorder, load_results, final_checks })
 }
 
 /// Runs the load and the final checks. Fails if the load cannot start, or its history is incomplete.
@@ -125,7 +177,7 @@ fn observe(
 }
 
 /// Writes the test and the results of a run that ended before its load, unless it was refused.
-fn write_failed_start(settings: &Settings, dir: &RunDir, error: &Error) {
+pub(super) fn write_failed_start(settings: &Settings, dir: &RunDir, error: &Error) {
     if error.code() != BAD_ARGUMENTS && dir.write_settings(settings).is_ok() {
         write_if_possible(settings, dir, &failed_start(settings, error));
     }
@@ -152,14 +204,14 @@ fn failed_start(settings: &Settings, error: &Error) -> Results {
 }
 
 /// Writes the results of a run whose history cannot be checked.
-fn write_failure(settings: &Settings, dir: &RunDir, recorder: &Recorder, error: &Error) {
+fn write_failure(settings: &Settings, dir: &RunDir, seen: &Observation, error: &Error) {
     let results = Results {
         verdict: Verdict::Unproven,
         reasons: vec![format!("the checker failed: {error}")],
         replay: settings.replay_command(dir),
-        begun_at: humantime::format_rfc3339_nanos(recorder.started_at()).to_string(),
-        totals: recorder.totals(),
-        faults: recorder.fault_records(),
+        begun_at: humantime::format_rfc3339_nanos(seen.started_at).to_string(),
+        totals: seen.totals(),
+        faults: seen.faults(),
         ..failed_start(settings, error)
     };
     write_if_possible(settings, dir, &results);
@@ -184,51 +236,60 @@ fn alarms(words: &[String], nodes: &Nodes) -> Vec<String> {
     nodes.processes().into_iter().filter_map(alarm).collect()
 }
 
-/// Checks the history and writes the results.
-fn check_history(
+impl Performed {
+    pub fn observation(&self) -> Observation {
+        Observation::of(&self.recorder, &self.final_checks, &self.nodes.system().client_mistakes())
+    }
+
+    /// The outcome of the run, if its history has this verdict.
+    pub fn outcome(&self, settings: &Settings, verdict: Verdict) -> Outcome {
+        let Performed { nodes, recorder, load_results, final_checks, .. } = self;
+        let mistakes = nodes.system().client_mistakes();
+        let lost = nodes.system().operations_lost_by_clients();
+        let facts = Facts {
+            unfairness: settings.unfairness(),
+            failover: settings.profile().failover,
+            is_frozen: nodes.is_frozen(),
+            is_client_at_fault: client_mistakes::explain_shortage(lost, &recorder.totals()),
+            constant_failure: recorder.constant_failure(),
+        };
+        let verdict = client_mistakes::trusted(verdict, &mistakes);
+        let outcome = Outcome::of(&facts, load_results, final_checks, verdict);
+        let mut outcome = supervision::excuse(settings, &recorder.fault_records(), outcome);
+        outcome.reasons.splice(0..0, client_mistakes::reasons(&mistakes));
+        if let Some(system) = settings.system.as_ref().filter(|_| verdict == Verdict::Invalid) {
+            let Settings { workload, nemesis, nodes, .. } = settings;
+            outcome.reasons.extend(system.documented(workload.name, nemesis, *nodes));
+        }
+        outcome
+    }
+}
+
+/// Checks the history and writes the results. `outcome`: returns that of the run for the verdict on its history.
+pub(super) fn judge(
     settings: &Settings,
-    dir: RunDir,
-    recorder: &Recorder,
-    load_results: &LoadResults,
-    final_checks: &FinalChecks,
-    nodes: Nodes,
-    proxy: Proxy,
+    dir: &RunDir,
+    seen: &Observation,
+    calls: Option<&Calls>,
+    outcome: impl FnOnce(Verdict) -> Outcome,
 ) -> Result<FinishedRun, Error> {
     let (verifying, history) = (settings.checking(), dir.history());
     let name = history.to_string_lossy();
-    let checked = checking::check_file(&verifying, &history, &name).map_err(Error::History)?;
-    if settings.stop_at_first && checked.verdict == Verdict::Invalid {
-        // The last replies or the final reads may have shown the violation.
-        nodes.freeze();
-    }
-    let mistakes = nodes.system().client_mistakes();
-    let lost = nodes.system().operations_lost_by_clients();
-    let frozen = nodes.is_frozen().then_some((nodes, proxy));
-    let facts = Facts {
-        unfairness: settings.unfairness(),
-        failover: settings.profile().failover,
-        is_frozen: frozen.is_some(),
-        is_client_at_fault: client_mistakes::explain_shortage(lost, &recorder.totals()),
-        constant_failure: recorder.constant_failure(),
-    };
-    let verdict = client_mistakes::trusted(checked.verdict, &mistakes);
-    let outcome = Outcome::of(&facts, load_results, final_checks, verdict);
-    let mut outcome = supervision::excuse(settings, &recorder.fault_records(), outcome);
-    outcome.reasons.splice(0..0, client_mistakes::reasons(&mistakes));
-    if let Some(system) = settings.system.as_ref().filter(|_| verdict == Verdict::Invalid) {
-        outcome.reasons.extend(system.documented(
-            settings.workload.name,
-            &settings.nemesis,
-            settings.nodes,
-        ));
-    }
-    let report = Report { settings, dir: &dir, outcome: &outcome, checked: &checked };
-    let results = report.results(&verifying, recorder, final_checks);
+    let failed = |error: &Error| write_failure(settings, dir, seen, error);
+    let checked = checking::check_file(&verifying, &history, &name)
+        .map_err(Error::History)
+        .inspect_err(failed)?;
+    let outcome = outcome(checked.verdict);
+    let report = Report { settings, dir, seen, outcome: &outcome, checked: &checked };
+    let results = report.results(&verifying);
     let mut json = results.json(&settings.functions());
     json["live"] = live(&checked);
-    json["client_mistakes"] = json!(mistakes);
-    dir.write_results(&json).map_err(Error::io("the store"))?;
-    let (headline, mut reasons) = (report.headline(recorder), report.reasons(recorder));
+    json["client_mistakes"] = seen.client_mistakes.clone();
+    if let Some(calls) = calls {
+        json["deterministic"] = json!(calls);
+    }
+    dir.write_results(&json).map_err(Error::io("the store")).inspect_err(failed)?;
+    let (headline, mut reasons) = (report.headline(), report.reasons());
     match report::write(dir.path(), &checked) {
         Ok(file) => reasons.push_str(&format!("  report: {}\n", file.display())),
         // The verdict is valid without a report.
@@ -238,7 +299,18 @@ fn check_history(
     let undecided = || checked.undecided().into_iter().next().map(|one| one.sentence);
     let main_reason = checked.first_violation().or(outcome.reasons.first().cloned());
     let main_reason = main_reason.or_else(undecided);
-    Ok(FinishedRun { outcome, dir, results, main_reason, shows_at_ns, headline, reasons, frozen })
+    let dir = dir.clone();
+    Ok(FinishedRun {
+        outcome,
+        dir,
+        results,
+        main_reason,
+        shows_at_ns,
+        headline,
+        reasons,
+        caveat: None,
+        frozen: None,
+    })
 }
 
 /// Returns the value of the key `live` in `results.json`. `impossible` has the first violation, if there

@@ -32,7 +32,14 @@ pub(super) fn hold(nodes: &Nodes, interrupts: &Interrupts) -> io::Result<()> {
     } else if is_sandboxed {
         writeln!(out, "  continue one: kill -CONT PID; reach node N at 10.77.0.N: {enter}COMMAND")?;
     }
-    if !io::stdin().is_terminal() || !io::stderr().is_terminal() {
+    drop(out);
+    wait_for_user(interrupts, false)
+}
+
+/// Waits until the user presses Enter or Ctrl-C. Without a terminal, waits only if `is_asked`.
+pub(super) fn wait_for_user(interrupts: &Interrupts, is_asked: bool) -> io::Result<()> {
+    let mut out = io::stderr().lock();
+    if !is_asked && (!io::stdin().is_terminal() || !io::stderr().is_terminal()) {
         return writeln!(out, "not a terminal: stopping the nodes without waiting");
     }
     if interrupts.received() {
@@ -43,7 +50,10 @@ pub(super) fn hold(nodes: &Nodes, interrupts: &Interrupts) -> io::Result<()> {
     let (enter, entered) = mpsc::channel();
     // Never joined: it ends with the program if the user does not press Enter.
     thread::spawn(move || {
-        let _ = io::stdin().read_line(&mut String::new());
+        if io::stdin().read_line(&mut String::new()).is_ok_and(|size| size == 0) && is_asked {
+            // A script ends the wait with a signal.
+            return std::mem::forget(enter);
+        }
         let _ = enter.send(());
     });
     let interval = Duration::from_millis(50);

@@ -5,7 +5,8 @@
 //!            └──── history.jsonl ◄───────────────┘
 //! ```
 //! The seed determines the operations and the planned faults, but not the timing of threads,
-//! sockets and disks. So the same seed gives the same test, but not the same run.
+//! sockets and disks. So the same seed gives the same test, but not the same run, unless that
+//! is [`deterministic`].
 
 use crate::records::Settings;
 use crate::stdio;
@@ -16,6 +17,7 @@ mod client_mistakes;
 mod context;
 mod coverage;
 mod cuts;
+pub(crate) mod deterministic;
 mod early;
 mod error;
 mod execute;
@@ -24,6 +26,7 @@ mod final_checks;
 mod hold;
 mod interrupts;
 mod load;
+mod observation;
 mod observer;
 mod outcome;
 mod output;
@@ -38,7 +41,7 @@ mod shrink;
 mod status_line;
 mod supervision;
 
-use execute::{FinishedRun, execute};
+use execute::{FinishedRun, Frozen, execute};
 
 pub use campaign::Campaign;
 pub use error::{Error, with_remedy};
@@ -72,6 +75,10 @@ fn print(FinishedRun { headline, reasons, .. }: &FinishedRun) -> Result<(), Erro
 
 /// Lets the user inspect the nodes if they are frozen, and then ends them.
 fn hold(run: &mut FinishedRun, interrupts: &Interrupts) -> Result<(), Error> {
-    let Some((nodes, _network)) = run.frozen.take() else { return Ok(()) };
-    stdio::ignore_closed_pipe(hold::hold(&nodes, interrupts)).map_err(Error::io("standard error"))
+    let held = match run.frozen.take() {
+        None => return Ok(()),
+        Some(Frozen::Nodes(cluster)) => hold::hold(&cluster.0, interrupts),
+        Some(Frozen::Scheduled(frozen)) => frozen.hold(interrupts),
+    };
+    stdio::ignore_closed_pipe(held).map_err(Error::io("standard error"))
 }

@@ -12,7 +12,7 @@ use crate::verdict::Verdict;
 use crate::workloads::key_name;
 
 /// The outcome of a run.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, serde::Serialize, serde::Deserialize)]
 pub(super) struct Outcome {
     /// The worst of the verdicts on the history, the replicas, the nodes and the faults.
     pub verdict: Verdict,

@@ -5,10 +5,10 @@ use std::io::{self, Write};
 use quorate_terminal::counted;
 
 use super::coverage::{Meanwhile, meanwhile};
-use super::final_checks::FinalChecks;
+use super::observation::Observation;
 use super::outcome::Outcome;
 use crate::checking::{self, CheckedFile};
-use crate::load::{Recorder, Tally, Totals};
+use crate::load::{Tally, Totals};
 use crate::records::{Results, RunDir, Settings};
 use crate::verdict::Verdict;
 
@@ -16,18 +16,24 @@ use crate::verdict::Verdict;
 pub(super) struct Report<'a> {
     pub settings: &'a Settings,
     pub dir: &'a RunDir,
+    pub seen: &'a Observation,
     pub outcome: &'a Outcome,
     pub checked: &'a CheckedFile<'a>,
 }
 
 impl Report<'_> {
     /// The text with the verdict and the commands to repeat the run.
-    pub fn headline(&self, recorder: &Recorder) -> String {
+    pub fn headline(&self) -> String {
         let Report { settings, dir, outcome, .. } = self;
-        let mut lines = vec![self.verdict_line(recorder)];
+        let mut lines = vec![self.verdict_line()];
         if outcome.verdict != Verdict::Valid {
             let replay = settings.replay_command(dir);
-            lines.push(format!("  replay: {replay}  # the same operations at the same times"));
+            let same = if settings.deterministic.is_some() {
+                "run"
+            } else {
+                "operations at the same times"
+            };
+            lines.push(format!("  replay: {replay}  # the same {same}"));
             // The seed alone does not reproduce a replay.
             let again = || format!("  again: {}  # a new run of the same test", settings.command);
             lines.extend((!settings.is_replay).then(again));
@@ -36,14 +42,14 @@ impl Report<'_> {
     }
 
     /// The text with the reasons for the verdict, the numbers of operations and the faults.
-    pub fn reasons(&self, recorder: &Recorder) -> String {
+    pub fn reasons(&self) -> String {
         let mut text = Vec::new();
-        self.write_reasons(recorder, &mut text).expect("writing to memory cannot fail");
+        self.write_reasons(&mut text).expect("writing to memory cannot fail");
         String::from_utf8(text).expect("only text is written")
     }
 
-    fn write_reasons(&self, recorder: &Recorder, out: &mut Vec<u8>) -> io::Result<()> {
-        let Report { settings, dir, outcome, checked } = self;
+    fn write_reasons(&self, out: &mut Vec<u8>) -> io::Result<()> {
+        let Report { settings, dir, outcome, checked, .. } = self;
         for reason in &outcome.reasons {
             writeln!(out, "  {}", reason.replace('\n', "\n    "))?;
         }
@@ -60,14 +66,14 @@ impl Report<'_> {
             let of = |name: &&str| format!("{} {name}", ok.of(name));
             settings.functions().iter().map(of).collect::<Vec<String>>().join(", ")
         };
-        let counts = recorder.totals();
+        let counts = self.seen.totals();
         writeln!(out, "  succeeded: {}", kinds(&counts.ok))?;
         if counts.ok.sum() < counts.invoked / 2
-            && let Some(error) = recorder.last_error()
+            && let Some(error) = &self.seen.last_error
         {
             writeln!(out, "  last error of a client: {error}")?;
         }
-        let faults = recorder.fault_records();
+        let faults = self.seen.faults();
         for (kind, Meanwhile { ok, .. }) in meanwhile(&faults, settings.profile().failover) {
             let of = faults.iter().filter(|fault| fault.kind == kind);
             let affected: u64 = of.clone().map(|fault| fault.affected).sum();
@@ -80,9 +86,9 @@ impl Report<'_> {
         writeln!(out, "  history, results and logs: {}", dir.path().display())
     }
 
-    fn verdict_line(&self, recorder: &Recorder) -> String {
+    fn verdict_line(&self) -> String {
         let Report { outcome, checked, .. } = self;
-        let Totals { invoked, ok, indeterminate, .. } = recorder.totals();
+        let Totals { invoked, ok, indeterminate, .. } = self.seen.totals();
         format!(
             "{} · {} of {} succeeded · {} · {indeterminate} indeterminate · checked in {} ms",
             outcome.verdict.name(),
@@ -94,12 +100,7 @@ impl Report<'_> {
     }
 
     /// The contents of `results.json`.
-    pub fn results(
-        &self,
-        verifying: &checking::Settings,
-        recorder: &Recorder,
-        final_checks: &FinalChecks,
-    ) -> Results {
+    pub fn results(&self, verifying: &checking::Settings) -> Results {
         let Report { settings, outcome, checked, .. } = self;
         Results {
             verdict: outcome.verdict,
@@ -109,11 +110,11 @@ impl Report<'_> {
             stopped_at_first: outcome.is_frozen,
             replay: settings.replay_command(self.dir),
             seed: settings.seed,
-            begun_at: humantime::format_rfc3339_nanos(recorder.started_at()).to_string(),
-            totals: recorder.totals(),
-            final_reads: final_checks.reads,
-            replicas_compared: final_checks.are_compared,
-            faults: recorder.fault_records(),
+            begun_at: humantime::format_rfc3339_nanos(self.seen.started_at).to_string(),
+            totals: self.seen.totals(),
+            final_reads: self.seen.final_reads,
+            replicas_compared: self.seen.are_compared,
+            faults: self.seen.faults(),
             history: checking::json::line(verifying, checked),
         }
     }

@@ -19,7 +19,7 @@ use serde_json::Value as Json;
 use super::Error;
 use crate::faults::{Clock, Needs, Step};
 use crate::load::FINAL_READERS;
-use crate::records::{self, Settings};
+use crate::records::{self, Determinism, Settings};
 use crate::workloads::{Generator, Operation, Origin, SeenValues};
 
 /// The fields of an invocation that a replay needs.
@@ -35,15 +35,43 @@ impl Settings {
     /// Reads the run in `dir`, and returns the settings that repeat it. Of `self`, only the options
     /// count that `--replay` allows.
     pub fn replaying(&self, dir: &Path) -> Result<Settings, Error> {
-        let Settings { command, stop_at_first, store, node_bin, .. } = self.clone();
-        let stored = Settings::read(dir).map_err(Error::Replay)?;
-        let settings =
-            Settings { command, stop_at_first, store, node_bin, is_replay: true, ..stored };
+        let Settings { command, stop_at_first, store, node_bin, deterministic, .. } = self.clone();
+        let mut stored = Settings::read(dir).map_err(Error::Replay)?;
+        let settings = match stored.deterministic.take() {
+            // An exact replay takes the very steps of its run, and so starts from the same settings.
+            Some(its) => {
+                let Determinism { stop_at, trace, .. } = deterministic.unwrap_or_default();
+                let repeats = Some(dir.to_path_buf());
+                let deterministic = Some(Determinism { repeats, stop_at, trace, ..its });
+                let (stop_at_first, node_bin) =
+                    (stop_at_first || stored.stop_at_first, node_bin.or(stored.node_bin.clone()));
+                Settings { stop_at_first, store, node_bin, deterministic, ..stored }
+            }
+            None if deterministic.as_ref().is_some_and(|it| it.stop_at.is_some()) => {
+                let why = "--stop-at needs a run with --deterministic; this one ran in real time";
+                return Err(Error::Replay(records::Error::malformed(
+                    &dir.join(records::TEST),
+                    why,
+                )));
+            }
+            None => Settings {
+                command,
+                stop_at_first,
+                store,
+                node_bin,
+                deterministic,
+                is_replay: true,
+                ..stored
+            },
+        };
         let checked = settings.subject().check().and_then(|()| check(&settings));
         let checked = checked.and_then(|()| settings.phases.check(settings.keys));
         checked.map_err(|why| {
             Error::Replay(records::Error::malformed(&dir.join(records::TEST), why))
         })?;
+        if settings.deterministic.is_some() {
+            return Ok(settings);
+        }
         Ok(Settings {
             starts: settings.read_starts(dir).map_err(Error::Replay)?.into(),
             ..settings

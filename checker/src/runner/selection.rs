@@ -7,7 +7,6 @@ use crate::faults::kinds::{kill::KILL, partition::PARTITION};
 use crate::faults::{Clock, Kind, Needs, Options};
 use crate::nodes::clocks::Library;
 use crate::records::Settings;
-use crate::stdio;
 
 /// Why `all` leaves out `corrupt` for a system that relies on the checksums of TCP and UDP.
 const UNFAIR: &str =
@@ -37,12 +36,12 @@ impl Settings {
                 refusal => refusal.or(no_disks.as_deref().filter(|_| kind.needs == Needs::Disks)),
             };
             if let Some(why) = why {
-                stdio::print_error(format_args!("leaving out {kind} faults: {why}"));
+                self.remark(format!("leaving out {kind} faults: {why}"));
                 self.nemesis.retain(|other| *other != kind);
             }
         }
         if let Some(warning) = self.unfairness() {
-            stdio::print_error(warning);
+            self.remark(warning.to_string());
         }
         Ok(library)
     }
@@ -80,7 +79,7 @@ impl Settings {
                 "no follower is killed as it votes: beside disk faults, that needs --nemesis all",
             ),
             (
-                self.clock() != profile.clock,
+                (self.clock(), profile.clock) == (Clock::TimeOfDay, Clock::Monotonic),
                 "the stored clock faults set the time of day, on which this system does not depend",
             ),
         ];
@@ -97,11 +96,15 @@ impl Settings {
     pub(super) fn clock(&self) -> Clock {
         let mut stored = self.schedule.steps.iter().filter(|_| self.is_replay);
         let stored = stored.find_map(|step| step.fault.clock());
-        stored.unwrap_or_else(|| self.profile().clock)
+        let chosen = self.deterministic.as_ref().filter(|it| it.sets_monotonic_clock);
+        stored.or(chosen.map(|_| Clock::Monotonic)).unwrap_or_else(|| self.profile().clock)
     }
 
-    /// Whether a fault may set the rate of a monotonic clock.
+    /// Whether a fault may need libfaketime, to set the rate of a monotonic clock.
     fn sets_rates(&self) -> bool {
+        if self.deterministic.is_some() {
+            return false;
+        }
         if self.is_replay {
             return self
                 .schedule
@@ -119,6 +122,9 @@ impl Settings {
         Some(match (kind.needs, self.clock()) {
             _ if self.nodes < kind.nodes_min && kind.nodes_min == 2 => "needs at least two nodes",
             _ if self.nodes < kind.nodes_min => "needs at least three nodes",
+            (Needs::Clocks, _) if self.deterministic.is_some() => {
+                return self.subject().refusal(kind);
+            }
             (Needs::Clocks, _) if self.sets_rates() && !has_library => {
                 "possible only after you install the package faketime, which sets clocks"
             }

@@ -1,6 +1,10 @@
 //! The properties of a run that follow from its settings.
 
+use crate::stdio;
+use quorate_lab::internal::lock::lock;
+use std::collections::BTreeSet;
 use std::path::Path;
+use std::sync::Mutex;
 use std::time::Duration;
 
 use quorate_client::wire::NodeId;
@@ -58,6 +62,14 @@ impl Settings {
         let promise = self.profile().promises.remove(self.workload.name);
         self.consistency = Level::all().find(|level| Some(level.name()) == promise);
         Ok(library)
+    }
+
+    /// Prints a line about the test. The many runs of a deterministic search print each line only once.
+    pub(super) fn remark(&self, line: String) {
+        static PRINTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+        if self.deterministic.is_none() || lock(&PRINTED).insert(line.clone()) {
+            stdio::print_error(line);
+        }
     }
 
     /// The system under test.

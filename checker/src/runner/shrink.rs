@@ -4,6 +4,9 @@
 //! Each plan is tried until it shows a violation or the number of tries is reached, because the
 //! same plan does not always give the same result. Any invalid verdict counts, since a plan with
 //! another violation is also useful. The load is also made shorter, before and after the search.
+//!
+//! A deterministic run repeats, so each try of a plan has another order of threads. The result then always shows
+//! its violation. Such a search also removes clients.
 
 use std::time::Duration;
 
@@ -51,6 +54,8 @@ struct Search<'a> {
     tries: u32,
     /// Number of runs so far.
     count: u32,
+    /// Number of clients in the next run.
+    clients: usize,
     /// The smallest plan that showed a violation so far.
     smallest: Option<Reproduction>,
 }
@@ -59,6 +64,7 @@ struct Search<'a> {
 struct Reproduction {
     steps: Vec<Step>,
     time_limit: Duration,
+    clients: usize,
     run: FinishedRun,
     tries: u32,
     times: u32,
@@ -66,7 +72,14 @@ struct Reproduction {
 
 impl Search<'_> {
     fn new(settings: Settings, tries: u32, interrupts: &Interrupts) -> Search<'_> {
-        Search { settings, interrupts, tries, count: 0, smallest: None }
+        Search {
+            clients: settings.concurrency,
+            settings,
+            interrupts,
+            tries,
+            count: 0,
+            smallest: None,
+        }
     }
 
     fn search(&mut self) -> Result<(), Error> {
@@ -81,7 +94,27 @@ impl Search<'_> {
             self.shows(fewer, time_limit.expect("the complete plan showed a violation"))
         })?;
         self.shorten()?;
-        self.count_again()
+        if self.settings.deterministic.is_none() {
+            return self.count_again();
+        }
+        self.remove_clients()?;
+        self.shorten()
+    }
+
+    /// Halves the clients, and then removes one at a time, while a violation shows.
+    fn remove_clients(&mut self) -> Result<(), Error> {
+        for fewer in [|count: usize| count.div_ceil(2), |count: usize| count - 1] {
+            while let Some(Reproduction { steps, time_limit, clients: clients @ 2.., .. }) =
+                &self.smallest
+            {
+                self.clients = fewer(*clients);
+                if !self.shows(&steps.clone(), *time_limit)? {
+                    break;
+                }
+            }
+        }
+        self.clients = self.smallest.as_ref().map_or(self.clients, |smallest| smallest.clients);
+        Ok(())
     }
 
     fn all(&self) -> &[Step] {
@@ -98,7 +131,14 @@ impl Search<'_> {
                 continue;
             }
             let steps = steps.to_vec();
-            let reproduction = Reproduction { steps, time_limit, run, tries: number, times: 1 };
+            let reproduction = Reproduction {
+                steps,
+                time_limit,
+                clients: self.clients,
+                run,
+                tries: number,
+                times: 1,
+            };
             if let Some(larger) = self.smallest.replace(reproduction) {
                 discard(larger.run)?;
             }
@@ -118,12 +158,24 @@ impl Search<'_> {
             return Ok(None);
         }
         self.count += 1;
-        let mut run = execute(self.with(steps, time_limit), self.interrupts, false)?;
+        let mut settings = self.with(steps, time_limit);
+        if let Some(own) = &mut settings.deterministic {
+            (own.order, own.repeats) = (own.order + u64::from(number - 1), None);
+            (settings.stop_at_first, settings.ends_at_violation, settings.is_replay) =
+                (false, true, true);
+        }
+        // Only the run itself is certain to show its violation.
+        let is_own = self.count == 1 && self.settings.deterministic.is_some();
+        let mut run =
+            execute(if is_own { self.settings.clone() } else { settings }, self.interrupts, false)?;
+        let clients = (self.clients < self.settings.concurrency)
+            .then(|| counted(self.clients as u64, "client") + ", ");
         run.frozen = None;
         stdio::print_error(format_args!(
-            "{} of {}, {:.1} s: try {number} of {}: {}",
+            "{} of {}, {}{:.1} s: try {number} of {}: {}",
             steps.len(),
             counted(self.all().len() as u64, "fault"),
+            clients.unwrap_or_default(),
             time_limit.as_secs_f64(),
             self.tries,
             run.outcome.verdict.name()
@@ -134,6 +186,7 @@ impl Search<'_> {
     fn with(&self, steps: &[Step], time_limit: Duration) -> Settings {
         let mut settings = self.settings.clone();
         settings.is_shrinking = true;
+        settings.concurrency = self.clients;
         settings.time_limit_ms = time_limit.as_millis() as u64;
         // One violation is enough, and no user inspects the nodes.
         settings.stop_at_first = true;
@@ -179,13 +232,18 @@ impl Search<'_> {
     }
 
     fn print(&self, smallest: &Reproduction) -> Result<(), Error> {
-        let Reproduction { steps, time_limit, run, tries, times } = smallest;
+        let Reproduction { steps, time_limit, clients, run, tries, times } = smallest;
+        let shows = match self.settings.deterministic {
+            Some(_) => {
+                format!("{clients} of {}", counted(self.settings.concurrency as u64, "client"))
+            }
+            None => format!("shows in {times} of {}", counted((*tries).into(), "try")),
+        };
         run.dir.make_latest(&self.settings.store).map_err(Error::io("the store"))?;
         let mut text = format!(
-            "invalid · {} of {} needed · shows in {times} of {} · {:.1} of {:.1} s of load\n  replay: {}\n",
+            "invalid · {} of {} needed · {shows} · {:.1} of {:.1} s of load\n  replay: {}\n",
             steps.len(),
             counted(self.all().len() as u64, "fault"),
-            counted((*tries).into(), "try"),
             time_limit.as_secs_f64(),
             self.settings.time_limit().as_secs_f64(),
             self.settings.replay_command(&run.dir),

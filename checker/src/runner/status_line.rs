@@ -25,9 +25,16 @@ impl StatusLine {
 
     /// Updates the line. `state` is called only if there is a terminal.
     pub fn show(&self, elapsed: Duration, state: impl FnOnce() -> String) {
+        self.show_at(elapsed.as_millis() as u64, || {
+            format!("{} s · {}", elapsed.as_secs(), state())
+        });
+    }
+
+    /// As [`StatusLine::show`], at a position in milliseconds of the limit, and with the whole text.
+    pub fn show_at(&self, position: u64, text: impl FnOnce() -> String) {
         let Some(bar) = &self.0 else { return };
-        bar.set_position(elapsed.as_millis() as u64);
-        bar.set_message(format!("{} s · {}", elapsed.as_secs(), state()));
+        bar.set_position(position);
+        bar.set_message(text());
     }
 
     pub fn clear(&self) {

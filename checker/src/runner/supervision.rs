@@ -50,5 +50,6 @@ fn limits(settings: &Settings, is_used: impl Fn(Kind) -> bool) -> Option<String>
 /// calls in question, and libfaketime adapts timed waits itself.
 fn depends_on_calls(settings: &Settings, kind: Kind) -> bool {
     settings.system.is_some()
-        && (kind.needs != Needs::Clocks || settings.clock() == Clock::TimeOfDay)
+        && (kind.needs != Needs::Clocks
+            || settings.clock() == Clock::TimeOfDay && settings.deterministic.is_none())
 }

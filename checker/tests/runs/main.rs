@@ -16,6 +16,7 @@ mod clocks;
 mod controls;
 mod coverage;
 mod descriptions;
+mod deterministic;
 mod disks;
 mod interrupts;
 mod members;

@@ -15,6 +15,7 @@ use crate::{nodes, stdio};
 
 mod junit;
 mod row;
+mod search;
 mod seeds;
 mod table;
 
@@ -34,6 +35,8 @@ pub struct Campaign {
     pub shrink_tries: Option<u32>,
     /// The seeds of the runs; `None` for a single run, which has no table.
     pub seeds: Option<Seeds>,
+    /// The time after which a deterministic search starts no further seed.
+    pub budget: Option<std::time::Duration>,
     /// The file for results in the format of JUnit.
     pub junit: Option<PathBuf>,
     /// Whether valid runs keep the data directories of their nodes.
@@ -54,6 +57,9 @@ impl Campaign {
         if let Some(tries) = self.shrink_tries {
             return shrink(settings, tries).map(Verdict::code);
         }
+        if let Some(seeds) = self.seeds.filter(|_| settings.deterministic.is_some()) {
+            return self.search(&settings, seeds);
+        }
         let seeds = self.seeds.map_or(vec![settings.seed], |seeds| seeds.of_shard().collect());
         let mut rows: Vec<Row> = seeds.iter().map(|seed| Row::planned(&settings, *seed)).collect();
         let label = Label::of(&settings);
@@ -61,17 +67,14 @@ impl Campaign {
         // Written before the first run and after each, so that a killed job leaves no stale file.
         let save = |rows: &[Row]| junit.as_ref().map_or(Ok(()), |junit| junit.write(rows));
         if let Err(error) = save(&rows) {
-            stdio::print_error(format_args!(
-                "checker: --junit {error}; give a file that can be written"
-            ));
-            return Ok(BAD_ARGUMENTS);
+            return Ok(unwritable(&error));
         }
         let interrupts = Interrupts::watch().map_err(Error::io("signals"))?;
         if let Some(seeds) = self.seeds {
             stdio::print_error(seeds);
         }
         for at in 0..rows.len() {
-            let ended = self.perform(&settings, &mut rows[at], &interrupts);
+            let ended = self.perform(&settings, &mut rows[at], |it| start(it, &interrupts));
             save(&rows).map_err(Error::io("--junit"))?;
             let goes_on = match ended {
                 Ok(mut run) if self.seeds.is_none() => {
@@ -105,13 +108,13 @@ impl Campaign {
         &self,
         first: &Settings,
         row: &mut Row,
-        interrupts: &Interrupts,
+        start: impl FnOnce(&Settings) -> Result<FinishedRun, Error>,
     ) -> Result<FinishedRun, Error> {
         let (settings, started) = (first.with_seed(row.seed), Instant::now());
         // The message of a panic is already printed.
         let panicked =
             |_| Err(Error::io("the checker")(std::io::Error::other("it has a bug; see above")));
-        let ended = panic::catch_unwind(AssertUnwindSafe(|| start(&settings, interrupts)));
+        let ended = panic::catch_unwind(AssertUnwindSafe(|| start(&settings)));
         let ended = ended.unwrap_or_else(panicked);
         row.took = started.elapsed();
         match &ended {
@@ -137,6 +140,12 @@ fn announce(run: &FinishedRun, rows: &[Row], at: usize) -> Result<(), Error> {
     stdio::print_error(format_args!("{} · run {} of {}", verdict.name(), at + 1, rows.len()));
     let is_first = rows[..at].iter().all(|row| row.verdict() != Some(verdict));
     if verdict != Verdict::Valid && is_first { print(run) } else { Ok(()) }
+}
+
+/// Reports that the JUnit file cannot be written, and returns the exit code.
+fn unwritable(error: &std::io::Error) -> u8 {
+    stdio::print_error(format_args!("checker: --junit {error}; give a file that can be written"));
+    BAD_ARGUMENTS
 }
 
 /// Whether no other seed can succeed after this error. After a refusal of the sandbox, a further run

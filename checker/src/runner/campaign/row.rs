@@ -7,6 +7,7 @@ use crate::runner::execute::FinishedRun;
 use crate::verdict::Verdict;
 
 /// One run of a campaign.
+#[derive(Clone)]
 pub(super) struct Row {
     pub seed: u64,
     /// The command that runs this seed alone.
@@ -15,6 +16,7 @@ pub(super) struct Row {
     pub state: State,
 }
 
+#[derive(Clone)]
 pub(super) enum State {
     /// The run has not started, or was interrupted before its load.
     NotRun,
@@ -24,6 +26,7 @@ pub(super) enum State {
 }
 
 /// The parts of a finished run that the table and the JUnit file show.
+#[derive(Clone)]
 pub(super) struct Finished {
     pub verdict: Verdict,
     pub operations: u64,

@@ -31,6 +31,14 @@ impl Table<'_> {
         (worst >= Verdict::Invalid || !self.rows.iter().any(Row::has_failed)).then_some(worst)
     }
 
+    /// The last line of the table.
+    pub fn summary(&self) -> String {
+        let verdict = self.verdict().map_or("failed", Verdict::name);
+        let seeds = counted(self.rows.len() as u64, "seed");
+        let interrupted = if self.is_interrupted { " · interrupted" } else { "" };
+        format!("{verdict} · {seeds}: {}{interrupted}\n", self.totals())
+    }
+
     /// The numbers of runs by verdict: `2 valid, 1 invalid`.
     fn totals(&self) -> String {
         let mut words: Vec<&str> = Vec::new();
@@ -62,10 +70,7 @@ impl fmt::Display for Table<'_> {
                 writeln!(f, "{:width$}    {reason}", "")?;
             }
         }
-        let verdict = self.verdict().map_or("failed", Verdict::name);
-        let seeds = counted(self.rows.len() as u64, "seed");
-        let interrupted = if self.is_interrupted { " · interrupted" } else { "" };
-        writeln!(f, "{verdict} · {seeds}: {}{interrupted}", self.totals())
+        f.write_str(&self.summary())
     }
 }
 

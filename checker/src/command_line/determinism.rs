@@ -1,0 +1,68 @@
+//! The options of `checker run` for deterministic runs.
+
+use std::path::PathBuf;
+use std::time::{Duration, UNIX_EPOCH};
+
+use clap::Args;
+
+use crate::records::Determinism;
+use crate::runner::deterministic::DATE_S;
+
+#[derive(Args, Clone)]
+#[command(next_help_heading = "Deterministic runs (docs/deterministic.md)")]
+pub(super) struct DeterminismLine {
+    /// Run all programs one thread at a time, in virtual time, so that the same seed gives the same run
+    #[arg(long)]
+    deterministic: bool,
+
+    /// Freeze the nodes of a replay at this time of its history, for a debugger; in seconds, or as in 1500ms
+    #[arg(long, value_name = "TIME", requires = "replay", conflicts_with = "shrink", value_parser = duration)]
+    stop_at: Option<Duration>,
+
+    /// Write the system calls of a replay to FILE [default: calls.txt in the directory of the run]
+    #[arg(long, value_name = "FILE", requires = "replay", conflicts_with = "shrink")]
+    trace_calls: Option<Option<PathBuf>>,
+
+    /// Let clock faults change the rate of the monotonic clock, in place of the time of day
+    #[arg(long, requires = "deterministic", conflicts_with = "replay")]
+    monotonic: bool,
+
+    /// The virtual date at the start, on which certificates must be valid [default: 2027-01-15]
+    #[arg(long, value_name = "DATE", requires = "deterministic", conflicts_with = "replay", value_parser = date)]
+    date: Option<u64>,
+}
+
+impl DeterminismLine {
+    /// `None` unless one of these options was given.
+    pub fn settings(&self) -> Option<Determinism> {
+        (self.deterministic || self.stop_at.is_some() || self.trace_calls.is_some()).then(|| {
+            Determinism {
+                date_s: self.date.unwrap_or(DATE_S),
+                sets_monotonic_clock: self.monotonic,
+                stop_at: self.stop_at,
+                trace: self.trace_calls.clone().map(Option::unwrap_or_default),
+                // Checkers that run side by side should not all take the first processor.
+                turn: std::process::id() as usize,
+                ..Determinism::default()
+            }
+        })
+    }
+}
+
+/// Parses a number of seconds, or a duration with a unit, of at most a year.
+pub(super) fn duration(text: &str) -> Result<Duration, &'static str> {
+    let seconds = text.strip_suffix('s').unwrap_or(text).parse().ok();
+    let time = seconds.and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
+    let time = time.or_else(|| humantime::parse_duration(text).ok());
+    time.filter(|time| time.as_secs() <= 366 * 86_400)
+        .ok_or("expected seconds, or a time such as 1500ms, 30m or 2h; at most a year")
+}
+
+fn date(text: &str) -> Result<u64, &'static str> {
+    let time = humantime::parse_rfc3339(&format!("{text}T00:00:00Z")).ok();
+    let seconds =
+        time.and_then(|time| time.duration_since(UNIX_EPOCH).ok()).map(|time| time.as_secs());
+    seconds
+        .filter(|seconds| (946_684_800..7_258_118_400).contains(seconds))
+        .ok_or("expected a day from 2000 to 2199, as in 2027-01-15")
+}
