@@ -43,3 +43,12 @@ fn proof_has_the_names_of_clients() {
     let text = std::fs::read_to_string(proof).expect("it was written");
     assert!(text.contains("process bob's") && text.contains(r#""client":"ann""#), "{text}");
 }
+
+#[test]
+fn value_that_equals_the_number_of_a_named_client_stays_a_value() {
+    let table = "client,op,value,call,return\nann,write,7304918200000001,1,2\nann,write,2,3,4\n\
+                 bob,read,7304918200000001,5,6\n";
+    let output = verify_input(["-"], table.as_bytes());
+    let sentence = "process bob's `read` returned 7304918200000001, although";
+    assert!(output.code == Some(1) && output.out.contains(sentence), "{}", output.out);
+}
