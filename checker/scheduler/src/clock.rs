@@ -96,7 +96,8 @@ mod tests {
     #[test]
     fn step_of_the_time_of_day_moves_only_its_own_deadlines() {
         let mut clock = Clock::new(5_000 * SECOND);
-        let (monotonic, of_day) = (clock.after(0, SECOND), Deadline { time: 5_001 * SECOND, is_time_of_day: true });
+        let (monotonic, of_day) =
+            (clock.after(0, SECOND), Deadline { time: 5_001 * SECOND, is_time_of_day: true });
         clock.set_time_of_day(0, 4_990 * SECOND);
         assert_eq!([monotonic, of_day].map(|it| clock.due(0, it)), [SECOND, 11 * SECOND]);
     }

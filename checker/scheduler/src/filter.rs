@@ -46,9 +46,15 @@ pub fn name(number: i64) -> &'static str {
 }
 
 pub fn program() -> Vec<sock_filter> {
-    let op = |code: u32, k: u32, jt: usize, jf: usize| sock_filter { code: code as u16, jt: jt as u8, jf: jf as u8, k };
+    let op = |code: u32, k: u32, jt: usize, jf: usize| sock_filter {
+        code: code as u16,
+        jt: jt as u8,
+        jf: jf as u8,
+        k,
+    };
     let load = |offset: u32| op(BPF_LD | BPF_W | BPF_ABS, offset, 0, 0);
-    let (allow, stop) = (op(BPF_RET, libc::SECCOMP_RET_ALLOW, 0, 0), op(BPF_RET, libc::SECCOMP_RET_TRACE, 0, 0));
+    let (allow, stop) =
+        (op(BPF_RET, libc::SECCOMP_RET_ALLOW, 0, 0), op(BPF_RET, libc::SECCOMP_RET_TRACE, 0, 0));
     let argument = |position: u32| load(16 + 8 * position);
     let mut program = vec![load(0)];
     for &(number, _, when) in CALLS {
@@ -59,8 +65,14 @@ pub fn program() -> Vec<sock_filter> {
                 vec![argument(at), test, allow, stop]
             }
             When::Is(at, values) => {
-                let test = |(n, value): (usize, &i32)| op(BPF_JMP | BPF_JEQ | BPF_K, *value as u32, values.len() - n, 0);
-                [argument(at)].into_iter().chain(values.iter().enumerate().map(test)).chain([allow, stop]).collect()
+                let test = |(n, value): (usize, &i32)| {
+                    op(BPF_JMP | BPF_JEQ | BPF_K, *value as u32, values.len() - n, 0)
+                };
+                [argument(at)]
+                    .into_iter()
+                    .chain(values.iter().enumerate().map(test))
+                    .chain([allow, stop])
+                    .collect()
             }
         };
         program.push(op(BPF_JMP | BPF_JEQ | BPF_K, number as u32, 0, body.len()));

@@ -19,20 +19,24 @@ use serde::{Deserialize, Serialize};
 pub mod guest;
 pub mod isolation;
 
-std::cfg_select! {
-    target_arch = "x86_64" => {
-        mod calls;
-        mod clock;
-        mod filter;
-        mod network;
-        mod procfs;
-        mod record;
-        mod sys;
-        mod vdso;
-        mod world;
-    }
-    _ => {}
-}
+#[cfg(target_arch = "x86_64")]
+mod calls;
+#[cfg(target_arch = "x86_64")]
+mod clock;
+#[cfg(target_arch = "x86_64")]
+mod filter;
+#[cfg(target_arch = "x86_64")]
+mod network;
+#[cfg(target_arch = "x86_64")]
+mod procfs;
+#[cfg(target_arch = "x86_64")]
+mod record;
+#[cfg(target_arch = "x86_64")]
+mod sys;
+#[cfg(target_arch = "x86_64")]
+mod vdso;
+#[cfg(target_arch = "x86_64")]
+mod world;
 
 /// The settings of a run.
 #[derive(Default)]

@@ -54,7 +54,8 @@ pub fn replacement(
     real: impl FnOnce() -> String,
 ) -> Option<String> {
     let (name, half) = (path.rsplit('/').next()?, MEMORY_KB / 2);
-    let of_process = path.strip_prefix("/proc/").is_some_and(|it| it.starts_with(|c: char| c.is_ascii_digit()));
+    let of_process =
+        path.strip_prefix("/proc/").is_some_and(|it| it.starts_with(|c: char| c.is_ascii_digit()));
     Some(match (path, name) {
         ("/proc/meminfo", _) => format!(
             "MemTotal: {MEMORY_KB} kB\nMemFree: {half} kB\nMemAvailable: {half} kB\nBuffers: 0 kB\n\
@@ -69,15 +70,27 @@ pub fn replacement(
         ("/proc/cpuinfo", _) => {
             let real = real();
             let lines = real.lines().take_while(|line| !line.is_empty());
-            lines.filter(|line| !line.starts_with("cpu MHz")).map(|line| format!("{line}\n")).collect()
+            lines
+                .filter(|line| !line.starts_with("cpu MHz"))
+                .map(|line| format!("{line}\n"))
+                .collect()
         }
         ("/proc/sys/kernel/random/uuid", _) => {
             let hex = format!("{:032x}", random.u128(..));
-            format!("{}-{}-4{}-8{}-{}\n", &hex[..8], &hex[8..12], &hex[13..16], &hex[17..20], &hex[20..])
+            format!(
+                "{}-{}-4{}-8{}-{}\n",
+                &hex[..8],
+                &hex[8..12],
+                &hex[13..16],
+                &hex[17..20],
+                &hex[20..]
+            )
         }
         ("/proc/sys/kernel/random/boot_id", _) => "00000000-0000-4000-8000-000000000001\n".into(),
         ("/proc/vmstat" | "/proc/diskstats", _) => String::new(),
-        (_, "online" | "possible" | "present") if path.starts_with("/sys/devices/system/cpu/") => "0\n".into(),
+        (_, "online" | "possible" | "present") if path.starts_with("/sys/devices/system/cpu/") => {
+            "0\n".into()
+        }
         _ if !of_process => return None,
         (_, "stat") => stat(&real())?,
         // A quarter of the address space counts as resident.
@@ -89,9 +102,12 @@ pub fn replacement(
             let varies = ["Vm", "Rss", "Cpus_", "SigQ", "voluntary_", "nonvoluntary_"];
             let real = real();
             let lines = real.lines().filter(|line| !varies.iter().any(|it| line.starts_with(it)));
-            lines.map(|line| format!("{line}\n")).collect::<String>() + "VmSize:\t65536 kB\nVmRSS:\t16384 kB\n"
+            lines.map(|line| format!("{line}\n")).collect::<String>()
+                + "VmSize:\t65536 kB\nVmRSS:\t16384 kB\n"
         }
-        (_, "mountinfo") => "1 1 0:1 / / rw - rootfs rootfs rw\n2 1 0:2 / /proc rw - proc proc rw\n".into(),
+        (_, "mountinfo") => {
+            "1 1 0:1 / / rw - rootfs rootfs rw\n2 1 0:2 / /proc rw - proc proc rw\n".into()
+        }
         (_, "mounts") => "rootfs / rootfs rw 0 0\nproc /proc proc rw 0 0\n".into(),
         (_, "cgroup") => "0::/\n".into(),
         (_, "smaps" | "smaps_rollup" | "io" | "sched" | "schedstat") => String::new(),
@@ -107,5 +123,8 @@ fn stat(real: &str) -> Option<String> {
         24 => "4096",
         _ => text,
     };
-    Some(format!("{start}) {}", (3..).zip(rest.split(' ')).map(field).collect::<Vec<&str>>().join(" ")))
+    Some(format!(
+        "{start}) {}",
+        (3..).zip(rest.split(' ')).map(field).collect::<Vec<&str>>().join(" ")
+    ))
 }

@@ -32,7 +32,9 @@ impl Record {
         }
         let (words, rest) = bytes.as_chunks::<8>();
         let words = words.iter().map(|word| u64::from_le_bytes(*word));
-        for word in numbers.iter().copied().chain(words).chain(rest.iter().map(|byte| u64::from(*byte))) {
+        for word in
+            numbers.iter().copied().chain(words).chain(rest.iter().map(|byte| u64::from(*byte)))
+        {
             let wide = u128::from(self.hash ^ word ^ 0x243f_6a88_85a3_08d3) * 0x9e37_79b9_7f4a_7c15;
             self.hash = wide as u64 ^ (wide >> 64) as u64;
         }
@@ -43,7 +45,10 @@ impl Record {
             let mut line = format!("call {} {}", self.count(), in_words());
             if !bytes.is_empty() {
                 let more = if bytes.len() > SHOWN_BYTES_MAX { "..." } else { "" };
-                line += &format!(" \"{}\"{more}", bytes[..bytes.len().min(SHOWN_BYTES_MAX)].escape_ascii());
+                line += &format!(
+                    " \"{}\"{more}",
+                    bytes[..bytes.len().min(SHOWN_BYTES_MAX)].escape_ascii()
+                );
             }
             // A trace that cannot be written must not change the run.
             self.trace.take_if(|trace| writeln!(trace, "{line}").is_err());

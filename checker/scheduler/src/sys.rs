@@ -119,7 +119,8 @@ pub fn wait(tid: Tid, blocks: bool) -> Option<(Tid, Status)> {
 
 /// Fills `bytes` from the memory of a thread. Returns whether all were readable.
 pub fn read(tid: Tid, address: u64, bytes: &mut [u8]) -> bool {
-    let (ours, theirs) = ([bytes.as_mut_ptr() as u64, bytes.len() as u64], [address, bytes.len() as u64]);
+    let (ours, theirs) =
+        ([bytes.as_mut_ptr() as u64, bytes.len() as u64], [address, bytes.len() as u64]);
     let arguments = [tid as u64, ours.as_ptr() as u64, 1, theirs.as_ptr() as u64, 1, 0];
     // SAFETY: both arrays have the layout of an `iovec`, and the kernel writes only into `bytes`.
     let result = unsafe { raw(libc::SYS_process_vm_readv, arguments) };
@@ -128,7 +129,8 @@ pub fn read(tid: Tid, address: u64, bytes: &mut [u8]) -> bool {
 
 /// Writes into the memory of a thread. Returns whether all bytes were written.
 pub fn write(tid: Tid, address: u64, bytes: &[u8]) -> bool {
-    let (ours, theirs) = ([bytes.as_ptr() as u64, bytes.len() as u64], [address, bytes.len() as u64]);
+    let (ours, theirs) =
+        ([bytes.as_ptr() as u64, bytes.len() as u64], [address, bytes.len() as u64]);
     let arguments = [tid as u64, ours.as_ptr() as u64, 1, theirs.as_ptr() as u64, 1, 0];
     // SAFETY: as in `read`, but only the memory of the other process changes. This one is never traced.
     let result = unsafe { raw(libc::SYS_process_vm_writev, arguments) };
@@ -154,7 +156,8 @@ pub fn queue_signal(pid: Tid, tid: Option<Tid>, signal: i32, info: &[u8; 128]) {
 
 /// Sends a request to the scheduler, which may fill `buffer`.
 pub fn ask(request: u64, [a, b, c]: [u64; 3], buffer: &mut [u8]) -> i64 {
-    let (a, b) = if buffer.is_empty() { (a, b) } else { (buffer.as_mut_ptr() as u64, buffer.len() as u64) };
+    let (a, b) =
+        if buffer.is_empty() { (a, b) } else { (buffer.as_mut_ptr() as u64, buffer.len() as u64) };
     // SAFETY: Linux refuses this option. The scheduler writes only into `buffer`.
     unsafe { raw(libc::SYS_prctl, [MAGIC.into(), request, a, b, c, 0]) }.unwrap_or(-1)
 }
@@ -197,7 +200,10 @@ fn confine(filter: &[libc::sock_filter]) -> io::Result<i64> {
         for signal in 1..libc::SIGRTMAX() {
             libc::signal(signal, libc::SIG_DFL);
         }
-        let _ = raw(libc::SYS_close_range, [3, u32::MAX.into(), libc::CLOSE_RANGE_CLOEXEC.into(), 0, 0, 0]);
+        let _ = raw(
+            libc::SYS_close_range,
+            [3, u32::MAX.into(), libc::CLOSE_RANGE_CLOEXEC.into(), 0, 0, 0],
+        );
         raw(libc::SYS_setrlimit, [libc::RLIMIT_CORE as u64, no_core.as_ptr() as u64, 0, 0, 0, 0])?;
         raw(libc::SYS_personality, [libc::ADDR_NO_RANDOMIZE as u64, 0, 0, 0, 0, 0])?;
         raw(libc::SYS_prctl, [libc::PR_SET_NO_NEW_PRIVS as u64, 1, 0, 0, 0, 0])?;
@@ -228,9 +234,11 @@ pub fn start_ticks(interval: Duration) {
     // SAFETY: the handler only stores to an atomic. Zeros are a valid `sigaction`, and `times` has the layout
     // of an `itimerval`.
     unsafe {
-        let action = libc::sigaction { sa_sigaction: tick as *const () as usize, ..std::mem::zeroed() };
+        let action =
+            libc::sigaction { sa_sigaction: tick as *const () as usize, ..std::mem::zeroed() };
         libc::sigaction(libc::SIGALRM, &raw const action, std::ptr::null_mut());
-        let _ = raw(libc::SYS_setitimer, [libc::ITIMER_REAL as u64, times.as_ptr() as u64, 0, 0, 0, 0]);
+        let _ =
+            raw(libc::SYS_setitimer, [libc::ITIMER_REAL as u64, times.as_ptr() as u64, 0, 0, 0, 0]);
     }
 }
 

@@ -28,7 +28,8 @@ const FUNCTIONS: [&str; 5] = ["clock_gettime", "gettimeofday", "time", "getcpu",
 
 /// The calls that the C library can often make without a stop. Their code follows that of [`FUNCTIONS`], and of
 /// the function that fails.
-const SHORTCUTS: [i64; 4] = [libc::SYS_getrandom, libc::SYS_recvmmsg, libc::SYS_recvfrom, libc::SYS_sendmsg];
+const SHORTCUTS: [i64; 4] =
+    [libc::SYS_getrandom, libc::SYS_recvmmsg, libc::SYS_recvfrom, libc::SYS_sendmsg];
 
 pub struct Page {
     /// The places of calls that can have no shortcut, by process.
@@ -41,11 +42,15 @@ pub struct Page {
 
 impl Page {
     pub fn create(seed: u64) -> io::Result<Page> {
-        let unknown = || io::Error::other("the vDSO of this kernel has an unknown format; use another kernel");
+        let unknown = || {
+            io::Error::other("the vDSO of this kernel has an unknown format; use another kernel")
+        };
         let mut image = own_vdso().ok_or_else(unknown)?;
-        let syscall_at = image.windows(2).rposition(|two| two == [0x0f, 0x05]).ok_or_else(unknown)?;
+        let syscall_at =
+            image.windows(2).rposition(|two| two == [0x0f, 0x05]).ok_or_else(unknown)?;
         redirect(&mut image).ok_or_else(unknown)?;
-        let file = File::options().read(true).write(true).create(true).truncate(true).open(CLOCK_FILE)?;
+        let file =
+            File::options().read(true).write(true).create(true).truncate(true).open(CLOCK_FILE)?;
         file.set_permissions(fs::Permissions::from_mode(0o666))?;
         file.write_all_at(&image, PAGE_BYTES)?;
         let size_bytes = PAGE_BYTES + image.len() as u64;
@@ -56,7 +61,8 @@ impl Page {
 
     /// Shows the clock of the thread that runs next. `step_ns`: its advance with each reading.
     pub fn show(&self, monotonic_ns: u64, step_ns: u64, offset_ns: u64) {
-        for (word, value) in self.words.iter().zip([monotonic_ns, step_ns, READINGS_MAX, offset_ns]) {
+        for (word, value) in self.words.iter().zip([monotonic_ns, step_ns, READINGS_MAX, offset_ns])
+        {
             word.store(value, Relaxed);
         }
     }
@@ -81,9 +87,14 @@ impl Page {
     fn patch(&self, pid: Tid, registers: &Registers, block: usize) -> Option<()> {
         let (start, mut code) = (registers.rip - 7, [0; 5]);
         let expected = [&[0xb8], &(registers.orig_rax as u32).to_le_bytes()[..]].concat();
-        (sys::read(pid, start, &mut code) && code[..] == expected && sys::read(pid, ADDRESS, &mut [0])).then_some(())?;
+        (sys::read(pid, start, &mut code)
+            && code[..] == expected
+            && sys::read(pid, ADDRESS, &mut [0]))
+        .then_some(())?;
         let maps = fs::read_to_string(format!("/proc/{pid}/maps")).ok()?;
-        maps.lines().find(|line| line.ends_with("/libc.so.6") && range(line).is_some_and(|it| it.contains(&start)))?;
+        maps.lines().find(|line| {
+            line.ends_with("/libc.so.6") && range(line).is_some_and(|it| it.contains(&start))
+        })?;
         let target = ADDRESS + self.size_bytes - (sys::clock_code().len() - 128 * block) as u64;
         let distance = i32::try_from(target as i64 - (start + 5) as i64).ok()?;
         let memory = File::options().write(true).open(format!("/proc/{pid}/mem")).ok()?;
@@ -102,14 +113,16 @@ impl Page {
         // The stack has the number of arguments, two lists that end with zero, and then pairs.
         let variables = saved.rsp + 8 * (word(saved.rsp)? + 2);
         let end = (variables..).step_by(8).find(|at| word(*at).is_none_or(|it| it == 0))?;
-        let pairs = (end + 8..).step_by(16).map_while(|at| Some((at, word(at).filter(|it| *it != 0)?)));
+        let pairs =
+            (end + 8..).step_by(16).map_while(|at| Some((at, word(at).filter(|it| *it != 0)?)));
         for (at, key) in pairs {
             let value = word(at + 8)?;
             if key == libc::AT_RANDOM {
                 sys::write(tid, value, &random);
             } else if key == libc::AT_SYSINFO_EHDR {
                 let is_mapped = self.map(tid, &saved, value + self.syscall_at).is_some();
-                let pair = if is_mapped { [key, ADDRESS + PAGE_BYTES] } else { [libc::AT_IGNORE, 0] };
+                let pair =
+                    if is_mapped { [key, ADDRESS + PAGE_BYTES] } else { [libc::AT_IGNORE, 0] };
                 sys::write(tid, at, pair.map(u64::to_le_bytes).as_flattened());
             }
         }
@@ -121,7 +134,10 @@ impl Page {
     fn map(&self, tid: Tid, saved: &Registers, syscall: u64) -> Option<()> {
         let call = |number: i64, [rdi, rsi, rdx, r10, r8]: [u64; 5]| {
             let (rip, rax) = (syscall, number as u64);
-            sys::set_registers(tid, &Registers { rip, rax, rdi, rsi, rdx, r10, r8, r9: 0, ..*saved });
+            sys::set_registers(
+                tid,
+                &Registers { rip, rax, rdi, rsi, rdx, r10, r8, r9: 0, ..*saved },
+            );
             step(tid).and_then(|()| step(tid))?;
             Some(sys::registers(tid).rax).filter(|result| *result as i64 >= 0)
         };
@@ -176,7 +192,9 @@ fn redirect(image: &mut Vec<u8>) -> Option<()> {
     const FUNCTION: usize = 2;
     let old = image.clone();
     let number = |at: usize, size: usize| {
-        Some(old.get(at..at + size)?.iter().rev().fold(0, |sum, byte| sum << 8 | usize::from(*byte)))
+        Some(
+            old.get(at..at + size)?.iter().rev().fold(0, |sum, byte| sum << 8 | usize::from(*byte)),
+        )
     };
     let (first, size, count) = (number(0x28, 8)?, number(0x3a, 2)?, number(0x3c, 2)?);
     let mut sections = (0..count).map(|section| first + section * size);
@@ -185,7 +203,8 @@ fn redirect(image: &mut Vec<u8>) -> Option<()> {
     let start = number(table + 0x18, 8)?;
     for symbol in (start..start + number(table + 0x20, 8)?).step_by(24) {
         if number(symbol + 4, 1)? & 15 == FUNCTION {
-            let name = std::ffi::CStr::from_bytes_until_nul(old.get(names + number(symbol, 4)?..)?).ok()?;
+            let name = std::ffi::CStr::from_bytes_until_nul(old.get(names + number(symbol, 4)?..)?)
+                .ok()?;
             let name = name.to_str().ok()?.trim_start_matches("__vdso_");
             let block = FUNCTIONS.iter().position(|it| *it == name).unwrap_or(FUNCTIONS.len());
             image[symbol + 8..][..8].copy_from_slice(&(old.len() + 128 * block).to_le_bytes());

@@ -12,7 +12,8 @@ fn request(call: &Call) -> Option<Request> {
 
 impl World {
     pub(super) fn control(&mut self, call: &Call) -> Action {
-        let Some(request) = request(call).filter(|_| self.threads[&call.tid].pid == self.guest) else {
+        let Some(request) = request(call).filter(|_| self.threads[&call.tid].pid == self.guest)
+        else {
             return Action::Pass;
         };
         let [_, _, first, second, third, _] = call.arguments;
@@ -22,10 +23,14 @@ impl World {
             Request::SetGroup | Request::SetRate | Request::SetOffset => {
                 let group = first as u16;
                 self.clocks.resize(self.clocks.len().max(usize::from(group) + 1), self.clocks[0]);
-                let (clock, date) = (&mut self.clocks[usize::from(group)], self.date_s * SECOND + self.now);
+                let (clock, date) =
+                    (&mut self.clocks[usize::from(group)], self.date_s * SECOND + self.now);
                 match request {
                     Request::SetRate => clock.set_rate(self.now, second, third),
-                    Request::SetOffset => clock.set_time_of_day(self.now, date.wrapping_add(second.wrapping_mul(MILLISECOND))),
+                    Request::SetOffset => clock.set_time_of_day(
+                        self.now,
+                        date.wrapping_add(second.wrapping_mul(MILLISECOND)),
+                    ),
                     _ => self.thread_mut(call.tid).group_of_children = group,
                 }
                 let waiting = self.threads.iter().filter(|(_, it)| it.group == group && it.waits());
@@ -33,7 +38,9 @@ impl World {
                     self.set_due(tid);
                 }
             }
-            Request::Attach => self.network.hosts.extend(self.copy(call, second).map(|tun| (first as u32, tun))),
+            Request::Attach => {
+                self.network.hosts.extend(self.copy(call, second).map(|tun| (first as u32, tun)))
+            }
             Request::SetBell => self.network.bell = self.copy(call, first),
             Request::Divert => {
                 // What was sent before must not be affected.
@@ -43,7 +50,9 @@ impl World {
             Request::Restore if !self.network.packets.is_empty() => return fail(libc::EAGAIN),
             Request::Restore => drop(self.network.diverted.remove(&link)),
             Request::TakePacket => {
-                let Some(packet) = self.network.packets.pop_front() else { return fail(libc::EAGAIN) };
+                let Some(packet) = self.network.packets.pop_front() else {
+                    return fail(libc::EAGAIN);
+                };
                 let packet = &packet[..packet.len().min(second as usize)];
                 sys::write(call.tid, first, packet);
                 return Action::Reply(packet.len() as i64);

@@ -7,7 +7,9 @@ use std::os::fd::{AsFd, OwnedFd};
 
 use libc::*;
 use rustix::event::{PollFd, PollFlags, Timespec};
-use rustix::fs::{AtFlags, CWD, FileType, OFlags, SeekFrom, Statx, StatxFlags, fcntl_getfl, fcntl_setfl, seek};
+use rustix::fs::{
+    AtFlags, CWD, FileType, OFlags, SeekFrom, Statx, StatxFlags, fcntl_getfl, fcntl_setfl, seek,
+};
 use rustix::io::Errno;
 use rustix::net::sockopt::{Timeout, socket_timeout};
 
@@ -23,15 +25,19 @@ const PIECE_BYTES: usize = 1 << 20;
 
 /// Whether the first argument of a call is a file descriptor.
 pub(super) fn has_file(number: i64) -> bool {
-    matches!(number, SYS_read | SYS_readv | SYS_recvfrom | SYS_recvmsg | SYS_accept | SYS_accept4 | SYS_connect)
-        || matches!(number, SYS_epoll_wait | SYS_epoll_pwait | SYS_fsync | SYS_fdatasync)
+    matches!(
+        number,
+        SYS_read | SYS_readv | SYS_recvfrom | SYS_recvmsg | SYS_accept | SYS_accept4 | SYS_connect
+    ) || matches!(number, SYS_epoll_wait | SYS_epoll_pwait | SYS_fsync | SYS_fdatasync)
 }
 
 /// The addresses and sizes of the buffers of a call that reads or writes.
 fn buffers(call: &Call) -> Option<Vec<[u64; 2]>> {
     let [_, address, count, ..] = call.arguments;
     let (address, count) = match call.number {
-        SYS_write | SYS_pwrite64 | SYS_sendto | SYS_read | SYS_pread64 => return Some(vec![[address, count]]),
+        SYS_write | SYS_pwrite64 | SYS_sendto | SYS_read | SYS_pread64 => {
+            return Some(vec![[address, count]]);
+        }
         SYS_writev | SYS_pwritev | SYS_readv => (address, count),
         SYS_sendmsg => call.words::<2>(address + 16).into(),
         _ => return None,
@@ -69,7 +75,9 @@ fn deliver(call: &Call, bytes: &[u8]) -> usize {
 
 pub(super) fn is_ready(file: impl AsFd, events: PollFlags) -> bool {
     loop {
-        if let Ok(count) = rustix::event::poll(&mut [PollFd::new(&file, events)], Some(&Timespec::default())) {
+        if let Ok(count) =
+            rustix::event::poll(&mut [PollFd::new(&file, events)], Some(&Timespec::default()))
+        {
             return count > 0;
         }
     }
@@ -124,9 +132,11 @@ impl World {
 
     /// A copy of a file on which a call could wait; `None` for a file on a disk.
     pub(super) fn stream(&self, call: &Call, fd: u64) -> Option<OwnedFd> {
-        let is_of_socket = !matches!(call.number, SYS_write | SYS_writev | SYS_sendfile | SYS_splice)
-            && !matches!(call.number, SYS_poll | SYS_ppoll | SYS_select | SYS_pselect6);
-        (is_of_socket || look(call, fd).is_some_and(|file| !is_on_disk(&file))).then(|| self.copy(call, fd))?
+        let is_of_socket =
+            !matches!(call.number, SYS_write | SYS_writev | SYS_sendfile | SYS_splice)
+                && !matches!(call.number, SYS_poll | SYS_ppoll | SYS_select | SYS_pselect6);
+        (is_of_socket || look(call, fd).is_some_and(|file| !is_on_disk(&file)))
+            .then(|| self.copy(call, fd))?
     }
 
     /// Serves a read of a regular file or of random bytes. `None` for all other calls.
@@ -137,7 +147,8 @@ impl World {
             if !matches!(file.stx_rdev_minor, 8 | 9) {
                 return Some(Action::Pass);
             }
-            let size: u64 = buffers(call)?.iter().map(|[_, size]| (*size).min(PIECE_BYTES as u64)).sum();
+            let size: u64 =
+                buffers(call)?.iter().map(|[_, size]| (*size).min(PIECE_BYTES as u64)).sum();
             let mut bytes = vec![0; size as usize];
             self.entropy.fill(&mut bytes);
             return Some(Action::Reply(deliver(call, &bytes) as i64));
@@ -150,13 +161,18 @@ impl World {
     fn read_replacement(&mut self, call: &Call) -> Option<Action> {
         let link = link(call, call.arguments[0]);
         let path = fs::read_link(&link).ok()?;
-        let path = path.to_str().filter(|path| path.starts_with("/proc/") || path.starts_with("/sys/"))?;
+        let path =
+            path.to_str().filter(|path| path.starts_with("/proc/") || path.starts_with("/sys/"))?;
         let real = || File::open(&link).and_then(std::io::read_to_string).unwrap_or_default();
         let uptime = self.clock_of(call.tid).monotonic(self.now);
         let text = procfs::replacement(path, uptime, self.date_s, &mut self.entropy, real)?;
         let file = self.copy(call, call.arguments[0])?;
         let is_positioned = call.number == SYS_pread64;
-        let start = if is_positioned { call.arguments[3] } else { seek(&file, SeekFrom::Current(0)).ok()? };
+        let start = if is_positioned {
+            call.arguments[3]
+        } else {
+            seek(&file, SeekFrom::Current(0)).ok()?
+        };
         let count = deliver(call, text.as_bytes().get(start as usize..).unwrap_or_default());
         if !is_positioned {
             seek(&file, SeekFrom::Start(start + count as u64)).ok()?;
@@ -167,9 +183,13 @@ impl World {
     pub(super) fn receive(&mut self, call: &mut Call) -> Action {
         let [fd, _, size, flags, ..] = call.arguments;
         let Some(file) = self.stream(call, fd).filter(blocks) else { return Action::Pass };
-        if self.process_of(call.tid).has_signalfd && !is_ready(&file, PollFlags::IN) && self.has_blocked_signal(call.tid) {
+        if self.process_of(call.tid).has_signalfd
+            && !is_ready(&file, PollFlags::IN)
+            && self.has_blocked_signal(call.tid)
+        {
             // Only its own process can see that a signalfd is ready.
-            let result = without_blocking(&file, || self.attempt(call, call.number, call.arguments));
+            let result =
+                without_blocking(&file, || self.attempt(call, call.number, call.arguments));
             if result != Some(-i64::from(EAGAIN)) {
                 return finish(call, result);
             }
@@ -181,21 +201,35 @@ impl World {
         }
         let wants_all = call.number == SYS_recvfrom && flags as i32 & MSG_WAITALL != 0;
         let lacks_some = || rustix::io::ioctl_fionread(&file).is_ok_and(|count| count < size);
-        if wants_all && lacks_some() && !is_ready(&file, PollFlags::RDHUP) && !self.is_interrupted(call.tid, None) {
+        if wants_all
+            && lacks_some()
+            && !is_ready(&file, PollFlags::RDHUP)
+            && !self.is_interrupted(call.tid, None)
+        {
             return Action::Stall(self.now + MILLISECOND);
         }
         Action::Pass
     }
 
     /// Lets a call wait for a file that is not ready, at most for the timeout of its socket.
-    pub(super) fn await_stream(&mut self, call: &mut Call, file: OwnedFd, events: PollFlags) -> Action {
+    pub(super) fn await_stream(
+        &mut self,
+        call: &mut Call,
+        file: OwnedFd,
+        events: PollFlags,
+    ) -> Action {
         let which = if events == PollFlags::IN { Timeout::Recv } else { Timeout::Send };
-        let timeout = |_: &Call| socket_timeout(&file, which).ok().flatten().map_or(NEVER, |it| it.as_nanos() as u64);
-        let (is_over, is_interrupted) = (self.has_timed_out(call, timeout), self.is_interrupted(call.tid, None));
+        let timeout = |_: &Call| {
+            socket_timeout(&file, which).ok().flatten().map_or(NEVER, |it| it.as_nanos() as u64)
+        };
+        let (is_over, is_interrupted) =
+            (self.has_timed_out(call, timeout), self.is_interrupted(call.tid, None));
         match call.number {
             SYS_connect if is_over => fail(EINPROGRESS),
             SYS_connect if is_interrupted => fail(EINTR),
-            _ if (is_over || is_interrupted) && call.progress > 0 => Action::Reply(call.progress as i64),
+            _ if (is_over || is_interrupted) && call.progress > 0 => {
+                Action::Reply(call.progress as i64)
+            }
             _ if is_over => fail(EAGAIN),
             _ if is_interrupted => Action::Pass,
             _ => Action::Wait(State::Files(vec![(file, events)])),
@@ -218,14 +252,17 @@ impl World {
         if !blocks(&file) {
             return Action::Pass;
         }
-        let size: u64 = buffers(call).iter().flatten().fold(0, |sum, [_, size]| sum.saturating_add(*size));
+        let size: u64 =
+            buffers(call).iter().flatten().fold(0, |sum, [_, size]| sum.saturating_add(*size));
         while is_ready(&file, PollFlags::OUT) {
             if is_addressed || size as usize <= SURE_BYTES {
                 return Action::Pass;
             }
             let bytes = written(call, call.progress, PIECE_BYTES).unwrap_or_default();
             match without_blocking(&file, || rustix::io::write(&file, &bytes)) {
-                Ok(count) if (call.progress + count) as u64 == size => return Action::Reply(size as i64),
+                Ok(count) if (call.progress + count) as u64 == size => {
+                    return Action::Reply(size as i64);
+                }
                 Ok(count) => call.progress += count,
                 Err(Errno::AGAIN | Errno::INTR) => return Action::Stall(self.now + MILLISECOND),
                 Err(_) if call.progress > 0 => return Action::Reply(call.progress as i64),
@@ -241,7 +278,9 @@ impl World {
     pub(super) fn splice(&mut self, call: &mut Call) -> Action {
         let [first, second, third, ..] = call.arguments;
         let (from, to) = if call.number == SYS_splice { (first, third) } else { (second, first) };
-        if let Some(from) = self.stream(call, from).filter(|it| blocks(it) && !is_ready(it, PollFlags::IN)) {
+        if let Some(from) =
+            self.stream(call, from).filter(|it| blocks(it) && !is_ready(it, PollFlags::IN))
+        {
             return self.await_stream(call, from, PollFlags::IN);
         }
         let Some(to) = self.stream(call, to).filter(blocks) else { return Action::Pass };

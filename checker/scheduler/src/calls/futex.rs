@@ -29,9 +29,15 @@ impl World {
             FUTEX_WAKE | FUTEX_WAKE_BITSET => {
                 let count = self.wake_futex(call, address, value as u32);
                 // A free thread waits inside the kernel.
-                if self.threads[&call.tid].pid == self.guest { Action::Pass } else { Action::Reply(count) }
+                if self.threads[&call.tid].pid == self.guest {
+                    Action::Pass
+                } else {
+                    Action::Reply(count)
+                }
             }
-            FUTEX_REQUEUE | FUTEX_CMP_REQUEUE => Action::Reply(self.wake_futex(call, address, u32::MAX)),
+            FUTEX_REQUEUE | FUTEX_CMP_REQUEUE => {
+                Action::Reply(self.wake_futex(call, address, u32::MAX))
+            }
             FUTEX_WAKE_OP => {
                 self.wake_futex(call, address, u32::MAX);
                 self.wake_futex(call, second, u32::MAX);
@@ -40,7 +46,9 @@ impl World {
             FUTEX_LOCK_PI => {
                 let operation = (FUTEX_TRYLOCK_PI | operation as i32 & FUTEX_PRIVATE_FLAG) as u64;
                 match self.attempt(call, SYS_futex, [address, operation, 0, 0, 0, 0]) {
-                    Some(result) if result == -i64::from(EAGAIN) => self.retry(call, Action::Stall(self.now + MILLISECOND)),
+                    Some(result) if result == -i64::from(EAGAIN) => {
+                        self.retry(call, Action::Stall(self.now + MILLISECOND))
+                    }
                     result => finish(call, result),
                 }
             }
@@ -77,10 +85,16 @@ impl World {
     pub(super) fn wake_futex(&mut self, call: &Call, at: u64, count: u32) -> i64 {
         let (operation, own) = (call.arguments[1] as i32, &self.threads[&call.tid]);
         let (pid, group, is_private) = (own.pid, own.group, operation & FUTEX_PRIVATE_FLAG != 0);
-        let wanted = if operation & FUTEX_CMD_MASK == FUTEX_WAKE_BITSET { call.arguments[5] as u32 } else { u32::MAX };
+        let wanted = if operation & FUTEX_CMD_MASK == FUTEX_WAKE_BITSET {
+            call.arguments[5] as u32
+        } else {
+            u32::MAX
+        };
         let mut waiting = Vec::new();
         for (tid, thread) in &mut self.threads {
-            let State::Futex { address, expected, is_shared, bits, ticket } = thread.state else { continue };
+            let State::Futex { address, expected, is_shared, bits, ticket } = thread.state else {
+                continue;
+            };
             if thread.pid == pid && address == at && bits & wanted != 0 {
                 waiting.push((ticket, *tid));
             } else if !is_private && is_shared && thread.pid != pid && thread.group == group {

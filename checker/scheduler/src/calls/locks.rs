@@ -27,9 +27,11 @@ impl World {
             return Action::Pass;
         }
         let is_timed = call.number == SYS_semtimedop;
-        let is_over = self.has_timed_out(call, |call| if is_timed { call.duration(time, 1) } else { NEVER });
+        let is_over =
+            self.has_timed_out(call, |call| if is_timed { call.duration(time, 1) } else { NEVER });
         // The flags of the first operation follow its semaphore and its amount.
-        let is_impatient = number == SYS_semtimedop && call.bytes(second, 6)[5] & (IPC_NOWAIT >> 8) as u8 != 0;
+        let is_impatient =
+            number == SYS_semtimedop && call.bytes(second, 6)[5] & (IPC_NOWAIT >> 8) as u8 != 0;
         match self.attempt(call, number, arguments) {
             Some(result) if result == -i64::from(EAGAIN) && !is_over && !is_impatient => {
                 call.progress = (call.progress + 1).min(DOUBLINGS_MAX + 1);

@@ -39,7 +39,10 @@ impl World {
             SYS_getrusage => call.put(second, &[0; 18]),
             SYS_sysinfo => {
                 let total = MEMORY_KB << 10;
-                call.put(first, &[uptime / SECOND, 0, 0, 0, total, total / 2, 0, 0, 0, 0, 1, 0, 0, 1]);
+                call.put(
+                    first,
+                    &[uptime / SECOND, 0, 0, 0, total, total / 2, 0, 0, 0, 0, 1, 0, 0, 1],
+                );
             }
             SYS_getrandom => {
                 let mut bytes = vec![0; second.min(1 << 20) as usize];
@@ -47,14 +50,17 @@ impl World {
                 let is_written = bytes.is_empty() || sys::write(call.tid, first, &bytes);
                 return if is_written { Action::Reply(bytes.len() as i64) } else { fail(EFAULT) };
             }
-            SYS_getcpu => drop([first, second].map(|address| sys::write(call.tid, address, &[0; 4]))),
+            SYS_getcpu => {
+                drop([first, second].map(|address| sys::write(call.tid, address, &[0; 4])))
+            }
             SYS_sched_getaffinity => {
                 call.put(third, &[1]);
                 return Action::Reply(8);
             }
             SYS_sched_setaffinity => {}
             SYS_io_uring_setup | SYS_io_setup => {
-                let name = if call.number == SYS_io_setup { "asynchronous I/O" } else { "io_uring" };
+                let name =
+                    if call.number == SYS_io_setup { "asynchronous I/O" } else { "io_uring" };
                 let why = format!(
                     "{}: a program asked for {name}, which deterministic runs lack; if it fails without, \
                      turn that off in its settings, or leave out --deterministic",

@@ -6,9 +6,9 @@
 use libc::*;
 
 use crate::clock::{Deadline, NEVER, SECOND};
+use crate::filter;
 use crate::sys::{self, Registers, Tid};
 use crate::world::{State, Stop, World};
-use crate::filter;
 
 mod control;
 mod files;
@@ -61,8 +61,17 @@ fn fail(error: i32) -> Action {
 
 impl Call {
     pub fn new(tid: Tid, it: Registers) -> Call {
-        let (number, arguments) = (it.orig_rax as i64, [it.rdi, it.rsi, it.rdx, it.r10, it.r8, it.r9]);
-        Call { tid, number, arguments, registers: it, is_recorded: false, deadline: None, progress: 0 }
+        let (number, arguments) =
+            (it.orig_rax as i64, [it.rdi, it.rsi, it.rdx, it.r10, it.r8, it.r9]);
+        Call {
+            tid,
+            number,
+            arguments,
+            registers: it,
+            is_recorded: false,
+            deadline: None,
+            progress: 0,
+        }
     }
 
     /// Reads words from the memory of the thread; zeros if the address is wrong.
@@ -81,7 +90,11 @@ impl Call {
     /// Writes words, unless the address is null.
     fn put(&self, address: u64, words: &[u64]) {
         if address != 0 {
-            sys::write(self.tid, address, &words.iter().flat_map(|it| it.to_le_bytes()).collect::<Vec<u8>>());
+            sys::write(
+                self.tid,
+                address,
+                &words.iter().flat_map(|it| it.to_le_bytes()).collect::<Vec<u8>>(),
+            );
         }
     }
 
@@ -92,7 +105,10 @@ impl Call {
 
     /// Makes the call return `result` when the thread resumes.
     fn skip(&self, result: i64) {
-        sys::set_registers(self.tid, &Registers { orig_rax: u64::MAX, rax: result as u64, ..self.registers });
+        sys::set_registers(
+            self.tid,
+            &Registers { orig_rax: u64::MAX, rax: result as u64, ..self.registers },
+        );
     }
 }
 
@@ -118,7 +134,8 @@ impl World {
             }
             Action::Wait(state) => {
                 let thread = self.thread_mut(tid);
-                (thread.state, thread.call, thread.busy_calls, thread.yields) = (state, Some(call), 0, 0);
+                (thread.state, thread.call, thread.busy_calls, thread.yields) =
+                    (state, Some(call), 0, 0);
                 self.set_due(tid);
             }
             Action::Stall(until) => {
@@ -144,10 +161,14 @@ impl World {
         let has_file = !bytes.is_empty() || files::has_file(number);
         let file = has_file.then_some(call.arguments[0] as i32);
         let mut record = std::mem::take(&mut self.record);
-        record.add(&[tid as u64, number as u64, self.now, file.unwrap_or(0) as u64], &bytes, || {
-            let file = file.map_or(String::new(), |fd| format!(" fd {fd}"));
-            format!("{}: {}{file}", self.place(tid), filter::name(number))
-        });
+        record.add(
+            &[tid as u64, number as u64, self.now, file.unwrap_or(0) as u64],
+            &bytes,
+            || {
+                let file = file.map_or(String::new(), |fd| format!(" fd {fd}"));
+                format!("{}: {}{file}", self.place(tid), filter::name(number))
+            },
+        );
         self.record = record;
         self.count_busy(tid);
         let thread = self.thread_mut(tid);
@@ -162,9 +183,8 @@ impl World {
     fn handle(&mut self, call: &mut Call) -> Action {
         match call.number {
             SYS_futex => self.futex(call),
-            SYS_read | SYS_readv | SYS_recvfrom | SYS_recvmsg | SYS_recvmmsg | SYS_accept | SYS_accept4 => {
-                self.receive(call)
-            }
+            SYS_read | SYS_readv | SYS_recvfrom | SYS_recvmsg | SYS_recvmmsg | SYS_accept
+            | SYS_accept4 => self.receive(call),
             SYS_write | SYS_writev | SYS_sendto | SYS_sendmsg | SYS_sendmmsg => self.send(call),
             SYS_sendfile | SYS_splice => self.splice(call),
             SYS_fsync | SYS_fdatasync | SYS_msync | SYS_sync => self.sync(call),
@@ -181,7 +201,11 @@ impl World {
             SYS_timer_create | SYS_timerfd_create | SYS_eventfd2 => self.create_timer(call),
             SYS_timer_settime | SYS_timer_gettime | SYS_timer_getoverrun | SYS_timer_delete
             | SYS_timerfd_settime | SYS_timerfd_gettime => self.use_timer(call),
-            SYS_kill | SYS_tkill | SYS_tgkill | SYS_rt_sigqueueinfo | SYS_rt_tgsigqueueinfo
+            SYS_kill
+            | SYS_tkill
+            | SYS_tgkill
+            | SYS_rt_sigqueueinfo
+            | SYS_rt_tgsigqueueinfo
             | SYS_pidfd_send_signal => self.send_signal(call),
             SYS_pause | SYS_rt_sigsuspend | SYS_rt_sigtimedwait => self.await_signal(call),
             SYS_signalfd | SYS_signalfd4 => self.open_signalfd(call),
@@ -207,9 +231,17 @@ impl World {
 
     /// Lets the kernel execute another form of a call, which cannot wait. Returns its result, or `None` if the
     /// thread is lost. Then call [`finish`] or [`World::retry`].
-    fn attempt(&mut self, call: &Call, number: i64, [rdi, rsi, rdx, r10, r8, r9]: [u64; 6]) -> Option<i64> {
+    fn attempt(
+        &mut self,
+        call: &Call,
+        number: i64,
+        [rdi, rsi, rdx, r10, r8, r9]: [u64; 6],
+    ) -> Option<i64> {
         let orig_rax = number as u64;
-        sys::set_registers(call.tid, &Registers { orig_rax, rdi, rsi, rdx, r10, r8, r9, ..call.registers });
+        sys::set_registers(
+            call.tid,
+            &Registers { orig_rax, rdi, rsi, rdx, r10, r8, r9, ..call.registers },
+        );
         (self.resume(call.tid, true) == Stop::Return).then(|| sys::registers(call.tid).rax as i64)
     }
 

@@ -60,10 +60,13 @@ impl World {
         let sets = sets.into_iter().filter(|(address, _)| *address != 0);
         let wanted = sets.clone().flat_map(|(address, events)| {
             let bits = call.bytes(address, size_bytes);
-            (0..count).filter(move |fd| bits[*fd as usize / 8] >> (fd % 8) & 1 == 1).map(move |fd| (fd, events))
+            (0..count)
+                .filter(move |fd| bits[*fd as usize / 8] >> (fd % 8) & 1 == 1)
+                .map(move |fd| (fd, events))
         });
         let files = wanted.map(|(fd, events)| Some((self.stream(call, fd)?, events))).collect();
-        let mask = if call.number == SYS_pselect6 && mask != 0 { call.words::<1>(mask)[0] } else { 0 };
+        let mask =
+            if call.number == SYS_pselect6 && mask != 0 { call.words::<1>(mask)[0] } else { 0 };
         let timeout = (4, if call.number == SYS_select { 1_000 } else { 1 });
         self.await_files(call, Wait { files, timeout, mask }).unwrap_or_else(|| {
             for (address, _) in sets {
@@ -75,7 +78,11 @@ impl World {
     }
 
     /// Returns `None` at the timeout.
-    fn await_files(&mut self, call: &mut Call, Wait { files, timeout, mask }: Wait) -> Option<Action> {
+    fn await_files(
+        &mut self,
+        call: &mut Call,
+        Wait { files, timeout, mask }: Wait,
+    ) -> Option<Action> {
         let Some(files) = files else { return Some(Action::Pass) };
         let (at, unit_ns) = timeout;
         let is_over = self.has_timed_out(call, |call| match unit_ns {
@@ -89,7 +96,8 @@ impl World {
         // Only its own process can see that a signalfd is ready. A poll from here would even hide that from epoll.
         // The kernel changes the sets of `select`, so that cannot be attempted.
         let is_select = matches!(call.number, SYS_select | SYS_pselect6);
-        if self.process_of(call.tid).has_signalfd && !is_select && self.has_blocked_signal(call.tid) {
+        if self.process_of(call.tid).has_signalfd && !is_select && self.has_blocked_signal(call.tid)
+        {
             let mut arguments = call.arguments;
             arguments[at] = if unit_ns == 0 { 0 } else { NO_TIME };
             return Some(match self.attempt(call, call.number, arguments) {

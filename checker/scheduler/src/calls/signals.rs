@@ -17,12 +17,16 @@ use crate::vdso::NO_TIME;
 use crate::world::{State, World};
 
 /// The signals that have no effect unless they have a handler.
-const HARMLESS: u64 = 1 << (SIGCHLD - 1) | 1 << (SIGCONT - 1) | 1 << (SIGURG - 1) | 1 << (SIGWINCH - 1);
+const HARMLESS: u64 =
+    1 << (SIGCHLD - 1) | 1 << (SIGCONT - 1) | 1 << (SIGURG - 1) | 1 << (SIGWINCH - 1);
 
 impl World {
     /// Notes that a signal may be pending for a process, or for one of its threads.
     pub fn signalled(&mut self, pid: Tid, only: Option<Tid>) {
-        let threads = self.threads.iter_mut().filter(|(tid, it)| it.pid == pid && only.is_none_or(|only| only == **tid));
+        let threads = self
+            .threads
+            .iter_mut()
+            .filter(|(tid, it)| it.pid == pid && only.is_none_or(|only| only == **tid));
         for (_, thread) in threads {
             thread.is_signalled = true;
             if thread.waits() {
@@ -55,8 +59,11 @@ impl World {
     /// The thread that the caller knows by this id.
     pub(super) fn named(&self, call: &Call, id: Tid) -> Option<Tid> {
         let inits = &self.process_of(call.tid).inits;
-        let mut threads = self.threads.iter().filter(|(_, it)| it.ids.get(inits.len()) == Some(&id));
-        threads.find(|(_, it)| self.processes[&it.pid].inits.starts_with(inits)).map(|(tid, _)| *tid)
+        let mut threads =
+            self.threads.iter().filter(|(_, it)| it.ids.get(inits.len()) == Some(&id));
+        threads
+            .find(|(_, it)| self.processes[&it.pid].inits.starts_with(inits))
+            .map(|(tid, _)| *tid)
     }
 
     /// The processes that `kill` reaches with this first argument.
@@ -69,7 +76,10 @@ impl World {
         let is_reached = |pid: &Tid| match id {
             0 => group(*pid) == group(own),
             -1 => *pid != own,
-            _ => Status::of(*pid).field("NSpgid").split_whitespace().nth(inits.len()) == Some(&(-id).to_string()),
+            _ => {
+                Status::of(*pid).field("NSpgid").split_whitespace().nth(inits.len())
+                    == Some(&(-id).to_string())
+            }
         };
         let visible = self.processes.iter().filter(|(_, it)| it.inits.starts_with(inits));
         visible.map(|(pid, _)| *pid).filter(is_reached).collect()
@@ -85,20 +95,25 @@ impl World {
         let mut receivers = match call.number {
             SYS_kill | SYS_rt_sigqueueinfo => self.receivers(call, first),
             SYS_pidfd_send_signal => {
-                let info = fs::read_to_string(format!("/proc/{}/fdinfo/{first}", call.tid)).unwrap_or_default();
-                let pid = info.lines().find_map(|line| line.strip_prefix("Pid:")?.trim().parse().ok());
+                let info = fs::read_to_string(format!("/proc/{}/fdinfo/{first}", call.tid))
+                    .unwrap_or_default();
+                let pid =
+                    info.lines().find_map(|line| line.strip_prefix("Pid:")?.trim().parse().ok());
                 pid.filter(|pid| self.processes.contains_key(pid)).into_iter().collect()
             }
             _ => thread.map(|tid| self.threads[&tid].pid).into_iter().collect(),
         };
-        let (own, init) = (self.threads[&call.tid].pid, self.process_of(call.tid).inits.last().copied());
+        let (own, init) =
+            (self.threads[&call.tid].pid, self.process_of(call.tid).inits.last().copied());
         if matches!(signal, SIGKILL | SIGSTOP) {
             // These cannot reach process 1 from inside its namespace.
             receivers.retain(|pid| Some(*pid) != init);
         }
         match signal {
             _ if signal == 0 || receivers.is_empty() => return Action::Pass,
-            SIGSTOP | SIGCONT => receivers.iter().for_each(|pid| self.set_paused(*pid, signal == SIGSTOP)),
+            SIGSTOP | SIGCONT => {
+                receivers.iter().for_each(|pid| self.set_paused(*pid, signal == SIGSTOP))
+            }
             SIGKILL => {
                 receivers.iter().for_each(|pid| self.kill(*pid));
                 self.await_doomed();
@@ -107,7 +122,8 @@ impl World {
                 let result = self.attempt(call, call.number, call.arguments);
                 receivers.iter().for_each(|pid| self.signalled(*pid, thread));
                 // As in Linux, the first thread of a process has the first chance to take the signal.
-                self.next = receivers.first().copied().filter(|pid| thread.is_none() && *pid != own);
+                self.next =
+                    receivers.first().copied().filter(|pid| thread.is_none() && *pid != own);
                 return finish(call, result);
             }
         }
@@ -124,11 +140,16 @@ impl World {
         if call.number != SYS_rt_sigtimedwait {
             return Action::Wait(State::Asleep);
         }
-        if self.pending(call.tid).is_some_and(|(_, pending)| pending & call.words::<1>(set)[0] != 0) {
+        if self.pending(call.tid).is_some_and(|(_, pending)| pending & call.words::<1>(set)[0] != 0)
+        {
             let result = self.attempt(call, call.number, [set, info, NO_TIME, size, 0, 0]);
             return finish(call, result);
         }
-        if self.has_timed_out(call, |call| call.duration(time, 1)) { fail(EAGAIN) } else { Action::Wait(State::Asleep) }
+        if self.has_timed_out(call, |call| call.duration(time, 1)) {
+            fail(EAGAIN)
+        } else {
+            Action::Wait(State::Asleep)
+        }
     }
 
     pub(super) fn open_signalfd(&mut self, call: &Call) -> Action {
@@ -148,7 +169,8 @@ impl World {
         }
         let result = self.attempt(call, call.number, arguments);
         // `waitid` returns 0 in any case, and reports the child in a `siginfo_t`.
-        let has_child = || call.number == SYS_waitid && call.words::<3>(arguments[2])[2] as u32 != 0;
+        let has_child =
+            || call.number == SYS_waitid && call.words::<3>(arguments[2])[2] as u32 != 0;
         if is_patient && result == Some(0) && !has_child() {
             return self.retry(call, Action::Wait(State::Child));
         }
@@ -162,7 +184,10 @@ impl World {
         if call.number == SYS_exit_group || is_alone {
             self.kill_namespace(pid);
             // Copies of its files would keep them open.
-            self.threads.values_mut().filter(|it| it.pid == pid && it.waits()).for_each(|it| it.wake());
+            self.threads
+                .values_mut()
+                .filter(|it| it.pid == pid && it.waits())
+                .for_each(|it| it.wake());
         } else if call.tid == pid {
             self.end_first_thread(pid);
             return Action::Done;

@@ -18,7 +18,9 @@ const PORTS: Range<u64> = 32_768..61_000;
 /// The timers behind keepalive and `TCP_USER_TIMEOUT` run in real time, so these options are ignored.
 pub(super) fn set_option(call: &Call) -> Action {
     match (call.arguments[1] as i32, call.arguments[2] as i32) {
-        (libc::SOL_SOCKET, libc::SO_KEEPALIVE) | (libc::SOL_TCP, libc::TCP_USER_TIMEOUT) => Action::Reply(0),
+        (libc::SOL_SOCKET, libc::SO_KEEPALIVE) | (libc::SOL_TCP, libc::TCP_USER_TIMEOUT) => {
+            Action::Reply(0)
+        }
         _ => Action::Pass,
     }
 }
@@ -30,7 +32,9 @@ fn address(call: &Call) -> Option<SocketAddr> {
     let port = u16::from_be_bytes(port);
     match u16::from_le_bytes([low, high]).into() {
         libc::AF_INET => Some((IpAddr::from(*bytes[4..].first_chunk::<4>()?), port).into()),
-        libc::AF_INET6 => Some(SocketAddrV6::new((*bytes.get(8..)?.first_chunk::<16>()?).into(), port, 0, 0).into()),
+        libc::AF_INET6 => Some(
+            SocketAddrV6::new((*bytes.get(8..)?.first_chunk::<16>()?).into(), port, 0, 0).into(),
+        ),
         _ => None,
     }
 }

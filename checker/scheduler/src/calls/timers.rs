@@ -44,7 +44,9 @@ impl Timer {
 impl World {
     pub(super) fn sleep(&mut self, call: &mut Call) -> Action {
         let [clock, flags, time, left] = match call.arguments {
-            [time, left, ..] if call.number == SYS_nanosleep => [CLOCK_MONOTONIC as u64, 0, time, left],
+            [time, left, ..] if call.number == SYS_nanosleep => {
+                [CLOCK_MONOTONIC as u64, 0, time, left]
+            }
             [clock, flags, time, left, ..] => [clock, flags, time, left],
         };
         let is_absolute = flags as i32 & TIMER_ABSTIME != 0;
@@ -80,7 +82,12 @@ impl World {
     pub(super) fn alarm(&mut self, call: &Call) -> Action {
         let ([which, new, old, ..], pid) = (call.arguments, self.threads[&call.tid].pid);
         let at = self.timer(call, Name::Alarm).unwrap_or_else(|| {
-            self.timers.push(Timer::new(pid, Name::Alarm, CLOCK_MONOTONIC, Some((SIGALRM, 0, None))));
+            self.timers.push(Timer::new(
+                pid,
+                Name::Alarm,
+                CLOCK_MONOTONIC,
+                Some((SIGALRM, 0, None)),
+            ));
             self.timers.len() - 1
         });
         let [interval, left] = self.setting(at);
@@ -91,7 +98,12 @@ impl World {
         let old = if call.number == SYS_getitimer { new } else { old };
         // The others count processor time, which never passes.
         let is_real = which as i32 == ITIMER_REAL;
-        call.put(old, [interval, left].map(|time| split(if is_real { time } else { 0 }, 1_000)).as_flattened());
+        call.put(
+            old,
+            [interval, left]
+                .map(|time| split(if is_real { time } else { 0 }, 1_000))
+                .as_flattened(),
+        );
         if is_real && call.number == SYS_setitimer {
             let [a, b, c, d] = call.words(new);
             self.set_timer(at, [[a, b], [c, d]].map(|time| nanoseconds(time, 1_000)), false);
@@ -108,7 +120,11 @@ impl World {
                 [_, how, _] if (how >> 32) as i32 == SIGEV_NONE => None,
                 [value, how, thread] => {
                     let is_aimed = (how >> 32) as i32 & SIGEV_THREAD_ID != 0;
-                    Some((how as i32, value, is_aimed.then(|| self.named(call, thread as i32)).flatten()))
+                    Some((
+                        how as i32,
+                        value,
+                        is_aimed.then(|| self.named(call, thread as i32)).flatten(),
+                    ))
                 }
             };
             self.timers.push(Timer::new(pid, Name::Posix(id), clock as i32, signal));
@@ -116,10 +132,16 @@ impl World {
             return Action::Reply(0);
         }
         let is_timer = call.number == SYS_timerfd_create;
-        if !is_timer && !self.timers.iter().any(|it| it.pid == pid && matches!(it.name, Name::File(_))) {
+        if !is_timer
+            && !self.timers.iter().any(|it| it.pid == pid && matches!(it.name, Name::File(_)))
+        {
             return Action::Pass;
         }
-        let result = self.attempt(call, SYS_eventfd2, [if is_timer { 0 } else { clock }, second, 0, 0, 0, 0]);
+        let result = self.attempt(
+            call,
+            SYS_eventfd2,
+            [if is_timer { 0 } else { clock }, second, 0, 0, 0, 0],
+        );
         if let Some(name) = result.filter(|fd| *fd >= 0).map(|fd| Name::File(fd as i32)) {
             // A timer with this number has been closed.
             self.timers.retain(|timer| (timer.pid, timer.name) != (pid, name));
@@ -131,7 +153,9 @@ impl World {
     pub(super) fn use_timer(&mut self, call: &Call) -> Action {
         let [id, second, new, old, ..] = call.arguments;
         let is_file = matches!(call.number, SYS_timerfd_settime | SYS_timerfd_gettime);
-        let Some(at) = self.timer(call, if is_file { Name::File(id as i32) } else { Name::Posix(id as i32) }) else {
+        let Some(at) =
+            self.timer(call, if is_file { Name::File(id as i32) } else { Name::Posix(id as i32) })
+        else {
             return fail(EINVAL);
         };
         let setting = self.setting(at).map(|time| split(time, 1));
@@ -141,8 +165,16 @@ impl World {
             SYS_timer_settime | SYS_timerfd_settime => {
                 call.put(old, setting.as_flattened());
                 let [a, b, c, d] = call.words(new);
-                self.set_timer(at, [[a, b], [c, d]].map(|time| nanoseconds(time, 1)), second as i32 & TIMER_ABSTIME != 0);
-                if let Some(file) = is_file.then(|| self.copy(call, id)).flatten().filter(|it| is_ready(it, PollFlags::IN)) {
+                self.set_timer(
+                    at,
+                    [[a, b], [c, d]].map(|time| nanoseconds(time, 1)),
+                    second as i32 & TIMER_ABSTIME != 0,
+                );
+                if let Some(file) = is_file
+                    .then(|| self.copy(call, id))
+                    .flatten()
+                    .filter(|it| is_ready(it, PollFlags::IN))
+                {
                     let _ = rustix::io::read(file, &mut [0; 8]);
                 }
             }
@@ -159,13 +191,21 @@ impl World {
     /// The interval of a timer, and the time that is left; zero if it is not set.
     fn setting(&self, at: usize) -> [u64; 2] {
         let Timer { pid, deadline, interval, .. } = self.timers[at];
-        [interval, if deadline.time == NEVER { 0 } else { self.clock_of(pid).left(self.now, deadline).max(1_000) }]
+        [
+            interval,
+            if deadline.time == NEVER {
+                0
+            } else {
+                self.clock_of(pid).left(self.now, deadline).max(1_000)
+            },
+        ]
     }
 
     fn set_timer(&mut self, at: usize, [interval, time]: [u64; 2], is_absolute: bool) {
         let clock = self.clock_of(self.timers[at].pid);
         let timer = &mut self.timers[at];
-        let counts_work = timer.clock < 0 || matches!(timer.clock, CLOCK_PROCESS_CPUTIME_ID | CLOCK_THREAD_CPUTIME_ID);
+        let counts_work = timer.clock < 0
+            || matches!(timer.clock, CLOCK_PROCESS_CPUTIME_ID | CLOCK_THREAD_CPUTIME_ID);
         timer.interval = interval;
         timer.deadline = match is_absolute {
             _ if time == 0 || counts_work => Deadline::NEVER,
@@ -176,7 +216,11 @@ impl World {
 
     /// The true time at which the next timer fires.
     pub fn first_timer(&self) -> u64 {
-        self.timers.iter().map(|timer| self.clock_of(timer.pid).due(self.now, timer.deadline)).min().unwrap_or(NEVER)
+        self.timers
+            .iter()
+            .map(|timer| self.clock_of(timer.pid).due(self.now, timer.deadline))
+            .min()
+            .unwrap_or(NEVER)
     }
 
     pub fn fire_timers(&mut self) {
@@ -189,7 +233,9 @@ impl World {
             self.timers[at].deadline.time = if interval == 0 { NEVER } else { next };
             if let Name::File(fd) = name {
                 let link = std::fs::read_link(format!("/proc/{pid}/fd/{fd}")).unwrap_or_default();
-                match (link.as_os_str() == "anon_inode:[eventfd]").then(|| self.processes[&pid].copy(fd)) {
+                match (link.as_os_str() == "anon_inode:[eventfd]")
+                    .then(|| self.processes[&pid].copy(fd))
+                {
                     Some(Ok(file)) => drop(rustix::io::write(file, &count.to_le_bytes())),
                     _ => self.timers[at].deadline = Deadline::NEVER,
                 }

@@ -11,7 +11,10 @@ impl World {
         self.kill_namespace(pid);
         if self.processes.contains_key(&pid) {
             // Copies of its files would keep them open.
-            self.threads.values_mut().filter(|it| it.pid == pid && it.waits()).for_each(|it| it.wake());
+            self.threads
+                .values_mut()
+                .filter(|it| it.pid == pid && it.waits())
+                .for_each(|it| it.wake());
             sys::kill(pid, libc::SIGKILL);
             self.wait_until(|world| !world.processes.contains_key(&pid));
         }
@@ -28,7 +31,10 @@ impl World {
     /// Waits for the end of all processes that the kernel is killing.
     pub fn await_doomed(&mut self) {
         let is_doomed = |world: &World, pid: Tid| {
-            let mut threads = world.threads.iter().filter(|(_, it)| it.pid == pid && !matches!(it.state, State::Zombie));
+            let mut threads = world
+                .threads
+                .iter()
+                .filter(|(_, it)| it.pid == pid && !matches!(it.state, State::Zombie));
             match threads.clone().find(|(_, thread)| thread.is_stopped()) {
                 Some((tid, _)) => sys::event_number(*tid).is_none(),
                 None => threads.next().is_none(),
@@ -47,7 +53,8 @@ impl World {
         }
         self.thread_mut(tid).state = State::Zombie;
         self.wake_changed_futexes();
-        let (place, why) = (self.place(tid), "the first thread of a process has ended before the others");
+        let (place, why) =
+            (self.place(tid), "the first thread of a process has ended before the others");
         self.caveats.entry("zombie").or_insert(format!("{place}: {why}; let it wait for them"));
     }
 
@@ -74,12 +81,16 @@ impl World {
             self.signalled(pid, None);
         }
         // An ancestor may have asked for the orphans.
-        let waits = |it: &&mut super::Thread| matches!(it.state, State::Child) && it.group == thread.group;
+        let waits =
+            |it: &&mut super::Thread| matches!(it.state, State::Child) && it.group == thread.group;
         self.threads.values_mut().filter(waits).for_each(|it| it.wake());
     }
 
     pub(super) fn release_vfork(&mut self, child: Tid) {
-        let parents = self.threads.values_mut().filter(|it| matches!(it.state, State::Vfork(of) if of == child));
+        let parents = self
+            .threads
+            .values_mut()
+            .filter(|it| matches!(it.state, State::Vfork(of) if of == child));
         parents.for_each(|parent| parent.wake());
     }
 

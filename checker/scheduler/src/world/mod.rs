@@ -72,12 +72,15 @@ impl World {
         let Options { seed, date_s, expected, trace, stop_at_ns } = options;
         let mut choices = Rng::with_seed(seed);
         let page = Page::create(choices.u64(..))?;
-        let forbidden = |error: io::Error| io::Error::other(format!("this machine forbids ptrace ({error}); {FORBIDDEN}"));
+        let forbidden = |error: io::Error| {
+            io::Error::other(format!("this machine forbids ptrace ({error}); {FORBIDDEN}"))
+        };
         let guest = sys::spawn(command, &filter::program()).map_err(forbidden)?;
         // Each waiting thread has copies of its files here.
         let files = getrlimit(Resource::Nofile);
         setrlimit(Resource::Nofile, Rlimit { current: files.maximum, ..files })?;
-        let process = Process::new(guest, 0, Vec::new()).map_err(|error| forbidden(error.into()))?;
+        let process =
+            Process::new(guest, 0, Vec::new()).map_err(|error| forbidden(error.into()))?;
         process.copy(0).map_err(|error| forbidden(error.into()))?;
         let mut world = World {
             now: 0,
@@ -108,7 +111,9 @@ impl World {
         sys::start_ticks(watchdog::TICK);
         world.wait_until(|world| world.threads.get(&guest).is_none_or(Thread::is_ready));
         match world.exit {
-            Some(_) => Err(io::Error::other(format!("this machine forbids seccomp or personality; {FORBIDDEN}"))),
+            Some(_) => Err(io::Error::other(format!(
+                "this machine forbids seccomp or personality; {FORBIDDEN}"
+            ))),
             None => Ok(world),
         }
     }
@@ -162,7 +167,10 @@ impl World {
         self.collect_strays();
         self.fire_timers();
         self.poll_files();
-        let stop = self.origin.zip(self.stop_at_ns).map_or(NEVER, |(origin, at)| origin.saturating_add(at));
+        let stop = self
+            .origin
+            .zip(self.stop_at_ns)
+            .map_or(NEVER, |(origin, at)| origin.saturating_add(at));
         loop {
             if self.now >= stop {
                 self.is_frozen = true;
@@ -200,7 +208,14 @@ impl World {
             while poll(files, Some(&Timespec::default())).is_err() {}
             files.iter().map(|file| !file.revents().is_empty()).collect::<Vec<bool>>()
         };
-        let hosts = ready(&mut self.network.hosts.iter().map(|(_, tun)| PollFd::new(tun, PollFlags::IN)).collect());
+        let hosts = ready(
+            &mut self
+                .network
+                .hosts
+                .iter()
+                .map(|(_, tun)| PollFd::new(tun, PollFlags::IN))
+                .collect(),
+        );
         self.network.forward(hosts);
         let (mut files, mut owners) = (Vec::new(), Vec::new());
         for (tid, thread) in &self.threads {
@@ -223,8 +238,15 @@ impl World {
             let group = self.threads[&pid].group;
             if group != 0 && process.inits.last() != Some(&pid) {
                 sys::kill(pid, libc::SIGSTOP);
-                self.threads.iter().filter(|(_, it)| it.pid == pid).for_each(|(tid, _)| sys::detach(*tid));
-                frozen.push(Frozen { group, pid, name: procfs::Status::of(pid).field("Name").to_string() });
+                self.threads
+                    .iter()
+                    .filter(|(_, it)| it.pid == pid)
+                    .for_each(|(tid, _)| sys::detach(*tid));
+                frozen.push(Frozen {
+                    group,
+                    pid,
+                    name: procfs::Status::of(pid).field("Name").to_string(),
+                });
             }
         }
         frozen
@@ -257,8 +279,13 @@ impl World {
             Some(origin) => format!("{:.6} s", (self.now - origin) as f64 / 1e9),
             None => format!("{:.6} s of the start-up", self.now as f64 / 1e9),
         };
-        let group = if thread.group == 0 { String::from("checker") } else { format!("n{}", thread.group) };
+        let group =
+            if thread.group == 0 { String::from("checker") } else { format!("n{}", thread.group) };
         let name = std::fs::read(format!("/proc/{tid}/comm")).unwrap_or_default();
-        format!("at {time}, {group}, thread {} ({})", thread.ids.last().unwrap_or(&tid), name.trim_ascii().escape_ascii())
+        format!(
+            "at {time}, {group}, thread {} ({})",
+            thread.ids.last().unwrap_or(&tid),
+            name.trim_ascii().escape_ascii()
+        )
     }
 }

@@ -55,7 +55,9 @@ mod tests {
     fn busy_group_keeps_most_of_its_time_and_the_guest_all() {
         for seed in 0..20 {
             let mut stalls = Stalls::new(Rng::with_seed(seed));
-            let mut total = |group| (0..SECOND).step_by(10_000).filter_map(|now| stalls.draw(group, now)).sum::<u64>();
+            let mut total = |group| {
+                (0..SECOND).step_by(10_000).filter_map(|now| stalls.draw(group, now)).sum::<u64>()
+            };
             assert_eq!(total(0), 0);
             assert!((MILLISECOND..=SECOND / PARTS + BURST).contains(&total(1)), "{seed}");
         }

@@ -14,7 +14,13 @@ use crate::sys::Tid;
 pub enum State {
     Ready,
     Asleep,
-    Futex { address: u64, expected: u32, is_shared: bool, bits: u32, ticket: u64 },
+    Futex {
+        address: u64,
+        expected: u32,
+        is_shared: bool,
+        bits: u32,
+        ticket: u64,
+    },
     /// It waits for one of these copies of its files.
     Files(Vec<(OwnedFd, PollFlags)>),
     /// It waits for the end of a process.
@@ -108,7 +114,8 @@ impl Thread {
 
 impl Process {
     pub fn new(pid: Tid, parent: Tid, inits: Vec<Tid>) -> rustix::io::Result<Process> {
-        let pidfd = pidfd_open(Pid::from_raw(pid).ok_or(rustix::io::Errno::SRCH)?, PidfdFlags::empty())?;
+        let pidfd =
+            pidfd_open(Pid::from_raw(pid).ok_or(rustix::io::Errno::SRCH)?, PidfdFlags::empty())?;
         Ok(Process { parent, inits, is_paused: false, has_signalfd: false, pidfd })
     }
 

@@ -166,7 +166,9 @@ impl World {
     /// Waits for the first stops of new threads, and looks whether threads have come back from outside.
     pub(super) fn collect_strays(&mut self) {
         if self.tracer.has_strays {
-            self.wait_until(|world| !world.threads.values().any(|it| matches!(it.state, State::Starting)));
+            self.wait_until(|world| {
+                !world.threads.values().any(|it| matches!(it.state, State::Starting))
+            });
             self.tracer.has_strays = self.has_outsiders();
         }
         if self.tracer.has_strays {
@@ -181,7 +183,8 @@ impl World {
     /// Waits until all free threads wait inside the kernel.
     pub fn await_free_threads(&mut self) {
         let is_busy = |(tid, thread): (&Tid, &Thread)| {
-            matches!(thread.state, State::Free) && procfs::activity(*tid).is_none_or(|(state, _)| state != 'S')
+            matches!(thread.state, State::Free)
+                && procfs::activity(*tid).is_none_or(|(state, _)| state != 'S')
         };
         while self.threads.iter().any(is_busy) {
             std::thread::yield_now();
@@ -198,7 +201,8 @@ impl World {
         let parent = self.thread_mut(tid);
         let is_asked = std::mem::take(&mut parent.frees_next);
         let is_free = is_asked || matches!(parent.state, State::Free);
-        let (parent_pid, group) = (parent.pid, if pid == child { parent.group_of_children } else { parent.group });
+        let (parent_pid, group) =
+            (parent.pid, if pid == child { parent.group_of_children } else { parent.group });
         if is_vfork {
             (parent.state, parent.due) = (State::Vfork(child), NEVER);
         }
@@ -233,10 +237,14 @@ impl World {
         let thread = self.thread_mut(pid);
         (thread.state, thread.due, thread.call) = (State::Ready, NEVER, None);
         self.release_vfork(pid);
-        self.programs.extend(fs::read_link(format!("/proc/{pid}/exe")).map(|it| it.to_string_lossy().into_owned()));
+        self.programs.extend(
+            fs::read_link(format!("/proc/{pid}/exe")).map(|it| it.to_string_lossy().into_owned()),
+        );
         if self.page.install(pid, self.entropy.u128(..).to_le_bytes()).is_none() {
             let place = self.place(pid);
-            let why = format!("{place}: a program did not take the virtual clock; use a 64-bit build of it");
+            let why = format!(
+                "{place}: a program did not take the virtual clock; use a 64-bit build of it"
+            );
             self.caveats.entry("clock").or_insert(why);
         }
         Stop::Elsewhere
@@ -254,7 +262,8 @@ impl World {
                 self.now += (self.page.take_readings() + 1) * READING_NS;
                 let cycles = self.clock_of(tid).monotonic(self.now);
                 (it.rax, it.rdx) = (cycles & 0xffff_ffff, cycles >> 32);
-                (it.rip, it.rcx) = if code[1] == 0x31 { (it.rip + 2, it.rcx) } else { (it.rip + 3, 0) };
+                (it.rip, it.rcx) =
+                    if code[1] == 0x31 { (it.rip + 2, it.rcx) } else { (it.rip + 3, 0) };
                 self.count_busy(tid);
             }
             [0x0f, 0xa2, _] => {
@@ -271,7 +280,8 @@ impl World {
                         _ => [it.eax, it.ebx, it.ecx, it.edx],
                     }
                 });
-                (it.rax, it.rbx, it.rcx, it.rdx, it.rip) = (a.into(), b.into(), c.into(), d.into(), it.rip + 2);
+                (it.rax, it.rbx, it.rcx, it.rdx, it.rip) =
+                    (a.into(), b.into(), c.into(), d.into(), it.rip + 2);
             }
             _ => return false,
         }

@@ -36,7 +36,8 @@ impl World {
     pub(super) fn gives_up(&mut self, tid: Tid, watch: &mut Watch) -> bool {
         self.watch_input();
         watch.ticks += 1;
-        let Some((state, ticks)) = Some(tid).filter(|_| watch.ticks > 1).and_then(procfs::activity) else {
+        let Some((state, ticks)) = Some(tid).filter(|_| watch.ticks > 1).and_then(procfs::activity)
+        else {
             return false;
         };
         let computed = ticks - *watch.first_processor_ticks.get_or_insert(ticks);
@@ -49,9 +50,11 @@ impl World {
             self.suspend_running(MILLISECOND << preemptions.min(10));
         }
         let mut free = self.threads.iter().filter(|(_, it)| matches!(it.state, State::Free));
-        let is_served = free.any(|(tid, _)| procfs::activity(*tid).is_some_and(|(state, _)| state != 'S'));
+        let is_served =
+            free.any(|(tid, _)| procfs::activity(*tid).is_some_and(|(state, _)| state != 'S'));
         watch.waiting_ticks = if state == 'S' && !is_served { watch.waiting_ticks + 1 } else { 0 };
-        if watch.waiting_ticks < if self.caveats.contains_key("wait") { AGAIN } else { WAITING_MAX } {
+        if watch.waiting_ticks < if self.caveats.contains_key("wait") { AGAIN } else { WAITING_MAX }
+        {
             return false;
         }
         let call = std::fs::read_to_string(format!("/proc/{tid}/syscall")).unwrap_or_default();
@@ -68,7 +71,10 @@ impl World {
         let now = self.now;
         let thread = self.thread_mut(tid);
         thread.busy_calls += 1;
-        if thread.busy_calls > BUSY_CALLS_MAX && thread.busy_calls.is_multiple_of(100) && thread.is_ready() {
+        if thread.busy_calls > BUSY_CALLS_MAX
+            && thread.busy_calls.is_multiple_of(100)
+            && thread.is_ready()
+        {
             thread.stall(now + u64::from(thread.busy_calls / BUSY_CALLS_MAX).min(10) * MILLISECOND);
         }
     }
@@ -76,13 +82,17 @@ impl World {
     /// After a tick, looks at standard input: see [`run`](crate::run).
     pub(super) fn watch_input(&mut self) {
         let input = std::io::stdin();
-        if !sys::has_ticked() || poll(&mut [PollFd::new(&input, PollFlags::IN)], Some(&Timespec::default())) != Ok(1) {
+        if !sys::has_ticked()
+            || poll(&mut [PollFd::new(&input, PollFlags::IN)], Some(&Timespec::default())) != Ok(1)
+        {
             return;
         }
         if rustix::io::read(&input, &mut [0]) == Ok(0) {
             std::process::exit(1);
         }
-        self.caveats.entry("interrupt").or_insert_with(|| String::from("it was interrupted; run it to its end"));
+        self.caveats
+            .entry("interrupt")
+            .or_insert_with(|| String::from("it was interrupted; run it to its end"));
         sys::kill(self.guest, libc::SIGINT);
         self.signalled(self.guest, None);
     }
