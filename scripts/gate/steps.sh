@@ -110,6 +110,7 @@ side_by_side() { # side_by_side WAITING COMPUTING: builds everything, and runs t
         renice -n 19 -p "$BASHPID" >/dev/null || true
         "$2"
     ) &
+    local other=$!
     "$1"
-    wait "$!" || echo "a lane ended early" >>"$logs/failed"
+    wait "$other" || echo "a lane ended early" >>"$logs/failed"
 }
