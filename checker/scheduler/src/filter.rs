@@ -12,6 +12,8 @@ enum When {
     Without(u32, i32),
     /// If the argument at this position has one of these values.
     Is(u32, &'static [i32]),
+    /// Unless its sixth argument, which it does not use, is [`MAGIC`].
+    Unmarked,
 }
 
 macro_rules! calls {
@@ -21,7 +23,8 @@ macro_rules! calls {
 }
 
 const CALLS: &[(i64, &str, When)] = calls![
-    SYS_futex, SYS_read, SYS_write, SYS_epoll_wait, SYS_epoll_pwait, SYS_epoll_pwait2, SYS_poll, SYS_ppoll,
+    SYS_futex, SYS_read: When::Unmarked, SYS_write: When::Unmarked,
+    SYS_epoll_wait, SYS_epoll_pwait, SYS_epoll_pwait2, SYS_poll, SYS_ppoll,
     SYS_select, SYS_pselect6, SYS_readv, SYS_writev, SYS_pread64, SYS_pwrite64, SYS_pwritev,
     SYS_recvfrom: When::Without(3, libc::MSG_DONTWAIT), SYS_recvmsg: When::Without(2, libc::MSG_DONTWAIT), SYS_recvmmsg: When::Without(3, libc::MSG_DONTWAIT),
     SYS_sendto: When::Without(3, libc::MSG_DONTWAIT), SYS_sendmsg: When::Without(2, libc::MSG_DONTWAIT), SYS_sendmmsg: When::Without(3, libc::MSG_DONTWAIT),
@@ -63,6 +66,9 @@ pub fn program() -> Vec<sock_filter> {
             When::Without(at, flag) => {
                 let test = op(BPF_JMP | BPF_JSET | BPF_K, flag as u32, 0, 1);
                 vec![argument(at), test, allow, stop]
+            }
+            When::Unmarked => {
+                vec![argument(5), op(BPF_JMP | BPF_JEQ | BPF_K, MAGIC, 0, 1), allow, stop]
             }
             When::Is(at, values) => {
                 let test = |(n, value): (usize, &i32)| {

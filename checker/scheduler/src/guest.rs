@@ -1,5 +1,6 @@
 //! The requests of the guest to its scheduler. Without a scheduler, they have no effect.
 
+use std::io;
 use std::net::Ipv4Addr;
 use std::os::fd::{AsRawFd, BorrowedFd};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -22,8 +23,8 @@ macro_rules! requests {
 }
 
 requests!(
-    Connect, SetGroup, SetRate, SetOffset, Attach, SetBell, Divert, Restore, TakePacket, FreeNext,
-    AwaitFree, Suspend, MarkOrigin, EndRecord, Freeze
+    Connect, SetGroup, SetRate, SetOffset, Attach, SetBell, Divert, Restore, TakePacket, PutPacket,
+    FreeNext, AwaitFree, Suspend, MarkOrigin, EndRecord, Freeze
 );
 
 fn ask(request: Request, arguments: [u64; 3], buffer: &mut [u8]) -> i64 {
@@ -92,10 +93,32 @@ pub fn take_packet(buffer: &mut [u8]) -> Option<usize> {
     ask(Request::TakePacket, [0; 3], buffer).try_into().ok()
 }
 
+/// Delivers a packet to its host. A write to the TUN device would enter the record, with the numbers that the
+/// kernel draws for each header. Returns whether the host has got it.
+pub fn put_packet(packet: &[u8]) -> bool {
+    tell(Request::PutPacket, [packet.as_ptr() as u64, packet.len() as u64, 0])
+}
+
 /// Lets the next thread that this one starts run freely, beside the scheduled threads. That is for a server on
 /// which they wait inside the kernel, such as that of a file system. It must do nothing but reply.
 pub fn free_next_thread() {
     tell(Request::FreeNext, [0; 3]);
+}
+
+/// Reads as usual. In a free thread, it saves a stop.
+pub fn read_freely(file: BorrowedFd<'_>, buffer: &mut [u8]) -> io::Result<usize> {
+    std::cfg_select! {
+        target_arch = "x86_64" => { crate::sys::read_unfiltered(file, buffer) }
+        _ => { Ok(rustix::io::read(file, buffer)?) }
+    }
+}
+
+/// Writes as usual. In a free thread, it saves a stop.
+pub fn write_freely(file: BorrowedFd<'_>, bytes: &[u8]) -> io::Result<usize> {
+    std::cfg_select! {
+        target_arch = "x86_64" => { crate::sys::write_unfiltered(file, bytes) }
+        _ => { Ok(rustix::io::write(file, bytes)?) }
+    }
 }
 
 /// Waits until all free threads are idle, so that they hold no lock.

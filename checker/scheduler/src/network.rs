@@ -39,19 +39,30 @@ impl Network {
 
     /// Returns the position of the host that has got the packet.
     fn pass_on(&mut self, from: Address, packet: &[u8]) -> Option<usize> {
-        let to = Address::from_be_bytes(*packet.get(16..)?.first_chunk()?);
-        let at = self.hosts.iter().position(|(address, _)| *address == to)?;
+        let (to, _) = self.destination(packet)?;
         if packet[0] >> 4 != 4 || self.is_repeated_syn(packet) == Some(true) {
             return None;
         }
         if !self.diverted.contains(&(from, to)) {
-            return write(&self.hosts[at].1, packet).ok().map(|_| at);
+            return self.deliver(packet);
         }
         if self.packets.is_empty() {
             write(self.bell.as_ref()?, &1_u64.to_ne_bytes()).ok()?;
         }
         self.packets.push_back(packet.to_vec());
         None
+    }
+
+    /// Gives a packet to its host. Returns the position of that.
+    pub fn deliver(&self, packet: &[u8]) -> Option<usize> {
+        let (_, at) = self.destination(packet)?;
+        write(&self.hosts[at].1, packet).ok().map(|_| at)
+    }
+
+    /// The address and the position of the host for which a packet is meant.
+    fn destination(&self, packet: &[u8]) -> Option<(Address, usize)> {
+        let to = Address::from_be_bytes(*packet.get(16..)?.first_chunk()?);
+        Some((to, self.hosts.iter().position(|(address, _)| *address == to)?))
     }
 
     /// The kernel repeats a SYN after a second of real time, and has no setting against that.

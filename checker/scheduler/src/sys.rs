@@ -5,7 +5,7 @@
 
 use std::fs::File;
 use std::io::{self, Read, Write};
-use std::os::fd::AsRawFd;
+use std::os::fd::{AsRawFd, BorrowedFd};
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -160,6 +160,22 @@ pub fn ask(request: u64, [a, b, c]: [u64; 3], buffer: &mut [u8]) -> i64 {
         if buffer.is_empty() { (a, b) } else { (buffer.as_mut_ptr() as u64, buffer.len() as u64) };
     // SAFETY: Linux refuses this option. The scheduler writes only into `buffer`.
     unsafe { raw(libc::SYS_prctl, [MAGIC.into(), request, a, b, c, 0]) }.unwrap_or(-1)
+}
+
+/// A `read` that the filter lets pass, for the mark in an argument that it does not have.
+pub fn read_unfiltered(file: BorrowedFd<'_>, buffer: &mut [u8]) -> io::Result<usize> {
+    let (fd, address) = (file.as_raw_fd() as u64, buffer.as_mut_ptr() as u64);
+    // SAFETY: the kernel writes only into `buffer`.
+    unsafe { raw(libc::SYS_read, [fd, address, buffer.len() as u64, 0, 0, MAGIC.into()]) }
+        .map(|count| count as usize)
+}
+
+/// A `write` that the filter lets pass, as in [`read_unfiltered`].
+pub fn write_unfiltered(file: BorrowedFd<'_>, bytes: &[u8]) -> io::Result<usize> {
+    let (fd, address) = (file.as_raw_fd() as u64, bytes.as_ptr() as u64);
+    // SAFETY: the kernel only reads `bytes`.
+    unsafe { raw(libc::SYS_write, [fd, address, bytes.len() as u64, 0, 0, MAGIC.into()]) }
+        .map(|count| count as usize)
 }
 
 /// Starts `command` with `filter`, and traces it and all its descendants. This process must have one thread.

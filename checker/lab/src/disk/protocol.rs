@@ -6,10 +6,12 @@
 
 use std::ffi::CStr;
 use std::fs::File;
-use std::io::{self, Read, Write};
+use std::io;
 use std::ops::Range;
+use std::os::fd::AsFd;
 use std::time::Duration;
 
+use quorate_scheduler::guest;
 use rustix::fs::{FallocateFlags, FileType, RenameFlags};
 use rustix::io::Errno;
 
@@ -66,9 +68,9 @@ mod kind {
 
 impl<'a> Request<'a> {
     /// Waits for the next request. Fails if the file system is no longer mounted.
-    pub fn receive(mut device: &File, buffer: &'a mut [u8]) -> io::Result<Request<'a>> {
+    pub fn receive(device: &File, buffer: &'a mut [u8]) -> io::Result<Request<'a>> {
         let size_bytes = loop {
-            match device.read(buffer) {
+            match guest::read_freely(device.as_fd(), buffer) {
                 // The program that made the request was killed.
                 Err(error) if Errno::from_io_error(&error) == Some(Errno::NOENT) => {}
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
@@ -118,7 +120,7 @@ impl<'a> Request<'a> {
     }
 
     /// Sends a reply, unless the kernel expects none.
-    pub fn reply(&self, mut device: &File, result: Result<Vec<u8>, Errno>) {
+    pub fn reply(&self, device: &File, result: Result<Vec<u8>, Errno>) {
         if matches!(self.kind, kind::FORGET | kind::BATCH_FORGET | kind::INTERRUPT) {
             return;
         }
@@ -129,7 +131,7 @@ impl<'a> Request<'a> {
         let size_bytes = 16 + body.len() as u32;
         let header = [&u32s(&[size_bytes, error as u32])[..], &u64s(&[self.id])].concat();
         // An error means that the program which made the request was killed.
-        let _ = device.write(&[header, body].concat());
+        let _ = guest::write_freely(device.as_fd(), &[header, body].concat());
     }
 
     /// Applies the request to the files, and returns the body of the reply.

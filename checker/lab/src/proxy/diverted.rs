@@ -7,7 +7,7 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};
-use std::io::{self, Write};
+use std::io;
 use std::net::SocketAddr;
 use std::os::fd::{AsFd, AsRawFd, OwnedFd};
 use std::time::{Duration, Instant};
@@ -104,11 +104,6 @@ impl Diverted {
             switch.forward(links, self, way, &packet);
         }
     }
-
-    fn write(&self, route: Route, packet: &[u8]) -> bool {
-        let device = self.devices.iter().find(|device| route.to.ip() == device.address);
-        device.is_some_and(|device| (&device.tun).write(packet).is_ok())
-    }
 }
 
 impl Adapter for Diverted {
@@ -136,7 +131,7 @@ impl Adapter for Diverted {
 
     fn send(&self, route: Route, bytes: &[u8]) -> bool {
         if route.by == DATAGRAM {
-            return self.write(route, bytes);
+            return guest::put_packet(bytes);
         }
         for segments in self.connections.borrow_mut().values_mut() {
             let Ok(at) = segments.binary_search_by_key(&route.by, |segment| segment.route.by)
@@ -152,10 +147,10 @@ impl Adapter for Diverted {
                 && let Some(Segment { sent, arrived: Some(arrived), .. }) =
                     segments.drain(..=next).next_back()
             {
-                self.write(route, &arrived);
+                guest::put_packet(&arrived);
                 if packet::is_reset(&arrived) && !packet::is_reset(&sent) {
                     // Its sender would repeat it, and learn of the reset from the reply.
-                    self.write(route, &sent);
+                    guest::put_packet(&sent);
                 }
             }
         }

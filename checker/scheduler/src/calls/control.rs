@@ -57,6 +57,12 @@ impl World {
                 sys::write(call.tid, first, packet);
                 return Action::Reply(packet.len() as i64);
             }
+            Request::PutPacket => {
+                let packet = call.bytes(first, second.min(1 << 16) as usize);
+                if self.network.deliver(&packet).is_none() {
+                    return fail(libc::EHOSTUNREACH);
+                }
+            }
             Request::FreeNext => self.thread_mut(call.tid).frees_next = true,
             Request::AwaitFree => self.await_free_threads(),
             Request::MarkOrigin => self.origin = Some(self.now),
