@@ -372,7 +372,11 @@ fn put(log: &mut Log, index: Index, entries: Entries) {
 /// disk in any order. A mark does: it was written only after everything before the position it
 /// names had been synced. So a bad record before the highest such position was valid once.
 fn torn_bytes(header: &Header, bytes: &[u8], offset: usize) -> Result<u64, Damage> {
-    let end = bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1);
+    // Most of a segment may be zeros, and a comparison of pages is far faster than one of bytes.
+    let is_unused = |page: &&[u8]| **page == [0; 4096][..page.len()];
+    let unused: usize = bytes.rchunks(4096).take_while(is_unused).map(<[u8]>::len).sum();
+    let used = &bytes[..bytes.len() - unused];
+    let end = used.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1);
     let tail = bytes.get(offset..end).unwrap_or_default();
     // A mark may end in zeros.
     let marks = &bytes[offset..bytes.len().min(end.max(offset) + MARK_BYTES)];
