@@ -12,6 +12,8 @@ enum When {
     Without(u32, i32),
     /// If the argument at this position has one of these values.
     Is(u32, &'static [i32]),
+    /// Unless the argument at this position is zero.
+    IsNotZero(u32),
     /// Unless its sixth argument, which it does not use, is [`MAGIC`].
     Unmarked,
 }
@@ -24,12 +26,13 @@ macro_rules! calls {
 
 const CALLS: &[(i64, &str, When)] = calls![
     SYS_futex, SYS_read: When::Unmarked, SYS_write: When::Unmarked,
-    SYS_epoll_wait, SYS_epoll_pwait, SYS_epoll_pwait2, SYS_poll, SYS_ppoll,
+    SYS_epoll_wait, SYS_epoll_pwait: When::IsNotZero(3), SYS_epoll_pwait2, SYS_poll, SYS_ppoll,
     SYS_select, SYS_pselect6, SYS_readv, SYS_writev, SYS_pread64, SYS_pwrite64, SYS_pwritev,
     SYS_recvfrom: When::Without(3, libc::MSG_DONTWAIT), SYS_recvmsg: When::Without(2, libc::MSG_DONTWAIT), SYS_recvmmsg: When::Without(3, libc::MSG_DONTWAIT),
     SYS_sendto: When::Without(3, libc::MSG_DONTWAIT), SYS_sendmsg: When::Without(2, libc::MSG_DONTWAIT), SYS_sendmmsg: When::Without(3, libc::MSG_DONTWAIT),
     SYS_accept, SYS_accept4, SYS_connect, SYS_bind, SYS_sendfile, SYS_splice,
     SYS_setsockopt: When::Is(2, &[libc::SO_KEEPALIVE, libc::TCP_USER_TIMEOUT]),
+    SYS_close, SYS_close_range, SYS_dup2, SYS_dup3, SYS_fallocate: When::Is(1, &[0]),
     SYS_fsync, SYS_fdatasync, SYS_msync, SYS_sync, SYS_flock, SYS_semop, SYS_semtimedop,
     SYS_fcntl: When::Is(1, &[libc::F_SETLKW, libc::F_OFD_SETLKW]),
     SYS_nanosleep, SYS_clock_nanosleep, SYS_sched_yield, SYS_clock_gettime, SYS_gettimeofday, SYS_time,
@@ -59,6 +62,8 @@ pub fn program() -> Vec<sock_filter> {
     let (allow, stop) =
         (op(BPF_RET, libc::SECCOMP_RET_ALLOW, 0, 0), op(BPF_RET, libc::SECCOMP_RET_TRACE, 0, 0));
     let argument = |position: u32| load(16 + 8 * position);
+    let unless =
+        |at, value| vec![argument(at), op(BPF_JMP | BPF_JEQ | BPF_K, value, 0, 1), allow, stop];
     let mut program = vec![load(0)];
     for &(number, _, when) in CALLS {
         let body = match when {
@@ -67,9 +72,8 @@ pub fn program() -> Vec<sock_filter> {
                 let test = op(BPF_JMP | BPF_JSET | BPF_K, flag as u32, 0, 1);
                 vec![argument(at), test, allow, stop]
             }
-            When::Unmarked => {
-                vec![argument(5), op(BPF_JMP | BPF_JEQ | BPF_K, MAGIC, 0, 1), allow, stop]
-            }
+            When::IsNotZero(at) => unless(at, 0),
+            When::Unmarked => unless(5, MAGIC),
             When::Is(at, values) => {
                 let test = |(n, value): (usize, &i32)| {
                     op(BPF_JMP | BPF_JEQ | BPF_K, *value as u32, values.len() - n, 0)

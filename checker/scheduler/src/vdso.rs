@@ -85,20 +85,24 @@ impl Page {
     /// Replaces the `mov eax, NUMBER` before the `syscall` by a call of a block of our code. Only in the C
     /// library: other code may keep data below its stack pointer.
     fn patch(&self, pid: Tid, registers: &Registers, block: usize) -> Option<()> {
-        let (start, mut code) = (registers.rip - 7, [0; 5]);
-        let expected = [&[0xb8], &(registers.orig_rax as u32).to_le_bytes()[..]].concat();
-        (sys::read(pid, start, &mut code)
-            && code[..] == expected
-            && sys::read(pid, ADDRESS, &mut [0]))
-        .then_some(())?;
+        const LOAD_EDI_FROM_STACK: [u8; 3] = [0x8b, 0x7c, 0x24];
+        let (start, mut code) = (registers.rip - 11, [0; 9]);
+        (sys::read(pid, start, &mut code) && sys::read(pid, ADDRESS, &mut [0])).then_some(())?;
+        let number = [&[0xb8], &(registers.orig_rax as u32).to_le_bytes()[..]].concat();
+        // The four bytes that stay. If they load the first argument, they must come before our call.
+        let kept = match code.split_at(5) {
+            _ if code[4..] == number => &code[..4],
+            (first, load) if first == number && load[..3] == LOAD_EDI_FROM_STACK => load,
+            _ => return None,
+        };
         let maps = fs::read_to_string(format!("/proc/{pid}/maps")).ok()?;
         maps.lines().find(|line| {
             line.ends_with("/libc.so.6") && range(line).is_some_and(|it| it.contains(&start))
         })?;
         let target = ADDRESS + self.size_bytes - (sys::clock_code().len() - 128 * block) as u64;
-        let distance = i32::try_from(target as i64 - (start + 5) as i64).ok()?;
+        let distance = i32::try_from(target as i64 - (start + 9) as i64).ok()?;
         let memory = File::options().write(true).open(format!("/proc/{pid}/mem")).ok()?;
-        memory.write_all_at(&[&[0xe8], &distance.to_le_bytes()[..]].concat(), start).ok()
+        memory.write_all_at(&[kept, &[0xe8], &distance.to_le_bytes()[..]].concat(), start).ok()
     }
 
     /// Gives the clock to a thread that has just loaded a program, and replaces the random bytes of its loader.

@@ -24,6 +24,8 @@ use crate::nodes::{Nodes, Replica, StatusReader};
 
 /// Interval between two status requests to a node.
 const LOOK: Duration = Duration::from_millis(100);
+/// The same in virtual time. At a low rate, these requests would be half of the work of a run.
+const LOOK_SCHEDULED: Duration = Duration::from_millis(300);
 
 /// Observes the nodes until it is finished or dropped.
 pub(super) struct Observer {
@@ -69,6 +71,7 @@ fn watch(
     is_over: &AtomicBool,
 ) -> io::Result<()> {
     let mut known = Known::default();
+    let look = if quorate_scheduler::guest::is_scheduled() { LOOK_SCHEDULED } else { LOOK };
     while !is_over.load(Ordering::Relaxed) {
         let requested = Instant::now();
         let reply = status(id);
@@ -78,7 +81,7 @@ fn watch(
             // One write, so that lines of different threads do not mix.
             (&*file).write_all(lines.as_bytes())?;
         }
-        thread::sleep(LOOK.saturating_sub(requested.elapsed()));
+        thread::sleep(look.saturating_sub(requested.elapsed()));
     }
     Ok(())
 }

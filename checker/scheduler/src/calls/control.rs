@@ -82,6 +82,8 @@ impl World {
             self.suspend_running(call.arguments[2]);
         } else if call.number == libc::SYS_futex && is_wake && self.threads.contains_key(&tid) {
             self.wake_futex(call, call.arguments[0], u32::MAX);
+        } else if self.threads.contains_key(&tid) {
+            self.forget_closed(call);
         }
     }
 }

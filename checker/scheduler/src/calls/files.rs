@@ -2,20 +2,18 @@
 
 #![expect(non_upper_case_globals, reason = "the names of libc")]
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::os::fd::{AsFd, OwnedFd};
 
 use libc::*;
 use rustix::event::{PollFd, PollFlags, Timespec};
-use rustix::fs::{
-    AtFlags, CWD, FileType, OFlags, SeekFrom, Statx, StatxFlags, fcntl_getfl, fcntl_setfl, seek,
-};
+use rustix::fs::{OFlags, SeekFrom, fcntl_getfl, fcntl_setfl, seek};
 use rustix::io::Errno;
 use rustix::net::sockopt::{Timeout, socket_timeout};
 
 use super::{Action, Call, fail, finish};
 use crate::clock::{MILLISECOND, NEVER};
-use crate::world::{State, World};
+use crate::world::{Descriptor, State, Stream, World};
 use crate::{procfs, sys};
 
 /// A pipe or a socket that is ready takes this many bytes without waiting.
@@ -92,77 +90,75 @@ pub(super) fn without_blocking<T>(file: &OwnedFd, act: impl FnOnce() -> T) -> T 
     result
 }
 
-pub(super) fn blocks(file: &OwnedFd) -> bool {
+pub(super) fn blocks(file: &Stream) -> bool {
     fcntl_getfl(file).is_ok_and(|flags| !flags.contains(OFlags::NONBLOCK))
 }
 
-fn link(call: &Call, fd: u64) -> String {
-    format!("/proc/{}/fd/{}", call.tid, fd as i32)
-}
-
-/// Looks at a file without a request to its file system, whose server may be stopped.
-fn look(call: &Call, fd: u64) -> Option<Statx> {
-    rustix::fs::statx(CWD, link(call, fd), AtFlags::STATX_DONT_SYNC, StatxFlags::TYPE).ok()
-}
-
-fn kind(file: &Statx) -> FileType {
-    FileType::from_raw_mode(file.stx_mode.into())
-}
-
-/// Whether a file is one that never waits. Even to close a copy of it could be a request to its file system.
-fn is_on_disk(file: &Statx) -> bool {
-    // Kernels differ in the type that they give an eventfd or an epoll. Those have no name, and no permissions.
-    matches!(kind(file), FileType::RegularFile | FileType::Directory) && !is_anonymous(file)
-}
-
-fn is_anonymous(file: &Statx) -> bool {
-    static DEVICE: std::sync::OnceLock<Option<(u32, u32)>> = std::sync::OnceLock::new();
-    let device = DEVICE.get_or_init(|| {
-        let sample = rustix::event::eventfd(0, rustix::event::EventfdFlags::CLOEXEC).ok()?;
-        let sample = rustix::fs::statx(sample, "", AtFlags::EMPTY_PATH, StatxFlags::TYPE).ok()?;
-        Some((sample.stx_dev_major, sample.stx_dev_minor))
-    });
-    *device == Some((file.stx_dev_major, file.stx_dev_minor))
-}
-
 impl World {
+    fn descriptor(&self, call: &Call, fd: u64) -> Option<Descriptor> {
+        self.process_of(call.tid).descriptors.get(fd as u32)
+    }
+
+    /// A new copy of any file.
     pub(super) fn copy(&self, call: &Call, fd: u64) -> Option<OwnedFd> {
-        self.process_of(call.tid).copy(fd as i32).ok()
+        self.process_of(call.tid).descriptors.copy(fd as u32).ok()
     }
 
-    /// A copy of a file on which a call could wait; `None` for a file on a disk.
-    pub(super) fn stream(&self, call: &Call, fd: u64) -> Option<OwnedFd> {
-        let is_of_socket =
-            !matches!(call.number, SYS_write | SYS_writev | SYS_sendfile | SYS_splice)
-                && !matches!(call.number, SYS_poll | SYS_ppoll | SYS_select | SYS_pselect6);
-        (is_of_socket || look(call, fd).is_some_and(|file| !is_on_disk(&file)))
-            .then(|| self.copy(call, fd))?
-    }
-
-    /// Serves a read of a regular file or of random bytes. `None` for all other calls.
-    pub(super) fn read_file(&mut self, call: &Call) -> Option<Action> {
-        matches!(call.number, SYS_read | SYS_pread64 | SYS_readv).then_some(())?;
-        let Some(file) = look(call, call.arguments[0]) else { return Some(Action::Pass) };
-        if kind(&file) == FileType::CharacterDevice && file.stx_rdev_major == 1 {
-            if !matches!(file.stx_rdev_minor, 8 | 9) {
-                return Some(Action::Pass);
-            }
-            let size: u64 =
-                buffers(call)?.iter().map(|[_, size]| (*size).min(PIECE_BYTES as u64)).sum();
-            let mut bytes = vec![0; size as usize];
-            self.entropy.fill(&mut bytes);
-            return Some(Action::Reply(deliver(call, &bytes) as i64));
+    /// `None` for a file that never waits.
+    pub(super) fn stream(&self, call: &Call, fd: u64) -> Option<Stream> {
+        match self.descriptor(call, fd)? {
+            Descriptor::Stream(stream) => Some(stream),
+            _ => None,
         }
-        // The files of `/proc` and `/sys` take no space.
-        let replaced = || (file.stx_blocks == 0).then(|| self.read_replacement(call))?;
-        is_on_disk(&file).then(replaced).map(|action| action.unwrap_or(Action::Pass))
     }
 
-    fn read_replacement(&mut self, call: &Call) -> Option<Action> {
-        let link = link(call, call.arguments[0]);
-        let path = fs::read_link(&link).ok()?;
-        let path =
-            path.to_str().filter(|path| path.starts_with("/proc/") || path.starts_with("/sys/"))?;
+    /// Serves the calls that only concern the files of the caller: it closes some, reads one that never waits,
+    /// or reserves space. `None` for all other calls.
+    pub(super) fn use_own_file(&mut self, call: &Call) -> Option<Action> {
+        if self.forget_closed(call) {
+            return Some(Action::Pass);
+        }
+        matches!(call.number, SYS_read | SYS_pread64 | SYS_readv | SYS_fallocate).then_some(())?;
+        let action = match self.descriptor(call, call.arguments[0]) {
+            Some(Descriptor::Memory) if call.number == SYS_fallocate => self.extend(call),
+            _ if call.number == SYS_fallocate => None,
+            Some(Descriptor::Stream(_)) => return None,
+            Some(Descriptor::Random) => {
+                let sizes = buffers(call)?.into_iter().map(|[_, size]| size);
+                let size: u64 = sizes.map(|size| size.min(PIECE_BYTES as u64)).sum();
+                let mut bytes = vec![0; size as usize];
+                self.entropy.fill(&mut bytes);
+                Some(Action::Reply(deliver(call, &bytes) as i64))
+            }
+            Some(Descriptor::Kernel(path)) => self.read_replacement(call, &path),
+            _ => None,
+        };
+        Some(action.unwrap_or(Action::Pass))
+    }
+
+    /// Returns whether the call may close descriptors.
+    pub(super) fn forget_closed(&self, call: &Call) -> bool {
+        let [first, second, ..] = call.arguments.map(|argument| argument as u32);
+        let closed = match call.number {
+            SYS_close => first..=first,
+            SYS_close_range => first..=second,
+            SYS_dup2 | SYS_dup3 => second..=second,
+            _ => return false,
+        };
+        self.process_of(call.tid).descriptors.forget(closed);
+        true
+    }
+
+    /// Lets a file in memory grow by a hole. Programs reserve far more space than they use.
+    fn extend(&self, call: &Call) -> Option<Action> {
+        let [fd, _, start, size, ..] = call.arguments;
+        let (file, end) = (File::from(self.copy(call, fd)?), start.checked_add(size)?);
+        (size > 0 && file.metadata().ok()?.len() <= end).then_some(())?;
+        file.set_len(end).ok().map(|()| Action::Reply(0))
+    }
+
+    fn read_replacement(&mut self, call: &Call, path: &str) -> Option<Action> {
+        let link = format!("/proc/{}/fd/{}", call.tid, call.arguments[0] as i32);
         let real = || File::open(&link).and_then(std::io::read_to_string).unwrap_or_default();
         let uptime = self.clock_of(call.tid).monotonic(self.now);
         let text = procfs::replacement(path, uptime, self.date_s, &mut self.entropy, real)?;
@@ -196,7 +192,7 @@ impl World {
             let action = self.await_stream(call, file, PollFlags::IN);
             return self.retry(call, action);
         }
-        if !is_ready(&file, PollFlags::IN) {
+        if !self.is_known_ready(call.tid) && !is_ready(&file, PollFlags::IN) {
             return self.await_stream(call, file, PollFlags::IN);
         }
         let wants_all = call.number == SYS_recvfrom && flags as i32 & MSG_WAITALL != 0;
@@ -215,7 +211,7 @@ impl World {
     pub(super) fn await_stream(
         &mut self,
         call: &mut Call,
-        file: OwnedFd,
+        file: Stream,
         events: PollFlags,
     ) -> Action {
         let which = if events == PollFlags::IN { Timeout::Recv } else { Timeout::Send };

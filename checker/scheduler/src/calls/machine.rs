@@ -51,7 +51,9 @@ impl World {
                 return if is_written { Action::Reply(bytes.len() as i64) } else { fail(EFAULT) };
             }
             SYS_getcpu => {
-                drop([first, second].map(|address| sys::write(call.tid, address, &[0; 4])))
+                for address in [first, second] {
+                    sys::write(call.tid, address, &[0; 4]);
+                }
             }
             SYS_sched_getaffinity => {
                 call.put(third, &[1]);

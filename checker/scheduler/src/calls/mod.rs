@@ -146,13 +146,13 @@ impl World {
         }
     }
 
-    /// Records a new call, and draws whether it is stalled. Reads of files leave no trace: their number may
+    /// Records a new call, and draws whether it is stalled. Reading and closing files leave no trace: their number may
     /// depend on the machine, and they can affect others only through later calls.
     fn begin(&mut self, call: &mut Call) -> Option<Action> {
         if std::mem::replace(&mut call.is_recorded, true) {
             return None;
         }
-        if let Some(action) = self.read_file(call) {
+        if let Some(action) = self.use_own_file(call) {
             return Some(action);
         }
         let (tid, number) = (call.tid, call.number);

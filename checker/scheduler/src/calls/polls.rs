@@ -2,8 +2,6 @@
 
 #![expect(non_upper_case_globals, reason = "the names of libc")]
 
-use std::os::fd::OwnedFd;
-
 use libc::*;
 use rustix::event::PollFlags;
 
@@ -12,7 +10,7 @@ use super::{Action, Call, finish};
 use crate::clock::{MILLISECOND, NEVER};
 use crate::sys;
 use crate::vdso::NO_TIME;
-use crate::world::{State, World};
+use crate::world::{State, Stream, World};
 
 /// The most files of one call.
 const FILES_MAX: u64 = 1 << 16;
@@ -20,7 +18,7 @@ const FILES_MAX: u64 = 1 << 16;
 /// What differs among these calls.
 struct Wait {
     /// Copies of its files. `None` if one is on a disk, and so always ready, or is not open.
-    files: Option<Vec<(OwnedFd, PollFlags)>>,
+    files: Option<Vec<(Stream, PollFlags)>>,
     /// The position of the argument with the timeout, and its unit. Zero: it is a number of milliseconds.
     timeout: (usize, u64),
     /// The address of the signal mask during the call, or null.
@@ -29,7 +27,7 @@ struct Wait {
 
 impl World {
     pub(super) fn epoll(&mut self, call: &mut Call) -> Action {
-        let files = self.copy(call, call.arguments[0]).map(|file| vec![(file, PollFlags::IN)]);
+        let files = self.stream(call, call.arguments[0]).map(|file| vec![(file, PollFlags::IN)]);
         let mask = if call.number == SYS_epoll_wait { 0 } else { call.arguments[4] };
         let timeout = (3, u64::from(call.number == SYS_epoll_pwait2));
         self.await_files(call, Wait { files, timeout, mask }).unwrap_or(Action::Reply(0))
@@ -105,7 +103,7 @@ impl World {
                 result => finish(call, result),
             });
         }
-        if files.iter().any(|(file, events)| is_ready(file, *events)) {
+        if self.is_known_ready(call.tid) || files.iter().any(|(it, events)| is_ready(it, *events)) {
             return Some(Action::Pass);
         }
         (!is_over).then(|| Action::Wait(State::Files(files)))

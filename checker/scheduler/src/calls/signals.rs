@@ -188,6 +188,8 @@ impl World {
                 .values_mut()
                 .filter(|it| it.pid == pid && it.waits())
                 .for_each(|it| it.wake());
+            self.resume_to_end(call.tid);
+            return Action::Done;
         } else if call.tid == pid {
             self.end_first_thread(pid);
             return Action::Done;

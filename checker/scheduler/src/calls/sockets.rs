@@ -45,14 +45,14 @@ fn result(result: Result<(), Errno>) -> Action {
 
 impl World {
     pub(super) fn bind(&mut self, call: &Call) -> Action {
-        match address(call).filter(|it| it.port() == 0).zip(self.copy(call, call.arguments[0])) {
+        match address(call).filter(|it| it.port() == 0).zip(self.stream(call, call.arguments[0])) {
             Some((address, socket)) => result(self.bind_next(&socket, address)),
             None => Action::Pass,
         }
     }
 
     pub(super) fn connect(&mut self, call: &mut Call) -> Action {
-        let Some((to, socket)) = address(call).zip(self.copy(call, call.arguments[0])) else {
+        let Some((to, socket)) = address(call).zip(self.stream(call, call.arguments[0])) else {
             return Action::Pass;
         };
         if call.progress == 0 {

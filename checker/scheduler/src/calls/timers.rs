@@ -171,7 +171,7 @@ impl World {
                     second as i32 & TIMER_ABSTIME != 0,
                 );
                 if let Some(file) = is_file
-                    .then(|| self.copy(call, id))
+                    .then(|| self.stream(call, id))
                     .flatten()
                     .filter(|it| is_ready(it, PollFlags::IN))
                 {
@@ -234,7 +234,7 @@ impl World {
             if let Name::File(fd) = name {
                 let link = std::fs::read_link(format!("/proc/{pid}/fd/{fd}")).unwrap_or_default();
                 match (link.as_os_str() == "anon_inode:[eventfd]")
-                    .then(|| self.processes[&pid].copy(fd))
+                    .then(|| self.processes[&pid].descriptors.copy(fd as u32))
                 {
                     Some(Ok(file)) => drop(rustix::io::write(file, &count.to_le_bytes())),
                     _ => self.timers[at].deadline = Deadline::NEVER,

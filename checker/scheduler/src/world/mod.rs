@@ -16,12 +16,14 @@ use crate::sys::{self, Tid};
 use crate::vdso::Page;
 use crate::{Frozen, Options, Summary, filter, procfs};
 
+mod descriptors;
 mod ends;
 mod stalls;
 mod tasks;
 mod tracer;
 mod watchdog;
 
+pub use descriptors::{Descriptor, Stream};
 use stalls::Stalls;
 pub use tasks::{Process, State, Thread};
 pub use tracer::Stop;
@@ -55,6 +57,8 @@ pub struct World {
     /// Counts waits, ports and timers, to order or name them.
     pub tickets: u64,
     pub ports: u64,
+    /// Counts the steps of threads. Between two steps, a ready file stays ready.
+    pub steps: u64,
     pub is_frozen: bool,
     /// See [`Summary`]. Only the first of each kind is kept.
     pub caveats: BTreeMap<&'static str, String>,
@@ -76,12 +80,12 @@ impl World {
             io::Error::other(format!("this machine forbids ptrace ({error}); {FORBIDDEN}"))
         };
         let guest = sys::spawn(command, &filter::program()).map_err(forbidden)?;
-        // Each waiting thread has copies of its files here.
+        // This process has a copy of each stream of the run.
         let files = getrlimit(Resource::Nofile);
         setrlimit(Resource::Nofile, Rlimit { current: files.maximum, ..files })?;
         let process =
             Process::new(guest, 0, Vec::new()).map_err(|error| forbidden(error.into()))?;
-        process.copy(0).map_err(|error| forbidden(error.into()))?;
+        process.descriptors.copy(0).map_err(|error| forbidden(error.into()))?;
         let mut world = World {
             now: 0,
             origin: None,
@@ -99,6 +103,7 @@ impl World {
             next: None,
             tickets: 0,
             ports: 0,
+            steps: 0,
             is_frozen: false,
             caveats: BTreeMap::new(),
             refusals: BTreeMap::new(),
@@ -155,6 +160,7 @@ impl World {
                 Some(call) => self.serve(tid, call),
                 None => drop(self.resume(tid, false)),
             }
+            self.steps += 1;
         }
     }
 
@@ -204,31 +210,39 @@ impl World {
 
     /// Forwards packets, and wakes the threads whose files are ready.
     fn poll_files(&mut self) {
-        let ready = |files: &mut Vec<PollFd<'_>>| {
-            while poll(files, Some(&Timespec::default())).is_err() {}
-            files.iter().map(|file| !file.revents().is_empty()).collect::<Vec<bool>>()
-        };
-        let hosts = ready(
-            &mut self
-                .network
-                .hosts
-                .iter()
-                .map(|(_, tun)| PollFd::new(tun, PollFlags::IN))
-                .collect(),
-        );
-        self.network.forward(hosts);
-        let (mut files, mut owners) = (Vec::new(), Vec::new());
+        let (hosts, mut woken) = self.ready_files(true);
+        if hosts.contains(&true) {
+            self.network.forward(hosts);
+            woken = self.ready_files(false).1;
+        }
+        let steps = self.steps;
+        for tid in woken {
+            let thread = self.thread_mut(tid);
+            thread.wake();
+            thread.seen_ready = Some(steps);
+        }
+    }
+
+    /// Whether each host has packets, if that is asked, and the threads that wait for a file that is ready.
+    fn ready_files(&self, asks_hosts: bool) -> (Vec<bool>, Vec<Tid>) {
+        let hosts = if asks_hosts { &self.network.hosts[..] } else { &[] };
+        let (mut files, mut owners) = (Vec::with_capacity(48), Vec::with_capacity(48));
+        files.extend(hosts.iter().map(|(_, tun)| PollFd::new(tun, PollFlags::IN)));
         for (tid, thread) in &self.threads {
             if let State::Files(own) = &thread.state {
                 files.extend(own.iter().map(|(file, events)| PollFd::new(file, *events)));
-                owners.resize(files.len(), *tid);
+                owners.resize(files.len() - hosts.len(), *tid);
             }
         }
-        for (is_ready, tid) in ready(&mut files).into_iter().zip(owners) {
-            if is_ready {
-                self.thread_mut(tid).wake();
-            }
-        }
+        while poll(&mut files, Some(&Timespec::default())).is_err() {}
+        let mut ready = files.iter().map(|file| !file.revents().is_empty());
+        let hosts = ready.by_ref().take(hosts.len()).collect();
+        (hosts, ready.zip(owners).filter_map(|(is_ready, tid)| is_ready.then_some(tid)).collect())
+    }
+
+    /// Whether a file of a thread was ready, and no thread has run since.
+    pub fn is_known_ready(&self, tid: Tid) -> bool {
+        self.threads[&tid].seen_ready == Some(self.steps)
     }
 
     /// Stops the processes of all groups but the first, and lets go of them.

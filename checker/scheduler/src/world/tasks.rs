@@ -1,10 +1,8 @@
 //! What the scheduler knows of each thread and process.
 
-use std::os::fd::OwnedFd;
-
 use rustix::event::PollFlags;
-use rustix::process::{Pid, PidfdFlags, PidfdGetfdFlags, pidfd_getfd, pidfd_open};
 
+use super::descriptors::{Descriptors, Stream};
 use crate::calls::Call;
 use crate::clock::NEVER;
 use crate::sys::Tid;
@@ -22,7 +20,7 @@ pub enum State {
         ticket: u64,
     },
     /// It waits for one of these copies of its files.
-    Files(Vec<(OwnedFd, PollFlags)>),
+    Files(Vec<(Stream, PollFlags)>),
     /// It waits for the end of a process.
     Child,
     /// It continues only at `Thread::due`.
@@ -51,6 +49,8 @@ pub struct Thread {
     pub due: u64,
     /// The call at which it has stopped.
     pub call: Option<Call>,
+    /// The number of [steps](super::World::steps) at the moment when one of its files was seen to be ready.
+    pub seen_ready: Option<u64>,
     /// Whether a signal may be pending for it.
     pub is_signalled: bool,
     /// Numbers of its calls: in all, and since it last waited.
@@ -67,7 +67,7 @@ pub struct Process {
     pub inits: Vec<Tid>,
     pub is_paused: bool,
     pub has_signalfd: bool,
-    pidfd: OwnedFd,
+    pub descriptors: Descriptors,
 }
 
 impl Thread {
@@ -81,6 +81,7 @@ impl Thread {
             state,
             due: NEVER,
             call: None,
+            seen_ready: None,
             is_signalled: false,
             calls: 0,
             busy_calls: 0,
@@ -114,13 +115,7 @@ impl Thread {
 
 impl Process {
     pub fn new(pid: Tid, parent: Tid, inits: Vec<Tid>) -> rustix::io::Result<Process> {
-        let pidfd =
-            pidfd_open(Pid::from_raw(pid).ok_or(rustix::io::Errno::SRCH)?, PidfdFlags::empty())?;
-        Ok(Process { parent, inits, is_paused: false, has_signalfd: false, pidfd })
-    }
-
-    /// A copy of one of its file descriptors.
-    pub fn copy(&self, fd: i32) -> rustix::io::Result<OwnedFd> {
-        pidfd_getfd(&self.pidfd, fd, PidfdGetfdFlags::empty())
+        let descriptors = Descriptors::of(pid)?;
+        Ok(Process { parent, inits, is_paused: false, has_signalfd: false, descriptors })
     }
 }

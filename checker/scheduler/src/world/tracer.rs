@@ -33,6 +33,10 @@ pub struct Tracer {
     early: BTreeSet<Tid>,
     /// Whether any thread may be starting, or outside.
     has_strays: bool,
+    /// Whether there was a free thread.
+    has_free: bool,
+    /// Whether the next thread to run ends its process.
+    ends_process: bool,
     /// The replies to `cpuid`.
     leaves: HashMap<(u32, u32), [u32; 4]>,
 }
@@ -41,11 +45,14 @@ impl World {
     /// Lets a stopped thread run until it stops again. `until_return`: also at the end of its call.
     pub fn resume(&mut self, tid: Tid, until_return: bool) -> Stop {
         let (pid, mut watch) = (self.threads[&tid].pid, Watch::default());
+        let ends = std::mem::take(&mut self.tracer.ends_process);
         self.show_clock(tid);
         self.tracer.running = Some((tid, until_return));
         sys::resume(tid, until_return, 0);
+        // To wait for one thread is faster. But it may depend on a free thread, or end only after others.
+        let mut awaited = if self.tracer.has_free || ends { -1 } else { tid };
         let stop = loop {
-            match sys::wait(-1, true) {
+            match sys::wait(awaited, true) {
                 // A thread that loads a program takes the id of its process.
                 Some((who, status)) if who == tid || (who, status) == (pid, Status::Executed) => {
                     if let Some(stop) = self.arrive(who, status) {
@@ -58,7 +65,7 @@ impl World {
                     self.tracer.has_strays = true;
                     break Stop::Elsewhere;
                 }
-                None => {}
+                None => awaited = -1,
             }
         };
         self.tracer.running = None;
@@ -72,6 +79,12 @@ impl World {
             self.await_doomed();
         }
         stop
+    }
+
+    /// Lets a thread make the call that ends its process.
+    pub fn resume_to_end(&mut self, tid: Tid) {
+        self.tracer.ends_process = true;
+        self.resume(tid, false);
     }
 
     /// Stops the running thread before it executes more of its program, and stalls it for `time`.
@@ -223,6 +236,7 @@ impl World {
         };
         self.threads.insert(child, Thread::new(pid, ids, group, state));
         self.tracer.has_strays = true;
+        self.tracer.has_free |= is_free;
         if is_free && has_stopped {
             sys::resume(child, false, 0);
         }
@@ -234,6 +248,7 @@ impl World {
     fn executed(&mut self, pid: Tid) -> Stop {
         self.threads.retain(|tid, thread| thread.pid != pid || *tid == pid);
         self.timers.retain(|timer| timer.survives_exec(pid));
+        self.processes[&pid].descriptors.forget(0..=u32::MAX);
         let thread = self.thread_mut(pid);
         (thread.state, thread.due, thread.call) = (State::Ready, NEVER, None);
         self.release_vfork(pid);

@@ -8,6 +8,7 @@ use std::process::{self, Command, Stdio};
 use clap::Args;
 use quorate_scheduler::isolation::{self, DIR};
 use quorate_scheduler::{Options, Summary, guest};
+use rustix::fs::{SeekFrom, seek};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
@@ -144,7 +145,7 @@ fn copy(from: &Path, to: &Path) -> io::Result<()> {
     if kind.is_symlink() {
         std::os::unix::fs::symlink(from.read_link()?, to)?;
     } else if kind.is_file() {
-        fs::copy(from, to)?;
+        copy_with_holes(from, to)?;
     } else if kind.is_dir() {
         fs::create_dir_all(to)?;
         for entry in fs::read_dir(from)? {
@@ -153,6 +154,20 @@ fn copy(from: &Path, to: &Path) -> io::Result<()> {
         }
     }
     Ok(())
+}
+
+/// Keeps the holes of a file. The logs of a database may be mostly that.
+fn copy_with_holes(from: &Path, to: &Path) -> io::Result<()> {
+    let (from, mut to) = (File::open(from)?, File::create(to)?);
+    let (metadata, mut end) = (from.metadata()?, 0);
+    while let Ok(start) = seek(&from, SeekFrom::Data(end)) {
+        end = seek(&from, SeekFrom::Hole(start))?;
+        seek(&from, SeekFrom::Start(start))?;
+        seek(&to, SeekFrom::Start(start))?;
+        io::copy(&mut (&from).take(end - start), &mut to)?;
+    }
+    to.set_len(metadata.len())?;
+    to.set_permissions(metadata.permissions())
 }
 
 /// Runs `checker guest`. Without the settings of a run, only starts a process on a host.
