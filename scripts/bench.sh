@@ -2,12 +2,13 @@
 # Measures a cluster of three nodes on this machine, and prints a table: puts and gets, with few and many
 # in flight, with and without syncs, and the hardware minimum. Then prints a comparison as Markdown: both
 # interfaces beside etcd if that is installed, with large values, and with a million keys.
-# Usage: bench.sh [--compare | --etcd | --regression] [SECONDS]
+# Usage: bench.sh [--compare | --etcd | --regression | --deterministic] [SECONDS]
 #   SECONDS         the time for each measurement, by default 5
 #   --compare       only the comparison
 #   --etcd          only quorate-etcd beside etcd, both through gRPC: speed, watchers, failed writes while
 #                   leaders are killed; and its memory, and the deletion of a million keys
 #   --regression    only puts and gets beside BEFORE, with the Rust client and through gRPC
+#   --deterministic only `checker run --deterministic` beside the same run in real time, on one core
 # Environment:
 #   BIN=DIR         measure the checker and quorate-node in DIR, instead of building them
 #   BEFORE=DIR      put the programs in DIR beside them in the comparison
@@ -25,10 +26,10 @@ refuse() {
 
 only='' numbers=()
 for argument; do
-    case $argument in --compare) only=compare ;; --etcd) only=compare_grpc ;; --regression) only=compare_builds ;; *) numbers+=("$argument") ;; esac
+    case $argument in --compare) only=compare ;; --etcd) only=compare_grpc ;; --regression) only=compare_builds ;; --deterministic) only=compare_deterministic ;; *) numbers+=("$argument") ;; esac
 done
 seconds=${numbers[0]-5} rounds=${ROUNDS:-3} large_rounds=${LARGE_ROUNDS:-1}
-[[ $seconds =~ ^[1-9][0-9]*$ && ${#numbers[@]} -le 1 ]] || refuse "usage: bench.sh [--compare | --etcd | --regression] [SECONDS]"
+[[ $seconds =~ ^[1-9][0-9]*$ && ${#numbers[@]} -le 1 ]] || refuse "usage: bench.sh [--compare | --etcd | --regression | --deterministic] [SECONDS]"
 for name in ROUNDS LARGE_ROUNDS; do
     [[ ${!name:-1} =~ ^[1-9][0-9]*$ ]] || refuse "bench.sh: $name is '${!name}'; set it to a whole number from 1"
 done
@@ -49,6 +50,8 @@ source scripts/bench/compare.sh
 source scripts/bench/grpc.sh
 # shellcheck source=scripts/bench/regression.sh
 source scripts/bench/regression.sh
+# shellcheck source=scripts/bench/deterministic.sh
+source scripts/bench/deterministic.sh
 mkdir -p "$target"
 # In the target directory, because the directory for temporary files may be in memory.
 store=$(mktemp -d "$target/bench-XXXXXX")

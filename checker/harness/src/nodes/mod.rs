@@ -173,7 +173,8 @@ impl<S: System + ?Sized> Nodes<S> {
             self.start(id)?;
             self.resume(id);
         }
-        let deadline = Instant::now() + self.system.start_timeout().unwrap_or(START_TIMEOUT);
+        let started = Instant::now();
+        let deadline = started + self.system.start_timeout().unwrap_or(START_TIMEOUT);
         for id in self.ids() {
             while let Err(why) = self.check_ready(id) {
                 if let Some((id, status)) = self.ended().into_iter().next() {
@@ -189,7 +190,10 @@ impl<S: System + ?Sized> Nodes<S> {
                 if Instant::now() >= deadline {
                     return Err(self.not_ready_error(id, why));
                 }
-                std::thread::sleep(POLL_INTERVAL);
+                // In virtual time, a late start costs nothing, but each check may start programs.
+                let is_virtual = quorate_scheduler::guest::is_scheduled();
+                let pause = if is_virtual { started.elapsed() / 8 } else { Duration::ZERO };
+                std::thread::sleep(pause.max(POLL_INTERVAL));
             }
         }
         Ok(())

@@ -1,0 +1,34 @@
+# shellcheck shell=bash
+# The part of bench.sh that measures deterministic runs. It uses `bin`, `store` and `rounds` of that script.
+# shellcheck disable=SC2154
+
+timed_run() { # timed_run ARGUMENT...: runs the checker on one core. Prints its seconds
+    local TIMEFORMAT=%R code=0
+    { time taskset -c 0 "$bin/checker" run "$@" --store "$store" >"$store/log" 2>&1 || code=$?; } 2>"$store/time"
+    # Redis loses writes.
+    [ "$code" -le 1 ] || refuse "bench.sh: checker run $* has failed: $(tail -n 1 "$store/log")"
+    cat "$store/time"
+}
+
+compare_deterministic() { # prints each system in real and in virtual time, with the same seeds
+    local system load options seed real virtual
+    echo '| system | load | in real time | deterministic | times faster | virtual s for each s | µs for each call |'
+    echo '|---|---|---|---|---|---|---|'
+    for system in quorate etcd redis; do
+        [ "$system" = quorate ] || command -v "${system/redis/redis-sentinel}" >/dev/null || {
+            echo "bench.sh: $system is left out, because it is not installed" >&2
+            continue
+        }
+        for load in '--rate 30' default; do
+            read -ra options <<<"${system/quorate/} ${load/default/}"
+            for seed in $(seq "$rounds"); do
+                real=$(timed_run "${options[@]}" --seed "$seed")
+                virtual=$(timed_run "${options[@]}" --seed "$seed" --deterministic)
+                echo "$real $virtual $(jq -r '.deterministic | "\(.virtual_s) \(.calls)"' "$store/latest/results.json")"
+            done >"$store/rounds"
+            awk -v row="| $system | $load" '{ real += $1; own += $2; virtual += $3; calls += $4 }
+                END { printf "%s | %.1f s | %.1f s | %.1f | %.1f | %.0f |\n",
+                    row, real / NR, own / NR, real / own, virtual / own, own * 1e6 / calls }' "$store/rounds"
+        done
+    done
+}
