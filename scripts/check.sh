@@ -59,11 +59,6 @@ linters() {
         "the workflow in docs/ci.md passes actionlint" workflow
 }
 
-clippy() {
-    step "no clippy warning, benches and tests included" \
-        cargo clippy --quiet --locked --workspace --all-targets -- -D warnings
-}
-
 # --- The quick gate ------------------------------------------------------------------------------
 
 changed_crates() { # prints the name of each crate with a file that differs from HEAD
@@ -83,7 +78,8 @@ changed_crates() { # prints the name of each crate with a file that differs from
 
 if [[ $* == --quick ]]; then
     linters
-    clippy
+    step "no clippy warning, benches and tests included" \
+        cargo clippy --quiet --locked --workspace --all-targets -- -D warnings
     crates=$(changed_crates)
     for crate in $crates; do
         # Their tests run the programs of other crates, which `-p` does not build.
@@ -109,12 +105,14 @@ waiting_lane() {
 }
 
 computing_lane() {
-    clippy
     tests computing "$(nproc)" fast
     step "500 simulated clusters keep every invariant, and 50 take the same steps again" simulate_twice 500 50
 }
 
 linters
+# Clippy is a whole compiler. A run of `cargo clippy` would parse and check every crate again.
+step "all programs, tests and benches build, without a clippy warning" \
+    build RUSTC_WORKSPACE_WRAPPER=clippy-driver CLIPPY_ARGS=-Dwarnings
 side_by_side waiting_lane computing_lane
 echo "skipped: the slow checks (scripts/slow.sh)" >>"$logs/skipped"
 finish

@@ -40,5 +40,6 @@ computing_lane() {
     done
 }
 
+step "all programs and tests build" build
 side_by_side waiting_lane computing_lane
 finish

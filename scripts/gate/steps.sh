@@ -18,6 +18,9 @@ mkdir -p "$CARGO_TARGET_DIR/gate"
 logs=$(mktemp -d "$CARGO_TARGET_DIR/gate/XXXXXX")
 touch "$logs/proved" "$logs/skipped"
 
+# Incremental builds take longer from a cold start, and their programs are slower.
+[ -n "$(ls -A "$programs/incremental" 2>/dev/null)" ] || export CARGO_INCREMENTAL=0
+
 # --- Steps ---------------------------------------------------------------------------------------
 
 step() { # step TEXT COMMAND...: runs the command, and prints its output if it fails. After a failure,
@@ -60,9 +63,10 @@ finish() {
 # The test programs that start real nodes, and mostly wait for them.
 waiting='^(runs|cluster|manual|kv|server|etcd)-'
 
-build() { # builds all programs and tests, and lists the directory and the path of each test program
-    cargo test --quiet --locked --workspace --profile "$profile" --no-run --message-format json-render-diagnostics >"$logs/built"
-    grep '"test":true},"features"' "$logs/built" |
+build() { # build [VARIABLE=VALUE...]: builds everything, and lists the directory and the path of each test program
+    env "$@" cargo test --quiet --locked --workspace --profile "$profile" --no-run --all-targets \
+        --message-format json-render-diagnostics >"$logs/built"
+    grep '"test":true},"features"' "$logs/built" | grep -vE '"kind":\["(bench|example)"' |
         sed -nE 's|.*"manifest_path":"([^"]*)/Cargo.toml".*"executable":"([^"]*)".*|\1\t\2|p' |
         sort >"$logs/tests"
     [ -s "$logs/tests" ]
@@ -94,10 +98,7 @@ simulate_twice() { # simulate_twice SEEDS AGAIN: another process takes the same 
     [ "$(grep -cxFf "$logs/again" "$logs/simulated")" -eq "$2" ]
 }
 
-side_by_side() { # side_by_side WAITING COMPUTING: builds everything, and runs the two functions at once
-    # Incremental builds take longer from a cold start, and their programs are slower.
-    [ -n "$(ls -A "$programs/incremental" 2>/dev/null)" ] || export CARGO_INCREMENTAL=0
-    step "all programs and tests build" build
+side_by_side() { # side_by_side WAITING COMPUTING: after the build, runs the two functions at once
     [ ! -e "$logs/failed" ] || finish
     # Some containers refuse namespaces.
     "$programs/checker" doctor >/dev/null 2>&1 ||

@@ -268,8 +268,10 @@ impl System for Described {
         let is_command = leader.is_some_and(|leader| !leader.get_ref().starts_with("http://"));
         Ok(Box::new(move |id| {
             if is_command {
-                // Ten new processes per second would slow down the nodes.
-                thread::sleep(COMMAND_PAUSE);
+                // Ten new processes per second would slow down the nodes. In virtual time, even two
+                // would take most of the real time.
+                let is_virtual = quorate_scheduler::guest::is_scheduled();
+                thread::sleep(COMMAND_PAUSE * if is_virtual { 6 } else { 1 });
             }
             config.replica(id).map(|replica| vec![replica])
         }))
