@@ -21,7 +21,8 @@ compare_deterministic() { # prints each system in real and in virtual time, with
         }
         for load in '--rate 30' default; do
             read -ra options <<<"${system/quorate/} ${load/default/}"
-            for seed in $(seq "$rounds"); do
+            # Odd seeds have the same faults in both modes.
+            for seed in $(seq 1 2 $((2 * rounds))); do
                 real=$(timed_run "${options[@]}" --seed "$seed")
                 virtual=$(timed_run "${options[@]}" --seed "$seed" --deterministic)
                 echo "$real $virtual $(jq -r '.deterministic | "\(.virtual_s) \(.calls)"' "$store/latest/results.json")"

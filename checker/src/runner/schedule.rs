@@ -17,7 +17,9 @@ impl Settings {
         let requests: Vec<FaultRequest> = self.requests().collect();
         let mut drawn = self.schedule.clone();
         let mut chosen = Schedule::default();
-        if self.has_opening {
+        // An opening can fill a whole run, and then a search would try the same faults with every seed.
+        let has_opening = self.has_opening && (self.deterministic.is_none() || self.seed % 2 == 1);
+        if has_opening {
             chosen = script.opening(&requests);
             let end_ms = chosen.end_ms();
             script.options.time_limit_ms = self.time_limit_ms.saturating_sub(end_ms);
@@ -27,7 +29,7 @@ impl Settings {
             }
         }
         aim(&mut drawn, &requests);
-        if !self.has_opening {
+        if !has_opening {
             chosen = script.missing(&drawn, &requests);
         }
         if let Some(first) = chosen.steps.first() {
@@ -129,6 +131,14 @@ mod tests {
             assert_eq!(steps.iter().take_while(is_chosen).count(), 3);
             assert!(steps.len() > 3 && settings.schedule.end_ms() < settings.time_limit_ms);
         }
+    }
+
+    #[test]
+    fn default_search_has_the_opening_and_also_rare_faults() {
+        let of_seed = |mode, seed| faults(&planned(&format!("--seed {seed}{mode}")).1);
+        assert_eq!(of_seed(" --deterministic", 1), of_seed("", 1));
+        let all: Vec<String> = (0..20).flat_map(|seed| of_seed(" --deterministic", seed)).collect();
+        assert!(all.iter().any(|fault| fault == "kill voters"), "{all:?}");
     }
 
     #[test]
