@@ -41,7 +41,9 @@ fn assert_equal(one: &Path, other: &Path) {
 #[test]
 fn same_seed_gives_the_same_run_and_a_trace_does_not_change_it() {
     let Some(store) = store() else { return };
-    let [first, second] = [(); 2].map(|()| ran(store.path(), node(), SHORT, 0).1);
+    // The packets of a faulty link take another way.
+    let options = SHORT.replace("--nemesis kill", "--nemesis kill,delay");
+    let [first, second] = [(); 2].map(|()| ran(store.path(), node(), &options, 0).1);
     assert_equal(&first, &second);
     let (said, replay) =
         ran(store.path(), node(), &format!("--replay {} --trace-calls", first.display()), 0);

@@ -197,3 +197,23 @@ pub fn guest() -> Result<(), String> {
     }
     Ok(())
 }
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::FileExt;
+
+    use super::*;
+
+    #[test]
+    fn copy_has_the_data_between_and_the_size_after_holes() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let [from, to] = ["from", "to"].map(|name| dir.path().join(name));
+        let file = File::create(&from).expect("ours");
+        for at in [5_000, 1 << 20] {
+            file.write_all_at(b"entry", at).expect("ours");
+        }
+        file.set_len(3 << 20).expect("ours");
+        copy(&from, &to).expect("it copies");
+        assert!(fs::read(from).expect("it is there") == fs::read(to).expect("it is there"));
+    }
+}
