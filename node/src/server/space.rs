@@ -26,6 +26,8 @@ const INTERVAL: Duration = Duration::from_secs(1);
 const QUIET_CHECKS: u32 = 3;
 /// The number of checks for which entries are kept for an absent member.
 const AWAITED_CHECKS: u32 = 300;
+/// The number of checks for which they are kept after its return, while it catches up.
+const RETURN_CHECKS: u32 = 10;
 /// The most bytes by which the log of a quiet node changes between two checks. With more, regular
 /// snapshots and new segments follow within minutes.
 const QUIET_BYTES_MAX: u64 = 64 << 10;
@@ -45,6 +47,8 @@ pub struct Space {
     quiet_checks: u32,
     /// The checks in a row at which a member was awaited.
     awaited_checks: u32,
+    /// The checks for which entries are still kept, including the present one.
+    keeping_checks: u32,
     /// The horizon of the store at the latest checks, oldest first.
     horizons: VecDeque<Horizon>,
 }
@@ -61,8 +65,14 @@ pub struct Usage {
 
 impl Space {
     pub fn new(now: Instant) -> Space {
-        let horizons = VecDeque::new();
-        Space { checked: now, log_bytes: 0, quiet_checks: 0, awaited_checks: 0, horizons }
+        Space {
+            checked: now,
+            log_bytes: 0,
+            quiet_checks: 0,
+            awaited_checks: 0,
+            keeping_checks: 0,
+            horizons: VecDeque::new(),
+        }
     }
 
     /// Whether to check now. `log_bytes`: the size of the shared log.
@@ -79,6 +89,10 @@ impl Space {
     /// Records for this check whether an absent member should get the entries when it is back.
     pub fn await_member(&mut self, is_awaited: bool) {
         self.awaited_checks = if is_awaited { self.awaited_checks.saturating_add(1) } else { 0 };
+        self.keeping_checks = match self.awaited_checks {
+            1..=AWAITED_CHECKS => 1 + RETURN_CHECKS,
+            _ => self.keeping_checks.saturating_sub(1),
+        };
     }
 
     /// Records the horizon of the store at this check. Returns that up to which its history may be freed.
@@ -99,7 +113,7 @@ impl Space {
 
     /// Returns the positions of the groups that should trim the entries that their snapshots cover.
     pub fn to_trim(&self, groups: &[Usage]) -> Vec<usize> {
-        let may_trim = self.is_quiet() && !(1..=AWAITED_CHECKS).contains(&self.awaited_checks);
+        let may_trim = self.is_quiet() && self.keeping_checks == 0;
         worthwhile(groups, |usage| if may_trim { usage.stored.covered_bytes } else { 0 })
     }
 
@@ -170,15 +184,15 @@ mod tests {
     }
 
     #[test]
-    fn entries_are_kept_for_minutes_from_the_start_of_an_absence() {
+    fn entries_are_kept_for_minutes_from_the_start_of_an_absence_and_after_its_end() {
         let (mut space, groups) = (after(&[MIB; 1_000]), [usage([MIB, 20 * MIB, 0, MIB])]);
         let mut trims_after = |checks, is_awaited| {
             (0..checks).for_each(|_| space.await_member(is_awaited));
             space.to_trim(&groups) == [0]
         };
-        let trims =
-            [(290, true), (20, true), (1, false), (1, true)].map(|it| trims_after(it.0, it.1));
-        assert_eq!(trims, [false, true, true, false]);
+        let trims = [(290, true), (30, true), (1, false), (1, true), (10, false), (1, false)]
+            .map(|it| trims_after(it.0, it.1));
+        assert_eq!(trims, [false, true, true, false, false, true]);
     }
 
     #[test]
