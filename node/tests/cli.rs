@@ -129,7 +129,7 @@ fn usage_errors_name_the_mistake() {
         ("quorate-node init --nodes 0 --dir d", "error: invalid value '0' for '--nodes <N>': 0 is not in 1..=256; try --help"),
         ("quorate-node init --nodes 3", "error: the following required arguments were not provided: --dir <DIR>; try --help"),
         ("quorate-node --id 1 init --nodes 3 --dir d", "error: the subcommand 'init' cannot be used with '--id <ID>'; try --help"),
-        ("kv fetch k", "error: unrecognized subcommand 'fetch'; try --help"),
+        ("kv fetch k", "error: unrecognized subcommand 'fetch'; tip: a similar subcommand exists: 'health'; try --help"),
         ("kv get", "error: the following required arguments were not provided: <KEY>; try --help"),
         ("kv cas k", "error: the following required arguments were not provided: <OLD> <NEW>; try --help"),
         ("kv cas k new", "error: the following required arguments were not provided: <NEW>; try --help"),
