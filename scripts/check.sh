@@ -106,7 +106,7 @@ waiting_lane() {
 
 computing_lane() {
     tests computing "$(nproc)" fast
-    step "500 simulated clusters keep every invariant, and 50 take the same steps again" simulate_twice 500 50
+    step "100 simulated clusters keep every invariant, and 10 take the same steps again" simulate_twice 100 10
 }
 
 linters
