@@ -336,6 +336,8 @@ fn arrays_byte_order_marks_and_events_without_a_process_are_read() {
         let lines = events(seen).map(|event| event.replace('\n', "") + "\r\n").concat();
         let lines = format!("\u{feff}{lines}");
         assert_eq!(verify_input(["-"], lines.as_bytes()).code, Some(code), "{lines}");
+        let joined = lines.replace('\n', "\n\u{feff}");
+        assert_eq!(verify_input(["-"], joined.as_bytes()).code, Some(code), "{joined}");
     }
     let concurrent = events("1")[0].replace('\n', "") + "\n";
     let output = verify_input(["-"], concurrent.repeat(2).as_bytes());

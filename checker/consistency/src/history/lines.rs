@@ -180,6 +180,8 @@ fn parsed(block: Block, arena: Arena, Parser { parse, is_mixed }: Parser) -> Par
                 continue;
             }
             let text = line.text().or_else(|error| if is_mixed { Ok("") } else { Err(error) });
+            // Files that were joined have a byte order mark at the start of each.
+            let text = text.map(|text| text.trim_start_matches('\u{feff}'));
             let event = text.and_then(|text| match text.trim_ascii() {
                 "" => Ok(None),
                 text => parse(arena, text).map_err(|why| ReadError::malformed(line.number, why)),
