@@ -21,7 +21,7 @@ pub(super) struct CampaignLine {
 
     /// Run seeds from --seed on for this long, as in 30m; with --seeds, at most that many
     #[arg(long = "for", value_name = "TIME", requires = "deterministic", conflicts_with = "replay",
-          value_parser = super::determinism::duration)]
+          value_parser = super::determinism::budget)]
     budget: Option<std::time::Duration>,
 
     /// Run only part I of N of these seeds, as in 1/4. Without --seed, the first seed is 1, so that

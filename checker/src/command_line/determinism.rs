@@ -15,12 +15,12 @@ pub(super) struct DeterminismLine {
     #[arg(long)]
     deterministic: bool,
 
-    /// Freeze the nodes of a replay at this time of its history, for a debugger; in seconds, or as in 1500ms
-    #[arg(long, value_name = "TIME", requires = "replay", conflicts_with = "shrink", value_parser = duration)]
+    /// Freeze the nodes of a replay at this time of its history, until Enter or SIGINT; in seconds, or as in 1500ms
+    #[arg(long, value_name = "TIME", allow_negative_numbers = true, conflicts_with = "shrink", value_parser = duration)]
     stop_at: Option<Duration>,
 
     /// Write the system calls of a replay to FILE [default: calls.txt in the directory of the run]
-    #[arg(long, value_name = "FILE", requires = "replay", conflicts_with = "shrink")]
+    #[arg(long, value_name = "FILE", conflicts_with = "shrink")]
     trace_calls: Option<Option<PathBuf>>,
 
     /// Let clock faults change the rate of the monotonic clock, in place of the time of day
@@ -33,6 +33,17 @@ pub(super) struct DeterminismLine {
 }
 
 impl DeterminismLine {
+    /// Fails if an option is only for a replay. Clap does not require an argument that conflicts with a given one.
+    pub fn check_without_replay(&self) -> Result<(), String> {
+        let options =
+            [("--stop-at", self.stop_at.is_some()), ("--trace-calls", self.trace_calls.is_some())];
+        options.into_iter().find(|(_, is_given)| *is_given).map_or(Ok(()), |(name, _)| {
+            Err(format!(
+                "{name} is for a replay; run the test with --deterministic, and then use --replay"
+            ))
+        })
+    }
+
     /// `None` unless one of these options was given.
     pub fn settings(&self) -> Option<Determinism> {
         (self.deterministic || self.stop_at.is_some() || self.trace_calls.is_some()).then(|| {
@@ -50,12 +61,17 @@ impl DeterminismLine {
 }
 
 /// Parses a number of seconds, or a duration with a unit, of at most a year.
-pub(super) fn duration(text: &str) -> Result<Duration, &'static str> {
+fn duration(text: &str) -> Result<Duration, &'static str> {
     let seconds = text.strip_suffix('s').unwrap_or(text).parse().ok();
     let time = seconds.and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
     let time = time.or_else(|| humantime::parse_duration(text).ok());
     time.filter(|time| time.as_secs() <= 366 * 86_400)
         .ok_or("expected seconds, or a time such as 1500ms, 30m or 2h; at most a year")
+}
+
+/// As [`duration`], but not zero.
+pub(super) fn budget(text: &str) -> Result<Duration, &'static str> {
+    Some(duration(text)?).filter(|time| !time.is_zero()).ok_or("expected more than zero, as in 30m")
 }
 
 fn date(text: &str) -> Result<u64, &'static str> {

@@ -204,6 +204,7 @@ impl RunLine {
         if self.replay.is_some() {
             settings.command = format!("checker run{}", without(&["--shrink", "--tries"]));
         } else {
+            self.determinism.check_without_replay().map_err(unusable)?;
             // 32 bits are easier to type, and every JSON parser keeps them.
             let seed = self.seed.or(self.campaign.default_seed());
             let seed = seed.unwrap_or_else(|| fastrand::u32(..).into());

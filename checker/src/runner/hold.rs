@@ -45,7 +45,11 @@ pub(super) fn wait_for_user(interrupts: &Interrupts, is_asked: bool) -> io::Resu
     if interrupts.received() {
         return writeln!(out, "interrupted: stopping the nodes without waiting");
     }
-    writeln!(out, "press Enter or Ctrl-C to kill the nodes")?;
+    if io::stdin().is_terminal() {
+        writeln!(out, "press Enter or Ctrl-C to kill the nodes")?;
+    } else {
+        writeln!(out, "to kill the nodes, send a line, or run: kill -INT {}", std::process::id())?;
+    }
     drop(out);
     let (enter, entered) = mpsc::channel();
     // Never joined: it ends with the program if the user does not press Enter.

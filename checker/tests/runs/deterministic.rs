@@ -76,7 +76,8 @@ fn planted_randomness_is_reported_with_its_node_and_thread() {
     fs::write(&outside, "heads").expect("ours");
     let (_, first) = ran(store.path(), &program, SHORT, 0);
     fs::write(&outside, "tails").expect("ours");
-    let (said, _) = ran(store.path(), &program, &format!("--replay {}", first.display()), 0);
+    let (said, latest) = ran(store.path(), &program, &format!("--replay {}", first.display()), 0);
+    assert_eq!(latest, first);
     let line =
         said.lines().find(|line| line.contains("not repeated: the first difference is call "));
     let parts = [" s of the start-up, n", "(cat): write", "tails"];
@@ -137,4 +138,21 @@ fn search_groups_its_findings_and_the_shrunk_run_repeats() {
     assert!(said.contains("invalid · 1 of ") && clients < Some(6), "{said}");
     let (said, _) = ran(store.path(), &program, &format!("--replay {}", shrunk.display()), 1);
     assert!(said.contains("repeated exactly"), "{said}");
+}
+
+#[test]
+fn options_that_cannot_work_get_one_line() {
+    let store = tempfile::tempdir().expect("a directory");
+    for (options, part) in [
+        ("--rate 30 --stop-at 1", "--stop-at is for a replay"),
+        ("--deterministic --rate 30 --trace-calls", "--trace-calls is for a replay"),
+        ("--replay run --stop-at -1", "expected seconds"),
+        ("--deterministic --for 0", "more than zero"),
+    ] {
+        let output =
+            run_with(store.path(), node()).args(options.split(' ')).output().expect("it runs");
+        let said = text(&output);
+        assert_eq!((output.status.code(), said.trim().lines().count()), (Some(254), 1), "{said}");
+        assert!(said.contains(part), "{said}");
+    }
 }

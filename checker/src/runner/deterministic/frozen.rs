@@ -35,11 +35,13 @@ impl Frozen {
             let Some(pid) = ours.get(&process.pid) else { continue };
             text += &format!("  n{}: pid {pid}, {}\n", process.group, printable(&process.name));
         }
-        text += &format!(
-            "  inspect one: gdb -p PID\n  history and logs so far: {}\n",
-            dir.path().display()
-        );
-        Frozen { _scheduler: scheduler, text, is_asked: at.is_some() }
+        text += if processes.is_empty() {
+            "  no node runs at this time; take one before a kill, or after it is healed\n"
+        } else {
+            "  inspect one: gdb -p PID\n"
+        };
+        text += &format!("  history and logs so far: {}\n", dir.path().display());
+        Frozen { _scheduler: scheduler, text, is_asked: at.is_some() && !processes.is_empty() }
     }
 
     /// Prints how to inspect the nodes, and waits for the user.

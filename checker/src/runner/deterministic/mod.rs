@@ -86,7 +86,8 @@ pub(super) fn execute(
     };
     if seen.as_ref().is_err_and(|error| error.code() == BAD_ARGUMENTS) {
         let _ = dir.clone().remove();
-    } else if is_latest {
+    } else if is_latest && calls.repeated != Some(false) {
+        // Otherwise the next replay of the latest run would compare with this one.
         dir.make_latest(&settings.store).map_err(Error::io("the store"))?;
     }
     let (Seen { observation, outcomes, system_version }, frozen) = seen.inspect_err(|error| {
@@ -191,6 +192,8 @@ fn lines_of(calls: &Calls, earlier: Option<&Calls>, own: &Determinism, dir: &Run
         }
         (None, _) => String::from("not compared: the earlier run has no record of its calls"),
     }));
+    let original = own.repeats.as_ref().filter(|_| calls.repeated == Some(false));
+    lines.extend(original.map(|dir| format!("the original run: {}", dir.display())));
     lines.extend(calls.caveats.iter().map(|caveat| format!("may not repeat: {caveat}")));
     lines.extend(
         own.stop_at
@@ -203,7 +206,7 @@ fn lines_of(calls: &Calls, earlier: Option<&Calls>, own: &Determinism, dir: &Run
 /// Names the first call that differs, with its likely cause.
 fn difference(call: &str, earlier: Option<&Calls>) -> String {
     let cause = earlier.and_then(inputs::likely_cause).unwrap_or_else(|| {
-        String::from("a program has read something that differs, such as a file outside its node; compare with --trace-calls")
+        String::from("a program has read something that differs, such as a file outside its node; --trace-calls shows the calls before this one")
     });
     format!("not repeated: the first difference is {call}\n    {cause}")
 }
