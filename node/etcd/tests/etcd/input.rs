@@ -71,6 +71,15 @@ async fn write_that_reads_a_revision_beyond_the_history_does_not_run() {
     assert_eq!(client.get("once").await, None);
     let in_other_branch = TxnRequest { failure: at(7).success, ..at(8) };
     client.call::<TxnResponse>("KV/Txn", in_other_branch).await.unwrap();
+
+    // As in etcd, the error of a put comes before that of a compacted revision.
+    let compaction = CompactionRequest { revision: 9, physical: true };
+    client.call::<CompactionResponse>("KV/Compact", compaction).await.unwrap();
+    let mut both = at(2);
+    let absent = PutRequest { ignore_value: true, ..put("absent", "") };
+    both.success.extend(txn([Request::RequestPut(absent)]).success);
+    let (_, text) = client.call::<TxnResponse>("KV/Txn", both).await.unwrap_err();
+    assert!(text.ends_with("key not found"), "{text}");
 }
 
 #[tokio::test]

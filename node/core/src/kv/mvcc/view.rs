@@ -158,9 +158,11 @@ impl<'a> View<'a> {
         }
     }
 
-    /// Whether the branch that would run now reads a revision that this replica lacks.
+    /// Whether the branch that would run now reads a revision that this replica lacks. Compacted revisions
+    /// do not count: the transaction itself refuses those, after its other errors.
     pub fn lacks_revision_of(&self, txn: &Txn<'_>) -> bool {
-        let (mut steps, lacking) = (Vec::new(), 1..self.state.history.first() - 1);
+        let lacking = self.state.floor.max(1)..self.state.history.first() - 1;
+        let mut steps = Vec::new();
         txn.choose(self.pairs, &mut steps);
         steps
             .iter()
