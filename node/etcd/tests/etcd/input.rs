@@ -74,7 +74,7 @@ async fn write_that_reads_a_revision_beyond_the_history_does_not_run() {
 
     // As in etcd, the error of a put comes before that of a compacted revision.
     let compaction = CompactionRequest { revision: 9, physical: true };
-    client.call::<CompactionResponse>("KV/Compact", compaction).await.unwrap();
+    client.call::<HeaderResponse>("KV/Compact", compaction).await.unwrap();
     let mut both = at(2);
     let absent = PutRequest { ignore_value: true, ..put("absent", "") };
     both.success.extend(txn([Request::RequestPut(absent)]).success);
