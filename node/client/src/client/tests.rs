@@ -230,8 +230,17 @@ fn timeout_is_a_failure_only_if_the_write_was_never_sent() {
     assert_eq!(it.client.get(b"k"), Outcome::Indeterminate(Cause::NoReply));
     assert_eq!(it.client.put(b"k", b"v"), Outcome::Fail(Failure::NotSent(Cause::NoReply)));
     assert_eq!(it.client.status(NodeId(2)), Outcome::Indeterminate(Cause::NoReply));
-    let mut it = scripted(1, |_, nth, _: &str| if nth == 0 { opened(7) } else { None }, 400);
-    assert_eq!(it.client.put(b"k", b"v"), Outcome::Indeterminate(Cause::NoReply));
+    let put = |timeout_ms| {
+        let script = |_, _, request: &str| if request == "open" { opened(7) } else { None };
+        let mut it = scripted(1, script, timeout_ms);
+        let outcome = it.client.put(b"k", b"v");
+        // On a busy machine, the time may be over before the session is open.
+        let is_unsent = outcome == Outcome::Fail(Failure::NotSent(Cause::NoReply))
+            && it.received.try_iter().all(|it| it.request == "open");
+        (!is_unsent).then_some(outcome)
+    };
+    let outcome = [400, 4_000, 40_000].into_iter().find_map(put);
+    assert_eq!(outcome, Some(Outcome::Indeterminate(Cause::NoReply)));
 }
 
 #[test]
