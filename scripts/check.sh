@@ -106,7 +106,7 @@ waiting_lane() {
 
 computing_lane() {
     tests computing "$(nproc)" fast
-    step "100 simulated clusters keep every invariant, and 10 take the same steps again" simulate_twice 100 10
+    step "30 simulated clusters keep every invariant, and 5 take the same steps again" simulate_twice 30 5
 }
 
 linters

@@ -108,7 +108,7 @@ side_by_side() { # side_by_side WAITING COMPUTING: after the build, runs the two
     (
         trap - INT
         # Real nodes must not wait for this lane. Without renice, they only take longer.
-        renice -n 19 -p "$BASHPID" >/dev/null || true
+        renice -n 10 -p "$BASHPID" >/dev/null || true
         "$2"
     ) &
     local other=$!
