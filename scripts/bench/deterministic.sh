@@ -12,8 +12,8 @@ timed_run() { # timed_run ARGUMENT...: runs the checker on one core. Prints its 
 
 compare_deterministic() { # prints each system in real and in virtual time, with the same seeds
     local system load options seed real virtual
-    echo '| system | load | in real time | deterministic | times faster | virtual s for each s | µs for each call |'
-    echo '|---|---|---|---|---|---|---|'
+    echo '| system | load | in real time | deterministic | virtual s for each s | µs for each call |'
+    echo '|---|---|---|---|---|---|'
     for system in quorate etcd redis; do
         [ "$system" = quorate ] || command -v "${system/redis/redis-sentinel}" >/dev/null || {
             echo "bench.sh: $system is left out, because it is not installed" >&2
@@ -28,8 +28,8 @@ compare_deterministic() { # prints each system in real and in virtual time, with
                 echo "$real $virtual $(jq -r '.deterministic | "\(.virtual_s) \(.calls)"' "$store/latest/results.json")"
             done >"$store/rounds"
             awk -v row="| $system | $load" '{ real += $1; own += $2; virtual += $3; calls += $4 }
-                END { printf "%s | %.1f s | %.1f s | %.1f | %.1f | %.0f |\n",
-                    row, real / NR, own / NR, real / own, virtual / own, own * 1e6 / calls }' "$store/rounds"
+                END { printf "%s | %.1f s | %.1f s | %.1f | %.0f |\n",
+                    row, real / NR, own / NR, virtual / own, own * 1e6 / calls }' "$store/rounds"
         done
     done
 }
