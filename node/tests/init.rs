@@ -34,6 +34,7 @@ fn init_creates_a_cluster_that_loads_and_overwrites_nothing() {
     assert_eq!((cluster.nodes.len(), cluster.replication), (3, 3));
     for node in &cluster.nodes {
         UdpSocket::bind(node.address).expect("a free port");
+        assert!(node.address.port() < 32_768, "Linux could give the port to a client");
     }
     let secret_file = dir.join(SECRET_FILE);
     let mode = fs::metadata(&secret_file).expect("it is there").permissions().mode() & 0o777;

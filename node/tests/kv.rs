@@ -16,6 +16,8 @@ mod health;
 mod levels;
 #[path = "kv/lives.rs"]
 mod lives;
+#[path = "shared/addresses.rs"]
+mod private;
 #[path = "kv/space.rs"]
 mod space;
 #[path = "kv/values.rs"]
@@ -48,6 +50,7 @@ fn cluster_with_flags(nodes: u16, groups: u16, flags: &[&str]) -> TempDir {
     init.args(["init", "--nodes", &nodes.to_string(), "--groups", &groups.to_string()]);
     init.arg("--dir").arg(dir.path()).args(flags);
     assert!(init.output().expect("it runs").status.success());
+    private::make_private(dir.path());
     dir
 }
 
@@ -310,7 +313,8 @@ fn node_that_never_replies_is_refused() {
 
 /// Returns sockets on free ports, and their addresses.
 fn free_addresses<const COUNT: usize>() -> ([UdpSocket; COUNT], [String; COUNT]) {
-    let sockets = [(); COUNT].map(|()| UdpSocket::bind("127.0.0.1:0").expect("a free port"));
+    let free = node::internal::free_addresses(COUNT).expect("addresses");
+    let sockets = std::array::from_fn(|at| UdpSocket::bind(free[at]).expect("it is free"));
     let addresses = sockets.each_ref().map(|socket| socket.local_addr().expect("it is bound"));
     (sockets, addresses.map(|address| address.to_string()))
 }

@@ -2,11 +2,13 @@
 
 use std::fs;
 use std::io::{BufRead, BufReader};
-use std::net::UdpSocket;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 use node::config::Cluster;
+
+#[path = "shared/addresses.rs"]
+mod addresses;
 
 /// Creates a cluster of one node in a temporary directory, and formats the node.
 fn cluster() -> tempfile::TempDir {
@@ -14,6 +16,7 @@ fn cluster() -> tempfile::TempDir {
     let init = ["init", "--nodes", "1", "--dir"];
     let made = Command::new(env!("CARGO_BIN_EXE_quorate-node")).args(init).arg(dir.path()).output();
     assert!(made.expect("it runs").status.success());
+    addresses::make_private(dir.path());
     let mut format = Command::new(env!("CARGO_BIN_EXE_quorate-node"));
     format.args(["format", "--id", "1", "--cluster"]).arg(dir.path().join("cluster.json"));
     let formatted = format.arg("--data").arg(dir.path().join("data")).output();
@@ -134,8 +137,7 @@ fn node_that_cannot_join_gets_no_data_directory() {
     init.args(["init", "--nodes", "4", "--groups", "4", "--dir"]).arg(dir.path());
     assert!(init.output().expect("it runs").status.success());
     let data = dir.path().join("data");
-    let free = UdpSocket::bind("127.0.0.1:0").and_then(|socket| socket.local_addr());
-    let free = free.expect("a free port").to_string();
+    let free = node::internal::free_addresses(1).expect("an address")[0].to_string();
     for words in [&["--listen", &free][..], &["format", "--join"]] {
         let mut node = Command::new(env!("CARGO_BIN_EXE_quorate-node"));
         node.args(words).args(["--id", "9", "--cluster"]).arg(dir.path().join("cluster.json"));

@@ -8,6 +8,7 @@ pub use crate::config::hosts::{
     NO_NAME_SERVICE, Refresher, address_argument, is_passing, is_unresolved,
 };
 pub use crate::config::secret::Holder;
+pub use crate::loopback::{free_addresses, free_ports, private_ip};
 pub use crate::wire::client::members_digest;
 pub use crate::wire::format::{ClusterId, Format};
 pub use crate::wire::greeting::{DUPLICATE, Greeting, Probe};

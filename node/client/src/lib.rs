@@ -11,6 +11,7 @@ pub mod config;
 mod fields;
 #[doc(hidden)]
 pub mod internal;
+mod loopback;
 pub mod placement;
 #[cfg(test)]
 #[path = "../../core/src/random.rs"]

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 use std::fs::{self, OpenOptions};
 use std::io::{self, Write as _};
-use std::net::{Ipv4Addr, UdpSocket};
+use std::net::Ipv4Addr;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
@@ -120,10 +120,8 @@ fn ports(init: &Init) -> io::Result<Vec<u32>> {
     if let Some(base) = init.base_port {
         return Ok((0..init.nodes).map(|node| u32::from(base) + u32::from(node)).collect());
     }
-    // All sockets stay open until the end, so that no port is chosen twice.
-    let bind = |_| UdpSocket::bind((Ipv4Addr::LOCALHOST, 0));
-    let held = (0..init.nodes).map(bind).collect::<io::Result<Vec<UdpSocket>>>()?;
-    held.iter().map(|socket| Ok(socket.local_addr()?.port().into())).collect()
+    let free = quorate_client::internal::free_ports(Ipv4Addr::LOCALHOST, init.nodes.into())?;
+    Ok(free.iter().map(|address| address.port().into()).collect())
 }
 
 fn cluster_text(init: &Init, ports: &[u32], requires_encryption: bool) -> String {

@@ -103,8 +103,8 @@ fn running_clients_follow_the_cluster_to_other_nodes() {
 fn node_starts_before_the_name_of_another_resolves_and_finds_it_later() {
     let temporary = cluster(2);
     let dir = temporary.path();
-    let by_name = |address: &String| address.replace("127.0.0.1", "localhost");
-    let names: Vec<String> = cluster_file(dir).1.iter().map(by_name).collect();
+    let free = node::internal::free_ports([127, 0, 0, 1].into(), 2).expect("ports");
+    let names: Vec<String> = free.iter().map(|it| format!("localhost:{}", it.port())).collect();
     edit(dir, |file| file["nodes"][0]["address"] = "one.invalid:7001".into());
     std::fs::copy(dir.join("cluster.json"), dir.join("blind.json")).expect("it is ours");
     edit(dir, |file| {
@@ -136,8 +136,10 @@ fn node_whose_own_name_does_not_resolve_names_it_and_changes_nothing() {
 fn node_may_listen_on_all_addresses_only_with_a_secret() {
     let temporary = cluster(1);
     let dir = temporary.path();
+    let port = node::internal::free_ports([0, 0, 0, 0].into(), 1).expect("a port")[0].port();
+    edit(dir, |file| file["nodes"][0]["address"] = format!("127.0.0.1:{port}").into());
     drop(serving(dir));
-    let all = cluster_file(dir).1[0].replace("127.0.0.1", "0.0.0.0");
+    let all = format!("0.0.0.0:{port}");
     let node = launch(dir, "cluster.json", "1", &["--listen", &all]);
     done(dir, &["put", "k", "v"]);
     drop(node);

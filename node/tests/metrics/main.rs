@@ -1,5 +1,7 @@
 //! `quorate-node --metrics`, with real nodes.
 
+#[path = "../shared/addresses.rs"]
+mod addresses;
 mod scrape;
 
 use std::io::{Read, Write};
@@ -22,11 +24,13 @@ fn flags(id: u16) -> String {
 /// Creates a cluster, and formats its first `formatted` nodes.
 fn cluster(init: &str, formatted: u16) -> tempfile::TempDir {
     let dir = tempfile::tempdir().expect("a directory");
-    let formats = (1..=formatted).map(|id| format!("format {}", flags(id)));
-    for words in [format!("init --dir . {init}")].into_iter().chain(formats) {
+    let run = |words: String| {
         let output = command(dir.path(), &words).output().expect("it runs");
         assert!(output.status.success(), "{output:?}");
-    }
+    };
+    run(format!("init --dir . {init}"));
+    addresses::make_private(dir.path());
+    (1..=formatted).for_each(|id| run(format!("format {}", flags(id))));
     dir
 }
 

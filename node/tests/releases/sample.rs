@@ -4,7 +4,6 @@ use node::backup;
 use node::client::{Client, Cluster, Failure, Outcome};
 use std::collections::BTreeMap;
 use std::fs::{self, File, Permissions};
-use std::net::UdpSocket;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
@@ -64,10 +63,8 @@ impl Sample {
         let sample = Sample(tempfile::tempdir().expect("a directory"));
         copy(&dir_of(release).join("cluster"), sample.0.path());
         let mut file = pinned(release, "cluster/cluster.json");
-        let sockets = [1, 2, 3].map(|id| (id, UdpSocket::bind("127.0.0.1:0").expect("a port")));
-        for (id, socket) in &sockets {
-            let free = socket.local_addr().expect("it is bound").to_string();
-            file = file.replace(&format!("127.0.0.1:2710{id}"), &free);
+        for (id, free) in (1..).zip(node::internal::free_addresses(3).expect("addresses")) {
+            file = file.replace(&format!("127.0.0.1:2710{id}"), &free.to_string());
         }
         fs::write(sample.path("cluster.json"), file).expect("it is ours");
         sample

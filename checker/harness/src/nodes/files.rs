@@ -1,30 +1,10 @@
-//! Files of a cluster, and free addresses for its nodes.
+//! Files of a cluster.
 
-use std::io;
-use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
 use std::path::{Path, PathBuf};
 
 use quorate_client::wire::NodeId;
 
 const CLUSTER_FILE: &str = "cluster.json";
-
-/// Returns `count` loopback addresses that stay free while a node is down: their ports are below
-/// the range from which Linux assigns ports, and they share a random IP address.
-pub fn free_addresses(count: usize) -> io::Result<Vec<SocketAddr>> {
-    const TRIES: usize = 100;
-    let mut refused = None;
-    for _ in 0..TRIES {
-        let ip = Ipv4Addr::new(127, fastrand::u8(..), fastrand::u8(..), fastrand::u8(1..255));
-        let base = fastrand::u16(10_000..30_000);
-        let addresses = (base..).take(count).map(|port| SocketAddr::from((ip, port)));
-        let addresses: Vec<SocketAddr> = addresses.collect();
-        match addresses.iter().try_for_each(|address| UdpSocket::bind(address).map(drop)) {
-            Ok(()) => return Ok(addresses),
-            Err(error) => refused = Some(error),
-        }
-    }
-    Err(refused.expect("there was at least one attempt"))
-}
 
 /// Returns the path of the cluster file that lists each node at its own address.
 pub fn all(dir: &Path) -> PathBuf {

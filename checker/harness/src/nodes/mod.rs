@@ -38,7 +38,7 @@ pub use change::MemberCommands;
 use change::{Change, Phase};
 use clocks::{Clock, Library};
 pub use error::Error;
-pub use files::{data, free_addresses};
+pub use files::data;
 pub use hosts::create_hosts;
 pub use quorate_lab::clocks;
 pub use system::{NotReady, Replica, Status, StatusReader, System};

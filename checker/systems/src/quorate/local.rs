@@ -138,7 +138,7 @@ pub fn program(node_bin: Option<&Path>) -> Result<PathBuf, Error> {
 
 /// Returns `count` nodes with free addresses.
 fn on_loopback(count: u16) -> Result<Vec<(NodeId, SocketAddr)>, Error> {
-    let addresses = nodes::free_addresses(count.into());
+    let addresses = quorate_client::internal::free_addresses(count.into());
     let addresses = addresses.map_err(|error| Error::Io("addresses", error))?;
     Ok((1..=count).map(NodeId).zip(addresses).collect())
 }

@@ -14,6 +14,9 @@ use tempfile::TempDir;
 use crate::client::Client;
 use crate::proto::{Empty, StatusResponse};
 
+#[path = "../../../tests/shared/addresses.rs"]
+mod addresses;
+
 pub const ANY_PORT: [&str; 2] = ["--listen-client-urls", "http://127.0.0.1:0"];
 
 /// A process that ends with the test.
@@ -200,11 +203,10 @@ impl Cluster {
 /// Writes the files of three nodes, and returns the cluster file.
 pub fn init(dir: &Path, group_count: u32) -> PathBuf {
     let (dir, name) = (dir.to_owned(), "test".to_owned());
-    node::internal::init_with(
-        &Init { nodes: 3, dir, group_count, replication: None, base_port: None, name },
-        true,
-    )
-    .unwrap()
+    let init = Init { nodes: 3, dir, group_count, replication: None, base_port: None, name };
+    let file = node::internal::init_with(&init, true).unwrap();
+    addresses::make_private(&init.dir);
+    file
 }
 
 /// Returns the position of the node that `client`'s node takes for the leader.

@@ -2,7 +2,6 @@
 //! `node/tests/releases/README.md` describes the samples.
 
 use std::fs;
-use std::net::UdpSocket;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Command;
@@ -26,10 +25,8 @@ fn sample() -> TempDir {
     copy.arg("-R").arg(format!("{SAMPLES}/level-2/cluster/.")).arg(dir.path());
     assert!(copy.status().unwrap().success());
     let mut file = pinned("level-2/cluster/cluster.json");
-    let sockets = [1, 2, 3].map(|id| (id, UdpSocket::bind("127.0.0.1:0").unwrap()));
-    for (id, socket) in &sockets {
-        let free = socket.local_addr().unwrap().to_string();
-        file = file.replace(&format!("127.0.0.1:2710{id}"), &free);
+    for (id, free) in (1..).zip(node::internal::free_addresses(3).unwrap()) {
+        file = file.replace(&format!("127.0.0.1:2710{id}"), &free.to_string());
         let log = dir.path().join(format!("n{id}/wal-0000000000000001.log"));
         fs::File::options().write(true).open(log).unwrap().set_len(64 << 20).unwrap();
     }

@@ -1,7 +1,7 @@
 //! One node, an earlier release's cluster, and starts that are refused.
 
 use std::fs;
-use std::net::{TcpListener, UdpSocket};
+use std::net::TcpListener;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::time::Duration;
@@ -155,9 +155,8 @@ async fn cluster_of_e7f1d74_waits_for_its_upgrade_and_then_has_all_keys() {
     copy(sample, dir.path());
     let file = dir.path().join("cluster.json");
     let mut text: Value = serde_json::from_slice(&fs::read(&file).unwrap()).unwrap();
-    let ports = [0, 1, 2].map(|_| UdpSocket::bind("127.0.0.1:0").unwrap());
-    for (at, port) in ports.into_iter().enumerate() {
-        text["nodes"][at]["address"] = port.local_addr().unwrap().to_string().into();
+    for (at, free) in node::internal::free_addresses(3).unwrap().into_iter().enumerate() {
+        text["nodes"][at]["address"] = free.to_string().into();
     }
     fs::write(&file, text.to_string()).unwrap();
     let nodes = Cluster::start(dir, &[]).await;
