@@ -193,7 +193,7 @@ impl<S: System + ?Sized> Nodes<S> {
                 // In virtual time, a late start costs nothing, but each check may start programs.
                 let is_virtual = quorate_scheduler::guest::is_scheduled();
                 let pause = if is_virtual { started.elapsed() / 8 } else { Duration::ZERO };
-                std::thread::sleep(pause.max(POLL_INTERVAL));
+                std::thread::sleep(pause.clamp(POLL_INTERVAL, Duration::from_secs(2)));
             }
         }
         Ok(())

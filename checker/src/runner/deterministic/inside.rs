@@ -160,7 +160,11 @@ fn copy(from: &Path, to: &Path) -> io::Result<()> {
 fn copy_with_holes(from: &Path, to: &Path) -> io::Result<()> {
     let (from, mut to) = (File::open(from)?, File::create(to)?);
     let (metadata, mut end) = (from.metadata()?, 0);
-    while let Ok(start) = seek(&from, SeekFrom::Data(end)) {
+    loop {
+        let start = match seek(&from, SeekFrom::Data(end)) {
+            Err(rustix::io::Errno::NXIO) => break,
+            start => start?,
+        };
         end = seek(&from, SeekFrom::Hole(start))?;
         seek(&from, SeekFrom::Start(start))?;
         seek(&to, SeekFrom::Start(start))?;

@@ -195,10 +195,10 @@ fn lines_of(calls: &Calls, earlier: Option<&Calls>, own: &Determinism, dir: &Run
     let original = own.repeats.as_ref().filter(|_| calls.repeated == Some(false));
     lines.extend(original.map(|dir| format!("the original run: {}", dir.display())));
     lines.extend(calls.caveats.iter().map(|caveat| format!("may not repeat: {caveat}")));
-    lines.extend(
-        own.stop_at
-            .map(|time| format!("not stopped: the run ended before {:.3} s", time.as_secs_f64())),
-    );
+    lines.extend(own.stop_at.map(|time| {
+        let time = time.as_secs_f64();
+        format!("not stopped: the run ended before {time:.3} s; take a time from its history")
+    }));
     lines.extend(trace_file(own, dir).map(|file| format!("calls: {}", file.display())));
     lines.iter().map(|line| format!("  {line}\n")).collect()
 }
