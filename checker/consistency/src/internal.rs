@@ -5,6 +5,7 @@
 pub use crate::explain::cycles::{CycleInWords, EdgeInWords, keys};
 pub use crate::explain::faults::faults_around;
 pub use crate::explain::lost::LostCommits;
+pub use crate::explain::proof_of_data::last_proof;
 pub use crate::explain::timeline::{cells, prefix, row_ranks, shown, timeline};
 pub use crate::history::intake::Notes;
 pub use crate::history::order::ranks;

@@ -12,8 +12,9 @@ use super::terminal::typed;
 use super::verdicts::{Undecided, VIOLATIONS_MAX, Violation};
 use super::{Settings, notes};
 use crate::history::History;
+use crate::objects::Row;
 use crate::verdict::Verdict;
-use quorate_consistency::internal::{faults_around, timeline};
+use quorate_consistency::internal::{faults_around, last_proof, timeline};
 
 /// Maximum number of faults to print for a violation.
 const FAULTS_MAX: usize = 6;
@@ -160,15 +161,37 @@ fn write_timeline(
     rows.lines().try_for_each(|row| writeln!(out, "    {row}"))
 }
 
-/// Returns a line for each of the first faults around a violation, with its time in seconds.
+/// Returns a line for each event of the last faults around a violation, with its time in seconds.
 pub fn faults_of(history: &History, violation: &Violation) -> Vec<String> {
-    let faults = faults_around(&history.faults, &violation.operations);
-    let lines = faults.iter().take(FAULTS_MAX).map(|fault| {
+    let mut faults = faults_around(&history.faults, &violation.operations);
+    let offending = violation.offending.map(|at| &violation.operations[at]);
+    let proof = offending.and_then(|row| Some((row, last_proof(history, row.invoke)?)));
+    // It says something new only if a fault came before it.
+    let proof =
+        proof.filter(|(_, (at, _))| faults.iter().filter(|it| it.before <= *at).count() > 2);
+    let proof = proof.map(|(row, (at, process))| {
+        faults = faults_around(&history.faults, &[Row { invoke: at, ..row.clone() }]);
+        let time = history.events.time(at).map_or(String::new(), |time| history.events.shown_time(time) + "  ");
+        let (who, line) = (history.events.who(process), history.events.line(at).unwrap_or(0));
+        (at, format!("{time}the data is still there: process {who} has written or read it, in line {line}"))
+    });
+    let is_start = |what: &str| !what.starts_with("note ") && !what.contains("healed: ");
+    let starts = Vec::from_iter((0..faults.len()).filter(|at| is_start(&faults[*at].what)));
+    let earlier = starts.len().saturating_sub(FAULTS_MAX);
+    let first = if earlier > 0 { starts[earlier] } else { 0 }
+        .max(faults.len().saturating_sub(4 * FAULTS_MAX));
+    let earlier = starts.partition_point(|at| *at < first);
+    let lines = faults[first..].iter().map(|fault| {
         let time = fault.time.map_or(String::new(), |time| history.events.shown_time(time) + "  ");
         let what = fault.what.chars().take(FAULT_CHARS_MAX);
         let what: String = what.map(|c| if c.is_whitespace() { ' ' } else { c }).collect();
         time + &printable(&what).chars().take(FAULT_CHARS_MAX).collect::<String>()
     });
-    let more = faults.len().checked_sub(FAULTS_MAX).filter(|more| *more > 0);
-    lines.chain(more.map(|more| format!("and {more} more"))).collect()
+    let earlier = (earlier > 0)
+        .then(|| quorate_terminal::counted(earlier as u64, "earlier fault") + ", and then");
+    let mut lines: Vec<String> = lines.collect();
+    if let Some((at, line)) = proof {
+        lines.insert(faults[first..].partition_point(|fault| fault.before <= at), line);
+    }
+    earlier.into_iter().chain(lines).collect()
 }

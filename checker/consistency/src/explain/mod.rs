@@ -16,6 +16,7 @@ use crate::objects;
 pub(crate) mod cycles;
 pub(crate) mod faults;
 pub(crate) mod lost;
+pub(crate) mod proof_of_data;
 pub(crate) mod timeline;
 pub mod transactions;
 
