@@ -46,6 +46,12 @@ impl fmt::Display for Label {
 
 /// Replaces each control character by its escape, such as `\n`.
 fn one_line(text: &str) -> String {
-    let escape = |c: char| if c.is_control() { c.escape_default().to_string() } else { c.into() };
+    let escape = |c: char| {
+        if quorate_consistency::internal::printable::is_unprintable(c) {
+            c.escape_default().to_string()
+        } else {
+            c.into()
+        }
+    };
     text.chars().map(escape).collect()
 }

@@ -5,6 +5,7 @@ import contextlib
 import pymysql
 from checker_protocol import (
     NODE,
+    NODES,
     SETTINGS,
     TIMEOUT_S,
     Connection,
@@ -80,9 +81,14 @@ class MariaDB(Connection):
         try:
             return int(self.cursor.execute(statement, values))
         except pymysql.Error as error:
-            if error.args and error.args[0] in UNDONE:
+            if error.args and error.args[0] in UNDONE and (error.args[0] != 1213 or self.is_in_cluster()):
                 raise NotExecuted(error.args[1]) from error
             raise
+
+    def is_in_cluster(self) -> bool:
+        """Galera also reports a conflict if it loses the other nodes during a commit, which they may have."""
+        self.cursor.execute("show status like 'wsrep_cluster_status'")
+        return len(NODES) == 1 or self.cursor.fetchall()[0][1] == "Primary"
 
 
 if __name__ == "__main__":

@@ -10,7 +10,7 @@ import sys
 import time
 
 import nats
-from checker_protocol import NODE, SETTINGS, TIMEOUT_S, Connection, serve
+from checker_protocol import NODE, SETTINGS, TIMEOUT_S, Connection, NotExecuted, serve
 from nats.errors import Error
 from nats.js.errors import APIError, NotFoundError
 
@@ -62,6 +62,8 @@ class JetStream(Connection):
         stream = wait(self.streams.stream_info(STREAM, subjects_filter=f"{prefix}>"))
         if stream.state.last_seq < barrier.seq:
             raise OSError("the replica is behind")
+        if len(stream.state.subjects or {}) >= 100_000:
+            raise NotExecuted("the set fills a whole page of subjects, and may have more")
         return [subject.removeprefix(prefix) for subject in stream.state.subjects or {}]
 
     def close(self) -> None:
