@@ -14,6 +14,7 @@ use crate::{benchmark, guard, runner, sandbox};
 mod campaign;
 mod determinism;
 mod faults;
+mod load;
 mod manual;
 mod running;
 mod stop;
@@ -101,6 +102,30 @@ pub enum Command {
         /// The store, or a directory in the store
         #[arg(value_name = "DIR", default_value = runner::DEFAULT_STORE)]
         dir: PathBuf,
+    },
+
+    /// Write all that a maintainer needs to see a finding
+    ///
+    /// Shrinks the run, and writes a directory with its description and client, its history, logs and report,
+    /// and a text for the bug tracker. Sends nothing anywhere.
+    Bundle {
+        /// The directory of an invalid or crashed run, such as store/latest
+        #[arg(value_name = "RUN")]
+        run: PathBuf,
+
+        /// The directory to create [default: SYSTEM-SEED]
+        #[arg(long, value_name = "DIR")]
+        to: Option<PathBuf>,
+
+        /// Take the run as it is
+        #[arg(long)]
+        no_shrink: bool,
+    },
+
+    #[command(name = quorate_systems::relay::SUBCOMMAND, hide = true)]
+    Relay {
+        #[arg(last = true, required = true)]
+        words: Vec<String>,
     },
 
     #[command(name = deterministic::SCHEDULE, hide = true)]

@@ -30,6 +30,7 @@
 
 mod arguments;
 mod benchmark;
+mod bundle;
 mod checking;
 mod command_line;
 mod compat;

@@ -7,10 +7,15 @@ use std::process::ExitCode;
 use crate::command_line::{self, Command, Stop};
 use crate::described::{TrialError, try_description, write_new};
 use crate::verdict::{CHECKER_FAILED, Verdict};
-use crate::{benchmark, doctor, guard, records, report, runner, sandbox, stdio, summary, verifier};
+use crate::{
+    benchmark, bundle, doctor, guard, records, report, runner, sandbox, stdio, summary, verifier,
+};
 
 /// The exit code of `checker try` if the description, the client or the system does not work.
 const STEP_FAILED: u8 = 1;
+
+/// The exit code of a shell that does not find a program.
+const NOT_FOUND: u8 = 127;
 
 /// Runs the command line of this process.
 pub fn main() -> ExitCode {
@@ -37,6 +42,11 @@ fn run(command: Command, given: Vec<String>) -> Result<u8, Stop> {
             TrialError::Step(_) => STEP_FAILED,
             TrialError::Machine(_) => CHECKER_FAILED,
         }),
+        Command::Bundle { run, to, no_shrink } => {
+            code(done(bundle::write(&run, to, !no_shrink)), runner::Error::code)
+        }
+        Command::Relay { words } => quorate_systems::relay::relay(&words)
+            .unwrap_or_else(|error| code(Err(error), |_| NOT_FOUND)),
         Command::Doctor => code(done(doctor::doctor()), failed),
         Command::Schedule(line) => runner::deterministic::schedule(&line),
         Command::Guest => code(done(runner::deterministic::guest()), failed),

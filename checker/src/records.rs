@@ -23,13 +23,17 @@ use serde::Serialize;
 
 use crate::stdio::located;
 
+mod copy;
 mod determinism;
+mod disks;
 mod error;
 mod label;
 mod results;
 mod settings;
 
+pub(crate) use copy::copy;
 pub(crate) use determinism::{CHECKPOINTS, Calls, Determinism};
+pub(crate) use disks::{Disks, PowerLoss};
 pub use error::Error;
 pub(crate) use label::Label;
 pub(crate) use results::{RESULTS, Results};

@@ -6,6 +6,12 @@ pub use crate::proxy::observer::Secrets;
 pub use crate::sandbox::clock::check_time;
 pub use crate::sandbox::supervisor::check_seccomp;
 
+pub mod disk {
+    pub use crate::disk::calls::Seen;
+    pub use crate::disk::loss::{Image, Rules, Undone};
+    pub use crate::disk::trap::{Caught, Effect, Wanted, catch};
+}
+
 pub mod lock {
     pub use crate::lock::*;
 }

@@ -15,11 +15,14 @@ pub(super) struct Selected {
 
 impl Selected {
     /// Parses `none`, or a list of `all`, requests, and kinds to leave out.
-    pub fn parse(text: &str) -> Result<Selected, String> {
+    /// `own`: the kinds of the description.
+    pub fn parse(text: &str, own: &[Kind]) -> Result<Selected, String> {
+        let mut kinds = [ALL, own].concat();
+        let parse = |word: &str| FaultRequest::parse(word, |name| Kind::find(name, &kinds));
         let (mut requests, mut left_out, mut is_all) =
             (Vec::<FaultRequest>::new(), Vec::new(), false);
         for word in text.split(',').map(str::trim).filter(|_| text != "none") {
-            match word.strip_prefix('-').map(str::parse).transpose()? {
+            match word.strip_prefix('-').map(parse).transpose()? {
                 Some(FaultRequest { kind, aim: None }) => left_out.push(kind),
                 Some(FaultRequest { kind, .. }) => {
                     return Err(format!("only a whole kind can be left out; write -{kind}"));
@@ -27,7 +30,7 @@ impl Selected {
                 None if word == "all" => is_all = true,
                 None if word == "none" => return Err(String::from("none must stand alone")),
                 None => {
-                    let request = word.parse()?;
+                    let request = parse(word)?;
                     requests.extend((!requests.contains(&request)).then_some(request));
                 }
             }
@@ -39,7 +42,6 @@ impl Selected {
         if let Some(kind) = left_out.first().filter(|_| !is_all) {
             return Err(format!("only all can leave a kind out; write all,-{kind}"));
         }
-        let mut kinds = ALL.to_vec();
         kinds.retain(|kind| is_named(kind) || (is_all && !left_out.contains(kind)));
         Ok(Selected { kinds, requests, is_all })
     }
@@ -72,11 +74,11 @@ mod tests {
 
     #[test]
     fn kinds_are_aimed_and_left_out() {
-        let selected = Selected::parse("all,-clock,power-loss:all,-cpu").expect("a list");
+        let selected = Selected::parse("all,-clock,power-loss:all,-cpu", &[]).expect("a list");
         assert_eq!(selected.kinds.len(), ALL.len() - 2);
         assert!(selected.is_all && !selected.kinds.contains(&clock::CLOCK));
         assert_eq!(selected.requests, ["power-loss:all".parse().expect("a request")]);
-        let twice = Selected::parse("pause,kill:one, kill:leader,kill:one").expect("a list");
+        let twice = Selected::parse("pause,kill:one, kill:leader,kill:one", &[]).expect("a list");
         assert_eq!((twice.kinds, twice.requests.len()), (vec![kill::KILL, pause::PAUSE], 3));
     }
 
@@ -89,10 +91,10 @@ mod tests {
             ("all,-klil", "found \"klil\""),
             ("kill,none", "alone"),
         ] {
-            let error = Selected::parse(text).err().expect(text);
+            let error = Selected::parse(text, &[]).err().expect(text);
             assert!(error.contains(words), "{error}");
         }
-        let check = |text, nodes, finds| Selected::parse(text)?.check_aims(nodes, finds);
+        let check = |text, nodes, finds| Selected::parse(text, &[])?.check_aims(nodes, finds);
         assert!(check("kill:leader", 3, false).is_err_and(|why| why.contains("kill:one")));
         assert!(check("partition:bridge", 2, true).is_err());
         assert_eq!(check("kill:leader,partition:bridge", 3, true), Ok(()));

@@ -1,15 +1,17 @@
 //! The command line of `checker run`.
 
+use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser};
+use quorate_lab::internal::disk::Rules;
 
 use super::campaign::CampaignLine;
 use super::determinism::DeterminismLine;
 use super::faults::Selected;
-use super::{manual, unusable};
+use super::{load, manual, unusable};
 use crate::arguments::seconds;
 use crate::described::Source;
 use crate::faults::{Kind, kinds};
@@ -48,7 +50,7 @@ pub struct RunLine {
     time_limit: Option<u64>,
 
     /// Number of concurrent clients, or clients per node, as in 2n. Every other client only reads,
-    /// and only from one node [default: 2n, and at least 6]
+    /// and only from one node [default: 2n, and at least 6, or as in the description]
     #[arg(long, value_name = "C", value_parser = concurrency)]
     concurrency: Option<Concurrency>,
 
@@ -66,14 +68,24 @@ pub struct RunLine {
     #[arg(long, value_name = "K", value_parser = clap::value_parser!(u64).range(1..=100_000))]
     keys: Option<u64>,
 
+    /// Pad every value to this many bytes, as in 64k, or to sizes as in 100..1m; 0 means no large values
+    /// [default: without --rate and --keys, one more client writes values up to the limit of the system]
+    #[arg(long, value_name = "SIZE", value_parser = load::value_size)]
+    value_size: Option<RangeInclusive<usize>>,
+
+    /// Simulate the disks, whatever the faults, with these rules for a power loss: strict, or the milder
+    /// ext4 [default: strict, if a fault needs disks]
+    #[arg(long, value_name = "RULES", value_parser = load::rules)]
+    disk: Option<Rules>,
+
     #[arg(help = format!(
-        "Kinds of faults: a list of {}; or none; or all, which leaves out those that this machine or \
+        "Kinds of faults: a list of {}, and the faults of the description; or none; or all, which leaves out those that this machine or \
          system does not support, and prints the reasons. Aim a kind as in kill:leader or \
-         power-loss:all; leave one out as in all,-clock",
+         power-loss:all; leave one out as in all,-clock [default: {NEMESIS}; for an embedded store, {NEMESIS_EMBEDDED}]",
         Kind::join(kinds::ALL, ", ")
     ))]
-    #[arg(long, value_name = "KINDS", default_value = NEMESIS, value_parser = Selected::parse)]
-    nemesis: Selected,
+    #[arg(long, value_name = "KINDS")]
+    nemesis: Option<String>,
 
     /// Average time between the starts of two faults, in seconds [default: 5, or more if the system
     /// is slow to replace a leader]
@@ -93,7 +105,7 @@ pub struct RunLine {
     #[arg(long, value_name = "DIR", conflicts_with_all = TO_BE_REPEATED)]
     replay: Option<PathBuf>,
 
-    /// Remove faults from the run to replay while it still finds a violation
+    /// Remove faults from the run to replay while it is still invalid, or still crashes
     #[arg(long, requires = "replay")]
     shrink: bool,
 
@@ -127,6 +139,7 @@ pub struct RunLine {
 }
 
 const NEMESIS: &str = "kill,pause,partition";
+const NEMESIS_EMBEDDED: &str = "kill,power-loss,disk-full,disk-error";
 
 const RATE: u32 = 200;
 const KEYS: usize = 10;
@@ -135,7 +148,9 @@ const KEYS: usize = 10;
 const OF_QUORATE: [&str; 2] = ["partitions", "node_bin"];
 
 /// Options that `--replay` takes from the earlier run.
-const TO_BE_REPEATED: [&str; 12] = [
+const TO_BE_REPEATED: [&str; 14] = [
+    "value_size",
+    "disk",
     "system",
     "set",
     "nodes",
@@ -223,6 +238,14 @@ impl RunLine {
     fn drawn(&self, settings: Settings) -> Result<Settings, clap::Error> {
         let system = &settings.system;
         let workload = workload(self.workload.as_deref(), &settings).map_err(unusable)?;
+        let is_alone =
+            system.as_ref().is_some_and(|system| system.is_embedded() && system.nodes() == 1);
+        let text =
+            self.nemesis.as_deref().unwrap_or(if is_alone { NEMESIS_EMBEDDED } else { NEMESIS });
+        let selected =
+            Selected::parse(text, &system.as_ref().map(Source::own_kinds).unwrap_or_default());
+        let selected =
+            selected.map_err(|why| unusable(format!("--nemesis {}: {why}", super::typed(text))))?;
         system.iter().try_for_each(Source::check_needs).map_err(unusable)?;
         let nodes = self.nodes.unwrap_or(system.as_ref().map_or(3, Source::nodes));
         // Several nodes of a system that does not replicate are several systems.
@@ -245,9 +268,10 @@ impl RunLine {
         let interval = self.nemesis_interval.unwrap_or(Duration::from_secs(5).max(3 * failover));
         let time_limit_s = (9 * failover).as_secs_f64().ceil() as u64;
         let finds_leader = system.as_ref().is_none_or(Source::finds_leader);
-        self.nemesis.check_aims(nodes, finds_leader).map_err(unusable)?;
-        let mut nemesis = self.nemesis.kinds.clone();
-        let is_default = Selected::parse(NEMESIS).is_ok_and(|default| default.kinds == nemesis);
+        selected.check_aims(nodes, finds_leader).map_err(unusable)?;
+        let mut nemesis = selected.kinds.clone();
+        let is_default = self.nemesis.is_none()
+            || Selected::parse(NEMESIS, &[]).is_ok_and(|default| default.kinds == nemesis);
         if let Some(system) = system.as_ref().filter(|_| is_default) {
             nemesis.retain(|kind| kind.nodes_min <= nodes && !system.is_unfair(*kind));
         }
@@ -257,7 +281,10 @@ impl RunLine {
             concurrency: match self.concurrency {
                 Some(Concurrency::Total(number)) => number,
                 Some(Concurrency::EachNode(number)) => number * usize::from(nodes),
-                None => usize::from(2 * nodes).max(6),
+                None => system
+                    .as_ref()
+                    .and_then(Source::concurrency)
+                    .unwrap_or(usize::from(2 * nodes).max(6)),
             },
             rate: self.rate.unwrap_or(RATE),
             keys: self.keys.map_or(KEYS, |keys| keys as usize),
@@ -265,8 +292,9 @@ impl RunLine {
             nemesis,
             nemesis_interval_ms: interval.as_millis() as u64,
             partitions: self.partitions,
-            requests: self.nemesis.requests.clone(),
-            is_all: self.nemesis.is_all,
+            requests: selected.requests,
+            is_all: selected.is_all,
+            disk: self.disk.or(system.as_ref().and_then(Source::disk)),
             has_opening: self.time_limit.is_none() && self.nemesis_interval.is_none(),
             ends_at_violation: self.time_limit.is_none(),
             ..settings
@@ -274,6 +302,7 @@ impl RunLine {
         if self.rate.is_none() && self.keys.is_none() {
             settings.draw_phases();
         }
+        load::choose_values(&mut settings, self.value_size.clone()).map_err(unusable)?;
         Ok(settings)
     }
 }

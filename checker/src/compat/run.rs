@@ -217,8 +217,9 @@ impl Error {
     pub(super) fn of(error: runner::Error) -> Error {
         match error {
             runner::Error::NoProgram(path) => Error::NoProgram(path),
-            runner::Error::Impossible(kind, why) => match Deserialize::deserialize(json!(kind)) {
-                Ok(kind) => Error::Impossible(kind, why),
+            runner::Error::Impossible(kind, ref why) => match Deserialize::deserialize(json!(kind))
+            {
+                Ok(kind) => Error::Impossible(kind, why.clone().leak()),
                 Err(_) => Error::Cluster(cluster::Error::InitFailed(error.to_string())),
             },
             runner::Error::Replay(error) => Error::Replay(error),

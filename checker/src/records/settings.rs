@@ -1,9 +1,10 @@
 //! The settings of a run, and their form in `test.json`.
 
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use quorate_lab::internal::disk::Rules;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
@@ -11,6 +12,7 @@ use super::Determinism;
 use super::error::{Error, read};
 use crate::described::Source;
 use crate::faults::{FaultRequest, Kind, Schedule};
+use crate::nodes::Aiming;
 use crate::transactions::Level;
 use crate::workloads::{Phases, Workload};
 
@@ -71,6 +73,21 @@ pub struct Settings {
     /// The part of the schedule whose faults are chosen. Each waits until the system has recovered.
     #[serde(default)]
     pub chosen_ms: Range<u64>,
+    /// The start of the short faults at crash points that end the schedule. Each waits as a chosen one does.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sweep_from_ms: Option<u64>,
+    /// The rules of the disks, if these are simulated whatever the faults are.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disk: Option<Rules>,
+    /// What decides the crash points at which faults strike.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub aiming: Aiming,
+    /// The sizes of the values of all clients, if they are padded.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub value_bytes: Option<RangeInclusive<usize>>,
+    /// If the run has a background client: the size of its largest value, or 0 if it only reads.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub background_bytes_max: Option<usize>,
     /// The phases of the load.
     #[serde(default)]
     pub phases: Phases,
@@ -98,6 +115,10 @@ pub struct Settings {
     /// Start times of the operations of the replayed run, by client, in nanoseconds since its start.
     #[serde(skip)]
     pub starts: Arc<[Vec<u64>]>,
+}
+
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
 }
 
 impl Settings {

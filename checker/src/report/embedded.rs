@@ -9,7 +9,7 @@ use super::contents::{Contents, invoked_in};
 use super::leaders::Leaders;
 use super::operations::OperationTexts;
 use super::rates::Rates;
-use crate::load::{CONTRADICTION_READERS, FINAL_READERS, FaultRecord};
+use crate::load::{BACKGROUND_PROCESSES, CONTRADICTION_READERS, FINAL_READERS, FaultRecord};
 use crate::records::{Error, Settings};
 
 /// Returns the run as JSON. Escapes `<` as `\u003c`, because it can only occur in strings.
@@ -106,7 +106,8 @@ impl Band<'_> {
 /// one per node for the final reads.
 fn lanes(test: &Settings) -> Vec<String> {
     let clients = (0..test.concurrency).map(|client| format!("client {client}"));
-    clients.chain((1..=test.nodes).map(|node| format!("final n{node}"))).collect()
+    let background = test.background_bytes_max.map(|_| String::from("background"));
+    clients.chain((1..=test.nodes).map(|node| format!("final n{node}"))).chain(background).collect()
 }
 
 /// The number of the lane that shows a process. An impossible result of a compare-and-set has a
@@ -114,6 +115,7 @@ fn lanes(test: &Settings) -> Vec<String> {
 fn lane(process: u64, test: &Settings) -> u64 {
     let process = process.checked_sub(CONTRADICTION_READERS).unwrap_or(process);
     match process.checked_sub(FINAL_READERS) {
+        None if process >= BACKGROUND_PROCESSES => test.concurrency as u64 + u64::from(test.nodes),
         None => process % test.concurrency.max(1) as u64,
         Some(reader) => test.concurrency as u64 + reader % u64::from(test.nodes.max(1)),
     }

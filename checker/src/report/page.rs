@@ -17,7 +17,7 @@ use super::template;
 use super::violations::{self, ViolationView};
 use crate::checking::CheckedFile;
 use crate::explain::Duration;
-use crate::records::{Error, Results};
+use crate::records::{Disks, Error, Results};
 use crate::verdict::Verdict;
 
 /// Maximum number of faults in the table; `results.json` has all.
@@ -41,12 +41,12 @@ const SCRIPTS: [&str; 7] = [
 pub(super) fn page(dir: &Path, checked: &CheckedFile<'_>) -> Result<String, Error> {
     let contents = Contents::read(dir, checked)?;
     let run = embedded::json(&contents)?;
-    Ok(template::render("page.html", contents.context(run)))
+    Ok(template::render("page.html", contents.context(run, &Disks::read(dir))))
 }
 
 impl Contents<'_> {
     /// The variables of the template. `run`: the JSON for the scripts.
-    fn context(&self, run: String) -> Safe {
+    fn context(&self, run: String, disks: &Disks) -> Safe {
         let Contents { test, results, spans, violations, leaders, rates, .. } = self;
         let (verdict, sentence, reasons) = headline(self.checked, results, violations);
         let (timeline, timeline_more) = match violations.first() {
@@ -76,6 +76,8 @@ impl Contents<'_> {
             functions => Serde(rates::by_function(&self.functions, spans)),
             faults => Serde(faults),
             faults_more => results.faults.len() - faults.len(),
+            crash_points => Serde(&disks.crash_points),
+            power_losses => Serde(&disks.power_losses),
             logs => Serde(&self.logs),
             timeline => Serde(&timeline), timeline_more,
         }

@@ -11,6 +11,8 @@ use std::sync::mpsc::{self, Receiver, TryRecvError};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use quorate_consistency::internal::last_proof;
+
 use crate::checking;
 use crate::load::Recorder;
 
@@ -76,6 +78,24 @@ impl EarlyCheck {
 /// Returns the first violation in the first `size_bytes` of a history, which may still grow. `None`
 /// if there is none, or the history cannot be read.
 fn first_violation(settings: &checking::Settings, file: &Path, size_bytes: u64) -> Option<String> {
+    check(settings, file, size_bytes)?.first_violation()
+}
+
+/// When the first violation of a whole history shows, and when the data that it lacks was last seen, if that
+/// is known.
+pub(super) fn failure_ns(settings: &checking::Settings, file: &Path) -> Option<(u64, Option<u64>)> {
+    let checked = check(settings, file, u64::MAX)?;
+    let (history, first) = (&checked.history, checked.violations().listed.next()?);
+    let proof = first.offending.and_then(|at| last_proof(history, first.operations[at].invoke));
+    let proved_ns = proof.and_then(|(at, _)| history.events.time(at)?.try_into().ok());
+    Some((checked.shows_at_ns().unwrap_or(u64::MAX), proved_ns))
+}
+
+fn check(
+    settings: &checking::Settings,
+    file: &Path,
+    size_bytes: u64,
+) -> Option<checking::CheckedFile<'static>> {
     let recorded = File::open(file).ok()?.take(size_bytes);
     // The final check reports a history that cannot be read.
     let history = quorate_consistency::internal::read_any(
@@ -86,7 +106,7 @@ fn first_violation(settings: &checking::Settings, file: &Path, size_bytes: u64) 
         false,
     )
     .ok()?;
-    checking::check_history(settings, history, "").ok()?.first_violation()
+    checking::check_history(settings, history, "").ok()
 }
 
 #[cfg(test)]

@@ -20,9 +20,11 @@ pub enum Error {
     /// The node program does not exist.
     NoProgram(PathBuf),
     /// This machine or system does not support a kind of fault. Contains the reason.
-    Impossible(faults::Kind, &'static str),
+    Impossible(faults::Kind, String),
     /// The run to replay cannot be read.
     Replay(records::Error),
+    /// The run for a bundle cannot be read, or its directory cannot be created.
+    Bundle(records::Error),
     /// The cluster file of a running cluster is invalid.
     File(ClusterError),
     /// The cluster could not be started.
@@ -49,7 +51,7 @@ impl Error {
     pub fn code(&self) -> u8 {
         match self {
             Error::NoProgram(_) | Error::Impossible(..) | Error::File(_) => BAD_ARGUMENTS,
-            Error::Replay(error) => error.code(),
+            Error::Replay(error) | Error::Bundle(error) => error.code(),
             Error::Stopped => 0,
             Error::Scheduled(code, _) => *code,
             _ => CHECKER_FAILED,
@@ -57,7 +59,7 @@ impl Error {
     }
 
     /// Returns a function for `map_err` that converts an error of the history at `path`.
-    pub(super) fn file(path: &Path) -> impl Fn(io::Error) -> Error {
+    pub(crate) fn file(path: &Path) -> impl Fn(io::Error) -> Error {
         let located = located(path);
         move |error| Error::Io { what: "the history", error: located(error) }
     }
@@ -89,6 +91,7 @@ impl fmt::Display for Error {
             Error::NoProgram(path) => subject::Error::NoProgram(path.clone()).fmt(f),
             Error::Impossible(kind, why) => write!(f, "--nemesis {kind}: {why}; leave {kind} out"),
             Error::Replay(error) => write!(f, "--replay {error}"),
+            Error::Bundle(error) => error.fmt(f),
             Error::Stopped => f.write_str("the replay was stopped, and has no verdict"),
             Error::Scheduled(_, message) | Error::Unscheduled(message) => f.write_str(message),
             Error::File(error) => write!(f, "{error}"),

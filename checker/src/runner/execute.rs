@@ -2,7 +2,8 @@
 
 use std::fs::File;
 use std::io::{BufRead, BufReader};
-use std::time::SystemTime;
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
 
 use crate::nodes::subject::Site;
 use quorate_client::wire::NodeId;
@@ -10,6 +11,7 @@ use serde_json::{Value as Json, json};
 
 use super::client_mistakes;
 use super::context::RunContext;
+use super::disks;
 use super::final_checks::{self, FinalChecks};
 use super::load;
 use super::observation::Observation;
@@ -22,10 +24,15 @@ use crate::load::{Recorder, Totals};
 use crate::nodes::clocks::Library;
 use crate::nodes::{self, Nodes};
 use crate::proxy::Proxy;
-use crate::records::{Calls, RESULTS, Results, RunDir, Settings};
+use crate::records::{Calls, Disks, RESULTS, Results, RunDir, Settings};
 use crate::verdict::BAD_ARGUMENTS;
 use crate::verdict::Verdict;
 use crate::{checking, doctor, report, stdio};
+
+/// How long a fault waits at most for a rare call to a disk, and how long it does in a single node without a
+/// time limit, where the disk is all that there is to test.
+const PATIENCE_MAX: Duration = Duration::from_secs(8);
+const PATIENCE_ALONE: Duration = Duration::from_secs(20);
 
 pub(super) struct FinishedRun {
     pub outcome: Outcome,
@@ -41,6 +48,7 @@ pub(super) struct FinishedRun {
     pub reasons: String,
     /// A reason why a deterministic run may not repeat.
     pub caveat: Option<String>,
+    pub disks: Disks,
     /// The nodes, if they were frozen after a violation for a debugger.
     pub frozen: Option<Frozen>,
 }
@@ -57,6 +65,7 @@ pub(super) struct Performed {
     recorder: Recorder,
     load_results: LoadResults,
     final_checks: FinalChecks,
+    disks: Disks,
 }
 
 /// Runs a test and writes the results to the store. `is_latest`: whether to link `latest` to them.
@@ -101,8 +110,7 @@ pub(super) fn perform(
     let site = Site {
         dir: dir.nodes(),
         nodes: settings.nodes,
-        // Each final reader is a client, too.
-        clients: (settings.concurrency + usize::from(settings.nodes)) as u32,
+        clients: settings.background_client() + 1,
         has_disks: settings.has_disks(),
         seed: settings.seed,
         workload: settings.workload.name.to_string(),
@@ -120,6 +128,12 @@ pub(super) fn perform(
     let (settings, profile) = (&*settings, &settings.profile());
     dir.write_settings(settings).map_err(Error::io("the store"))?;
     supervision::prepare(settings, &nodes);
+    let disks = nodes.ids().into_iter().filter_map(|id| nodes.disk(id));
+    disks.for_each(|disk| disk.set_rules(settings.disk.unwrap_or_default()));
+    let interval = Duration::from_millis(settings.nemesis_interval_ms);
+    let is_long = settings.nodes == 1 && settings.ends_at_violation;
+    let patience = if is_long { PATIENCE_ALONE } else { interval.min(PATIENCE_MAX) };
+    nodes.aim(settings.aiming.clone(), patience, settings.seed);
     let is_cancelled = |_, _: &str| interrupts.received();
     let history = dir.history();
     let recorder = (nodes.start_all_or_cancel(&is_cancelled).map_err(Error::from))
@@ -133,6 +147,7 @@ pub(super) fn perform(
         proxy: &proxy,
         recorder: &recorder,
         history: &history,
+        sizes: &Arc::default(),
     };
     let (load_results, final_checks) = observe(&context, dir, interrupts).inspect_err(|error| {
         write_failure(
@@ -142,7 +157,9 @@ pub(super) fn perform(
             error,
         );
     })?;
-    Ok(Performed { nodes, proxy, recorder, load_results, final_checks })
+    let is_broken = !load_results.ended.is_empty() || !final_checks.broken.is_empty();
+    let disks = disks::record(&context, dir, is_broken);
+    Ok(Performed { nodes, proxy, recorder, load_results, final_checks, disks })
 }
 
 /// Runs the load and the final checks. Fails if the load cannot start, or its history is incomplete.
@@ -162,7 +179,7 @@ fn observe(
     }
     let mut final_checks = match nodes.is_frozen() {
         true => FinalChecks::default(),
-        false => final_checks::run(context, interrupts).unwrap_or_else(|error| {
+        false => final_checks::run(context, &load_results, interrupts).unwrap_or_else(|error| {
             let why = format!("the final checks ended early, because the checker failed: {error}");
             FinalChecks { failed: vec![why], ..FinalChecks::default() }
         }),
@@ -238,7 +255,13 @@ fn alarms(words: &[String], nodes: &Nodes) -> Vec<String> {
 
 impl Performed {
     pub fn observation(&self) -> Observation {
-        Observation::of(&self.recorder, &self.final_checks, &self.nodes.system().client_mistakes())
+        let mut seen = Observation::of(
+            &self.recorder,
+            &self.final_checks,
+            &self.nodes.system().client_mistakes(),
+        );
+        seen.disks.clone_from(&self.disks);
+        seen
     }
 
     /// The outcome of the run, if its history has this verdict.
@@ -256,6 +279,21 @@ impl Performed {
         let verdict = client_mistakes::trusted(verdict, &mistakes);
         let outcome = Outcome::of(&facts, load_results, final_checks, verdict);
         let mut outcome = supervision::excuse(settings, &recorder.fault_records(), outcome);
+        let accuses = matches!(outcome.verdict, Verdict::Invalid | Verdict::Crashed);
+        if let Some(why) = nodes.failed_command().filter(|_| accuses) {
+            let found = std::mem::replace(&mut outcome.verdict, Verdict::Vacuous).name();
+            outcome.reasons = vec![format!(
+                "the verdict would be {found}, but the cause may be a command of a fault: {why}"
+            )];
+        } else if accuses {
+            outcome.reasons.extend(disks::likely_causes(&self.disks, settings));
+        }
+        outcome.reasons.extend(nodes.given_up().into_iter().map(|(id, cause)| {
+            format!(
+                "n{} refuses to start after {cause}, which is allowed; the run has ended there",
+                id.0
+            )
+        }));
         outcome.reasons.splice(0..0, client_mistakes::reasons(&mistakes));
         if let Some(system) = settings.system.as_ref().filter(|_| verdict == Verdict::Invalid) {
             let Settings { workload, nemesis, nodes, .. } = settings;
@@ -285,6 +323,9 @@ pub(super) fn judge(
     let mut json = results.json(&settings.functions());
     json["live"] = live(&checked);
     json["client_mistakes"] = seen.client_mistakes.clone();
+    if let (Some(all), Json::Object(own)) = (json.as_object_mut(), json!(seen.disks)) {
+        all.extend(own);
+    }
     if let Some(calls) = calls {
         json["deterministic"] = json!(calls);
     }
@@ -309,6 +350,7 @@ pub(super) fn judge(
         headline,
         reasons,
         caveat: None,
+        disks: seen.disks.clone(),
         frozen: None,
     })
 }

@@ -7,12 +7,13 @@ use std::time::{Duration, Instant};
 use quorate_client::wire::NodeId;
 
 use super::context::RunContext;
-use super::{Error, Interrupts};
+use super::outcome::LoadResults;
+use super::{Error, Interrupts, final_restart};
 use crate::client::Access;
 use crate::load::FINAL_READERS;
 use crate::load::Process;
 use crate::nodes::{self, Replica};
-use crate::workloads::{Completion, Function, Operation};
+use crate::workloads::{Completion, Function, Operation, Origin};
 
 /// How long a healed cluster may take to reply to a read, or to bring all replicas up to date.
 const RECOVERY: Duration = Duration::from_secs(10);
@@ -43,20 +44,19 @@ pub(super) struct FinalChecks {
 
 /// Heals the cluster and checks it. An interrupt cancels the checks, unless it already ended the
 /// load: then the next interrupt ends the program. Fails if no socket can be opened.
-pub(super) fn run(context: &RunContext<'_>, interrupts: &Interrupts) -> Result<FinalChecks, Error> {
+pub(super) fn run(
+    context: &RunContext<'_>,
+    load: &LoadResults,
+    interrupts: &Interrupts,
+) -> Result<FinalChecks, Error> {
     let mut final_checks = FinalChecks::default();
     let came_before = interrupts.received();
     let is_cancelled = || interrupts.received() && !came_before;
     context.proxy.heal();
     // The verdict already contains nodes that ended unexpectedly. Restart them to read their data.
     context.nodes.forget_ended();
-    if let Err(error) = context.nodes.start_all_or_cancel(&|_, _| is_cancelled()) {
-        use nodes::Error::{Cancelled, Ended, NotReady};
-        match error {
-            Ended { .. } | NotReady { .. } => final_checks.broken.push(error.to_string()),
-            Cancelled => final_checks.failed.push(error.to_string()),
-            error => return Err(error.into()),
-        }
+    let started = context.nodes.start_all_or_cancel(&|_, _| is_cancelled());
+    if !final_checks.may_go_on(context, started)? {
         return Ok(final_checks);
     }
     context.recorder.note("all is healed");
@@ -66,8 +66,17 @@ pub(super) fn run(context: &RunContext<'_>, interrupts: &Interrupts) -> Result<F
             "the change of member {id} has failed, although all is healed; see nodes/members.log"
         )
     }));
-    let mut failed_reads = Vec::new();
-    for (position, &id) in context.nodes.ids().iter().enumerate() {
+    // After a failure, a further fault would only blur its traces.
+    let is_sound = load.ended.is_empty() && !load.is_violated && final_checks.broken.is_empty();
+    if is_sound && !came_before && context.nodes.given_up().is_empty() {
+        let restarted = final_restart::run(context, &is_cancelled);
+        if !final_checks.may_go_on(context, restarted)? {
+            return Ok(final_checks);
+        }
+    }
+    let (mut failed_reads, given_up) = (Vec::new(), context.nodes.given_up());
+    let ids = context.nodes.ids().into_iter().enumerate();
+    for (position, id) in ids.filter(|(_, id)| given_up.iter().all(|(other, _)| other != id)) {
         failed_reads.extend(read_all(context, position, id, &is_cancelled, &mut final_checks)?);
     }
     let (unproven, regressed): (Vec<_>, Vec<_>) =
@@ -81,7 +90,17 @@ pub(super) fn run(context: &RunContext<'_>, interrupts: &Interrupts) -> Result<F
             false => final_checks.broken.push(why),
         }
     }
-    if context.profile.reports_digests {
+    // A queue that may deliver at any time must be empty at the end.
+    let read = context.settings.workload.final_read.map(|read| read(0));
+    if read.is_some_and(|read| read.function.origin == Origin::Final)
+        && final_checks.broken.is_empty()
+    {
+        let failed = read_all(context, 0, NodeId(1), &is_cancelled, &mut final_checks)?;
+        final_checks
+            .failed
+            .extend(failed.filter(|_| final_checks.failed.is_empty()).map(|(_, why)| why));
+    }
+    if context.profile.reports_digests && context.nodes.given_up().is_empty() {
         compare(context, &is_cancelled, &mut final_checks);
     }
     let ended = context.nodes.ended().into_iter();
@@ -92,6 +111,29 @@ pub(super) fn run(context: &RunContext<'_>, interrupts: &Interrupts) -> Result<F
         final_checks.failed.push(String::from("interrupted before the final checks were complete"));
     }
     Ok(final_checks)
+}
+
+impl FinalChecks {
+    /// Takes the result of a start. Returns whether enough nodes run.
+    fn may_go_on(
+        &mut self,
+        context: &RunContext<'_>,
+        started: Result<(), nodes::Error>,
+    ) -> Result<bool, Error> {
+        use nodes::Error::{Cancelled, Ended, NotReady};
+        context.record_notes();
+        match started {
+            Ok(()) => {
+                let is_whole = context.nodes.given_up().is_empty();
+                return Ok(is_whole
+                    || context.profile.survives_minority && context.nodes.has_quorum_left());
+            }
+            Err(error @ (Ended { .. } | NotReady { .. })) => self.broken.push(error.to_string()),
+            Err(error @ Cancelled) => self.failed.push(error.to_string()),
+            Err(error) => return Err(error.into()),
+        }
+        Ok(false)
+    }
 }
 
 /// Whether the client of a described system may lack `function`. No recovery can be expected of
@@ -129,7 +171,9 @@ fn read_all(
     final_checks: &mut FinalChecks,
 ) -> Result<Option<(&'static Function, String)>, Error> {
     let mut client = FinalClient::new(context, position, final_checks)?;
-    for key in (0..context.recorder.keys(context.settings.keys)).take_while(|_| !is_cancelled()) {
+    let keys =
+        (0..context.recorder.keys(context.settings.keys)).chain(context.recorder.background_keys());
+    for key in keys.take_while(|_| !is_cancelled()) {
         let Some(read) = context.settings.workload.final_read.map(|read| read(key)) else { break };
         match client.perform(|_| read.clone(), final_checks)? {
             completion if completion.is_ok() => final_checks.reads += 1,
@@ -237,6 +281,8 @@ impl<'a, 'b> FinalClient<'a, 'b> {
             if !is_repeated || Instant::now() >= deadline {
                 return Ok(completion);
             }
+            // A node may find the damage of its disk only now.
+            self.context.nodes.tend(None)?;
             thread::sleep(Duration::from_millis(100));
         }
     }
@@ -249,10 +295,10 @@ fn process<'a>(
     position: usize,
     retired: u64,
 ) -> Result<Process<'a>, Error> {
-    let RunContext { settings, profile, nodes, proxy, recorder, .. } = context;
+    let RunContext { settings, profile, nodes, recorder, .. } = context;
     let (client, node) = ((settings.concurrency + position) as u32, nodes.ids()[position]);
     let access = Access { client, node, is_pinned: false, timeout: RECOVERY + profile.failover };
-    let client = nodes.system().client(&access, proxy).map_err(Error::io("a client's socket"))?;
+    let client = context.client(&access, None).map_err(Error::io("a client's socket"))?;
     let number = FINAL_READERS + retired * nodes.ids().len() as u64 + position as u64;
     Ok(Process::of(number, client, recorder))
 }

@@ -10,14 +10,16 @@ use quorate_client::wire::NodeId;
 
 use super::client_mistakes::spoil_history;
 use super::context::RunContext;
+use super::coverage::Remedy;
 use super::early::EarlyCheck;
 use super::outcome::LoadResults;
+use super::overload::Overload;
 use super::pacing::{Pacing, Progress};
 use super::settings::is_pinned;
 use super::status_line::state;
 use super::{Error, Interrupts, StatusLine};
 use crate::client::{Access, Client};
-use crate::load::{self, ClientLoad, Shared};
+use crate::load::{self, Background, ClientLoad, Shared};
 use crate::stdio;
 use crate::workloads::{RateLimit, SeenValues};
 
@@ -28,6 +30,12 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 /// Timeout for clients that use only one node, which is usually not the leader.
 const TIMEOUT_PINNED: Duration = Duration::from_millis(250);
 
+/// The least timeout of the background client, whose values are large.
+const TIMEOUT_BACKGROUND: Duration = Duration::from_secs(5);
+
+/// Interval at which the state of a run is printed if there is no terminal.
+const PRINT: Duration = Duration::from_secs(60);
+
 /// Interval at which the state of the run is checked.
 const LOOK: Duration = Duration::from_millis(50);
 
@@ -36,6 +44,7 @@ const LOOK: Duration = Duration::from_millis(50);
 pub(super) fn run(context: &RunContext<'_>, interrupts: &Interrupts) -> Result<LoadResults, Error> {
     let RunContext { settings, recorder, .. } = context;
     let clients = clients(context).map_err(Error::io("a client's socket"))?;
+    let background = background(context).transpose().map_err(Error::io("a client's socket"))?;
     let (started, progress, demands) = (Instant::now(), Progress::default(), settings.demands());
     let (is_over, phases) = (&progress.is_over, &settings.phases);
     let rate_limit = RateLimit::new(settings.rate).in_phases(phases, recorder.started());
@@ -59,17 +68,24 @@ pub(super) fn run(context: &RunContext<'_>, interrupts: &Interrupts) -> Result<L
             let run = move || load::run_client(load, client, shared);
             thread::Builder::new().spawn_scoped(scope, run)
         });
-        let clients = clients.collect::<io::Result<Vec<_>>>();
+        let background = background.map(|(load, client)| {
+            let shared = &shared;
+            thread::Builder::new().spawn_scoped(scope, move || load.run(client, shared))
+        });
+        let clients = clients.chain(background).collect::<io::Result<Vec<_>>>();
         let clients = clients.map_err(Error::io("a client's thread"))?;
         let monitor = thread::Builder::new().spawn_scoped(scope, || {
             let _until_dropped = UntilDropped(is_over);
-            watch(context, interrupts, started, &progress)
+            let mut overload = Overload::default();
+            let ended = watch(context, interrupts, started, &progress, &mut overload);
+            context.nodes.stop_aiming();
+            (ended, overload)
         });
         let monitor = monitor.map_err(Error::io("a thread"))?;
         let mut pacing = Pacing::new(context, &progress, &demands);
         let injected = pacing.run();
         drop(until_dropped);
-        let ended = monitor.join().expect("the monitor does not panic");
+        let (ended, overload) = monitor.join().expect("the monitor does not panic");
         let mut failures = Vec::from_iter(pacing.stall.take());
         // If a node ended unexpectedly, the nemesis may have failed because of that. Report only
         // the node.
@@ -87,8 +103,27 @@ pub(super) fn run(context: &RunContext<'_>, interrupts: &Interrupts) -> Result<L
         for (kind, why) in demands.left_out(&evidence) {
             stdio::print_error(format_args!("leaving out {kind} faults: {why}"));
         }
+        if let Some((size_bytes, why)) = context.sizes.refusal() {
+            let remedy = if settings.value_bytes.is_some() {
+                "--value-size"
+            } else {
+                "`value_size` in the description"
+            };
+            stdio::print_error(format_args!(
+                "checker: no value of {size_bytes} bytes or more was written ({why}); lower {remedy}"
+            ));
+        }
+        let mut gaps = demands.gaps(&evidence);
+        if let Some((_, cause)) = context.nodes.given_up().first() {
+            // The run has shown what this kind does, but perhaps not what the others do.
+            gaps.retain(
+                |gap| matches!(gap.remedy, Remedy::Inject(request) if request.kind != *cause),
+            );
+        }
         Ok(LoadResults {
-            gaps: demands.gaps(&evidence),
+            gaps,
+            overload: overload.sentence(thread::available_parallelism().map_or(1, usize::from)),
+            is_violated: progress.is_violated.load(Ordering::Relaxed),
             failures,
             unwritten: recorder.keys_to_write(settings.keys),
             ended,
@@ -109,7 +144,7 @@ impl Drop for UntilDropped<'_> {
 
 /// Creates the clients of a run. Every second client uses only one node.
 fn clients(context: &RunContext<'_>) -> io::Result<Vec<Box<dyn Client>>> {
-    let RunContext { settings, nodes, proxy, .. } = context;
+    let RunContext { settings, nodes, .. } = context;
     let ids = nodes.ids();
     let client = |client: usize| {
         let is_pinned = is_pinned(client);
@@ -117,9 +152,27 @@ fn clients(context: &RunContext<'_>) -> io::Result<Vec<Box<dyn Client>>> {
         let timeout = nodes.system().operation_timeout(is_pinned).unwrap_or(timeout);
         let node = ids[client / 2 % ids.len()];
         let access = Access { client: client as u32, node, is_pinned, timeout };
-        nodes.system().client(&access, proxy)
+        context.client(&access, settings.value_bytes.clone())
     };
     (0..settings.concurrency).map(client).collect()
+}
+
+fn background<'a>(
+    context: &RunContext<'a>,
+) -> Option<io::Result<(Background<'a>, Box<dyn Client>)>> {
+    let RunContext { settings, nodes, sizes, .. } = *context;
+    let (workload, seed, keys) = (settings.workload, settings.seed, settings.keys);
+    let load =
+        Background { workload, seed, keys, value_bytes_max: settings.background_bytes_max?, sizes };
+    let timeout =
+        nodes.system().operation_timeout(false).unwrap_or_default().max(TIMEOUT_BACKGROUND);
+    let access = Access {
+        client: settings.background_client(),
+        node: nodes.ids()[0],
+        is_pinned: false,
+        timeout,
+    };
+    Some(context.client(&access, None).map(|client| (load, client)))
 }
 
 /// Monitors the load until its end. Returns nodes that ended unexpectedly. Reports the first
@@ -129,9 +182,10 @@ fn watch(
     interrupts: &Interrupts,
     started: Instant,
     progress: &Progress,
+    overload: &mut Overload,
 ) -> Vec<(NodeId, ExitStatus)> {
     let line = StatusLine::new(context.settings.time_limit());
-    let mut first = None;
+    let (mut first, mut printed) = (None, started);
     let mut early = EarlyCheck::new(context.history.to_path_buf(), context.settings.checking());
     loop {
         // Read before `ended`, which must contain a node that has ended just before the load.
@@ -142,11 +196,20 @@ fn watch(
         let is_decided = first.is_some()
             && context.settings.ends_at_violation
             && context.recorder.active_faults().is_empty();
-        if !ended.is_empty() || interrupts.received() || is_over || is_lost || is_decided {
+        let has_lost_node = !ended.is_empty() || !context.nodes.given_up().is_empty();
+        if has_lost_node || interrupts.received() || is_over || is_lost || is_decided {
             line.clear();
             return ended;
         }
         line.show(started.elapsed(), || state(context.recorder, first.as_deref()));
+        if !line.is_seen() && context.settings.deterministic.is_none() && printed.elapsed() >= PRINT
+        {
+            printed = Instant::now();
+            let state = state(context.recorder, first.as_deref());
+            stdio::print_error(format_args!("{} s · {state}", started.elapsed().as_secs()));
+        }
+        overload.sample();
+        context.nodes.watch_starts();
         thread::sleep(LOOK);
         if first.is_some() {
             continue;

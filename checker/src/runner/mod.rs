@@ -18,11 +18,13 @@ mod context;
 mod coverage;
 mod cuts;
 pub(crate) mod deterministic;
+mod disks;
 mod early;
 mod error;
 mod execute;
 mod faults;
 mod final_checks;
+mod final_restart;
 mod hold;
 mod interrupts;
 mod load;
@@ -30,6 +32,7 @@ mod observation;
 mod observer;
 mod outcome;
 mod output;
+mod overload;
 mod pacing;
 #[cfg(test)]
 mod recorded;
@@ -47,7 +50,7 @@ pub use campaign::Campaign;
 pub use error::{Error, with_remedy};
 pub use interrupts::Interrupts;
 pub use settings::DEFAULT_STORE;
-pub use shrink::shrink;
+pub use shrink::{shrink, shrink_to};
 pub use status_line::StatusLine;
 
 /// Runs a test, prints the results and returns the verdict. Call it only from the main thread,

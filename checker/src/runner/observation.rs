@@ -8,6 +8,7 @@ use serde_json::Value as Json;
 use super::final_checks::FinalChecks;
 use crate::client::Mistake;
 use crate::load::{FaultRecord, Recorder, Tally, Totals};
+use crate::records::Disks;
 
 #[derive(Serialize, Deserialize)]
 pub(super) struct Observation {
@@ -19,6 +20,7 @@ pub(super) struct Observation {
     pub final_reads: u64,
     pub are_compared: bool,
     pub client_mistakes: Json,
+    pub disks: Disks,
 }
 
 impl Observation {
@@ -36,6 +38,7 @@ impl Observation {
             final_reads: final_checks.reads,
             are_compared: final_checks.are_compared,
             client_mistakes: serde_json::json!(mistakes),
+            disks: Disks::default(),
         }
     }
 

@@ -51,6 +51,10 @@ pub(super) struct LoadResults {
     pub ended: Vec<(NodeId, ExitStatus)>,
     /// Whether a signal ended the load.
     pub is_interrupted: bool,
+    /// Whether a violation was found during the load.
+    pub is_violated: bool,
+    /// A sentence if the machine was overloaded.
+    pub overload: Option<String>,
     /// Whether the load continued after its time limit, to close gaps.
     pub is_extended: bool,
 }
@@ -87,7 +91,12 @@ impl Outcome {
         let accuses = matches!(verdict, Verdict::Invalid | Verdict::Crashed);
         let unfairness = facts.unfairness.filter(|_| accuses).map(String::from);
         let reasons = final_checks.diverged.iter().cloned().chain(broken).chain(vacuous);
-        let reasons = reasons.chain(unfairness).collect();
+        let is_doubtful =
+            matches!(verdict, Verdict::Vacuous | Verdict::Crashed) || facts.is_client_at_fault;
+        let reasons = reasons
+            .chain(unfairness)
+            .chain(load_results.overload.clone().filter(|_| is_doubtful))
+            .collect();
         let (is_interrupted, is_frozen) = (load_results.is_interrupted, facts.is_frozen);
         Outcome { verdict, reasons, is_interrupted, is_frozen }
     }
@@ -153,6 +162,8 @@ mod tests {
             unwritten: Vec::new(),
             ended: Vec::new(),
             is_interrupted: false,
+            is_violated: false,
+            overload: None,
             is_extended: true,
         };
         (facts, load_results, FinalChecks::default())

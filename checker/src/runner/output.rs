@@ -2,6 +2,7 @@
 
 use std::io::{self, Write};
 
+use quorate_consistency::internal::printable::printable;
 use quorate_terminal::counted;
 
 use super::coverage::{Meanwhile, meanwhile};
@@ -51,7 +52,8 @@ impl Report<'_> {
     fn write_reasons(&self, out: &mut Vec<u8>) -> io::Result<()> {
         let Report { settings, dir, outcome, checked, .. } = self;
         for reason in &outcome.reasons {
-            writeln!(out, "  {}", reason.replace('\n', "\n    "))?;
+            let lines = Vec::from_iter(reason.lines().map(printable));
+            writeln!(out, "  {}", lines.join("\n    "))?;
         }
         if outcome.is_frozen {
             writeln!(out, "  stopped at the first violation")?;
@@ -80,7 +82,10 @@ impl Report<'_> {
             let (count, ok) = (counted(of.count() as u64, "fault"), kinds(&ok));
             writeln!(out, "  {kind}: {count}, {affected} affected; meanwhile {ok}")?;
         }
+        write!(out, "{}", super::disks::crash_points(&self.seen.disks))?;
         let level = settings.consistency.map(|level| format!(" --consistency {}", level.name()));
+        let level =
+            level.or(settings.checking().model.map(|model| format!(" --model {}", model.name())));
         let history = quorate_terminal::quoted(&dir.history().to_string_lossy());
         writeln!(out, "  check again: checker verify{} {history}", level.unwrap_or_default())?;
         writeln!(out, "  history, results and logs: {}", dir.path().display())

@@ -3,6 +3,7 @@
 //! Drawn faults follow the clock, and may overlap. A chosen fault waits until the system has recovered
 //! from the previous one, and the clock of the schedule stands still meanwhile.
 
+use std::cell::OnceCell;
 use std::io;
 use std::ops::Range;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -15,6 +16,7 @@ use crate::faults::{
     self, Event, EventKind, Fault, FaultRequest, GAP_MS, Idle, RunClock, Schedule, Script, Step,
 };
 use crate::load;
+use crate::nodes::Health;
 
 /// How long the first fault waits for a successful write.
 const FIRST_WRITE_MS: u64 = 10_000;
@@ -33,6 +35,11 @@ const DISK_STEP_MS: u64 = 3_000;
 
 /// Interval at which a wait checks the operations.
 const LOOK_MS: u64 = 50;
+
+/// Interval at which a wait looks after nodes whose disks have failed, and the time that they get to serve
+/// again, in addition to their failover.
+const TENDING: Duration = Duration::from_millis(200);
+const GRACE: Duration = Duration::from_secs(2);
 
 /// The state that the threads of a load share.
 #[derive(Default)]
@@ -65,6 +72,9 @@ struct WallClock<'a> {
     set: Instant,
     at_ms: u64,
     is_over: &'a AtomicBool,
+    context: &'a RunContext<'a>,
+    /// The failure of a restart after a fault of a disk. It ends the load.
+    error: OnceCell<io::Error>,
 }
 
 impl<'a> Pacing<'a> {
@@ -75,7 +85,13 @@ impl<'a> Pacing<'a> {
             progress,
             demands,
             script: settings.script(),
-            clock: WallClock { set: Instant::now(), at_ms: 0, is_over: &progress.is_over },
+            clock: WallClock {
+                set: Instant::now(),
+                at_ms: 0,
+                is_over: &progress.is_over,
+                context,
+                error: OnceCell::new(),
+            },
             faults: Faults::new(nodes.system().groups(), profile.survives_minority),
             awaits_nodes: true,
             stall: None,
@@ -97,7 +113,8 @@ impl<'a> Pacing<'a> {
         {
             self.extend()?;
         }
-        Ok(())
+        self.context.record_notes();
+        self.clock.error.take().map_or(Ok(()), Err)
     }
 
     /// What has happened so far.
@@ -111,7 +128,7 @@ impl<'a> Pacing<'a> {
         let mut schedule = settings.schedule.clone();
         let mut next = 0;
         while let Some(&Step { at_ms, .. }) = schedule.steps.get(next) {
-            let is_chosen = |step: &Step| settings.chosen_ms.contains(&step.at_ms);
+            let is_chosen = |step: &Step| settings.is_chosen(step);
             let drawn = schedule.steps[next..].iter().take_while(|step| !is_chosen(step)).count();
             if drawn == 0 || next > 0 {
                 if !self.clock.wait_until(at_ms) || !self.await_recovery() {
@@ -195,7 +212,11 @@ impl<'a> Pacing<'a> {
 
     fn execute(&mut self, schedule: &Schedule, steps: Range<usize>) -> io::Result<()> {
         let RunContext { nodes, proxy, recorder, .. } = self.context;
+        let context = self.context;
         let mut events = |event: Event| {
+            if !matches!(event.kind, EventKind::Started { .. }) {
+                context.record_notes();
+            }
             // Frozen nodes do not recover when the nemesis heals its faults.
             if !(nodes.is_frozen() && matches!(event.kind, EventKind::Healed { .. })) {
                 self.faults.take(event, schedule, recorder);
@@ -257,7 +278,9 @@ impl<'a> Pacing<'a> {
     }
 
     fn patience_ms(&self) -> u64 {
-        RECOVERY_MS + self.script.failover_ms
+        let start_ms =
+            self.context.nodes.system().start_timeout().unwrap_or_default().as_millis() as u64;
+        RECOVERY_MS.max(start_ms) + self.script.failover_ms
     }
 
     fn is_over(&self) -> bool {
@@ -269,7 +292,7 @@ impl<'a> Pacing<'a> {
         let deadline = Instant::now() + Duration::from_millis(most_ms);
         let next_look = || Instant::now() + Duration::from_millis(look_ms);
         while !holds() {
-            if Instant::now() >= deadline || !load::wait_until(next_look(), self.clock.is_over) {
+            if Instant::now() >= deadline || !self.clock.sleep_until(next_look()) {
                 return false;
             }
         }
@@ -278,6 +301,25 @@ impl<'a> Pacing<'a> {
 }
 
 impl WallClock<'_> {
+    /// Waits, and meanwhile looks after the nodes whose disks have failed. Returns `false` if the load ends.
+    fn sleep_until(&self, time: Instant) -> bool {
+        let RunContext { settings, profile, nodes, recorder, .. } = self.context;
+        while settings.has_disks() {
+            let ((written, calm_since), grace) = (recorder.latest(), GRACE + profile.failover);
+            if let Err(error) = nodes.tend(Some(Health { calm_since, written, grace })) {
+                self.error.get_or_init(|| io::Error::other(error.to_string()));
+                self.is_over.store(true, Ordering::Release);
+            }
+            self.context.record_notes();
+            let look = Instant::now() + TENDING;
+            if look >= time || !load::wait_until(look, self.is_over) {
+                break;
+            }
+        }
+        self.context.record_notes();
+        load::wait_until(time, self.is_over)
+    }
+
     fn set_to(&mut self, at_ms: u64) {
         (self.set, self.at_ms) = (Instant::now(), at_ms);
     }
@@ -290,6 +332,6 @@ impl RunClock for WallClock<'_> {
 
     fn wait_until(&mut self, at_ms: u64) -> bool {
         let after = Duration::from_millis(at_ms.saturating_sub(self.at_ms));
-        load::wait_until(self.set + after, self.is_over)
+        self.sleep_until(self.set + after)
     }
 }

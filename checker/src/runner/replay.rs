@@ -17,9 +17,10 @@ use serde::Deserialize;
 use serde_json::Value as Json;
 
 use super::Error;
+use crate::described::VALUE_BYTES_MAX;
 use crate::faults::{Clock, Needs, Step};
-use crate::load::FINAL_READERS;
-use crate::records::{self, Determinism, Settings};
+use crate::load::BACKGROUND_PROCESSES;
+use crate::records::{self, Determinism, Disks, Settings};
 use crate::workloads::{Generator, Operation, Origin, SeenValues};
 
 /// The fields of an invocation that a replay needs.
@@ -37,7 +38,7 @@ impl Settings {
     pub fn replaying(&self, dir: &Path) -> Result<Settings, Error> {
         let Settings { command, stop_at_first, store, node_bin, deterministic, .. } = self.clone();
         let mut stored = Settings::read(dir).map_err(Error::Replay)?;
-        let settings = match stored.deterministic.take() {
+        let mut settings = match stored.deterministic.take() {
             // An exact replay takes the very steps of its run, and so starts from the same settings.
             Some(its) => {
                 let Determinism { stop_at, trace, .. } = deterministic.unwrap_or_default();
@@ -72,6 +73,8 @@ impl Settings {
         if settings.deterministic.is_some() {
             return Ok(settings);
         }
+        let strikes = Disks::read(dir).strikes;
+        settings.aiming.repeated = (!strikes.is_empty()).then_some(strikes);
         Ok(Settings {
             starts: settings.read_starts(dir).map_err(Error::Replay)?.into(),
             ..settings
@@ -104,7 +107,7 @@ impl Settings {
             let invocation: Invocation = serde_json::from_str(&line)
                 .map_err(|error| invalid(format!("line {number} is not an invocation: {error}")))?;
             let origin = self.workload.function(&invocation.f).map(|function| function.origin);
-            if invocation.process >= FINAL_READERS || origin == Some(Origin::FollowUp) {
+            if invocation.process >= BACKGROUND_PROCESSES || origin == Some(Origin::FollowUp) {
                 continue;
             }
             let client = invocation.process as usize % concurrency;
@@ -156,6 +159,18 @@ fn check(test: &Settings) -> Result<(), String> {
         if !(1..=most).contains(&value) {
             return Err(format!("{field} is {value}; expected a number from 1 to {most}"));
         }
+    }
+    let sizes = test.value_bytes.iter().flat_map(|it| [*it.start(), *it.end()]);
+    let sizes = Vec::from_iter(
+        sizes.chain(test.background_bytes_max.filter(|_| test.value_bytes.is_none())),
+    );
+    if !sizes.is_sorted()
+        || sizes
+            .iter()
+            .chain(&test.background_bytes_max)
+            .any(|size| *size > VALUE_BYTES_MAX as usize)
+    {
+        return Err(format!("expected sizes of values up to {VALUE_BYTES_MAX}, the smaller first"));
     }
     let mut last_ms = 0;
     for (number, step) in test.schedule.steps.iter().enumerate() {

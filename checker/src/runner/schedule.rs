@@ -6,6 +6,10 @@ use super::coverage::Demands;
 use crate::faults::{self, FaultRequest, GAP_MS, Kind, Schedule, Script, Step, aim};
 use crate::records::Settings;
 
+/// Number of faults in the sweep of a cluster, and in that of a single node, which recovers faster.
+const SWEEP: usize = 8;
+const SWEEP_ALONE: usize = 24;
+
 impl Settings {
     /// Adds chosen faults to the drawn schedule of a new run: an opening before it, or else the missing
     /// faults after it. Raises the time limit if they need more time.
@@ -38,7 +42,22 @@ impl Settings {
         }
         drawn.steps.extend(chosen.steps);
         drawn.steps.sort_by_key(|step| step.at_ms);
+        if self.has_opening && self.has_disks() {
+            let count = if self.nodes == 1 { SWEEP_ALONE } else { SWEEP };
+            let sweep = script.sweep(&requests, count, self.time_limit_ms);
+            if let Some(first) = sweep.steps.first() {
+                (self.sweep_from_ms, self.time_limit_ms) =
+                    (Some(first.at_ms), sweep.end_ms() + GAP_MS);
+            }
+            drawn.steps.extend(sweep.steps);
+        }
         self.schedule = drawn;
+    }
+
+    /// Whether a step waits until the system has recovered.
+    pub(super) fn is_chosen(&self, step: &Step) -> bool {
+        self.chosen_ms.contains(&step.at_ms)
+            || self.sweep_from_ms.is_some_and(|from| step.at_ms >= from)
     }
 
     /// The source of the chosen faults of this run.

@@ -31,9 +31,12 @@ impl Settings {
                 Some(why) if is_required => return Err(Error::Impossible(kind, why)),
                 None if is_required => None,
                 None if kind.needs == Needs::Checksums && !self.profile().checks_packets => {
-                    Some(UNFAIR)
+                    Some(UNFAIR.to_string())
                 }
-                refusal => refusal.or(no_disks.as_deref().filter(|_| kind.needs == Needs::Disks)),
+                None if kind.is_opt_in && !self.profile().claimed.contains(&kind) => {
+                    Some(format!("a sound system may not survive them; name {kind} to get them"))
+                }
+                refusal => refusal.or(no_disks.clone().filter(|_| kind.needs == Needs::Disks)),
             };
             if let Some(why) = why {
                 self.remark(format!("leaving out {kind} faults: {why}"));
@@ -89,7 +92,7 @@ impl Settings {
     /// Whether the kill of voters must not be drawn. A seed gives a list of kinds the same schedule
     /// in every release, and lists with disk faults do not contain this fault.
     fn spares_voters(&self) -> bool {
-        self.has_disks() && !self.is_all
+        self.nemesis.iter().any(|kind| kind.needs == Needs::Disks) && !self.is_all
     }
 
     /// The clock that faults change: that of a stored schedule, or else that of the system.
@@ -118,12 +121,13 @@ impl Settings {
 
     /// Returns the reason why faults of this kind are impossible; `None` if they are possible.
     /// `has_library`: whether the library that sets clocks is installed.
-    fn refusal(&self, kind: Kind, has_library: bool) -> Option<&'static str> {
-        Some(match (kind.needs, self.clock()) {
+    fn refusal(&self, kind: Kind, has_library: bool) -> Option<String> {
+        let of_system = || self.subject().refusal(kind, self.workload, self.nodes);
+        let why = match (kind.needs, self.clock()) {
             _ if self.nodes < kind.nodes_min && kind.nodes_min == 2 => "needs at least two nodes",
             _ if self.nodes < kind.nodes_min => "needs at least three nodes",
             (Needs::Clocks, _) if self.deterministic.is_some() => {
-                return self.subject().refusal(kind);
+                return of_system();
             }
             (Needs::Clocks, _) if self.sets_rates() && !has_library => {
                 "possible only after you install the package faketime, which sets clocks"
@@ -133,8 +137,9 @@ impl Settings {
             {
                 why
             }
-            _ => return self.subject().refusal(kind),
-        })
+            _ => return of_system(),
+        };
+        Some(why.to_string())
     }
 }
 
@@ -185,7 +190,7 @@ mod tests {
 
     #[test]
     fn all_has_disk_faults_where_the_machine_has_disks() {
-        for (disks, count) in [(Ok(()), 3), (Err("no namespaces".to_string()), 0)] {
+        for (disks, count) in [(Ok(()), 4), (Err("no namespaces".to_string()), 0)] {
             let mut all = of(ALL, true);
             all.complete(&IDS, || disks).expect("it is lenient");
             assert_eq!(all.nemesis.iter().filter(|kind| kind.needs == Needs::Disks).count(), count);

@@ -8,10 +8,12 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use quorate_client::wire::NodeId;
+use quorate_consistency::internal::Weak;
 use quorate_systems::quorate::LocalCluster;
 
 use super::Error;
 use crate::checking;
+use crate::described::Source;
 use crate::faults::{self, Kind, Needs};
 use crate::nodes::clocks::Library;
 use crate::nodes::subject::{Profile, Subject};
@@ -33,7 +35,10 @@ impl Settings {
 
     /// Lets the load vary, in phases that depend on the seed.
     pub fn draw_phases(&mut self) {
-        self.phases = Phases::draw(self.seed, self.rate, self.workload.peak_rate, self.keys);
+        // A single program that takes one request after another has no races to provoke.
+        let is_serial = self.nodes == 1 && self.system.as_ref().is_some_and(Source::is_embedded);
+        let peak_rate = if is_serial { self.rate } else { self.workload.peak_rate };
+        self.phases = Phases::draw(self.seed, self.rate, peak_rate, self.keys);
     }
 
     /// Returns the settings of the same new test with another seed.
@@ -90,7 +95,7 @@ impl Settings {
 
     /// Whether the nodes need disks that the checker simulates.
     pub fn has_disks(&self) -> bool {
-        self.nemesis.iter().any(|kind| kind.needs == Needs::Disks)
+        self.disk.is_some() || self.nemesis.iter().any(|kind| kind.needs == Needs::Disks)
     }
 
     /// The functions of the load that the system supports.
@@ -102,7 +107,10 @@ impl Settings {
 
     /// Returns the options for checking the history.
     pub fn checking(&self) -> checking::Settings {
-        checking::Settings::of_own(self.consistency)
+        let redelivers =
+            self.workload.name == "queue" && self.system.as_ref().is_some_and(Source::redelivers);
+        let model = redelivers.then_some(checking::Model::Weak(Weak::TotalQueue));
+        checking::Settings { model, ..checking::Settings::of_own(self.consistency) }
     }
 
     /// The name of the directory for runs of this test.
@@ -126,6 +134,11 @@ impl Settings {
             flags.map(|(flag, value)| format!(" --{flag} {}", path(value))).collect();
         let stop = if self.stop_at_first { " --stop-at-first" } else { "" };
         format!("checker run --replay {}{flags}{stop}", path(dir.path()))
+    }
+
+    /// The number of the background client. It follows those of the final readers.
+    pub(super) fn background_client(&self) -> u32 {
+        (self.concurrency + usize::from(self.nodes)) as u32
     }
 
     /// Returns the generator of the operations of `client`.

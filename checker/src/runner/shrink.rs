@@ -27,8 +27,21 @@ const MARGIN: Duration = Duration::from_secs(1);
 /// vacuous if no try was invalid. Call it only from the main thread, like [`run`](super::run).
 /// `tries`: the number of runs after which a set counts as one without a violation.
 pub fn shrink(settings: Settings, tries: u32) -> Result<Verdict, Error> {
+    shrink_to(Verdict::Invalid, settings, tries)
+}
+
+/// As [`shrink`], for runs with the verdict `wanted`.
+pub fn shrink_to(wanted: Verdict, settings: Settings, tries: u32) -> Result<Verdict, Error> {
     let interrupts = Interrupts::watch().map_err(Error::io("signals"))?;
-    let mut search = Search::new(settings, tries, &interrupts);
+    let mut search = Search {
+        wanted,
+        clients: settings.concurrency,
+        settings,
+        interrupts: &interrupts,
+        tries,
+        count: 0,
+        smallest: None,
+    };
     // An error, such as a full disk, must not discard earlier results.
     let searched = search.search();
     let Some(smallest) = search.smallest.take() else {
@@ -45,10 +58,11 @@ pub fn shrink(settings: Settings, tries: u32) -> Result<Verdict, Error> {
         stdio::print_error(format_args!("checker: {error}"));
     }
     search.print(&smallest)?;
-    Ok(Verdict::Invalid)
+    Ok(wanted)
 }
 
 struct Search<'a> {
+    wanted: Verdict,
     settings: Settings,
     interrupts: &'a Interrupts,
     tries: u32,
@@ -71,17 +85,6 @@ struct Reproduction {
 }
 
 impl Search<'_> {
-    fn new(settings: Settings, tries: u32, interrupts: &Interrupts) -> Search<'_> {
-        Search {
-            clients: settings.concurrency,
-            settings,
-            interrupts,
-            tries,
-            count: 0,
-            smallest: None,
-        }
-    }
-
     fn search(&mut self) -> Result<(), Error> {
         let all = self.all().to_vec();
         if !self.shows(&all, self.settings.time_limit())? {
@@ -126,7 +129,7 @@ impl Search<'_> {
     fn shows(&mut self, steps: &[Step], time_limit: Duration) -> Result<bool, Error> {
         for number in 1..=self.tries {
             let Some(run) = self.attempt(steps, time_limit, number)? else { return Ok(false) };
-            if run.outcome.verdict != Verdict::Invalid {
+            if run.outcome.verdict != self.wanted {
                 discard(run)?;
                 continue;
             }
@@ -193,6 +196,13 @@ impl Search<'_> {
         settings.nemesis = steps.iter().map(|step| step.fault.kind()).collect();
         settings.nemesis.sort();
         settings.nemesis.dedup();
+        // A fault must strike where it did, whichever others are left.
+        if let Some(smallest) = self.smallest.as_ref().filter(|it| !it.run.disks.strikes.is_empty())
+        {
+            settings.aiming.repeated = Some(smallest.run.disks.strikes.clone());
+        }
+        // Kills strike at calls only on simulated disks.
+        settings.disk = settings.disk.or(self.settings.has_disks().then(Default::default));
         settings.schedule = Schedule { steps: steps.to_vec() };
         settings
     }
@@ -202,8 +212,20 @@ impl Search<'_> {
         let Some(Reproduction { steps, time_limit, run, .. }) = &self.smallest else {
             return Ok(());
         };
-        let Some(shows_at_ns) = run.shows_at_ns else { return Ok(()) };
-        let shorter = Duration::from_nanos(shows_at_ns) + MARGIN;
+        // Faults that wait for a recovery or for their call start later than planned.
+        let started = run
+            .results
+            .faults
+            .iter()
+            .filter(|it| run.shows_at_ns.is_none_or(|at| it.started <= at));
+        let next_ms = steps.get(started.count()).map(|step| step.at_ms);
+        let healed_ms = steps.iter().map(|step| step.heal_ms).max().unwrap_or(0);
+        let shorter = match run.shows_at_ns {
+            Some(shows_at_ns) => Duration::from_nanos(shows_at_ns) + MARGIN,
+            None => Duration::from_millis(healed_ms) + MARGIN,
+        };
+        let shorter =
+            next_ms.map_or(shorter, |next_ms| shorter.min(Duration::from_millis(next_ms)));
         if shorter < *time_limit {
             let steps = until(steps, shorter.as_millis() as u64);
             self.shows(&steps, shorter)?;
@@ -225,7 +247,7 @@ impl Search<'_> {
                 break;
             };
             smallest.tries = number;
-            smallest.times += u32::from(run.outcome.verdict == Verdict::Invalid);
+            smallest.times += u32::from(run.outcome.verdict == self.wanted);
             discard(run)?;
         }
         Ok(())
@@ -241,7 +263,8 @@ impl Search<'_> {
         };
         run.dir.make_latest(&self.settings.store).map_err(Error::io("the store"))?;
         let mut text = format!(
-            "invalid · {} of {} needed · {shows} · {:.1} of {:.1} s of load\n  replay: {}\n",
+            "{} · {} of {} needed · {shows} · {:.1} of {:.1} s of load\n  replay: {}\n",
+            self.wanted.name(),
             steps.len(),
             counted(self.all().len() as u64, "fault"),
             time_limit.as_secs_f64(),

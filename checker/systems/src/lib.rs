@@ -5,6 +5,8 @@ mod clients;
 mod compat;
 pub mod described;
 pub mod quorate;
+#[doc(hidden)]
+pub mod relay;
 mod text;
 
 use quorate_consistency::transactions;

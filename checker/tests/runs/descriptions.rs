@@ -33,15 +33,15 @@ set.refused = ""
 const TIMEOUTS: &str = "timeout = 3\nreader_timeout = 2.5";
 
 /// A directory with the store and both clients. The shell would split its name.
-struct Project {
+pub struct Project {
     _parent: TempDir,
-    dir: PathBuf,
+    pub dir: PathBuf,
     python: String,
 }
 
 impl Project {
     /// `None` if this machine lacks Python or a sandbox.
-    fn new() -> Option<Project> {
+    pub fn new() -> Option<Project> {
         let parent = tempfile::tempdir().expect("a directory");
         let dir = parent.path().join("my store");
         fs::create_dir(&dir).expect("ours");
@@ -53,22 +53,22 @@ impl Project {
         Some(project)
     }
 
-    fn write(&self, name: &str, text: &str) {
+    pub fn write(&self, name: &str, text: &str) {
         fs::write(self.dir.join(name), text).expect("ours");
     }
 
-    fn read(&self, name: &str) -> String {
+    pub fn read(&self, name: &str) -> String {
         String::from_utf8_lossy(&fs::read(self.dir.join(name)).expect(name)).into_owned()
     }
 
     /// Writes `db.toml` as an editor on Windows does.
-    fn describe(&self, parts: &[&str]) {
+    pub fn describe(&self, parts: &[&str]) {
         let text = parts.join("\n").replace("PYTHON", &self.python).replace('\n', "\r\n");
         self.write("db.toml", &format!("\u{feff}{text}"));
     }
 
     /// Returns the exit code and the output.
-    fn checker(&self, line: &str) -> (i32, String) {
+    pub fn checker(&self, line: &str) -> (i32, String) {
         let mut command = Command::new(env!("CARGO_BIN_EXE_checker"));
         // A failed trial keeps its files.
         command.current_dir(&self.dir).env("TMPDIR", &self.dir).args(line.split(' '));

@@ -11,7 +11,7 @@ use super::{forgetful_node, node, pretender, read_json, run_with, text};
 const SHORT: &str = "--deterministic --seed 5 --rate 30 --keys 2 --time-limit 2 --nemesis kill --nemesis-interval 1";
 
 /// A store, if this machine allows deterministic runs.
-fn store() -> Option<tempfile::TempDir> {
+pub fn store() -> Option<tempfile::TempDir> {
     let doctor =
         text(&Command::new(env!("CARGO_BIN_EXE_checker")).arg("doctor").output().expect("it runs"));
     let works = doctor.contains("works    runs that repeat exactly");

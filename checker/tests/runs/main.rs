@@ -26,6 +26,7 @@ mod sandboxed;
 #[path = "../shared/mod.rs"]
 mod shared;
 mod smoke;
+mod storage;
 mod systems;
 mod turns;
 mod workloads;

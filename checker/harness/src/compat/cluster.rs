@@ -12,11 +12,11 @@ use quorate_client::wire::NodeId;
 use super::clients::{Access, Client};
 pub use crate::nodes::{Error, MemberCommands, NodeProcess, NotReady, Replica, Status};
 pub use crate::nodes::{StatusReader, TRUE_PERCENT, clocks};
-#[doc(inline)]
-pub use quorate_client::internal::free_addresses;
 use crate::proxy::Proxy;
 use crate::sandbox::Host;
 use crate::{client, nodes};
+#[doc(inline)]
+pub use quorate_client::internal::free_addresses;
 
 /// The nodes of one cluster. They are killed on drop.
 pub type Nodes = nodes::Nodes<dyn System>;

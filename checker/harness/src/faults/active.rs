@@ -8,7 +8,9 @@ use std::io;
 use quorate_client::wire::NodeId;
 
 use super::cluster::{Cluster, EventKind};
+use super::controls::{Controls, Shot};
 use super::injection::{Hold, Injection};
+use super::kind::Kind;
 use crate::proxy::{Counts, Link, LinkFaults, Proxy};
 
 /// The faults of each affected link.
@@ -28,6 +30,8 @@ pub(super) struct Extent {
     pub nodes: Vec<NodeId>,
     /// All nodes, with the targets of the fault first.
     pub order: Vec<NodeId>,
+    /// The start that the schedule has planned.
+    pub at_ms: u64,
     pub heal_ms: u64,
     /// Number of affected nodes or requests so far. The nemesis adds the affected datagrams.
     pub affected: u64,
@@ -55,11 +59,12 @@ pub(super) struct Scene<'a> {
 
 impl Extent {
     /// Creates the extent of a fault of the first `count` nodes of `order`, without link faults.
-    pub fn new(order: Vec<NodeId>, count: usize, heal_ms: u64) -> Extent {
+    pub fn new(order: Vec<NodeId>, count: usize, at_ms: u64, heal_ms: u64) -> Extent {
         let (affected, links, before, datagrams) = Default::default();
         Extent {
             nodes: order[..count].to_vec(),
             order,
+            at_ms,
             heal_ms,
             affected,
             links,
@@ -106,6 +111,18 @@ impl Scene<'_> {
     /// The time until the fault is healed.
     pub fn left_ms(&self) -> u64 {
         self.own.heal_ms.saturating_sub(self.now_ms)
+    }
+
+    /// The controls of a cluster that has them.
+    pub fn controls(&self) -> io::Result<&dyn Controls> {
+        self.cluster
+            .controls()
+            .ok_or_else(|| io::Error::other("this cluster cannot have such faults"))
+    }
+
+    /// This fault, as one that is aimed at a call to a disk.
+    pub fn shot(&self, kind: Kind) -> Shot {
+        Shot { kind, at_ms: self.own.at_ms, is_alone: self.others.iter().next().is_none() }
     }
 
     /// The nodes of the fault that no other fault keeps down.

@@ -4,6 +4,7 @@ use std::io;
 
 use quorate_client::wire::NodeId;
 
+use super::Controls;
 use crate::disk::DiskFault;
 use crate::proxy::{Link, Triggered};
 
@@ -25,7 +26,7 @@ pub trait Cluster {
     /// Number of requests to the disk that an active fault has affected; zero if the fault is not
     /// active.
     fn disk_affected(&mut self, node: NodeId, fault: DiskFault) -> u64;
-    /// Ends a fault of a node's disk. Kills the node if its disk was full.
+    /// Ends a fault of a node's disk. If the disk was full, the node may have ended.
     fn heal_disk_fault(&mut self, node: NodeId, fault: DiskFault);
     /// Starts a node, unless it runs. Need not wait until the node replies.
     fn restart(&mut self, node: NodeId) -> io::Result<()>;
@@ -56,6 +57,11 @@ pub trait Cluster {
     /// The current leader, if known. With several groups, `step` selects the group. Called often,
     /// so must return quickly.
     fn leader(&mut self, step: usize) -> Option<NodeId>;
+    /// Further controls, which only the checker's own clusters have.
+    #[doc(hidden)]
+    fn controls(&self) -> Option<&dyn Controls> {
+        None
+    }
 }
 
 /// The clock that a plan follows.

@@ -98,7 +98,15 @@ impl Nemesis<'_> {
         let hides_effect =
             injection.traits().ends_nodes && unconfirmed.any(|node| others.let_work(*node));
         let is_too_early = (has_no_leader || hides_effect) && now_ms < step.at_ms + AIM_MS;
-        if are_all_down || injection.collides(others) || is_too_early {
+        let controls = self.cluster.controls();
+        let is_excluded = others.iter().any(|other| {
+            injection.is_exclusive(controls) || other.injection.is_exclusive(controls)
+        });
+        // A node that is ended before it has served would never be tested.
+        let is_premature =
+            injection.traits().ends_nodes && controls.is_some_and(|it| it.is_starting());
+        if are_all_down || injection.collides(others) || is_too_early || is_excluded || is_premature
+        {
             return Ok(false);
         }
         let mut order = step.order.clone();
@@ -107,8 +115,10 @@ impl Nemesis<'_> {
         if let Some(at) = order.iter().position(|node| Some(*node) == leader) {
             order[..=at].rotate_right(1);
         }
+        order.sort_by_key(|node| !injection.may_affect(*node, controls));
         let count = step.fault.target().of(order.len());
-        let extent = Extent::new(order, count, now_ms + step.heal_ms.saturating_sub(step.at_ms));
+        let extent =
+            Extent::new(order, count, step.at_ms, now_ms + step.heal_ms.saturating_sub(step.at_ms));
         let active = ActiveFault { step: number, injection, extent, took_effect: false };
         self.inject(active, leader, now_ms).map(|()| true)
     }

@@ -11,7 +11,7 @@ use serde_json::{Map, Value as Json, json};
 use super::aim::{Aim, Shape, Target};
 use super::injection::{Blocks, Clock, Injection, Traits};
 use super::kind::{Aims, Kind};
-use super::kinds::ALL;
+use super::kinds::{ALL, own};
 use crate::proxy::Link;
 
 /// A fault of the cluster. Invariant: its kind can build it.
@@ -142,6 +142,7 @@ impl Fault {
     /// Reads the `body` of a stored fault as one of `kind`.
     fn read(kind: Kind, variant: &'static str, body: &Json) -> Result<Fault, String> {
         let mut parameters = body.as_object().cloned().unwrap_or_default();
+        parameters.remove("name");
         let aim = parameters.remove("target").unwrap_or_else(|| body.clone());
         let aim = match kind.aims {
             Aims::Links => Option::deserialize(aim).map(|aim| aim.map(Aim::Links)),
@@ -158,7 +159,10 @@ impl Fault {
 }
 
 impl From<Fault> for Json {
-    fn from(Fault { variant, aim, mut parameters, .. }: Fault) -> Json {
+    fn from(Fault { kind, variant, aim, mut parameters }: Fault) -> Json {
+        if variant == own::VARIANT {
+            parameters.insert(String::from("name"), kind.name.into());
+        }
         let Some(aim) = aim.map(|aim| aim.to_string()) else { return variant.into() };
         if parameters.is_empty() {
             return json!({ variant: aim });
@@ -176,7 +180,8 @@ impl TryFrom<Json> for Fault {
         let only_field = stored.as_object().filter(|fields| fields.len() == 1);
         let field = only_field.and_then(|fields| fields.iter().next());
         let (name, body) = field.map_or((stored.as_str(), &Json::Null), |it| (Some(it.0), it.1));
-        let tries = ALL.iter().filter_map(|kind| {
+        let own = body["name"].as_str().and_then(|name| own::kind(name).ok());
+        let tries = ALL.iter().chain(&own).filter_map(|kind| {
             let variant = kind.0.variants().iter().find(|variant| Some(**variant) == name)?;
             Some(Fault::read(*kind, variant, body))
         });

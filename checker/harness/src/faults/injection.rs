@@ -7,6 +7,7 @@ use quorate_client::wire::NodeId;
 
 use super::active::{Links, Others, Scene};
 use super::aim::Target;
+use super::controls::Controls;
 use crate::proxy::Link;
 
 /// A fault with its state. The nemesis calls `aim`, `await_moment`, `start`, then `tick` and
@@ -30,6 +31,16 @@ pub(super) trait Injection: Any {
     /// Whether the fault must wait for the end of one of `others`.
     fn collides(&self, _others: Others<'_>) -> bool {
         false
+    }
+
+    /// Whether no other fault may be active together with this one.
+    fn is_exclusive(&self, _controls: Option<&dyn Controls>) -> bool {
+        false
+    }
+
+    /// Whether the fault may affect this node at all. Such nodes come first, even before the leader.
+    fn may_affect(&self, _node: NodeId, _controls: Option<&dyn Controls>) -> bool {
+        true
     }
 
     /// Whether the fault can have an effect on a node that works. Such nodes are preferred.

@@ -11,7 +11,7 @@ use super::aim::Target::{self, All, Leader, Minority, One};
 use super::draw::{Options, Supply, aimed};
 use super::fault::Fault;
 use super::injection::Injection;
-use super::kinds::ALL;
+use super::kinds::{ALL, own};
 
 /// A kind of fault, as `--nemesis` names it. Kinds are ordered as in [`ALL`].
 #[derive(Clone, Copy, Serialize)]
@@ -30,6 +30,10 @@ pub struct Row {
     pub idle: Idle,
     /// How the faults may wrong a sound system if the checker cannot answer its system calls.
     pub limit_without_seccomp: Option<&'static str>,
+    /// Whether its faults are aimed at single calls to a simulated disk.
+    pub strikes_calls: bool,
+    /// Whether `all` has it only for a system that claims to survive it.
+    pub is_opt_in: bool,
     pub(super) aims: Aims,
     /// The target without which a run on several nodes has not tested this kind.
     pub(super) required_target: Option<Target>,
@@ -63,6 +67,8 @@ pub enum Needs {
     Processes,
     /// Checksums of the system's own. Without them, a sound system may fail.
     Checksums,
+    /// Commands in the description of the system.
+    Commands,
 }
 
 /// What it means if a fault has no effect.
@@ -109,6 +115,8 @@ impl Row {
             nodes_min: 1,
             idle: Idle::Repeated,
             limit_without_seccomp: None,
+            strikes_calls: false,
+            is_opt_in: false,
             aims: Aims::revealing(&[Leader, One]),
             required_target: None,
             variants: &[],
@@ -124,9 +132,22 @@ impl Row {
 }
 
 impl Kind {
-    /// The position in [`ALL`].
+    /// The position in [`ALL`]. The kinds of a description share the next one.
     pub(super) fn number(self) -> usize {
-        ALL.iter().position(|kind| *kind == self).expect("each kind is listed")
+        ALL.iter().position(|kind| *kind == self).unwrap_or(ALL.len())
+    }
+
+    /// Finds a kind among `known`.
+    pub fn find(name: &str, known: &[Kind]) -> Result<Kind, String> {
+        let kind = known.iter().copied().find(|kind| kind.name == name);
+        kind.ok_or_else(|| {
+            format!("expected {}, all or none, found {name:?}", Kind::join(known, ", "))
+        })
+    }
+
+    /// Reads a stored name. One that the checker does not know is that of a description's fault.
+    pub(super) fn stored(name: &str) -> Result<Kind, String> {
+        name.parse().or_else(|why| own::kind(name).or(Err(why)))
     }
 
     /// Joins the names of `kinds`.
@@ -147,16 +168,13 @@ impl FromStr for Kind {
     type Err = String;
 
     fn from_str(name: &str) -> Result<Kind, String> {
-        let kind = ALL.iter().copied().find(|kind| kind.name == name);
-        kind.ok_or_else(|| {
-            format!("expected {}, all or none, found {name:?}", Kind::join(ALL, ", "))
-        })
+        Kind::find(name, ALL)
     }
 }
 
 impl<'de> Deserialize<'de> for Kind {
     fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<Kind, D::Error> {
-        String::deserialize(from)?.parse().map_err(serde::de::Error::custom)
+        Kind::stored(&String::deserialize(from)?).map_err(serde::de::Error::custom)
     }
 }
 
@@ -176,7 +194,7 @@ impl Eq for Kind {}
 
 impl Ord for Kind {
     fn cmp(&self, other: &Kind) -> Ordering {
-        self.number().cmp(&other.number())
+        (self.number(), self.name).cmp(&(other.number(), other.name))
     }
 }
 

@@ -8,6 +8,7 @@
 mod active;
 mod aim;
 mod cluster;
+mod controls;
 mod draw;
 mod execute;
 mod fault;
@@ -21,6 +22,7 @@ mod shapes;
 
 pub use aim::{Aim, Shape, Target};
 pub use cluster::{Cluster, Event, EventKind, RunClock};
+pub use controls::{Command, Controls, Shot};
 pub use draw::{Options, draw};
 pub use execute::execute;
 pub use fault::{Blocked, Fault};

@@ -1,5 +1,6 @@
 //! A kind of fault as users request it, with an aim or without: `kill`, `power-loss:all`.
 
+use std::collections::BTreeSet;
 use std::fmt::{self, Display};
 use std::str::FromStr;
 
@@ -8,7 +9,6 @@ use serde::{Deserialize, Serialize};
 use super::aim::{Aim, Shape, Target};
 use super::fault::Fault;
 use super::kind::{Aims, Kind};
-use super::kinds::ALL;
 use super::schedule::Schedule;
 
 /// A kind of fault, and where it must strike.
@@ -60,7 +60,7 @@ fn allowed(kind: Kind) -> Vec<Aim> {
 
 /// Aims the steps of `schedule` as requested. Several requests of one kind take turns.
 pub fn aim(schedule: &mut Schedule, requests: &[FaultRequest]) {
-    for kind in ALL {
+    for kind in &BTreeSet::from_iter(requests.iter().map(|request| request.kind)) {
         let requests = requests.iter().filter(|request| request.kind == *kind);
         let steps = schedule.steps.iter_mut().filter(|step| step.fault.kind() == *kind);
         for (step, request) in steps.zip(requests.cycle()) {
@@ -75,9 +75,19 @@ impl FromStr for FaultRequest {
     type Err = String;
 
     fn from_str(text: &str) -> Result<FaultRequest, String> {
+        FaultRequest::parse(text, str::parse)
+    }
+}
+
+impl FaultRequest {
+    /// Parses a request. `kind`: finds the kind with a name.
+    pub fn parse(
+        text: &str,
+        kind: impl Fn(&str) -> Result<Kind, String>,
+    ) -> Result<FaultRequest, String> {
         let (name, aim) =
             text.split_once(':').map_or((text, None), |(name, aim)| (name, Some(aim)));
-        let kind: Kind = name.parse()?;
+        let kind = kind(name)?;
         let Some(aim) = aim else { return Ok(kind.into()) };
         let aims = allowed(kind);
         match aims.iter().find(|known| known.to_string() == aim) {
@@ -95,7 +105,7 @@ impl TryFrom<String> for FaultRequest {
     type Error = String;
 
     fn try_from(text: String) -> Result<FaultRequest, String> {
-        text.parse()
+        FaultRequest::parse(&text, Kind::stored)
     }
 }
 
@@ -116,7 +126,7 @@ impl Display for FaultRequest {
 mod tests {
     use super::*;
     use crate::faults::draw::{draw, tests::options};
-    use crate::faults::kinds::partition::PARTITION;
+    use crate::faults::kinds::{ALL, partition::PARTITION};
 
     #[test]
     fn every_request_is_parsed_and_met_by_the_drawn_faults() {

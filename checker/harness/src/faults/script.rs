@@ -63,6 +63,20 @@ impl Script {
         plan
     }
 
+    /// Returns short faults from `at_ms` on, in turn for those of `requests` that strike single calls to a
+    /// disk. A program has more such places than the other faults of a run could hit.
+    pub fn sweep(&self, requests: &[FaultRequest], count: usize, mut at_ms: u64) -> Schedule {
+        const LASTS_MS: u64 = 100;
+        const PAUSE_MS: u64 = 300;
+        let requests = Vec::from_iter(requests.iter().filter(|request| request.kind.strikes_calls));
+        let steps = (0..count).zip(requests.iter().cycle()).map(|(number, request)| {
+            let step = self.step(**request, number / requests.len(), at_ms);
+            at_ms += LASTS_MS + PAUSE_MS;
+            Step { heal_ms: step.at_ms + LASTS_MS, ..step }
+        });
+        Schedule { steps: steps.collect() }
+    }
+
     /// Returns a fault for `request`. The first `turn`, 0, is the most revealing one; later turns have
     /// other targets.
     pub fn step(&self, request: FaultRequest, turn: usize, at_ms: u64) -> Step {

@@ -13,7 +13,12 @@ use std::time::{Duration, Instant};
 use crate::client::Client;
 use crate::workloads::{Completion, Generator, Operation, RateLimit, SeenValues};
 
+mod background;
 mod recorder;
+mod values;
+
+pub use background::{BACKGROUND_KEYS, BACKGROUND_PROCESSES, Background};
+pub use values::{Padded, Sizes};
 
 pub use recorder::{CONTRADICTION_READERS, FINAL_READERS, FaultRecord, Recorder, Tally, Totals};
 

@@ -5,12 +5,13 @@ use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
 use std::sync::{Mutex, MutexGuard};
-use std::time::{Instant, SystemTime};
+use std::time::{Duration, Instant, SystemTime};
 
 use quorate_client::wire::NodeId;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
+use super::BACKGROUND_KEYS;
 use crate::faults::Kind;
 use crate::lock::lock;
 use crate::workloads::{Completion, Operation};
@@ -236,7 +237,12 @@ impl Recorder {
     /// The number of keys that the run has used: `at_first`, or more if there were writes to later
     /// keys.
     pub fn keys(&self, at_first: usize) -> usize {
-        self.records().written_keys.last().map_or(at_first, |last| at_first.max(last + 1))
+        let records = self.records();
+        records
+            .written_keys
+            .range(..BACKGROUND_KEYS)
+            .next_back()
+            .map_or(at_first, |last| at_first.max(last + 1))
     }
 
     /// Descriptions of the active faults.
@@ -352,6 +358,18 @@ impl Recorder {
         records.add_fault(FaultRecord::new(kind, what, started))
     }
 
+    /// The keys of the background client that have a successful write.
+    pub fn background_keys(&self) -> Vec<usize> {
+        self.records().written_keys.range(BACKGROUND_KEYS..).copied().collect()
+    }
+
+    /// The time of the latest successful write, and that since which no fault is active.
+    pub fn latest(&self) -> (Instant, Option<Instant>) {
+        let (records, at) = (self.records(), |ns| self.started + Duration::from_nanos(ns));
+        let healed = records.faults.iter().try_fold(0, |last, fault| Some(fault.healed?.max(last)));
+        (at(records.written), healed.map(at))
+    }
+
     /// Numbers of operations so far.
     pub fn totals(&self) -> Totals {
         self.records().totals.clone()
@@ -365,7 +383,7 @@ impl Recorder {
     /// As [`Recorder::keys_without_write`], but none if that number of keys has a write: a workload may
     /// have left a key for a later one.
     pub fn keys_to_write(&self, keys: usize) -> Vec<usize> {
-        let has_enough = self.records().written_keys.len() >= keys;
+        let has_enough = self.records().written_keys.range(..BACKGROUND_KEYS).count() >= keys;
         if has_enough { Vec::new() } else { self.keys_without_write(keys) }
     }
 

@@ -11,8 +11,11 @@ use rustix::process::Signal;
 
 use super::change::{Change, Phase};
 use super::clocks::Clock;
+use super::crash_points::PATIENCE_MIN;
+use super::wounds::Lasts;
 use super::{Nodes, POLL_INTERVAL, System, files};
-use crate::disk::{self, Disk, DiskFault};
+use crate::disk::{self, DiskFault};
+use crate::faults::kinds::disk::FULL;
 use crate::lock::lock;
 use crate::stdio::located;
 use crate::{faults, sandbox};
@@ -23,42 +26,32 @@ const FIRST_READING_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a node that has just been started may take to have a process.
 const FIRST_PROCESS_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How long a power loss waits until a node is about to sync its disk.
-const SYNC_TIMEOUT: Duration = Duration::from_millis(1_500);
-
 impl<S: System + ?Sized> faults::Cluster for &Nodes<S> {
     fn kill(&mut self, id: NodeId) -> io::Result<()> {
         self.check(Nodes::kill(self, id), id)
     }
 
     fn arm_power_loss(&mut self, ids: &[NodeId]) {
-        disk::stop_before_sync(ids.iter().filter_map(|id| self.disk(*id)), SYNC_TIMEOUT);
+        disk::stop_before_sync(self.disks(ids).into_iter(), PATIENCE_MIN);
+        lock(&self.strikes).is_aimed = true;
     }
 
-    /// Kills the nodes between a write and its sync.
+    /// Unless a moment was chosen, kills the nodes between a write and its sync.
     fn lose_power(&mut self, ids: &[NodeId]) -> io::Result<usize> {
-        let nodes: &Nodes<S> = self;
-        let disks = || ids.iter().filter_map(|id| nodes.disk(*id));
-        if !disks().any(Disk::is_armed) {
-            disk::stop_before_sync(disks(), SYNC_TIMEOUT);
+        if !lock(&self.strikes).is_aimed {
+            self.arm_power_loss(ids);
         }
-        let taken: Vec<Child> = ids.iter().filter_map(|id| nodes.take(*id)).collect();
-        if nodes.is_frozen() {
-            return Ok(0);
-        }
-        // A process that is blocked in a FUSE call dies only when the call returns, but runs no more code
-        // after SIGKILL.
-        for node in &taken {
-            sandbox::signal(node, Signal::KILL);
-        }
-        let undone = disks().map(Disk::lose_power).collect::<io::Result<Vec<usize>>>()?;
-        taken.into_iter().for_each(|node| nodes.end(node));
-        Ok(undone.into_iter().filter(|undone| *undone > 0).count())
+        self.lose_power_now(ids)
     }
 
     fn start_disk_fault(&mut self, id: NodeId, fault: DiskFault) -> io::Result<()> {
         let no_disk = || io::Error::other(format!("node {} has no disk", id.0));
-        self.disk(id).map(|disk| disk.start(fault)).ok_or_else(no_disk)
+        let disk = self.disk(id).ok_or_else(no_disk)?;
+        if fault == DiskFault::Full {
+            self.wound(id, FULL, Lasts::Process);
+        }
+        disk.start(fault);
+        Ok(())
     }
 
     fn disk_affected(&mut self, id: NodeId, fault: DiskFault) -> u64 {
@@ -66,12 +59,7 @@ impl<S: System + ?Sized> faults::Cluster for &Nodes<S> {
     }
 
     fn heal_disk_fault(&mut self, id: NodeId, fault: DiskFault) {
-        let Some(disk) = self.disk(id) else { return };
-        if fault == DiskFault::Full && !self.is_frozen() {
-            let node = self.running().remove(&id);
-            node.into_iter().for_each(|node| self.end(node));
-        }
-        disk.heal(fault);
+        self.disk(id).inspect(|disk| disk.heal(fault));
     }
 
     fn restart(&mut self, id: NodeId) -> io::Result<()> {
@@ -171,9 +159,32 @@ impl<S: System + ?Sized> faults::Cluster for &Nodes<S> {
         // The groups take turns.
         Nodes::leader(self, (step % self.system.groups().len()) as u64)
     }
+
+    fn controls(&self) -> Option<&dyn faults::Controls> {
+        Some(*self)
+    }
 }
 
 impl<S: System + ?Sized> Nodes<S> {
+    /// Kills nodes, and cuts the power of their disks. Returns the number of those that have lost writes.
+    #[doc(hidden)]
+    pub fn lose_power_now(&self, ids: &[NodeId]) -> io::Result<usize> {
+        let is_aimed = std::mem::take(&mut lock(&self.strikes).is_aimed);
+        let taken: Vec<Child> = ids.iter().filter_map(|id| self.take(*id)).collect();
+        if self.is_frozen() {
+            return Ok(0);
+        }
+        // A process that is blocked in a FUSE call dies only when the call returns, but runs no more code
+        // after SIGKILL.
+        for node in &taken {
+            sandbox::signal(node, Signal::KILL);
+        }
+        let cut = ids.iter().filter_map(|id| Some(self.cut_power(*id, self.disk(*id)?, is_aimed)));
+        let are_lossy = cut.collect::<io::Result<Vec<bool>>>()?;
+        taken.into_iter().for_each(|node| self.end(node));
+        Ok(are_lossy.into_iter().filter(|is_lossy| *is_lossy).count())
+    }
+
     /// Fails if a fault did not affect the node `id`, unless the cluster is frozen.
     fn check(&self, is_affected: bool, id: NodeId) -> io::Result<()> {
         match is_affected || self.is_frozen() {

@@ -22,26 +22,35 @@ use std::time::{Duration, Instant};
 use quorate_client::wire::NodeId;
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::disk::{Disk, DiskFault};
+use crate::disk::Disk;
+use crate::faults::Kind;
 use crate::lock::lock;
 use crate::sandbox;
 
 mod change;
+mod controls;
+mod crash_points;
 mod error;
 mod faults;
 pub mod files;
 mod hosts;
+mod starts;
+mod strikes;
 pub mod subject;
 mod system;
+mod wounds;
 
 pub use change::MemberCommands;
 use change::{Change, Phase};
 use clocks::{Clock, Library};
+pub use crash_points::{CrashPoint, CrashPoints};
 pub use error::Error;
 pub use files::data;
 pub use hosts::create_hosts;
 pub use quorate_lab::clocks;
+pub use strikes::{Aiming, PowerLoss, Strike};
 pub use system::{NotReady, Replica, Status, StatusReader, System};
+pub use wounds::Health;
 
 /// Interval between two checks of an expected condition.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
@@ -69,6 +78,17 @@ pub struct Nodes<S: System + ?Sized = dyn System> {
     is_frozen: AtomicBool,
     /// Clocks of the latest process of each node, if clocks can be set.
     clocks: Mutex<BTreeMap<NodeId, Clock>>,
+    starts: Mutex<BTreeMap<NodeId, starts::Start>>,
+    strikes: Mutex<strikes::Strikes>,
+    wounds: Mutex<BTreeMap<NodeId, wounds::Wound>>,
+    /// The nodes that have ever had a damaged file.
+    damaged: Mutex<BTreeSet<NodeId>>,
+    /// The failure of a fault's command that may have left the system broken.
+    failed_command: Mutex<Option<String>>,
+    /// The kinds of faults whose harmless failure was printed.
+    failed_kinds: Mutex<BTreeSet<Kind>>,
+    /// Sentences for the history that were not taken yet.
+    notes: Mutex<Vec<String>>,
 }
 
 /// The process and the files of a node.
@@ -92,7 +112,41 @@ impl<S: System + ?Sized> Nodes<S> {
             Clock::clean_up();
         }
         let (running, exhausted, change, clocks, is_frozen) = Default::default();
-        Nodes { system, dir, library, running, exhausted, change, is_frozen, clocks }
+        let (starts, strikes, wounds, damaged, failed_command, failed_kinds, notes) =
+            Default::default();
+        Nodes {
+            system,
+            dir,
+            library,
+            running,
+            exhausted,
+            change,
+            is_frozen,
+            clocks,
+            starts,
+            strikes,
+            wounds,
+            damaged,
+            failed_command,
+            failed_kinds,
+            notes,
+        }
+    }
+
+    fn note(&self, what: String) {
+        lock(&self.notes).push(what);
+    }
+
+    /// Removes and returns the sentences about the effects of faults.
+    #[doc(hidden)]
+    pub fn take_notes(&self) -> Vec<String> {
+        std::mem::take(&mut *lock(&self.notes))
+    }
+
+    /// The failure of a fault's command after which the system cannot be blamed for anything.
+    #[doc(hidden)]
+    pub fn failed_command(&self) -> Option<String> {
+        lock(&self.failed_command).clone()
     }
 
     /// The system that the nodes belong to.
@@ -116,6 +170,7 @@ impl<S: System + ?Sized> Nodes<S> {
     /// Starts a node as [`Nodes::start`] does, but with `command`, whose process must become the
     /// node.
     pub fn start_as(&self, id: NodeId, mut command: Command) -> Result<(), Error> {
+        let is_given_up = self.is_given_up(id);
         let mut running = self.running();
         // On a busy machine, process 1 may not have noticed yet that it is the last one.
         let has_ended = |child: &mut Child| {
@@ -124,7 +179,7 @@ impl<S: System + ?Sized> Nodes<S> {
         if lock(&self.exhausted).remove(&id) && running.get_mut(&id).is_some_and(has_ended) {
             running.remove(&id).into_iter().for_each(|child| self.end(child));
         }
-        if running.contains_key(&id) || self.is_frozen() {
+        if running.contains_key(&id) || self.is_frozen() || is_given_up {
             return Ok(());
         }
         let log = files::log(&self.dir, id);
@@ -135,6 +190,11 @@ impl<S: System + ?Sized> Nodes<S> {
             self.system.replace_disk(id).map_err(Error::io(&files::data(&self.dir, id)))?;
             *lock(&change.phase) = Phase::NewDisk;
         }
+        if let Some(disk) = self.disk(id) {
+            disk.prepare_start().map_err(failed(&files::data(&self.dir, id)))?;
+        }
+        self.renew(id);
+        lock(&self.starts).insert(id, starts::Start::now());
         let log_file =
             File::options().create(true).append(true).open(&log).map_err(failed(&log))?;
         if let Some(library) = &self.library {
@@ -174,9 +234,14 @@ impl<S: System + ?Sized> Nodes<S> {
             self.resume(id);
         }
         let started = Instant::now();
-        let deadline = started + self.system.start_timeout().unwrap_or(START_TIMEOUT);
+        let timeout = self.system.start_timeout().unwrap_or(START_TIMEOUT);
+        let mut deadline = started + timeout;
         for id in self.ids() {
             while let Err(why) = self.check_ready(id) {
+                self.tend(None)?;
+                if self.is_given_up(id) || !self.has_quorum_left() {
+                    break;
+                }
                 if let Some((id, status)) = self.ended().into_iter().next() {
                     return Err(self.ended_error(id, status));
                 }
@@ -188,13 +253,17 @@ impl<S: System + ?Sized> Nodes<S> {
                     return Err(Error::Cancelled);
                 }
                 if Instant::now() >= deadline {
-                    return Err(self.not_ready_error(id, why));
+                    if !self.excuse(id)? {
+                        return Err(self.not_ready_error(id, why));
+                    }
+                    deadline = Instant::now() + timeout;
                 }
                 // In virtual time, a late start costs nothing, but each check may start programs.
                 let is_virtual = quorate_scheduler::guest::is_scheduled();
                 let pause = if is_virtual { started.elapsed() / 8 } else { Duration::ZERO };
                 std::thread::sleep(pause.clamp(POLL_INTERVAL, Duration::from_secs(2)));
             }
+            self.end_start(id);
         }
         Ok(())
     }
@@ -213,7 +282,23 @@ impl<S: System + ?Sized> Nodes<S> {
     /// Kills a node with SIGKILL and waits for its end. Returns `false` without effect if the node
     /// does not run or the cluster is frozen.
     pub fn kill(&self, id: NodeId) -> bool {
-        self.take(id).map(|child| self.end(child)).is_some()
+        let (node, disk) = (self.take(id), self.disk(id));
+        // A process that a trap has stopped dies only when its call returns.
+        if let Some((node, _)) = node.as_ref().zip(disk) {
+            sandbox::signal(node, Signal::KILL);
+        }
+        disk.inspect(|disk| disk.release());
+        node.map(|node| self.end(node)).is_some()
+    }
+
+    fn is_alive(&self, id: NodeId) -> bool {
+        self.running().get_mut(&id).is_some_and(|node| matches!(node.try_wait(), Ok(None)))
+    }
+
+    /// Whether a majority of the nodes was not given up.
+    #[doc(hidden)]
+    pub fn has_quorum_left(&self) -> bool {
+        2 * self.given_up().len() < self.ids().len()
     }
 
     /// Removes a node from `running`; `None` if it does not run or the cluster is frozen. A node
@@ -311,16 +396,13 @@ impl<S: System + ?Sized> Nodes<S> {
         self.running().get(&id).map(Child::id)
     }
 
-    /// Nodes that ended unexpectedly, with their exit status. Leaves out nodes whose disk is full
+    /// Nodes that ended unexpectedly, with their exit status. Leaves out nodes whose disk has failed
     /// or whose largest process was killed: these are allowed to end.
     pub fn ended(&self) -> Vec<(NodeId, ExitStatus)> {
         let mut running = self.running();
-        let has_space = |id: &NodeId| {
-            self.disk(*id).is_none_or(|disk| disk.affected(DiskFault::Full).is_none())
-        };
-        let exhausted = lock(&self.exhausted);
+        let (wounds, exhausted) = (lock(&self.wounds), lock(&self.exhausted));
         let running = running.iter_mut();
-        let running = running.filter(|(id, _)| has_space(id) && !exhausted.contains(id));
+        let running = running.filter(|(id, _)| !wounds.contains_key(id) && !exhausted.contains(id));
         let ended = running.map(|(&id, child)| Some((id, child.try_wait().ok()??)));
         ended.flatten().collect()
     }
@@ -363,7 +445,11 @@ impl<S: System + ?Sized> Nodes<S> {
         let log = fs::read(files::log(&self.dir, id)).unwrap_or_default();
         let log = String::from_utf8_lossy(&log);
         let lines: Vec<&str> = log.lines().collect();
-        lines[lines.len().saturating_sub(LINES)..].join("\n")
+        let escape = |c: char| {
+            if c == '\t' || !is_unprintable(c) { c.into() } else { c.escape_default().to_string() }
+        };
+        let last = lines[lines.len().saturating_sub(LINES)..].iter();
+        Vec::from_iter(last.map(|line| line.chars().map(escape).collect::<String>())).join("\n")
     }
 
     /// The error for a node that has ended during its start.
@@ -402,6 +488,11 @@ impl<S: System + ?Sized> Nodes<S> {
     }
 }
 
+/// Whether a terminal may act on a character.
+fn is_unprintable(c: char) -> bool {
+    !c.is_whitespace() && c.escape_debug().len() > 2 || c.is_control()
+}
+
 /// Returns the numbers in a ballot, such as 2, 12, 1 and 3 for `r2b12.1p3`. The first one, the roster,
 /// counts most; a ballot without it belongs to roster 0.
 fn numbers(ballot: &str) -> Vec<u64> {
@@ -412,6 +503,7 @@ fn numbers(ballot: &str) -> Vec<u64> {
 impl<S: System + ?Sized> Drop for Nodes<S> {
     fn drop(&mut self) {
         *lock(&self.change) = None;
+        self.disks(&self.ids()).into_iter().for_each(Disk::release);
         let running = std::mem::take(&mut *self.running());
         running.into_values().for_each(|child| self.end(child));
     }

@@ -21,9 +21,9 @@ pub trait Subject {
     /// The properties of the system.
     fn profile(&self) -> Profile;
 
-    /// Returns the reason why this system cannot have faults of this kind; `None` if it can. The
-    /// limits of the machine and of the number of nodes are the business of the caller.
-    fn refusal(&self, kind: Kind) -> Option<&'static str>;
+    /// Returns the reason why this system cannot have faults of this kind in such a run; `None` if it can. The
+    /// limits of the machine and of the kind itself are the business of the caller.
+    fn refusal(&self, kind: Kind, workload: &Workload, nodes: u16) -> Option<String>;
 
     /// Creates the network and writes the files of all nodes. Starts no node. Call it only from the
     /// main thread; see [`sandbox::enter`](crate::sandbox::enter).
@@ -57,6 +57,10 @@ pub struct Profile {
     pub alarms: Vec<String>,
     /// The clock that its clock faults change.
     pub clock: Clock,
+    /// The size of the largest value that it takes; 0 if that is not known.
+    pub value_bytes_max: usize,
+    /// The faults that it claims to survive, although other systems need not.
+    pub claimed: Vec<Kind>,
 }
 
 /// The place and the size of one installation.

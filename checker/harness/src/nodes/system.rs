@@ -8,6 +8,7 @@ use quorate_client::wire::NodeId;
 
 use super::MemberCommands;
 use crate::client::{Access, Client, Mistake};
+use crate::faults::{self, Kind};
 use crate::proxy::Proxy;
 use crate::sandbox::Host;
 
@@ -38,6 +39,24 @@ pub trait System: Send + Sync {
     /// Checks that a node which reports its status also serves clients.
     fn check_ready(&self, _id: NodeId) -> Result<(), NotReady> {
         Ok(())
+    }
+
+    /// Whether the port of a node is open; `None` if that is not known. Must return quickly.
+    #[doc(hidden)]
+    fn is_listening(&self, _id: NodeId) -> Option<bool> {
+        None
+    }
+
+    /// Whether a fault of the description needs its node to be down.
+    #[doc(hidden)]
+    fn fault_needs_restart(&self, _kind: Kind) -> bool {
+        false
+    }
+
+    /// Runs a command of a fault of the description. Fails with one line.
+    #[doc(hidden)]
+    fn run_fault(&self, kind: Kind, _command: faults::Command, _id: NodeId) -> Result<(), String> {
+        Err(format!("the system has no fault {kind}"))
     }
 
     /// How long all nodes may take to become ready; `None` for the usual time.

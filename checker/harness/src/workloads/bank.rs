@@ -17,6 +17,7 @@ pub static BANK: Workload = Workload {
         Function { may_be_refused: true, ..Function::write("transfer") },
     ],
     is_basic: false,
+    values: super::Values::Fixed,
     peak_rate: PEAK_RATE,
     next,
     final_read: Some(read),

@@ -15,6 +15,7 @@ pub static COUNTER: Workload = Workload {
         Function::write("add"),
     ],
     is_basic: false,
+    values: super::Values::Fixed,
     peak_rate: PEAK_RATE,
     next: |draws, _| {
         let key = draws.key();

@@ -35,6 +35,7 @@ pub static LOCK: Workload = Workload {
         },
     ],
     is_basic: false,
+    values: super::Values::Fixed,
     peak_rate: PEAK_RATE,
     next,
     final_read: None,

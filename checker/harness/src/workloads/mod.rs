@@ -50,6 +50,8 @@ pub struct Workload {
     /// Whether the field `operations` of a description lists its functions. Only such workloads are
     /// assumed of a client program, and stored in format 1.
     pub is_basic: bool,
+    /// What becomes of the texts that it writes.
+    pub values: Values,
     /// Operations per second in contended phases of the load.
     pub peak_rate: u32,
     /// Draws the next operation of a client.
@@ -62,6 +64,18 @@ pub struct Workload {
     pub trial: fn(usize) -> Trial,
     /// Optional behaviour.
     pub hooks: Hooks,
+}
+
+/// What becomes of the texts that a workload writes.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Values {
+    /// It writes none whose size is free.
+    Fixed,
+    /// Each replaces the one before.
+    Replaced,
+    /// A key collects them.
+    Collected,
 }
 
 /// Operations with the results of a correct system, after [`Hooks::foreseeable`]. `None`: any success.

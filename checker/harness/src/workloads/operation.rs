@@ -139,6 +139,13 @@ impl Operation {
         of_steps.chain(self.function.writes.then_some(self.key)).collect()
     }
 
+    /// The texts that it writes.
+    pub fn new_values(&self) -> Vec<&str> {
+        let of_steps = self.steps().into_iter().filter_map(|step| step.new);
+        let own = self.argument.as_str().or(self.argument[1].as_str());
+        of_steps.chain(own.filter(|_| self.function.writes)).collect()
+    }
+
     /// The `value` field of its invocation.
     pub fn invoked(&self) -> Json {
         self.with_key(&self.argument)

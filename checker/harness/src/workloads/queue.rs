@@ -19,6 +19,7 @@ pub static QUEUE: Workload = Workload {
         },
     ],
     is_basic: false,
+    values: super::Values::Collected,
     peak_rate: PEAK_RATE,
     next,
     final_read: Some(|key| QUEUE.call("drain", key, ())),

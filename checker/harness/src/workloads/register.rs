@@ -15,6 +15,7 @@ pub static REGISTER: Workload = Workload {
         Function { may_be_refused: true, ..Function::write("cas") },
     ],
     is_basic: true,
+    values: super::Values::Replaced,
     peak_rate: 2_000,
     next,
     final_read: Some(read),

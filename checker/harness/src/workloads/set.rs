@@ -11,6 +11,7 @@ pub static SET: Workload = Workload {
     help: "Add elements to sets, and read all of them",
     functions: &[Function::read("read", |_, value| list(value.get(1)?)), Function::write("add")],
     is_basic: true,
+    values: super::Values::Collected,
     peak_rate: PEAK_RATE,
     next: |draws, seen_values| {
         let key = draws.key_of_round(seen_values.round());

@@ -13,6 +13,7 @@ pub static APPEND: Workload = Workload {
     help: "Append to lists and read them, in transactions on several keys",
     functions: &[Function::read(TXN, |txn, value| parse(txn, value, list))],
     is_basic: true,
+    values: super::Values::Collected,
     peak_rate: PEAK_RATE,
     next: |draws, seen_values| {
         let (round, count) = (seen_values.round(), draws.random.usize(1..=STEPS_MAX));
@@ -34,6 +35,7 @@ pub static RW_REGISTER: Workload = Workload {
     help: "Write and read single values, in transactions on several keys",
     functions: &[Function::read(TXN, |txn, value| parse(txn, value, text))],
     is_basic: false,
+    values: super::Values::Replaced,
     peak_rate: PEAK_RATE,
     next: next_on_registers,
     final_read: Some(|key| of(&RW_REGISTER, &[(key, None)])),

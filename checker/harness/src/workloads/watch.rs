@@ -23,6 +23,7 @@ pub static WATCH: Workload = Workload {
         Function::read("watch", |_, value| Some(Json::from_iter(messages(&value[1])?))),
     ],
     is_basic: false,
+    values: super::Values::Fixed,
     peak_rate: PEAK_RATE,
     next,
     // A stream has no end, and no node needs to have all of it.

@@ -14,6 +14,7 @@ use std::fs::File;
 use std::io;
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
+use std::sync::Arc;
 
 use fastrand::Rng;
 
@@ -24,14 +25,15 @@ pub(super) const PAGE: u64 = 4096;
 /// Size of a sector in bytes. A disk writes each sector completely or not at all.
 pub(super) const SECTOR: u64 = 512;
 
-type Page = Box<[u8; PAGE as usize]>;
+/// Copies of a disk share their pages.
+type Page = Arc<[u8; PAGE as usize]>;
 
 const ZEROS: [u8; PAGE as usize] = [0; PAGE as usize];
 
 /// The bytes of a file, or the target of a symbolic link.
 ///
 /// Invariant: all bytes after `size` are zero, and no page is in both `pages` and `reserved`.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Contents {
     size: u64,
     /// Missing pages are zero.
@@ -40,11 +42,15 @@ pub(super) struct Contents {
     reserved: Ranges,
     /// The state at the last sync, if the file has changed since.
     synced: Option<Synced>,
+    /// What the disk has in place of the pages whose sync has failed. Linux keeps such a page in its cache,
+    /// but writes it only if it changes again. No page is both here and in `synced`.
+    dropped: BTreeMap<u64, Option<Page>>,
 }
 
 /// The state of a file at its last sync.
 ///
 /// Invariant: `kept <= size` and `kept <= resized`.
+#[derive(Clone)]
 struct Synced {
     size: u64,
     /// The old contents of the pages that have changed since; `None` if a page was missing.
@@ -63,6 +69,8 @@ pub(super) enum Survivors {
     First,
     /// Truncations, extensions and any sectors, but not all.
     Any,
+    /// As `Any`, but appended bytes have no holes.
+    Ordered,
     All,
 }
 
@@ -146,6 +154,73 @@ impl Contents {
         self.synced = None;
     }
 
+    /// Whether the size has changed since the last sync.
+    pub fn is_resized(&self) -> bool {
+        self.synced
+            .as_ref()
+            .is_some_and(|synced| synced.kept != self.size || synced.size != self.size)
+    }
+
+    /// Does what a failed sync does in Linux: the size becomes durable, but the changed pages never do.
+    pub fn drop_unsynced(&mut self) {
+        let Some(mut synced) = self.synced.take() else { return };
+        synced.apply_sizes();
+        self.dropped
+            .extend(synced.pages.into_iter().filter(|(page, _)| self.pages.contains_key(page)));
+    }
+
+    pub fn has_dropped_data(&self) -> bool {
+        !self.dropped.is_empty()
+    }
+
+    /// Replaces the pages whose sync has failed by what the disk has.
+    pub fn evict(&mut self) {
+        for (page, old) in std::mem::take(&mut self.dropped) {
+            self.pages.insert(page, old.unwrap_or_else(|| Arc::new(ZEROS)));
+        }
+    }
+
+    pub fn has_bytes_of(&self, other: &Contents) -> bool {
+        self.size == other.size && self.pages == other.pages
+    }
+
+    /// Draws the position of a byte that is not zero.
+    pub fn draw_byte(&self, random: &mut Rng) -> Option<u64> {
+        let used = Vec::from_iter(self.pages.iter().filter(|(_, bytes)| ***bytes != ZEROS));
+        let (page, bytes) = random.choice(used)?;
+        let places = Vec::from_iter((0..PAGE).filter(|at| bytes[*at as usize] != 0));
+        Some(page * PAGE + random.choice(places)?)
+    }
+
+    /// The sectors that differ from those of `newer`, as ranges of bytes within both sizes.
+    pub fn differences(&self, newer: &Contents) -> Vec<Range<u64>> {
+        let (size, mut found) = (self.size.min(newer.size), Vec::<Range<u64>>::new());
+        for page in newer.synced.iter().flat_map(|synced| synced.pages.keys().copied()) {
+            for bytes in (page * PAGE / SECTOR..(page + 1) * PAGE / SECTOR).map(bytes_of) {
+                let bytes = bytes.start..bytes.end.min(size);
+                let part = within(page, &bytes);
+                if bytes.is_empty() || self.page(page)[part.clone()] == newer.page(page)[part] {
+                    continue;
+                }
+                match found.last_mut() {
+                    Some(last) if last.end == bytes.start => last.end = bytes.end,
+                    _ => found.push(bytes),
+                }
+            }
+        }
+        found
+    }
+
+    /// The size at the last sync.
+    pub fn synced_size(&self) -> u64 {
+        self.synced.as_ref().map_or(self.size, |synced| synced.size)
+    }
+
+    /// The position from which all bytes were appended since the last sync.
+    pub fn appended_from(&self) -> u64 {
+        self.synced.as_ref().map_or(self.size, |synced| synced.resized)
+    }
+
     /// Writes the contents to an empty file of this machine.
     pub fn copy_to(&self, copy: &File) -> io::Result<()> {
         for (page, bytes) in &self.pages {
@@ -157,17 +232,16 @@ impl Contents {
     /// Undoes the changes since the last sync, except `survivors`.
     pub fn lose_power(&mut self, survivors: Survivors, random: &mut Rng) {
         let Some(mut synced) = self.synced.take() else { return };
-        let written = match survivors {
-            Survivors::All => return,
-            Survivors::None => None,
-            Survivors::First | Survivors::Any => self.draw_sectors(&synced, survivors, random),
-        };
-        if let Some(written) = written {
+        if survivors == Survivors::All {
+            return;
+        }
+        if survivors != Survivors::None {
+            let written = self.draw_sectors(&synced, survivors, random).unwrap_or_default();
             synced.apply_sizes();
             for sector in written {
                 let (page, bytes) = (sector * SECTOR / PAGE, bytes_of(sector));
                 let old = synced.pages.get_mut(&page).expect("the sector has changed");
-                old.get_or_insert_with(|| Box::new(ZEROS))[within(page, &bytes)]
+                Arc::make_mut(old.get_or_insert_with(|| Arc::new(ZEROS)))[within(page, &bytes)]
                     .copy_from_slice(&self.page(page)[within(page, &bytes)]);
                 synced.size = synced.size.max(self.size.min(bytes.end));
             }
@@ -218,7 +292,8 @@ impl Contents {
         }
         let ends = [appended.first(), appended.last()].map(|end| end.map(|end| end / per_page));
         let mut pages: BTreeSet<u64> = appended.iter().map(|sector| sector / per_page).collect();
-        pages.retain(|page| ends.contains(&Some(*page)) || random.bool());
+        let is_ordered = survivors == Survivors::Ordered;
+        pages.retain(|page| is_ordered || ends.contains(&Some(*page)) || random.bool());
         written.extend(appended.iter().filter(|sector| pages.contains(&(*sector / per_page))));
         written.truncate(count - 1);
         Some(written)
@@ -235,13 +310,15 @@ impl Contents {
     }
 
     /// Returns a page to change, and remembers its contents before the first change since a sync.
-    fn page_mut(&mut self, page: u64) -> &mut Page {
+    fn page_mut(&mut self, page: u64) -> &mut [u8; PAGE as usize] {
         let synced = self.synced.as_mut().expect("`prepare_change` was called");
-        synced.pages.entry(page).or_insert_with(|| self.pages.get(&page).cloned());
-        self.pages.entry(page).or_insert_with(|| {
+        let on_disk =
+            || self.dropped.remove(&page).unwrap_or_else(|| self.pages.get(&page).cloned());
+        synced.pages.entry(page).or_insert_with(on_disk);
+        Arc::make_mut(self.pages.entry(page).or_insert_with(|| {
             self.reserved.remove(page..page + 1);
-            Box::new(ZEROS)
-        })
+            Arc::new(ZEROS)
+        }))
     }
 }
 
@@ -249,7 +326,8 @@ impl Synced {
     /// Applies the truncations and extensions since the sync to the old contents.
     fn apply_sizes(&mut self) {
         for (page, old) in self.pages.range_mut(self.kept / PAGE..) {
-            old.iter_mut().for_each(|old| old[within(*page, &(self.kept..u64::MAX))].fill(0));
+            let cut = within(*page, &(self.kept..u64::MAX));
+            old.iter_mut().for_each(|old| Arc::make_mut(old)[cut.clone()].fill(0));
         }
         self.size = self.resized;
     }
@@ -329,6 +407,26 @@ mod tests {
             file.write(0, &[2; 1024]);
         });
         assert_eq!(found, ["", "11", "2"]);
+    }
+
+    #[test]
+    fn truncation_may_survive_alone() {
+        assert_eq!(states(1024, 512, |file| file.resize(0)), ["", "11"]);
+    }
+
+    #[test]
+    fn data_of_a_failed_sync_is_lost_although_the_next_one_succeeds_unless_it_is_written_again() {
+        let mut file = Contents::default();
+        file.write(0, &[1; 100]);
+        file.sync();
+        file.write(100, &[2; 8_092]);
+        file.drop_unsynced();
+        file.write(8_000, &[3]);
+        file.sync();
+        let bytes = |file: &Contents| [0, 100, 5_000, 8_000].map(|at| all(file)[at]);
+        assert_eq!(bytes(&file), [1, 2, 2, 3]);
+        file.evict();
+        assert_eq!(bytes(&file), [1, 0, 2, 3]);
     }
 
     #[test]

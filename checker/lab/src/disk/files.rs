@@ -18,13 +18,15 @@ use rustix::io::Errno;
 
 use super::contents::{Contents, Survivors};
 use super::journal::{Change, Journal, Name, Step};
+use super::loss::{Rules, Undone};
 
 /// The inode number of the root directory.
 pub(super) const ROOT: u64 = 1;
 
 /// A file, a directory or a symbolic link.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Inode {
+    pub number: u64,
     /// Type and permissions, as in `stat`.
     pub mode: u32,
     /// Time of the last change of the contents, since 1970.
@@ -36,6 +38,10 @@ pub(super) struct Inode {
     pub contents: Contents,
     /// The directory above a directory; `None` for the root and for files.
     parent: Option<u64>,
+    /// The name that it got last.
+    name: Option<Name>,
+    /// Whether it has replaced another file since its last sync. ext4 then writes its contents first.
+    has_replaced: bool,
     /// Whether a name of the file has changed since its last sync. Saves most syncs a search.
     is_renamed: bool,
     /// Number of references to the file: by the kernel, and by names that a power loss would
@@ -51,7 +57,9 @@ pub(super) struct Entry<'a> {
     pub inode: u64,
 }
 
+#[derive(Clone)]
 pub(super) struct Files {
+    pub rules: Rules,
     inodes: BTreeMap<u64, Inode>,
     /// The inode of each name, by [`key`].
     names: BTreeMap<(u64, u64, Vec<u8>), u64>,
@@ -61,9 +69,9 @@ pub(super) struct Files {
 }
 
 impl Inode {
-    fn new(mode: u32) -> Inode {
+    fn new(number: u64, mode: u32) -> Inode {
         let now = now();
-        Inode { mode, modified: now, accessed: now, ..Inode::default() }
+        Inode { number, mode, modified: now, accessed: now, ..Inode::default() }
     }
 
     pub fn kind(&self) -> FileType {
@@ -80,9 +88,32 @@ impl Inode {
 impl Files {
     /// Creates a disk with an empty root directory.
     pub fn new() -> Files {
-        let root = Inode { links: 1, ..Inode::new(FileType::Directory.as_raw_mode() | 0o700) };
+        let root =
+            Inode { links: 1, ..Inode::new(ROOT, FileType::Directory.as_raw_mode() | 0o700) };
         let (inodes, names) = (BTreeMap::from([(ROOT, root)]), BTreeMap::new());
-        Files { inodes, names, journal: Journal::default(), last: ROOT }
+        Files { rules: Rules::default(), inodes, names, journal: Journal::default(), last: ROOT }
+    }
+
+    /// Returns an empty disk with the same rules.
+    pub fn emptied(&self) -> Files {
+        Files { rules: self.rules, ..Files::new() }
+    }
+
+    /// The latest path of a file, for messages.
+    pub fn path(&self, inode: u64) -> String {
+        let name = self.inodes.get(&inode).and_then(|found| found.name.as_ref());
+        name.map_or(String::from(if inode == ROOT { "." } else { "?" }), |name| self.path_of(name))
+    }
+
+    /// The path of a name, for messages.
+    pub fn path_of(&self, name: &Name) -> String {
+        let above = |name: &&Name| self.inodes.get(&name.0)?.name.as_ref();
+        // Removed directories may name each other.
+        let names = std::iter::successors(Some(name), above).take(32);
+        let text = |name: &Name| String::from_utf8_lossy(&name.1).escape_debug().to_string();
+        let mut parts = Vec::from_iter(names.map(text));
+        parts.reverse();
+        parts.join("/")
     }
 
     /// Returns an inode for reading.
@@ -143,7 +174,7 @@ impl Files {
     /// `contents`: the target of a symbolic link, otherwise empty; as durable as the name.
     pub fn create(&mut self, mode: u32, contents: &[u8]) -> u64 {
         self.last += 1;
-        let mut inode = Inode::new(mode);
+        let mut inode = Inode::new(self.last, mode);
         inode.contents.write(0, contents);
         inode.contents.sync();
         self.inodes.insert(self.last, inode);
@@ -153,12 +184,19 @@ impl Files {
     /// Makes each name refer to its inode, or removes the name if that is `None`. A power loss undoes
     /// all of these changes, or none.
     pub fn rename(&mut self, names: impl IntoIterator<Item = (Name, Option<u64>)>) {
-        let mut step = Step { changes: Vec::new(), moves_directory: false };
+        let mut step = Step { changes: Vec::new(), moves_directory: false, is_committed: false };
         for (name, new) in names {
             let change = Change { old: self.replace(&name, new), name, new };
             if let Some(old) = change.old.and_then(|old| self.inodes.get_mut(&old)) {
                 old.held += 1;
                 step.moves_directory |= old.kind() == FileType::Directory;
+            }
+            if let Some(new) = change.old.and(change.new).and_then(|new| self.inodes.get_mut(&new))
+            {
+                new.has_replaced = true;
+                if self.rules == Rules::Ext4 {
+                    new.contents.sync();
+                }
             }
             for inode in change.inodes() {
                 self.inodes.entry(inode).and_modify(|inode| inode.is_renamed = true);
@@ -175,6 +213,7 @@ impl Files {
     fn replace(&mut self, name: &Name, inode: Option<u64>) -> Option<u64> {
         if let Some(inode) = inode.and_then(|inode| self.inodes.get_mut(&inode)) {
             inode.links += 1;
+            inode.name = Some(name.clone());
             inode.parent = (inode.kind() == FileType::Directory).then_some(name.0);
         }
         let old = match inode {
@@ -228,11 +267,21 @@ impl Files {
     /// Makes the contents or the entries of `inode` durable, and its names.
     pub fn sync(&mut self, inode: u64) -> Result<(), Errno> {
         let synced = self.inode_mut(inode)?;
+        let has_names =
+            std::mem::take(&mut synced.is_renamed) || synced.kind() == FileType::Directory;
+        let commits = has_names || synced.contents.is_resized();
         synced.contents.sync();
-        if std::mem::take(&mut synced.is_renamed) || synced.kind() == FileType::Directory {
+        synced.has_replaced = false;
+        if commits && self.rules == Rules::Ext4 {
+            let durable = self.journal.take_all();
+            self.forget(durable);
+        } else if has_names {
             let parent = |inode| self.inodes.get(&inode)?.parent;
             let durable = self.journal.take_synced(inode, parent);
             self.forget(durable);
+        }
+        if commits {
+            self.journal.commit();
         }
         Ok(())
     }
@@ -242,6 +291,16 @@ impl Files {
         self.inodes.values_mut().for_each(|inode| inode.contents.sync());
         let durable = self.journal.take_all();
         self.forget(durable);
+    }
+
+    /// Whether a sync has failed, and Linux still has its data.
+    pub fn has_dropped_data(&self) -> bool {
+        self.inodes.values().any(|inode| inode.contents.has_dropped_data())
+    }
+
+    /// Forgets the data of failed syncs.
+    pub fn evict(&mut self) {
+        self.inodes.values_mut().for_each(|inode| inode.contents.evict());
     }
 
     /// Copies all files to `to`, an empty directory of this machine.
@@ -260,33 +319,59 @@ impl Files {
         Ok(())
     }
 
-    /// Undoes changes that were not synced. The kernel must not refer to any inode afterwards. Returns
-    /// the result of [`Files::unsynced`] before.
+    /// Undoes changes that were not synced. The kernel must not refer to any inode afterwards.
     ///
     /// Half of the time, all unsynced changes of a file are lost, which best reveals a missing sync.
     /// The same holds for names. They never all survive, because that would be only a kill.
-    pub fn lose_power(&mut self, random: &mut Rng) -> usize {
-        let (unsynced, steps) = (self.unsynced(), self.journal.take_all());
+    pub fn lose_power(&mut self, random: &mut Rng) -> Undone {
+        let (mut undone, steps) = (Undone::default(), self.journal.take_all());
+        self.evict();
         // File systems write their journals in order.
         let kept = if steps.is_empty() || random.bool() { 0 } else { random.usize(..steps.len()) };
+        for step in &steps[kept..] {
+            let what = format!("{} is undone", self.describe(step));
+            let why = step
+                .is_committed
+                .then(|| format!("{what}, although a later sync commits the journal"));
+            undone.beyond_ext4.extend(why);
+            undone.changes.push(what);
+        }
         for change in steps[kept..].iter().flat_map(|step| &step.changes).rev() {
             self.replace(&change.name, change.old);
+            change.new.into_iter().for_each(|new| {
+                _ = self.inodes.entry(new).and_modify(|it| it.has_replaced = false)
+            });
         }
         self.inodes.retain(|_, inode| inode.links > 0);
         self.inodes.values_mut().for_each(|inode| inode.held = 0);
-        let files = self.inodes.values_mut().map(|inode| &mut inode.contents);
-        let mut files: Vec<&mut Contents> = files.filter(|file| file.is_unsynced()).collect();
+        let files = self.inodes.values().filter(|inode| inode.contents.is_unsynced());
+        let mut files: Vec<u64> = files.map(|inode| inode.number).collect();
         random.shuffle(&mut files);
         for (index, file) in files.into_iter().enumerate() {
             let survivors = match random.u8(..8) {
                 0..4 => Survivors::None,
                 4 if index > 0 => Survivors::All,
                 4 | 5 => Survivors::First,
+                _ if self.rules == Rules::Ext4 => Survivors::Ordered,
                 _ => Survivors::Any,
             };
-            file.lose_power(survivors, random);
+            let (path, file) =
+                (self.path(file), self.inodes.get_mut(&file).expect("it was listed"));
+            let before = file.contents.clone();
+            file.contents.lose_power(survivors, random);
+            undone.add_file(&path, &before, &file.contents, std::mem::take(&mut file.has_replaced));
         }
-        unsynced
+        undone
+    }
+
+    fn describe(&self, step: &Step) -> String {
+        match &step.changes[..] {
+            [to, from] => {
+                format!("the rename of {} to {}", self.path_of(&from.name), self.path_of(&to.name))
+            }
+            [Change { name, new: None, .. }] => format!("the removal of {}", self.path_of(name)),
+            changes => format!("the creation of {}", self.path_of(&changes[0].name)),
+        }
     }
 }
 
@@ -379,6 +464,24 @@ mod tests {
     fn rename_after_the_sync_of_a_file_needs_a_sync_of_the_directory() {
         assert_eq!(outcomes("touch new; fsync new; mv new a"), ["new"]);
         assert_eq!(outcomes("touch new; fsync new; mv new a; fsync ."), ["a"]);
+    }
+
+    #[test]
+    fn rename_before_the_sync_of_a_new_file_is_lost_only_beyond_ext4() {
+        let lose = |rules| {
+            let mut files = Files { rules, ..Files::new() };
+            for command in "touch a; sync; mv a b; touch log; fsync log".split("; ") {
+                run(&mut files, command).expect(command);
+            }
+            (files.lose_power(&mut Rng::with_seed(1)), listing(&files))
+        };
+        let (undone, left) = lose(Rules::Strict);
+        assert_eq!(
+            (&undone.changes[0][..], &left[..]),
+            ("the rename of a to b is undone", "a log")
+        );
+        assert_eq!(undone.beyond_ext4.len(), 1);
+        assert_eq!(lose(Rules::Ext4), (Undone::default(), String::from("b log")));
     }
 
     #[test]

@@ -16,6 +16,7 @@ pub(super) type Name = (u64, Vec<u8>);
 const STEPS_MAX: usize = 1_024;
 
 /// The change of one name from one inode to another. `None`: the name is free.
+#[derive(Clone)]
 pub(super) struct Change {
     pub name: Name,
     pub old: Option<u64>,
@@ -23,17 +24,20 @@ pub(super) struct Change {
 }
 
 /// The changes by one system call. All of them survive a power loss, or none.
+#[derive(Clone)]
 pub(super) struct Step {
     pub changes: Vec<Change>,
     /// Whether a directory is moved or removed. Such a step depends on all earlier ones: they may have
     /// emptied the directory, or moved its new parent out of it.
     pub moves_directory: bool,
+    /// Whether ext4 would have made the step durable, with a later sync of something else.
+    pub is_committed: bool,
 }
 
 /// The steps that are not durable, oldest first.
 ///
 /// Invariant: no durable step depends on one of them, so they can be undone from the end.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Journal {
     steps: VecDeque<Step>,
 }
@@ -52,6 +56,12 @@ impl Journal {
     pub fn push(&mut self, step: Step) -> Option<Step> {
         self.steps.push_back(step);
         (self.steps.len() > STEPS_MAX).then(|| self.steps.pop_front())?
+    }
+
+    /// Notes a sync with which ext4 would have written its whole journal.
+    pub fn commit(&mut self) {
+        let new = self.steps.iter_mut().rev().take_while(|step| !step.is_committed);
+        new.for_each(|step| step.is_committed = true);
     }
 
     /// Removes and returns all steps, oldest first.

@@ -15,6 +15,7 @@ use quorate_scheduler::guest;
 use rustix::fs::{FallocateFlags, FileType, RenameFlags};
 use rustix::io::Errno;
 
+use super::calls::{Call, Verb};
 use super::contents::{PAGE, SECTOR};
 use super::files::{Entry, Files, Inode, now};
 use super::journal::Name;
@@ -38,6 +39,9 @@ const CAPACITY: u64 = 1 << 28;
 
 /// How long the kernel may use attributes and names: forever, because only it changes them.
 const VALID_S: u64 = u32::MAX as u64;
+
+/// The flag of a `struct fuse_setattr_in` that changes the size.
+const SETS_SIZE: u32 = 1 << 3;
 
 mod kind {
     pub const LOOKUP: u32 = 1;
@@ -91,6 +95,39 @@ impl<'a> Request<'a> {
         matches!(self.kind, kind::FSYNC | kind::FSYNCDIR)
     }
 
+    /// The call of a program behind the request, if it changes the disk or syncs it.
+    pub fn call(&self, files: &Files) -> Option<Call> {
+        /// `FUSE_WRITE_CACHE`: Linux writes the pages of a mapped file, at a time of its own.
+        const FROM_CACHE: u32 = 1;
+        let Request { kind, inode, body, .. } = *self;
+        let named = |at: usize| files.path_of(&(inode, text(body, at).to_vec()));
+        let (verb, path) = match kind {
+            kind::WRITE if u32_at(body, 20) & FROM_CACHE == 0 => (Verb::Write, files.path(inode)),
+            kind::FSYNC | kind::FSYNCDIR => (Verb::Sync, files.path(inode)),
+            kind::SETATTR if u32_at(body, 0) & SETS_SIZE != 0 => (Verb::Resize, files.path(inode)),
+            kind::FALLOCATE => (Verb::Resize, files.path(inode)),
+            kind::MKNOD => (Verb::Create, named(16)),
+            kind::MKDIR | kind::LINK => (Verb::Create, named(8)),
+            kind::UNLINK | kind::RMDIR => (Verb::Remove, named(0)),
+            kind::RENAME => (Verb::Rename, named(8)),
+            kind::RENAME2 => (Verb::Rename, named(16)),
+            _ => return None,
+        };
+        Some(Call { verb, path, may_fail: matches!(kind, kind::WRITE | kind::FSYNC) })
+    }
+
+    /// The bytes of a write; none for other requests.
+    pub fn written(&self) -> &[u8] {
+        if self.kind == kind::WRITE { &self.body[40..] } else { &[] }
+    }
+
+    /// Applies the first bytes of a write.
+    pub fn write(&self, files: &mut Files, size_bytes: usize) -> Result<Vec<u8>, Errno> {
+        let file = files.inode_mut(self.inode)?.change();
+        file.write(u64_at(self.body, 8), &self.written()[..size_bytes]);
+        Ok(u32s(&[size_bytes as u32, 0]))
+    }
+
     /// Returns a copy of a sync, which needs no body.
     pub fn without_body(&self) -> Request<'static> {
         Request { kind: self.kind, id: self.id, inode: self.inode, body: &[] }
@@ -114,9 +151,18 @@ impl<'a> Request<'a> {
         }
     }
 
-    /// Returns the reply of a full disk to a request that depends on space.
-    pub fn without_space(&self) -> Result<Vec<u8>, Errno> {
-        if self.kind == kind::STATFS { Ok(space(0, 0)) } else { Err(Errno::NOSPC) }
+    /// Returns the reply of a full disk to a request that depends on space. A write fills the pages that it has.
+    pub fn without_space(&self, files: &mut Files) -> Result<Vec<u8>, Errno> {
+        match self.kind {
+            kind::STATFS => Ok(space(0, 0)),
+            kind::WRITE => {
+                let (start, file) = (u64_at(self.body, 8), &files.inode(self.inode)?.contents);
+                let ends = (start / PAGE + 1..).map(|page| page * PAGE);
+                let end = ends.take_while(|end| !file.needs_space(start..*end)).last();
+                self.write(files, (end.ok_or(Errno::NOSPC)? - start) as usize)
+            }
+            _ => Err(Errno::NOSPC),
+        }
     }
 
     /// Sends a reply, unless the kernel expects none.
@@ -200,10 +246,7 @@ impl<'a> Request<'a> {
                 let size_bytes = u32_at(body, 16) as usize;
                 Ok(files.inode(inode)?.contents.read(u64_at(body, 8), size_bytes))
             }
-            kind::WRITE => {
-                files.inode_mut(inode)?.change().write(u64_at(body, 8), &body[40..]);
-                Ok(u32s(&[body.len() as u32 - 40, 0]))
-            }
+            kind::WRITE => self.write(files, self.written().len()),
             kind::FALLOCATE => {
                 let bytes = u64_at(body, 8)..u64_at(body, 8) + u64_at(body, 16);
                 let flags = FallocateFlags::from_bits_retain(u32_at(body, 24));
@@ -225,7 +268,6 @@ impl<'a> Request<'a> {
 /// Applies a `struct fuse_setattr_in`.
 fn set_attributes(file: &mut Inode, body: &[u8]) {
     const MODE: u32 = 1;
-    const SIZE: u32 = 1 << 3;
     const ACCESSED: u32 = 1 << 4;
     const MODIFIED: u32 = 1 << 5;
     /// The distance from the flag of a time to the flag that selects the current time.
@@ -238,7 +280,7 @@ fn set_attributes(file: &mut Inode, body: &[u8]) {
     if has(MODE) {
         file.mode = u32_at(body, 68);
     }
-    if has(SIZE) {
+    if has(SETS_SIZE) {
         file.change().resize(u64_at(body, 16));
     }
     if has(ACCESSED) {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Ranges {
     /// The end of each range, by its start. Invariant: no range is empty, and none overlap.
     ends: BTreeMap<u64, u64>,

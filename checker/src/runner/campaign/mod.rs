@@ -8,8 +8,8 @@ use std::path::PathBuf;
 use std::time::Instant;
 
 use super::execute::FinishedRun;
-use super::{Error, Interrupts, hold, print, shrink, start};
-use crate::records::{Label, Settings};
+use super::{Error, Interrupts, hold, print, shrink_to, start};
+use crate::records::{Label, Results, Settings};
 use crate::verdict::{BAD_ARGUMENTS, Verdict};
 use crate::{nodes, stdio};
 
@@ -31,7 +31,7 @@ pub struct Campaign {
     pub settings: Settings,
     /// The run to repeat. Then `settings` has only the options that `--replay` allows.
     pub replay: Option<PathBuf>,
-    /// The `--tries` of a search for the smallest set of faults, which keeps only an invalid run.
+    /// The `--tries` of a search for the smallest set of faults, which keeps only a run with the same verdict.
     pub shrink_tries: Option<u32>,
     /// The seeds of the runs; `None` for a single run, which has no table.
     pub seeds: Option<Seeds>,
@@ -50,12 +50,15 @@ impl Campaign {
     /// Performs all runs, prints their results, and returns the exit code. Fails if the arguments
     /// are wrong, or if a single run has no verdict. Needs the main thread, like [`super::run`].
     pub fn run(&self) -> Result<u8, Error> {
-        let settings = match &self.replay {
+        let mut settings = match &self.replay {
             Some(dir) => self.settings.replaying(dir)?,
             None => self.settings.clone(),
         };
         if let Some(tries) = self.shrink_tries {
-            return shrink(settings, tries).map(Verdict::code);
+            let stored = self.replay.as_deref().and_then(|dir| Results::read(dir).ok());
+            let has_crashed = stored.is_some_and(|results| results.verdict == Verdict::Crashed);
+            let wanted = if has_crashed { Verdict::Crashed } else { Verdict::Invalid };
+            return shrink_to(wanted, settings, tries).map(Verdict::code);
         }
         if let Some(seeds) = self.seeds.filter(|_| settings.deterministic.is_some()) {
             return self.search(&settings, seeds);
@@ -76,6 +79,7 @@ impl Campaign {
         for at in 0..rows.len() {
             let ended = self.perform(&settings, &mut rows[at], |it| start(it, &interrupts));
             save(&rows).map_err(Error::io("--junit"))?;
+            ended.iter().for_each(|run| settings.aiming.earlier.add(&run.disks.crash_points));
             let goes_on = match ended {
                 Ok(mut run) if self.seeds.is_none() => {
                     print(&run).and_then(|()| hold(&mut run, &interrupts))?;

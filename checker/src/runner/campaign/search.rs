@@ -13,6 +13,7 @@ use quorate_terminal::counted;
 
 use super::row::{Row, State};
 use super::{Campaign, FAILURES_MAX, Junit, Seeds, Table, is_fatal, unwritable};
+use crate::nodes::CrashPoints;
 use crate::records::{Label, Settings};
 use crate::runner::execute::execute;
 use crate::runner::{Error, Interrupts, StatusLine};
@@ -28,6 +29,8 @@ struct Found {
     /// Number of seeds that were started.
     started: usize,
     rows: Vec<Row>,
+    /// The counts of all seeds so far.
+    crash_points: CrashPoints,
     /// The seeds that may not repeat, each with a reason.
     inexact: BTreeMap<u64, String>,
     /// Whether no further seed may start, and the error that no other seed can avoid.
@@ -76,9 +79,11 @@ impl Campaign {
             let mut settings = settings.clone();
             settings.deterministic.iter_mut().for_each(|own| own.turn += core);
             while let Some(seed) = take() {
+                settings.aiming.earlier.clone_from(&lock(&found).crash_points);
                 let mut row = Row::planned(&settings, seed);
                 let ended =
                     self.perform(&settings, &mut row, |it| execute(it.clone(), &interrupts, true));
+                ended.iter().for_each(|run| lock(&found).crash_points.add(&run.disks.crash_points));
                 let ended = ended.map(|run| run.caveat);
                 // A run that the interrupt has cut short says nothing.
                 if !interrupts.received() || row.verdict() == Some(Verdict::Invalid) {
@@ -144,7 +149,8 @@ impl Campaign {
 impl Found {
     /// `ended`: the caveat of the run, or its error.
     fn add(&mut self, row: Row, ended: Result<Option<String>, Error>, stops_at_first: bool) {
-        self.is_over |= stops_at_first && row.verdict() == Some(Verdict::Invalid);
+        self.is_over |=
+            stops_at_first && matches!(row.verdict(), Some(Verdict::Invalid | Verdict::Crashed));
         match ended {
             Ok(caveat) => self.inexact.extend(caveat.map(|caveat| (row.seed, caveat))),
             Err(error)

@@ -4,6 +4,7 @@
 
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{IpAddr, SocketAddr, TcpStream};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use quorate_client::wire::NodeId;
@@ -20,7 +21,7 @@ pub(super) const CLIENT: super::BuiltIn = super::BuiltIn {
     workloads: &["register", "append", "set", "rw-register", "counter", "queue", "bank", "lock"],
     connect: |address, timeout, set| {
         let locks = lock::Locks::new(has_fencing(set));
-        let redis = Redis::connect(address.ip(), timeout)?;
+        let redis = Redis::connect(address, timeout)?;
         let master = redis.0.get_ref().peer_addr()?.ip();
         let node = (1..=32).find(|node| master == crate::sandbox::address(*node)).map(NodeId);
         Ok(Box::new(Master { redis, locks, node }))
@@ -30,6 +31,9 @@ pub(super) const CLIENT: super::BuiltIn = super::BuiltIn {
 
 /// The port of Sentinel.
 const SENTINEL: u16 = 26379;
+
+/// Whether the system of this process has Sentinels.
+static HAS_SEEN_SENTINEL: AtomicBool = AtomicBool::new(false);
 
 /// The name of the master in the configuration of Sentinel.
 const MASTER: &str = "main";
@@ -63,11 +67,27 @@ impl Reply {
 }
 
 impl Redis {
-    /// Connects to the master that the Sentinel of a node reports.
-    pub fn connect(node: IpAddr, timeout: Duration) -> io::Result<Redis> {
-        let mut sentinel = Redis::open(SocketAddr::new(node, SENTINEL), timeout)?;
+    /// Connects to the master that the Sentinel of a node reports. Without a Sentinel, connects to the node, if
+    /// that is a master.
+    pub fn connect(node: SocketAddr, timeout: Duration) -> io::Result<Redis> {
+        let mut sentinel = match Redis::open(SocketAddr::new(node.ip(), SENTINEL), timeout) {
+            Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => {
+                let mut redis = Redis::open(node, timeout)?;
+                // A master that has just restarted may have been replaced, which only a Sentinel knows.
+                let is_single = !HAS_SEEN_SENTINEL.load(Ordering::Relaxed) && redis.is_master()?;
+                return if is_single {
+                    Ok(redis)
+                } else {
+                    Err(io::Error::other(format!("Sentinel: {error}")))
+                };
+            }
+            sentinel => sentinel?,
+        };
+        HAS_SEEN_SENTINEL.store(true, Ordering::Relaxed);
         let master = sentinel.call(&["SENTINEL", "get-master-addr-by-name", MASTER])?;
-        let unknown = || io::Error::other(format!("Sentinel reports no master: {master:?}"));
+        let unknown = || {
+            io::Error::other(format!("Sentinel knows no master with the name {MASTER}: {master:?}"))
+        };
         let address = match &master {
             Reply::Array(parts) => match &parts[..] {
                 [Reply::Bulk(ip), Reply::Bulk(port)] => format!("{ip}:{port}").parse().ok(),
@@ -93,7 +113,9 @@ impl Redis {
     }
 
     fn open(address: SocketAddr, timeout: Duration) -> io::Result<Redis> {
-        let stream = TcpStream::connect_timeout(&address, timeout)?;
+        let stream = TcpStream::connect_timeout(&address, timeout);
+        let stream =
+            stream.map_err(|error| io::Error::new(error.kind(), format!("{address}: {error}")))?;
         stream.set_nodelay(true)?;
         stream.set_read_timeout(Some(timeout))?;
         Ok(Redis(BufReader::new(stream)))

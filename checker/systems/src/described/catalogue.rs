@@ -1,6 +1,7 @@
 //! The systems that are built into this program: their descriptions, and the files beside them.
 
 use std::collections::BTreeMap;
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::{fs, io};
 
@@ -41,6 +42,11 @@ pub(super) const ALL: &[Entry] = &[
     entry!("mongodb", "checker_protocol.py", "mongodb_client.py"),
     entry!("nats", "checker_protocol.py", "nats_client.py"),
     entry!("zookeeper", "checker_protocol.py", "zookeeper_client.py"),
+    entry!("rabbitmq", "rabbitmq_client.py"),
+    entry!("pysyncobj", "embedded.py", "pysyncobj_store.py"),
+    entry!("sqlite", "embedded.py", "sqlite_store.py"),
+    entry!("leveldb", "embedded.py", "leveldb_store.py"),
+    entry!("duckdb", "embedded.py", "duckdb_store.py"),
     entry!(
         "maelstrom",
         "checker_protocol.py",
@@ -76,7 +82,8 @@ impl Source {
             // The names of a replay come from a file.
             let written = match name.contains('/') {
                 true => Err(io::Error::other("expected the name of a file without a directory")),
-                false => fs::write(&file, text),
+                false => fs::write(&file, text)
+                    .and_then(|()| fs::set_permissions(&file, fs::Permissions::from_mode(0o755))),
             };
             written.map_err(Error::io(&file))?;
         }

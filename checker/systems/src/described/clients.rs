@@ -9,7 +9,7 @@ use quorate_client::wire::NodeId;
 
 use super::Config;
 use super::description::ClientName;
-use crate::clients::program::{Launch, Mistakes, Pool, Program};
+use crate::clients::program::{Launch, Mistakes, Pool, Program, Remote};
 use crate::clients::{Access, Client, Connect, Roaming};
 use crate::workloads::{Completion, Operation, register};
 
@@ -17,7 +17,7 @@ use crate::workloads::{Completion, Operation, register};
 const CLIENTS_LOG: &str = "clients.log";
 
 /// The register that is read to test whether a node is ready. The load uses lower numbers.
-pub(super) const PROBED_KEY: usize = 1_000_000_000;
+pub(crate) const PROBED_KEY: usize = 1_000_000_000;
 
 impl Config {
     /// Creates a client. `mistakes`: counts those of its programs.
@@ -31,7 +31,7 @@ impl Config {
         let connect = self.connect(timeout, mistakes.clone());
         let roaming = Roaming::new(connect, first, nodes, is_pinned);
         match self.description.client {
-            ClientName::BuiltIn(_) => Box::new(roaming),
+            ClientName::BuiltIn(_) | ClientName::Store(_) => Box::new(roaming),
             ClientName::Program(_) => Box::new(Started::new(roaming)),
         }
     }
@@ -41,11 +41,14 @@ impl Config {
         (1..=self.names.nodes).filter(|node| self.description.serves(*node)).map(NodeId).collect()
     }
 
-    fn connect(&self, timeout: Duration, mistakes: Arc<Mistakes>) -> Connect {
+    pub(super) fn connect(&self, timeout: Duration, mistakes: Arc<Mistakes>) -> Connect {
         let (config, pool) = (self.clone(), Pool::new(self.description.client_reconnects));
         Box::new(move |id| match &config.description.client {
             ClientName::BuiltIn(client) => {
                 (client.connect)(config.address(id), timeout, &config.description.set)
+            }
+            ClientName::Store(_) => {
+                Ok(Box::new(Remote::connect(config.address(id), timeout, mistakes.clone())?))
             }
             ClientName::Program(_) => pool.connect(id, || {
                 let launch = config.launch(id, timeout).map_err(io::Error::other)?;
@@ -75,6 +78,22 @@ impl Config {
         })
     }
 
+    /// The shell command of a node of an embedded store. Its program runs in the data directory, so words that name
+    /// a file beside the description become paths.
+    pub(super) fn relay_command(&self, id: NodeId) -> Result<String, String> {
+        let Launch { words, dir, variables, .. } =
+            self.launch(id, self.description.timeout(false).unwrap_or(Duration::from_secs(1)))?;
+        let checker = std::env::current_exe().map_err(|error| error.to_string())?;
+        let located =
+            |word: String| Some(dir.join(&word)).filter(|it| it.is_file()).unwrap_or(word.into());
+        let variables = variables.iter().map(|(name, value)| format!("{name}={value}"));
+        let start = [checker, crate::relay::SUBCOMMAND.into(), "--".into()];
+        let words = start.into_iter().chain(words.into_iter().map(located));
+        let words = variables.chain(words.map(|it| it.to_string_lossy().into_owned()));
+        let words = Vec::from_iter(words.map(|word| super::template::quote_text(&word)));
+        self.description.with_path(&self.names, id.0, format!("exec env {}", words.join(" ")))
+    }
+
     /// Checks that some node serves clients, and that the client program exists.
     pub(super) fn check_client(&self) -> Result<(), String> {
         let (name, nodes) = (&self.name, self.names.nodes);
@@ -82,9 +101,13 @@ impl Config {
             return Err(format!("{name}: none of {nodes} nodes is in `clients`; raise --nodes"));
         };
         match self.launch(first, Duration::ZERO)?.words.first() {
-            Some(program) if !exists(program, &self.names.here) => Err(format!(
-                "{name}: client: no program {program:?}; install it, or correct the field `client`"
-            )),
+            Some(program) if !exists(program, &self.names.here) => {
+                let is_store = matches!(self.description.client, ClientName::Store(_));
+                let field = if is_store { "store" } else { "client" };
+                Err(format!(
+                    "{name}: {field}: no program {program:?}; install it, or correct the field `{field}`"
+                ))
+            }
             _ => Ok(()),
         }
     }

@@ -10,6 +10,7 @@ use quorate_client::wire::NodeId;
 
 use super::Config;
 use crate::clients::http;
+use crate::faults::{Command, Kind};
 use crate::text::printable;
 use crate::{nodes, stdio};
 
@@ -27,6 +28,7 @@ pub(super) enum Hook {
     Init,
     Ready,
     Leader,
+    Fault(Kind, Command),
 }
 
 /// The reason why a command did not succeed, in one line.
@@ -46,7 +48,7 @@ impl Hook {
         Duration::from_secs(match self {
             Hook::Setup => 300,
             Hook::Init => 60,
-            Hook::Version | Hook::Ready => 30,
+            Hook::Version | Hook::Ready | Hook::Fault(..) => 30,
             Hook::Leader => 10,
         })
     }
@@ -54,7 +56,11 @@ impl Hook {
 
 impl fmt::Display for Hook {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "`{}`", format!("{self:?}").to_lowercase())
+        let name = match self {
+            Hook::Fault(kind, command) => format!("faults.{kind}.{command:?}"),
+            hook => format!("{hook:?}"),
+        };
+        write!(f, "`{}`", name.to_lowercase())
     }
 }
 

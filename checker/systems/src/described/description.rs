@@ -5,11 +5,13 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fs, io};
 
+use quorate_lab::internal::disk::Rules;
 use serde::{Deserialize, Deserializer, Serialize, de};
 use toml::Spanned;
 
 use super::documented::Documented;
 use super::needs::Need;
+use super::own_faults::OwnFault;
 use super::quorate::QuorateNodes;
 use super::template::Names;
 use super::workloads::{Promises, basic_functions, functions};
@@ -43,8 +45,26 @@ pub(super) struct Description {
     processes: BTreeMap<String, Spanned<String>>,
     #[serde(default = "no_client")]
     pub client: ClientName,
-    #[serde(default = "three")]
+    /// The program that opens an embedded store. It replaces `run` and `client`.
+    store: Option<Vec<String>>,
+    #[serde(rename = "nodes")]
+    stated_nodes: Option<u16>,
+    #[serde(skip)]
     pub nodes: u16,
+    /// The default number of clients, for a system that is slow to reply.
+    concurrency: Option<u16>,
+    /// Whether only the leader serves clients, and the other nodes refuse them.
+    #[serde(default)]
+    pub only_leader_serves: bool,
+    /// The size of the largest value that the system takes, in bytes.
+    #[serde(default)]
+    pub value_size: u32,
+    /// The rules of the simulated disks. If it is given, every run has such disks.
+    pub disk: Option<Rules>,
+    #[serde(default)]
+    pub faults: BTreeMap<String, OwnFault>,
+    /// The kinds of faults that `all` has only if they are listed here, separated by commas.
+    pub fair: Option<Spanned<String>>,
     /// The role of each node. The last one is also that of all further nodes.
     #[serde(default)]
     pub roles: Vec<String>,
@@ -95,6 +115,9 @@ pub(super) struct Description {
     pub quorate: Option<QuorateNodes>,
 }
 
+/// The largest value. A reply of a client program must have room for several.
+pub const VALUE_BYTES_MAX: u32 = 2 << 20;
+
 type FunctionName = &'static str;
 
 /// The loss of nodes after which the system must accept writes again.
@@ -111,6 +134,8 @@ enum Survives {
 pub(super) enum ClientName {
     BuiltIn(&'static BuiltIn),
     Program(Vec<String>),
+    /// The program of an embedded store, which runs on each node.
+    Store(Vec<String>),
 }
 
 impl<'de> Deserialize<'de> for ClientName {
@@ -139,10 +164,6 @@ fn known_clients() -> String {
 
 fn no_client() -> ClientName {
     ClientName::Program(Vec::new())
-}
-
-fn three() -> u16 {
-    3
 }
 
 fn five() -> f64 {
@@ -240,6 +261,7 @@ impl Source {
             let line = error.span().map_or(1, |span| line_at(text, span.start));
             format!("{name}:{line}: {}", in_words(error.message()))
         })?;
+        description.complete().map_err(|why| format!("{name}: {why}"))?;
         for (setting, value) in &self.set {
             let Some(default) = description.set.get_mut(setting) else {
                 let known: Vec<&str> = description.set.keys().map(String::as_str).collect();
@@ -279,6 +301,56 @@ impl Source {
         catalogue::ALL.iter().map(|entry| entry.name).collect::<Vec<&str>>().join(", ")
     }
 
+    /// The default number of clients, if the description has one.
+    pub fn concurrency(&self) -> Option<usize> {
+        self.checked().concurrency.map(usize::from)
+    }
+
+    /// Whether the system is an embedded store.
+    pub fn is_embedded(&self) -> bool {
+        self.checked().store.is_some()
+    }
+
+    /// The rules of its disks, if every run is to simulate them.
+    pub fn disk(&self) -> Option<Rules> {
+        let Description { disk, store, .. } = self.checked();
+        disk.or(store.map(|_| Rules::default()))
+    }
+
+    /// The text of the description, and that of each file beside it that it names, by their names.
+    pub fn files(&self) -> BTreeMap<String, String> {
+        let mut files = self.companions.clone();
+        let beside = fs::read_dir(&self.here).into_iter().flatten().flatten();
+        let mut beside = Vec::from_iter(beside.filter(|_| catalogue::find(&self.name).is_none()));
+        let mut texts = vec![self.text.clone()];
+        while let Some(text) = texts.pop() {
+            // A script may import another by its name without the extension.
+            let is_named = |entry: &mut fs::DirEntry| {
+                let name = entry.file_name().to_string_lossy().into_owned();
+                let module = name.strip_suffix(".py").unwrap_or(&name);
+                [name.clone(), format!("import {module}"), format!("from {module} ")]
+                    .iter()
+                    .any(|it| text.contains(it))
+            };
+            for entry in beside.extract_if(.., is_named) {
+                let is_small = entry.metadata().is_ok_and(|it| it.len() < 1 << 20);
+                let Some(text) = is_small.then(|| fs::read_to_string(entry.path()).ok()).flatten()
+                else {
+                    continue;
+                };
+                files.insert(entry.file_name().to_string_lossy().into_owned(), text.clone());
+                texts.push(text);
+            }
+        }
+        files.insert(format!("{}.toml", self.short_name()), self.text.clone());
+        files
+    }
+
+    /// Returns the same system with these [`Source::files`] inside it, for another machine.
+    pub fn portable(&self) -> Source {
+        Source { companions: self.files(), here: PathBuf::from("/"), ..self.clone() }
+    }
+
     /// The settings that keep their defaults. Empty if the description is not valid.
     pub fn defaults(&self) -> BTreeMap<String, String> {
         let mut defaults = self.description().map(|read| read.set).unwrap_or_default();
@@ -288,6 +360,25 @@ impl Source {
 }
 
 impl Description {
+    /// Derives the fields that depend on `store`.
+    fn complete(&mut self) -> Result<(), String> {
+        self.nodes = self.stated_nodes.unwrap_or(if self.store.is_some() { 1 } else { 3 });
+        let Some(words) = self.store.clone() else { return Ok(()) };
+        let has_client = !matches!(&self.client, ClientName::Program(words) if words.is_empty());
+        if has_client || self.commands().next().is_some() || self.port.is_some() {
+            return Err(String::from(
+                "store replaces run, processes, client and port; remove these",
+            ));
+        }
+        if words.is_empty() {
+            return Err(String::from(
+                "store is empty; expected a command as in [\"python3\", \"store.py\"]",
+            ));
+        }
+        (self.client, self.port) = (ClientName::Store(words), Some(crate::relay::PORT));
+        Ok(())
+    }
+
     /// The commands of a node, by name.
     pub fn commands(&self) -> impl Iterator<Item = (&str, &str)> {
         let one = self.run.iter().map(|run| ("run", run.get_ref().as_str()));
@@ -299,6 +390,7 @@ impl Description {
         let of_node =
             of_node.chain(self.promises.templates()).chain(&self.version).chain(&self.init);
         let of_node = of_node.chain(self.quorate.iter().map(|nodes| &nodes.join));
+        let of_node = of_node.chain(self.faults.values().flat_map(OwnFault::templates));
         of_node.chain(&self.path).chain(&self.setup).chain(&self.ready).chain(&self.leader)
     }
 
@@ -307,7 +399,7 @@ impl Description {
     pub fn client_words(&self) -> impl Iterator<Item = (&str, bool)> {
         let words = match &self.client {
             ClientName::BuiltIn(_) => &[][..],
-            ClientName::Program(words) => words,
+            ClientName::Program(words) | ClientName::Store(words) => words,
         };
         words.iter().enumerate().map(move |(at, word)| {
             let is_script = at > 0 && matches!(words[at - 1].as_str(), "-c" | "-e");
@@ -346,8 +438,20 @@ impl Description {
     }
 
     fn check(&self) -> Result<(), String> {
-        if self.run.is_some() != self.processes.is_empty() {
-            return Err("expected either run = COMMAND or processes.NAME = COMMAND".to_string());
+        if self.store.is_none() && self.run.is_some() != self.processes.is_empty() {
+            return Err(
+                "expected either run = COMMAND, processes.NAME = COMMAND or store = [WORDS]"
+                    .to_string(),
+            );
+        }
+        if let Some(count) = self.concurrency.filter(|count| !(1..=1_000).contains(count)) {
+            return Err(format!("concurrency is {count}; expected a number from 1 to 1000"));
+        }
+        if self.value_size > VALUE_BYTES_MAX {
+            return Err(format!(
+                "value_size is {}; expected bytes up to {VALUE_BYTES_MAX}",
+                self.value_size
+            ));
         }
         if matches!(&self.client, ClientName::Program(words) if words.is_empty()) {
             return Err(format!("client is missing; use {}", known_clients()));
@@ -399,7 +503,8 @@ fn decode(bytes: Vec<u8>) -> io::Result<String> {
 
 /// Returns an error of the parser in one line, with the names of types replaced by words.
 fn in_words(message: &str) -> String {
-    const TYPES: [(&str, &str); 6] = [
+    const TYPES: [(&str, &str); 7] = [
+        ("u32", "a whole number without quotes"),
         ("a boolean", "true or false without quotes"),
         ("f64", "a number without quotes"),
         ("u16", "a whole number without quotes"),

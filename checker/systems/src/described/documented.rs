@@ -40,7 +40,11 @@ impl Source {
         let description = self.checked();
         let allowed = description.documented.iter();
         let allowed = allowed.filter(|one| one.applies(&description.set, &run) == Ok(true));
-        allowed.map(|one| format!("documented behaviour, not a bug: {}", one.text)).collect()
+        allowed
+            .map(|one| {
+                format!("documented behaviour, not a bug: {}", crate::text::printable(&one.text))
+            })
+            .collect()
     }
 }
 

@@ -7,19 +7,28 @@ use super::documented::Circumstances;
 use super::needs::Need;
 use super::{Source, template};
 use crate::faults::Kind;
+use crate::faults::kinds::ALL;
 
 impl Source {
     /// Whether the system does not claim to survive faults of this kind.
     #[doc(hidden)]
     pub fn is_unfair(&self, kind: Kind) -> bool {
-        self.checked().unfair().expect("it was checked when it was read").contains(&kind)
+        let description = self.checked();
+        let kinds = description.kinds("unfair", &description.unfair);
+        kinds.expect("it was checked when it was read").contains(&kind)
+    }
+
+    /// The kinds of the field `fair`.
+    pub(super) fn claimed(&self) -> Vec<Kind> {
+        let description = self.checked();
+        description.kinds("fair", &description.fair).expect("it was checked when it was read")
     }
 }
 
 impl Description {
     /// The templates of the fields `unfair` and `needs`.
     pub(super) fn templates_of_limits(&self) -> impl Iterator<Item = &Spanned<String>> {
-        self.unfair.iter().chain(self.needs.iter().flat_map(Need::templates))
+        self.unfair.iter().chain(&self.fair).chain(self.needs.iter().flat_map(Need::templates))
     }
 
     /// Checks that each setting has one of its `choices`. `name`: that of the description.
@@ -44,15 +53,16 @@ impl Description {
         for documented in &self.documented {
             documented.applies(&self.set, &Circumstances::default())?;
         }
-        self.unfair().map(drop)
+        self.kinds("unfair", &self.unfair).and(self.kinds("fair", &self.fair)).map(drop)
     }
 
-    fn unfair(&self) -> Result<Vec<Kind>, String> {
-        let Some(template) = &self.unfair else { return Ok(Vec::new()) };
+    fn kinds(&self, field: &str, template: &Option<Spanned<String>>) -> Result<Vec<Kind>, String> {
+        let known = [ALL, &self.own_kinds()?].concat();
+        let Some(template) = template else { return Ok(Vec::new()) };
         let names = template::fill_settings(template.get_ref(), &self.set)?;
         let kind = |name: &str| {
-            name.parse()
-                .map_err(|_| format!("unfair: {name:?} is not a kind of fault; see --nemesis"))
+            Kind::find(name, &known)
+                .map_err(|_| format!("{field}: {name:?} is not a kind of fault; see --nemesis"))
         };
         names.split(',').map(str::trim).filter(|name| !name.is_empty()).map(kind).collect()
     }

@@ -1,7 +1,7 @@
 //! Systems that a description starts, such as etcd. Their nodes run in a [`sandbox`].
 
 use std::io;
-use std::net::SocketAddr;
+use std::net::{SocketAddr, TcpStream};
 use std::path::PathBuf;
 use std::process::{Command, ExitStatus};
 use std::sync::{Arc, Mutex, Once};
@@ -14,6 +14,7 @@ use quorate_harness::internal::client::Mistake;
 use crate::clients::program::Mistakes;
 use crate::clients::{Access, Client};
 use crate::disk::Disk;
+use crate::faults::{self, Kind};
 use crate::lock::lock;
 use crate::nodes::{self, MemberCommands, NotReady, Replica, Status, StatusReader, System};
 use crate::proxy::Proxy;
@@ -30,6 +31,7 @@ mod documented;
 mod limits;
 mod needs;
 mod new;
+mod own_faults;
 mod quorate;
 mod readiness;
 mod subject;
@@ -37,8 +39,11 @@ mod template;
 mod trial;
 mod workloads;
 
+pub(crate) use clients::PROBED_KEY;
 use commands::{Failure, Hook, NOT_FOUND};
 pub use description::Source;
+#[doc(hidden)]
+pub use description::VALUE_BYTES_MAX;
 use description::{ClientName, Description};
 pub use new::write_new;
 use readiness::Readiness;
@@ -146,7 +151,7 @@ impl Config {
                 let leads = (client.leads)(self.address(id), STATUS_TIMEOUT);
                 leads.or((!self.description.serves(id.0)).then(Default::default))?
             }
-            (None, ClientName::Program(_)) => (false, String::new()),
+            (None, ClientName::Program(_) | ClientName::Store(_)) => (false, String::new()),
         };
         Some(replica(leads, ballot))
     }
@@ -166,7 +171,7 @@ impl Config {
     fn address(&self, id: NodeId) -> SocketAddr {
         let port = match self.description.client {
             ClientName::BuiltIn(client) => client.port,
-            ClientName::Program(_) => 0,
+            ClientName::Program(_) | ClientName::Store(_) => 0,
         };
         (sandbox::address(id.0), self.description.port.unwrap_or(port)).into()
     }
@@ -192,6 +197,9 @@ impl System for Described {
         for (name, template) in self.config.description.commands() {
             let command = self.config.shell(template, id).map_err(io::Error::other)?;
             commands.extend(command.map(|command| (name, command)));
+        }
+        if matches!(self.config.description.client, ClientName::Store(_)) {
+            commands.push(("store", self.config.relay_command(id).map_err(io::Error::other)?));
         }
         if commands.is_empty() {
             let (name, node) = (&self.config.name, id.0);
@@ -220,6 +228,23 @@ impl System for Described {
         lock(&self.readiness).check(&self.config, id)
     }
 
+    fn is_listening(&self, id: NodeId) -> Option<bool> {
+        let address = self.config.address(id);
+        (address.port() != 0 && self.config.description.serves(id.0)).then_some(())?;
+        match TcpStream::connect_timeout(&address, STATUS_TIMEOUT) {
+            Ok(_) => Some(true),
+            Err(error) => (error.kind() == io::ErrorKind::ConnectionRefused).then_some(false),
+        }
+    }
+
+    fn fault_needs_restart(&self, kind: Kind) -> bool {
+        self.config.description.faults.get(kind.name).is_some_and(|fault| fault.restart)
+    }
+
+    fn run_fault(&self, kind: Kind, command: faults::Command, id: NodeId) -> Result<(), String> {
+        self.config.run_fault(kind, command, id)
+    }
+
     fn start_timeout(&self) -> Option<Duration> {
         self.config.description.start_timeout()
     }
@@ -228,6 +253,9 @@ impl System for Described {
         let Config { name, description, names, .. } = &self.config;
         let quoting = description.commands().find_map(|(_, run)| names.quoting_advice(run));
         match status.code()? {
+            0 if matches!(description.client, ClientName::Store(_)) => Some(format!(
+                "{name}: the program of `store` must read requests until its input ends"
+            )),
             0 => Some(format!(
                 "{name}: a node ends with the first of its commands; keep them in the foreground, \
                  and move a command that must run once to the field `init`"

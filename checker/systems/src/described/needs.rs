@@ -59,6 +59,10 @@ impl Source {
     /// everything that is missing, and how to get it.
     #[doc(hidden)]
     pub fn check_needs(&self) -> Result<(), String> {
+        self.meets(&self.checked().needs)
+    }
+
+    pub(super) fn meets(&self, needs: &[Need]) -> Result<(), String> {
         let description = self.checked();
         let names = Names {
             nodes: description.nodes,
@@ -70,7 +74,7 @@ impl Source {
         };
         let failed = |why: String| format!("{}: {why}", self.name);
         let mut missing = Vec::new();
-        for need in &description.needs {
+        for need in needs {
             let fill = |template: &str| names.fill(template, 1);
             let (name, test) = need.name_and_test(fill).map_err(failed)?;
             let mut shell = Command::new("sh");

@@ -61,7 +61,10 @@ impl Readiness {
         }
         if description.serves(id.0) {
             check_port(config, id)?;
-            self.read(config, id)?;
+            match description.only_leader_serves {
+                true => self.read_at_leader(config, id)?,
+                false => self.read(config, id)?,
+            }
         }
         if let Some(leader) = description.leader.as_ref().filter(|_| !self.has_served)
             && let Err(Failure::TimedOut(why)) =
@@ -85,11 +88,24 @@ impl Readiness {
         }
     }
 
+    /// Only the last node waits until some node serves.
+    fn read_at_leader(&mut self, config: &Config, id: NodeId) -> Result<(), NotReady> {
+        let serving = config.serving();
+        let mut read = Ok(());
+        for other in serving.iter().filter(|_| serving.last() == Some(&id)) {
+            read = self.read(config, *other);
+            if !matches!(read, Err(NotReady::Yet(_))) {
+                break;
+            }
+        }
+        read
+    }
+
     fn read(&mut self, config: &Config, id: NodeId) -> Result<(), NotReady> {
         let timeout = FIRST_TIMEOUT.max(config.description.timeout(false).unwrap_or_default());
         let read = register::read(PROBED_KEY);
-        if let ClientName::BuiltIn(client) = &config.description.client {
-            let connected = (client.connect)(config.address(id), timeout, &config.description.set);
+        if !matches!(config.description.client, ClientName::Program(_)) {
+            let connected = config.connect(timeout, Arc::default())(id);
             let completion = connected.map_err(|error| error.to_string())?.perform(0, &read);
             return Ok(succeeded(completion).map_err(|why| format!("a read failed: {why}"))?);
         }
@@ -103,7 +119,8 @@ impl Readiness {
         };
         let remedy = match program.state() {
             State::Ready => {
-                "the checker reads this key in every workload, so reply `ok` with the value null"
+                "the checker reads this key in every workload, so reply `ok` with the value null; if \
+                 followers refuse clients, add `only_leader_serves = true`"
             }
             State::Late => "print one line for each request, and flush it",
             State::Broken => "correct the program or the field `client`",
@@ -123,7 +140,10 @@ impl Readiness {
         });
         // Most programs take long to start.
         thread::sleep(COMMAND_PAUSE);
-        Err(format!("a read failed: {why}").into())
+        let advice = "; if followers refuse clients, add `only_leader_serves = true`";
+        let may_follow =
+            self.has_client_read && !self.has_served && program.state() == State::Ready;
+        Err(format!("a read failed: {why}{}", if may_follow { advice } else { "" }).into())
     }
 }
 
@@ -141,6 +161,11 @@ fn check_port(config: &Config, id: NodeId) -> Result<(), String> {
         return Ok(());
     }
     TcpStream::connect_timeout(&address, FIRST_TIMEOUT).map(drop).map_err(|error| {
+        if matches!(config.description.client, ClientName::Store(_)) {
+            return String::from(
+                "the store has not replied to a read; flush each reply, or raise `start_timeout`",
+            );
+        }
         format!(
             "port {} is closed: {error}; does it listen on {address}? If n{} serves no clients, \
              list the other nodes in `clients`",

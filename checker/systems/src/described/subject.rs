@@ -6,6 +6,7 @@ use crate::nodes::System;
 use crate::proxy::Proxy;
 use crate::quorate::member_refusal;
 use crate::subject::{Error, Profile, Site, Subject};
+use crate::workloads::Workload;
 
 impl Subject for Source {
     fn check(&self) -> Result<(), String> {
@@ -28,17 +29,22 @@ impl Subject for Source {
             alarms: self.alarms(),
             // libfaketime does not reach programs that are linked statically, or written in Go.
             clock: if is_quorate { Clock::Monotonic } else { Clock::TimeOfDay },
+            value_bytes_max: self.checked().value_size as usize,
+            claimed: self.claimed(),
         }
     }
 
-    fn refusal(&self, kind: Kind) -> Option<&'static str> {
+    fn refusal(&self, kind: Kind, workload: &Workload, nodes: u16) -> Option<String> {
         let unfair = "the system need not survive them; see the field `unfair` of its description";
         let refusal = match kind.needs {
             Needs::Members if self.checked().quorate.is_some() => member_refusal(None),
             Needs::Members => Some("changes only members of Quorate"),
             _ => None,
         };
-        refusal.or(self.is_unfair(kind).then_some(unfair))
+        let refusal = refusal.or(self.is_unfair(kind).then_some(unfair)).map(String::from);
+        refusal.or_else(|| {
+            (kind.needs == Needs::Commands).then(|| self.own_refusal(kind, workload, nodes))?
+        })
     }
 
     fn install(&self, site: &Site) -> Result<(Box<dyn System>, Proxy), Error> {

@@ -16,6 +16,15 @@ pub(super) struct Promises {
     append: Option<Spanned<String>>,
     /// By default, that of `append`.
     rw_register: Option<Spanned<String>>,
+    queue: Option<QueuePromise>,
+}
+
+#[derive(Clone, Copy, PartialEq, Debug, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+enum QueuePromise {
+    Linearizable,
+    /// Each element comes out, in any order, and perhaps several times.
+    AtLeastOnce,
 }
 
 /// The promises for registers. An operation is a transaction on one key, so each is one of their
@@ -75,6 +84,12 @@ impl Source {
         self.promises().find(|(workload, _)| *workload == "append").map(|(_, level)| level)
     }
 
+    /// Whether its queues may deliver an element again, and out of order.
+    #[doc(hidden)]
+    pub fn redelivers(&self) -> bool {
+        self.checked().promises.queue == Some(QueuePromise::AtLeastOnce)
+    }
+
     /// The promised levels, by the name of the workload.
     pub(super) fn promises(&self) -> impl Iterator<Item = (&'static str, Level)> {
         self.checked().promised().expect("it was checked when it was read").into_iter()
@@ -112,7 +127,7 @@ impl Description {
             }
             (Some(names), _) => names.iter().any(|listed| listed == name),
             (None, ClientName::BuiltIn(_)) => true,
-            (None, ClientName::Program(_)) => workload.is_basic,
+            (None, ClientName::Program(_) | ClientName::Store(_)) => workload.is_basic,
         };
         if !is_listed {
             return Some(format!(
@@ -128,7 +143,7 @@ impl Description {
     }
 
     fn promised(&self) -> Result<Vec<(&'static str, Level)>, String> {
-        let Promises { register, append, rw_register } = &self.promises;
+        let Promises { register, append, rw_register, .. } = &self.promises;
         let named = |level: Level| (level.name(), Some(level));
         let of_registers = OF_REGISTERS.map(|(name, level)| (String::from(name), level)).to_vec();
         // Weak levels apply only to registers, not to lists.

@@ -14,7 +14,7 @@ use crate::nodes::{self, System};
 use crate::proxy::{Endpoint, Proxy};
 use crate::sandbox;
 use crate::subject::{Error, Profile, Site, Subject};
-use crate::workloads::{counter::COUNTER, register::REGISTER};
+use crate::workloads::{Workload, counter::COUNTER, register::REGISTER};
 use quorate_lab::internal::Secrets;
 
 /// The port of nodes in a sandbox.
@@ -92,18 +92,23 @@ impl Subject for LocalCluster {
             alarms: Vec::new(),
             // No decision of a node depends on the time of day.
             clock: Clock::Monotonic,
+            // The key shares 64 KiB with the value.
+            value_bytes_max: 60 << 10,
+            claimed: Vec::new(),
         }
     }
 
-    fn refusal(&self, kind: Kind) -> Option<&'static str> {
-        match kind.needs {
+    fn refusal(&self, kind: Kind, _: &Workload, _: u16) -> Option<String> {
+        let refusal = match kind.needs {
+            Needs::Commands => Some("only a description can define such faults"),
             Needs::Members => member_refusal(self.node_bin.as_deref()),
             Needs::Tcp => Some("Quorate has no TCP connections"),
             Needs::Processes => {
                 Some("a node of Quorate is one process, so kill has the same effect")
             }
             _ => None,
-        }
+        };
+        refusal.map(String::from)
     }
 
     fn install(&self, site: &Site) -> Result<(Box<dyn System>, Proxy), Error> {

@@ -1,13 +1,13 @@
-//! Faults that make disks full or slow. Nodes may end on a full disk; they are restarted to heal.
+//! Faults that make disks full, slow or wrong. Nodes may end after all but a slow disk; they are restarted.
 
 use std::io;
 
 use quorate_client::wire::NodeId;
 use serde::{Deserialize, Serialize};
 
-use super::Target::{All, Leader};
+use super::Target::{All, Leader, One};
 use super::{Aims, Blocks, Fault, Hold, Idle, Injection, Kind, Needs, Others, Row, Scene, Traits};
-use super::{aimed, for_all, member};
+use super::{Controls, aimed, for_all, in_turn, member, reached};
 use crate::disk::DiskFault;
 
 /// Writes that need more space fail.
@@ -19,6 +19,27 @@ pub const SLOW: Kind = Kind(&Row {
     idle: Idle::Unused("no node synced its disk during them"),
     aims: Aims::revealing(&[All, Leader]),
     ..row("disk-slow")
+});
+
+/// One write or sync fails.
+pub const ERROR: Kind = Kind(&Row {
+    needs: Needs::Disks,
+    idle: Idle::Unused("no node wrote to its disk during them"),
+    strikes_calls: true,
+    draw: |kind, _| in_turn([Leader, One].map(|it| Fault::new(kind).at(it)).into()),
+    ..Row::new("disk-error", |_| Ok(Box::new(FailedCall::default())))
+});
+
+/// A node is killed, and one of its files is damaged before it starts again.
+pub const CORRUPT: Kind = Kind(&Row {
+    needs: Needs::Disks,
+    // A single copy cannot tell a lost end of its log from a write that never happened.
+    nodes_min: 3,
+    idle: Idle::Unused("no node had a file with data"),
+    is_opt_in: true,
+    aims: Aims::Nodes { allowed: &[Leader, One], revealing: &[One, Leader] },
+    draw: |kind, _| Box::new(move |_| Fault::new(kind).at(One)),
+    ..Row::new("disk-corrupt", |_| Ok(Box::new(Damage)))
 });
 
 const fn row(name: &'static str) -> Row {
@@ -81,5 +102,55 @@ impl Injection for FaultyDisk {
             scene.cluster.heal_disk_fault(node, self.fault);
             if scene.others.keep(node, Hold::Down) { Ok(()) } else { scene.cluster.restart(node) }
         })
+    }
+}
+
+#[derive(Default)]
+struct FailedCall {
+    count: u64,
+}
+
+impl Injection for FailedCall {
+    fn traits(&self) -> Traits {
+        Traits { is_short: true, ends_nodes: true, ..Traits::default() }
+    }
+
+    fn await_moment(&mut self, scene: &mut Scene<'_>) {
+        let (nodes, shot) = (scene.working(), scene.shot(ERROR));
+        self.count = scene.controls().map_or(0, |controls| controls.fail_call(&nodes, shot));
+    }
+
+    fn start(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
+        scene.own.affected = self.count;
+        Ok(())
+    }
+}
+
+struct Damage;
+
+impl Injection for Damage {
+    fn traits(&self) -> Traits {
+        Traits { is_short: true, ends_nodes: true, ..Traits::default() }
+    }
+
+    fn may_affect(&self, node: NodeId, controls: Option<&dyn Controls>) -> bool {
+        controls.is_none_or(|controls| controls.may_damage(node))
+    }
+
+    fn start(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
+        for node in scene.running() {
+            if reached(scene.cluster.kill(node))? && scene.controls()?.damage(node)? {
+                scene.own.affected += 1;
+            }
+        }
+        Ok(())
+    }
+
+    fn hold(&self) -> Option<Hold> {
+        Some(Hold::Down)
+    }
+
+    fn heal(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
+        scene.restart()
     }
 }

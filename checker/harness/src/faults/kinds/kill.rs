@@ -10,13 +10,14 @@ use super::{few, in_turn, reached};
 /// A few nodes get SIGKILL; or voters do, where that is possible.
 pub const KILL: Kind = Kind(&Row {
     variants: &["kill", voters::VARIANT],
+    strikes_calls: true,
     draw: |kind, options| {
         let kills = few(options.nodes.len()).into_iter().map(|it| Fault::new(kind).at(it));
         in_turn(kills.chain(voters::possible(kind, options)).collect())
     },
     ..Row::new("kill", |fault| match fault.variant {
         voters::VARIANT => Ok(Box::new(KillVoters::default())),
-        _ => Ok(Box::new(Kill::Signal)),
+        _ => Ok(Kill::of(fault)),
     })
 });
 
@@ -24,7 +25,7 @@ pub const KILL: Kind = Kind(&Row {
 pub const RESTART_ALL: Kind = Kind(&Row {
     aims: Aims::Nothing,
     draw: |kind, _| Box::new(move |_| Fault::new(kind)),
-    ..Row::new("restart-all", |_| Ok(Box::new(Kill::Restart)))
+    ..Row::new("restart-all", |fault| Ok(Kill::of(fault)))
 });
 
 /// Nodes are killed at once, and their writes that were not synced are undone.
@@ -36,52 +37,74 @@ pub const POWER_LOSS: Kind = Kind(&Row {
     aims: Aims::revealing(&[All, Leader, All]),
     // The other replicas still have the writes that one node loses.
     required_target: Some(All),
-    ..Row::new("power-loss", |_| Ok(Box::new(Kill::PowerLoss)))
+    strikes_calls: true,
+    ..Row::new("power-loss", |fault| Ok(Kill::of(fault)))
 });
 
 /// The largest process of each node is killed, as if memory had run out. The node may then end.
 pub const MEMORY: Kind =
-    Kind(&Row { needs: Needs::Processes, ..Row::new("memory", |_| Ok(Box::new(Kill::Memory))) });
+    Kind(&Row { needs: Needs::Processes, ..Row::new("memory", |fault| Ok(Kill::of(fault))) });
 
-#[derive(PartialEq)]
-enum Kill {
-    Signal,
-    Restart,
-    PowerLoss,
-    Memory,
+struct Kill {
+    kind: Kind,
+    /// Whether the fault has had its chance to strike again, while its nodes recover.
+    has_followed_up: bool,
+}
+
+impl Kill {
+    fn of(fault: &Fault) -> Box<dyn Injection> {
+        Box::new(Kill { kind: fault.kind(), has_followed_up: false })
+    }
 }
 
 impl Injection for Kill {
     fn traits(&self) -> Traits {
         Traits {
-            fixed_target: (*self == Kill::Restart).then_some(All),
-            is_short: matches!(self, Kill::Restart | Kill::PowerLoss),
-            ends_nodes: *self != Kill::Memory,
+            fixed_target: (self.kind == RESTART_ALL).then_some(All),
+            is_short: [RESTART_ALL, POWER_LOSS].contains(&self.kind),
+            ends_nodes: self.kind != MEMORY,
             ..Traits::default()
         }
     }
 
     fn await_moment(&mut self, scene: &mut Scene<'_>) {
-        if *self == Kill::PowerLoss {
-            let running = scene.running();
-            scene.cluster.arm_power_loss(&running);
+        let running = scene.running();
+        match scene.cluster.controls() {
+            Some(_) if self.kind == MEMORY => {}
+            Some(controls) => controls.stop_at_call(&running, scene.shot(self.kind)),
+            None if self.kind == POWER_LOSS => scene.cluster.arm_power_loss(&running),
+            None => {}
         }
     }
 
     fn start(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
         let running = scene.running();
-        if *self == Kill::PowerLoss {
-            scene.own.affected = scene.cluster.lose_power(&running)? as u64;
+        if self.kind == POWER_LOSS {
+            scene.own.affected += scene.cluster.lose_power(&running)? as u64;
             return Ok(());
         }
         for node in running {
-            let sent = match self {
-                Kill::Memory => scene.cluster.exhaust_memory(node),
-                _ => scene.cluster.kill(node),
+            let sent = match self.kind == MEMORY {
+                true => scene.cluster.exhaust_memory(node),
+                false => scene.cluster.kill(node),
             };
             scene.own.affected += u64::from(reached(sent)?);
         }
         Ok(())
+    }
+
+    fn lingers(&mut self, scene: &mut Scene<'_>) -> io::Result<bool> {
+        let is_first = !std::mem::replace(&mut self.has_followed_up, true);
+        let (nodes, shot) = (scene.running(), scene.shot(self.kind));
+        if let Some(controls) = scene.cluster.controls()
+            && is_first
+            && self.kind != MEMORY
+            && nodes == scene.working()
+            && controls.stop_in_recovery(&nodes, shot)?
+        {
+            self.start(scene)?;
+        }
+        Ok(false)
     }
 
     fn hold(&self) -> Option<Hold> {

@@ -6,18 +6,20 @@ pub mod disk;
 pub mod kill;
 pub mod links;
 pub mod member;
+pub mod own;
 pub mod partition;
 pub mod pause;
 mod voters;
 
 use super::active::{Links, Others, Scene, cut, cut_off, for_all, reached};
 use super::aim::{Aim, Shape, Target};
+use super::controls::{Command, Controls};
 use super::draw::{Bag, Options, Supply, aimed, few, in_turn};
 use super::fault::Fault;
 use super::injection::{Blocks, Clock, Hold, Injection, Traits};
 use super::kind::{Aims, Idle, Kind, Needs, Row};
 
-/// All kinds. Add a kind at the end: the faults that a seed draws depend on this order.
+/// All kinds but those of a description. Add a kind at the end: the faults that a seed draws depend on this order.
 pub const ALL: &[Kind] = &[
     kill::KILL,
     pause::PAUSE,
@@ -36,4 +38,6 @@ pub const ALL: &[Kind] = &[
     cpu::CPU,
     kill::MEMORY,
     member::MEMBER,
+    disk::ERROR,
+    disk::CORRUPT,
 ];

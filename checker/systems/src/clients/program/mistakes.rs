@@ -115,7 +115,7 @@ impl Mistakes {
                 }
             }
             Completion::NotExecuted(why) if is_doubtful(why) => {
-                for value in written_values(operation) {
+                for value in operation.new_values().into_iter().map(start) {
                     match read.contains(value) {
                         true => wrong_fail(value, why),
                         false => drop(doubtful.insert(value.to_string(), why.clone())),
@@ -130,13 +130,12 @@ impl Mistakes {
 /// All texts in a result. Those of a transaction include its keys, which no operation writes as a value.
 fn texts(result: &Json) -> Vec<&str> {
     let parts = result.as_array().into_iter().flatten();
-    parts.flat_map(texts).chain(result.as_str()).collect()
+    parts.flat_map(texts).chain(result.as_str().map(start)).collect()
 }
 
-fn written_values(operation: &Operation) -> Vec<&str> {
-    let argument = &operation.argument;
-    let of_steps = operation.steps().into_iter().filter_map(|step| step.new);
-    of_steps.chain(argument.as_str()).chain(argument[1].as_str()).collect()
+/// The start of a value, which identifies it even if it has a long padding.
+fn start(value: &str) -> &str {
+    value.get(..40).unwrap_or(value)
 }
 
 /// Whether the `error` of a reply names an event that can follow the effect of a request.

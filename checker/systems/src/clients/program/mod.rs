@@ -20,6 +20,7 @@ use crate::workloads::{Completion, Operation};
 mod mistakes;
 mod pool;
 mod process;
+mod remote;
 mod reply;
 
 use mistakes::Kind;
@@ -27,7 +28,8 @@ pub(crate) use mistakes::Mistakes;
 pub(crate) use pool::Pool;
 pub(crate) use process::Launch;
 use process::{Output, Process};
-use reply::Reply;
+pub(crate) use remote::Remote;
+pub(crate) use reply::Reply;
 
 /// How long a program may take to start, or to read a request, in addition to the timeout of an
 /// operation: enough for Python.
@@ -217,11 +219,13 @@ impl Program {
     ) -> Result<Completion, String> {
         self.repeats_ids |= reply.has_id_of(request);
         if let Some(part) = reply.difference(request, self.repeats_ids) {
+            let request = printable(request.to_string());
             let why = format!("the client replied {reply} to {request}, with another {part}");
             // Other replies may be misplaced, too, without a sign of it.
             return Err(self.broken(Kind::WrongReply, why, true));
         }
         reply.completion(operation).ok_or_else(|| {
+            let request = printable(request.to_string());
             let why = format!("the client replied {reply} to {request}, without a valid result");
             // Without an `id`, it may be the reply to an earlier write.
             let is_misplaced = !self.repeats_ids && reply.lacks_result();

@@ -12,7 +12,7 @@ pub(super) const FORM: &str = "a JSON object with \"type\": \"ok\", \"fail\" or 
 
 /// A JSON object with the type `ok`, `fail` or `info`.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Reply(Json);
+pub(crate) struct Reply(Json);
 
 impl Reply {
     /// Parses a line; `None` if it is not a reply.
@@ -20,6 +20,10 @@ impl Reply {
         let line = line.strip_prefix("\u{feff}".as_bytes()).unwrap_or(line);
         let reply: Json = serde_json::from_slice(line).ok()?;
         matches!(reply["type"].as_str(), Some("ok" | "fail" | "info")).then_some(Reply(reply))
+    }
+
+    pub fn id(&self) -> Option<u64> {
+        self.0["id"].as_u64()
     }
 
     pub fn has_id_of(&self, request: &Json) -> bool {

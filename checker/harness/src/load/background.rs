@@ -1,0 +1,101 @@
+//! The background client. It writes large values to keys of its own, so that the system reaches its
+//! thresholds: checkpoints, compactions and snapshots. It also reads keys that no other client uses any more.
+
+use std::io;
+use std::time::{Duration, Instant};
+
+use fastrand::Rng;
+
+use super::values::{Sizes, draw_size};
+use super::{Process, Shared, wait_until};
+use crate::client::Client;
+use crate::workloads::{Completion, Origin, Values, Workload};
+
+/// The processes of the background client have numbers from here on, above those of the other clients.
+pub const BACKGROUND_PROCESSES: u64 = 900_000_000;
+
+/// Its keys have numbers from here on.
+pub const BACKGROUND_KEYS: usize = 900_000_000;
+
+/// Number of its keys.
+const KEYS: usize = 24;
+
+/// It writes for the first part of each cycle.
+const CYCLE: Duration = Duration::from_secs(8);
+const WRITING: Duration = Duration::from_secs(6);
+
+/// The most bytes that it writes in a run, because a store may keep all versions.
+const BYTES_MAX: usize = 512 << 20;
+
+const READ_PAUSE: Duration = Duration::from_millis(250);
+
+/// The load of the background client.
+pub struct Background<'a> {
+    /// The workload of the run.
+    pub workload: &'static Workload,
+    /// The seed of the run.
+    pub seed: u64,
+    /// Number of keys that the other clients use at a time.
+    pub keys: usize,
+    /// The size of the largest value; 0 if it only reads.
+    pub value_bytes_max: usize,
+    /// Gets the sizes of its values.
+    pub sizes: &'a Sizes,
+}
+
+impl Background<'_> {
+    /// Performs operations until the load is over. `client` must pad its values. Fails if no socket can be
+    /// opened.
+    pub fn run(&self, client: Box<dyn Client>, shared: &Shared<'_>) -> io::Result<()> {
+        let Background { workload, value_bytes_max: most, .. } = *self;
+        let random = &mut Rng::with_seed(self.seed.rotate_left(32));
+        // Some bugs show only if no compaction follows, so the seeds differ. In values of the largest size:
+        let per_second = [12.0, 6.0, 0.25, 6.0][(self.seed % 4) as usize];
+        let mut process = Process::of(BACKGROUND_PROCESSES, client, shared.recorder);
+        let (mut count, mut total_bytes, mut due) = (0, 0, shared.started);
+        while wait_until(due, shared.is_over) {
+            let is_writing = shared.started.elapsed().as_millis() % CYCLE.as_millis()
+                < WRITING.as_millis()
+                && most > 0
+                && total_bytes < BYTES_MAX
+                && (workload.values == Values::Replaced || count < KEYS);
+            let (operation, pause) = if is_writing && random.u8(..4) > 0 {
+                let least = if random.bool() { most / 2 } else { most / 1_000 };
+                let (size_bytes, value) =
+                    (draw_size(random, &(least..=most)), format!("large.{count}"));
+                let key = if count < KEYS { count } else { random.usize(..KEYS) };
+                self.sizes.set(&value, size_bytes);
+                (count, total_bytes) = (count + 1, total_bytes + size_bytes);
+                let pause = Duration::from_secs_f64(size_bytes as f64 / most as f64 / per_second);
+                (Some((workload.final_write)(BACKGROUND_KEYS + key, value)), pause)
+            } else {
+                let read = self
+                    .old_key(random, shared)
+                    .zip(workload.final_read)
+                    .map(|(key, read)| read(key));
+                let read = read.filter(|read| read.function.origin != Origin::Final);
+                (read, if is_writing { Duration::ZERO } else { READ_PAUSE })
+            };
+            due = Instant::now() + pause;
+            let Some(completion) = operation.map(|operation| process.run(&operation)) else {
+                continue;
+            };
+            if !completion.is_ok() {
+                due = due.max(Instant::now() + READ_PAUSE);
+                // The client may have moved to another node.
+                process.number += 1;
+            }
+            if matches!(completion, Completion::Indeterminate(_)) {
+                process.client.reconnect()?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Draws a key that was written, and that the other clients do not use now.
+    fn old_key(&self, random: &mut Rng, shared: &Shared<'_>) -> Option<usize> {
+        let used = shared.recorder.keys(self.keys);
+        let retired = 0..used.saturating_sub(self.keys);
+        random.choice(Vec::from_iter(retired.chain(shared.recorder.background_keys())))
+    }
+}

@@ -1,0 +1,150 @@
+//! The calls that change a disk, in classes. A class is a *crash point*: a place in the program at which a
+//! fault can strike, such as `sync log after truncate log`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+/// After this many different files, further ones count as one. Some programs draw their names.
+const FILES_MAX: usize = 48;
+
+/// What a call does.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Verb {
+    Write,
+    Sync,
+    Create,
+    Rename,
+    Remove,
+    Resize,
+}
+
+/// A call that changes a file or makes it durable.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) struct Call {
+    pub verb: Verb,
+    /// The path of its file on the disk.
+    pub path: String,
+    /// Whether a failing disk can refuse it: it writes or syncs the contents of a file.
+    pub may_fail: bool,
+}
+
+/// How often the calls of a class were seen.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Seen {
+    /// While the node was starting or recovering.
+    pub starting: u64,
+    /// At all other times.
+    pub running: u64,
+    /// Whether a failing disk can refuse these calls.
+    pub may_fail: bool,
+}
+
+/// Counts the calls of one disk by their classes.
+#[derive(Default)]
+pub(super) struct Classes {
+    pub seen: BTreeMap<String, Seen>,
+    pub is_starting: bool,
+    /// The previous call, with the pattern of its path.
+    previous: Option<(Verb, String)>,
+    files: BTreeSet<String>,
+}
+
+impl Verb {
+    pub fn name(self) -> &'static str {
+        match self {
+            Verb::Write => "write",
+            Verb::Sync => "sync",
+            Verb::Create => "create",
+            Verb::Rename => "rename",
+            Verb::Remove => "remove",
+            Verb::Resize => "resize",
+        }
+    }
+}
+
+impl Classes {
+    /// Notes that a new process uses the disk.
+    pub fn start(&mut self) {
+        (self.is_starting, self.previous) = (true, None);
+    }
+
+    /// Counts a call, and returns its class.
+    pub fn count(&mut self, call: &Call) -> String {
+        let mut file = pattern(&call.path);
+        if self.files.len() < FILES_MAX {
+            self.files.insert(file.clone());
+        } else if !self.files.contains(&file) {
+            file = String::from("*");
+        }
+        let before = self.previous.as_ref();
+        let before =
+            before.map_or(String::from("the start"), |it| format!("{} {}", it.0.name(), it.1));
+        let class = format!("{} {file} after {before}", call.verb.name());
+        // The sync that ends the rewriting of a file must differ from that of an ordinary write.
+        let is_filling = |(verb, path): &(Verb, String)| *verb != Verb::Sync && *path == file;
+        if call.verb != Verb::Write || !self.previous.as_ref().is_some_and(is_filling) {
+            self.previous = Some((call.verb, file));
+        }
+        let seen = self.seen.entry(class.clone()).or_default();
+        *if self.is_starting { &mut seen.starting } else { &mut seen.running } += 1;
+        seen.may_fail = call.may_fail;
+        class
+    }
+}
+
+/// Replaces the numbers in a path, decimal or not, by `#`.
+fn pattern(path: &str) -> String {
+    let word = |word: &str| {
+        let name = word.trim_end_matches(|c: char| c.is_ascii_digit());
+        let is_name =
+            name.chars().all(char::is_alphabetic) && !name.chars().all(|c| c.is_ascii_hexdigit());
+        match word.contains(|c: char| c.is_ascii_digit()) {
+            false => word.to_string(),
+            true if is_name => format!("{name}#"),
+            true => String::from("#"),
+        }
+    };
+    let parts = path.split_inclusive(|c: char| !c.is_alphanumeric());
+    let part = |part: &str| {
+        let letters = part.trim_end_matches(|c: char| !c.is_alphanumeric());
+        word(letters) + &part[letters.len()..]
+    };
+    parts.map(part).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn numbers_do_not_make_another_file() {
+        let found =
+            ["db/000012.log", "MANIFEST-7", "ib_logfile0", "0a3f-00c1.wal", "abc1"].map(pattern);
+        assert_eq!(found, ["db/#.log", "MANIFEST-#", "ib_logfile#", "#-#.wal", "#"]);
+    }
+
+    #[test]
+    fn sync_of_a_rewritten_file_has_a_class_of_its_own() {
+        let mut classes = Classes::default();
+        let calls = [Verb::Write, Verb::Sync, Verb::Resize, Verb::Write, Verb::Write, Verb::Sync];
+        let found =
+            calls.map(|verb| classes.count(&Call { verb, path: "log".into(), may_fail: true }));
+        assert_eq!(
+            [&found[1], &found[5]],
+            ["sync log after write log", "sync log after resize log"]
+        );
+        assert_eq!(classes.seen["write log after resize log"].running, 2);
+    }
+
+    #[test]
+    fn drawn_names_make_a_limited_number_of_classes() {
+        let mut classes = Classes::default();
+        for _ in 0..1_000 {
+            let path = (0..8).map(|_| fastrand::lowercase()).collect();
+            classes.count(&Call { verb: Verb::Create, path, may_fail: false });
+        }
+        assert_eq!(classes.seen.len(), FILES_MAX + 2);
+    }
+}

@@ -1,0 +1,165 @@
+//! Serves the requests of Linux to a disk, with the faults and the trap of that disk.
+
+use std::fs::File;
+use std::io;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, MutexGuard, PoisonError};
+use std::thread;
+use std::time::Duration;
+
+use quorate_scheduler::guest;
+use rustix::fs::{FileType, Mode, OFlags};
+use rustix::io::Errno;
+
+use super::calls::{Call, Verb};
+use super::protocol::{REQUEST_BYTES_MAX, Request};
+use super::trap::{Caught, Effect};
+use super::{DiskFault, Shared, State};
+use crate::lock::lock;
+
+/// Additional time of each sync on a slow disk, such as a busy hard disk.
+const SLOW_SYNC: Duration = Duration::from_millis(50);
+
+type Reply = Result<Vec<u8>, Errno>;
+
+/// A disk from its start to its next power loss, as the programs of a node use it.
+#[derive(Clone)]
+pub(crate) struct Mount {
+    pub(super) dir: PathBuf,
+    pub(super) shared: Arc<Shared>,
+    /// The number of mounts before this one.
+    pub(super) number: u64,
+}
+
+impl Mount {
+    /// Whether the file at `path` is on this disk.
+    pub(crate) fn contains(&self, path: &Path) -> io::Result<bool> {
+        Ok(path.metadata()?.dev() == self.dir.metadata()?.dev())
+    }
+
+    /// Does what syncfs(2) does, which Linux does not pass on to this kind of file system. Faults
+    /// affect it like any other sync.
+    pub(crate) fn sync_all(&self) -> Result<(), Errno> {
+        let state = self.state()?;
+        let files = state.files.paths().into_iter();
+        let files = files.filter(|(_, inode)| inode.kind() == FileType::RegularFile);
+        let paths: Vec<PathBuf> = files.map(|(path, _)| self.dir.join(path)).collect();
+        drop(state);
+        // Linux keeps changes of mapped files in its cache, and writes them when a file is closed.
+        let flags = OFlags::RDONLY | OFlags::NONBLOCK | OFlags::NOFOLLOW | OFlags::CLOEXEC;
+        paths.iter().for_each(|path| drop(rustix::fs::open(path, flags, Mode::empty())));
+        if !guest::is_scheduled() {
+            let mut state = self.state()?;
+            let call = Call { verb: Verb::Sync, path: String::from("everything"), may_fail: false };
+            let has_work = state.files.unsynced() > 0;
+            state.note(&call, has_work);
+            if state.affects(DiskFault::Slow) {
+                drop(state);
+                thread::sleep(SLOW_SYNC);
+            }
+        }
+        self.state()?.files.sync_all();
+        Ok(())
+    }
+
+    /// Handles requests until the disk is unmounted everywhere.
+    pub(super) fn serve(&self, device: &File) {
+        let mut buffer = vec![0; REQUEST_BYTES_MAX];
+        thread::scope(|scope| {
+            while let Ok(request) = Request::receive(device, &mut buffer) {
+                if let Some(reply) = self.start(&request).transpose() {
+                    request.reply(device, reply);
+                    continue;
+                }
+                let sync = request.without_body();
+                // Other requests do not wait for a slow sync.
+                let delayed = thread::Builder::new().spawn_scoped(scope, move || {
+                    thread::sleep(SLOW_SYNC);
+                    sync.reply(device, self.state().and_then(|mut state| state.apply(&sync)));
+                });
+                if delayed.is_err() {
+                    request.reply(device, self.state().and_then(|mut state| state.apply(&request)));
+                }
+            }
+        });
+    }
+
+    /// Returns the reply to a request, or `None` for a slow sync. In a deterministic run, the disk always
+    /// replies at once, and the scheduler holds the thread that has called.
+    fn start(&self, request: &Request<'_>) -> Result<Option<Vec<u8>>, Errno> {
+        let mut state = self.state()?;
+        let Some(call) = request.call(&state.files) else { return state.apply(request).map(Some) };
+        let is_sync = call.verb == Verb::Sync;
+        let has_work = is_sync && state.files.is_unsynced(request.inode);
+        let reply = match state.note(&call, has_work) {
+            Some(Effect::Fail) => return state.fail(request).map(Some),
+            Some(Effect::Stop) if !is_sync => state.apply(request),
+            _ if state.is_stopped && is_sync => Err(Errno::IO),
+            _ if is_sync && state.affects(DiskFault::Slow) => {
+                if !guest::is_scheduled() {
+                    return Ok(None);
+                }
+                guest::suspend_caller(Some(SLOW_SYNC));
+                return state.apply(request).map(Some);
+            }
+            _ => return state.apply(request).map(Some),
+        };
+        guest::suspend_caller(None);
+        drop(state);
+        self.state().and(reply).map(Some)
+    }
+
+    /// Locks the state, and waits while the disk is stopped. Fails if the disk has lost power since
+    /// this mount.
+    fn state(&self) -> Result<MutexGuard<'_, State>, Errno> {
+        let is_stopped = |state: &mut State| {
+            state.is_stopped && state.mounts == self.number && !guest::is_scheduled()
+        };
+        let state = self.shared.released.wait_while(lock(&self.shared.state), is_stopped);
+        let state = state.unwrap_or_else(PoisonError::into_inner);
+        if state.mounts == self.number { Ok(state) } else { Err(Errno::IO) }
+    }
+}
+
+impl State {
+    /// Whether a fault is active. If it is, counts a request that it affects.
+    fn affects(&mut self, fault: DiskFault) -> bool {
+        self.faults.get_mut(&fault).map(|count| *count += 1).is_some()
+    }
+
+    /// Counts a call. Returns the effect of the trap, if that catches it.
+    fn note(&mut self, call: &Call, has_work: bool) -> Option<Effect> {
+        let class = self.classes.count(call);
+        let trap = self.trap.take_if(|trap| {
+            (trap.effect == Effect::Stop || call.may_fail) && trap.catches(&class, has_work)
+        })?;
+        self.caught = Some(Caught { class, call: format!("{} {}", call.verb.name(), call.path) });
+        self.is_stopped = trap.effect == Effect::Stop;
+        Some(trap.effect)
+    }
+
+    fn apply(&mut self, request: &Request<'_>) -> Reply {
+        let is_full = self.faults.contains_key(&DiskFault::Full);
+        if is_full && request.depends_on_space(&self.files) && self.affects(DiskFault::Full) {
+            return request.without_space(&mut self.files);
+        }
+        request.apply(&mut self.files)
+    }
+
+    /// Lets a write or a sync fail.
+    fn fail(&mut self, request: &Request<'_>) -> Reply {
+        let (size_bytes, file) = (request.written().len(), self.files.inode_mut(request.inode)?);
+        let (error, reply) = if request.is_sync() {
+            file.contents.drop_unsynced();
+            (String::from("EIO, and its data is dropped"), Err(Errno::IO))
+        } else if size_bytes > 1 && self.random.bool() {
+            let short = self.random.usize(1..size_bytes);
+            (format!("only {short} of {size_bytes} bytes"), request.write(&mut self.files, short))
+        } else {
+            (String::from("EIO"), Err(Errno::IO))
+        };
+        self.caught.iter_mut().for_each(|caught| caught.call += &format!(": {error}"));
+        reply
+    }
+}

@@ -1,0 +1,106 @@
+//! Catches a program at a chosen call to its disk.
+
+use std::collections::BTreeSet;
+use std::sync::mpsc::{self, Sender};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use quorate_scheduler::guest;
+
+use super::Disk;
+
+/// The calls that a trap catches.
+#[derive(Clone, Debug)]
+pub enum Wanted {
+    /// Any sync that would make something durable.
+    Sync,
+    /// The calls of any class but these, after `skipped` such calls. So a new class is always wanted.
+    Except {
+        /// The classes that pass.
+        classes: BTreeSet<String>,
+        /// Number of wanted calls that pass first.
+        skipped: u32,
+    },
+    /// The calls of this class.
+    Class(String),
+}
+
+/// What a trap does to the call that it catches.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Effect {
+    /// The call does not return until the disk loses power, or is [released](Disk::release). A sync has not
+    /// happened by then; any other call has.
+    Stop,
+    /// A write fails or is short. A sync fails, and its data is dropped.
+    Fail,
+}
+
+/// The trap of one disk.
+pub(super) struct Trap {
+    wanted: Wanted,
+    pub effect: Effect,
+    sprung: Sender<()>,
+}
+
+/// The call that a trap has caught.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Caught {
+    /// Its class.
+    pub class: String,
+    /// The call with the real name of its file, and its error if it has failed.
+    pub call: String,
+}
+
+impl Trap {
+    /// Whether the trap catches a call of this class. `has_work`: whether it is a sync of unsynced changes.
+    pub fn catches(&mut self, class: &str, has_work: bool) -> bool {
+        let catches = match &mut self.wanted {
+            Wanted::Sync => has_work,
+            Wanted::Class(wanted) => wanted == class,
+            Wanted::Except { classes, .. } if classes.contains(class) => false,
+            Wanted::Except { skipped: 0, .. } => true,
+            Wanted::Except { skipped, .. } => {
+                *skipped -= 1;
+                false
+            }
+        };
+        // The servers of the disks run outside a schedule, so they must wake no thread in it.
+        catches && (guest::is_scheduled() || self.sprung.send(()).is_ok())
+    }
+}
+
+/// Sets a trap on each disk, calls `meanwhile`, and waits until one has caught a call, at most for `timeout` and
+/// while `is_useful`. Then removes the traps. See [`Disk::caught`] for the result.
+pub fn catch(
+    disks: &[&Disk],
+    (wanted, effect): (&Wanted, Effect),
+    timeout: Duration,
+    meanwhile: impl FnOnce(),
+    is_useful: impl Fn() -> bool,
+) {
+    const LOOK: Duration = Duration::from_millis(50);
+    let (sprung, springs) = mpsc::channel();
+    for disk in disks {
+        let mut state = disk.state();
+        let trap = Trap { wanted: wanted.clone(), effect, sprung: sprung.clone() };
+        (state.trap, state.caught) = (Some(trap), None);
+    }
+    meanwhile();
+    let (deadline, mut looked) = (Instant::now() + timeout, Instant::now());
+    while Instant::now() < deadline && disks.iter().all(|disk| disk.caught().is_none()) {
+        if guest::is_scheduled() {
+            thread::sleep(Duration::from_millis(5));
+        } else {
+            // The loop sees what has happened.
+            let _ = springs.recv_timeout(LOOK);
+        }
+        if looked.elapsed() >= LOOK {
+            looked = Instant::now();
+            if !is_useful() {
+                break;
+            }
+        }
+    }
+    disks.iter().for_each(|disk| disk.state().trap = None);
+}

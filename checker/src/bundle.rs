@@ -1,0 +1,143 @@
+//! `checker bundle`: writes what a maintainer needs to see a finding.
+
+use std::fmt::Write;
+use std::fs;
+use std::io;
+use std::path::{Path, PathBuf};
+
+use crate::checking;
+use crate::records::{self, Results, RunDir, Settings, copy};
+use crate::runner::{Error, shrink_to};
+use crate::stdio::{self, located};
+use crate::verdict::Verdict;
+
+/// The tries of each plan while the run is shrunk.
+const TRIES: u32 = 3;
+
+/// The most lines of an explanation in the text.
+const LINES_MAX: usize = 40;
+
+/// Writes the bundle of the run in `dir` to a new directory.
+pub fn write(dir: &Path, to: Option<PathBuf>, shrinks: bool) -> Result<(), Error> {
+    let refused = |path: &Path, why: String| Error::Bundle(records::Error::malformed(path, why));
+    let (first, verdict) = (
+        Settings::read(dir).map_err(Error::Bundle)?,
+        Results::read(dir).map_err(Error::Bundle)?.verdict,
+    );
+    first.system.iter().try_for_each(|system| system.check()).map_err(|why| refused(dir, why))?;
+    if !matches!(verdict, Verdict::Invalid | Verdict::Crashed) {
+        return Err(refused(
+            dir,
+            format!("the run is {}; name one that is invalid or crashed", verdict.name()),
+        ));
+    }
+    let name = first.system.as_ref().map_or("quorate", |system| system.short_name());
+    let to = to.unwrap_or_else(|| format!("{name}-{}", first.seed).into());
+    fs::create_dir(&to)
+        .map_err(|error| refused(&to, format!("{error}; name a new directory with --to")))?;
+    let (mut run, store) = (dir.to_path_buf(), to.join("tries"));
+    if shrinks {
+        let replay = Settings { store: store.clone(), ..Settings::default() }.replaying(dir);
+        match replay.and_then(|settings| shrink_to(verdict, settings, TRIES)) {
+            Ok(found) if found == verdict => run = store.join("latest"),
+            Ok(_) => stdio::print_error("checker: the bundle has the whole run"),
+            Err(error) => {
+                stdio::print_error(format_args!("checker: {error}; the bundle has the whole run"))
+            }
+        }
+    }
+    let own = RunDir::at(&to.join("run"));
+    let copied = run.canonicalize().and_then(|run| copy(&run, own.path()));
+    copied
+        .and_then(|()| if store.exists() { fs::remove_dir_all(&store) } else { Ok(()) })
+        .map_err(Error::file(&to))?;
+    let (settings, results) = (
+        Settings::read(own.path()).map_err(Error::Bundle)?,
+        Results::read(own.path()).map_err(Error::Bundle)?,
+    );
+    let text = issue(&first, &settings, &results, &own);
+    complete(&to, &own, settings, &text).map_err(Error::io("the bundle"))?;
+    stdio::print(format_args!("wrote {0}; read {0}/ISSUE.md before you send it\n", to.display()))
+        .map_err(Error::io("standard output"))
+}
+
+/// Adds the description and the text, and lets the run be replayed without the original files.
+fn complete(to: &Path, run: &RunDir, settings: Settings, text: &str) -> io::Result<()> {
+    let files = settings.system.iter().flat_map(|system| system.files());
+    for (name, text) in
+        files.filter(|(name, _)| !name.contains('/')).chain([("ISSUE.md".into(), text.into())])
+    {
+        fs::write(to.join(&name), text).map_err(located(&to.join(name)))?;
+    }
+    run.remove_data(settings.nodes)?;
+    let system = settings.system.as_ref().map(|system| system.portable());
+    run.write_settings(&Settings { system, ..settings })
+}
+
+/// The text for a bug tracker. `first`: the settings before the run was shrunk.
+fn issue(first: &Settings, settings: &Settings, results: &Results, run: &RunDir) -> String {
+    let label = records::Label::of(settings);
+    let mut explanation = Vec::new();
+    let checked = checking::check_file(&settings.checking(), &run.history(), "run/history.jsonl");
+    // The reasons remain without it.
+    let _ = checked.iter().try_for_each(|checked| checking::explain(&mut explanation, checked));
+    let explanation = results.reasons.join("\n") + "\n" + &String::from_utf8_lossy(&explanation);
+    let what = if results.verdict == Verdict::Invalid {
+        "clients get wrong results"
+    } else {
+        "a node ends, or does not recover"
+    };
+    let kinds = if settings.nemesis.is_empty() {
+        String::from("no fault")
+    } else {
+        crate::faults::Kind::join(&settings.nemesis, ", ")
+    };
+    let kernel = fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
+    let steps = Vec::from_iter(
+        settings.schedule.steps.iter().map(|step| step.to_string().trim().to_string()),
+    );
+    let repeats = match settings.deterministic {
+        Some(_) => {
+            "The run is deterministic: with the same programs, the faults strike at the same calls."
+        }
+        None => "The run depends on timing, so it may take several replays.",
+    };
+    let mut text = format!("# {}: {what} after {kinds}\n", label.system);
+    for (heading, prose, code) in [
+        ("What happens", "", explanation.trim().to_string()),
+        ("Faults", "The nodes were unmodified. These faults were injected:", steps.join("\n")),
+        (
+            "Versions",
+            "",
+            format!(
+                "{label}\n{}\nchecker {}\nLinux {}",
+                settings
+                    .system_version
+                    .as_deref()
+                    .unwrap_or("the description has no field `version`"),
+                env!("CARGO_PKG_VERSION"),
+                kernel.trim()
+            ),
+        ),
+        (
+            "To repeat it",
+            repeats,
+            format!(
+                "checker run --replay run  # in this directory\n{}  # the whole test",
+                first.command
+            ),
+        ),
+    ] {
+        // Indented, so that no text of the system can end the block.
+        let code = Vec::from_iter(code.lines().take(LINES_MAX).map(|line| {
+            format!("    {}", quorate_consistency::internal::printable::printable(line))
+        }));
+        let _ = write!(
+            text,
+            "\n## {heading}\n\n{prose}{}{}\n",
+            if prose.is_empty() { "" } else { "\n\n" },
+            code.join("\n")
+        );
+    }
+    text + "\n`run/report.html` shows the run, `run/history.jsonl` has all requests and replies, and `run/nodes` the logs.\n"
+}

@@ -1,0 +1,83 @@
+//! The options of `checker run` for the sizes of values and for disks.
+
+use std::ops::RangeInclusive;
+
+use quorate_lab::internal::disk::Rules;
+
+use crate::described::VALUE_BYTES_MAX;
+use crate::records::Settings;
+use crate::workloads::Values;
+
+/// Parses a size such as `4096` or `64k`, or two of them as in `100..1m`.
+pub(super) fn value_size(text: &str) -> Result<RangeInclusive<usize>, &'static str> {
+    let size = |text: &str| {
+        let text = text.to_lowercase();
+        let digits = text.trim_end_matches(char::is_alphabetic);
+        let shift = match &text[digits.len()..] {
+            "" | "b" => 0,
+            "k" | "kb" | "kib" => 10,
+            "m" | "mb" | "mib" => 20,
+            _ => return None,
+        };
+        Some(digits.parse::<usize>().ok()?.saturating_mul(1 << shift))
+            .filter(|it| *it <= VALUE_BYTES_MAX as usize)
+    };
+    let (least, most) = text.split_once("..").unwrap_or((text, text));
+    let sizes = size(least).zip(size(most)).map(|(least, most)| least..=most);
+    sizes
+        .filter(|sizes| !sizes.is_empty())
+        .ok_or("expected bytes up to 2m, as in 4096, 64k or 100..1m")
+}
+
+pub(super) fn rules(text: &str) -> Result<Rules, &'static str> {
+    serde_json::from_value(text.into()).map_err(|_| "expected strict or ext4")
+}
+
+/// Sets the sizes of values and the background client. `given`: the value of `--value-size`.
+pub(super) fn choose_values(
+    settings: &mut Settings,
+    given: Option<RangeInclusive<usize>>,
+) -> Result<(), String> {
+    let (workload, most) = (settings.workload, settings.profile().value_bytes_max);
+    if workload.values == Values::Fixed {
+        let fixed = || {
+            format!(
+                "--value-size: the values of the workload {} have a fixed size; leave it out",
+                workload.name
+            )
+        };
+        return given.filter(|sizes| *sizes.end() > 0).map_or(Ok(()), |_| Err(fixed()));
+    }
+    let most = if given.is_some() { 0 } else { most };
+    let retires_keys = workload.values == Values::Collected;
+    settings.background_bytes_max =
+        (!settings.phases.is_empty() && (most > 0 || retires_keys)).then_some(most);
+    settings.value_bytes = given.filter(|sizes| *sizes.end() > 0);
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::command_line::tests::campaign;
+
+    #[test]
+    fn large_values_come_from_the_option_or_else_from_the_background_client() {
+        for (options, sizes, background) in [
+            ("etcd", None, Some(256 << 10)),
+            ("etcd --rate 30", None, None),
+            ("etcd --value-size 0", None, None),
+            ("etcd --workload lock", None, None),
+            ("etcd --workload set --value-size 100..1KiB", Some(100..=1_024), Some(0)),
+        ] {
+            let settings = campaign(options).expect(options).settings;
+            assert_eq!(
+                (settings.value_bytes, settings.background_bytes_max),
+                (sizes, background),
+                "{options}"
+            );
+        }
+        for size in ["3m", "2..1", "1g", "..", "99999999999999999999", "9 --workload counter"] {
+            assert!(matches!(campaign(&format!("--value-size {size}")), Err(254)), "{size}");
+        }
+    }
+}

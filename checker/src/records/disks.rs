@@ -1,0 +1,44 @@
+//! What a run stores about its simulated disks: fields of `results.json`.
+
+use std::path::Path;
+
+use quorate_lab::internal::disk::Undone;
+use serde::{Deserialize, Serialize};
+
+use super::RESULTS;
+use super::error::read;
+use crate::nodes::{CrashPoints, Strike};
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Disks {
+    /// The classes of calls that the run has seen, with their hits.
+    #[serde(skip_serializing_if = "CrashPoints::is_empty")]
+    pub crash_points: CrashPoints,
+    /// Where each fault of the schedule has struck.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub strikes: Vec<Strike>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub power_losses: Vec<PowerLoss>,
+}
+
+/// The power loss of one node.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct PowerLoss {
+    pub time_ns: u64,
+    pub node: u16,
+    /// The call that it has interrupted.
+    pub call: Option<String>,
+    #[serde(flatten)]
+    pub undone: Undone,
+    /// The directory, below that of the run, with the files as the power loss left them. Only the likeliest
+    /// causes of a failure have one.
+    pub disk: Option<String>,
+}
+
+impl Disks {
+    /// Empty if the run in `dir` has no such record.
+    pub fn read(dir: &Path) -> Disks {
+        read(&dir.join(RESULTS)).unwrap_or_default()
+    }
+}

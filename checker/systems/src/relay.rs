@@ -1,0 +1,107 @@
+//! The node of an embedded store. It runs the program that opens the store, and passes lines of JSON between
+//! that program and its clients.
+
+use std::collections::VecDeque;
+use std::io::{self, BufRead, BufReader, Write};
+use std::net::{Ipv4Addr, TcpListener};
+use std::os::unix::process::ExitStatusExt;
+use std::process::{ChildStdin, Command, Stdio};
+use std::sync::mpsc::{self, Receiver, Sender};
+use std::sync::{Arc, Mutex};
+use std::thread;
+
+use serde_json::{Value as Json, json};
+
+use crate::clients::program::Reply;
+use crate::lock::lock;
+use crate::workloads::key_name;
+
+/// The hidden subcommand of the checker that calls [`relay`].
+pub const SUBCOMMAND: &str = "relay";
+
+/// The port of the relay.
+pub(crate) const PORT: u16 = 7070;
+
+/// The requests without a reply, oldest first, each with its `id` and the way to its client.
+type Pending = Mutex<VecDeque<(u64, Sender<Vec<u8>>)>>;
+
+struct Store {
+    /// The input of the program, and the number of requests so far.
+    input: Mutex<(ChildStdin, u64)>,
+    pending: Pending,
+}
+
+/// Runs the program, and serves clients as soon as it has replied to a read. Returns its exit code.
+pub fn relay(words: &[String]) -> io::Result<u8> {
+    let mut command = Command::new(&words[0]);
+    command.args(&words[1..]).stdin(Stdio::piped()).stdout(Stdio::piped());
+    let missing =
+        |error| io::Error::other(format!("{}: {error}; correct the field `store`", words[0]));
+    let mut child = command.spawn().map_err(missing)?;
+    let input = Mutex::new((child.stdin.take().expect("it is piped"), 0));
+    let store = Arc::new(Store { input, pending: Pending::default() });
+    let (output, reader) = (child.stdout.take().expect("it is piped"), store.clone());
+    thread::spawn(move || reader.pass_replies(BufReader::new(output)));
+    thread::spawn(move || {
+        store.listen().inspect_err(|error| eprintln!("checker: the relay: {error}"))
+    });
+    let status = child.wait()?;
+    Ok(status.code().unwrap_or_else(|| 128 + status.signal().unwrap_or(0)) as u8)
+}
+
+impl Store {
+    fn listen(self: Arc<Store>) -> io::Result<()> {
+        let value = json!([key_name(crate::described::PROBED_KEY), null]);
+        let probe = json!({ "f": "read", "process": 0, "type": "invoke", "value": value, "workload": "register" });
+        // Lines before the first reply go to the first client, which reports them.
+        let mut early = self.send(probe)?.recv().map_err(io::Error::other)?;
+        early.truncate(
+            early[..early.len() - 1].iter().rposition(|it| *it == b'\n').map_or(0, |at| at + 1),
+        );
+        for stream in TcpListener::bind((Ipv4Addr::UNSPECIFIED, PORT))?.incoming() {
+            let (store, stream, early) = (self.clone(), stream?, early.clone());
+            thread::spawn(move || -> io::Result<()> {
+                stream.set_nodelay(true)?;
+                (&stream).write_all(&early)?;
+                for line in BufReader::new(&stream).lines() {
+                    let reply = store.send(serde_json::from_str(&line?)?)?.recv();
+                    (&stream).write_all(&reply.map_err(io::Error::other)?)?;
+                }
+                Ok(())
+            });
+        }
+        Ok(())
+    }
+
+    /// Passes a request on, and returns the source of its reply.
+    fn send(&self, mut request: Json) -> io::Result<Receiver<Vec<u8>>> {
+        let ((input, count), (client, reply)) = (&mut *lock(&self.input), mpsc::channel());
+        *count += 1;
+        request
+            .as_object_mut()
+            .ok_or(io::ErrorKind::InvalidData)?
+            .insert("id".into(), json!(count));
+        lock(&self.pending).push_back((*count, client));
+        input.write_all(format!("{request}\n").as_bytes()).map(|()| reply)
+    }
+
+    /// A reply with an `id` may overtake others. One without belongs to the oldest request.
+    fn pass_replies(&self, output: impl BufRead) {
+        let mut stray = Vec::new();
+        for mut line in output.split(b'\n').map_while(Result::ok) {
+            let reply = Reply::parse(&line);
+            line.push(b'\n');
+            let Some(reply) = reply else {
+                let _ = io::stderr().write_all(&line);
+                stray = line;
+                continue;
+            };
+            let mut pending = lock(&self.pending);
+            let at = reply.id().map_or(Some(0), |id| pending.iter().position(|it| it.0 == id));
+            if let Some((_, client)) = at.and_then(|at| pending.remove(at)) {
+                // The client may have given up.
+                let _ = client.send([std::mem::take(&mut stray), line].concat());
+            }
+        }
+    }
+}

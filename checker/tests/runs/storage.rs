@@ -1,0 +1,144 @@
+//! An embedded store with planted bugs, under crash points, disks that fail, and faults of its own.
+
+use serde_json::Value as Json;
+
+use super::descriptions::Project;
+use super::{deterministic, read_json, systems};
+
+const STORE: &str = r#"
+store = ["PYTHON", "-S", "planted.py", "{{set.bug}}"]
+operations = ["read", "write"]
+set.bug = "none"
+"#;
+
+/// In virtual time, so that no test depends on the load of the machine.
+const RUN: &str = "run db.toml --deterministic --rate 60 --keys 3 --concurrency 2 --seed 1";
+
+fn project(fields: &str) -> Option<Project> {
+    let project = Project::new().filter(|it| systems::has_disks(&it.dir))?;
+    deterministic::store()?;
+    project.write("planted.py", include_str!("descriptions/planted.py"));
+    project.describe(&[STORE, fields]);
+    Some(project)
+}
+
+/// Runs the checker, and asserts its exit code and parts of its output.
+fn expect(project: &Project, line: &str, code: i32, parts: &[&str]) -> String {
+    let (found, said) = project.checker(line);
+    assert!(
+        found == code && parts.iter().all(|part| said.contains(part)),
+        "{line}: {found}\n{said}"
+    );
+    said
+}
+
+fn replay_in(said: &str) -> &str {
+    let command = said.split_once("replay: checker ").expect("a replay").1;
+    command.split(['#', '\n']).next().expect("a line").trim().trim_end_matches(" --stop-at-first")
+}
+
+#[test]
+fn sound_store_is_valid_and_is_hit_in_its_compaction_and_its_recovery() {
+    let Some(project) = project("") else { return };
+    expect(&project, &format!("{RUN} --value-size 10..2000"), 0, &["crash points: "]);
+    let results = read_json(&project.dir.join("store/latest/results.json"));
+    let strikes = results["strikes"].as_array().expect("a list");
+    assert!(strikes.iter().any(|strike| strike["in_recovery"] == true), "{strikes:?}");
+    assert_ne!(
+        results["crash_points"]["create new after sync log"]["hit"],
+        Json::Object([].into_iter().collect())
+    );
+    assert!(!project.read("store/latest/history.jsonl").contains('_'), "the padding is removed");
+    expect(&project, "run --replay store/latest", 0, &["repeated exactly"]);
+}
+
+#[test]
+fn each_planted_bug_is_found_by_its_fault() {
+    let Some(project) = project("") else { return };
+    for (bug, options, part) in [
+        ("compacts-in-place", "--nemesis power-loss", "a possible cause: the power loss of n1"),
+        ("compacts-in-place", "--nemesis kill", "kill of n1"),
+        ("appends-after-errors", "--nemesis disk-full", "kill before the final reads"),
+        ("syncs-again", "--nemesis disk-error --value-size 5000", "and its data is dropped"),
+    ] {
+        let line = format!("{RUN} --set bug={bug} {options} --seeds 8 --stop-at-first");
+        let said = expect(&project, &line, 1, &[]);
+        let run = replay_in(&said).rsplit(' ').next().expect("a directory");
+        assert!(
+            (said.clone() + &project.read(&format!("{run}/history.jsonl"))).contains(part),
+            "{said}"
+        );
+    }
+}
+
+#[test]
+fn crash_is_shrunk_to_its_power_loss_and_bundled_for_another_machine() {
+    let Some(project) = project("") else { return };
+    let options = "--set bug=trusts-its-tail --value-size 3000 --nemesis pause,power-loss";
+    let said =
+        expect(&project, &format!("{RUN} {options} --seeds 4 --stop-at-first"), 4, &["log has "]);
+    let run = replay_in(&said).rsplit(' ').next().expect("a directory");
+    expect(
+        &project,
+        &format!("bundle {run} --to out"),
+        0,
+        &["crashed · ", "needed: ", "wrote out"],
+    );
+    assert!(project.read("out/ISSUE.md").contains("the log is damaged"));
+    assert!(!project.read("out/run/nodes/1/after-power-loss/log").ends_with('\n'));
+    assert_eq!(project.read("out/planted.py"), project.read("planted.py"));
+    expect(&project, &format!("bundle {run} --to out"), 254, &["name a new directory"]);
+    project.write("planted.py", "raise SystemExit(9)");
+    let (_, said) = project.checker("run --replay out/run");
+    assert!(said.contains("operations succeeded"), "the bundle has its own files: {said}");
+}
+
+#[test]
+fn store_may_refuse_to_start_after_a_failed_call_but_not_after_a_full_disk() {
+    let Some(project) = project("") else { return };
+    let run = format!("{RUN} --set bug=trusts-its-tail --value-size 3000 --nemesis");
+    expect(&project, &format!("{run} disk-error"), 0, &["refuses to start after disk-error"]);
+    expect(&project, &format!("{run} disk-full"), 4, &["the log is damaged"]);
+}
+
+#[test]
+fn stray_output_and_refused_values_get_a_line_and_no_verdict() {
+    let Some(project) = project("value_size = 50_000") else { return };
+    let line =
+        "run db.toml --deterministic --seed 1 --set bug=chatty --nemesis none --time-limit 6";
+    let said = expect(
+        &project,
+        line,
+        0,
+        &["the store printed \"opened", "too large); lower `value_size`"],
+    );
+    assert!(!said.contains('\x1b'), "{said:?}");
+}
+
+#[test]
+fn faults_of_a_description_run_and_their_failures_accuse_nobody() {
+    let faults = r#"command_timeout = 2
+        faults.mark = { run = "echo run >>marks", heal = "echo heal >>marks" }
+        faults.wipe = { run = "rm log", restart = true }
+        faults.fail = { run = "echo no; false" }
+        faults.hang = { run = "rm log; sleep 100", restart = true }"#;
+    let Some(project) = project(faults) else { return };
+    let run = format!("{RUN} --time-limit 4 --nemesis-interval 1 --keep-data --nemesis");
+    expect(&project, &format!("{run} mark"), 0, &["mark: "]);
+    assert!(project.read("store/latest/nodes/1/data/marks").starts_with("run\nheal\n"));
+    expect(&project, &format!("{run} mark,wipe"), 1, &["wipe one: n1"]);
+    expect(&project, "run --replay store/latest --shrink", 1, &["invalid · 1 of ", "s  wipe one"]);
+    expect(
+        &project,
+        &format!("{run} fail"),
+        3,
+        &["`faults.fail.run` fails on n1: exit status: 1: no"],
+    );
+    expect(
+        &project,
+        &format!("{run} hang"),
+        3,
+        &["`faults.hang.run` did not end on n1 within 2 s"],
+    );
+    expect(&project, &format!("{run} mrak"), 254, &["hang, mark, wipe, all or none"]);
+}
