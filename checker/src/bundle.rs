@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use crate::checking;
 use crate::records::{self, Results, RunDir, Settings, copy};
-use crate::runner::{Error, shrink_to};
+use crate::runner::{DEFAULT_STORE, Error, shrink_to};
 use crate::stdio::{self, located};
 use crate::verdict::Verdict;
 
@@ -35,8 +35,11 @@ pub fn write(dir: &Path, to: Option<PathBuf>, shrinks: bool) -> Result<(), Error
     let to = to.unwrap_or_else(|| format!("{name}-{}", first.seed).into());
     fs::create_dir(&to)
         .map_err(|error| refused(&to, format!("{error}; name a new directory with --to")))?;
-    let (mut run, store) = (dir.to_path_buf(), to.join("tries"));
+    let mut run = dir.canonicalize().map_err(Error::file(dir))?;
     if shrinks {
+        // The shrunk run joins the store of the first one.
+        let store = run.ancestors().nth(2).filter(|store| store.join("latest").is_symlink());
+        let store = store.unwrap_or(Path::new(DEFAULT_STORE)).to_path_buf();
         let replay = Settings { store: store.clone(), ..Settings::default() }.replaying(dir);
         match replay.and_then(|settings| shrink_to(verdict, settings, TRIES)) {
             Ok(found) if found == verdict => run = store.join("latest"),
@@ -47,15 +50,12 @@ pub fn write(dir: &Path, to: Option<PathBuf>, shrinks: bool) -> Result<(), Error
         }
     }
     let own = RunDir::at(&to.join("run"));
-    let copied = run.canonicalize().and_then(|run| copy(&run, own.path()));
-    copied
-        .and_then(|()| if store.exists() { fs::remove_dir_all(&store) } else { Ok(()) })
-        .map_err(Error::file(&to))?;
+    run.canonicalize().and_then(|run| copy(&run, own.path())).map_err(Error::file(&to))?;
     let (settings, results) = (
         Settings::read(own.path()).map_err(Error::Bundle)?,
         Results::read(own.path()).map_err(Error::Bundle)?,
     );
-    let text = issue(&first, &settings, &results, &own);
+    let text = issue(&settings, &results, &own);
     complete(&to, &own, settings, &text).map_err(Error::io("the bundle"))?;
     stdio::print(format_args!("wrote {0}; read {0}/ISSUE.md before you send it\n", to.display()))
         .map_err(Error::io("standard output"))
@@ -64,18 +64,20 @@ pub fn write(dir: &Path, to: Option<PathBuf>, shrinks: bool) -> Result<(), Error
 /// Adds the description and the text, and lets the run be replayed without the original files.
 fn complete(to: &Path, run: &RunDir, settings: Settings, text: &str) -> io::Result<()> {
     let files = settings.system.iter().flat_map(|system| system.files());
-    for (name, text) in
-        files.filter(|(name, _)| !name.contains('/')).chain([("ISSUE.md".into(), text.into())])
-    {
-        fs::write(to.join(&name), text).map_err(located(&to.join(name)))?;
+    for (name, text) in files.chain([("ISSUE.md".into(), text.into())]) {
+        let file = to.join(name);
+        file.parent()
+            .map_or(Ok(()), fs::create_dir_all)
+            .and_then(|()| fs::write(&file, text))
+            .map_err(located(&file))?;
     }
     run.remove_data(settings.nodes)?;
     let system = settings.system.as_ref().map(|system| system.portable());
     run.write_settings(&Settings { system, ..settings })
 }
 
-/// The text for a bug tracker. `first`: the settings before the run was shrunk.
-fn issue(first: &Settings, settings: &Settings, results: &Results, run: &RunDir) -> String {
+/// The text for a bug tracker.
+fn issue(settings: &Settings, results: &Results, run: &RunDir) -> String {
     let label = records::Label::of(settings);
     let mut explanation = Vec::new();
     let checked = checking::check_file(&settings.checking(), &run.history(), "run/history.jsonl");
@@ -88,9 +90,9 @@ fn issue(first: &Settings, settings: &Settings, results: &Results, run: &RunDir)
         "a node ends, or does not recover"
     };
     let kinds = if settings.nemesis.is_empty() {
-        String::from("no fault")
+        String::from("without faults")
     } else {
-        crate::faults::Kind::join(&settings.nemesis, ", ")
+        format!("after {}", crate::faults::Kind::join(&settings.nemesis, ", "))
     };
     let kernel = fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
     let steps = Vec::from_iter(
@@ -102,10 +104,14 @@ fn issue(first: &Settings, settings: &Settings, results: &Results, run: &RunDir)
         }
         None => "The run depends on timing, so it may take several replays.",
     };
-    let mut text = format!("# {}: {what} after {kinds}\n", label.system);
+    let mut text = format!("# {}: {what} {kinds}\n", label.system);
     for (heading, prose, code) in [
         ("What happens", "", explanation.trim().to_string()),
-        ("Faults", "The nodes were unmodified. These faults were injected:", steps.join("\n")),
+        (
+            "Faults",
+            "The description in this directory has the commands of the nodes, and of any faults of its own.",
+            steps.join("\n"),
+        ),
         (
             "Versions",
             "",
@@ -119,14 +125,7 @@ fn issue(first: &Settings, settings: &Settings, results: &Results, run: &RunDir)
                 kernel.trim()
             ),
         ),
-        (
-            "To repeat it",
-            repeats,
-            format!(
-                "checker run --replay run  # in this directory\n{}  # the whole test",
-                first.command
-            ),
-        ),
+        ("To repeat it", repeats, String::from("checker run --replay run  # in this directory")),
     ] {
         // Indented, so that no text of the system can end the block.
         let code = Vec::from_iter(code.lines().take(LINES_MAX).map(|line| {

@@ -14,9 +14,6 @@ use crate::{
 /// The exit code of `checker try` if the description, the client or the system does not work.
 const STEP_FAILED: u8 = 1;
 
-/// The exit code of a shell that does not find a program.
-const NOT_FOUND: u8 = 127;
-
 /// Runs the command line of this process.
 pub fn main() -> ExitCode {
     let ended = panic::catch_unwind(AssertUnwindSafe(|| {
@@ -45,8 +42,9 @@ fn run(command: Command, given: Vec<String>) -> Result<u8, Stop> {
         Command::Bundle { run, to, no_shrink } => {
             code(done(bundle::write(&run, to, !no_shrink)), runner::Error::code)
         }
-        Command::Relay { words } => quorate_systems::relay::relay(&words)
-            .unwrap_or_else(|error| code(Err(error), |_| NOT_FOUND)),
+        Command::Relay { words } => {
+            quorate_systems::relay::relay(&words).unwrap_or_else(|error| code(Err(error), failed))
+        }
         Command::Doctor => code(done(doctor::doctor()), failed),
         Command::Schedule(line) => runner::deterministic::schedule(&line),
         Command::Guest => code(done(runner::deterministic::guest()), failed),

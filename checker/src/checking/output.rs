@@ -173,7 +173,7 @@ pub fn faults_of(history: &History, violation: &Violation) -> Vec<String> {
         faults = faults_around(&history.faults, &[Row { invoke: at, ..row.clone() }]);
         let time = history.events.time(at).map_or(String::new(), |time| history.events.shown_time(time) + "  ");
         let (who, line) = (history.events.who(process), history.events.line(at).unwrap_or(0));
-        (at, format!("{time}the data is still there: process {who} has written or read it, in line {line}"))
+        (at, format!("{time}last sign of data that this read lacks: the operation of process {who} in line {line}"))
     });
     let is_start = |what: &str| !what.starts_with("note ") && !what.contains("healed: ");
     let starts = Vec::from_iter((0..faults.len()).filter(|at| is_start(&faults[*at].what)));

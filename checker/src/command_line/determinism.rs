@@ -19,7 +19,7 @@ pub(super) struct DeterminismLine {
     #[arg(long, value_name = "TIME", allow_negative_numbers = true, conflicts_with = "shrink", value_parser = duration)]
     stop_at: Option<Duration>,
 
-    /// Write the system calls of a replay to FILE [default: calls.txt in the directory of the run]
+    /// Write the system calls of a replay to FILE [default: calls.txt in the directory of the replay]
     #[arg(long, value_name = "FILE", conflicts_with = "shrink")]
     trace_calls: Option<Option<PathBuf>>,
 

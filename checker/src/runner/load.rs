@@ -91,7 +91,9 @@ pub(super) fn run(context: &RunContext<'_>, interrupts: &Interrupts) -> Result<L
         // the node.
         if let Some(error) = injected.err().filter(|_| ended.is_empty()) {
             let error = Error::io("the nemesis")(error);
-            failures.push(format!("the load ended early, because the checker failed: {error}"));
+            let why =
+                context.nodes.failed_command().unwrap_or(format!("the checker failed: {error}"));
+            failures.push(format!("the load ended early, because {why}"));
         }
         let errors = clients.into_iter().filter_map(|client| match client.join() {
             Ok(done) => Some(Error::io("a client's socket")(done.err()?).to_string()),

@@ -72,7 +72,13 @@ impl Settings {
     pub(super) fn caveats(&self) -> Vec<&'static str> {
         let (profile, has) = (self.profile(), |kind| self.nemesis.contains(&kind));
         let could_kill_voters = profile.shows_votes && has(KILL) && has(PARTITION);
+        let is_embedded = self.system.as_ref().is_some_and(|system| system.is_embedded());
+        let has_small_values = self.background_bytes_max.is_none() && self.value_bytes.is_none();
         let caveats = [
+            (
+                is_embedded && profile.value_bytes_max > 0 && has_small_values,
+                "no large value is written: beside --rate or --keys, that needs --value-size",
+            ),
             (
                 !profile.finds_leader && self.nodes > 1 && !self.nemesis.is_empty(),
                 "no fault is aimed at the leader: the description has no field `leader`",

@@ -35,8 +35,14 @@ struct Store {
 pub fn relay(words: &[String]) -> io::Result<u8> {
     let mut command = Command::new(&words[0]);
     command.args(&words[1..]).stdin(Stdio::piped()).stdout(Stdio::piped());
-    let missing =
-        |error| io::Error::other(format!("{}: {error}; correct the field `store`", words[0]));
+    let missing = |error: io::Error| {
+        let remedy = if error.kind() == io::ErrorKind::PermissionDenied {
+            "make it executable with chmod +x"
+        } else {
+            "correct the field `store`"
+        };
+        io::Error::other(format!("{}: {error}; {remedy}", words[0]))
+    };
     let mut child = command.spawn().map_err(missing)?;
     let input = Mutex::new((child.stdin.take().expect("it is piped"), 0));
     let store = Arc::new(Store { input, pending: Pending::default() });

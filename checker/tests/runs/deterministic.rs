@@ -49,6 +49,9 @@ fn same_seed_gives_the_same_run_and_a_trace_does_not_change_it() {
         ran(store.path(), node(), &format!("--replay {} --trace-calls", first.display()), 0);
     assert!(said.contains("\n  repeated exactly\n") && !said.contains("may not repeat"), "{said}");
     assert_equal(&first, &replay);
+    let other = pretender(store.path(), r#"exec "$node" "$@""#);
+    let (said, _) = ran(store.path(), &other, &format!("--replay {}", first.display()), 0);
+    assert!(said.contains("--node-bin differs from that run"), "{said}");
     let calls = fs::read_to_string(replay.join("calls.txt")).expect("a trace");
     assert_eq!(
         read_json(&replay.join("results.json"))["deterministic"]["calls"],

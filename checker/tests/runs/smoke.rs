@@ -1,5 +1,6 @@
 //! Short runs of `checker run` with real nodes, from start to verdict.
 
+use std::collections::BTreeSet;
 use std::env;
 use std::fs::{self, File};
 use std::io::{Read, Write};
@@ -66,7 +67,17 @@ fn cluster_that_is_damaged_and_healed_is_valid() {
         assert!(line.contains(r#""node":"#), "also if the client follows the leader: {line}");
     }
     assert_eq!(results["replicas_compared"], true);
-    assert_eq!(results["final_reads"], 30, "each key through each of three nodes");
+    let large: BTreeSet<&str> = history
+        .lines()
+        .filter(|line| line.contains(r#""ok","f":"write","value":["k9000"#))
+        .filter_map(|line| line.split_once("k9000")?.1.get(..5))
+        .collect();
+    assert!(!large.is_empty(), "the background client writes");
+    assert_eq!(
+        results["final_reads"],
+        3 * (10 + large.len()),
+        "each key through each of three nodes"
+    );
     let faults = results["faults"].as_array().expect("a list");
     // On a slow machine, the last fault of a kind is repeated.
     assert!(faults.len() >= test["schedule"]["steps"].as_array().expect("a list").len());

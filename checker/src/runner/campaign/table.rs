@@ -36,7 +36,8 @@ impl Table<'_> {
         let verdict = self.verdict().map_or("failed", Verdict::name);
         let seeds = counted(self.rows.len() as u64, "seed");
         let interrupted = if self.is_interrupted { " · interrupted" } else { "" };
-        format!("{verdict} · {seeds}: {}{interrupted}\n", self.totals())
+        let colon = if self.rows.is_empty() { "" } else { ": " };
+        format!("{verdict} · {seeds}{colon}{}{interrupted}\n", self.totals())
     }
 
     /// The numbers of runs by verdict: `2 valid, 1 invalid`.

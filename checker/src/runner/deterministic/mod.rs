@@ -54,6 +54,13 @@ pub(super) fn execute(
     let earlier = own.repeats.as_deref().and_then(Calls::read);
     let changes = earlier.iter().flat_map(inputs::changed_programs);
     changes.for_each(|change| settings.remark(change));
+    let stored = own.repeats.as_deref().and_then(|dir| Settings::read(dir).ok());
+    // The path of a program is one of its inputs.
+    let other_program = stored.filter(|stored| stored.node_bin != settings.node_bin).map(|_| {
+        String::from(
+            "--node-bin differs from that run; to repeat it, put the same build at the same path",
+        )
+    });
     dir.write_settings(&settings).map_err(Error::io("the store"))?;
     let started = Instant::now();
     let (scheduler, Ended { summary, seen, log }) =
@@ -69,10 +76,12 @@ pub(super) fn execute(
         .chain(summary.refusals.iter().cloned())
         .for_each(|line| settings.remark(line));
     let calls = calls(&summary, real_s, earlier.as_ref());
+    let cause = other_program.or_else(|| earlier.as_ref().and_then(inputs::likely_cause));
+    let cause = cause.or(calls.caveats.first().cloned());
     let frozen = summary.frozen.as_ref().map(|it| Frozen::new(scheduler, it, &dir, own.stop_at));
     let seen = match (seen, frozen, own.stop_at) {
         (None, Some(frozen), Some(_)) => {
-            let remarks = calls.difference.iter().map(|call| difference(call, earlier.as_ref()));
+            let remarks = calls.difference.iter().map(|call| difference(call, cause.as_deref()));
             remarks.for_each(|line| settings.remark(line));
             frozen.hold(interrupts).map_err(Error::io("standard error"))?;
             return Err(Error::Stopped);
@@ -102,7 +111,7 @@ pub(super) fn execute(
     let outcome =
         |verdict| outcomes.into_iter().find(|it| it.0 == verdict).expect("each verdict has one").1;
     let mut run = judge(&settings, &dir, &observation, Some(&calls), outcome)?;
-    run.headline += &lines_of(&calls, earlier.as_ref(), &own, &dir);
+    run.headline += &lines_of(&calls, cause.as_deref(), &own, &dir);
     run.caveat = calls.caveats.first().cloned();
     Ok(FinishedRun { frozen: frozen.map(execute::Frozen::Scheduled), ..run })
 }
@@ -179,14 +188,14 @@ fn calls(summary: &Summary, real_s: f64, earlier: Option<&Calls>) -> Calls {
 }
 
 /// The lines about determinism in the output of a run.
-fn lines_of(calls: &Calls, earlier: Option<&Calls>, own: &Determinism, dir: &RunDir) -> String {
+fn lines_of(calls: &Calls, cause: Option<&str>, own: &Determinism, dir: &RunDir) -> String {
     let Calls { calls: count, hash, virtual_s, real_s, .. } = calls;
     let mut lines = vec![format!(
         "deterministic: {virtual_s:.1} virtual s in {real_s:.1} s · {count} calls · hash {hash}"
     )];
     lines.extend(own.repeats.as_ref().map(|_| match (calls.repeated, &calls.difference) {
         (Some(true), _) => String::from("repeated exactly"),
-        (Some(false), Some(call)) => difference(call, earlier),
+        (Some(false), Some(call)) => difference(call, cause),
         (Some(false), None) => {
             String::from("not repeated: the hash differs from that of the earlier run")
         }
@@ -204,9 +213,7 @@ fn lines_of(calls: &Calls, earlier: Option<&Calls>, own: &Determinism, dir: &Run
 }
 
 /// Names the first call that differs, with its likely cause.
-fn difference(call: &str, earlier: Option<&Calls>) -> String {
-    let cause = earlier.and_then(inputs::likely_cause).unwrap_or_else(|| {
-        String::from("a program has read something that differs, such as a file outside its node; --trace-calls shows the calls before this one")
-    });
+fn difference(call: &str, cause: Option<&str>) -> String {
+    let cause = cause.unwrap_or("a program has read something that differs, such as a file outside its node; --trace-calls shows the calls before this one");
     format!("not repeated: the first difference is {call}\n    {cause}")
 }

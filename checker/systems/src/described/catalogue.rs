@@ -80,9 +80,14 @@ impl Source {
         for (name, text) in &self.companions {
             let file = dir.join(name);
             // The names of a replay come from a file.
-            let written = match name.contains('/') {
-                true => Err(io::Error::other("expected the name of a file without a directory")),
-                false => fs::write(&file, text)
+            let written = match !super::portable::is_below(name) {
+                true => {
+                    Err(io::Error::other("expected a path below the directory of the description"))
+                }
+                false => file
+                    .parent()
+                    .map_or(Ok(()), fs::create_dir_all)
+                    .and_then(|()| fs::write(&file, text))
                     .and_then(|()| fs::set_permissions(&file, fs::Permissions::from_mode(0o755))),
             };
             written.map_err(Error::io(&file))?;

@@ -25,9 +25,9 @@ pub struct Source {
     pub name: String,
     /// The settings that differ from their defaults.
     pub set: BTreeMap<String, String>,
-    text: String,
+    pub(super) text: String,
     /// The directory of the description.
-    here: PathBuf,
+    pub(super) here: PathBuf,
     /// The files beside a built-in description, by name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) companions: BTreeMap<String, String>,
@@ -315,40 +315,6 @@ impl Source {
     pub fn disk(&self) -> Option<Rules> {
         let Description { disk, store, .. } = self.checked();
         disk.or(store.map(|_| Rules::default()))
-    }
-
-    /// The text of the description, and that of each file beside it that it names, by their names.
-    pub fn files(&self) -> BTreeMap<String, String> {
-        let mut files = self.companions.clone();
-        let beside = fs::read_dir(&self.here).into_iter().flatten().flatten();
-        let mut beside = Vec::from_iter(beside.filter(|_| catalogue::find(&self.name).is_none()));
-        let mut texts = vec![self.text.clone()];
-        while let Some(text) = texts.pop() {
-            // A script may import another by its name without the extension.
-            let is_named = |entry: &mut fs::DirEntry| {
-                let name = entry.file_name().to_string_lossy().into_owned();
-                let module = name.strip_suffix(".py").unwrap_or(&name);
-                [name.clone(), format!("import {module}"), format!("from {module} ")]
-                    .iter()
-                    .any(|it| text.contains(it))
-            };
-            for entry in beside.extract_if(.., is_named) {
-                let is_small = entry.metadata().is_ok_and(|it| it.len() < 1 << 20);
-                let Some(text) = is_small.then(|| fs::read_to_string(entry.path()).ok()).flatten()
-                else {
-                    continue;
-                };
-                files.insert(entry.file_name().to_string_lossy().into_owned(), text.clone());
-                texts.push(text);
-            }
-        }
-        files.insert(format!("{}.toml", self.short_name()), self.text.clone());
-        files
-    }
-
-    /// Returns the same system with these [`Source::files`] inside it, for another machine.
-    pub fn portable(&self) -> Source {
-        Source { companions: self.files(), here: PathBuf::from("/"), ..self.clone() }
     }
 
     /// The settings that keep their defaults. Empty if the description is not valid.

@@ -32,6 +32,7 @@ mod limits;
 mod needs;
 mod new;
 mod own_faults;
+mod portable;
 mod quorate;
 mod readiness;
 mod subject;

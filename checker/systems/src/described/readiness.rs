@@ -163,7 +163,7 @@ fn check_port(config: &Config, id: NodeId) -> Result<(), String> {
     TcpStream::connect_timeout(&address, FIRST_TIMEOUT).map(drop).map_err(|error| {
         if matches!(config.description.client, ClientName::Store(_)) {
             return String::from(
-                "the store has not replied to a read; flush each reply, or raise `start_timeout`",
+                "the store has not replied to a read; print only a line of JSON for each request and flush it, or raise `start_timeout`",
             );
         }
         format!(
