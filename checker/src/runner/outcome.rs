@@ -19,6 +19,8 @@ pub(super) struct Outcome {
     /// Reasons for the verdict that do not come from the history, the worst first; one sentence
     /// each.
     pub reasons: Vec<String>,
+    /// A sentence if the machine was overloaded, and that may explain the verdict.
+    pub overload: Option<String>,
     /// Whether a signal ended the load early.
     pub is_interrupted: bool,
     /// Whether a violation ended the load, with the nodes frozen.
@@ -91,14 +93,17 @@ impl Outcome {
         let accuses = matches!(verdict, Verdict::Invalid | Verdict::Crashed);
         let unfairness = facts.unfairness.filter(|_| accuses).map(String::from);
         let reasons = final_checks.diverged.iter().cloned().chain(broken).chain(vacuous);
-        let is_doubtful =
-            matches!(verdict, Verdict::Vacuous | Verdict::Crashed) || facts.is_client_at_fault;
-        let reasons = reasons
-            .chain(unfairness)
-            .chain(load_results.overload.clone().filter(|_| is_doubtful))
-            .collect();
+        let reasons = reasons.chain(unfairness).collect();
+        let is_short = load_results
+            .gaps
+            .iter()
+            .any(|gap| matches!(gap.remedy, Remedy::Wait | Remedy::Outlast(_)));
+        let is_doubtful = verdict == Verdict::Crashed
+            || verdict == Verdict::Vacuous && is_short
+            || facts.is_client_at_fault;
+        let overload = load_results.overload.clone().filter(|_| is_doubtful);
         let (is_interrupted, is_frozen) = (load_results.is_interrupted, facts.is_frozen);
-        Outcome { verdict, reasons, is_interrupted, is_frozen }
+        Outcome { verdict, reasons, overload, is_interrupted, is_frozen }
     }
 }
 
@@ -223,6 +228,18 @@ mod tests {
         load_results.gaps.push(Gap { reason: String::from("too few"), remedy: Remedy::Wait });
         let (_, reasons) = of(&facts, &load_results, &final_checks, Verdict::Valid);
         assert!(reasons[0].ends_with(": correct the mistakes of the client"), "{reasons:?}");
+    }
+
+    #[test]
+    fn overload_is_named_only_if_it_can_explain_the_verdict() {
+        let (facts, mut load_results, final_checks) = good();
+        load_results.overload = Some(String::from("overloaded"));
+        let named = |load_results: &LoadResults| {
+            Outcome::of(&facts, load_results, &final_checks, Verdict::Valid).overload
+        };
+        assert_eq!(named(&load_results), None);
+        load_results.gaps.push(Gap { reason: String::from("too few"), remedy: Remedy::Wait });
+        assert_eq!(named(&load_results), load_results.overload);
     }
 
     #[test]

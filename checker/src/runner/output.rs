@@ -51,7 +51,7 @@ impl Report<'_> {
 
     fn write_reasons(&self, out: &mut Vec<u8>) -> io::Result<()> {
         let Report { settings, dir, outcome, checked, .. } = self;
-        for reason in &outcome.reasons {
+        for reason in outcome.reasons.iter().chain(&outcome.overload) {
             let lines = Vec::from_iter(reason.lines().map(printable));
             writeln!(out, "  {}", lines.join("\n    "))?;
         }

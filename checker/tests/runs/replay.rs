@@ -25,7 +25,8 @@ fn requested(dir: &Path) -> BTreeMap<u64, Vec<(String, Json, Json)>> {
     let mut places: BTreeMap<u64, Vec<_>> = BTreeMap::new();
     for event in events.filter(|event| event["type"] == "invoke") {
         let process = event["process"].as_u64().expect("a client");
-        if process >= 1_000_000_000 {
+        // The background client, and the final reads.
+        if process >= 900_000_000 {
             continue;
         }
         let kind = event["f"].as_str().expect("a name").to_string();
