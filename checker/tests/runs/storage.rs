@@ -74,9 +74,9 @@ fn each_planted_bug_is_found_by_its_fault() {
 #[test]
 fn crash_is_shrunk_to_its_power_loss_and_bundled_for_another_machine() {
     let Some(project) = project("") else { return };
-    let options = "--set bug=trusts-its-tail --value-size 3000 --nemesis pause,power-loss";
+    let options = "--set bug=trusts-its-tail --value-size 3000 --nemesis power-loss --time-limit 6 --nemesis-interval 1";
     let said =
-        expect(&project, &format!("{RUN} {options} --seeds 4 --stop-at-first"), 4, &["log has "]);
+        expect(&project, &format!("{RUN} {options} --seeds 12 --stop-at-first"), 4, &["log has "]);
     let run = replay_in(&said).rsplit(' ').next().expect("a directory");
     expect(
         &project,

@@ -160,15 +160,13 @@ impl World {
         let bytes = files::written(call, 0, RECORDED_BYTES_MAX).unwrap_or_default();
         let has_file = !bytes.is_empty() || files::has_file(number);
         let file = has_file.then_some(call.arguments[0] as i32);
+        // The free threads of the guest close files at any time, so the numbers of its new ones may differ.
+        let recorded_file = file.filter(|_| self.threads[&tid].pid != self.guest).unwrap_or(0);
         let mut record = std::mem::take(&mut self.record);
-        record.add(
-            &[tid as u64, number as u64, self.now, file.unwrap_or(0) as u64],
-            &bytes,
-            || {
-                let file = file.map_or(String::new(), |fd| format!(" fd {fd}"));
-                format!("{}: {}{file}", self.place(tid), filter::name(number))
-            },
-        );
+        record.add(&[tid as u64, number as u64, self.now, recorded_file as u64], &bytes, || {
+            let file = file.map_or(String::new(), |fd| format!(" fd {fd}"));
+            format!("{}: {}{file}", self.place(tid), filter::name(number))
+        });
         self.record = record;
         self.count_busy(tid);
         let thread = self.thread_mut(tid);
