@@ -115,7 +115,8 @@ impl State {
 
 fn client(cluster: &Cluster, client: u32, every: u64) -> Box<dyn Client> {
     let node = cluster.nodes.ids()[0];
-    let access = Access { client, node, is_pinned: false, timeout: TIMEOUT };
+    // On links that damage a tenth of the datagrams, the largest replies take many seconds.
+    let access = Access { client, node, is_pinned: false, timeout: 4 * TIMEOUT };
     let client = cluster.nodes.system().client(&access, &cluster.proxy).expect("a socket");
     Box::new(Padding { client, every })
 }
