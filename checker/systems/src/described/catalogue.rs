@@ -46,6 +46,7 @@ pub(super) const ALL: &[Entry] = &[
     entry!("pysyncobj", "embedded.py", "pysyncobj_store.py"),
     entry!("sqlite", "embedded.py", "sqlite_store.py"),
     entry!("leveldb", "embedded.py", "leveldb_store.py"),
+    entry!("zodb", "embedded.py", "zodb_store.py"),
     entry!("duckdb", "embedded.py", "duckdb_store.py"),
     entry!(
         "maelstrom",
