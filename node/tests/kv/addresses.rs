@@ -105,7 +105,10 @@ fn node_starts_before_the_name_of_another_resolves_and_finds_it_later() {
     let dir = temporary.path();
     let free = node::internal::free_ports([127, 0, 0, 1].into(), 2).expect("ports");
     let names: Vec<String> = free.iter().map(|it| format!("localhost:{}", it.port())).collect();
-    edit(dir, |file| file["nodes"][0]["address"] = "one.invalid:7001".into());
+    edit(dir, |file| {
+        file["nodes"][0]["address"] = "one.invalid:7001".into();
+        file["nodes"][1]["address"] = free[1].to_string().into();
+    });
     std::fs::copy(dir.join("cluster.json"), dir.join("blind.json")).expect("it is ours");
     edit(dir, |file| {
         file["nodes"][0]["address"] = names[0].as_str().into();
