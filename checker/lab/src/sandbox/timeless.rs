@@ -4,6 +4,7 @@
 use std::fs;
 use std::io;
 use std::net::Ipv4Addr;
+use std::os::fd::AsFd;
 
 use super::link::{NAME, NEW_LINK, index, request};
 
@@ -34,7 +35,11 @@ pub(super) fn configure(address: Ipv4Addr) -> io::Result<()> {
         fs::write(format!("/proc/sys/net/{name}"), value)?;
     }
     // Its addresses would be random. The file is missing in a kernel without IPv6.
-    let _ = fs::write(format!("/proc/sys/net/ipv6/conf/{NAME}/disable_ipv6"), "1");
+    let ipv6 = format!("/proc/sys/net/ipv6/conf/{NAME}/disable_ipv6");
+    if let Ok(file) = fs::File::options().write(true).open(ipv6) {
+        // Linux repeats this call while any other program changes a network, so it must not be recorded.
+        quorate_scheduler::guest::write_freely(file.as_fd(), b"1")?;
+    }
     let (device, loopback) = (index(NAME)?, index("lo")?);
     let link = [[0; 4], device.to_ne_bytes(), [0; 4], [0; 4]].concat();
     request(NEW_LINK, 0, &[link, number(MTU, 65_535), number(QUEUE_LENGTH, 20_000)].concat())?;
