@@ -78,7 +78,8 @@ impl EarlyCheck {
 /// Returns the first violation in the first `size_bytes` of a history, which may still grow. `None`
 /// if there is none, or the history cannot be read.
 fn first_violation(settings: &checking::Settings, file: &Path, size_bytes: u64) -> Option<String> {
-    check(settings, file, size_bytes)?.first_violation()
+    // An element that a queue delivers at least once is lost only if it is missing at the end.
+    settings.model.is_none().then(|| check(settings, file, size_bytes))??.first_violation()
 }
 
 /// When the first violation of a whole history shows, and when the data that it lacks was last seen, if that
@@ -135,6 +136,24 @@ mod tests {
         let found = std::iter::repeat_with(|| early.poll(&recorder)).find_map(|found| found);
         let found = found.expect("the search has no end");
         assert!(found.starts_with("key k0: phantom: process 1's"), "{found}");
+    }
+
+    #[test]
+    fn element_that_is_still_in_its_queue_is_lost_only_at_the_end() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let file = dir.path().join("history.jsonl");
+        let recorder = Recorder::create(&file).expect("a file");
+        for function in ["dequeue", "enqueue"] {
+            let element = (function == "enqueue").then_some("1.1");
+            let operation = crate::workloads::queue::QUEUE.call(function, 0, element);
+            recorder.invoke(1, &operation);
+            recorder.complete(1, &operation, &Completion::DONE);
+        }
+        let size_bytes = recorder.flush().expect("a file");
+        let model = Some(checking::Model::Weak(quorate_consistency::internal::Weak::TotalQueue));
+        let settings = checking::Settings { model, ..checking::Settings::of_own(None) };
+        assert_eq!(first_violation(&settings, &file, size_bytes), None);
+        assert!(failure_ns(&settings, &file).is_some());
     }
 
     #[test]
