@@ -1,5 +1,6 @@
 """The workloads of the checker on top of a store that can read a key, and write several keys at once."""
 
+import contextlib
 import json
 import os
 import sys
@@ -62,3 +63,24 @@ def serve(get: Get, put: Callable[[Changes], None]) -> None:
                 print(why, file=sys.stderr, flush=True)
             reply, last_error = {"id": request["id"], "type": "info" if changes else "fail", "error": why}, why
         print(json.dumps(reply), flush=True)
+
+
+def serve_table(db: Any, error: type[Exception]) -> None:
+    """Serves the requests from a table of an SQL database. `error`: the base class of its exceptions."""
+
+    def get(key: str) -> str | None:
+        rows = db.execute("select v from kv where k = ?", (key,)).fetchall()
+        return str(rows[0][0]) if rows else None
+
+    def put(changes: Changes) -> None:
+        db.execute("begin")
+        try:
+            db.executemany("insert or replace into kv values (?, ?)", list(changes.items()))
+            db.execute("commit")
+        except error:
+            with contextlib.suppress(error):
+                db.execute("rollback")
+            raise
+
+    db.execute("create table if not exists kv (k text primary key, v text)")
+    serve(get, put)
