@@ -128,9 +128,11 @@ fn issue(settings: &Settings, results: &Results, run: &RunDir) -> String {
         ("To repeat it", repeats, String::from("checker run --replay run  # in this directory")),
     ] {
         // Indented, so that no text of the system can end the block.
-        let code = Vec::from_iter(code.lines().take(LINES_MAX).map(|line| {
-            format!("    {}", quorate_consistency::internal::printable::printable(line))
-        }));
+        let code = Vec::from_iter(
+            code.lines()
+                .take(LINES_MAX)
+                .map(|line| format!("    {}", quorate_terminal::printable::printable(line))),
+        );
         let _ = write!(
             text,
             "\n## {heading}\n\n{prose}{}{}\n",

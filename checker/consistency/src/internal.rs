@@ -22,10 +22,6 @@ pub mod watches {
     pub use crate::history::watches::*;
 }
 
-pub mod printable {
-    pub use crate::printable::*;
-}
-
 pub mod smallest {
     pub use crate::smallest::*;
 }

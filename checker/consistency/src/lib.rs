@@ -9,7 +9,6 @@ pub mod internal;
 pub mod linearizability;
 pub mod object;
 pub mod objects;
-mod printable;
 mod smallest;
 mod specification;
 pub mod transactions;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::time::Duration;
 
-use quorate_consistency::internal::printable::printable;
 use quorate_terminal::counted;
+use quorate_terminal::printable::printable;
 
 use super::check::CheckedFile;
 use super::terminal::typed;

@@ -9,7 +9,7 @@ use std::time::Instant;
 use std::{panic, thread};
 
 use indicatif::{ProgressBar, ProgressStyle};
-use quorate_consistency::internal::printable::printable;
+use quorate_terminal::printable::printable;
 use serde_json::{Value as Json, json};
 
 use super::verdicts::{Terms, Undecided, Verdicts, Violations};

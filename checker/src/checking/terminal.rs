@@ -2,7 +2,7 @@
 
 use std::io::{self, Write};
 
-use quorate_consistency::internal::printable::{is_unprintable, printable};
+use quorate_terminal::printable::{is_unprintable, printable};
 
 /// Escapes all unprintable characters but line breaks. JSON keeps its meaning. Each write must
 /// consist of whole characters.

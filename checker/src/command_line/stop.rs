@@ -4,7 +4,7 @@ use std::fmt;
 use std::process::ExitCode;
 
 use clap::error::ErrorKind;
-use quorate_consistency::internal::printable::printable;
+use quorate_terminal::printable::printable;
 
 /// Text that is printed instead of running a command: a usage error, help, or the version.
 // Not a re-export: a program may implement one trait for this type and for `node::cli::Stop`.

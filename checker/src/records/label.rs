@@ -47,7 +47,7 @@ impl fmt::Display for Label {
 /// Replaces each control character by its escape, such as `\n`.
 fn one_line(text: &str) -> String {
     let escape = |c: char| {
-        if quorate_consistency::internal::printable::is_unprintable(c) {
+        if quorate_terminal::printable::is_unprintable(c) {
             c.escape_default().to_string()
         } else {
             c.into()

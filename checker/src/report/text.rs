@@ -1,6 +1,6 @@
 //! Makes the text of users fit for a page.
 
-use quorate_consistency::internal::printable::is_unprintable;
+use quorate_terminal::printable::is_unprintable;
 
 /// Returns `text` with at most `chars_max` characters and an ellipsis. Spells out the characters that
 /// are invisible or would reorder the text around them, except for line breaks and tabs.

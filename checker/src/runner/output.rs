@@ -2,8 +2,8 @@
 
 use std::io::{self, Write};
 
-use quorate_consistency::internal::printable::printable;
 use quorate_terminal::counted;
+use quorate_terminal::printable::printable;
 
 use super::coverage::{Meanwhile, meanwhile};
 use super::observation::Observation;

@@ -1,6 +1,6 @@
 //! Text from other programs, for messages.
 
-use quorate_consistency::internal::printable::is_unprintable;
+use quorate_terminal::printable::is_unprintable;
 
 /// The most characters of such text in a message.
 const CHARS_MAX: usize = 400;

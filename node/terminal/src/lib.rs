@@ -1,5 +1,6 @@
 //! What the programs of Quorate share to talk to a terminal. Any crate may use it.
 
+pub mod printable;
 pub mod stdio;
 #[cfg(feature = "clap")]
 mod stop;

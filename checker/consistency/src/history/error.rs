@@ -3,7 +3,7 @@
 use std::fmt;
 use std::io;
 
-use crate::printable::printable;
+use quorate_terminal::printable::printable;
 
 /// The reason why a history cannot be read.
 #[derive(Debug)]

@@ -7,7 +7,7 @@ use hashbrown::{DefaultHashBuilder, HashTable};
 
 use super::Value;
 use super::clients::{Clients, Who};
-use crate::printable::printable;
+use quorate_terminal::printable::printable;
 
 /// The bytes of all values of a history, by number. Equal values have equal numbers.
 ///

@@ -446,7 +446,11 @@ impl<S: System + ?Sized> Nodes<S> {
         let log = String::from_utf8_lossy(&log);
         let lines: Vec<&str> = log.lines().collect();
         let escape = |c: char| {
-            if c == '\t' || !is_unprintable(c) { c.into() } else { c.escape_default().to_string() }
+            if c == '\t' || !quorate_terminal::printable::is_unprintable(c) {
+                c.into()
+            } else {
+                c.escape_default().to_string()
+            }
         };
         let last = lines[lines.len().saturating_sub(LINES)..].iter();
         Vec::from_iter(last.map(|line| line.chars().map(escape).collect::<String>())).join("\n")
@@ -486,11 +490,6 @@ impl<S: System + ?Sized> Nodes<S> {
     fn running(&self) -> MutexGuard<'_, BTreeMap<NodeId, Child>> {
         lock(&self.running)
     }
-}
-
-/// Whether a terminal may act on a character.
-fn is_unprintable(c: char) -> bool {
-    !c.is_whitespace() && c.escape_debug().len() > 2 || c.is_control()
 }
 
 /// Returns the numbers in a ballot, such as 2, 12, 1 and 3 for `r2b12.1p3`. The first one, the roster,

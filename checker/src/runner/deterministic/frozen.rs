@@ -5,7 +5,7 @@ use std::fs;
 use std::io::{self, Write};
 use std::time::Duration;
 
-use quorate_consistency::internal::printable::printable;
+use quorate_terminal::printable::printable;
 
 use super::Scheduler;
 use crate::records::RunDir;

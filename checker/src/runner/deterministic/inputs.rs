@@ -6,9 +6,9 @@ use std::fs::{self, File};
 use std::sync::Mutex;
 use std::time::SystemTime;
 
-use quorate_consistency::internal::printable::printable;
 use quorate_lab::internal::lock::lock;
 use quorate_scheduler::isolation::DIR;
+use quorate_terminal::printable::printable;
 
 use crate::records::Calls;
 
