@@ -7,7 +7,7 @@ pub use crate::sandbox::clock::check_time;
 pub use crate::sandbox::supervisor::check_seccomp;
 
 pub mod disk {
-    pub use crate::disk::calls::Seen;
+    pub use crate::disk::calls::{IN_PLACE, Seen};
     pub use crate::disk::loss::{Image, Rules, Undone};
     pub use crate::disk::trap::{Caught, Effect, Wanted, catch};
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use fastrand::Rng;
-use quorate_lab::internal::disk::{Seen, Wanted};
+use quorate_lab::internal::disk::{IN_PLACE, Seen, Wanted};
 use serde::{Deserialize, Serialize};
 
 use crate::faults::Kind;
@@ -97,19 +97,30 @@ impl CrashPoints {
             (it.seen.starting > it.seen.running) == is_start && (it.seen.may_fail || kind != ERROR)
         };
         let points = Vec::from_iter(self.0.iter().filter(fits));
-        let least = points.iter().map(|(_, it)| it.tries(kind)).min().unwrap_or(0);
-        let points = Vec::from_iter(points.into_iter().filter(|(_, it)| it.tries(kind) == least));
+        let cost = |(class, it): &(&String, &CrashPoint)| match kind == POWER_LOSS && !is_start {
+            true => (it.tries(kind) + 1) * weight(class),
+            false => it.tries(kind),
+        };
+        let least = points.iter().map(cost).min().unwrap_or(0);
+        let points = Vec::from_iter(points.into_iter().filter(|it| cost(it) == least));
+        let is_first = points.iter().all(|(_, it)| it.tries(kind) == 0);
         let has_rare = !is_start && points.iter().any(|(class, _)| self.is_rare(class));
         let points = points.into_iter().filter(|(class, _)| !has_rare || self.is_rare(class));
-        // The moment before a sync has the most unsynced changes.
-        let is_sync = |(class, _): &(&String, &CrashPoint)| class.starts_with("sync ");
-        let has_sync = kind == POWER_LOSS && !is_start && points.clone().any(|it| is_sync(&it));
-        let points = points.filter(|it| !has_sync || is_sync(it));
         let wanted: BTreeSet<&String> = points.map(|(class, _)| class).collect();
         let classes = self.0.keys().filter(|class| !wanted.contains(class)).cloned().collect();
         // A class may stand for several calls in a row, such as the two syncs of a checkpoint.
-        let skipped = if least == 0 || is_start { 0 } else { random.u32(..3) };
+        let skipped = if is_first || is_start { 0 } else { random.u32(..3) };
         (Wanted::Except { classes, skipped }, wanted.into_iter().cloned().collect())
+    }
+}
+
+/// The inverse of the share of power losses that a class gets. A power loss before a sync can leave every state
+/// that one at an earlier write can, and has the most ways to do harm where old data is overwritten.
+fn weight(class: &str) -> u64 {
+    match class.starts_with("sync ") {
+        true if class.ends_with(IN_PLACE) => 1,
+        true => 2,
+        false => 5,
     }
 }
 
@@ -135,5 +146,16 @@ mod tests {
         next_seed.add(&points);
         assert_eq!(next_seed.choose(POWER_LOSS, false, random).1, ["common"]);
         assert_eq!(next_seed.choose(KILL, false, random).1, ["rare"]);
+    }
+
+    #[test]
+    fn power_losses_prefer_syncs_and_most_of_all_those_of_overwritten_data() {
+        let (mut points, random) = (CrashPoints::default(), &mut Rng::with_seed(1));
+        let classes = ["sync db after write db", "sync db after write db, in place", "write db"];
+        classes.iter().for_each(|class| points.see(class, Seen::default()).seen.running = 5);
+        for _ in 0..17 {
+            points.count(&points.choose(POWER_LOSS, false, random).1[0], POWER_LOSS, true);
+        }
+        assert_eq!(classes.map(|class| points.0[class].hits()), [5, 10, 2]);
     }
 }

@@ -27,7 +27,12 @@ pub(super) struct Call {
     pub path: String,
     /// Whether a failing disk can refuse it: it writes or syncs the contents of a file.
     pub may_fail: bool,
+    /// Whether it syncs data that was written over older data.
+    pub can_tear: bool,
 }
+
+/// The end of the name of a class whose calls sync data that was written over older data.
+pub const IN_PLACE: &str = ", in place";
 
 /// How often the calls of a class were seen.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -64,6 +69,13 @@ impl Verb {
     }
 }
 
+impl Call {
+    /// A call that may fail, and tears nothing.
+    pub fn new(verb: Verb, path: &str) -> Call {
+        Call { verb, path: path.to_string(), may_fail: true, can_tear: false }
+    }
+}
+
 impl Classes {
     /// Notes that a new process uses the disk.
     pub fn start(&mut self) {
@@ -81,7 +93,8 @@ impl Classes {
         let before = self.previous.as_ref();
         let before =
             before.map_or(String::from("the start"), |it| format!("{} {}", it.0.name(), it.1));
-        let class = format!("{} {file} after {before}", call.verb.name());
+        let in_place = if call.can_tear { IN_PLACE } else { "" };
+        let class = format!("{} {file} after {before}{in_place}", call.verb.name());
         // The sync that ends the rewriting of a file must differ from that of an ordinary write.
         let is_filling = |(verb, path): &(Verb, String)| *verb != Verb::Sync && *path == file;
         if call.verb != Verb::Write || !self.previous.as_ref().is_some_and(is_filling) {
@@ -129,8 +142,7 @@ mod tests {
     fn sync_of_a_rewritten_file_has_a_class_of_its_own() {
         let mut classes = Classes::default();
         let calls = [Verb::Write, Verb::Sync, Verb::Resize, Verb::Write, Verb::Write, Verb::Sync];
-        let found =
-            calls.map(|verb| classes.count(&Call { verb, path: "log".into(), may_fail: true }));
+        let found = calls.map(|verb| classes.count(&Call::new(verb, "log")));
         assert_eq!(
             [&found[1], &found[5]],
             ["sync log after write log", "sync log after resize log"]
@@ -142,8 +154,8 @@ mod tests {
     fn drawn_names_make_a_limited_number_of_classes() {
         let mut classes = Classes::default();
         for _ in 0..1_000 {
-            let path = (0..8).map(|_| fastrand::lowercase()).collect();
-            classes.count(&Call { verb: Verb::Create, path, may_fail: false });
+            let path: String = (0..8).map(|_| fastrand::lowercase()).collect();
+            classes.count(&Call::new(Verb::Create, &path));
         }
         assert_eq!(classes.seen.len(), FILES_MAX + 2);
     }

@@ -89,6 +89,20 @@ impl Contents {
         self.synced.is_some()
     }
 
+    /// Whether unsynced changes replace durable data in several sectors, so that a power loss can tear it.
+    pub fn can_tear(&self) -> bool {
+        let Some(synced) = &self.synced else { return false };
+        let durable = synced.pages.range(..synced.kept.div_ceil(PAGE));
+        let sectors = durable.flat_map(|(page, old)| {
+            let old = old.as_deref().unwrap_or(&ZEROS).chunks(SECTOR as usize);
+            old.zip(self.page(*page).chunks(SECTOR as usize))
+        });
+        let is_replaced = |(old, new): &(&[u8], &[u8])| {
+            old != new && old.iter().zip(*new).any(|(old, new)| *old != 0 && old != new)
+        };
+        sectors.filter(is_replaced).nth(1).is_some()
+    }
+
     /// Whether `bytes` includes a page that takes no space yet.
     pub fn needs_space(&self, bytes: Range<u64>) -> bool {
         let is_used = |page| self.pages.contains_key(&page) || self.reserved.contains(page);
@@ -357,6 +371,20 @@ mod tests {
 
     fn all(file: &Contents) -> Vec<u8> {
         file.read(0, usize::MAX)
+    }
+
+    #[test]
+    fn only_changes_of_durable_data_in_several_sectors_can_tear() {
+        let can_tear = |offset, size_bytes| {
+            let mut file = Contents::default();
+            file.write(0, &[1; 2_000]);
+            file.resize(9_000);
+            file.sync();
+            file.write(offset, &vec![2; size_bytes]);
+            file.can_tear()
+        };
+        assert!(can_tear(500, 20));
+        assert!(!can_tear(0, 512) && !can_tear(2_000, 5_000) && !can_tear(9_000, 5_000));
     }
 
     /// Returns all states in which 300 power losses leave a file with `synced` ones after `change`.

@@ -348,7 +348,8 @@ impl Files {
         let mut files: Vec<u64> = files.map(|inode| inode.number).collect();
         random.shuffle(&mut files);
         for (index, file) in files.into_iter().enumerate() {
-            let survivors = match random.u8(..8) {
+            let can_tear = self.inodes[&file].contents.can_tear();
+            let survivors = match if can_tear { random.u8(2..16) } else { random.u8(..8) } {
                 0..4 => Survivors::None,
                 4 if index > 0 => Survivors::All,
                 4 | 5 => Survivors::First,

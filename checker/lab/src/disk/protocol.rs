@@ -113,7 +113,9 @@ impl<'a> Request<'a> {
             kind::RENAME2 => (Verb::Rename, named(16)),
             _ => return None,
         };
-        Some(Call { verb, path, may_fail: matches!(kind, kind::WRITE | kind::FSYNC) })
+        let can_tear =
+            kind == kind::FSYNC && files.inode(inode).is_ok_and(|it| it.contents.can_tear());
+        Some(Call { verb, path, may_fail: matches!(kind, kind::WRITE | kind::FSYNC), can_tear })
     }
 
     /// The bytes of a write; none for other requests.

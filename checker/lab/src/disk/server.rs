@@ -51,7 +51,7 @@ impl Mount {
         paths.iter().for_each(|path| drop(rustix::fs::open(path, flags, Mode::empty())));
         if !guest::is_scheduled() {
             let mut state = self.state()?;
-            let call = Call { verb: Verb::Sync, path: String::from("everything"), may_fail: false };
+            let call = Call { may_fail: false, ..Call::new(Verb::Sync, "everything") };
             let has_work = state.files.unsynced() > 0;
             state.note(&call, has_work);
             if state.affects(DiskFault::Slow) {
