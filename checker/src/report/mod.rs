@@ -55,7 +55,7 @@ pub fn rebuild(dir: &Path) -> Result<PathBuf, Error> {
     Results::read(dir)?;
     let file = dir.join(records::HISTORY);
     let name = file.to_string_lossy();
-    let checked = checking::check_file(&checking::Settings::of_own(test.consistency), &file, &name);
+    let checked = checking::check_file(&test.checking(), &file, &name);
     let checked = checked.map_err(|error| match error {
         ReadError::Io(error) => Error::io(&file, error),
         error => Error::malformed(&file, error),

@@ -87,7 +87,8 @@ impl Campaign {
                 }
                 Ok(mut run) => {
                     announce(&run, &rows, at).and_then(|()| hold(&mut run, &interrupts))?;
-                    !(settings.stop_at_first && run.outcome.verdict == Verdict::Invalid)
+                    let is_finding = [Verdict::Invalid, Verdict::Crashed].contains(&run.outcome.verdict);
+                    !(settings.stop_at_first && is_finding)
                 }
                 Err(error) if self.seeds.is_none() || (at == 0 && is_fatal(&error)) => {
                     return Err(error);
