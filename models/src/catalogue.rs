@@ -9,7 +9,7 @@ pub struct Entry {
     pub name: &'static str,
     /// The statement that the model proves, in one line.
     pub proves: &'static str,
-    /// The searches, smallest first. `models explore` shows the first one.
+    /// The searches, smallest first.
     pub searches: fn(&Overrides) -> Vec<Search>,
     /// Options that the model does not support, each with the reason.
     pub unsupported: &'static [(&'static str, &'static str)],

@@ -1,6 +1,7 @@
 //! Searches a model until all states are visited or a limit is reached, and reports which.
 
 use crate::memory::{held_bytes, peak_bytes};
+use serde::Serialize;
 use stateright::{Checker, CheckerBuilder, Expectation, HasDiscoveries, Model, Path, Property};
 use std::fmt::Debug;
 use std::hash::Hash;
@@ -36,6 +37,34 @@ pub trait CheckedModel:
     fn control(&mut self) -> &mut Control;
     /// Describes a path, one line for each action and each effect.
     fn describe(&self, path: &[(Self::State, Option<Self::Action>)]) -> Vec<String>;
+
+    /// The step of a counterexample at which a known bug does its harm.
+    fn blame(&self, _path: &[(Self::State, Option<Self::Action>)]) -> Option<Blame> {
+        None
+    }
+
+    /// The words and signs in its states and steps, with their meanings.
+    fn legend(&self) -> Legend {
+        crate::cluster::LEGEND
+    }
+}
+
+pub type Legend = &'static [(&'static str, &'static str)];
+
+/// The faulty step of a counterexample.
+#[derive(Serialize)]
+pub struct Blame {
+    /// Its number, from 1.
+    pub step: usize,
+    pub explanation: String,
+}
+
+/// A step of a counterexample, for a page.
+#[derive(Serialize)]
+pub struct Frame {
+    pub action: String,
+    /// What it changes, and the state afterwards.
+    pub outcome: String,
 }
 
 /// The traits that the model checker needs of states.
@@ -82,12 +111,19 @@ pub struct Report {
 }
 
 /// A property that does not hold.
+#[derive(Serialize)]
 pub struct Violation {
     pub property: &'static str,
     /// Number of actions on the shortest path found.
     pub length: usize,
     /// The path, described line by line.
     pub steps: Vec<String>,
+    pub blame: Option<Blame>,
+    pub frames: Vec<Frame>,
+    /// The path as SVG.
+    pub diagram: String,
+    /// The path in the addresses of the explorer.
+    pub address: String,
 }
 
 /// The progress of a running search.
@@ -238,6 +274,20 @@ fn violation<M: CheckedModel>(
     property: &'static str,
     path: Path<M::State, M::Action>,
 ) -> Violation {
+    let (address, diagram) = (path.encode(model), model.as_svg(path.clone()).unwrap_or_default());
     let path = path.into_vec();
-    Violation { property, length: path.len() - 1, steps: model.describe(&path) }
+    let frame = |(state, action): &(M::State, Option<M::Action>)| {
+        let outcome = model.format_step(state, action.clone()?)?;
+        Some(Frame { action: model.format_action(action.as_ref()?), outcome })
+    };
+    let (frames, blame) = (path.iter().filter_map(frame).collect(), model.blame(&path));
+    Violation {
+        property,
+        length: path.len() - 1,
+        steps: model.describe(&path),
+        blame,
+        frames,
+        diagram,
+        address,
+    }
 }

@@ -5,6 +5,7 @@ use crate::check::{Limits, Progress, Report, Violation};
 use crate::explore;
 use crate::memory;
 use crate::overrides::Overrides;
+use crate::pages::{self, Searched};
 use crate::report::grouped;
 use crate::search::{Search, Size};
 use clap::Args;
@@ -12,7 +13,10 @@ use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use quorate_terminal::counted;
 use serde_json::json;
 use stateright::Expectation;
+use std::fs::{self, File};
+use std::io;
 use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
 
@@ -38,7 +42,7 @@ pub struct Check {
     #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..))]
     time: Option<u64>,
     /// Stop each search when the process uses MIB of memory.
-    #[arg(long, value_name = "MIB", default_value_t = 4096, value_parser = clap::value_parser!(u64).range(64..=1 << 20))]
+    #[arg(long, value_name = "MIB", default_value_t = MEMORY_MIB, value_parser = clap::value_parser!(u64).range(64..=1 << 20))]
     memory: u64,
     /// Search only paths of at most ACTIONS actions.
     #[arg(long, value_name = "ACTIONS", value_parser = clap::value_parser!(u64).range(1..))]
@@ -46,6 +50,9 @@ pub struct Check {
     /// Print one JSON object per search, for scripts.
     #[arg(long)]
     json: bool,
+    /// Write the counterexamples to this page, which works without a network.
+    #[arg(long, value_name = "FILE.html")]
+    report: Option<PathBuf>,
     #[command(flatten)]
     overrides: Overrides,
 }
@@ -70,13 +77,16 @@ pub struct Explore {
     /// The address to listen on.
     #[arg(default_value = "127.0.0.1:3000")]
     address: SocketAddr,
+    /// The first search whose bounds, as printed by `models list`, contain TEXT [default: one with two
+    /// elections, so that leaders compete].
+    #[arg(long, value_name = "TEXT")]
+    only: Option<String>,
     #[command(flatten)]
     overrides: Overrides,
 }
 
-/// Models with at most this number of states are searched completely when the explorer starts,
-/// which takes seconds.
-const WHOLE_STATES_MAX: usize = 200_000;
+/// The default limit of a search.
+const MEMORY_MIB: u64 = 4096;
 
 /// The exit code if the search visited all states and all properties hold.
 const HOLDS: u8 = 0;
@@ -143,27 +153,43 @@ impl Explore {
         let [entry] = entries[..] else {
             return Err("`explore` takes one model, not all".to_owned());
         };
-        let search =
-            searches(entry, &self.overrides).into_iter().next().expect("a model has a search");
-        let address = explore::reserve(self.address)?;
-        println!("exploring {}: {}", entry.name, search.bounds);
-        println!("open http://{address}/ in a browser; stop with Ctrl-C");
-        let whole = search.pinned.is_some_and(|states| states <= WHOLE_STATES_MAX);
-        search.model.explore(address, whole)
+        let all = searches(entry, &self.overrides);
+        let has = |text: &str| all.iter().find(|search| search.bounds.contains(text));
+        let search = match &self.only {
+            Some(text) => has(text).ok_or("no search matches --only; see `models list`")?,
+            None if entry.name == "course" => &all[0],
+            None => has(", 2 elections").or(all.first()).ok_or("no search has these bounds")?,
+        };
+        let memory_bytes = memory::available_bytes(MEMORY_MIB << 20);
+        let limits = Limits { threads: 1, states: None, time: None, memory_bytes, depth: None };
+        explore::serve(entry.name, search, self.address, &limits).map(|()| ExitCode::SUCCESS)
     }
 }
 
 impl Check {
     /// Runs the searches and prints the results.
     pub fn run(&self) -> Result<ExitCode, String> {
-        let (mut codes, mut rows) = (Vec::new(), Vec::new());
-        for entry in entries(&self.model, &self.overrides)? {
+        let (mut codes, mut rows, mut searched) = (Vec::new(), Vec::new(), Vec::new());
+        let entries = entries(&self.model, &self.overrides)?;
+        // The searches may take long.
+        self.with_report(|file| File::options().append(true).create(true).open(file).map(drop))?;
+        for entry in entries {
             for search in searches(entry, &self.overrides) {
                 let wanted = self.only.as_ref().is_none_or(|text| search.bounds.contains(text));
                 if !wanted || self.small && search.size > Size::Small {
                     continue;
                 }
-                let (code, row) = self.search(entry, &search);
+                let (code, row, violations) = self.search(entry, &search);
+                let Search { bounds, introduction, model, .. } = search;
+                let (verdict, legend) = (row[7].clone(), model.legend());
+                searched.push(Searched {
+                    model: entry.name,
+                    bounds,
+                    verdict,
+                    introduction,
+                    legend,
+                    violations,
+                });
                 codes.push(code);
                 rows.push(row);
             }
@@ -171,13 +197,22 @@ impl Check {
         if rows.is_empty() {
             return Err("no search matches --only and --small; see `models list`".to_owned());
         }
+        self.with_report(|file| fs::write(file, pages::counterexamples(&searched)))?;
         if !self.json {
             println!();
             print_table(&rows);
+            self.report.iter().for_each(|file| println!("report: {}", file.display()));
         }
         // A violation outranks a limit, which outranks success.
         let worst = [VIOLATED, TRUNCATED].into_iter().find(|code| codes.contains(code));
         Ok(ExitCode::from(worst.unwrap_or(HOLDS)))
+    }
+
+    /// Calls `write` with the file of `--report`, if there is one.
+    fn with_report(&self, write: impl FnOnce(&Path) -> io::Result<()>) -> Result<(), String> {
+        let Some(file) = &self.report else { return Ok(()) };
+        write(file)
+            .map_err(|error| format!("--report {file:?}: {error}; give a file that can be written"))
     }
 
     fn limits(&self) -> Limits {
@@ -190,7 +225,7 @@ impl Check {
         }
     }
 
-    fn search(&self, entry: &Entry, search: &Search) -> (u8, Row) {
+    fn search(&self, entry: &Entry, search: &Search) -> (u8, Row, Vec<Violation>) {
         if !self.json {
             search.introduction.iter().for_each(|text| println!("\n{text}\n"));
             println!("{}: {}", entry.name, search.bounds);
@@ -222,7 +257,7 @@ impl Check {
             (report.memory_bytes >> 20).to_string(),
             verdict,
         ];
-        (code, row)
+        (code, row, report.violations)
     }
 }
 
@@ -254,6 +289,9 @@ fn verdict(report: &Report, search: &Search) -> (u8, String) {
         return match (found, truncated) {
             (true, _) => (HOLDS, "fault found".into()),
             (false, Some(limit)) => (TRUNCATED, format!("truncated at {limit}, fault not found")),
+            (false, None) if search.may_miss_fault => {
+                (HOLDS, "bounds too small for the fault".into())
+            }
             (false, None) => (VIOLATED, "FAULT NOT FOUND".into()),
         };
     }
@@ -282,8 +320,8 @@ fn covered(report: &Report) -> String {
 
 fn json(entry: &Entry, search: &Search, report: &Report, verdict: &str) -> serde_json::Value {
     let violations = report.violations.iter().map(|violation| {
-        let Violation { property, length, steps } = violation;
-        json!({ "property": property, "length": length, "steps": steps })
+        let Violation { property, length, steps, blame, .. } = violation;
+        json!({ "property": property, "length": length, "steps": steps, "blame": blame })
     });
     json!({
         "model": entry.name,
@@ -314,5 +352,9 @@ fn print_report(report: &Report, verdict: &str) {
         println!("  VIOLATED: {}", violation.property);
         println!("  after {}:", counted(violation.length as u64, "step"));
         violation.steps.iter().for_each(|line| println!("  {line}"));
+        violation
+            .blame
+            .iter()
+            .for_each(|it| println!("  step {} has the bug: {}", it.step, it.explanation));
     }
 }

@@ -1,5 +1,6 @@
 //! Draws a path as a sequence diagram for the explorer. Time runs down, each node has a vertical
-//! line, and each message is an arrow from its sending to its arrival. Lost messages are not drawn.
+//! line, and each message is an arrow from its sending to its arrival. Lost messages are not drawn. The
+//! labels stand beside all lines, where no arrow crosses them.
 
 /// A step of a path.
 pub struct Event {
@@ -10,18 +11,18 @@ pub struct Event {
     pub label: String,
 }
 
-const COLUMN: usize = 110;
-const ROW: usize = 30;
+const COLUMN: usize = 60;
+const ROW: usize = 24;
 const MARGIN: usize = 30;
 /// Maximum width of a character, in pixels.
 const CHARACTER_WIDTH: usize = 8;
 
-/// Returns the diagram as SVG, with the CSS classes of the explorer's page.
+/// Returns the diagram as SVG, with the CSS classes of the explorer's page. Step N has the class `step-N`.
 pub fn draw(lines: &[String], events: &[Event]) -> String {
     let x = |line: usize| MARGIN + line * COLUMN;
     let y = |step: usize| MARGIN + step * ROW;
     let longest = events.iter().map(|event| event.label.chars().count()).max().unwrap_or(0);
-    let wide = x(lines.len()) + longest * CHARACTER_WIDTH;
+    let wide = x(lines.len()) + (longest + 4) * CHARACTER_WIDTH;
     let high = y(events.len() + 1);
     let mut svg = format!(
         "<svg xmlns='http://www.w3.org/2000/svg' width='{wide}' height='{high}'>\
@@ -37,6 +38,7 @@ pub fn draw(lines: &[String], events: &[Event]) -> String {
     }
     for (event, step) in events.iter().zip(1..) {
         let (x2, y2) = (x(event.line), y(step));
+        svg += &format!("<g class='step-{step}'>");
         svg += &match event.from {
             Some((line, sent)) => format!(
                 "<line x1='{}' y1='{}' x2='{x2}' y2='{y2}' marker-end='url(#arrow)' \
@@ -46,8 +48,8 @@ pub fn draw(lines: &[String], events: &[Event]) -> String {
             ),
             None => format!("<circle cx='{x2}' cy='{y2}' r='6' class='svg-event-shape' />"),
         };
-        let (x, y, label) = (x2 + 16, y2 + 4, escaped(&event.label));
-        svg += &format!("<text x='{x}' y='{y}' class='svg-event-label'>{label}</text>");
+        let (x, y, label) = (x(lines.len()) - COLUMN / 2, y2 + 4, escaped(&event.label));
+        svg += &format!("<text x='{x}' y='{y}' class='svg-event-label'>{step}. {label}</text></g>");
     }
     svg + "</svg>"
 }

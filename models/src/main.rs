@@ -27,6 +27,7 @@ mod guard;
 mod hash;
 mod memory;
 mod overrides;
+mod pages;
 mod recovery;
 mod replication;
 mod report;
@@ -61,6 +62,7 @@ Examples:
   models check course                    how the protocol as it is taught loses decided writes
   models check replication --elections 2 --entries 2 --memory 8000
   models explore course                  step to a lost write in a browser
+  models check course --bug round --report round.html     one bug, on a page to hand out
   models simulate --seeds 1000           1000 clusters; --seed N repeats one of them
 
 Exit codes:

@@ -1,6 +1,7 @@
 //! Options that change the bounds of a model.
 
 use crate::cluster::{Bounds, Budget};
+use crate::course::Bug;
 
 /// Bounds from the command line. A model rejects those that it does not support.
 #[derive(clap::Args, Clone, PartialEq, Default, Debug)]
@@ -23,6 +24,9 @@ pub struct Overrides {
     /// Messages that arrive twice on a path.
     #[arg(long, help_heading = BOUNDS)]
     pub duplicates: Option<u8>,
+    /// For `course`: only these bugs are in the protocol; may be repeated.
+    #[arg(long, value_name = "BUG", value_delimiter = ',')]
+    pub bug: Vec<Bug>,
 }
 
 const BOUNDS: &str = "Bounds";
@@ -36,6 +40,11 @@ impl Overrides {
     /// Checks that `model`, which does not support the options in `unsupported`, supports all
     /// bounds that are set. The error is one line.
     pub fn check_support(&self, model: &str, unsupported: &[(&str, &str)]) -> Result<(), String> {
+        if !self.bug.is_empty() && model != "course" {
+            return Err(format!(
+                "`{model}` does not support --bug: only `course` has bugs to switch on"
+            ));
+        }
         let is_set = |option: &str| match option {
             "--nodes" => self.nodes.is_some(),
             "--elections" => self.elections.is_some(),

@@ -1,9 +1,9 @@
 //! One search of a model: its bounds, and the number of states that it must find.
 
-use crate::check::{CheckedModel, Limits, Report, Watch, check};
-use crate::explore;
+use crate::check::{CheckedModel, Legend, Limits, Report, Watch, check};
 use std::fmt::Display;
 use std::net::SocketAddr;
+use std::thread::{self, JoinHandle};
 
 /// One search: a model within bounds.
 pub struct Search {
@@ -13,6 +13,8 @@ pub struct Search {
     pub pinned: Option<usize>,
     /// The property that this search must find violated, because it demonstrates a fault.
     pub expected_violation: Option<&'static str>,
+    /// Whether the user has changed the bounds, which may now be too small for that fault.
+    pub may_miss_fault: bool,
     /// Whether the search starts after fixed steps, which need their own number of nodes.
     pub has_setup: bool,
     /// Text printed before the search.
@@ -32,6 +34,7 @@ impl Search {
             size,
             pinned,
             expected_violation: None,
+            may_miss_fault: false,
             has_setup: false,
             introduction: None,
             model: Box::new(model),
@@ -49,9 +52,11 @@ pub enum Size {
 }
 
 /// A model whose type is hidden, so that one table can list all models.
-pub trait Runnable {
+pub trait Runnable: Send + Sync {
     fn check(&self, limits: &Limits, only: Option<&'static str>, watch: &mut Watch<'_>) -> Report;
-    fn explore(&self, address: SocketAddr, whole: bool) -> !;
+    fn legend(&self) -> Legend;
+    /// Starts stateright's explorer in a new thread, which ends only if it cannot listen.
+    fn explore(&self, address: SocketAddr) -> JoinHandle<()>;
 }
 
 impl<M: CheckedModel> Runnable for M {
@@ -59,7 +64,12 @@ impl<M: CheckedModel> Runnable for M {
         check(self, limits, only, watch)
     }
 
-    fn explore(&self, address: SocketAddr, whole: bool) -> ! {
-        explore::serve(self, address, whole)
+    fn legend(&self) -> Legend {
+        CheckedModel::legend(self)
+    }
+
+    fn explore(&self, address: SocketAddr) -> JoinHandle<()> {
+        let model = self.clone();
+        thread::spawn(move || drop(model.checker().serve(address)))
     }
 }

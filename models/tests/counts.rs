@@ -83,7 +83,54 @@ fn repaired_course_accepts_other_bounds_and_links() {
     let (code, stdout) = result(models(&arguments));
     assert_eq!(code, 0, "{stdout}");
     assert!(stdout.contains("repaired, datagrams, 1 election, 1 entry, 1 duplicate"), "{stdout}");
-    assert!(!stdout.contains("FIFO"), "{stdout}");
+    assert!(!stdout.contains("course: repaired, FIFO"), "{stdout}");
+}
+
+#[test]
+fn other_bounds_keep_the_published_protocol() {
+    let check =
+        |entries| result(models(&["check", "course", "--only", "published", "--entries", entries]));
+    let (code, stdout) = check("3");
+    assert!(code == 0 && stdout.contains("3 entries") && stdout.contains("VIOLATED"), "{stdout}");
+    let (code, stdout) = check("0");
+    assert!(code == 0 && stdout.contains("bounds too small for the fault"), "{stdout}");
+}
+
+#[test]
+fn each_bug_alone_has_a_counterexample_whose_faulty_step_is_its_own() {
+    for (bug, faulty, instead) in [
+        ("suffix", "Prepare(n 2", "suffix [a]"),
+        ("round", "Promise(n 2", "accepted in round 2"),
+        ("index", "Accept(n 1", "the message is ignored"),
+    ] {
+        let dir = tempfile::tempdir().expect("a directory");
+        let file = dir.path().join("page.html");
+        let (code, stdout) = result(models(&[
+            "check",
+            "course",
+            "--bug",
+            bug,
+            "--json",
+            "--report",
+            file.to_str().expect("plain"),
+        ]));
+        assert_eq!(code, 0, "{stdout}");
+        let search: serde_json::Value = serde_json::from_str(&stdout).expect("one search");
+        let (violation, page) =
+            (&search["violations"][0], std::fs::read_to_string(file).expect("a page"));
+        let number = format!("{}. ", violation["blame"]["step"]);
+        let mut steps =
+            violation["steps"].as_array().expect("a list").iter().filter_map(|it| it.as_str());
+        let step = steps.find(|step| step.trim_start().starts_with(&number));
+        assert!(step.is_some_and(|step| step.contains(faulty)), "{stdout}");
+        assert!(
+            violation["blame"]["explanation"].as_str().is_some_and(|it| it.contains(instead)),
+            "{stdout}"
+        );
+        assert!(
+            page.contains(&format!("class=\"faulty\">{number}")) && page.contains("CONTRADICTION")
+        );
+    }
 }
 
 #[test]
@@ -115,6 +162,9 @@ fn bad_arguments_and_a_used_address_give_one_line() {
     let cases: [&[&str]; 9] = [
         &["check", "raft"],
         &["explore", "all"],
+        &["explore", "replication", "--only", "9 nodes"],
+        &["check", "replication", "--bug", "round"],
+        &["check", "course", "--report", "/no/such/page.html"],
         &["explore", "replication", &address],
         &["check", "course", "--nodes", "4"],
         &["check", "store", "--entries", "2"],

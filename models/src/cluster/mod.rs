@@ -19,6 +19,7 @@ mod shared;
 pub use ::node::memory::{Broken, Node};
 pub use bounds::{Bounds, Budget, Elections, Writes};
 pub use chain::{Chain, EntryText};
+pub use display::LEGEND;
 pub use network::{Addressed, Network};
 pub use node::{ActiveNode, Learned, NO_ASSERTION_FAILS};
 pub use setup::{Move, NO_SETUP, Setup};

@@ -3,13 +3,15 @@
 //! Three processes, of which one may crash forever. Not covered: lost commands of clients, and
 //! elections with a lower round than the previous election.
 
+mod bugs;
 mod links;
 mod process;
 mod searches;
 
+pub use bugs::Bug;
 pub use searches::searches;
 
-use crate::check::{CheckedModel, Control};
+use crate::check::{Blame, CheckedModel, Control, Legend};
 use crate::cluster::{Budget, Shared};
 use crate::diagram::{Event, draw};
 use links::{Envelope, Links};
@@ -21,7 +23,9 @@ use std::sync::Arc;
 /// The course's protocol, within bounds.
 #[derive(Clone)]
 pub struct Course {
-    pub repairs: Repairs,
+    /// The words for its version of the protocol, with which its bounds start.
+    pub version: String,
+    pub bugs: Vec<Bug>,
     pub fifo: bool,
     pub left: Budget,
     /// The processes that are elected, in order. Any process may be elected after the last one.
@@ -117,7 +121,12 @@ impl Model for Course {
                     |(other, again): &(Shared<Envelope>, bool)| *again && *other == envelope;
                 next.left.duplicates -= u8::from(state.links.arrivals().iter().any(again));
                 next.links.arrive(&envelope);
-                process.deliver(envelope.from, envelope.message.clone(), self.repairs, &mut sends);
+                process.deliver(
+                    envelope.from,
+                    envelope.message.clone(),
+                    Repairs::without(&self.bugs),
+                    &mut sends,
+                );
                 // On a FIFO link, even an ignored message is a step, because the next one can
                 // arrive.
                 let ignored = sends.is_empty() && process == **before;
@@ -156,10 +165,7 @@ impl Model for Course {
             let (from, label) = match action {
                 Action::Deliver(envelope) => {
                     let sent = (0..=step).find(|at| path[*at].0.links.holds(envelope));
-                    (
-                        Some((line(envelope.from), sent.unwrap_or(step))),
-                        envelope.message.to_string(),
-                    )
+                    (Some((line(envelope.from), sent.unwrap_or(step))), envelope.to_string())
                 }
                 other => (None, format!("{other:?}")),
             };
@@ -205,6 +211,23 @@ impl CheckedModel for Course {
             lines.extend(before.effects(after).into_iter().map(|line| format!("       {line}")));
         }
         lines
+    }
+
+    fn blame(&self, path: &[(State, Option<Action>)]) -> Option<Blame> {
+        self.faulty_step(path)
+    }
+
+    fn legend(&self) -> Legend {
+        &[
+            ("p1 -> p2", "a message arrives"),
+            ("n", "the round of the leader"),
+            ("na", "the round in which the sender has accepted its log"),
+            ("ld", "a decided length: so many commands must never change"),
+            ("[ab], suffix", "a log with the commands a and b; the end of a log"),
+            ("Prepare, Promise", "a new leader collects the logs of a majority"),
+            ("AcceptSync, Accept", "the leader sends its log, and then new commands"),
+            ("Accepted, Decide", "once a majority has a command, it is decided"),
+        ]
     }
 }
 
