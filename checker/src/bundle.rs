@@ -71,7 +71,7 @@ fn complete(to: &Path, run: &RunDir, settings: Settings, text: &str) -> io::Resu
             .and_then(|()| fs::write(&file, text))
             .map_err(located(&file))?;
     }
-    run.remove_data(settings.nodes)?;
+    run.remove_data(&settings.ids())?;
     let system = settings.system.as_ref().map(|system| system.portable());
     run.write_settings(&Settings { system, ..settings })
 }

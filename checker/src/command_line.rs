@@ -1,7 +1,7 @@
 //! Parses the command line into valid settings. Opens no files, except descriptions of systems.
 
 use std::ffi::{OsStr, OsString};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcommand};
@@ -9,17 +9,19 @@ use clap::{Arg, ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcom
 use crate::checking::typed;
 use crate::described::Source;
 use crate::runner::deterministic;
-use crate::{benchmark, guard, runner, sandbox};
+use crate::{benchmark, guard, runner, sandbox, serve};
 
 mod campaign;
 mod determinism;
 mod faults;
 mod load;
+mod maelstrom;
 mod manual;
 mod running;
 mod stop;
 mod verifying;
 
+pub use maelstrom::MaelstromLine;
 use running::RunLine;
 pub use stop::Stop;
 use stop::unusable;
@@ -31,12 +33,16 @@ use verifying::VerifyLine;
 pub fn parse(
     arguments: impl IntoIterator<Item = OsString>,
 ) -> Result<(Command, Vec<String>), Stop> {
+    let mut arguments = Vec::from_iter(arguments);
+    if arguments.first().is_some_and(|program| Path::new(program).ends_with("maelstrom")) {
+        arguments.splice(..1, ["checker".into(), "maelstrom".into()]);
+    }
     let matches = Line::command().try_get_matches_from(arguments)?;
     let Line { command } = Line::from_arg_matches(&matches)?;
     if let Command::Bench(plan) = &command {
         plan.check().map_err(usage)?;
     }
-    Ok((command, given(&matches)))
+    Ok((command, given(&Line::command(), &matches)))
 }
 
 /// Injects faults into distributed stores, and checks the results of their clients
@@ -56,6 +62,12 @@ struct Line {
 #[derive(Subcommand)]
 pub enum Command {
     Run(Box<RunLine>),
+
+    /// Test a node with the command line of Maelstrom
+    ///
+    /// Under a link named `maelstrom`, this program takes Maelstrom's commands without this word.
+    #[command(subcommand)]
+    Maelstrom(MaelstromLine),
 
     /// Write a description of your own system and a client for it
     ///
@@ -103,6 +115,8 @@ pub enum Command {
         #[arg(value_name = "DIR", default_value = runner::DEFAULT_STORE)]
         dir: PathBuf,
     },
+
+    Serve(serve::Options),
 
     /// Write all that a maintainer needs to see a finding
     ///
@@ -173,10 +187,11 @@ impl TryLine {
 
 /// Returns the options that were given to the subcommand, quoted for a shell, in the order of
 /// `--help`.
-fn given(matches: &ArgMatches) -> Vec<String> {
-    let (name, matches) = matches.subcommand().expect("a subcommand is required");
-    let line = Line::command();
-    let options = line.find_subcommand(name).expect("it was parsed").get_arguments();
+fn given(command: &clap::Command, matches: &ArgMatches) -> Vec<String> {
+    if let Some((name, matches)) = matches.subcommand() {
+        return given(command.find_subcommand(name).expect("it was parsed"), matches);
+    }
+    let options = command.get_arguments();
     let texts = |option: &Arg| -> Vec<String> {
         let id = option.get_id().as_str();
         let (Some(long), Some(ValueSource::CommandLine)) =

@@ -39,6 +39,7 @@ mod program;
 mod records;
 pub mod report;
 mod runner;
+mod serve;
 pub mod summary;
 mod verdict;
 mod verifier;

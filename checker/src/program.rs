@@ -4,11 +4,12 @@ use std::fmt::Display;
 use std::panic::{self, AssertUnwindSafe};
 use std::process::ExitCode;
 
-use crate::command_line::{self, Command, Stop};
+use crate::command_line::{self, Command, MaelstromLine, Stop};
 use crate::described::{TrialError, try_description, write_new};
-use crate::verdict::{CHECKER_FAILED, Verdict};
+use crate::verdict::{BAD_ARGUMENTS, CHECKER_FAILED, Verdict};
 use crate::{
-    benchmark, bundle, doctor, guard, records, report, runner, sandbox, stdio, summary, verifier,
+    benchmark, bundle, doctor, guard, records, report, runner, sandbox, serve, stdio, summary,
+    verifier,
 };
 
 /// The exit code of `checker try` if the description, the client or the system does not work.
@@ -27,9 +28,10 @@ pub fn main() -> ExitCode {
 fn run(command: Command, given: Vec<String>) -> Result<u8, Stop> {
     Ok(match command {
         Command::Verify(line) => code(verifier::verify(&line.settings(given)?), failed),
-        Command::Run(line) => {
-            let ended = line.campaign(&given)?.run();
-            ended.unwrap_or_else(|error| code(Err(error), runner::Error::code))
+        Command::Run(line) => perform(&line.campaign(&given)?),
+        Command::Maelstrom(MaelstromLine::Test(line)) => perform(&line.campaign(&given)?),
+        Command::Serve(options) | Command::Maelstrom(MaelstromLine::Serve(options)) => {
+            code(done(serve::serve(&options)), |_| BAD_ARGUMENTS)
         }
         Command::Bench(plan) => code(benchmark::run(&plan), runner::Error::code),
         Command::Report { dir } => code(report::print(&dir), records::Error::code),
@@ -55,6 +57,10 @@ fn run(command: Command, given: Vec<String>) -> Result<u8, Stop> {
             sandbox::become_init(&host, &commands).unwrap_or_else(|error| code(Err(error), failed))
         }
     })
+}
+
+fn perform(campaign: &runner::Campaign) -> u8 {
+    campaign.run().unwrap_or_else(|error| code(Err(error), runner::Error::code))
 }
 
 /// Returns the exit code for the result of a subcommand, and prints its error. `of_error`: returns

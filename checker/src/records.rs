@@ -37,7 +37,7 @@ pub(crate) use disks::{Disks, PowerLoss};
 pub use error::Error;
 pub(crate) use label::Label;
 pub(crate) use results::{RESULTS, Results};
-pub(crate) use settings::{Settings, TEST};
+pub(crate) use settings::{AsMaelstrom, Settings, TEST};
 
 // Names of further files in the directory of a run.
 pub(crate) const HISTORY: &str = "history.jsonl";
@@ -95,10 +95,10 @@ impl RunDir {
         RunDir(path.to_path_buf())
     }
 
-    /// Deletes the data directories of all nodes, but not their logs. `nodes`: their number.
-    pub(crate) fn remove_data(&self, nodes: u16) -> io::Result<()> {
-        (1..=nodes).try_for_each(|node| {
-            let data = crate::nodes::data(&self.nodes(), NodeId(node));
+    /// Deletes the data directories of all nodes, but not their logs.
+    pub(crate) fn remove_data(&self, ids: &[NodeId]) -> io::Result<()> {
+        ids.iter().try_for_each(|id| {
+            let data = crate::nodes::data(&self.nodes(), *id);
             match fs::remove_dir_all(&data) {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
                 removed => removed.map_err(located(&data)),

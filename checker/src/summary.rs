@@ -83,7 +83,7 @@ impl Summary {
 
 /// Finds the directories of runs at any depth. Does not follow `latest`, which would list a run
 /// twice.
-fn find(dir: &Path, found: &mut Vec<PathBuf>) -> Result<(), Error> {
+pub(crate) fn find(dir: &Path, found: &mut Vec<PathBuf>) -> Result<(), Error> {
     let failed = |error| Error::io(dir, error);
     if dir.join(records::TEST).exists() {
         found.push(dir.to_path_buf());

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Instant;
 
 use crate::checking::terminal::{self, Escaping};
-use crate::checking::{CheckedFile, Settings, check_file, json, output, source};
+use crate::checking::{CheckedFile, Settings, check_file, json, output, source, test_options};
 use crate::history::ReadError;
 use crate::stdio;
 use crate::verdict::Verdict;
@@ -45,6 +45,8 @@ pub fn verify(settings: &Settings) -> io::Result<Verdict> {
     let mut verdicts = Vec::with_capacity(settings.files.len());
     for file in &settings.files {
         let name = file.to_string_lossy();
+        let of_test = file.parent().and_then(|dir| test_options::of_test(settings, dir));
+        let settings = of_test.as_ref().unwrap_or(settings);
         let checked = check_file(settings, file, &name);
         if let (Some(proofs), Ok(checked)) = (&mut proofs, &checked) {
             proofs.add(checked)?;

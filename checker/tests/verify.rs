@@ -23,6 +23,8 @@ mod combinations;
 mod hostile;
 #[path = "verify/logs.rs"]
 mod logs;
+#[path = "verify/maelstrom.rs"]
+mod maelstrom;
 #[path = "verify/models.rs"]
 mod models;
 #[path = "verify/watches.rs"]

@@ -69,6 +69,8 @@ build() { # build [VARIABLE=VALUE...]: builds everything, and lists the director
     grep '"test":true},"features"' "$logs/built" | grep -vE '"kind":\["(bench|example)"' |
         sed -nE 's|.*"manifest_path":"([^"]*)/Cargo.toml".*"executable":"([^"]*)".*|\1\t\2|p' |
         sort >"$logs/tests"
+    # The command above builds examples only as tests.
+    env "$@" cargo build --quiet --locked --workspace --profile "$profile" --example maelstrom-node
     [ -s "$logs/tests" ]
 }
 

@@ -2,6 +2,7 @@
 
 #![allow(missing_docs, reason = "its modules repeat documented ones")]
 
+pub use crate::proxy::carrier::Carrier;
 pub use crate::proxy::observer::Secrets;
 pub use crate::sandbox::clock::check_time;
 pub use crate::sandbox::supervisor::check_seccomp;

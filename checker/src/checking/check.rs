@@ -5,7 +5,9 @@ use std::time::{Duration, Instant};
 
 use super::Settings;
 use super::verdicts::{Terms, Undecided, Verdicts, Violations};
-use super::{counting, models, notes, objects, reading, register_levels, registers, transactions};
+use super::{
+    counting, models, objects, reading, readings, register_levels, registers, transactions,
+};
 use crate::history::{History, ReadError};
 use crate::verdict::Verdict;
 
@@ -17,6 +19,8 @@ pub struct CheckedFile<'a> {
     pub verdict: Verdict,
     /// The verdict under `--nil any`, if this one is *invalid* and that one is not.
     pub with_nil_any: Option<Verdict>,
+    /// Another reading of an invalid history that may be the right one, in one sentence.
+    pub other_reading: Option<String>,
     /// The time to read and check the file. Zero if the history was not read from a file.
     pub took: Duration,
 }
@@ -24,7 +28,8 @@ pub struct CheckedFile<'a> {
 impl<'a> CheckedFile<'a> {
     fn new(name: &'a str, history: History, verdicts: Box<dyn Verdicts>) -> Self {
         let verdict = verdicts.verdict(&history);
-        CheckedFile { name, history, verdicts, verdict, with_nil_any: None, took: Duration::ZERO }
+        let (with_nil_any, other_reading, took) = Default::default();
+        CheckedFile { name, history, verdicts, verdict, with_nil_any, other_reading, took }
     }
 
     pub fn keys(&self) -> usize {
@@ -44,12 +49,12 @@ impl<'a> CheckedFile<'a> {
         self.verdicts.tolerated().filter(|_| self.verdict == Verdict::Valid)
     }
 
-    /// A sentence about the verdict under `--nil any`, if that is better.
-    pub fn advice_on_nil(&self) -> Option<String> {
-        let verdict = self.with_nil_any?.name();
-        Some(format!(
-            "if a read of nil means an unknown result, the verdict is {verdict}: --nil any"
-        ))
+    /// A sentence for each nearby reading of the history under which it may be valid.
+    pub fn advice(&self) -> Vec<String> {
+        let on_nil = self.with_nil_any.map(Verdict::name).map(|verdict| {
+            format!("if a read of nil means an unknown result, the verdict is {verdict}: --nil any")
+        });
+        on_nil.into_iter().chain(self.other_reading.clone()).collect()
     }
 
     pub fn undecided(&self) -> Vec<Undecided> {
@@ -82,8 +87,9 @@ pub fn check_file<'a>(
         Some(history) => check_history(settings, history, name)?,
         None => CheckedFile::new(name, History::default(), Box::new(reading::Unread)),
     };
-    let with_nil_any = notes::with_nil_any(settings, &checked, started.elapsed());
-    Ok(CheckedFile { with_nil_any, took: started.elapsed(), ..checked })
+    let with_nil_any = readings::with_nil_any(settings, &checked, started.elapsed());
+    let other_reading = readings::other(settings, &checked, started.elapsed());
+    Ok(CheckedFile { with_nil_any, other_reading, took: started.elapsed(), ..checked })
 }
 
 pub fn check_history<'a>(

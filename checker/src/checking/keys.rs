@@ -74,6 +74,8 @@ pub(super) struct Remarks {
     pub initial: Option<i128>,
     /// See [`Verdicts::summary`].
     pub summary: Option<String>,
+    /// The stable latencies of sets.
+    pub latencies: Option<super::counting::Latencies>,
 }
 
 /// The violations with one cause.
@@ -154,6 +156,9 @@ impl<K: KeyType> Verdicts for Keys<K> {
         line["not_valid"] = not_valid.map(|at| self.key_json(history, at)).collect();
         if let Some((_, tally)) = &self.remarks.weak {
             line["counts"] = json!(tally);
+        }
+        if let Some(latencies) = self.remarks.latencies {
+            line["stable_latencies_ms"] = Json::from_iter(latencies);
         }
         line["keys"] = json!(self.keys(history));
         line["model"] = json!(self.model_name());

@@ -10,11 +10,13 @@ pub mod notes;
 mod objects;
 pub mod output;
 mod reading;
+mod readings;
 mod register_levels;
 mod registers;
 mod settings;
 pub mod source;
 pub mod terminal;
+pub mod test_options;
 mod transactions;
 mod verdicts;
 

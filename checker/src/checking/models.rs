@@ -9,6 +9,7 @@ use crate::history::transactions::{Access, Objects};
 use crate::history::{History, ReadError};
 use crate::objects::Kind;
 use crate::transactions::Level;
+use crate::workloads;
 use quorate_consistency::internal::Weak;
 use quorate_consistency::internal::Workload;
 
@@ -29,7 +30,7 @@ pub enum Model {
 /// Each model with its help and its other names.
 #[rustfmt::skip]
 const ALL: &[(Model, &str, &[&str])] = &[
-    (Model::CasRegister, "Read, write, cas and delete whole values", &["knossos-cas-register", "knossos-register", "register"]),
+    (Model::CasRegister, "Read, write, cas and delete whole values", &["knossos-cas-register", "knossos-register", "register", "lin-kv"]),
     (Model::KvAppend, "The same, and append to them", &[]),
     (Model::Object(Kind::Set), "Add elements, and read all of them at once", &[]),
     (Model::Object(Kind::SetByElement), "The same, but a read may collect them one after the other", &[]),
@@ -45,6 +46,8 @@ const ALL: &[(Model, &str, &[&str])] = &[
     (Model::Weak(Weak::PnCounter), "A counter of which only the final reads count", &["g-counter"]),
     (Model::Weak(Weak::UniqueIds), "Generate ids that all differ", &[]),
     (Model::Weak(Weak::Watch), "Changes with revisions, and streams that have all of them", &[]),
+    (Model::Weak(Weak::Echo), "Return each request", &[]),
+    (Model::Weak(Weak::Kafka), "Send to logs, and poll them without losses, gaps or repeats", &[]),
     (Model::ListAppend, "Transactions that append to lists and read them", &["elle-list-append", "txn-list-append"]),
     (Model::RwRegister, "Transactions that write and read registers", &["elle-rw-register", "txn-rw-register"]),
     (Model::LongFork, "The same, by default at the level snapshot-isolation", &["jepsen-long-fork"]),
@@ -65,6 +68,12 @@ impl Model {
             Model::LongFork => "long-fork",
             Model::Lacking(name) => name,
         }
+    }
+
+    /// The model by which Maelstrom checks its workload of this name.
+    pub fn of_maelstrom(workload: &str) -> Option<Model> {
+        let is_its = workloads::maelstrom::ALL.iter().any(|it| it.name == workload);
+        Model::from_str(workload, false).ok().filter(|_| is_its)
     }
 
     /// The default of `--consistency`, if the model has its own.
@@ -93,6 +102,8 @@ pub(super) fn weak(requested: Option<Model>, history: &History) -> Option<Weak> 
         (None, Some(Workload::Broadcast)) => Some(Weak::Broadcast),
         (None, Some(Workload::UniqueIds)) => Some(Weak::UniqueIds),
         (None, Some(Workload::Watch)) => Some(Weak::Watch),
+        (None, Some(Workload::Echo)) => Some(Weak::Echo),
+        (None, Some(Workload::Kafka)) => Some(Weak::Kafka),
         _ => None,
     }
 }
@@ -122,10 +133,10 @@ pub(super) fn check_fit(model: Model, history: &History) -> Result<(), ReadError
         }
         (_, Some(Weak::UniqueIds)) => ("unique ids", model == Model::Weak(Weak::UniqueIds)),
         (_, Some(Weak::Watch)) => ("watches", model == Model::Weak(Weak::Watch)),
+        (_, Some(own @ (Weak::Echo | Weak::Kafka))) => (own.name(), model == Model::Weak(own)),
         _ if history.objects.is_empty() => ("single operations on registers", is_linearizable),
         _ => {
-            let counts =
-                matches!(model, Model::Weak(it) if !matches!(it, Weak::UniqueIds | Weak::Watch));
+            let counts = matches!(model, Model::Weak(it) if !matches!(it, Weak::UniqueIds | Weak::Watch | Weak::Echo | Weak::Kafka));
             ("single operations on other objects", is_linearizable || counts)
         }
     };

@@ -1,15 +1,10 @@
-//! Adds to a verdict what the reader decided, the names of clients, and the effect of `--nil any`.
-
-use std::time::Duration;
+//! Adds to a verdict what the reader decided, and the names of clients.
 
 use quorate_terminal::counted;
 use serde_json::{Value as Json, json};
 
-use super::Settings;
-use super::check::{CheckedFile, check_history};
-use crate::history::objects::{Data, Function};
-use crate::history::{Action, Events, Nil, Shown, Value};
-use crate::verdict::Verdict;
+use super::check::CheckedFile;
+use crate::history::{Events, Shown};
 
 /// Maximum number of ignored fields to name in the text.
 const FIELDS_MAX: usize = 5;
@@ -49,45 +44,6 @@ pub fn add_json(checked: &CheckedFile<'_>, line: &mut Json) {
             line[name] = value;
         }
     }
-}
-
-/// The verdict under `--nil any`, if `checked` is invalid only because of reads of nil.
-/// `took`: the time of the first check, which bounds the second.
-pub fn with_nil_any(
-    settings: &Settings,
-    checked: &CheckedFile<'_>,
-    took: Duration,
-) -> Option<Verdict> {
-    let recorded = &checked.history;
-    // `checker run` names no files, and knows what nil means.
-    let is_open = !settings.files.is_empty() && settings.pairing.nil == Nil::Missing;
-    let has_operations = !recorded.keys.is_empty() || !recorded.objects.is_empty();
-    if checked.verdict != Verdict::Invalid || !is_open || !has_operations {
-        return None;
-    }
-    let (mut history, mut has_nil) = (recorded.clone(), false);
-    history.transactions = None;
-    let mut keep = |is_nil: bool| {
-        has_nil |= is_nil;
-        !is_nil
-    };
-    for key in &mut history.keys {
-        key.operations.retain(|one| keep(one.action == Action::Read(Value::MISSING)));
-    }
-    for object in &mut history.objects {
-        object.operations.retain(|one| {
-            let is_read = one.action.function == Function::Read && !one.is_indeterminate();
-            keep(is_read && one.action.data == Data::Nil)
-        });
-    }
-    if !has_nil {
-        return None;
-    }
-    let mut settings = settings.clone();
-    let time = (2 * took).max(Duration::from_secs(2));
-    settings.bounds.time = Some(settings.bounds.time.map_or(time, |given| given.min(time)));
-    let verdict = check_history(&settings, history, checked.name).ok()?.verdict;
-    matches!(verdict, Verdict::Valid | Verdict::Vacuous).then_some(verdict)
 }
 
 /// Adds `client` beside each `process` with a name.

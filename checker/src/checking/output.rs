@@ -42,7 +42,7 @@ pub fn write(
         _ => {
             writeln!(out, "  again: {}", command(settings, checked.name))?;
             explain(out, checked)?;
-            if let Some(advice) = checked.advice_on_nil() {
+            for advice in checked.advice() {
                 writeln!(out, "  {advice}")?;
             }
         }
@@ -77,6 +77,7 @@ pub fn verdict_line(settings: &Settings, checked: &CheckedFile<'_>) -> String {
         let events = counted(counts.times_going_back, "time");
         parts.push(format!("the clock went back {events}, so only the order of the lines counts"));
     }
+    parts.extend(settings.notes.iter().cloned());
     parts.extend(notes::of_reading(&checked.history.events));
     parts.push(format!("{} ms", checked.took.as_millis()));
     parts.extend(settings.switches.iter().cloned());

@@ -24,6 +24,8 @@ pub struct Settings {
     /// The level at which transactions must be possible. `None`: the strictest that the file can be
     /// checked for.
     pub consistency: Option<Level>,
+    /// Whether the test is known to end with a final read of each process, even if none is marked.
+    pub has_final_phase: bool,
     /// How events are interpreted.
     pub pairing: Pairing,
     /// Limits for each key, or for all transactions.
@@ -34,6 +36,8 @@ pub struct Settings {
     pub proof: Option<PathBuf>,
     /// The options on the command line that can change a verdict, as text.
     pub switches: Vec<String>,
+    /// What was taken from the test of a history, for the line with the verdict.
+    pub notes: Vec<String>,
     /// The time for each file as a whole. `None`: `bounds` applies to each key.
     pub file_time: Option<Duration>,
     /// The end of that time for the current file.

@@ -6,6 +6,7 @@ Examples:
   checker run etcd                  test another built-in system
   checker new mydb                  describe your own system
   checker verify history.edn        check a history that another tool recorded
+  checker maelstrom test -w echo --bin ./node     test a node for Maelstrom
   checker bench --reads 0           measure write throughput
 
 The manual is in docs/ of the repository. Start with docs/tutorial.md;
@@ -40,6 +41,17 @@ Manual:
   docs/systems.md    built-in systems, and how to test your own
   docs/workloads.md  the operations of each workload
   docs/ci.md         many seeds in a CI system
+
+";
+
+pub(super) const MAELSTROM: &str = "\
+Examples:
+  checker maelstrom test -w echo --bin ./node --node-count 1 --time-limit 10
+  checker maelstrom test -w broadcast --bin ./node --nemesis partition --deterministic
+  checker maelstrom serve
+
+Manual:
+  docs/maelstrom.md  the challenges, and the differences from Maelstrom
 
 ";
 

@@ -166,12 +166,12 @@ const TO_BE_REPEATED: [&str; 14] = [
 ];
 
 #[derive(Clone, Copy)]
-enum Concurrency {
+pub(super) enum Concurrency {
     Total(usize),
     EachNode(usize),
 }
 
-fn concurrency(text: &str) -> Result<Concurrency, String> {
+pub(super) fn concurrency(text: &str) -> Result<Concurrency, String> {
     let (number, is_each) = match text.strip_suffix('n') {
         Some("") => ("1", true),
         Some(number) => (number, true),
@@ -183,13 +183,15 @@ fn concurrency(text: &str) -> Result<Concurrency, String> {
 }
 
 fn workloads() -> PossibleValuesParser {
-    workloads::ALL.iter().map(|it| PossibleValue::new(it.name).help(it.help)).into()
+    Workload::all().map(|it| PossibleValue::new(it.name).help(it.help)).into()
 }
 
 /// Returns the workload of a run, if its system supports it. `name`: the option, if it was given.
 fn workload(name: Option<&str>, settings: &Settings) -> Result<&'static Workload, String> {
     let supported = settings.profile().workloads;
-    let workload = name.and_then(Workload::named).unwrap_or(supported[0]);
+    let renamed =
+        name.and_then(workloads::maelstrom::in_place_of).filter(|it| supported.contains(it));
+    let workload = renamed.or(name.and_then(Workload::named)).unwrap_or(supported[0]);
     match &settings.system {
         Some(system) => system.check_support(workload).map(|()| workload),
         None if supported.contains(&workload) => Ok(workload),

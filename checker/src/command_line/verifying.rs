@@ -139,6 +139,8 @@ impl VerifyLine {
             files: self.files,
             file_time,
             deadline: None,
+            has_final_phase: false,
+            notes: Vec::new(),
             clock_skew: self.clock_skew,
             report: self.report,
         })

@@ -67,6 +67,7 @@ pub fn checker(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, St
         Command::Schedule(_) | Command::Guest | Command::Bundle { .. } | Command::Relay { .. } => {
             None
         }
+        Command::Maelstrom(_) | Command::Serve(_) => None,
         Command::Doctor => Some(Plan::Doctor),
         Command::Bench(plan) => Some(Plan::Bench(plan)),
         Command::Report { dir } => Some(Plan::Report(dir)),

@@ -20,8 +20,8 @@ pub const TEST: &str = "test.json";
 
 /// The format of the files of a run, which [`TEST`] contains. Raise it only if an earlier program would
 /// misread them, and keep reading the earlier formats. A run without the number has format 1.
-/// Format 2 is for workloads that are not basic; other runs are written in format 1.
-const FORMAT: u64 = 2;
+/// Format 2 is for workloads that are not basic; format 3 is for those of Maelstrom; other runs are written in format 1.
+const FORMAT: u64 = 3;
 
 /// The version of this program, which [`TEST`] contains for information.
 const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -94,6 +94,9 @@ pub struct Settings {
     /// Whether the load ends after the first violation, as soon as no fault is active.
     #[serde(default)]
     pub ends_at_violation: bool,
+    /// Present if the run follows the rules of `maelstrom test`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub as_maelstrom: Option<AsMaelstrom>,
     /// The settings of the scheduler; `None` for a run in real time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deterministic: Option<Determinism>,
@@ -115,6 +118,13 @@ pub struct Settings {
     /// Start times of the operations of the replayed run, by client, in nanoseconds since its start.
     #[serde(skip)]
     pub starts: Arc<[Vec<u64>]>,
+}
+
+/// A run that lasts exactly its time limit, whatever its faults and operations have covered by then.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct AsMaelstrom {
+    /// Operations per second, with random pauses; 0 means none. It replaces [`Settings::rate`].
+    pub rate: f64,
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
@@ -147,7 +157,11 @@ impl Settings {
     /// The contents of [`TEST`].
     pub fn json(&self) -> Json {
         let mut json = serde_json::to_value(self).expect("all keys are text");
-        json["format"] = (if self.workload.is_basic { 1 } else { FORMAT }).into();
+        json["format"] = match self.workload {
+            workload if workload.is_basic => 1.into(),
+            workload if !workload.is_of_maelstrom() => 2.into(),
+            _ => FORMAT.into(),
+        };
         if let (None, Some(fields)) = (&self.deterministic, json.as_object_mut()) {
             fields.retain(|name, _| !OF_EXACT_REPLAY.contains(&name.as_str()));
         }

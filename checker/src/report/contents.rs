@@ -57,7 +57,7 @@ impl Contents<'_> {
             selection: selection::select(&spans, &core, selection::OPERATIONS_MAX),
             rates: Rates::of(&spans, functions.len(), end_ns),
             leaders: Leaders::of(&leaders::read(dir)?, end_ns),
-            logs: logs::read(dir, test.nodes, started_at, around)?,
+            logs: logs::read(dir, &test.ids(), started_at, around)?,
             functions,
             label: Label::of(&test),
             test,

@@ -55,8 +55,8 @@ struct Run<'a> {
 struct Columns {
     lane: Vec<u64>,
     process: Vec<u64>,
-    /// The number of the node that served each operation; 0 if it is not known.
-    node: Vec<u16>,
+    /// The number of the node that served each operation, if it is known.
+    node: Vec<Option<u16>>,
     /// The position of the function of each operation, and the number of its `Outcome`.
     function: Vec<u8>,
     outcome: Vec<u8>,
@@ -107,7 +107,10 @@ impl Band<'_> {
 fn lanes(test: &Settings) -> Vec<String> {
     let clients = (0..test.concurrency).map(|client| format!("client {client}"));
     let background = test.background_bytes_max.map(|_| String::from("background"));
-    clients.chain((1..=test.nodes).map(|node| format!("final n{node}"))).chain(background).collect()
+    clients
+        .chain(test.ids().into_iter().map(|id| format!("final n{}", id.0)))
+        .chain(background)
+        .collect()
 }
 
 /// The number of the lane that shows a process. An impossible result of a compare-and-set has a

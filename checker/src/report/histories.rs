@@ -116,7 +116,7 @@ fn reasons(checked: &CheckedFile<'_>) -> Vec<String> {
             _ => String::from("nothing is proven: these results are possible for any system"),
         });
     }
-    reasons.extend(checked.advice_on_nil());
+    reasons.extend(checked.advice());
     reasons.extend(checked.tolerated().map(|what| format!("this level allows: {what}")));
     reasons
 }

@@ -2,9 +2,11 @@
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader};
+use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+use quorate_client::wire::NodeId;
 use serde::Serialize;
 
 use super::text::cut;
@@ -67,12 +69,12 @@ pub(super) struct Around {
 /// `started`: start of the run by the system clock, which the logs use.
 pub(super) fn read(
     dir: &Path,
-    nodes: u16,
+    ids: &[NodeId],
     started: SystemTime,
     around: Option<Around>,
 ) -> Result<Vec<Log>, Error> {
     let mut logs = Vec::new();
-    for node in 1..=nodes {
+    for &NodeId(node) in ids {
         let path = PathBuf::from("nodes").join(node.to_string()).join("node.log");
         let file = dir.join(&path);
         if !file.exists() {
@@ -85,6 +87,31 @@ pub(super) fn read(
         logs.push(log);
     }
     Ok(logs)
+}
+
+/// The first `most` lines of a log in each of `times`, which are ascending.
+pub(super) fn lines_in(
+    file: &Path,
+    started: SystemTime,
+    times: &[RangeInclusive<i64>],
+    most: usize,
+) -> io::Result<Vec<(i64, String)>> {
+    let (mut found, mut counts) = (Vec::new(), vec![0; times.len()]);
+    for line in BufReader::new(File::open(file)?).split(b'\n') {
+        let line = line?;
+        let line = String::from_utf8_lossy(&line);
+        let (Some(time), text) = dated(line.trim_end(), started) else { continue };
+        if times.last().is_none_or(|last| time > *last.end()) {
+            break;
+        }
+        if let Some(at) =
+            times.iter().position(|it| it.contains(&time)).filter(|at| counts[*at] < most)
+        {
+            counts[at] += 1;
+            found.push((time, cut(text, CHARS_MAX)));
+        }
+    }
+    Ok(found)
 }
 
 /// Reads a log, and keeps only lines that may be shown.

@@ -24,20 +24,24 @@ mod contents;
 mod embedded;
 mod graph;
 mod histories;
+mod lamport;
 mod lanes;
 mod leaders;
 mod logs;
+mod messages;
 mod neighbours;
 mod operations;
 mod page;
 mod rates;
 mod recorded;
+mod runs;
 mod selection;
 mod template;
 mod text;
 mod violations;
 
 pub(crate) use histories::Histories;
+pub(crate) use runs::list_runs;
 
 /// Writes the report of the run in `dir` again and prints its path. Returns `Valid` whatever the
 /// verdict on the run is.

@@ -26,8 +26,8 @@ pub(super) enum Outcome {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Span {
     pub process: u64,
-    /// The number of the node that served the operation; 0 if it is not known.
-    pub node: u16,
+    /// The number of the node that served the operation, if it is known.
+    pub node: Option<u16>,
     /// The position of the name of its function.
     pub function: u8,
     pub outcome: Outcome,
@@ -48,7 +48,17 @@ impl Span {
     #[cfg(test)]
     pub fn made(process: u64, function: u8, outcome: Outcome, started: u64, ended: u64) -> Span {
         let (line, invoked_at, completed_at) = (1, 0, None);
-        Span { process, node: 0, function, outcome, started, ended, line, invoked_at, completed_at }
+        Span {
+            process,
+            node: None,
+            function,
+            outcome,
+            started,
+            ended,
+            line,
+            invoked_at,
+            completed_at,
+        }
     }
 }
 
@@ -136,7 +146,7 @@ fn take(
             open.insert(process, spans.len());
             spans.push(Span {
                 process,
-                node: node.unwrap_or(0),
+                node,
                 function,
                 outcome: Outcome::Indeterminate,
                 started,
@@ -154,7 +164,7 @@ fn take(
     if let Some(index) = open.remove(&process) {
         let span = &mut spans[index];
         (span.outcome, span.completed_at) = (outcome, Some(at));
-        span.node = node.unwrap_or(span.node);
+        span.node = node.or(span.node);
         span.ended = event.time.max(span.started);
     }
 }

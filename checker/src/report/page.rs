@@ -9,6 +9,7 @@ use quorate_terminal::counted;
 
 use super::contents::Contents;
 use super::embedded;
+use super::lamport::Diagram;
 use super::leaders::Leaders;
 use super::operations::Span;
 use super::rates;
@@ -41,12 +42,15 @@ const SCRIPTS: [&str; 7] = [
 pub(super) fn page(dir: &Path, checked: &CheckedFile<'_>) -> Result<String, Error> {
     let contents = Contents::read(dir, checked)?;
     let run = embedded::json(&contents)?;
-    Ok(template::render("page.html", contents.context(run, &Disks::read(dir))))
+    Ok(template::render(
+        "page.html",
+        contents.context(run, &Disks::read(dir), Diagram::of(dir, &contents)?),
+    ))
 }
 
 impl Contents<'_> {
     /// The variables of the template. `run`: the JSON for the scripts.
-    fn context(&self, run: String, disks: &Disks) -> Safe {
+    fn context(&self, run: String, disks: &Disks, diagram: Option<Diagram>) -> Safe {
         let Contents { test, results, spans, violations, leaders, rates, .. } = self;
         let (verdict, sentence, reasons) = headline(self.checked, results, violations);
         let (timeline, timeline_more) = match violations.first() {
@@ -76,6 +80,7 @@ impl Contents<'_> {
             functions => Serde(rates::by_function(&self.functions, spans)),
             faults => Serde(faults),
             faults_more => results.faults.len() - faults.len(),
+            diagram => Serde(diagram),
             crash_points => Serde(&disks.crash_points),
             power_losses => Serde(&disks.power_losses),
             logs => Serde(&self.logs),

@@ -9,7 +9,7 @@ use crate::history::transactions::Outcome;
 use crate::history::{History, Operation, Rank, Shown, Value};
 use crate::objects::Row;
 use quorate_consistency::internal::Workload;
-use quorate_consistency::internal::watches;
+use quorate_consistency::internal::{kafka, watches};
 
 /// Number of elements of a large collection to print.
 const ELEMENTS_MAX: usize = 4;
@@ -126,7 +126,13 @@ fn describe(done: &Done, history: &History) -> (String, Option<String>) {
         let [call, result] = call.describe();
         return (call, Some(result));
     }
+    if history.events.workload() == Some(Workload::Kafka) {
+        let call = kafka::Call::parse(done, &history.values).expect("the check has parsed it");
+        let [call, result] = call.describe();
+        return (call, Some(result));
+    }
     let call = match (history.events.workload(), done.function) {
+        (Some(Workload::Echo), _) => String::from("echo"),
         (Some(Workload::UniqueIds), Function::Read) => String::from("generate"),
         (Some(Workload::Broadcast), Function::Add) => String::from("broadcast"),
         (_, function) => format!("{function:?}").to_lowercase(),

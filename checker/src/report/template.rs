@@ -13,10 +13,12 @@ pub(super) const STYLE: &str =
     concat!(include_str!("page/page.css"), include_str!("page/pictures.css"));
 
 /// The names end in `html`, which turns on escaping.
-const TEMPLATES: [(&str, &str); 5] = [
+const TEMPLATES: [(&str, &str); 7] = [
     ("head.html", include_str!("page/head.html")),
     ("counterexample.html", include_str!("page/counterexample.html")),
     ("lanes.html", include_str!("page/lanes.html")),
+    ("messages.html", include_str!("page/messages.html")),
+    ("runs.html", include_str!("page/runs.html")),
     ("page.html", include_str!("page/page.html")),
     ("histories.html", include_str!("page/histories.html")),
 ];

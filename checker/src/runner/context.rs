@@ -40,6 +40,14 @@ impl RunContext<'_> {
         })
     }
 
+    /// The keys that need a successful write before the run proves anything. Maelstrom demands none.
+    pub fn keys_to_write(&self) -> Vec<usize> {
+        match self.settings.workload.is_of_maelstrom() {
+            true => Vec::new(),
+            false => self.recorder.keys_to_write(self.settings.keys),
+        }
+    }
+
     /// Writes what the nodes have to say about their faults to the history.
     pub fn record_notes(&self) {
         self.nodes.take_notes().iter().for_each(|note| self.recorder.note(note));

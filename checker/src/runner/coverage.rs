@@ -1,11 +1,12 @@
 //! What the faults and operations of a load must cover to prove anything, and what they still lack.
 //! The load continues until nothing is lacking; what is lacking at its end makes the run vacuous.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use quorate_terminal::counted;
 
+use crate::faults::kinds::{links, partition::PARTITION};
 use crate::faults::{Fault, FaultRequest, Idle, Kind};
 use crate::load::{FaultRecord, Tally};
 
@@ -20,12 +21,20 @@ const QUORUM_NS_MIN: u64 = 1_000_000_000;
 /// After this many faults without an effect, `all` leaves out a kind that may be [`Idle::Unused`].
 const IDLE_MAX: usize = 3;
 
+/// The kinds that affect only messages.
+const OF_LINKS: [Kind; 5] =
+    [PARTITION, links::LOSS, links::DELAY, links::DUPLICATE, links::REORDER];
+
 /// What a load must cover.
 pub(super) struct Demands {
     /// The requested faults, and for each, whether a sound system can serve clients during it.
     pub requests: Vec<(FaultRequest, bool)>,
     /// Whether any kind of fault was requested, even if the schedule has none.
     pub wants_faults: bool,
+    /// Whether one success of each function is enough, whatever the faults have done.
+    pub needs_only_successes: bool,
+    /// Whether sound nodes may never send a message to each other.
+    pub may_need_no_peers: bool,
     /// The functions of the load.
     pub functions: Vec<&'static str>,
     /// How long the system may take to replace a leader.
@@ -40,6 +49,8 @@ pub(super) struct Demands {
 pub(super) struct Evidence {
     /// Successful operations.
     pub ok: Tally,
+    /// Whether no node has sent anything to another.
+    pub are_links_unused: bool,
     /// The faults, in the order of their starts.
     pub faults: Vec<Injected>,
 }
@@ -94,6 +105,9 @@ impl Demands {
         let mut gaps = Vec::new();
         let shortage = self.shortage(&evidence.ok);
         gaps.extend(shortage.clone().map(|reason| Gap { reason, remedy: Remedy::Wait }));
+        if self.needs_only_successes {
+            return gaps;
+        }
         if self.wants_faults && self.requests.is_empty() {
             let reason = String::from("no fault was injected: the schedule is empty");
             gaps.push(Gap { reason, remedy: Remedy::None });
@@ -123,7 +137,7 @@ impl Demands {
         gaps
     }
 
-    /// Returns the kinds that `all` leaves out because they do not affect the system, with the reasons.
+    /// Returns the kinds that are left out because they do not affect the system, with the reasons.
     pub fn left_out(&self, evidence: &Evidence) -> Vec<(Kind, &'static str)> {
         let reason = |kind: &Kind| {
             let Idle::Unused(why) = kind.idle else { return None };
@@ -132,7 +146,17 @@ impl Demands {
                 faults.clone().count() >= IDLE_MAX && faults.all(|one| one.record.affected == 0);
             is_unused.then_some((*kind, why))
         };
-        self.unnamed.iter().filter_map(reason).collect()
+        let mut left_out = Vec::from_iter(self.unnamed.iter().filter_map(reason));
+        if self.may_need_no_peers && evidence.are_links_unused {
+            let of_links = evidence
+                .faults
+                .iter()
+                .map(|one| one.fault.kind())
+                .filter(|kind| OF_LINKS.contains(kind));
+            let why = "no node has sent a message to another node, so they have no effect";
+            left_out.extend(BTreeSet::from_iter(of_links).into_iter().map(|kind| (kind, why)));
+        }
+        left_out
     }
 
     /// Names a function that did not succeed between two counts.
@@ -142,7 +166,8 @@ impl Demands {
 
     /// Names a function that has succeeded too seldom.
     fn shortage(&self, ok: &Tally) -> Option<String> {
-        let missing = self.functions.iter().find(|name| ok.of(name) < OK_MIN)?;
+        let least = if self.needs_only_successes { 1 } else { OK_MIN };
+        let missing = self.functions.iter().find(|name| ok.of(name) < least)?;
         Some(format!("only {} succeeded", counted(ok.of(missing), &format!("{missing} operation"))))
     }
 

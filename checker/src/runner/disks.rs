@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::fmt::Write;
 
+use quorate_client::wire::NodeId;
 use quorate_lab::internal::disk::Rules;
 use quorate_terminal::counted;
 
@@ -34,7 +35,7 @@ pub(super) fn record(context: &RunContext<'_>, dir: &RunDir, is_broken: bool) ->
         disk: None,
     };
     let mut power_losses = Vec::from_iter(losses.iter().map(record));
-    for node in 1..=settings.nodes {
+    for NodeId(node) in settings.ids() {
         // A reply may arrive just after the power loss that has interrupted its node.
         let times = proved_ns.unwrap_or(0).saturating_sub(LATE_NS)..failed_ns;
         let suspects = power_losses.iter_mut().zip(&losses);

@@ -6,20 +6,19 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use crate::nodes::subject::Site;
-use quorate_client::wire::NodeId;
 use serde_json::{Value as Json, json};
 
 use super::client_mistakes;
 use super::context::RunContext;
 use super::disks;
 use super::final_checks::{self, FinalChecks};
-use super::load;
 use super::observation::Observation;
 use super::observer::Observer;
 use super::outcome::{Facts, LoadResults, Outcome};
 use super::output::Report;
 use super::supervision;
 use super::{Error, Interrupts, deterministic};
+use super::{load, maelstrom};
 use crate::load::{Recorder, Totals};
 use crate::nodes::clocks::Library;
 use crate::nodes::{self, Nodes};
@@ -76,8 +75,7 @@ pub(super) fn execute(
 ) -> Result<FinishedRun, Error> {
     let mut clocks = None;
     if settings.deterministic.as_ref().is_none_or(|it| it.repeats.is_none()) {
-        clocks = settings
-            .complete(&Vec::from_iter((1..=settings.nodes).map(NodeId)), doctor::probe_disks)?;
+        clocks = settings.complete(&settings.ids(), doctor::probe_disks)?;
         settings.complete_schedule();
     }
     let dir = RunDir::create(&settings.store, &settings.name()).map_err(Error::io("the store"))?;
@@ -112,6 +110,7 @@ pub(super) fn perform(
         nodes: settings.nodes,
         clients: settings.background_client() + 1,
         has_disks: settings.has_disks(),
+        needs_sandbox: settings.needs_sandbox(),
         seed: settings.seed,
         workload: settings.workload.name.to_string(),
     };
@@ -169,8 +168,10 @@ fn observe(
     dir: &RunDir,
     interrupts: &Interrupts,
 ) -> Result<(LoadResults, FinalChecks), Error> {
-    let RunContext { profile, nodes, recorder, history, .. } = context;
-    let observer = Observer::start(nodes, recorder.started(), &dir.leaders());
+    let RunContext { settings, profile, nodes, recorder, history, .. } = context;
+    let start = || Observer::start(nodes, recorder.started(), &dir.leaders());
+    // The protocol of Maelstrom has no request for the status of a node.
+    let observer = (!settings.workload.is_of_maelstrom()).then(start).transpose();
     let observer = observer.map_err(Error::io("the record of leaders"))?;
     let load_results = load::run(context, interrupts)?;
     if recorder.has_failed() {
@@ -184,8 +185,14 @@ fn observe(
             FinalChecks { failed: vec![why], ..FinalChecks::default() }
         }),
     };
+    if let Some(breach) = nodes.system().breach() {
+        // It explains all later failures.
+        (final_checks.broken, final_checks.failed) = (vec![breach], Vec::new());
+    } else {
+        final_checks.diverged.extend(maelstrom::unavailability(settings, &recorder.totals()));
+    }
     final_checks.diverged.extend(alarms(&profile.alarms, nodes));
-    if let Err(error) = observer.finish() {
+    if let Some(Err(error)) = observer.map(Observer::finish) {
         // The verdict does not depend on this record.
         stdio::print_error(format_args!("checker: {}", Error::io("the record of leaders")(error)));
     }
@@ -261,6 +268,7 @@ impl Performed {
             &self.nodes.system().client_mistakes(),
         );
         seen.disks.clone_from(&self.disks);
+        seen.messages = self.nodes.system().messages();
         seen
     }
 
@@ -325,6 +333,12 @@ pub(super) fn judge(
     json["client_mistakes"] = seen.client_mistakes.clone();
     if let (Some(all), Json::Object(own)) = (json.as_object_mut(), json!(seen.disks)) {
         all.extend(own);
+    }
+    if let Some(messages) = seen.messages {
+        json["messages"] = maelstrom::messages_json(messages, &results.totals);
+        maelstrom::write_files(dir, settings, &results, messages)
+            .map_err(Error::io("the store"))
+            .inspect_err(failed)?;
     }
     if let Some(calls) = calls {
         json["deterministic"] = json!(calls);

@@ -34,10 +34,10 @@ impl Faults {
     }
 
     /// What has happened so far. `recorder`: the one that received the events.
-    pub fn evidence(&self, recorder: &Recorder) -> Evidence {
+    pub fn evidence(&self, recorder: &Recorder, are_links_unused: bool) -> Evidence {
         let faults = self.injected.iter().zip(recorder.fault_records());
         let faults = faults.map(|(one, record)| Injected { record, ..one.clone() }).collect();
-        Evidence { ok: recorder.totals().ok, faults }
+        Evidence { ok: recorder.totals().ok, are_links_unused, faults }
     }
 
     /// Whether a fault has blocked a node or a link since the last call.

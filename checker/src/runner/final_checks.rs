@@ -15,6 +15,8 @@ use crate::load::Process;
 use crate::nodes::{self, Replica};
 use crate::workloads::{Completion, Function, Operation, Origin};
 
+mod settled;
+
 /// How long a healed cluster may take to reply to a read, or to bring all replicas up to date.
 const RECOVERY: Duration = Duration::from_secs(10);
 
@@ -50,10 +52,17 @@ pub(super) fn run(
     interrupts: &Interrupts,
 ) -> Result<FinalChecks, Error> {
     let mut final_checks = FinalChecks::default();
+    if context.nodes.system().breach().is_some() {
+        return Ok(final_checks);
+    }
     let came_before = interrupts.received();
     let is_cancelled = || interrupts.received() && !came_before;
     context.proxy.heal();
     // The verdict already contains nodes that ended unexpectedly. Restart them to read their data.
+    if !load.ended.is_empty() && context.settings.workload.is_of_maelstrom() {
+        // Such a node has no data.
+        return Ok(final_checks);
+    }
     context.nodes.forget_ended();
     let started = context.nodes.start_all_or_cancel(&|_, _| is_cancelled());
     if !final_checks.may_go_on(context, started)? {
@@ -74,31 +83,15 @@ pub(super) fn run(
             return Ok(final_checks);
         }
     }
-    let (mut failed_reads, given_up) = (Vec::new(), context.nodes.given_up());
-    let ids = context.nodes.ids().into_iter().enumerate();
-    for (position, id) in ids.filter(|(_, id)| given_up.iter().all(|(other, _)| other != id)) {
-        failed_reads.extend(read_all(context, position, id, &is_cancelled, &mut final_checks)?);
-    }
-    let (unproven, regressed): (Vec<_>, Vec<_>) =
-        failed_reads.into_iter().partition(|(function, _)| never_succeeded(context, function));
-    final_checks.broken.extend(regressed.into_iter().map(|(_, why)| why));
-    write_to_groups(context, &is_cancelled, &mut final_checks)?;
-    // The writes have shown whether the system serves other operations.
-    for (function, why) in unproven {
-        match final_checks.broken.is_empty() {
-            true => final_checks.failed.push(blame_client(function, &why)),
-            false => final_checks.broken.push(why),
-        }
-    }
-    // A queue that may deliver at any time must be empty at the end.
-    let read = context.settings.workload.final_read.map(|read| read(0));
-    if read.is_some_and(|read| read.function.origin == Origin::Final)
-        && final_checks.broken.is_empty()
+    let (settings, workload) = (context.settings, context.settings.workload);
+    // Maelstrom has no final operations in its other workloads. After a restart, they show what was lost.
+    let has_restarts = final_restart::harshest(settings).is_some();
+    if let Some(settling) = &workload.hooks.settling {
+        settled::read(context, settling, &is_cancelled, &mut final_checks)?;
+    } else if !workload.is_of_maelstrom()
+        || workload.final_read.is_some() && (settings.as_maelstrom.is_none() || has_restarts)
     {
-        let failed = read_all(context, 0, NodeId(1), &is_cancelled, &mut final_checks)?;
-        final_checks
-            .failed
-            .extend(failed.filter(|_| final_checks.failed.is_empty()).map(|(_, why)| why));
+        read_and_write(context, &is_cancelled, &mut final_checks)?;
     }
     if context.profile.reports_digests && context.nodes.given_up().is_empty() {
         compare(context, &is_cancelled, &mut final_checks);
@@ -111,6 +104,41 @@ pub(super) fn run(
         final_checks.failed.push(String::from("interrupted before the final checks were complete"));
     }
     Ok(final_checks)
+}
+
+/// Reads every key through every node, and then writes.
+fn read_and_write(
+    context: &RunContext<'_>,
+    is_cancelled: &dyn Fn() -> bool,
+    final_checks: &mut FinalChecks,
+) -> Result<(), Error> {
+    let (mut failed_reads, given_up) = (Vec::new(), context.nodes.given_up());
+    let ids = context.nodes.ids().into_iter().enumerate();
+    for (position, id) in ids.filter(|(_, id)| given_up.iter().all(|(other, _)| other != id)) {
+        failed_reads.extend(read_all(context, position, id, is_cancelled, final_checks)?);
+    }
+    let (unproven, regressed): (Vec<_>, Vec<_>) =
+        failed_reads.into_iter().partition(|(function, _)| never_succeeded(context, function));
+    final_checks.broken.extend(regressed.into_iter().map(|(_, why)| why));
+    write_to_groups(context, is_cancelled, final_checks)?;
+    // The writes have shown whether the system serves other operations.
+    for (function, why) in unproven {
+        match final_checks.broken.is_empty() {
+            true => final_checks.failed.push(blame_client(function, &why)),
+            false => final_checks.broken.push(why),
+        }
+    }
+    // A queue that may deliver at any time must be empty at the end.
+    let read = context.settings.workload.final_read.map(|read| read(0));
+    if read.is_some_and(|read| read.function.origin == Origin::Final)
+        && final_checks.broken.is_empty()
+    {
+        let failed = read_all(context, 0, NodeId(1), is_cancelled, final_checks)?;
+        final_checks
+            .failed
+            .extend(failed.filter(|_| final_checks.failed.is_empty()).map(|(_, why)| why));
+    }
+    Ok(())
 }
 
 impl FinalChecks {
@@ -297,7 +325,8 @@ fn process<'a>(
 ) -> Result<Process<'a>, Error> {
     let RunContext { settings, profile, nodes, recorder, .. } = context;
     let (client, node) = ((settings.concurrency + position) as u32, nodes.ids()[position]);
-    let access = Access { client, node, is_pinned: false, timeout: RECOVERY + profile.failover };
+    let is_pinned = settings.workload.hooks.settling.is_some();
+    let access = Access { client, node, is_pinned, timeout: RECOVERY + profile.failover };
     let client = context.client(&access, None).map_err(Error::io("a client's socket"))?;
     let number = FINAL_READERS + retired * nodes.ids().len() as u64 + position as u64;
     Ok(Process::of(number, client, recorder))

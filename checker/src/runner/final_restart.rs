@@ -7,6 +7,12 @@ use super::context::RunContext;
 use crate::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
 use crate::faults::{Aim, Kind, Target};
 use crate::nodes;
+use crate::records::Settings;
+
+/// The harshest of the run's faults that restart nodes.
+pub(super) fn harshest(settings: &Settings) -> Option<Kind> {
+    [POWER_LOSS, RESTART_ALL, KILL].into_iter().find(|kind| settings.nemesis.contains(kind))
+}
 
 /// Returns when all nodes are ready again. Fails as the first start does.
 pub(super) fn run(
@@ -22,7 +28,7 @@ pub(super) fn run(
         has(kind) && settings.requests_of(kind).iter().any(|request| is_all(request.aim))
     };
     let may_kill = settings.subject().refusal(KILL, settings.workload, settings.nodes).is_none();
-    let (kind, ids) = match [POWER_LOSS, RESTART_ALL, KILL].into_iter().find(|kind| has(*kind)) {
+    let (kind, ids) = match harshest(settings) {
         Some(kind) => (kind, nodes.ids()),
         None if may_kill => (KILL, nodes.wounded()),
         None => return Ok(()),

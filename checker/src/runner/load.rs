@@ -21,7 +21,7 @@ use super::{Error, Interrupts, StatusLine};
 use crate::client::{Access, Client};
 use crate::load::{self, Background, ClientLoad, Shared};
 use crate::stdio;
-use crate::workloads::{RateLimit, SeenValues};
+use crate::workloads::RateLimit;
 
 /// Timeout of an operation: longer than some elections, but shorter than a fault, so that some
 /// client always continues.
@@ -47,8 +47,11 @@ pub(super) fn run(context: &RunContext<'_>, interrupts: &Interrupts) -> Result<L
     let background = background(context).transpose().map_err(Error::io("a client's socket"))?;
     let (started, progress, demands) = (Instant::now(), Progress::default(), settings.demands());
     let (is_over, phases) = (&progress.is_over, &settings.phases);
-    let rate_limit = RateLimit::new(settings.rate).in_phases(phases, recorder.started());
-    let seen_values = SeenValues::new(settings.keys);
+    let rate_limit = match settings.as_maelstrom {
+        Some(own) => RateLimit::staggered(own.rate, settings.seed),
+        None => RateLimit::new(settings.rate).in_phases(phases, recorder.started()),
+    };
+    let seen_values = settings.seen_values();
     let shared = Shared {
         recorder,
         rate_limit: &rate_limit,
@@ -122,12 +125,15 @@ pub(super) fn run(context: &RunContext<'_>, interrupts: &Interrupts) -> Result<L
                 |gap| matches!(gap.remedy, Remedy::Inject(request) if request.kind != *cause),
             );
         }
+        if context.nodes.system().breach().is_some() {
+            gaps.clear();
+        }
         Ok(LoadResults {
             gaps,
             overload: overload.sentence(thread::available_parallelism().map_or(1, usize::from)),
             is_violated: progress.is_violated.load(Ordering::Relaxed),
             failures,
-            unwritten: recorder.keys_to_write(settings.keys),
+            unwritten: context.keys_to_write(),
             ended,
             is_interrupted: interrupts.received(),
             is_extended: pacing.is_extended,
@@ -149,10 +155,14 @@ fn clients(context: &RunContext<'_>) -> io::Result<Vec<Box<dyn Client>>> {
     let RunContext { settings, nodes, .. } = context;
     let ids = nodes.ids();
     let client = |client: usize| {
-        let is_pinned = is_pinned(client);
+        // In Maelstrom, the clients go to the nodes in turn, and each stays at its node.
+        let (is_pinned, turn) = match settings.workload.is_of_maelstrom() {
+            true => (true, client),
+            false => (is_pinned(client), client / 2),
+        };
         let timeout = if is_pinned { TIMEOUT_PINNED } else { TIMEOUT };
         let timeout = nodes.system().operation_timeout(is_pinned).unwrap_or(timeout);
-        let node = ids[client / 2 % ids.len()];
+        let node = ids[turn % ids.len()];
         let access = Access { client: client as u32, node, is_pinned, timeout };
         context.client(&access, settings.value_bytes.clone())
     };
@@ -198,7 +208,9 @@ fn watch(
         let is_decided = first.is_some()
             && context.settings.ends_at_violation
             && context.recorder.active_faults().is_empty();
-        let has_lost_node = !ended.is_empty() || !context.nodes.given_up().is_empty();
+        let has_lost_node = !ended.is_empty()
+            || !context.nodes.given_up().is_empty()
+            || context.nodes.system().breach().is_some();
         if has_lost_node || interrupts.received() || is_over || is_lost || is_decided {
             line.clear();
             return ended;

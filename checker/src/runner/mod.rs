@@ -28,6 +28,7 @@ mod final_restart;
 mod hold;
 mod interrupts;
 mod load;
+mod maelstrom;
 mod observation;
 mod observer;
 mod outcome;

@@ -8,6 +8,7 @@ use serde_json::Value as Json;
 use super::final_checks::FinalChecks;
 use crate::client::Mistake;
 use crate::load::{FaultRecord, Recorder, Tally, Totals};
+use crate::nodes::Messages;
 use crate::records::Disks;
 
 #[derive(Serialize, Deserialize)]
@@ -21,6 +22,7 @@ pub(super) struct Observation {
     pub are_compared: bool,
     pub client_mistakes: Json,
     pub disks: Disks,
+    pub messages: Option<Messages>,
 }
 
 impl Observation {
@@ -39,6 +41,7 @@ impl Observation {
             are_compared: final_checks.are_compared,
             client_mistakes: serde_json::json!(mistakes),
             disks: Disks::default(),
+            messages: None,
         }
     }
 

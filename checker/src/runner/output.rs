@@ -70,6 +70,14 @@ impl Report<'_> {
         };
         let counts = self.seen.totals();
         writeln!(out, "  succeeded: {}", kinds(&counts.ok))?;
+        if let Some(messages) = self.seen.messages {
+            checked
+                .verdicts
+                .summary()
+                .into_iter()
+                .try_for_each(|line| writeln!(out, "  {line}"))?;
+            writeln!(out, "  {}", super::maelstrom::messages_line(messages, &counts))?;
+        }
         if counts.ok.sum() < counts.invoked / 2
             && let Some(error) = &self.seen.last_error
         {

@@ -24,6 +24,9 @@ const FIRST_WRITE_MS: u64 = 10_000;
 /// How long a healed system may take to serve clients again, in addition to its failover.
 const RECOVERY_MS: u64 = 30_000;
 
+/// A sweep ends this long after the start of its run. With slow recoveries, the next seed is a better use of time.
+const SWEEP_END: Duration = Duration::from_secs(120);
+
 /// Number of further faults with which a run tries to close one gap.
 const TRIES: usize = 3;
 
@@ -105,11 +108,16 @@ impl<'a> Pacing<'a> {
         let RunContext { settings, recorder, .. } = self.context;
         // Before the first successful write, a fault can lose nothing.
         let keys = settings.keys;
-        self.wait_for(FIRST_WRITE_MS, 1, || recorder.keys_without_write(keys).len() < keys);
+        let has_writes =
+            settings.workload.final_read.is_some() || !settings.workload.is_of_maelstrom();
+        if has_writes && settings.as_maelstrom.is_none() {
+            self.wait_for(FIRST_WRITE_MS, 1, || recorder.keys_without_write(keys).len() < keys);
+        }
         self.clock.set_to(0);
         if self.follow_schedule()?
             && self.clock.wait_until(settings.time_limit_ms)
             && !settings.is_shrinking
+            && settings.as_maelstrom.is_none()
         {
             self.extend()?;
         }
@@ -119,7 +127,9 @@ impl<'a> Pacing<'a> {
 
     /// What has happened so far.
     pub fn evidence(&self) -> Evidence {
-        self.faults.evidence(self.context.recorder)
+        let are_links_unused =
+            self.context.proxy.counters().values().all(|counts| counts.received == 0);
+        self.faults.evidence(self.context.recorder, are_links_unused)
     }
 
     /// Executes all steps. Returns whether the load may continue.
@@ -128,6 +138,12 @@ impl<'a> Pacing<'a> {
         let mut schedule = settings.schedule.clone();
         let mut next = 0;
         while let Some(&Step { at_ms, .. }) = schedule.steps.get(next) {
+            let is_late =
+                self.context.recorder.started().elapsed() > SWEEP_END && !settings.is_replay;
+            if is_late && settings.sweep_from_ms.is_some_and(|from| at_ms >= from) {
+                self.clock.set_to(settings.time_limit_ms);
+                break;
+            }
             let is_chosen = |step: &Step| settings.is_chosen(step);
             let drawn = schedule.steps[next..].iter().take_while(|step| !is_chosen(step)).count();
             if drawn == 0 || next > 0 {
@@ -174,10 +190,9 @@ impl<'a> Pacing<'a> {
     }
 
     fn next_remedy(&self) -> Option<Remedy> {
-        let RunContext { settings, recorder, .. } = self.context;
         // Phases with few keys may have taken the time of the others.
         let is_unwritten =
-            !settings.phases.is_empty() && !recorder.keys_to_write(settings.keys).is_empty();
+            !self.context.settings.phases.is_empty() && !self.context.keys_to_write().is_empty();
         let gaps = self.demands.gaps(&self.evidence());
         gaps.first().map(|gap| gap.remedy.clone()).or(is_unwritten.then_some(Remedy::Wait))
     }

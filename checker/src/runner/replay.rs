@@ -21,7 +21,7 @@ use crate::described::VALUE_BYTES_MAX;
 use crate::faults::{Clock, Needs, Step};
 use crate::load::BACKGROUND_PROCESSES;
 use crate::records::{self, Determinism, Disks, Settings};
-use crate::workloads::{Generator, Operation, Origin, SeenValues};
+use crate::workloads::{Generator, Operation, Origin};
 
 /// The fields of an invocation that a replay needs.
 #[derive(Deserialize)]
@@ -84,12 +84,12 @@ impl Settings {
     /// Returns the start times of the operations of each client. Ignores an incomplete last line,
     /// which a killed run may leave.
     fn read_starts(&self, dir: &Path) -> Result<Vec<Vec<u64>>, records::Error> {
-        let Settings { seed, keys, concurrency, .. } = *self;
+        let Settings { seed, concurrency, .. } = *self;
         let file = dir.join(records::HISTORY);
         let failed = |error| records::Error::io(&file, error);
         let invalid = |why: String| records::Error::malformed(&file, why);
         let mut lines = BufReader::new(File::open(&file).map_err(failed)?);
-        let seen_values = SeenValues::new(keys);
+        let seen_values = self.seen_values();
         let mut generators: Vec<Generator> =
             (0..concurrency).map(|client| self.generator(client)).collect();
         let mut starts = vec![Vec::new(); concurrency];
@@ -160,6 +160,14 @@ fn check(test: &Settings) -> Result<(), String> {
             return Err(format!("{field} is {value}; expected a number from 1 to {most}"));
         }
     }
+    if test.workload.is_of_maelstrom() != test.maelstrom().is_some()
+        || test.as_maelstrom.is_some_and(|it| it.rate < 0.0)
+    {
+        return Err(format!(
+            "the workload {} or its rate does not fit the system",
+            test.workload.name
+        ));
+    }
     let sizes = test.value_bytes.iter().flat_map(|it| [*it.start(), *it.end()]);
     let sizes = Vec::from_iter(
         sizes.chain(test.background_bytes_max.filter(|_| test.value_bytes.is_none())),
@@ -185,8 +193,11 @@ fn check_step(test: &Settings, step: &Step, last_ms: u64) -> Result<(), String> 
     let Step { at_ms, heal_ms, fault, order } = step;
     let mut nodes = order.clone();
     nodes.sort();
-    if nodes != (1..=test.nodes).map(NodeId).collect::<Vec<NodeId>>() {
-        return Err(format!("order must name each node from 1 to {} once", test.nodes));
+    let ids = test.ids();
+    if let Some((NodeId(first), NodeId(last))) =
+        ids.first().zip(ids.last()).filter(|_| nodes != ids)
+    {
+        return Err(format!("order must name each node from {first} to {last} once"));
     }
     if heal_ms <= at_ms || *at_ms < last_ms {
         return Err(String::from("heal_ms must be greater than at_ms, and steps sorted by at_ms"));

@@ -1,7 +1,5 @@
 //! The schedule of a run, which has a fault for every request, and what it must prove.
 
-use quorate_client::wire::NodeId;
-
 use super::coverage::Demands;
 use crate::faults::{self, FaultRequest, GAP_MS, Kind, Schedule, Script, Step, aim};
 use crate::records::Settings;
@@ -62,9 +60,8 @@ impl Settings {
 
     /// The source of the chosen faults of this run.
     pub(super) fn script(&self) -> Script {
-        let ids: Vec<NodeId> = (1..=self.nodes).map(NodeId).collect();
         let failover_ms = self.profile().failover.as_millis() as u64;
-        Script { options: self.options(&ids), seed: self.seed, failover_ms }
+        Script { options: self.options(&self.ids()), seed: self.seed, failover_ms }
     }
 
     /// What the load must cover. A replay is responsible only for the faults in its schedule.
@@ -80,10 +77,18 @@ impl Settings {
             |request| (request, script.allows_operations(request, profile.survives_minority));
         let (mut unnamed, named) = (self.nemesis.clone(), self.named_kinds());
         unnamed.retain(|kind| self.is_all && !named.contains(kind));
+        let mut functions = self.functions();
+        let is_exact = self.as_maelstrom.is_some();
+        // At a low rate, no compare-and-set may find its value.
+        functions.retain(|name| {
+            !is_exact || self.workload.function(name).is_some_and(|it| !it.may_be_refused)
+        });
         Demands {
             requests: requests.filter(is_planned).map(allows).collect(),
             wants_faults: !self.nemesis.is_empty(),
-            functions: self.functions(),
+            needs_only_successes: is_exact,
+            may_need_no_peers: self.workload.is_of_maelstrom(),
+            functions,
             failover: profile.failover,
             finds_leader: profile.finds_leader,
             unnamed,

@@ -33,7 +33,9 @@ impl Settings {
                 None if kind.needs == Needs::Checksums && !self.profile().checks_packets => {
                     Some(UNFAIR.to_string())
                 }
-                None if kind.is_opt_in && !self.profile().claimed.contains(&kind) => {
+                None if kind.is_opt_in && !self.profile().claimed.contains(&kind)
+                    || self.profile().spared.contains(&kind) =>
+                {
                     Some(format!("a sound system may not survive them; name {kind} to get them"))
                 }
                 refusal => refusal.or(no_disks.clone().filter(|_| kind.needs == Needs::Disks)),
@@ -80,7 +82,10 @@ impl Settings {
                 "no large value is written: beside --rate or --keys, that needs --value-size",
             ),
             (
-                !profile.finds_leader && self.nodes > 1 && !self.nemesis.is_empty(),
+                !profile.finds_leader
+                    && self.nodes > 1
+                    && !self.nemesis.is_empty()
+                    && !self.workload.is_of_maelstrom(),
                 "no fault is aimed at the leader: the description has no field `leader`",
             ),
             (

@@ -9,17 +9,19 @@ use std::time::Duration;
 
 use quorate_client::wire::NodeId;
 use quorate_consistency::internal::Weak;
+use quorate_systems::maelstrom;
 use quorate_systems::quorate::LocalCluster;
 
 use super::Error;
 use crate::checking;
 use crate::described::Source;
 use crate::faults::{self, Kind, Needs};
+use crate::history::Keyed;
 use crate::nodes::clocks::Library;
 use crate::nodes::subject::{Profile, Subject};
 use crate::records::{RunDir, Settings};
 use crate::transactions::Level;
-use crate::workloads::{Generator, Phases};
+use crate::workloads::{Generator, Phases, SeenValues};
 
 /// The default directory for results.
 pub const DEFAULT_STORE: &str = "store";
@@ -93,6 +95,31 @@ impl Settings {
         Profile { failover, ..profile }
     }
 
+    /// The ids of all nodes, ascending.
+    pub fn ids(&self) -> Vec<NodeId> {
+        let first = self.profile().first_id;
+        (0..self.nodes).map(|at| NodeId(first.saturating_add(at))).collect()
+    }
+
+    /// The settings of the nodes, if these were written for Maelstrom.
+    pub(super) fn maelstrom(&self) -> Option<maelstrom::Options> {
+        self.system.as_ref()?.maelstrom()
+    }
+
+    /// Whether a fault needs the nodes to be in a sandbox.
+    pub(super) fn needs_sandbox(&self) -> bool {
+        let needs_one = |kind: &Kind| match kind.needs {
+            Needs::Clocks => self.deterministic.is_none(),
+            needs => needs == Needs::Processes,
+        };
+        self.has_disks() || self.nemesis.iter().any(needs_one)
+    }
+
+    /// The state that the generators of all clients share, before the first operation.
+    pub(super) fn seen_values(&self) -> SeenValues {
+        SeenValues::new(self.keys).shaped(self.maelstrom().map(|it| it.shape).unwrap_or_default())
+    }
+
     /// Whether the nodes need disks that the checker simulates.
     pub fn has_disks(&self) -> bool {
         self.disk.is_some() || self.nemesis.iter().any(|kind| kind.needs == Needs::Disks)
@@ -110,11 +137,21 @@ impl Settings {
         let redelivers =
             self.workload.name == "queue" && self.system.as_ref().is_some_and(Source::redelivers);
         let model = redelivers.then_some(checking::Model::Weak(Weak::TotalQueue));
-        checking::Settings { model, ..checking::Settings::of_own(self.consistency) }
+        let mut settings =
+            checking::Settings { model, ..checking::Settings::of_own(self.consistency) };
+        if let Some(model @ checking::Model::Weak(_)) =
+            checking::Model::of_maelstrom(self.workload.name)
+        {
+            (settings.model, settings.pairing.keyed) = (Some(model), Keyed::No);
+        }
+        settings
     }
 
     /// The name of the directory for runs of this test.
     pub fn name(&self) -> String {
+        if self.as_maelstrom.is_some() {
+            return self.workload.name.to_string();
+        }
         let faults = match self.nemesis.len() {
             _ if self.is_all => String::from("all"),
             0 => String::from("calm"),

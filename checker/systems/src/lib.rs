@@ -4,6 +4,8 @@
 mod clients;
 mod compat;
 pub mod described;
+#[doc(hidden)]
+pub mod maelstrom;
 pub mod quorate;
 #[doc(hidden)]
 pub mod relay;

@@ -69,6 +69,7 @@ impl Cluster {
             nodes,
             clients: CLIENTS,
             has_disks: false,
+            needs_sandbox: false,
             seed: 1,
             workload: String::new(),
         };

@@ -9,7 +9,6 @@ use tempfile::TempDir;
 
 use super::{read_json, text, write_script};
 
-/// Few clients, because each is a process of Python.
 const SMALL: &str = "--nodes 2 --concurrency 2 --keys 2 --rate 50 --time-limit 2 --seed 1";
 
 /// A directory with a node for Maelstrom, `my node`, and with a `PATH` for the checker.
@@ -126,7 +125,7 @@ fn maelstrom_node_that_logs_to_standard_output_is_told_so() {
     let Some(project) = Project::create() else { return };
     write_script(&project.dir.join("my node"), "echo starting; exec sleep 100");
     let said = text(&project.run("--nemesis none"));
-    assert!(said.contains("the node printed 'starting'; expected JSON"), "{said}");
+    assert!(said.contains("printed 'starting': that is not a message"), "{said}");
     assert_ends(&project.run("--nemesis kill"), 254, "`unfair`");
 }
 
@@ -137,12 +136,12 @@ fn copy_of_a_built_in_system_runs_and_names_documented_behaviour() {
         let mut command = project.checker(&project.dir);
         command.args(line.split(' ')).output().expect("it was built")
     };
-    assert_ends(&checker("new maelstrom"), 0, "wrote maelstrom_host.py");
+    assert_ends(&checker("new maelstrom"), 0, "wrote maelstrom.toml");
     let file = project.dir.join("maelstrom.toml");
     let copy = fs::read_to_string(&file).expect("it was written");
     let documented = r#"
         [[documented]]
-        when = "set.arguments == 'alone' and workload == 'register' and nodes == 2 and not faults"
+        when = "set.arguments == 'alone' and workload == 'lin-kv' and nodes == 2 and not faults"
         text = "nodes share nothing"
         [[documented]]
         when = "'pause' in faults"
@@ -172,7 +171,7 @@ fn everything_that_is_missing_is_named_in_one_line() {
         "checker: mongodb: the program mongod is missing: micromamba install -c conda-forge mongodb; \
          the module pymongo of python3 is missing: pip install pymongo\n"
     );
-    assert!(says("try maelstrom").contains("as in --set program=./node"));
+    assert!(says("try maelstrom").contains("--set program=./node"));
     assert_eq!(
         says("run consul --set reads=old"),
         "checker: --set reads=old: expected one of consistent, default, stale\n"

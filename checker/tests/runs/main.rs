@@ -19,6 +19,7 @@ mod descriptions;
 mod deterministic;
 mod disks;
 mod interrupts;
+mod maelstrom;
 mod members;
 mod releases;
 mod replay;

@@ -14,8 +14,6 @@ pub fn program(name: &str) -> PathBuf {
     static BUILT: Once = Once::new();
     let checker = Path::new(env!("CARGO_BIN_EXE_checker"));
     BUILT.call_once(|| {
-        // A test that was started without cargo uses the programs that are there.
-        let Some(cargo) = env::var_os("CARGO") else { return };
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
         let common = changed(&root.join("node")).max(changed(&root.join("Cargo.lock")));
         let is_current = |name: &&str| {
@@ -25,21 +23,31 @@ pub fn program(name: &str) -> PathBuf {
         if PROGRAMS.iter().all(is_current) {
             return;
         }
-        let is_release = checker.parent().is_some_and(|dir| dir.ends_with("release"));
-        let mut build = Command::new(cargo);
-        // With another selection, cargo would build the dependencies again with other features.
-        build.args(["build", "--quiet", "--workspace"]).args(is_release.then_some("--release"));
-        build.args(PROGRAMS.iter().flat_map(|name| ["--bin", name]));
-        // Cargo sets these for a test. The build script of ring watches them, and would run again.
-        for (name, _) in env::vars_os() {
-            let text = name.to_string_lossy();
-            if text.starts_with("CARGO_PKG_") || text.starts_with("CARGO_MANIFEST_") {
-                build.env_remove(&name);
-            }
-        }
-        assert!(build.status().expect("cargo runs").success(), "the programs are built");
+        build(&Vec::from_iter(PROGRAMS.iter().flat_map(|name| ["--bin", name])));
     });
     checker.with_file_name(name)
+}
+
+/// Builds these targets. A test that was started without cargo uses the programs that are there.
+pub fn build(targets: &[&str]) {
+    let Some(cargo) = env::var_os("CARGO") else { return };
+    let is_release = Path::new(env!("CARGO_BIN_EXE_checker"))
+        .parent()
+        .is_some_and(|dir| dir.ends_with("release"));
+    let mut build = Command::new(cargo);
+    // With another selection, cargo would build the dependencies again with other features.
+    build
+        .args(["build", "--quiet", "--workspace"])
+        .args(is_release.then_some("--release"))
+        .args(targets);
+    // Cargo sets these for a test. The build script of ring watches them, and would run again.
+    for (name, _) in env::vars_os() {
+        let text = name.to_string_lossy();
+        if text.starts_with("CARGO_PKG_") || text.starts_with("CARGO_MANIFEST_") {
+            build.env_remove(&name);
+        }
+    }
+    assert!(build.status().expect("cargo runs").success(), "the programs are built");
 }
 
 /// The time of the latest change of a file, or of the sources of programs in a directory. `None` if

@@ -182,12 +182,22 @@ impl<'a> Datum<'a> {
         }
     }
 
+    /// The function of a step, in its short form: Knossos writes `read` and `write`.
+    #[inline(always)]
+    pub fn step(self) -> Option<&'a str> {
+        self.name().map(|name| match name {
+            "read" => "r",
+            "write" => "w",
+            name => name,
+        })
+    }
+
     /// Whether this is a list of steps `[function key value]`. Looks only at the first step.
     #[inline(always)]
     pub fn is_steps(&self) -> bool {
         let Datum::List(steps) = self else { return false };
         let Some(Datum::List(parts)) = steps.first() else { return false };
-        let name = parts.first().and_then(|name| name.name());
+        let name = parts.first().and_then(|name| name.step());
         matches!((name, parts.len()), (Some("append" | "w" | "r"), 3) | (Some("r"), 2))
     }
 

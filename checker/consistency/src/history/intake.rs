@@ -83,6 +83,7 @@ impl Intake<'_> {
         history.values.clients = maps.clients.clone();
         maps.finish(|| has_results(&history))?;
         order.finish(&mut history)?;
+        history.events.notes.finals = maps.finals;
         history.events.notes.ignored = maps.ignored.into_iter().collect();
         Ok(history)
     }
@@ -130,4 +131,6 @@ pub struct Notes {
     pub overlapping: u64,
     /// The names of the fields that had no effect.
     pub ignored: Vec<String>,
+    /// The lines and the processes of the invocations that are marked as final, in order.
+    pub(crate) finals: Vec<(u64, u64)>,
 }

@@ -34,6 +34,8 @@ pub(super) struct Maps {
     pub clients: Clients,
     /// The names of the fields that had no effect.
     pub ignored: BTreeSet<String>,
+    /// The lines and the processes of the invocations that are marked as final.
+    pub finals: Vec<(u64, u64)>,
     /// Unknown fields of reads without a result: the name, the first line, and whether the read
     /// lacks even a value of nil.
     suspects: Vec<(String, u64, bool)>,
@@ -54,6 +56,9 @@ pub(super) struct Maps {
     /// The spellings of the name and the key of the open operation of each client.
     open: HashMap<u64, [String; 2]>,
 }
+
+/// The field with which Maelstrom marks the reads after the final wait.
+const FINAL: &str = "final?";
 
 /// Maximum number of unknown names to remember.
 const NAMES_MAX: usize = 1_000;
@@ -98,7 +103,14 @@ impl Maps {
         };
         if !is_fault {
             let (Converted::Event((last, _)) | Converted::Record([_, (last, _)])) = &converted;
+            found.unknown.retain(|name| *name != FINAL);
             self.note_unknown(line, &found, last);
+            let is_mark = |[name, mark]: &[Datum<'_>; 2]| {
+                name.name() == Some(FINAL) && mark.name() == Some("true")
+            };
+            if let (Kind::Invoke, Process::Client(process)) = (last.kind, last.process) {
+                self.finals.extend(fields.iter().any(is_mark).then_some((line, process)));
+            }
         }
         Ok(converted)
     }
@@ -243,7 +255,9 @@ impl Maps {
         arena: &'a Arena,
         found: &mut Found<'a>,
     ) -> Result<[Timed<'a>; 2], String> {
-        let process = self.process(found)?;
+        // A table may have an empty column of clients.
+        let is_empty = found.get(Role::Process) == Datum::Nil;
+        let process = if is_empty { None } else { self.process(found)? };
         if *self.has_clients.get_or_insert(process.is_some()) != process.is_some() {
             return Err(String::from("only some of the operations have a client"));
         }
@@ -573,7 +587,7 @@ fn is_empty(event: &Event<'_>) -> bool {
 
 /// Whether `datum` is a list of steps, and one of them a read that returned something.
 fn has_read_results(datum: Datum<'_>) -> bool {
-    let has_result = |step: &Datum<'_>| matches!(step, Datum::List([f, _, result]) if f.name() == Some("r") && *result != Datum::Nil);
+    let has_result = |step: &Datum<'_>| matches!(step, Datum::List([f, _, result]) if f.step() == Some("r") && *result != Datum::Nil);
     matches!(datum, Datum::List(steps) if steps.iter().any(has_result))
 }
 
@@ -586,7 +600,7 @@ fn returns_value(function: &str) -> bool {
 }
 
 /// The fields of `datum`, if it is a map.
-fn fields_of<'a>(arena: &'a Arena, datum: Datum<'a>) -> Option<Fields<'a>> {
+pub(super) fn fields_of<'a>(arena: &'a Arena, datum: Datum<'a>) -> Option<Fields<'a>> {
     let Datum::Other(spelling) = datum else { return None };
     let inner = spelling.strip_prefix('{')?.strip_suffix('}')?;
     let Datum::List(parts) = edn::value(arena, arena.alloc_str(&format!("[{inner}]"))).ok()? else {

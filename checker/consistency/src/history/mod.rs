@@ -17,6 +17,7 @@ mod event;
 mod gzip;
 pub(crate) mod intake;
 mod jsonl;
+pub(crate) mod kafka;
 mod keys;
 mod lines;
 mod log;

@@ -10,6 +10,8 @@
 //! broadcast MESSAGE   read -> [MESSAGE ...]     kept as a set
 //! generate -> ID                                kept as reads
 //! change WRITES       watch FROM                kept as adds and reads; see `watches`
+//! echo PAYLOAD -> PAYLOAD                       kept as reads
+//! send, poll, assign, crash                     kept as adds and reads; see `kafka`
 //! ```
 //! With keys, each value is a pair of key and value. Operations are kept as they were recorded,
 //! because only all of them together show the type of the object.
@@ -117,16 +119,12 @@ impl Builder {
         })?;
         let workload = Workload::of(name);
         self.are_certain |= function != Function::Read || workload.is_some();
-        for (sole, names) in
-            [(Workload::UniqueIds, "generate"), (Workload::Watch, "change and watch")]
+        let sole =
+            [self.workload, workload].into_iter().flatten().find_map(Workload::sole_functions);
+        if let Some(names) =
+            sole.filter(|_| self.counts.operations > 0 && self.workload != workload)
         {
-            if self.counts.operations > 0
-                && (self.workload == Some(sole)) != (workload == Some(sole))
-            {
-                return Err(format!(
-                    "f is {name}, but a history with {names} can have nothing else"
-                ));
-            }
+            return Err(format!("f is {name}, but a history with {names} can have nothing else"));
         }
         self.workload = self.workload.or(workload);
         let At { process, rank, .. } = at;
@@ -143,7 +141,9 @@ impl Builder {
                     && workload != Some(Workload::Watch)
                     && matches!(function, Function::Read | Function::Drain)
                     && matches!(event.value, Datum::List([_, last]) if *last != Datum::Nil);
-                let keyed = if is_whole || is_result { Keyed::No } else { options.keyed };
+                let is_unkeyed = matches!(workload, Some(Workload::Echo | Workload::Kafka));
+                let keyed =
+                    if is_whole || is_result || is_unkeyed { Keyed::No } else { options.keyed };
                 let (key, value) = key_and_value(keys_are, keyed, false, event.key, event.value)?;
                 check_lock(function, &value, event)?;
                 let place = self.place(&key)?;
@@ -213,7 +213,7 @@ impl Builder {
                 self.keys[place].failed.push(open);
                 return Ok(());
             }
-            Kind::Ok if self.workload == Some(Workload::Watch) => {
+            Kind::Ok if self.workload.is_some_and(Workload::keeps_both) => {
                 let argument =
                     if let Data::One(one) = open.action.data { one } else { Value::MISSING };
                 open.action.data = Data::Many(vec![argument, Data::value(&value, values)]);
@@ -291,7 +291,7 @@ fn is_empty(error: &Datum<'_>, value: &Datum<'_>) -> bool {
 pub(super) fn unknown(function: &str) -> String {
     format!(
         "f is {function:?}; expected read, write, cas, delete, append, add, enqueue, dequeue, drain, \
-         acquire, release, transfer, broadcast, generate, change, watch or txn"
+         acquire, release, transfer, broadcast, generate, echo, send, poll, assign, change, watch or txn"
     )
 }
 
@@ -329,9 +329,8 @@ impl Function {
     pub(super) fn named(name: &str) -> Option<Function> {
         match Workload::of(name) {
             Some(Workload::Broadcast) => Some(Function::Add),
-            Some(Workload::UniqueIds) => Some(Function::Read),
-            Some(Workload::Watch) if name == "change" => Some(Function::Add),
-            Some(Workload::Watch) => Some(Function::Read),
+            Some(_) if matches!(name, "change" | "send") => Some(Function::Add),
+            Some(_) => Some(Function::Read),
             None => Function::ALL.into_iter().find(|function| function.name() == name),
         }
     }

@@ -1,10 +1,12 @@
 //! What the spelling of an operation shows beyond its [`Function`] and its [`Data`].
 
-use super::event::Arena;
+use super::event::{Arena, Datum};
+use super::maps::fields_of;
 use super::objects::Data;
 #[cfg(doc)]
 use super::objects::Function;
-use super::{Values, edn};
+use super::values::NO_STRING;
+use super::{Value, Values, edn};
 
 /// A workload whose function is kept as another [`Function`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -16,6 +18,11 @@ pub enum Workload {
     /// `change` is kept as [`Function::Add`], and `watch` as [`Function::Read`]. The data of a
     /// successful operation are its argument and its result.
     Watch,
+    /// `echo` is kept as [`Function::Read`], with its argument and its result.
+    Echo,
+    /// `send` is kept as [`Function::Add`], and the other operations of Kafka as [`Function::Read`], each
+    /// with its argument and its result.
+    Kafka,
 }
 
 impl Workload {
@@ -24,15 +31,76 @@ impl Workload {
             "broadcast" => Some(Workload::Broadcast),
             "generate" => Some(Workload::UniqueIds),
             "change" | "watch" => Some(Workload::Watch),
+            "echo" => Some(Workload::Echo),
+            "send" | "poll" | "assign" | "crash" => Some(Workload::Kafka),
             _ => None,
         }
     }
+
+    /// Its functions, if a history with one of them can have no others.
+    pub(super) fn sole_functions(self) -> Option<&'static str> {
+        match self {
+            Workload::Broadcast => None,
+            Workload::UniqueIds => Some("generate"),
+            Workload::Watch => Some("change and watch"),
+            Workload::Echo => Some("echo"),
+            Workload::Kafka => Some("send, poll and assign"),
+        }
+    }
+
+    /// Whether a successful operation keeps both its argument and its result.
+    pub(super) fn keeps_both(self) -> bool {
+        matches!(self, Workload::Watch | Workload::Echo | Workload::Kafka)
+    }
+}
+
+/// The argument of an operation that [keeps both](Workload::keeps_both), and its result if it has one.
+pub(crate) fn argument_and_result(data: &Data) -> (Value, Option<Value>) {
+    match data {
+        Data::One(argument) => (*argument, None),
+        Data::Many(both) if both.len() == 2 => (both[0], Some(both[1])),
+        _ => (Value::MISSING, None),
+    }
+}
+
+/// Parses a value again.
+pub(super) fn datum<'a>(arena: &'a Arena, values: &'a Values, value: Value) -> Datum<'a> {
+    let text = |bytes| std::str::from_utf8(bytes).ok();
+    match values.bytes(value) {
+        Some([NO_STRING, spelling @ ..]) => {
+            text(spelling).and_then(|it| edn::value(arena, it).ok())
+        }
+        bytes => bytes.and_then(text).map(Datum::String),
+    }
+    .unwrap_or_default()
+}
+
+/// The parts of a list, in any of its forms; `None` for other data.
+pub(super) fn parts(datum: Datum<'_>) -> Option<Vec<Datum<'_>>> {
+    match datum {
+        Datum::List(parts) => Some(parts.to_vec()),
+        Datum::Numbers(numbers) => {
+            let numbers = numbers.split([',', ' ']).filter(|number| !number.is_empty());
+            Some(numbers.map(|it| it.parse().map_or(Datum::Other(it), Datum::Int)).collect())
+        }
+        _ => None,
+    }
+}
+
+/// Whether the result of an `echo` is its argument, or a reply with that in the field `echo`.
+pub(crate) fn is_echo(values: &Values, argument: Value, result: Value) -> bool {
+    let arena = Arena::new();
+    let is_payload = |[name, payload]: &[Datum<'_>; 2]| {
+        name.name() == Some("echo") && payload.bytes(&mut Vec::new()) == values.bytes(argument)
+    };
+    let fields = fields_of(&arena, datum(&arena, values, result));
+    argument == result || fields.is_some_and(|fields| fields.iter().any(is_payload))
 }
 
 /// Returns the sum of the whole numbers in a value as [`value`](super::value) returns it: one number, a
 /// list of them, or the values of a map. `None` if it is anything else.
 pub fn total(bytes: &[u8]) -> Option<i128> {
-    let spelling = std::str::from_utf8(bytes.strip_prefix(&[super::values::NO_STRING])?).ok()?;
+    let spelling = std::str::from_utf8(bytes.strip_prefix(&[NO_STRING])?).ok()?;
     let (arena, mut values) = (Arena::new(), Values::new());
     let parts = match Data::of(&edn::value(&arena, spelling).ok()?, &mut values) {
         Data::Nil => return None,

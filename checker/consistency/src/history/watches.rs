@@ -12,9 +12,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use super::event::{Arena, Datum};
-use super::objects::{Data, Done, Function};
-use super::values::NO_STRING;
-use super::{Shown, Value, Values, edn};
+use super::objects::{Done, Function};
+use super::spelled::{self, parts};
+use super::{Shown, Value, Values};
 
 /// The position of a change in the order of all changes.
 pub type Revision = u64;
@@ -80,16 +80,9 @@ impl Call {
     /// Parses an operation. Fails with the form that was expected.
     pub fn parse(done: &Done, values: &Values) -> Result<Call, String> {
         let arena = Arena::new();
-        let datum = |value: Value| {
-            let spelling = values.bytes(value).and_then(|bytes| bytes.strip_prefix(&[NO_STRING]));
-            let spelling = spelling.and_then(|bytes| std::str::from_utf8(bytes).ok());
-            spelling.and_then(|text| edn::value(&arena, text).ok()).unwrap_or_default()
-        };
-        let (argument, result) = match &done.data {
-            Data::One(argument) => (datum(*argument), None),
-            Data::Many(both) if both.len() == 2 => (datum(both[0]), Some(datum(both[1]))),
-            _ => (Datum::Nil, None),
-        };
+        let datum = |value: Value| spelled::datum(&arena, values, value);
+        let (argument, result) = spelled::argument_and_result(&done.data);
+        let (argument, result) = (datum(argument), result.map(datum));
         match done.function {
             Function::Add => Change::parse(argument, result).map(Call::Change),
             _ => Watch::parse(argument, result).map(Call::Watch),
@@ -224,17 +217,6 @@ fn few(items: impl ExactSizeIterator<Item = impl fmt::Display>, separator: &str)
 }
 
 /// The parts of a list; `None` for anything else.
-fn parts(datum: Datum<'_>) -> Option<Vec<Datum<'_>>> {
-    match datum {
-        Datum::List(parts) => Some(parts.to_vec()),
-        Datum::Numbers(numbers) => {
-            let numbers = numbers.split([',', ' ']).filter(|number| !number.is_empty());
-            Some(numbers.map(|it| it.parse().map_or(Datum::Other(it), Datum::Int)).collect())
-        }
-        _ => None,
-    }
-}
-
 fn revision(datum: Datum<'_>) -> Option<Revision> {
     let Datum::Int(number) = datum else { return None };
     number.try_into().ok()

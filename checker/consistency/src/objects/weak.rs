@@ -12,16 +12,21 @@ use crate::history::objects::{Data, Done, Function, ObjectHistory};
 use crate::history::{Operation, Rank, Value, Values};
 use crate::linearizability::{Bounds, Unproven};
 
+mod echo;
+mod finals;
 mod ids;
+mod kafka;
 mod queue;
 mod set;
 mod watch;
+
+pub use finals::final_reads;
 
 /// What an object promises, if that is less than linearizability.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Weak {
-    /// An element may appear late, but the read that is invoked last has all known ones.
+    /// An element may appear late, but the final reads and the read that is invoked last have all known ones.
     SetFull,
     /// As [`Weak::SetFull`], but a read may return a message twice.
     Broadcast,
@@ -37,6 +42,10 @@ pub enum Weak {
     UniqueIds,
     /// Watchers get all changes in the order of their revisions, but may lag.
     Watch,
+    /// Each result is its argument.
+    Echo,
+    /// Logs whose polls may lag, but lose, skip and reorder no message.
+    Kafka,
 }
 
 /// Numbers of elements or reads, by their fate. The names are Jepsen's, if it has the model.
@@ -53,6 +62,9 @@ pub struct Tallied {
     pub tally: Tally,
     /// Whether the history lacks the results that could show the promise to be kept.
     pub is_vacuous: bool,
+    /// For each stable element of a set: the completion since which it is known, and the invocation of the last
+    /// read that lacks it. `None` if no such read came later.
+    pub lags: Vec<Option<(Rank, Rank)>>,
 }
 
 impl Weak {
@@ -67,26 +79,30 @@ impl Weak {
             Weak::PnCounter => "pn-counter",
             Weak::UniqueIds => "unique-ids",
             Weak::Watch => "watch",
+            Weak::Echo => "echo",
+            Weak::Kafka => "kafka",
         }
     }
 
-    /// `initial`: the first value of a counter. Fails with the rank of an event that does not fit the
+    /// `initial`: the first value of a counter. `finals`: from [`final_reads`]. Fails with the rank of an event that does not fit the
     /// object, and the reason.
     pub fn check(
         self,
         history: &ObjectHistory,
         values: &Values,
         initial: i128,
+        finals: &[Rank],
         bounds: &Bounds,
     ) -> Result<Tallied, (Rank, String)> {
         let functions: &[Function] = match self {
             Weak::TotalQueue => &[Function::Enqueue, Function::Dequeue, Function::Drain],
-            Weak::UniqueIds => &[Function::Read],
+            Weak::UniqueIds | Weak::Echo => &[Function::Read],
             _ => &[Function::Add, Function::Read],
         };
         let mut all = history.operations.iter().chain(&history.failed);
         all.try_for_each(|operation| check_function(operation, functions))?;
-        let mut found = Found::new(values);
+        let (violations, omitted, tally, lags) = Default::default();
+        let mut found = Found { values, finals, violations, omitted, tally, lags };
         let is_vacuous = match self {
             Weak::SetFull | Weak::Broadcast | Weak::SetFinal => {
                 set::check(self, history, &mut found)?
@@ -94,16 +110,18 @@ impl Weak {
             Weak::TotalQueue => queue::check(history, &mut found)?,
             Weak::UniqueIds => ids::check(history, &mut found),
             Weak::Watch => watch::check(history, &mut found)?,
+            Weak::Echo => echo::check(history, &mut found),
+            Weak::Kafka => kafka::check(history, &mut found)?,
             Weak::CounterBounds | Weak::PnCounter => {
-                return self.check_counter(history, values, Counter(initial), bounds);
+                return self.check_counter(history, values, Counter(initial), finals, bounds);
             }
         };
-        let Found { violations, omitted, tally, .. } = found;
+        let Found { violations, omitted, tally, lags, .. } = found;
         let verdict = match violations.is_empty() {
             true => Verdict::Valid { witness: None },
             false => Verdict::Invalid { violations, omitted: omitted.values().sum() },
         };
-        Ok(Tallied { verdict: Ok(verdict), omitted, tally, is_vacuous })
+        Ok(Tallied { verdict: Ok(verdict), omitted, tally, is_vacuous, lags })
     }
 
     fn check_counter(
@@ -111,9 +129,12 @@ impl Weak {
         history: &ObjectHistory,
         values: &Values,
         initial: Counter,
+        finals: &[Rank],
         bounds: &Bounds,
     ) -> Result<Tallied, (Rank, String)> {
-        let finals = (self == Weak::PnCounter).then(|| settled::final_reads(history));
+        let finals = if finals.is_empty() { finals::inferred(history) } else { finals.to_vec() };
+        let finals =
+            (self == Weak::PnCounter).then(|| Vec::from_iter(finals.iter().map(|at| at.0.into())));
         let mut omitted = Causes::new();
         let verdict = check_by(initial, history, values, bounds, &mut omitted, |calls| {
             finals
@@ -125,7 +146,7 @@ impl Weak {
             None => ("reads", completed(history, Function::Read).count()),
         };
         let tally = Tally::from([(name, count as u64)]);
-        Ok(Tallied { verdict, omitted, tally, is_vacuous: count == 0 })
+        Ok(Tallied { verdict, omitted, tally, is_vacuous: count == 0, lags: Vec::new() })
     }
 }
 
@@ -134,16 +155,15 @@ type Recorded = Operation<Done>;
 /// What the rules have found so far.
 struct Found<'a> {
     values: &'a Values,
+    /// The invocations of the final reads, in order.
+    finals: &'a [Rank],
+    lags: Vec<Option<(Rank, Rank)>>,
     violations: Vec<Violation>,
     omitted: Causes,
     tally: Tally,
 }
 
 impl Found<'_> {
-    fn new(values: &Values) -> Found<'_> {
-        Found { values, violations: Vec::new(), omitted: Causes::new(), tally: Tally::new() }
-    }
-
     fn count(&mut self, name: &'static str, count: usize) {
         *self.tally.entry(name).or_default() += count as u64;
     }

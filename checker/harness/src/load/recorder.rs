@@ -162,7 +162,7 @@ impl Serialize for Tally {
 impl<'de> Deserialize<'de> for Tally {
     fn deserialize<D: serde::Deserializer<'de>>(from: D) -> Result<Tally, D::Error> {
         let counts = BTreeMap::<String, u64>::deserialize(from)?;
-        let functions = crate::workloads::ALL.iter().flat_map(|workload| workload.functions);
+        let functions = crate::workloads::Workload::all().flat_map(|workload| workload.functions);
         Ok(Tally(functions.filter_map(|it| Some((it.name, *counts.get(it.name)?))).collect()))
     }
 }
@@ -290,17 +290,17 @@ impl Recorder {
         what: &str,
         function: &str,
         value: &Json,
-        error: Option<&Json>,
+        extra: Option<(&str, &Json)>,
     ) -> u64 {
         let time = self.started.elapsed().as_nanos() as u64;
         let index = records.index;
-        let error = error.map_or(String::new(), |error| format!(",\"error\":{error}"));
+        let extra = extra.map_or(String::new(), |(name, value)| format!(",\"{name}\":{value}"));
         let node = process.as_u64().and_then(|process| records.nodes.get(&process));
         let node = node.map_or(String::new(), |node| format!(",\"node\":{}", node.0));
         records.index += 1;
         let written = writeln!(
             records.out,
-            r#"{{"index":{index},"time":{time},"process":{process},"type":"{what}","f":"{function}","value":{value}{error}{node}}}"#
+            r#"{{"index":{index},"time":{time},"process":{process},"type":"{what}","f":"{function}","value":{value}{extra}{node}}}"#
         );
         if let Err(error) = written {
             records.failed.get_or_insert(error);
@@ -320,7 +320,9 @@ impl Recorder {
         let (function, value) = (operation.function.name, operation.invoked());
         let mut records = self.records();
         records.totals.invoked += 1;
-        self.write(&mut records, process.into(), "invoke", function, &value, None);
+        let is_final = process >= FINAL_READERS && operation.workload.hooks.settling.is_some();
+        let mark = is_final.then_some(("final?", &Json::Bool(true)));
+        self.write(&mut records, process.into(), "invoke", function, &value, mark);
     }
 
     /// Records a completion.
@@ -335,7 +337,8 @@ impl Recorder {
         };
         let (mut records, written_keys) = (self.records(), operation.written_keys());
         records.count(function, completion);
-        let time = self.write(&mut records, process.into(), what, function, &value, error.as_ref());
+        let error = error.as_ref().map(|error| ("error", error));
+        let time = self.write(&mut records, process.into(), what, function, &value, error);
         let Completion::Ok(result) = completion else { return };
         if !written_keys.is_empty() {
             records.write_succeeded(time);

@@ -116,7 +116,11 @@ impl<S: System + ?Sized> faults::Cluster for &Nodes<S> {
 
     fn set_clock(&mut self, id: NodeId, percent: u32, jump_ms: u32) -> io::Result<()> {
         if guest::is_scheduled() {
-            guest::set_clock_rate(id.0, percent, Duration::from_millis(jump_ms.into()));
+            guest::set_clock_rate(
+                self.host_number(id),
+                percent,
+                Duration::from_millis(jump_ms.into()),
+            );
             return Ok(());
         }
         // Only a reading from before the change can prove that the clock has changed. A node that
@@ -141,7 +145,7 @@ impl<S: System + ?Sized> faults::Cluster for &Nodes<S> {
         }
         let node = running.get(&id).filter(|_| !self.is_frozen());
         if guest::is_scheduled() && node.is_some() {
-            guest::set_time_of_day(id.0, offset_ms);
+            guest::set_time_of_day(self.host_number(id), offset_ms);
             return Ok(1);
         }
         node.map_or(Ok(0), |node| sandbox::set_time(node, offset_ms))

@@ -25,6 +25,7 @@ pub(super) fn clock(dir: &Path, id: NodeId) -> PathBuf {
     dir.join(id.0.to_string()).join("clock")
 }
 
-pub(super) fn log(dir: &Path, id: NodeId) -> PathBuf {
+/// Returns the path of the log of a node.
+pub fn log(dir: &Path, id: NodeId) -> PathBuf {
     dir.join(id.0.to_string()).join("node.log")
 }

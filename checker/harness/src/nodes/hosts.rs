@@ -24,11 +24,12 @@ pub fn create_hosts(
     sandbox::enter().map_err(Error::Sandbox)?;
     let (mut hosts, mut devices) = (Vec::new(), Vec::new());
     for &id in nodes {
-        let (mut host, tun) = Host::create(id.0).map_err(Error::Sandbox)?;
+        let number = host_number(id, nodes.len());
+        let (mut host, tun) = Host::create(number).map_err(Error::Sandbox)?;
         if hosts.is_empty() {
             host.check_proc().map_err(Error::Sandbox)?;
         }
-        devices.push(Device { end: Endpoint::Node(id), address: sandbox::address(id.0), tun });
+        devices.push(Device { end: Endpoint::Node(id), address: sandbox::address(number), tun });
         let data = files::data(dir, id);
         fs::create_dir_all(&data).map_err(Error::io(&data))?;
         if has_disks {
@@ -41,4 +42,10 @@ pub fn create_hosts(
     devices.push(Device { end: Endpoint::Client(0), address: sandbox::clients_address(), tun });
     let proxy = Proxy::of_devices(devices, seed, Secrets::default()).map_err(Error::Socket)?;
     Ok((hosts, proxy))
+}
+
+/// The number of the host of a node, and of its group in a deterministic run. Number 0 is that of the checker,
+/// so a node with this id gets the last one. `nodes`: their number.
+pub(super) fn host_number(id: NodeId, nodes: usize) -> u16 {
+    if id.0 == 0 { nodes as u16 } else { id.0 }
 }

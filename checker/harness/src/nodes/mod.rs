@@ -20,7 +20,8 @@ use std::sync::{Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
-use rustix::process::{Pid, Signal, kill_process};
+use quorate_scheduler::guest;
+use rustix::process::{Pid, Signal, kill_process_group};
 
 use crate::disk::Disk;
 use crate::faults::Kind;
@@ -45,11 +46,11 @@ use change::{Change, Phase};
 use clocks::{Clock, Library};
 pub use crash_points::{CrashPoint, CrashPoints};
 pub use error::Error;
-pub use files::data;
+pub use files::{data, log};
 pub use hosts::create_hosts;
 pub use quorate_lab::clocks;
 pub use strikes::{Aiming, PowerLoss, Strike};
-pub use system::{NotReady, Replica, Status, StatusReader, System};
+pub use system::{Messages, NotReady, Replica, Status, StatusReader, System, Traffic};
 pub use wounds::Health;
 
 /// Interval between two checks of an expected condition.
@@ -204,14 +205,19 @@ impl<S: System + ?Sized> Nodes<S> {
             let clock = Clock::of(&mut command, library, file.clone(), percent);
             clocks.insert(id, clock.map_err(failed(&file))?);
         }
-        quorate_scheduler::guest::set_time_of_day(id.0, 0);
+        guest::set_time_of_day(self.host_number(id), 0);
         // Ctrl-C must reach only the checker, which then stops the nodes.
         command.process_group(0);
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log_file);
         let program = PathBuf::from(command.get_program());
         let child = match self.system.host(id) {
             Some(host) => host.spawn(&mut command),
-            None => command.spawn(),
+            None => {
+                guest::set_group_of_children(self.host_number(id));
+                let child = command.spawn();
+                guest::set_group_of_children(0);
+                child
+            }
         };
         let child = child.map_err(failed(&program))?;
         running.insert(id, child);
@@ -259,7 +265,7 @@ impl<S: System + ?Sized> Nodes<S> {
                     deadline = Instant::now() + timeout;
                 }
                 // In virtual time, a late start costs nothing, but each check may start programs.
-                let is_virtual = quorate_scheduler::guest::is_scheduled();
+                let is_virtual = guest::is_scheduled();
                 let pause = if is_virtual { started.elapsed() / 8 } else { Duration::ZERO };
                 std::thread::sleep(pause.clamp(POLL_INTERVAL, Duration::from_secs(2)));
             }
@@ -291,6 +297,10 @@ impl<S: System + ?Sized> Nodes<S> {
         node.map(|node| self.end(node)).is_some()
     }
 
+    fn host_number(&self, id: NodeId) -> u16 {
+        hosts::host_number(id, self.ids().len())
+    }
+
     fn is_alive(&self, id: NodeId) -> bool {
         self.running().get_mut(&id).is_some_and(|node| matches!(node.try_wait(), Ok(None)))
     }
@@ -317,7 +327,10 @@ impl<S: System + ?Sized> Nodes<S> {
     }
 
     fn end(&self, mut child: Child) {
-        // An error means that the process has ended already.
+        // An error means that the process has ended already. A script may have started further ones.
+        if matches!(child.try_wait(), Ok(None)) {
+            let _ = kill_process_group(Pid::from_child(&child), Signal::KILL);
+        }
         let _ = child.kill();
         let _ = child.wait();
         if self.library.is_some() {
@@ -359,7 +372,7 @@ impl<S: System + ?Sized> Nodes<S> {
         matches!(child.try_wait(), Ok(None))
             && match self.system.host(id) {
                 Some(_) => sandbox::signal(child, signal),
-                None => kill_process(Pid::from_child(child), signal).is_ok(),
+                None => kill_process_group(Pid::from_child(child), signal).is_ok(),
             }
     }
 

@@ -61,6 +61,10 @@ pub struct Profile {
     pub value_bytes_max: usize,
     /// The faults that it claims to survive, although other systems need not.
     pub claimed: Vec<Kind>,
+    /// The faults that it need not survive, although other systems must.
+    pub spared: Vec<Kind>,
+    /// The id of its first node: 1, or 0.
+    pub first_id: u16,
 }
 
 /// The place and the size of one installation.
@@ -68,12 +72,14 @@ pub struct Profile {
 pub struct Site {
     /// The directory for the files of all nodes; must exist.
     pub dir: PathBuf,
-    /// Number of nodes. Their ids start at 1.
+    /// Number of nodes. Their ids start at [`Profile::first_id`].
     pub nodes: u16,
     /// Number of clients that may have links of their own.
     pub clients: u32,
     /// Whether each node needs a simulated disk, and so a sandbox.
     pub has_disks: bool,
+    /// Whether a fault needs the nodes to be in a sandbox.
+    pub needs_sandbox: bool,
     /// Decides which datagrams the link faults affect.
     pub seed: u64,
     /// The name of the workload, for client programs.

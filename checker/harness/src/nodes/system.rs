@@ -103,6 +103,18 @@ pub trait System: Send + Sync {
         None
     }
 
+    /// How a node has broken the protocol between it and the checker, in one line. That ends the run.
+    #[doc(hidden)]
+    fn breach(&self) -> Option<String> {
+        None
+    }
+
+    /// The numbers of messages so far, if the checker can count them.
+    #[doc(hidden)]
+    fn messages(&self) -> Option<Messages> {
+        None
+    }
+
     /// The mistakes of the clients so far, the gravest kind first.
     fn client_mistakes(&self) -> Vec<Mistake> {
         Vec::new()
@@ -112,6 +124,24 @@ pub trait System: Send + Sync {
     fn operations_lost_by_clients(&self) -> u64 {
         0
     }
+}
+
+/// Numbers of messages.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, serde::Serialize, serde::Deserialize)]
+pub struct Messages {
+    /// Those from or to a client.
+    pub clients: Traffic,
+    /// All others: between nodes, and between nodes and services.
+    pub servers: Traffic,
+}
+
+/// Numbers of messages of one class.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, serde::Serialize, serde::Deserialize)]
+pub struct Traffic {
+    /// Those that were sent.
+    pub sent: u64,
+    /// Those that have arrived.
+    pub delivered: u64,
 }
 
 /// Status that a node reports.

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
+use super::maelstrom::{Numbers, Shape};
 use super::phases::{Phase, Phases};
 use super::rotation::Rotation;
 use super::{Operation, Workload};
@@ -17,6 +18,7 @@ pub struct SeenValues {
     values: Mutex<Vec<[Option<String>; 2]>>,
     rotation: Mutex<Rotation>,
     cursors: Mutex<Cursors>,
+    numbers: Mutex<Numbers>,
     started: Instant,
 }
 
@@ -32,7 +34,20 @@ impl SeenValues {
     pub fn new(keys: usize) -> SeenValues {
         let (values, rotation) =
             (Mutex::new(vec![[None, None]; keys]), Mutex::new(Rotation::new(keys)));
-        SeenValues { values, rotation, cursors: Mutex::default(), started: Instant::now() }
+        let numbers = Mutex::new(Numbers::new(keys, Shape::default()));
+        SeenValues { values, rotation, cursors: Mutex::default(), numbers, started: Instant::now() }
+    }
+
+    /// Returns the same table for workloads of Maelstrom with these limits.
+    #[doc(hidden)]
+    pub fn shaped(self, shape: Shape) -> SeenValues {
+        lock(&self.numbers).shape = shape;
+        self
+    }
+
+    /// The keys and values of the workloads of Maelstrom.
+    pub(super) fn numbers(&self) -> MutexGuard<'_, Numbers> {
+        lock(&self.numbers)
     }
 
     /// Notes that a client read or wrote `value`. `None`: it found no value.
@@ -89,7 +104,7 @@ pub(super) struct Draws {
     /// Whether writes take the place of compare-and-sets.
     pub(super) lacks_cas: bool,
     /// Number of values written so far.
-    count: u64,
+    pub(super) count: u64,
 }
 
 #[doc(hidden)]
@@ -169,13 +184,29 @@ pub struct RateLimit {
     phases: Phases,
     started: Instant,
     next: Mutex<Instant>,
+    /// For random pauses between operations: the rate that replaces the others, and their source.
+    stagger: Option<(f64, Mutex<fastrand::Rng>)>,
 }
 
 impl RateLimit {
     /// Creates a limit of `rate` operations per second; zero means no limit.
     pub fn new(rate: u32) -> RateLimit {
         let now = Instant::now();
-        RateLimit { rate, phases: Phases::default(), started: now, next: Mutex::new(now) }
+        RateLimit {
+            rate,
+            phases: Phases::default(),
+            started: now,
+            next: Mutex::new(now),
+            stagger: None,
+        }
+    }
+
+    /// Creates a limit with random pauses, so that some operations overlap even at a low rate. A rate of
+    /// zero allows no operation.
+    #[doc(hidden)]
+    pub fn staggered(per_second: f64, seed: u64) -> RateLimit {
+        let stagger = Some((per_second, Mutex::new(fastrand::Rng::with_seed(seed))));
+        RateLimit { stagger, ..RateLimit::new(0) }
     }
 
     /// Returns the limit for a load with these phases, which began at `started`.
@@ -189,6 +220,12 @@ impl RateLimit {
     pub fn next(&self) -> Instant {
         let mut next = lock(&self.next);
         let at = (*next).max(Instant::now());
+        if let Some((per_second, random)) = &self.stagger {
+            const NEVER: Duration = Duration::from_secs(100_000);
+            let pause = Duration::try_from_secs_f64(2.0 * lock(random).f64() / per_second);
+            *next = at + pause.unwrap_or(NEVER).min(NEVER);
+            return if *per_second > 0.0 { at } else { *next };
+        }
         let time = at.saturating_duration_since(self.started);
         let phase = self.phases.at(time);
         let rate = phase.map_or(self.rate, Phase::rate);

@@ -11,6 +11,7 @@ pub mod bank;
 pub mod counter;
 mod generator;
 pub mod lock;
+pub mod maelstrom;
 mod operation;
 mod phases;
 pub mod queue;
@@ -25,7 +26,7 @@ pub use generator::{Generator, RateLimit, SeenValues};
 pub use operation::{Completion, Function, Operation, Origin, Step, key_name, number};
 pub use phases::Phases;
 
-/// All workloads.
+/// All workloads, except those for [`maelstrom`].
 pub static ALL: &[&Workload] = &[
     &register::REGISTER,
     &transactions::APPEND,
@@ -97,6 +98,19 @@ pub struct Hooks {
     /// If no history format can express what is wrong with the result that a process got: returns an
     /// impossible operation with its result, to record as well.
     pub contradiction: fn(u64, &Operation, &Json) -> Option<(Operation, Json)>,
+    /// Joins the number of a key and an argument or a result to the `value` of an event.
+    pub with_key: fn(usize, &Json) -> Json,
+    /// The end of a workload whose nodes agree only after some time.
+    pub settling: Option<Settling>,
+}
+
+/// The operations at each node after the final wait.
+#[non_exhaustive]
+pub struct Settling {
+    /// Creates the first operation of each series. Gets the number of keys that the run has used.
+    pub first: fn(usize) -> Vec<Operation>,
+    /// Creates the operation that follows one with this result.
+    pub next: fn(&Operation, &Json) -> Option<Operation>,
 }
 
 impl Hooks {
@@ -107,6 +121,8 @@ impl Hooks {
         follow_up: |_| None,
         foreseeable: |_, result| result,
         contradiction: |_, _, _| None,
+        with_key: |key, value| serde_json::json!([key_name(key), value]),
+        settling: None,
     };
 }
 
@@ -116,7 +132,17 @@ const PEAK_RATE: u32 = 600;
 impl Workload {
     /// The workload with this name.
     pub fn named(name: &str) -> Option<&'static Workload> {
-        ALL.iter().copied().find(|workload| workload.name == name)
+        Workload::all().find(|workload| workload.name == name)
+    }
+
+    /// All workloads, also those of Maelstrom.
+    pub fn all() -> impl Iterator<Item = &'static Workload> + Clone {
+        ALL.iter().chain(maelstrom::ALL).copied()
+    }
+
+    /// Whether it is for nodes that were written for Maelstrom.
+    pub fn is_of_maelstrom(&self) -> bool {
+        maelstrom::ALL.contains(&self)
     }
 
     /// Its function with this name.

@@ -4,7 +4,7 @@
 use std::fmt::{self, Display};
 
 use serde::Deserialize;
-use serde_json::{Value as Json, json};
+use serde_json::Value as Json;
 
 use super::Workload;
 
@@ -134,8 +134,12 @@ impl Operation {
 
     /// The keys that it changes if it succeeds.
     pub fn written_keys(&self) -> Vec<usize> {
-        let writes = self.steps().into_iter().filter(|step| step.new.is_some());
-        let of_steps = writes.filter_map(|step| step.key.strip_prefix('k')?.parse().ok());
+        let steps = self.argument.as_array().filter(|_| self.function.name == TXN);
+        let writes = steps.into_iter().flatten().filter(|step| step[0] != "r");
+        let of_steps = writes.filter_map(|step| match &step[1] {
+            Json::String(name) => name.strip_prefix('k')?.parse().ok(),
+            number => number.as_u64()?.try_into().ok(),
+        });
         of_steps.chain(self.function.writes.then_some(self.key)).collect()
     }
 
@@ -183,7 +187,11 @@ impl Operation {
     }
 
     fn with_key(&self, value: &Json) -> Json {
-        if self.function.name == TXN { value.clone() } else { json!([self.key_name(), value]) }
+        if self.function.name == TXN {
+            value.clone()
+        } else {
+            (self.workload.hooks.with_key)(self.key, value)
+        }
     }
 }
 

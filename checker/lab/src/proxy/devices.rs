@@ -7,6 +7,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::os::fd::AsRawFd;
 use std::time::Duration;
 
+use mio::event::Event;
 use mio::unix::SourceFd;
 use mio::{Interest, Registry, Token};
 
@@ -75,8 +76,8 @@ impl Devices {
 }
 
 impl Adapter for Devices {
-    fn set_ready(&mut self, token: Token) {
-        if let Some((_, is_ready)) = self.devices.get_mut(&token) {
+    fn set_ready(&mut self, event: &Event) {
+        if let Some((_, is_ready)) = self.devices.get_mut(&event.token()) {
             *is_ready = true;
         }
     }

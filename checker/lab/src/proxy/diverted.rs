@@ -12,6 +12,7 @@ use std::net::SocketAddr;
 use std::os::fd::{AsFd, AsRawFd, OwnedFd};
 use std::time::{Duration, Instant};
 
+use mio::event::Event;
 use mio::unix::SourceFd;
 use mio::{Interest, Registry, Token};
 use quorate_scheduler::guest;
@@ -107,7 +108,7 @@ impl Diverted {
 }
 
 impl Adapter for Diverted {
-    fn set_ready(&mut self, _: Token) {}
+    fn set_ready(&mut self, _: &Event) {}
 
     fn timeout(&self) -> Option<Duration> {
         self.due.map(|due| due.saturating_duration_since(Instant::now()))

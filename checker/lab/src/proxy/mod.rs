@@ -20,6 +20,7 @@
 //! Each link has its own [`LinkFaults`] and its own seeded generator. So the n-th datagram of a
 //! link is treated the same in each run with the same seed and the same faults so far.
 
+pub(crate) mod carrier;
 mod devices;
 mod diverted;
 mod link;
@@ -36,10 +37,11 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::thread::{self, JoinHandle};
 
-use mio::{Poll, Waker};
+use mio::{Poll, Registry, Waker};
 use quorate_client::wire::NodeId;
 
 pub use crate::compat::proxy::*;
+use carrier::{Carried, Carrier};
 pub use devices::Device;
 use devices::Devices;
 use diverted::Diverted;
@@ -91,6 +93,20 @@ impl Proxy {
         }
         let devices = Devices::new(poll.registry(), hosts)?;
         Proxy::run(poll, links, devices, BTreeMap::new(), secrets)
+    }
+
+    /// Starts the network between nodes whose messages a carrier moves. `create`: gets the registry for its
+    /// sources.
+    pub fn of_carrier<C: Carrier>(
+        nodes: &[NodeId],
+        seed: u64,
+        create: impl FnOnce(Registry) -> io::Result<C>,
+    ) -> io::Result<Proxy> {
+        let poll = Poll::new()?;
+        let carrier = Carried(create(poll.registry().try_clone()?)?);
+        let ends = Vec::from_iter(nodes.iter().copied().map(Endpoint::Node));
+        let links = Links::new(&ends, seed, Edits { corrupt: |_, _| false, reset: |_| false });
+        Proxy::run(poll, links, carrier, BTreeMap::new(), Secrets::default())
     }
 
     /// The secrets with which the vote trigger reads datagrams.

@@ -5,6 +5,7 @@ use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
+use mio::event::Event;
 use mio::net::UdpSocket;
 use mio::{Interest, Registry, Token};
 use quorate_client::wire::NodeId;
@@ -154,8 +155,8 @@ impl Sockets {
 }
 
 impl Adapter for Sockets {
-    fn set_ready(&mut self, token: Token) {
-        if let Some(socket) = self.sockets.get_mut(&token) {
+    fn set_ready(&mut self, event: &Event) {
+        if let Some(socket) = self.sockets.get_mut(&event.token()) {
             socket.ready = true;
         }
     }

@@ -11,6 +11,7 @@ use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use fastrand::Rng;
+use mio::event::Event;
 use mio::{Events, Poll, Token};
 use quorate_scheduler::guest;
 
@@ -40,8 +41,8 @@ pub(super) struct Route {
 
 /// Receives and sends datagrams.
 pub(super) trait Adapter {
-    /// Records that datagrams may be waiting at the socket or device `token`.
-    fn set_ready(&mut self, token: Token);
+    /// Records that datagrams may be waiting at the socket or device of `event`.
+    fn set_ready(&mut self, event: &Event);
     /// Time after which [`Adapter::receive`] must be called, even if no datagram arrives. `None`:
     /// there is no such time.
     fn timeout(&self) -> Option<Duration>;
@@ -178,7 +179,7 @@ pub(super) fn run(mut poll: Poll, links: &Mutex<Links>, mut adapter: impl Adapte
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
             polled => polled.expect("poll fails only if a signal interrupts it"),
         }
-        events.iter().for_each(|event| adapter.set_ready(event.token()));
+        events.iter().for_each(|event| adapter.set_ready(event));
         let mut links = links.lock().expect("no thread panics while it holds the lock");
         if links.is_stopped {
             break;

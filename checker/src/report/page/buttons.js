@@ -63,3 +63,9 @@ for (const media of ["(prefers-color-scheme: dark)", "print"]) {
   matchMedia(media).addEventListener("change", view.draw);
 }
 view.draw();
+
+for (const row of document.querySelectorAll("[data-message]")) {
+  const arrow = document.getElementById(`arrow-${row.dataset.message}`);
+  row.addEventListener("focus", () => arrow.classList.add("chosen"));
+  row.addEventListener("blur", () => arrow.classList.remove("chosen"));
+}

@@ -162,7 +162,7 @@ const OUTCOMES = ["ok", "did not happen", "indeterminate"];
 function describe(index) {
   const [started, took] = [operations.started[index], operations.took[index]];
   const seconds = (us) => (us / 1e6).toFixed(6);
-  const node = operations.node[index] ? ` on n${operations.node[index]}` : "";
+  const node = operations.node[index] === null ? "" : ` on n${operations.node[index]}`;
   const lines = [
     `${operations.call[index]} → ${operations.result[index]}`,
     `process ${operations.process[index]}${node}: ${OUTCOMES[operations.outcome[index]]}`,

@@ -87,7 +87,8 @@ impl Campaign {
                 }
                 Ok(mut run) => {
                     announce(&run, &rows, at).and_then(|()| hold(&mut run, &interrupts))?;
-                    let is_finding = [Verdict::Invalid, Verdict::Crashed].contains(&run.outcome.verdict);
+                    let is_finding =
+                        [Verdict::Invalid, Verdict::Crashed].contains(&run.outcome.verdict);
                     !(settings.stop_at_first && is_finding)
                 }
                 Err(error) if self.seeds.is_none() || (at == 0 && is_fatal(&error)) => {
@@ -130,7 +131,7 @@ impl Campaign {
         if let Ok(run) = &ended
             && run.outcome.verdict == Verdict::Valid
             && !self.keeps_data
-            && let Err(error) = run.dir.remove_data(settings.nodes)
+            && let Err(error) = run.dir.remove_data(&settings.ids())
         {
             stdio::print_error(format_args!("checker: the data of a node remains: {error}"));
         }

@@ -48,14 +48,9 @@ pub(super) const ALL: &[Entry] = &[
     entry!("leveldb", "embedded.py", "leveldb_store.py"),
     entry!("zodb", "embedded.py", "zodb_store.py"),
     entry!("duckdb", "embedded.py", "duckdb_store.py"),
-    entry!(
-        "maelstrom",
-        "checker_protocol.py",
-        "maelstrom_client.py",
-        "maelstrom_host.py",
-        "maelstrom_network.py",
-        "maelstrom_services.py"
-    ),
+    entry!("durus", "embedded.py", "durus_store.py"),
+    entry!("kuzu", "embedded.py", "kuzu_store.py"),
+    entry!("maelstrom"),
 ];
 
 pub(super) fn find(name: &str) -> Option<&'static Entry> {

@@ -17,6 +17,7 @@ use super::template::Names;
 use super::workloads::{Promises, basic_functions, functions};
 use super::{catalogue, template};
 use crate::clients::{self, BuiltIn};
+use crate::maelstrom::Options;
 
 /// The description and the settings of a system under test, with all that a replay needs.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -47,6 +48,9 @@ pub(super) struct Description {
     pub client: ClientName,
     /// The program that opens an embedded store. It replaces `run` and `client`.
     store: Option<Vec<String>>,
+    /// Whether the nodes were written for Maelstrom. That replaces `run` and `client`.
+    #[serde(default)]
+    pub maelstrom: bool,
     #[serde(rename = "nodes")]
     stated_nodes: Option<u16>,
     #[serde(skip)]
@@ -287,6 +291,9 @@ impl Source {
                 format!("{name}{}: client: {why}", line.map_or(String::new(), |n| format!(":{n}")))
             })?;
         }
+        if description.maelstrom {
+            Options::parse(&description.set, &self.cwd).map_err(|why| format!("{name}: {why}"))?;
+        }
         let checked = description.check().and_then(|()| description.check_workloads());
         checked.map_err(|why| format!("{name}: {why}"))?;
         description.check_limits().map_err(|why| format!("{name}: {why}"))?;
@@ -304,6 +311,12 @@ impl Source {
     /// The default number of clients, if the description has one.
     pub fn concurrency(&self) -> Option<usize> {
         self.checked().concurrency.map(usize::from)
+    }
+
+    /// The settings of the nodes, if these were written for Maelstrom.
+    pub fn maelstrom(&self) -> Option<Options> {
+        let Description { maelstrom, set, .. } = self.checked();
+        maelstrom.then(|| Options::parse(&set, &self.cwd).expect("it was checked when it was read"))
     }
 
     /// Whether the system is an embedded store.
@@ -404,7 +417,16 @@ impl Description {
     }
 
     fn check(&self) -> Result<(), String> {
-        if self.store.is_none() && self.run.is_some() != self.processes.is_empty() {
+        let has_client = !matches!(&self.client, ClientName::Program(words) if words.is_empty());
+        if self.maelstrom && (has_client || self.commands().next().is_some()) {
+            return Err(String::from(
+                "maelstrom replaces run, processes, store and client; remove these",
+            ));
+        }
+        if self.store.is_none()
+            && !self.maelstrom
+            && self.run.is_some() != self.processes.is_empty()
+        {
             return Err(
                 "expected either run = COMMAND, processes.NAME = COMMAND or store = [WORDS]"
                     .to_string(),
@@ -419,7 +441,7 @@ impl Description {
                 self.value_size
             ));
         }
-        if matches!(&self.client, ClientName::Program(words) if words.is_empty()) {
+        if !has_client && !self.maelstrom {
             return Err(format!("client is missing; use {}", known_clients()));
         }
         if !(1..=32).contains(&self.nodes) {

@@ -98,7 +98,10 @@ impl Described {
         seed: u64,
     ) -> Result<(Described, Proxy), nodes::Error> {
         let workload = String::from("register");
-        Described::at(source, &Site { dir, nodes, clients: 0, has_disks, seed, workload })
+        Described::at(
+            source,
+            &Site { dir, nodes, clients: 0, has_disks, needs_sandbox: true, seed, workload },
+        )
     }
 
     /// As [`Described::prepare`].

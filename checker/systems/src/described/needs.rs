@@ -59,7 +59,11 @@ impl Source {
     /// everything that is missing, and how to get it.
     #[doc(hidden)]
     pub fn check_needs(&self) -> Result<(), String> {
-        self.meets(&self.checked().needs)
+        let description = self.checked();
+        if let Some(options) = self.maelstrom() {
+            crate::maelstrom::check_program(&options.program, &description.set["program"])?;
+        }
+        self.meets(&description.needs)
     }
 
     pub(super) fn meets(&self, needs: &[Need]) -> Result<(), String> {

@@ -1,7 +1,9 @@
 //! A description as the subject of a run.
 
 use super::{Described, Source};
+use crate::faults::kinds::links::DUPLICATE;
 use crate::faults::{Clock, Kind, Needs};
+use crate::maelstrom::Maelstrom;
 use crate::nodes::System;
 use crate::proxy::Proxy;
 use crate::quorate::member_refusal;
@@ -14,7 +16,7 @@ impl Subject for Source {
     }
 
     fn profile(&self) -> Profile {
-        let is_quorate = self.checked().quorate.is_some();
+        let (is_quorate, maelstrom) = (self.checked().quorate.is_some(), self.maelstrom());
         Profile {
             name: Some(self.short_name().to_string()),
             workloads: self.workloads(),
@@ -31,11 +33,19 @@ impl Subject for Source {
             clock: if is_quorate { Clock::Monotonic } else { Clock::TimeOfDay },
             value_bytes_max: self.checked().value_size as usize,
             claimed: self.claimed(),
+            // Maelstrom never repeats a message.
+            spared: Vec::from_iter(maelstrom.is_some().then_some(DUPLICATE)),
+            first_id: maelstrom.map_or(1, |options| options.first_id),
         }
     }
 
     fn refusal(&self, kind: Kind, workload: &Workload, nodes: u16) -> Option<String> {
-        let unfair = "the system need not survive them; see the field `unfair` of its description";
+        let unfair = match kind.needs {
+            Needs::Nothing | Needs::Disks | Needs::Processes if self.checked().maelstrom => {
+                "`unfair` to a node with its state in memory; if it saves that, use --set durable=yes"
+            }
+            _ => "the system need not survive them; see the field `unfair` of its description",
+        };
         let refusal = match kind.needs {
             Needs::Members if self.checked().quorate.is_some() => member_refusal(None),
             Needs::Members => Some("changes only members of Quorate"),
@@ -48,6 +58,10 @@ impl Subject for Source {
     }
 
     fn install(&self, site: &Site) -> Result<(Box<dyn System>, Proxy), Error> {
+        if let Some(options) = self.maelstrom() {
+            let (system, proxy) = Maelstrom::install(options, site)?;
+            return Ok((Box::new(system), proxy));
+        }
         let (system, proxy) = Described::at(self, site)?;
         Ok((Box::new(system), proxy))
     }

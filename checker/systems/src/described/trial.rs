@@ -47,6 +47,12 @@ pub fn try_description(source: &Source) -> Result<(), TrialError> {
     let dir = Scratch::create("checker-try-");
     let dir = dir.map_err(|error| TrialError::Machine(error.to_string()))?;
     let path = dir.path().to_path_buf();
+    if let Some(options) = source.maelstrom() {
+        let located =
+            |why| format!("{why}\n  files and logs of the nodes: {}", dir.keep().display());
+        return crate::maelstrom::try_node(&options, &path)
+            .map_err(|why| TrialError::Step(located(why)));
+    }
     let tried = match Described::prepare(source, source.nodes(), path.clone(), false, 0) {
         Ok((system, proxy)) => {
             let (config, mistakes) = (system.config.clone(), system.mistakes.clone());

@@ -6,7 +6,7 @@ use toml::Spanned;
 use super::description::{ClientName, Description};
 use super::{Source, template};
 use crate::transactions::Level;
-use crate::workloads::{ALL, Workload};
+use crate::workloads::{ALL, Workload, maelstrom};
 
 /// The guarantees against which the system is tested, if they are weaker than the strictest.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -74,7 +74,7 @@ impl Source {
         let description = self.checked();
         match &description.workloads {
             Some(names) => names.iter().filter_map(|name| Workload::named(name)).collect(),
-            None => ALL.iter().copied().filter(|it| description.refusal(it).is_none()).collect(),
+            None => Workload::all().filter(|it| description.refusal(it).is_none()).collect(),
         }
     }
 
@@ -92,7 +92,15 @@ impl Source {
 
     /// The promised levels, by the name of the workload.
     pub(super) fn promises(&self) -> impl Iterator<Item = (&'static str, Level)> {
-        self.checked().promised().expect("it was checked when it was read").into_iter()
+        let description = self.checked();
+        let mut promised =
+            Vec::from_iter(description.promised().expect("it was checked when it was read"));
+        if description.maelstrom {
+            let renamed =
+                |(name, level): &(&str, Level)| Some((maelstrom::in_place_of(name)?.name, *level));
+            promised.extend(Vec::from_iter(promised.iter().filter_map(renamed)));
+        }
+        promised.into_iter()
     }
 }
 
@@ -105,7 +113,7 @@ impl Description {
             self.refusal(Workload::named(name).ok_or_else(unknown)?).map_or(Ok(()), Err)?;
         }
         match &self.workloads {
-            None if self.refusal(Default::default()).is_some() => {
+            None if !self.maelstrom && self.refusal(Default::default()).is_some() => {
                 Err(String::from("operations must contain read and write"))
             }
             Some(names) if names.is_empty() => {
@@ -118,6 +126,15 @@ impl Description {
     /// The reason why the client does not support a workload, and the remedy; `None` if it does.
     fn refusal(&self, workload: &Workload) -> Option<String> {
         let name = workload.name;
+        if self.maelstrom {
+            let others = Vec::from_iter(maelstrom::ALL.iter().map(|it| it.name)).join(", ");
+            let refusal = format!("Maelstrom lacks the workload {name}; use {others}");
+            return (!workload.is_of_maelstrom()).then_some(refusal);
+        } else if workload.is_of_maelstrom() {
+            return Some(format!(
+                "the workload {name} is only for the nodes of `checker run maelstrom`"
+            ));
+        }
         let is_listed = match (&self.workloads, &self.client) {
             (_, ClientName::BuiltIn(client)) if !client.workloads.contains(&name) => {
                 let (client, others) = (client.name, client.workloads.join(", "));

@@ -78,6 +78,8 @@ impl LocalCluster {
 impl Subject for LocalCluster {
     fn profile(&self) -> Profile {
         Profile {
+            spared: Vec::new(),
+            first_id: 1,
             name: None,
             // The others need transactions or leases.
             workloads: vec![&REGISTER, &COUNTER],

@@ -176,7 +176,7 @@ impl Builder {
         let first = self.transactions.steps.len() as u32;
         for step in steps {
             let parts = if let Datum::List(parts) = step { parts } else { &[][..] };
-            match (parts.first().and_then(|name| name.name()), parts) {
+            match (parts.first().and_then(|name| name.step()), parts) {
                 (Some("r"), [_, _] | [_, _, _]) if !has_results => {}
                 (Some(function @ ("append" | "w" | "r")), [_, key, value]) => {
                     self.add_step(function, key, value, line)?;

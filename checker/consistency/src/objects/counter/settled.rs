@@ -3,33 +3,12 @@
 
 use std::time::Instant;
 
-use hashbrown::HashMap;
-
 use super::{Counter, Search};
 use crate::history::Rank;
-use crate::history::objects::{Function, ObjectHistory};
 use crate::linearizability::{Limit, Undecided};
 use crate::objects::rules::{Calls, Decision, VIOLATIONS_MAX};
 
-/// Returns the invocations of the final reads, in order. A read is final if it is the last operation of
-/// its process, and follows the events of all adds.
-pub(in crate::objects) fn final_reads(history: &ObjectHistory) -> Vec<u64> {
-    let (mut last, mut quiet) = (HashMap::new(), None);
-    for operation in history.operations.iter().chain(&history.failed) {
-        let latest = last.entry(operation.process).or_insert(operation.invoke);
-        *latest = operation.invoke.max(*latest);
-        if operation.action.function == Function::Add {
-            let is_open = operation.is_indeterminate();
-            quiet = quiet.max(Some(if is_open { operation.invoke } else { operation.complete }));
-        }
-    }
-    let reads = history.operations.iter().filter(|read| {
-        !read.is_indeterminate() && Some(read.invoke) > quiet && last[&read.process] == read.invoke
-    });
-    reads.map(|read| read.invoke.0.into()).collect()
-}
-
-/// `finals`: from [`final_reads`].
+/// `finals`: the invocations of the final reads, in order.
 pub(in crate::objects) fn decide(calls: &Calls<'_, Counter>, finals: &[u64]) -> Decision<Counter> {
     let search = Search::new(calls);
     let (unknown, completed): (Vec<_>, Vec<_>) =

@@ -3,7 +3,7 @@
 //! An element is *known* once its add or a read that returns it has completed. It is *stable* if the last
 //! read returns it, and *lost* if that read was invoked after it was known, and lacks it. A stable element
 //! is *stale* if an earlier read should have returned it. Unlike in Jepsen's `set-full`, an element that
-//! no client tried to add is a violation.
+//! no client tried to add is a violation, and so is a known one that any final read lacks.
 
 use std::cmp::Reverse;
 
@@ -29,6 +29,8 @@ struct Element<'a> {
     streak: usize,
     /// Whether one of these reads returns it.
     is_stable: bool,
+    /// A final read that lacks it, although it was known.
+    missed_by: Option<&'a Recorded>,
 }
 
 /// Returns whether the history is vacuous.
@@ -55,6 +57,16 @@ pub(super) fn check(
             } else {
                 elements[place].observe(&reads, at);
             }
+        }
+    }
+    for &(read, values) in
+        reads.iter().filter(|(read, _)| found.finals.binary_search(&read.invoke).is_ok())
+    {
+        let returned = HashSet::<Value>::from_iter(values.iter().copied());
+        for element in elements.iter_mut().filter(|element| !returned.contains(&element.value)) {
+            // An element that is known only from a read may have arrived there just before.
+            let is_due = element.known().is_some_and(|known| known.complete < found.finals[0]);
+            element.missed_by = element.missed_by.or(is_due.then_some(read));
         }
     }
     let add = if model == Weak::Broadcast { "broadcast" } else { "add" };
@@ -94,17 +106,26 @@ impl<'a> Element<'a> {
         }
     }
 
+    /// The first operation that shows the element to exist.
+    fn known(&self) -> Option<&'a Recorded> {
+        self.add.into_iter().chain(self.seen).min_by_key(|one| one.complete)
+    }
+
     fn report(&self, model: Weak, add: &str, reads: &[Read<'_>], found: &mut Found<'_>) {
-        let known = self.add.into_iter().chain(self.seen).min_by_key(|one| one.complete);
+        let known = self.known();
         let lacking = reads.get(self.streak).map(|(read, _)| *read);
         let missed = known.zip(lacking).filter(|(known, read)| known.complete < read.invoke);
-        let lost = missed.filter(|_| !self.is_stable);
-        found.count("stable", self.is_stable.into());
-        found.count("recovered", (self.is_stable && self.add.is_none()).into());
+        let lost = known.zip(self.missed_by).or(missed.filter(|_| !self.is_stable));
+        let is_stable = self.is_stable && lost.is_none();
+        found
+            .lags
+            .extend(is_stable.then(|| missed.map(|(known, read)| (known.complete, read.invoke))));
+        found.count("stable", is_stable.into());
+        found.count("recovered", (is_stable && self.add.is_none()).into());
         found.count("lost", lost.is_some().into());
         found.count("never-read", (!self.is_stable && lost.is_none()).into());
         if model != Weak::SetFinal {
-            found.count("stale", (self.is_stable && missed.is_some()).into());
+            found.count("stale", (is_stable && missed.is_some()).into());
         }
         let Some((known, last)) = lost else { return };
         let shown = found.values.shown(self.value);
@@ -112,8 +133,9 @@ impl<'a> Element<'a> {
             Some(one) => (row(one, format!("{add} {shown}"), "ok"), "had been acknowledged"),
             None => (row(known, "read", format!("[{shown} …]")), "another read had returned"),
         };
+        let which = if self.missed_by.is_some() { "a final" } else { "the last" };
         let sentence = format!(
-            "lost element: the last read, by process {}, did not return {shown}, which {how} before \
+            "lost element: {which} read, by process {}, did not return {shown}, which {how} before \
              it was invoked",
             found.values.who(last.process)
         );
@@ -138,6 +160,7 @@ fn elements(history: &ObjectHistory) -> Result<Elements<'_>, (Rank, String)> {
                 seen: None,
                 streak: 0,
                 is_stable: false,
+                missed_by: None,
             });
         }
         let element = &mut elements[place];

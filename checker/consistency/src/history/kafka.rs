@@ -1,0 +1,118 @@
+//! The operations of Maelstrom's workload `kafka`, on logs whose messages have offsets.
+//!
+//! ```text
+//! send [[send KEY MESSAGE]] -> [[send KEY [OFFSET MESSAGE]]]
+//! poll [[poll]]             -> [[poll {KEY [[OFFSET MESSAGE] ...]}]]
+//! assign [KEY ...], crash                     the client starts to read at other offsets
+//! ```
+
+use super::event::{Arena, Datum};
+use super::maps::fields_of;
+use super::objects::{Done, Function};
+use super::spelled::{self, argument_and_result};
+use super::{Shown, Values, edn};
+
+/// The position of a message in its log.
+pub type Offset = i64;
+
+/// An operation with its result. Keys and messages are as they are printed.
+pub enum Call {
+    /// Appends a message to a log.
+    Send {
+        /// The name of the log.
+        key: String,
+        /// The message.
+        message: String,
+        /// Its offset, if the operation succeeded.
+        offset: Option<Offset>,
+    },
+    /// Returns the next messages of each key; none unless it succeeded.
+    Poll(Vec<(String, Vec<(Offset, String)>)>),
+    /// The client chooses other keys or offsets.
+    Assign,
+}
+
+impl Call {
+    /// Parses an operation. Fails with the form that was expected.
+    pub fn parse(done: &Done, values: &Values) -> Result<Call, &'static str> {
+        let (arena, (argument, result)) = (&Arena::new(), argument_and_result(&done.data));
+        let step = |value| match list(arena, spelled::datum(arena, values, value))?[..] {
+            [step] => list(arena, step),
+            _ => None,
+        };
+        let (argument, result) = (step(argument).unwrap_or_default(), result.map(step));
+        if done.function == Function::Add {
+            return send(arena, &argument, result).ok_or(
+                "expected [[send KEY MESSAGE]], and [[send KEY [OFFSET MESSAGE]]] as its result",
+            );
+        }
+        match (argument.first().and_then(|name| name.name()), result) {
+            (Some("poll"), None) => Ok(Call::Poll(Vec::new())),
+            (Some("poll"), Some(result)) => result
+                .and_then(|result| poll(arena, &result))
+                .ok_or("expected [[poll {KEY [[OFFSET MESSAGE] …]}]] as the result of poll"),
+            _ => Ok(Call::Assign),
+        }
+    }
+
+    /// The call and the result in a few words.
+    pub fn describe(&self) -> [String; 2] {
+        match self {
+            Call::Send { key, message, offset } => [
+                format!("send {message} to {key}"),
+                offset.map_or(String::new(), |offset| format!("offset {offset}")),
+            ],
+            Call::Poll(logs) => {
+                let count = logs.iter().map(|(_, messages)| messages.len() as u64).sum();
+                [String::from("poll"), quorate_terminal::counted(count, "message")]
+            }
+            Call::Assign => [String::from("assign"), String::from("ok")],
+        }
+    }
+}
+
+fn send<'a>(
+    arena: &'a Arena,
+    argument: &[Datum<'a>],
+    result: Option<Option<Vec<Datum<'a>>>>,
+) -> Option<Call> {
+    let [_, key, message] = *argument else { return None };
+    let offset = match result {
+        Some(result) => Some(entry(arena, *result?.get(2)?)?.0),
+        None => None,
+    };
+    Some(Call::Send { key: shown(key), message: shown(message), offset })
+}
+
+fn poll<'a>(arena: &'a Arena, result: &[Datum<'a>]) -> Option<Call> {
+    let logs = match result.get(1) {
+        None | Some(Datum::Nil) => &[][..],
+        Some(logs) => fields_of(arena, *logs)?,
+    };
+    let log = |[key, entries]: &[Datum<'a>; 2]| {
+        let entries = list(arena, *entries)?.into_iter().map(|pair| entry(arena, pair));
+        Some((shown(*key), entries.collect::<Option<_>>()?))
+    };
+    logs.iter().map(log).collect::<Option<_>>().map(Call::Poll)
+}
+
+fn entry<'a>(arena: &'a Arena, pair: Datum<'a>) -> Option<(Offset, String)> {
+    match list(arena, pair)?[..] {
+        [Datum::Int(offset), message] => Some((offset, shown(message))),
+        _ => None,
+    }
+}
+
+/// The parts of a list, however deep it is.
+fn list<'a>(arena: &'a Arena, datum: Datum<'a>) -> Option<Vec<Datum<'a>>> {
+    match datum {
+        Datum::Other(deep) if deep.starts_with('[') => {
+            spelled::parts(edn::value(arena, deep).ok()?)
+        }
+        datum => spelled::parts(datum),
+    }
+}
+
+fn shown(datum: Datum<'_>) -> String {
+    Shown(datum.bytes(&mut Vec::new())).to_string()
+}

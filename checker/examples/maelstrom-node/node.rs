@@ -1,0 +1,60 @@
+//! The identity of a node, and its output.
+
+use std::io::{self, Write};
+
+use serde_json::{Value as Json, json};
+
+pub struct Node {
+    pub id: String,
+    /// All nodes; none before `init`.
+    pub ids: Vec<String>,
+    arguments: Vec<String>,
+    count: u64,
+    output: String,
+}
+
+impl Node {
+    pub fn new(arguments: Vec<String>) -> Node {
+        Node { id: String::new(), ids: Vec::new(), arguments, count: 0, output: String::new() }
+    }
+
+    pub fn init(&mut self, body: &Json) {
+        self.id = body["node_id"].as_str().expect("an id").to_string();
+        self.ids = serde_json::from_value(body["node_ids"].clone()).expect("a list of ids");
+    }
+
+    pub fn workload(&self) -> &str {
+        self.arguments.first().expect("the first argument is the workload")
+    }
+
+    /// Whether this word is among the arguments.
+    pub fn has(&self, word: &str) -> bool {
+        self.arguments.iter().any(|argument| argument == word)
+    }
+
+    /// Returns a number that this process has not used yet.
+    pub fn count(&mut self) -> u64 {
+        self.count += 1;
+        self.count
+    }
+
+    pub fn send(&mut self, dest: &str, body: &Json) {
+        self.output += &format!("{}\n", json!({ "src": self.id, "dest": dest, "body": body }));
+    }
+
+    /// Sends a reply, by default with the type of a success.
+    pub fn reply(&mut self, request: &Json, mut body: Json) {
+        if body["type"].is_null() {
+            body["type"] =
+                format!("{}_ok", request["body"]["type"].as_str().unwrap_or_default()).into();
+        }
+        body["in_reply_to"] = request["body"]["msg_id"].clone();
+        self.send(request["src"].as_str().expect("a sender"), &body);
+    }
+
+    /// Prints the messages. Those that are left in a buffer never arrive.
+    pub fn flush(&mut self) {
+        let (mut out, output) = (io::stdout(), std::mem::take(&mut self.output));
+        out.write_all(output.as_bytes()).and_then(|()| out.flush()).expect("the checker reads");
+    }
+}

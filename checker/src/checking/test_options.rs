@@ -1,0 +1,62 @@
+//! Takes the workload and the consistency models of a test from its directory.
+
+use std::fs::File;
+use std::io::Read;
+use std::path::Path;
+
+use clap::ValueEnum;
+
+use super::{Model, Settings};
+use crate::records;
+use crate::transactions::Level;
+
+/// Maelstrom logs the options of a test at its start.
+const HEAD_BYTES: u64 = 256 << 10;
+
+/// Returns the settings for the test in `dir`, if it has a workload of Maelstrom and the user has chosen no
+/// model.
+pub fn of_test(settings: &Settings, dir: &Path) -> Option<Settings> {
+    let (workload, level) = in_log(dir).or_else(|| in_run(dir))?;
+    let model = Model::of_maelstrom(&workload).filter(|_| settings.model.is_none())?;
+    let mut settings = Settings { model: Some(model), has_final_phase: true, ..settings.clone() };
+    settings.notes.push(format!("workload {workload}, as in the test"));
+    let has_transactions = matches!(model, Model::ListAppend | Model::RwRegister);
+    if let Some(level) = level.filter(|_| has_transactions && settings.consistency.is_none()) {
+        settings.consistency = Some(level);
+        settings.notes.push(format!("checked as {}", level.name()));
+    }
+    Some(settings)
+}
+
+/// The level that implies all of these models of Elle. Fails with the reason if there is none.
+pub fn strongest<'a>(models: impl IntoIterator<Item = &'a str>) -> Result<Level, String> {
+    let level = |name: &str| match name {
+        "strong-serializable" | "linearizable" => Ok(Level::StrictSerializable),
+        name => Level::from_str(name, false).map_err(|_| {
+            let known = Vec::from_iter(Level::all().map(Level::name)).join(", ");
+            format!("the checker lacks the model {name:?}; use one of {known}")
+        }),
+    };
+    let levels = models.into_iter().map(level).collect::<Result<Vec<Level>, String>>()?;
+    let strongest = levels.iter().find(|one| levels.iter().all(|other| one.implies(*other)));
+    strongest
+        .copied()
+        .ok_or_else(|| String::from("none of these models implies the others; test one at a time"))
+}
+
+fn in_log(dir: &Path) -> Option<(String, Option<Level>)> {
+    let mut head = Vec::new();
+    File::open(dir.join("jepsen.log")).ok()?.take(HEAD_BYTES).read_to_end(&mut head).ok()?;
+    let head = String::from_utf8_lossy(&head);
+    let after = |name: &str| head.split_once(name).map(|(_, rest)| rest.trim_start());
+    let is_in_name = |c: char| c.is_ascii_alphanumeric() || c == '-';
+    let workload = after(":workload :")?.split(|c| !is_in_name(c)).next()?;
+    let models = after(":consistency-models").and_then(|rest| rest.split([']', ')']).next());
+    let models = models.map(|list| list.split(|c| !is_in_name(c)).filter(|name| !name.is_empty()));
+    Some((workload.to_string(), models.and_then(|models| strongest(models).ok())))
+}
+
+fn in_run(dir: &Path) -> Option<(String, Option<Level>)> {
+    let test = records::Settings::read(dir).ok()?;
+    Some((test.workload.name.to_string(), test.consistency))
+}

@@ -1,0 +1,305 @@
+//! The command line of Maelstrom, which becomes one of `checker run maelstrom`.
+
+use std::ffi::OsString;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::builder::PossibleValuesParser;
+use clap::{Args, Subcommand};
+use quorate_terminal::quoted;
+
+use super::{Command, Stop, manual, typed, unusable};
+use crate::arguments::seconds;
+use crate::checking::test_options::strongest;
+use crate::faults::Needs;
+use crate::faults::kinds::{ALL, kill};
+use crate::records::AsMaelstrom;
+use crate::runner::{self, Campaign};
+use crate::serve;
+use crate::workloads::maelstrom;
+
+#[derive(Subcommand)]
+pub enum MaelstromLine {
+    Test(Box<TestLine>),
+    Serve(serve::Options),
+}
+
+/// Run one workload of Maelstrom on a program
+#[derive(Args)]
+#[command(after_long_help = [manual::MAELSTROM, manual::CODES].concat(), args_override_self = true)]
+pub struct TestLine {
+    /// The program of a node
+    #[arg(long, value_name = "FILE")]
+    bin: String,
+
+    /// The operations of the clients
+    #[arg(short, long, value_name = "NAME", default_value = "lin-kv",
+          value_parser = PossibleValuesParser::new(maelstrom::ALL.iter().map(|it| it.name)))]
+    workload: String,
+
+    /// Number of nodes, which are called n0, n1 and so on [default: five, n1 to n5]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=32))]
+    node_count: Option<u16>,
+
+    /// The names of the nodes, as in n1,n2,n3; they must count up from n0 or n1
+    #[arg(short = 'n', long, visible_alias = "node", value_name = "NAMES", value_delimiter = ',')]
+    nodes: Vec<String>,
+
+    /// Seconds of load
+    #[arg(long, value_name = "S", default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..=86_400))]
+    time_limit: u64,
+
+    /// Requests per second over all clients; 0 means none
+    #[arg(long, value_name = "R", default_value_t = 5.0, value_parser = rate)]
+    rate: f64,
+
+    /// Number of clients, or clients per node, as in 2n
+    #[arg(long, value_name = "C", default_value = "1n",
+          value_parser = |text: &str| super::running::concurrency(text).map(|_| text.to_string()))]
+    concurrency: String,
+
+    /// Kinds of faults: partition, as in Maelstrom, or any of `checker run`, such as pause, kill and loss
+    #[arg(long, value_name = "KINDS", default_value = "none")]
+    nemesis: String,
+
+    /// Average seconds between the start and the end of a fault, and until the next one
+    #[arg(long, value_name = "S", default_value = "10", value_parser = |text: &str| seconds(text, 0.1..=1_800.0))]
+    nemesis_interval: Duration,
+
+    /// Mean latency of the messages between servers [default: 0]
+    #[arg(long, value_name = "MS")]
+    latency: Option<String>,
+
+    /// constant, uniform or exponential [default: constant]
+    #[arg(long, value_name = "TYPE")]
+    latency_dist: Option<String>,
+
+    /// For broadcast: grid, line, total, tree, tree2, tree3 or tree4 [default: grid]
+    #[arg(long, value_name = "SPEC")]
+    topology: Option<String>,
+
+    /// The share of the requests that must succeed: total, or a number from 0 to 1
+    #[arg(long, value_name = "EXPECTED")]
+    availability: Option<String>,
+
+    /// The levels that transactions must satisfy, separated by commas
+    #[arg(long, value_name = "MODELS", default_value = "strict-serializable")]
+    consistency_models: String,
+
+    /// Number of keys in use at a time [default: 3 for lin-kv, otherwise 5]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=100_000))]
+    key_count: Option<u64>,
+
+    /// The most steps of a transaction [default: 4]
+    #[arg(long, value_name = "N")]
+    max_txn_length: Option<String>,
+
+    /// Number of writes after which transactions and logs move on to a new key [default: 16]
+    #[arg(long, value_name = "N")]
+    max_writes_per_key: Option<String>,
+
+    /// Run this many consecutive seeds, and print a table
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    test_count: Option<u32>,
+
+    /// Print the standard error of the nodes
+    #[arg(long)]
+    log_stderr: bool,
+
+    /// Print each message when it is sent
+    #[arg(long)]
+    log_net_send: bool,
+
+    /// Print each message when it arrives
+    #[arg(long)]
+    log_net_recv: bool,
+
+    /// The arguments of the program
+    #[arg(value_name = "ARGUMENT")]
+    arguments: Vec<String>,
+
+    /// Seed of the operations and the faults [default: random, and printed]
+    #[arg(long, help_heading = OWN)]
+    seed: Option<u64>,
+
+    /// Run in virtual time, so that the same seed gives the same run
+    #[arg(long, help_heading = OWN)]
+    deterministic: bool,
+
+    /// Try seeds for this long, as in 10m
+    #[arg(long = "for", value_name = "TIME", requires = "deterministic", help_heading = OWN,
+          value_parser = super::determinism::budget)]
+    budget: Option<Duration>,
+
+    /// Seconds between the end of the faults and the final reads [default: 10]
+    #[arg(long, value_name = "S", help_heading = OWN)]
+    final_wait: Option<String>,
+
+    /// The directory for results
+    #[arg(long, value_name = "DIR", default_value = runner::DEFAULT_STORE, help_heading = OWN)]
+    store: PathBuf,
+
+    #[command(flatten)]
+    of_jepsen: OfJepsen,
+}
+
+const OWN: &str = "Options that Maelstrom lacks";
+
+/// Options that Maelstrom has from Jepsen.
+#[derive(Args)]
+struct OfJepsen {
+    /// These have no effect in Maelstrom either.
+    #[arg(long, hide = true, aliases = ["password", "ssh-private-key"])]
+    username: Option<String>,
+    #[arg(long, hide = true, alias = "strict-host-key-checking")]
+    no_ssh: bool,
+
+    #[arg(long, hide = true)]
+    nodes_file: Option<String>,
+    #[arg(long, hide = true)]
+    leave_db_running: bool,
+    #[arg(long, hide = true)]
+    logging_json: bool,
+}
+
+fn rate(text: &str) -> Result<f64, &'static str> {
+    text.parse()
+        .ok()
+        .filter(|rate| (0.0..=1e6).contains(rate))
+        .ok_or("expected a number from 0 to 1000000")
+}
+
+impl TestLine {
+    /// Returns the runs to perform. `given`: the options that were given, as text.
+    pub fn campaign(self, given: &[String]) -> Result<Campaign, Stop> {
+        let words = self.words().map_err(unusable)?;
+        let (Command::Run(line), _) = super::parse(words)? else {
+            unreachable!("the subcommand is run")
+        };
+        let mut campaign = line.campaign(&[])?;
+        let settings = &mut campaign.settings;
+        let is_of_one_run = |it: &&String| {
+            !["--seed ", "--test-count ", "--for "].iter().any(|name| it.starts_with(name))
+        };
+        let options = given.iter().filter(is_of_one_run).cloned();
+        let arguments = self.arguments.first().map(|_| String::from("--")).into_iter();
+        let words = Vec::from_iter(
+            options.chain(arguments).chain(self.arguments.iter().map(|it| typed(it))),
+        );
+        settings.command =
+            format!("checker maelstrom test --seed {} {}", settings.seed, words.join(" "));
+        settings.as_maelstrom = Some(AsMaelstrom { rate: self.rate });
+        // The checker's interval is from start to start. Each kind must have its turn within the time limit.
+        let most_ms =
+            settings.time_limit_ms * 100 / (115 * settings.nemesis.len().max(1) as u64 + 5);
+        let interval_ms = self.nemesis_interval.as_millis() as u64 * 3 / 2;
+        settings.nemesis_interval_ms = interval_ms.min(most_ms).max(1);
+        Ok(campaign)
+    }
+
+    /// The command line of `checker run`.
+    fn words(&self) -> Result<Vec<OsString>, String> {
+        self.of_jepsen.check()?;
+        let (first_id, count) = self.ids()?;
+        let level = strongest(self.consistency_models.split(',').map(str::trim));
+        let level = level.map_err(|why| format!("--consistency-models: {why}"))?;
+        if level.is_weak() && self.workload == "txn-list-append" {
+            return Err(format!(
+                "--consistency-models: {} is checked only for txn-rw-register",
+                level.name()
+            ));
+        }
+        let is_on = |is_on: bool| is_on.then(|| String::from("yes"));
+        let arguments = Vec::from_iter(self.arguments.iter().map(|word| quoted(word)));
+        let set = [
+            ("program", Some(self.bin.clone())),
+            ("arguments", Some(arguments.join(" ")).filter(|it| !it.is_empty())),
+            ("first_id", (first_id == 1).then(|| String::from("1"))),
+            ("promise", self.workload.starts_with("txn-").then(|| level.name())),
+            ("durable", is_on(self.names_a_restart())),
+            ("latency", self.latency.clone()),
+            ("latency_dist", self.latency_dist.clone()),
+            ("topology", self.topology.clone()),
+            ("availability", self.availability.clone()),
+            ("max_txn_length", self.max_txn_length.clone()),
+            ("max_writes_per_key", self.max_writes_per_key.clone()),
+            ("final_wait", self.final_wait.clone()),
+            ("log_stderr", is_on(self.log_stderr)),
+            ("log_net_send", is_on(self.log_net_send)),
+            ("log_net_recv", is_on(self.log_net_recv)),
+        ];
+        let set = set.map(|(name, value)| ("set", value.map(|value| format!("{name}={value}"))));
+        let keys = match self.workload.as_str() {
+            "lin-kv" => self.key_count.unwrap_or(3),
+            "kafka" | "txn-list-append" | "txn-rw-register" => self.key_count.unwrap_or(5),
+            _ => 1,
+        };
+        // One node has no links, and Maelstrom then partitions nothing.
+        let kinds =
+            self.nemesis.split(',').map(str::trim).filter(|it| count > 1 || *it != "partition");
+        let nemesis = Some(Vec::from_iter(kinds).join(",")).filter(|it| !it.is_empty());
+        let options = [
+            ("workload", Some(self.workload.clone())),
+            ("nodes", Some(count.to_string())),
+            ("time-limit", Some(self.time_limit.to_string())),
+            ("rate", Some(self.rate.ceil().max(1.0).to_string())),
+            ("keys", Some(keys.to_string())),
+            ("concurrency", Some(self.concurrency.clone())),
+            ("nemesis", nemesis.or(Some(String::from("none")))),
+            ("seed", self.seed.map(|seed| seed.to_string())),
+            ("seeds", self.test_count.filter(|count| *count > 1).map(|count| count.to_string())),
+            ("for", self.budget.map(|time| time.as_secs_f64().to_string())),
+        ];
+        let options = set
+            .into_iter()
+            .chain(options)
+            .filter_map(|(name, value)| Some(format!("--{name}={}", value?)));
+        let words = ["checker", "run", "maelstrom"]
+            .into_iter()
+            .chain(self.deterministic.then_some("--deterministic"));
+        let mut store = OsString::from("--store=");
+        store.push(&self.store);
+        Ok(words.map(OsString::from).chain(options.map(OsString::from)).chain([store]).collect())
+    }
+
+    /// The id of the first node, and the number of nodes.
+    fn ids(&self) -> Result<(usize, usize), String> {
+        if self.node_count.is_some() || self.nodes.is_empty() {
+            return Ok(self.node_count.map_or((1, 5), |count| (0, count.into())));
+        }
+        let counts_up = |first: &usize| {
+            (*first..).zip(&self.nodes).all(|(id, name)| name.trim() == format!("n{id}"))
+        };
+        let first = (0..=1).find(counts_up).filter(|_| self.nodes.len() <= 32).ok_or_else(|| {
+            let names = typed(&self.nodes.join(","));
+            format!("--nodes {names}: expected up to 32 names that count up from n0 or n1; or use --node-count")
+        })?;
+        Ok((first, self.nodes.len()))
+    }
+
+    /// Whether a fault is named that only a node with its state on a disk survives.
+    fn names_a_restart(&self) -> bool {
+        let restarts = [kill::KILL, kill::RESTART_ALL, kill::MEMORY];
+        let kinds = ALL.iter().filter(|kind| restarts.contains(kind) || kind.needs == Needs::Disks);
+        let mut names = self.nemesis.split(',').filter_map(|word| word.trim().split(':').next());
+        names.any(|name| kinds.clone().any(|kind| kind.name == name))
+    }
+}
+
+impl OfJepsen {
+    fn check(&self) -> Result<(), String> {
+        let lacking = [
+            (self.nodes_file.is_some(), "--nodes-file", "use --node-count"),
+            (
+                self.leave_db_running,
+                "--leave-db-running",
+                "`checker run maelstrom --stop-at-first` keeps the nodes",
+            ),
+            (self.logging_json, "--logging-json", "read store/latest/results.json"),
+        ];
+        let given = lacking.into_iter().find(|(is_given, ..)| *is_given);
+        given.map_or(Ok(()), |(_, name, remedy)| {
+            Err(format!("the checker lacks Maelstrom's option {name}; {remedy}"))
+        })
+    }
+}

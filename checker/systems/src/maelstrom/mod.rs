@@ -1,0 +1,173 @@
+//! Nodes that were written for Maelstrom: they read messages in JSON from standard input, and print theirs.
+//! Protocol: <https://github.com/jepsen-io/maelstrom/blob/main/doc/protocol.md>
+//!
+//! ```text
+//!   client ◄──────────► network ◄── pipes ──► node        messages of clients have no latency and no faults
+//!   services ◄─ latency ─┘  └─ latency ─► switch ─┘       only the links between nodes pass the switch
+//! ```
+
+use std::fs;
+use std::io;
+use std::os::unix::fs::symlink;
+use std::path::{Path, PathBuf};
+use std::process::{Command, ExitStatus};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use quorate_client::wire::NodeId;
+use quorate_terminal::quoted;
+
+use crate::clients::{Access, Client};
+use crate::guard;
+use crate::lock::lock;
+use crate::nodes::{self, Messages, NotReady, Status, StatusReader, System};
+use crate::proxy::Proxy;
+use crate::sandbox::Host;
+use crate::scratch::Scratch;
+use crate::subject::{Error, Site};
+
+mod client;
+pub mod journal;
+mod message;
+mod network;
+mod options;
+mod pipes;
+mod program;
+mod services;
+mod setup;
+mod topology;
+mod trial;
+
+use network::{Network, Shared};
+pub use options::Options;
+pub(crate) use program::check_program;
+pub(crate) use trial::try_node;
+
+/// How long a node may take to reply to `init`, and how much longer for each further node that starts beside it.
+const INIT_TIMEOUT: Duration = Duration::from_secs(10);
+const INIT_TIMEOUT_EACH: Duration = Duration::from_millis(500);
+
+/// The timeouts of Maelstrom's clients. That of `lin-kv` is at least ten latencies.
+const TIMEOUT: Duration = Duration::from_secs(5);
+const TIMEOUT_LIN_KV: Duration = Duration::from_secs(1);
+
+pub(crate) struct Maelstrom {
+    options: Options,
+    ids: Vec<NodeId>,
+    dir: PathBuf,
+    timeout: Duration,
+    network: Shared,
+    /// The hosts of the nodes, and their network, which stays unused. Only some faults need them.
+    sandbox: Option<(Vec<Host>, Proxy)>,
+    /// Has the pipes. The store may be on a file system without them.
+    _scratch: Scratch,
+}
+
+impl Maelstrom {
+    /// Creates the directories and the network. Starts no node.
+    pub fn install(options: Options, site: &Site) -> Result<(Maelstrom, Proxy), Error> {
+        let ids = Vec::from_iter((0..site.nodes).map(|at| NodeId(options.first_id + at)));
+        let create = || nodes::create_hosts(&ids, &site.dir, site.has_disks, site.seed);
+        let sandbox = site.needs_sandbox.then(create).transpose()?;
+        create_files(&site.dir, &ids).map_err(|error| Error::Io("the store", error))?;
+        let scratch = Scratch::create("checker-pipes-");
+        let scratch = scratch.map_err(|error| Error::Io("a temporary directory", error))?;
+        let mut shared = None;
+        let proxy = Proxy::of_carrier(&ids, site.seed, |registry| {
+            let network = Network::new(&options, site, &ids, scratch.path(), registry)?;
+            Ok(shared.insert(Shared(Arc::new(Mutex::new(network)))).clone())
+        });
+        let proxy = proxy.map_err(|error| Error::Io("the pipes of the nodes", error))?;
+        let timeout = match site.workload.as_str() {
+            "lin-kv" => TIMEOUT_LIN_KV.max(10 * options.latency),
+            _ => TIMEOUT,
+        };
+        let (dir, network) = (site.dir.clone(), shared.expect("the proxy has created it"));
+        Ok((Maelstrom { options, ids, dir, timeout, network, sandbox, _scratch: scratch }, proxy))
+    }
+}
+
+fn create_files(dir: &Path, ids: &[NodeId]) -> io::Result<()> {
+    ids.iter().try_for_each(|id| fs::create_dir_all(nodes::data(dir, *id)))?;
+    if ids[0] == NodeId(0) {
+        // Scripts may look for `n0` under the last number. Some file systems have no links.
+        let _ = symlink("0", dir.join(ids.len().to_string()));
+    }
+    Ok(())
+}
+
+impl System for Maelstrom {
+    fn ids(&self) -> Vec<NodeId> {
+        self.ids.clone()
+    }
+
+    fn command(&self, id: NodeId) -> io::Result<Command> {
+        let Options { program, arguments, .. } = &self.options;
+        let redirections = lock(&self.network.0).redirections(id)?;
+        let script =
+            format!("exec {} {arguments} {redirections}", quoted(&program.to_string_lossy()));
+        let mut command = match self.host(id) {
+            Some(host) => host.command([("run", script.as_str())].into_iter())?,
+            None => {
+                let mut shell = guard::command(Path::new("/bin/sh"))?;
+                shell.arg("-c").arg(script);
+                shell
+            }
+        };
+        command.current_dir(nodes::data(&self.dir, id));
+        Ok(command)
+    }
+
+    fn host(&self, id: NodeId) -> Option<&Host> {
+        Some(&self.sandbox.as_ref()?.0[usize::from(id.0 - self.options.first_id)])
+    }
+
+    fn check_ready(&self, id: NodeId) -> Result<(), NotReady> {
+        lock(&self.network.0).check_ready(id)
+    }
+
+    fn is_listening(&self, id: NodeId) -> Option<bool> {
+        Some(self.check_ready(id).is_ok())
+    }
+
+    fn start_timeout(&self) -> Option<Duration> {
+        Some(INIT_TIMEOUT + INIT_TIMEOUT_EACH * (self.ids.len() as u32 - 1))
+    }
+
+    fn advice(&self, status: ExitStatus) -> Option<String> {
+        status.success().then(|| String::from("a node must read messages until its input ends"))
+    }
+
+    fn status(&self, _: NodeId) -> Option<Status> {
+        Some(Status { uptime: Duration::ZERO, replicas: Vec::new() })
+    }
+
+    fn status_reader(&self) -> io::Result<StatusReader> {
+        Ok(Box::new(|_| Some(Vec::new())))
+    }
+
+    fn groups(&self) -> Vec<Vec<NodeId>> {
+        vec![self.ids()]
+    }
+
+    fn group_of(&self, _: &str) -> u64 {
+        0
+    }
+
+    fn client(&self, access: &Access, _: &Proxy) -> io::Result<Box<dyn Client>> {
+        let access = Access { timeout: access.timeout.min(self.timeout.max(TIMEOUT)), ..*access };
+        Ok(Box::new(client::NodeClient::new(self.network.clone(), self.ids(), access)))
+    }
+
+    fn operation_timeout(&self, _: bool) -> Option<Duration> {
+        Some(self.timeout)
+    }
+
+    fn breach(&self) -> Option<String> {
+        lock(&self.network.0).breach.clone()
+    }
+
+    fn messages(&self) -> Option<Messages> {
+        Some(lock(&self.network.0).journal.counts())
+    }
+}

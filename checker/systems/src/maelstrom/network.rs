@@ -1,0 +1,462 @@
+//! Routes the messages between the pipes of the nodes, the clients and the services.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::File;
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::sync::mpsc::{self, Receiver, Sender};
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant, SystemTime};
+
+use fastrand::Rng;
+use mio::{Registry, Token};
+use quorate_client::wire::NodeId;
+use quorate_lab::internal::Carrier;
+use quorate_terminal::printable::printable;
+use serde_json::Value as Json;
+
+use super::Options;
+use super::journal::Journal;
+use super::message::{Message, excerpt, node_name, number};
+use super::pipes::{self, CHUNK_BYTES, Pipes, Stream};
+use super::services::{self, Services};
+use super::setup::{self, Stage};
+use crate::lock::lock;
+use crate::nodes::{self, NotReady};
+use crate::stdio;
+use crate::subject::Site;
+
+/// The longest line of a node.
+const LINE_BYTES_MAX: usize = 16 << 20;
+
+/// The most reads of one pipe before it is the turn of the others.
+const READS_MAX: usize = 16;
+
+/// The network, for the thread of the proxy and for clients.
+#[derive(Clone)]
+pub(super) struct Shared(pub Arc<Mutex<Network>>);
+
+pub(super) struct Network {
+    options: Options,
+    has_topology: bool,
+    nodes: BTreeMap<NodeId, Node>,
+    /// The pipes of all processes whose output may not have ended, by their numbers.
+    pipes: BTreeMap<usize, Pipes>,
+    pipes_dir: PathBuf,
+    pipes_count: usize,
+    /// The pipes with input that was not written yet, and those with output that was not read yet.
+    unwritten: BTreeSet<usize>,
+    unread: BTreeSet<Token>,
+    registry: Registry,
+    /// The request of each client that waits for its reply.
+    requests: BTreeMap<u64, Request>,
+    /// The messages that are on their way, by the time of their arrival and then in the order of sending.
+    travelling: BTreeMap<(Instant, u64), (Route, Vec<u8>)>,
+    travelled: u64,
+    services: Services,
+    random: Rng,
+    buffer: Vec<u8>,
+    pub journal: Journal,
+    /// The first mistake of a node, with its remedy.
+    pub breach: Option<String>,
+}
+
+struct Node {
+    /// The number of its latest pipes, and whether a process was given these.
+    pipes: usize,
+    is_connected: bool,
+    stage: Stage,
+    was_initialized: bool,
+    log: File,
+}
+
+struct Request {
+    kind: String,
+    id: u64,
+    replies: Sender<(NodeId, Json)>,
+}
+
+#[derive(Clone, Copy)]
+enum Route {
+    Link(NodeId, NodeId),
+    /// From the node itself, or from a service.
+    Direct(NodeId),
+    Service(&'static str),
+}
+
+impl Network {
+    /// Creates the pipes of all nodes, so that none loses a message because another starts earlier.
+    pub fn new(
+        options: &Options,
+        site: &Site,
+        ids: &[NodeId],
+        pipes_dir: &Path,
+        registry: Registry,
+    ) -> io::Result<Network> {
+        let node = |id: &NodeId| {
+            let log = File::options().create(true).append(true).open(nodes::log(&site.dir, *id))?;
+            Ok((
+                *id,
+                Node {
+                    pipes: 0,
+                    is_connected: false,
+                    stage: Stage::Down,
+                    was_initialized: false,
+                    log,
+                },
+            ))
+        };
+        let mut network = Network {
+            options: options.clone(),
+            has_topology: site.workload == "broadcast",
+            nodes: ids.iter().map(node).collect::<io::Result<_>>()?,
+            pipes: BTreeMap::new(),
+            pipes_dir: pipes_dir.to_path_buf(),
+            pipes_count: 0,
+            unwritten: BTreeSet::new(),
+            unread: BTreeSet::new(),
+            registry,
+            requests: BTreeMap::new(),
+            travelling: BTreeMap::new(),
+            travelled: 0,
+            services: Services::default(),
+            random: Rng::with_seed(site.seed.rotate_left(16)),
+            buffer: vec![0; CHUNK_BYTES],
+            journal: Journal::create(&site.dir, options)?,
+            breach: None,
+        };
+        ids.iter().try_for_each(|id| network.renew(*id)).map(|()| network)
+    }
+
+    /// The words that connect the next process of a node. Its first message is `init`.
+    pub fn redirections(&mut self, id: NodeId) -> io::Result<String> {
+        if self.nodes[&id].is_connected {
+            self.renew(id)?;
+        }
+        self.node(id).is_connected = true;
+        Ok(self.pipes[&self.nodes[&id].pipes].redirections())
+    }
+
+    pub fn check_ready(&self, id: NodeId) -> Result<(), NotReady> {
+        if let Some(breach) = &self.breach {
+            return Err(NotReady::Ever(breach.clone()));
+        }
+        // A node without its topology waits for the others.
+        let is_waiting = |node: &Node| node.stage == Stage::AwaitsInit && !node.was_initialized;
+        let first = self.nodes.iter().find(|(_, node)| is_waiting(node));
+        let (id, node) = first
+            .filter(|_| self.nodes[&id].stage == Stage::Initialized)
+            .unwrap_or((&id, &self.nodes[&id]));
+        let (name, unfinished) =
+            (node_name(*id), self.pipes.get(&node.pipes).map_or(&[][..], Pipes::unfinished));
+        Err(NotReady::Yet(match node.stage.request() {
+            _ if node.stage == Stage::Ready => return Ok(()),
+            Some(_) if !unfinished.is_empty() => {
+                format!(
+                    "{name} printed {} without a line end; end each message with one",
+                    excerpt(unfinished)
+                )
+            }
+            Some((kind, _)) => format!(
+                "{name} does not reply to {kind}; it must print {kind}_ok, and flush its output"
+            ),
+            None => format!("{name} has closed its standard output"),
+        }))
+    }
+
+    /// Sends the request of a client. Returns the channel for its reply; `None` if the node does not serve.
+    pub fn request(
+        &mut self,
+        client: u64,
+        to: NodeId,
+        body: &Json,
+    ) -> Option<Receiver<(NodeId, Json)>> {
+        (self.nodes[&to].stage == Stage::Ready).then_some(())?;
+        let (replies, receiver) = mpsc::channel();
+        let (kind, id) = (body["type"].as_str()?.to_string(), body["msg_id"].as_u64()?);
+        self.requests.insert(client, Request { kind, id, replies });
+        self.send_as_client(client, to, body);
+        Some(receiver)
+    }
+
+    /// Ends the wait of a client.
+    pub fn give_up(&mut self, client: u64) {
+        self.requests.remove(&client);
+    }
+
+    /// Notes a mistake in a reply.
+    pub fn refuse(&mut self, by: NodeId, kind: &str, reply: &Json, why: &str) {
+        let (name, reply) = (node_name(by), excerpt(reply.to_string().as_bytes()));
+        self.breach.get_or_insert(format!("{name} replied to {kind} with {reply}: {why}"));
+    }
+
+    fn node(&mut self, id: NodeId) -> &mut Node {
+        self.nodes.get_mut(&id).expect("it is one of the nodes")
+    }
+
+    fn renew(&mut self, id: NodeId) -> io::Result<()> {
+        let number = self.pipes_count;
+        self.pipes_count += 1;
+        self.pipes.insert(number, Pipes::create(&self.pipes_dir, id, number, &self.registry)?);
+        let node = self.node(id);
+        (node.pipes, node.is_connected, node.stage) = (number, false, Stage::AwaitsInit);
+        let ids = Vec::from_iter(self.nodes.keys().copied());
+        self.send_as_client(setup::client(id), id, &setup::init(id, &ids));
+        Ok(())
+    }
+
+    fn send_as_client(&mut self, client: u64, to: NodeId, body: &Json) {
+        let name = format!("c{client}");
+        let line = self.journal.send(&name, &name, &node_name(to), &body.to_string());
+        self.deliver(to, &line);
+        self.flush();
+    }
+
+    fn deliver(&mut self, to: NodeId, line: &[u8]) -> bool {
+        let node = &self.nodes[&to];
+        let pipes = self.pipes.get_mut(&node.pipes).filter(|_| node.stage != Stage::Down);
+        let is_delivered = pipes.is_some_and(|pipes| pipes.push(line));
+        if is_delivered {
+            self.unwritten.insert(node.pipes);
+            self.journal.deliver(line);
+        }
+        is_delivered
+    }
+
+    fn flush(&mut self) {
+        for number in std::mem::take(&mut self.unwritten) {
+            let flushed =
+                self.pipes.get_mut(&number).map_or(Ok(()), |pipes| pipes.flush(&self.registry));
+            flushed.expect("the checker has both ends of this pipe open");
+        }
+    }
+
+    fn read(&mut self, token: Token) {
+        let (number, stream) = pipes::of_token(token);
+        let mut has_more = true;
+        for _ in 0..READS_MAX {
+            let Some(pipes) = self.pipes.get_mut(&number).filter(|_| has_more) else { break };
+            let (id, lines);
+            (id, (lines, has_more)) = (pipes.node, pipes.read(stream, &mut self.buffer));
+            let is_too_long = pipes.unfinished().len() > LINE_BYTES_MAX;
+            let lines =
+                lines.split(|byte| *byte == b'\n').filter(|line| !line.trim_ascii().is_empty());
+            if stream == Stream::Error {
+                self.log(id, lines);
+            } else if is_too_long {
+                let start = self.pipes.remove(&number).expect("it was found").unfinished()[..1_000]
+                    .to_vec();
+                self.complain(
+                    id,
+                    &start,
+                    "a line may have at most 16 MiB; end each message with a line end",
+                );
+            } else {
+                lines.for_each(|line| self.take_line(id, number, line));
+            }
+        }
+        self.unread.extend(has_more.then_some(token).filter(|_| self.pipes.contains_key(&number)));
+        let Some(pipes) = self.pipes.get(&number).filter(|it| it.has_ended(Stream::Output)) else {
+            return;
+        };
+        let (id, is_done) = (pipes.node, pipes.has_ended(Stream::Error));
+        if self.nodes[&id].pipes == number {
+            self.node(id).stage = Stage::Down;
+        }
+        if is_done {
+            self.pipes.remove(&number);
+        }
+    }
+
+    fn log<'a>(&mut self, id: NodeId, lines: impl Iterator<Item = &'a [u8]>) {
+        let (now, mut text) =
+            (humantime::format_rfc3339_micros(SystemTime::now()).to_string(), String::new());
+        for line in lines.map(String::from_utf8_lossy) {
+            text.extend([&now, " ", line.trim_end(), "\n"]);
+            if self.options.logs_stderr {
+                stdio::print_error(format_args!(
+                    "{}: {}",
+                    node_name(id),
+                    printable(line.trim_end())
+                ));
+            }
+        }
+        // The verdict does not depend on the log.
+        let _ = self.node(id).log.write_all(text.as_bytes());
+    }
+
+    fn complain(&mut self, by: NodeId, line: &[u8], why: &str) {
+        self.breach
+            .get_or_insert_with(|| format!("{} printed {}: {why}", node_name(by), excerpt(line)));
+    }
+
+    /// Takes a line that a node has printed into these pipes.
+    fn take_line(&mut self, by: NodeId, pipes: usize, printed: &[u8]) {
+        let Message { src, dest, body } = match Message::parse(printed) {
+            Ok(message) => message,
+            Err(why) => return self.complain(by, printed, why),
+        };
+        let line = self.journal.send(&node_name(by), &src, &dest, body.get());
+        if let Some(client) = number(&dest, 'c') {
+            self.journal.deliver(&line);
+            let Ok(body) = serde_json::from_str(body.get()) else {
+                return self.complain(
+                    by,
+                    printed,
+                    "the body is nested too deeply, or has a number that is too large",
+                );
+            };
+            return match client == setup::client(by) {
+                true if self.nodes[&by].pipes == pipes => self.take_setup_reply(by, &body),
+                true => {}
+                false => self.take_reply(by, client, body),
+            };
+        }
+        match self.route(by, &dest) {
+            Some(route) if self.route(by, &src).is_some() || number(&src, 'c').is_some() => {
+                self.travel(route, line)
+            }
+            Some(_) => self.complain(by, printed, "`src` is not an id; use the `node_id` of init"),
+            None => {
+                let services = services::NAMES.join(", ");
+                self.complain(
+                    by,
+                    printed,
+                    &format!("`dest` must be a client, one of `node_ids`, or {services}"),
+                );
+            }
+        }
+    }
+
+    fn route(&self, from: NodeId, name: &str) -> Option<Route> {
+        let to = number(name, 'n').and_then(|id| id.try_into().ok()).map(NodeId);
+        match to.filter(|to| self.nodes.contains_key(to)) {
+            Some(to) if to == from => Some(Route::Direct(to)),
+            Some(to) => Some(Route::Link(from, to)),
+            None => services::NAMES.into_iter().find(|it| *it == name).map(Route::Service),
+        }
+    }
+
+    fn travel(&mut self, route: Route, line: Vec<u8>) {
+        let arrival = Instant::now() + self.options.draw_latency(&mut self.random);
+        self.travelled += 1;
+        self.travelling.insert((arrival, self.travelled), (route, line));
+    }
+
+    fn call_service(&mut self, service: &str, line: &[u8]) {
+        self.journal.deliver(line);
+        let message = serde_json::from_slice::<Json>(line).unwrap_or_default();
+        let caller = message["src"].as_str().unwrap_or_default();
+        let reply = self.services.call(service, caller, &message["body"], &mut self.random);
+        let line = self.journal.send(service, service, caller, &reply.to_string());
+        let first = *self.nodes.keys().next().expect("there is a node");
+        match (self.route(first, caller), number(caller, 'c')) {
+            (Some(Route::Direct(to) | Route::Link(_, to)), _) => {
+                self.travel(Route::Direct(to), line)
+            }
+            // A node has passed on the request of a client.
+            (_, Some(client)) => {
+                self.journal.deliver(&line);
+                self.take_reply(first, client, reply);
+            }
+            _ => {}
+        }
+    }
+
+    /// Whether `reply` belongs to the request of this type and id. Notes a mistake if it is only meant to.
+    fn is_reply(&mut self, by: NodeId, (kind, id): (&str, u64), reply: &Json) -> bool {
+        let is_meant = reply["type"] == "error" || reply["type"] == format!("{kind}_ok");
+        if is_meant && !reply["in_reply_to"].is_number() {
+            self.refuse(
+                by,
+                kind,
+                reply,
+                &format!(
+                    "a reply needs `in_reply_to`, here {id}: copy the `msg_id` of its request"
+                ),
+            );
+        }
+        reply["in_reply_to"].as_f64() == Some(id as f64)
+    }
+
+    fn take_reply(&mut self, by: NodeId, client: u64, reply: Json) {
+        let Some(request) = self.requests.remove(&client) else { return };
+        if self.is_reply(by, (&request.kind, request.id), &reply) {
+            // The client may just have given up.
+            let _ = request.replies.send((by, reply));
+        } else if self.breach.is_none() {
+            self.requests.insert(client, request);
+        }
+    }
+
+    fn take_setup_reply(&mut self, by: NodeId, reply: &Json) {
+        let stage = self.nodes[&by].stage;
+        let Some((kind, _)) = stage.request().filter(|it| self.is_reply(by, *it, reply)) else {
+            return;
+        };
+        if reply["type"] != format!("{kind}_ok") {
+            return self.refuse(by, kind, reply, &format!("expected the type {kind}_ok"));
+        }
+        let has_more = self.has_topology && stage == Stage::AwaitsInit;
+        let node = self.node(by);
+        (node.stage, node.was_initialized) =
+            (if has_more { Stage::Initialized } else { Stage::Ready }, true);
+        if self.nodes.values().all(|node| node.was_initialized) {
+            let ids = Vec::from_iter(self.nodes.keys().copied());
+            for id in ids.iter().copied() {
+                if self.nodes[&id].stage == Stage::Initialized {
+                    self.node(id).stage = Stage::AwaitsTopology;
+                    self.send_as_client(
+                        setup::client(id),
+                        id,
+                        &setup::topology(self.options.topology, &ids),
+                    );
+                }
+            }
+        }
+    }
+}
+
+impl Carrier for Shared {
+    fn handle(&mut self, token: Token, is_closed: bool) {
+        let mut network = lock(&self.0);
+        match pipes::of_token(token) {
+            (number, Stream::Input) => _ = network.unwritten.insert(number),
+            _ => {
+                network.read(token);
+                // Only a further read shows the end.
+                network.unread.extend(is_closed.then_some(token));
+            }
+        }
+    }
+
+    fn take_due(&mut self) -> Vec<(NodeId, NodeId, Vec<u8>)> {
+        let (network, mut due) = (&mut *lock(&self.0), Vec::new());
+        std::mem::take(&mut network.unread).into_iter().for_each(|token| network.read(token));
+        while let Some(first) =
+            network.travelling.first_entry().filter(|it| it.key().0 <= Instant::now())
+        {
+            match first.remove() {
+                (Route::Link(from, to), line) => due.push((from, to, line)),
+                (Route::Direct(to), line) => _ = network.deliver(to, &line),
+                (Route::Service(service), line) => network.call_service(service, &line),
+            }
+        }
+        due
+    }
+
+    fn deliver(&self, to: NodeId, message: &[u8]) -> bool {
+        lock(&self.0).deliver(to, message)
+    }
+
+    fn rest(&self) -> Option<Duration> {
+        let mut network = lock(&self.0);
+        network.flush();
+        let next = network
+            .travelling
+            .keys()
+            .next()
+            .map(|(at, _)| at.saturating_duration_since(Instant::now()));
+        if network.unread.is_empty() { next } else { Some(Duration::ZERO) }
+    }
+}

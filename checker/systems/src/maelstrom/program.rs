@@ -1,0 +1,45 @@
+//! Finds the reasons why the program of a node cannot start, before it is tried.
+
+use std::fs::File;
+use std::io::Read;
+use std::path::Path;
+
+use quorate_terminal::quoted;
+use rustix::fs::{Access, access};
+
+/// Fails with the cause and the remedy in one line. `named`: the path as the user wrote it.
+pub(crate) fn check_program(program: &Path, named: &str) -> Result<(), String> {
+    let name = quoted(named);
+    if !program.is_file() {
+        let remedy = "give the path of an executable file, with --bin or --set program=./node";
+        return Err(format!("the node {name} is missing: {remedy}"));
+    }
+    if access(program, Access::EXEC_OK).is_err() {
+        return Err(format!("the node {name} is not executable; run: chmod +x {name}"));
+    }
+    let mut head = Vec::new();
+    // A program may be executable without being readable.
+    let _ = File::open(program).and_then(|file| file.take(256).read_to_end(&mut head));
+    if head.starts_with("\u{feff}#!".as_bytes()) {
+        return Err(format!(
+            "the node {name} has a byte order mark before `#!`; save it as plain UTF-8"
+        ));
+    }
+    let Some(rest) = head.strip_prefix(b"#!") else { return Ok(()) };
+    let line =
+        String::from_utf8_lossy(rest.split(|byte| *byte == b'\n').next().unwrap_or_default());
+    if line.ends_with('\r') {
+        return Err(format!(
+            "the first line of the node {name}, {:?}, ends with CRLF, which Linux takes for a part of the \
+             command; run: sed -i 's/\\r$//' {name}",
+            format!("#!{line}")
+        ));
+    }
+    match line.split_whitespace().next() {
+        Some(interpreter) if !Path::new(interpreter).is_file() => Err(format!(
+            "the first line of the node {name} names {interpreter:?}, which does not exist; install it, or \
+             correct the line"
+        )),
+        _ => Ok(()),
+    }
+}

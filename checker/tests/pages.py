@@ -1,0 +1,109 @@
+"""Drives the explorer and the pages of counterexamples, messages and runs by clicks in Chromium.
+
+Usage: pages.py DIRECTORY-WITH-PROGRAMS [DIRECTORY-FOR-SCREENSHOTS]. Needs chromium and the module playwright.
+"""
+
+import contextlib
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+from playwright.sync_api import expect, sync_playwright
+
+PROGRAMS = Path(sys.argv[1]).resolve()
+WINDOW = {"width": 1366, "height": 900}
+
+
+@contextlib.contextmanager
+def serving(directory, program, *arguments):
+    """Starts a server, and yields its address."""
+    command = [PROGRAMS / program, *arguments]
+    with subprocess.Popen(command, cwd=directory, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as server:
+        try:
+            yield next(found[0] for line in server.stdout if (found := re.search(r"http://[^/]+/", line)))
+        finally:
+            server.kill()
+
+
+def look(page, name):
+    if len(sys.argv) > 2:
+        page.screenshot(path=Path(sys.argv[2]) / f"{name}.png")
+
+
+def first_screen_has_competing_leaders(page, directory):
+    with serving(directory, "models", "explore", "replication", "127.0.0.1:0") as address:
+        page.goto(address)
+        for part in ["#next a >> nth=0", "#diagram svg", "#state pre", "#legend dd >> nth=-1"]:
+            expect(page.locator(part)).to_be_in_viewport(ratio=1)
+        look(page, "first-screen")
+        for step in ["n1 is elected", "n3 is elected", "n1 -> n2", "n3 -> n2"]:
+            page.locator("#next a", has_text=step).first.click()
+            expect(page.locator("#path .chosen")).to_contain_text(step)
+        expect(page.locator("#diagram .svg-event-line")).to_have_count(2)
+        look(page, "two-leaders")
+        page.locator("#path a", has_text="n1 is elected").click()
+        expect(page.locator("#diagram .svg-event-label")).to_have_count(1)
+        page.locator("#properties summary").click()
+        expect(page.locator("#properties li").first).to_contain_text("Not searched")
+
+
+def link_opens_the_counterexample_at_its_faulty_step(page, directory):
+    with serving(directory, "models", "explore", "course", "--bug", "index", "127.0.0.1:0") as address:
+        page.goto(address)
+        page.locator("#counterexample").click()
+        expect(page.locator("#state")).to_contain_text("CONTRADICTION")
+        expect(page.locator("#path .faulty")).to_contain_text("Accept(")
+        expect(page.locator("#blame")).to_contain_text("without knowing the index")
+        look(page, "counterexample")
+        page.locator("#blame a").click()
+        expect(page.locator("#path .chosen.faulty")).to_have_count(1)
+        page.locator("#restart").click()
+        expect(page.locator("#blame")).to_be_hidden()
+
+
+def handout_shows_the_state_after_each_step(page, directory):
+    command = [PROGRAMS / "models", "check", "course", "--bug", "suffix", "--report", "handout.html"]
+    subprocess.run(command, cwd=directory, check=True, capture_output=True)
+    page.goto((directory / "handout.html").as_uri())
+    expect(page.locator("details[open]")).to_contain_text("CONTRADICTION")
+    page.locator(".faulty").click()
+    expect(page.locator("details[open]")).to_contain_text("Promise(n 2")
+    look(page, "handout")
+
+
+def list_leads_to_the_messages_of_a_violation(page, directory):
+    options = "-w broadcast --node-count 3 --time-limit 2 --rate 30 --nemesis partition --final-wait 1 --seed 1"
+    command = [PROGRAMS / "checker", "maelstrom", "test", *options.split(), "--bin", PROGRAMS / "examples/maelstrom-node"]
+    ran = subprocess.run([*command, "broadcast", "sends-once"], cwd=directory, check=False, capture_output=True)
+    assert ran.returncode == 1, ran
+    with serving(directory, "checker", "serve", "--port", "0") as address:
+        page.goto(address)
+        look(page, "runs")
+        page.get_by_text("invalid").click()
+        expect(page.locator(".event.marked").first).to_contain_text('"type":"broadcast"')
+        page.locator(".event.lost").first.click()
+        expect(page.locator("g.lost.chosen")).to_have_count(1)
+        page.locator("#messages").scroll_into_view_if_needed()
+        look(page, "messages")
+
+
+with sync_playwright() as playwright:
+    browser = playwright.chromium.launch(executable_path=shutil.which("chromium"))
+    expect.set_options(timeout=120_000)
+    for test in [
+        first_screen_has_competing_leaders,
+        link_opens_the_counterexample_at_its_faulty_step,
+        handout_shows_the_state_after_each_step,
+        list_leads_to_the_messages_of_a_violation,
+    ]:
+        page, errors = browser.new_page(viewport=WINDOW), []
+        page.set_default_timeout(120_000)
+        page.on("pageerror", errors.append)
+        with tempfile.TemporaryDirectory() as directory:
+            test(page, Path(directory))
+        assert not errors, errors
+        page.close()
+        print(f"ok: {test.__name__}")

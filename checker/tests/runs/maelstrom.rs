@@ -1,0 +1,268 @@
+//! `checker maelstrom`, with the example node and with nodes that make the mistakes of beginners.
+
+use std::fs;
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::TcpStream;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::sync::LazyLock;
+
+use super::{deterministic, read_json, shared, text, turns, write_script};
+
+const STAGES: &str = include_str!("../../examples/maelstrom-node/stages.tsv");
+
+/// A node in the shell that replies to `init`, and then runs `ON_REQUEST` for each request.
+const SHELL_NODE: &str = r#"
+    while read -r line; do
+        src=${line#*\"src\":\"} id=${line#*\"msg_id\":}
+        src=${src%%\"*} id=${id%%[,\}]*}
+        to="\"src\":\"n0\",\"dest\":\"$src\""
+        say() { printf '{%s,"body":{%s}}\n' "$to" "$1"; }
+        case $line in
+        *'"type":"init"'*) say '"type":"init_ok","in_reply_to":1' ;;
+        *) ON_REQUEST ;;
+        esac
+    done"#;
+
+fn example() -> &'static Path {
+    static EXAMPLE: LazyLock<PathBuf> = LazyLock::new(|| {
+        shared::build(&["--example", "maelstrom-node"]);
+        Path::new(env!("CARGO_BIN_EXE_checker")).with_file_name("examples/maelstrom-node")
+    });
+    &EXAMPLE
+}
+
+/// A directory with the example as `node`, and the checker as `maelstrom`.
+struct Course(tempfile::TempDir);
+
+impl Course {
+    fn new() -> Course {
+        let dir = tempfile::Builder::new().prefix("Ada's course").tempdir().expect("a directory");
+        let link =
+            |to: &Path, name| std::os::unix::fs::symlink(to, dir.path().join(name)).expect("ours");
+        link(example(), "node");
+        link(Path::new(env!("CARGO_BIN_EXE_checker")), "maelstrom");
+        turns::wait_for_turn();
+        Course(dir)
+    }
+
+    /// `None` if this machine lacks virtual time, in which no result depends on its load.
+    fn in_virtual_time() -> Option<Course> {
+        deterministic::store().map(|_| Course::new())
+    }
+
+    fn file(&self, name: &str) -> PathBuf {
+        self.0.path().join(name)
+    }
+
+    /// Runs a line that starts with `maelstrom` or `checker`, and asserts its exit code and parts of its output.
+    #[track_caller]
+    fn expect(&self, line: &str, code: i32, parts: &[&str]) -> String {
+        let (program, words) = line.split_once(' ').expect("arguments");
+        let program = if program == "checker" {
+            env!("CARGO_BIN_EXE_checker").into()
+        } else {
+            self.file(program)
+        };
+        let output =
+            Command::new(program).current_dir(self.0.path()).args(words.split(' ')).output();
+        let (output, said) = output.map(|it| (it.status.code(), text(&it))).expect("it was built");
+        assert!(
+            output == Some(code) && parts.iter().all(|part| said.contains(part)),
+            "{line}: {output:?}\n{said}"
+        );
+        said
+    }
+}
+
+/// Runs each stage with the right node and with its bug. `more`: options that replace those of the stage.
+fn run_stages(more: impl Fn(&str) -> &'static str) {
+    let Some(course) = Course::in_virtual_time() else { return };
+    let stages = Vec::from_iter(STAGES.lines().filter(|line| !line.starts_with('#')));
+    assert_eq!(stages.len(), 14 + 4);
+    for stage in stages {
+        let [_, options, bug, words] = stage.split('\t').collect::<Vec<_>>()[..] else {
+            panic!("{stage}")
+        };
+        let workload = options.split(' ').nth(1).expect("it starts with -w");
+        let line = format!(
+            "maelstrom test {options}{} --deterministic --seed 1 --bin node {workload}",
+            more(options)
+        );
+        course.expect(&line, 0, &["valid · "]);
+        course.expect("checker verify store/latest", 0, &[&format!("workload {workload}")]);
+        course.expect(&format!("{line} {bug}"), 1, &["invalid · ", words]);
+    }
+}
+
+#[test]
+fn each_stage_accepts_the_right_node_and_finds_its_bug() {
+    run_stages(|options| match options.contains("--node-count 25") {
+        true => " --node-count 7 --time-limit 4 --rate 20 --final-wait 3",
+        false => " --time-limit 4 --rate 100 --final-wait 2",
+    });
+}
+
+#[test]
+fn whole_commands_of_the_stages_do_so_too() {
+    run_stages(|_| "");
+}
+
+#[test]
+fn figures_count_the_messages_and_their_latency() {
+    let Some(course) = Course::in_virtual_time() else { return };
+    let line = "maelstrom test -w broadcast --node-count 3 --time-limit 5 --rate 200 --latency 150 --deterministic \
+                --final-wait 2 --seed 2 --bin node broadcast";
+    course.expect(line, 0, &["stable latency: median ", " for each operation between servers"]);
+    let (results, read) = (read_json(&course.file("store/latest/results.json")), |name| {
+        fs::read_to_string(course.file("store/latest").join(name)).expect(name)
+    });
+    // Most messages need two hops, and each waits for up to 100 ms before it.
+    let most = results["history"]["stable_latencies_ms"]["1"].as_u64().expect("a number");
+    assert!((300..=510).contains(&most), "{most}");
+    let journal = read("nodes/messages.jsonl");
+    let of_servers = journal
+        .lines()
+        .filter(|line| line.contains("\"gossip\"") || line.contains("\"got\""))
+        .count();
+    assert_eq!(results["messages"]["servers"]["sent"], of_servers);
+    let each = of_servers as f64 / results["operations"].as_f64().expect("a number");
+    assert!(
+        read("results.edn").contains(&format!(":msg-count {of_servers}, :msgs-per-op {each}}}"))
+    );
+    assert!(
+        read("node-logs/n0.log").contains("n0 has started")
+            && read("nodes/3/node.log").contains("n0")
+    );
+    course.expect("checker run --replay store/latest", 0, &["repeated exactly"]);
+}
+
+#[test]
+fn only_a_node_that_saves_its_state_survives_kills() {
+    let Some(course) = Course::in_virtual_time() else { return };
+    let line = "maelstrom test -w g-set --node-count 3 --time-limit 6 --rate 30 --nemesis kill,pause,loss \
+                --final-wait 3 --deterministic --seed 1 --bin node g-set";
+    course.expect(&format!("{line} durable"), 0, &["kill: ", "pause: ", "loss: "]);
+    course.expect(line, 1, &["lost element"]);
+}
+
+#[test]
+fn nodes_without_peers_are_valid_under_partitions_and_replay_in_real_time() {
+    let course = Course::new();
+    let line = "checker run maelstrom --set program=node --set arguments=unique-ids --workload unique-ids --nodes 2 \
+                --nemesis partition --nemesis-interval 0.5 --time-limit 1 --rate 50";
+    course.expect(line, 0, &["no node has sent a message to another node"]);
+    course.expect("checker run --replay store/latest", 0, &["valid · "]);
+    let line = "maelstrom test -w echo --nodes n1 --time-limit 1 --rate 0 --log-stderr --log-net-send --bin node echo";
+    course.expect(line, 3, &["n1: n1 has started", "\"type\":\"init_ok\"", "0 of 0 operations"]);
+}
+
+#[test]
+fn each_mistake_of_a_node_is_quoted_with_its_remedy() {
+    let course = Course::new();
+    let reply = |fields: &str| format!(r#"say '{fields},"in_reply_to":'"$id""#);
+    for (workload, on_request, words) in [
+        (
+            "echo",
+            r"printf 'DEBUG \033[31m<b>\n'".into(),
+            r"n0 printed 'DEBUG \u001b[31m<b>': that is not a message",
+        ),
+        ("echo", r#"echo "$(say '')$(say '')""#.into(), "more than one message in a line"),
+        (
+            "echo",
+            r#"say '"type":"echo_ok","echo":1'"#.into(),
+            "a reply needs `in_reply_to`, here 1",
+        ),
+        ("echo", reply(r#""type":"echo""#), "expected the type echo_ok"),
+        (
+            "unique-ids",
+            reply(r#""type":"generate_ok","uid":1"#),
+            "generate_ok lacks the field `id`",
+        ),
+        (
+            "txn-rw-register",
+            reply(r#""type":"txn_ok","txn":[]"#),
+            "must be the steps of the request",
+        ),
+        ("echo", r#"to='"src":"n0","dest":"n7"'; say ''"#.into(), "`dest` must be a client"),
+    ] {
+        write_script(&course.file("wrong"), &SHELL_NODE.replace("ON_REQUEST", &on_request));
+        let line =
+            format!("maelstrom test -w {workload} --node-count 1 --time-limit 600 --bin wrong");
+        let said = course.expect(&line, 4, &["crashed · ", words]);
+        let report = fs::read_to_string(course.file("store/latest/report.html")).expect("a report");
+        assert!(!said.contains('\u{1b}') && !report.contains("[31m<b>"), "{said}");
+    }
+}
+
+#[test]
+fn program_or_option_that_cannot_work_is_refused_in_one_line() {
+    let course = Course::new();
+    fs::write(course.file("plain"), "#!/bin/sh\n").expect("ours");
+    for (name, first_line) in
+        [("dos", r"#!/bin/sh\r"), ("ruby", "#!/no/ruby -w"), ("marked", r"\357\273\277#!/bin/sh")]
+    {
+        let write = format!("printf '{first_line}\\n' >{name} && chmod +x {name}");
+        assert!(
+            Command::new("sh")
+                .args(["-c", &write])
+                .current_dir(course.0.path())
+                .status()
+                .expect("sh")
+                .success()
+        );
+    }
+    for (options, words) in [
+        ("--bin absent", "the node absent is missing"),
+        ("--bin plain", "chmod +x plain"),
+        ("--bin dos", "ends with CRLF"),
+        ("--bin marked", "byte order mark"),
+        ("--bin ruby", "\"/no/ruby\", which does not exist"),
+        ("--bin node --logging-json", "lacks Maelstrom's option --logging-json"),
+        ("--bin node --nodes a,b", "use --node-count"),
+        ("--bin node --topology ring", "expected one of grid"),
+        ("--bin node --availability 2", "or total"),
+        ("--bin node --consistency-models cursor-stability", "lacks the model"),
+        ("--bin node --consistency-models causal,serializable", "one at a time"),
+    ] {
+        let said = course.expect(&format!("maelstrom test {options}"), 254, &[words]);
+        assert_eq!(said.lines().count(), 1, "{said}");
+    }
+    assert!(!course.file("store").exists());
+}
+
+#[test]
+fn server_lists_the_runs_and_shows_no_file_outside_the_store() {
+    let course = Course::new();
+    course.expect(
+        "maelstrom test -w echo --node-count 1 --time-limit 1 --bin node echo shouts",
+        1,
+        &[],
+    );
+    fs::write(course.file("secret"), "").expect("ours");
+    let mut server = Command::new(course.file("maelstrom"));
+    let server =
+        server.args(["serve", "--port", "0"]).current_dir(course.0.path()).stderr(Stdio::piped());
+    let mut server = server.spawn().expect("it was built");
+    let line = BufReader::new(server.stderr.take().expect("piped"))
+        .lines()
+        .next()
+        .expect("a line")
+        .expect("text");
+    let get = |host: &str, path: &str| {
+        let (mut stream, mut reply) =
+            (TcpStream::connect(line.split('/').nth(2)?).ok()?, String::new());
+        write!(stream, "GET {path} HTTP/1.0\r\nHost: {host}\r\n\r\n").ok()?;
+        stream.read_to_string(&mut reply).ok().map(|_| reply)
+    };
+    let replies = [
+        (get("localhost:1", "/"), ">invalid</a>"),
+        (get("127.0.0.1", "/latest/report.html"), "echo_ok"),
+        (get("localhost", "/%2e%2e/secret"), " 404 "),
+        (get("example.com", "/"), " 403 "),
+    ];
+    server.kill().and_then(|()| server.wait()).expect("it is ours");
+    for (reply, part) in replies {
+        assert!(reply.as_ref().is_some_and(|reply| reply.contains(part)), "{part}: {reply:?}");
+    }
+}
