@@ -47,7 +47,7 @@ def first_screen_has_competing_leaders(page, directory):
         page.locator("#path a", has_text="n1 is elected").click()
         expect(page.locator("#diagram .svg-event-label")).to_have_count(1)
         page.locator("#properties summary").click()
-        expect(page.locator("#properties li").first).to_contain_text("Not searched")
+        expect(page.locator("#properties li").first).to_contain_text("no assertion fails")
 
 
 def link_opens_the_counterexample_at_its_faulty_step(page, directory):
@@ -62,6 +62,10 @@ def link_opens_the_counterexample_at_its_faulty_step(page, directory):
         expect(page.locator("#path .chosen.faulty")).to_have_count(1)
         page.locator("#restart").click()
         expect(page.locator("#blame")).to_be_hidden()
+        page.locator("#properties summary").click()
+        expect(page.locator("#properties li").first).to_contain_text("Not searched")
+        page.locator("#search").click()
+        expect(page.locator("#properties li").first).to_contain_text("Counterexample found")
 
 
 def handout_shows_the_state_after_each_step(page, directory):

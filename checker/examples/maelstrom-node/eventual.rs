@@ -24,6 +24,7 @@ impl Eventual {
 
     pub fn handle(&mut self, node: &mut Node, message: &Json) {
         let (body, facts) = (&message["body"], &self.gossip.facts);
+        let is_dropped = node.has("drops") && node.count().is_multiple_of(3);
         let reply = match (body["type"].as_str().unwrap_or_default(), node.workload()) {
             ("gossip" | "got", _) => return self.gossip.handle(node, message),
             ("read", "broadcast") => json!({ "messages": facts }),
@@ -35,7 +36,7 @@ impl Eventual {
                 json!({ "type": "error", "code": 11, "text": "a peer does not reply" })
             }
             ("txn", _) => json!({ "txn": self.transact(node, &body["txn"]) }),
-            _ if node.has("drops") && node.count().is_multiple_of(3) => json!({}),
+            _ if is_dropped => json!({}),
             (_, workload) => {
                 self.gossip.add(match workload {
                     "broadcast" => body["message"].clone(),

@@ -31,7 +31,15 @@ impl Settings {
             }
         }
         aim(&mut drawn, &requests);
-        if !has_opening {
+        if self.as_maelstrom.is_some() {
+            let is_met = |request: &&FaultRequest| {
+                drawn.steps.iter().any(|step| request.is_met_by(&step.fault))
+            };
+            chosen = script.missing(
+                &drawn,
+                &Vec::from_iter(requests.iter().filter(|it| !is_met(it)).copied()),
+            );
+        } else if !has_opening {
             chosen = script.missing(&drawn, &requests);
         }
         if let Some(first) = chosen.steps.first() {

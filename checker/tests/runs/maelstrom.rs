@@ -138,6 +138,21 @@ fn figures_count_the_messages_and_their_latency() {
 }
 
 #[test]
+fn load_has_a_partition_and_ends_at_its_time_limit() {
+    let Some(course) = Course::in_virtual_time() else { return };
+    for limit in [1, 2, 10] {
+        let line = format!(
+            "maelstrom test -w echo --time-limit {limit} --nemesis partition --deterministic --bin node echo"
+        );
+        course.expect(&line, 0, &["partition: "]);
+        let took =
+            read_json(&course.file("store/latest/results.json"))["deterministic"]["virtual_s"]
+                .as_f64();
+        assert!(took.is_some_and(|took| took < f64::from(limit) + 0.7), "{took:?}");
+    }
+}
+
+#[test]
 fn only_a_node_that_saves_its_state_survives_kills() {
     let Some(course) = Course::in_virtual_time() else { return };
     let line = "maelstrom test -w g-set --node-count 3 --time-limit 6 --rate 30 --nemesis kill,pause,loss \

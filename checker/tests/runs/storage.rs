@@ -142,3 +142,21 @@ fn faults_of_a_description_run_and_their_failures_accuse_nobody() {
     );
     expect(&project, &format!("{run} mrak"), 254, &["hang, mark, wipe, all or none"]);
 }
+
+#[test]
+fn system_whose_followers_refuse_clients_is_tested_if_its_description_says_so() {
+    let Some(project) = project("") else { return };
+    let refuse = r#"
+import json, sys
+if sys.argv.pop() == "n1":
+    exec(open(sys.argv[0].replace("leader.py", "planted.py")).read())
+for line in sys.stdin:
+    print(json.dumps({"id": json.loads(line)["id"], "type": "fail", "error": "not the leader"}), flush=True)"#;
+    project.write("leader.py", refuse);
+    let store = STORE.replace("planted.py", "leader.py").replace(r#"}}"]"#, r#"}}", "{{node}}"]"#);
+    let line = format!("{RUN} --nemesis none --time-limit 2");
+    project.describe(&[&store, "nodes = 2\nstart_timeout = 5\n"]);
+    expect(&project, &line, 255, &["add `only_leader_serves = true`"]);
+    project.describe(&[&store, "nodes = 2\nonly_leader_serves = true\n"]);
+    expect(&project, &line, 0, &["valid · "]);
+}

@@ -12,13 +12,13 @@ use std::fmt;
 /// The words of the models that run the core.
 pub const LEGEND: Legend = &[
     ("n1 -> n2", "a message arrives; one that you never choose is lost"),
-    ("b2.1", "a ballot: round 2, led by n1; a higher one wins"),
+    ("b2.1", "a ballot: round 2, led by n1; b- is none"),
     ("promised", "the highest ballot that a node has promised to follow"),
     ("log 0..2 [ab]", "a node has the entries a and b"),
     ("under", "the ballot in which it has accepted them"),
     ("decided 1", "it knows that a majority has its first entry"),
-    ("prepare, promise", "a new leader collects the logs of a majority"),
-    ("accept-sync, accept", "the leader sends its log, and then new entries"),
+    ("prepare", "a new leader collects the logs of a majority"),
+    ("accept", "the leader sends entries; accept-sync sends its whole log"),
 ];
 
 impl fmt::Display for Action {

@@ -222,11 +222,11 @@ impl CheckedModel for Course {
             ("p1 -> p2", "a message arrives"),
             ("n", "the round of the leader"),
             ("na", "the round in which the sender has accepted its log"),
-            ("ld", "a decided length: so many commands must never change"),
+            ("ld", "the number of decided commands"),
             ("[ab], suffix", "a log with the commands a and b; the end of a log"),
-            ("Prepare, Promise", "a new leader collects the logs of a majority"),
-            ("AcceptSync, Accept", "the leader sends its log, and then new commands"),
-            ("Accepted, Decide", "once a majority has a command, it is decided"),
+            ("Prepare", "a new leader collects the logs of a majority"),
+            ("Accept", "the leader sends a command; AcceptSync sends its log"),
+            ("Decide", "a majority has accepted, so the command is decided"),
         ]
     }
 }

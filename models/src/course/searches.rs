@@ -11,13 +11,13 @@ use std::fmt;
 
 const SUFFIX: &str = "\
 This is a first implementation of the course's protocol, on links that are reliable and keep the order.
-It passes every test that never kills a leader.
-A follower's promise contains its entries after *its own* decided index, but returns the leader's
+It passes every test that never changes the leader.
+A follower's promise contains its entries after its own decided index, but returns the leader's
 decided index. A new leader that lags joins the two, and loses the entries in between.";
 
 const ROUND: &str = "\
 The course's own text has a fault, too: a leader that has collected its
-promises does not record that it accepted the adopted sequence *in its own round*. At the next election,
+promises does not record that it accepted the adopted sequence in its own round. At the next election,
 the entries that it decided rank below entries that an earlier leader wrote alone.";
 
 const ACCEPT: &str = "\

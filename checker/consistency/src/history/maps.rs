@@ -106,7 +106,7 @@ impl Maps {
             found.unknown.retain(|name| *name != FINAL);
             self.note_unknown(line, &found, last);
             let is_mark = |[name, mark]: &[Datum<'_>; 2]| {
-                name.name() == Some(FINAL) && mark.name() == Some("true")
+                name.name() == Some(FINAL) && mark.to_string() == "true"
             };
             if let (Kind::Invoke, Process::Client(process)) = (last.kind, last.process) {
                 self.finals.extend(fields.iter().any(is_mark).then_some((line, process)));

@@ -163,14 +163,22 @@ impl<S: System + ?Sized> Nodes<S> {
     /// Starts a node, unless it runs or the cluster is frozen. Call it only from the main thread,
     /// because the node ends with the thread that starts it.
     pub fn start(&self, id: NodeId) -> Result<(), Error> {
-        let command = self.system.command(id);
-        let command = command.map_err(|error| Error::Io { path: PathBuf::from("a node"), error });
-        self.start_as(id, command?)
+        let failed = |error| Error::Io { path: PathBuf::from("a node"), error };
+        self.start_with(id, || self.system.command(id).map_err(failed))
     }
 
     /// Starts a node as [`Nodes::start`] does, but with `command`, whose process must become the
     /// node.
-    pub fn start_as(&self, id: NodeId, mut command: Command) -> Result<(), Error> {
+    pub fn start_as(&self, id: NodeId, command: Command) -> Result<(), Error> {
+        self.start_with(id, || Ok(command))
+    }
+
+    /// Calls `command` only if the node is really started.
+    fn start_with(
+        &self,
+        id: NodeId,
+        command: impl FnOnce() -> Result<Command, Error>,
+    ) -> Result<(), Error> {
         let is_given_up = self.is_given_up(id);
         let mut running = self.running();
         // On a busy machine, process 1 may not have noticed yet that it is the last one.
@@ -183,7 +191,7 @@ impl<S: System + ?Sized> Nodes<S> {
         if running.contains_key(&id) || self.is_frozen() || is_given_up {
             return Ok(());
         }
-        let log = files::log(&self.dir, id);
+        let (mut command, log) = (command()?, files::log(&self.dir, id));
         let failed = Error::io;
         if let Some(change) = lock(&self.change).as_ref().filter(|change| change.node == id)
             && *lock(&change.phase) == Phase::Discarded

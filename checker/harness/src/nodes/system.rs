@@ -17,7 +17,7 @@ pub trait System: Send + Sync {
     /// The ids of all nodes, ascending.
     fn ids(&self) -> Vec<NodeId>;
 
-    /// The command that starts a node.
+    /// The command that starts a node. Called once for each start.
     fn command(&self, id: NodeId) -> io::Result<Command>;
 
     /// The host of a node in a sandbox; `None` if the node runs directly on this machine. If there
