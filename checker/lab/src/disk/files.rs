@@ -325,6 +325,11 @@ impl Files {
     /// The same holds for names. They never all survive, because that would be only a kill.
     pub fn lose_power(&mut self, random: &mut Rng) -> Undone {
         let (mut undone, steps) = (Undone::default(), self.journal.take_all());
+        let dropped = self.inodes.values().filter(|inode| inode.contents.has_dropped_data());
+        let dropped = dropped.map(|inode| {
+            format!("{} has lost the data of a sync that failed", self.path(inode.number))
+        });
+        undone.changes.extend(dropped);
         self.evict();
         // File systems write their journals in order.
         let kept = if steps.is_empty() || random.bool() { 0 } else { random.usize(..steps.len()) };
