@@ -3,7 +3,7 @@
 use serde_json::Value as Json;
 
 use super::descriptions::Project;
-use super::{deterministic, read_json, systems};
+use super::{deterministic, pretender, read_json, run_with, systems, text};
 
 const STORE: &str = r#"
 store = ["PYTHON", "-S", "planted.py", "{{set.bug}}"]
@@ -99,6 +99,24 @@ fn store_may_refuse_to_start_after_a_failed_call_but_not_after_a_full_disk() {
     let run = format!("{RUN} --set bug=trusts-its-tail --value-size 3000 --nemesis");
     expect(&project, &format!("{run} disk-error"), 0, &["refuses to start after disk-error"]);
     expect(&project, &format!("{run} disk-full"), 4, &["the log is damaged"]);
+}
+
+#[test]
+fn slow_recovery_after_a_failed_call_is_no_refusal_to_start() {
+    let Some(project) = project("") else { return };
+    let script = r#"
+        for data; do :; done # the last argument
+        [ ! -e "$data.started" ] || sleep 9
+        touch "$data.started"
+        exec "$node" "$@""#;
+    let store = project.dir.join("store");
+    let options = "--deterministic --seed 1 --rate 20 --value-size 10 --nemesis disk-error";
+    let mut command = run_with(&store, &pretender(&project.dir, script));
+    let output = command.args(options.split(' ')).output().expect("it runs");
+    let history = project.read("store/latest/history.jsonl");
+    assert!(output.status.success(), "{}", text(&output));
+    assert!(history.contains("has ended after disk-error"), "a node was restarted");
+    assert!(!history.contains("does not serve"), "{}", text(&output));
 }
 
 #[test]

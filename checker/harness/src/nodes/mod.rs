@@ -313,10 +313,13 @@ impl<S: System + ?Sized> Nodes<S> {
         self.running().get_mut(&id).is_some_and(|node| matches!(node.try_wait(), Ok(None)))
     }
 
-    /// Whether a majority of the nodes was not given up.
+    /// Whether a majority remains without the nodes that were given up.
     #[doc(hidden)]
     pub fn has_quorum_left(&self) -> bool {
-        2 * self.given_up().len() < self.ids().len()
+        let lost = self.given_up().len();
+        // A member that is being changed may not vote, and its change needs the others.
+        let changing = self.changing().filter(|id| lost > 0 && !self.is_given_up(*id));
+        2 * (lost + usize::from(changing.is_some())) < self.ids().len()
     }
 
     /// Removes a node from `running`; `None` if it does not run or the cluster is frozen. A node

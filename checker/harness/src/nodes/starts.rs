@@ -63,6 +63,18 @@ impl<S: System + ?Sized> Nodes<S> {
         lock(&self.starts).get(&id).is_some_and(is_fresh)
     }
 
+    /// Whether a node whose port cannot be watched does not reply, but is within the time for its start.
+    pub(super) fn has_silent_start(&self) -> bool {
+        let timeout = self.system.start_timeout().unwrap_or(START_TIMEOUT);
+        let starts = lock(&self.starts).clone();
+        starts.into_iter().any(|(id, start)| {
+            start.began.elapsed() < timeout
+                && self.system.is_listening(id).is_none()
+                && self.is_alive(id)
+                && self.status(id).is_none()
+        })
+    }
+
     /// Whether a node does not listen yet, or has had little time to serve after a slow start.
     pub(super) fn has_slow_start(&self) -> bool {
         let is_young = |start: &Start| match start.took {

@@ -67,6 +67,7 @@ impl<S: System + ?Sized> Nodes<S> {
             {
                 match written > since && self.is_ready(id) {
                     true => self.has_served(id),
+                    false if self.has_silent_start() => self.watch_anew(id),
                     false => self.revive(id, wound, "does not serve")?,
                 }
             }
@@ -110,6 +111,10 @@ impl<S: System + ?Sized> Nodes<S> {
         if let Some(wound) = wounds.get_mut(&id) {
             (wound.watched, wound.is_same_process) = (Some(Instant::now()), false);
         }
+    }
+
+    fn watch_anew(&self, id: NodeId) {
+        lock(&self.wounds).entry(id).and_modify(|wound| wound.watched = Some(Instant::now()));
     }
 
     fn has_served(&self, id: NodeId) {
