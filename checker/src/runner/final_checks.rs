@@ -180,7 +180,8 @@ fn unfinished_change(context: &RunContext<'_>, is_cancelled: &dyn Fn() -> bool) 
     let groups = context.nodes.system().groups().len() as u32;
     let deadline = Instant::now() + RECOVERY + CHANGE_TIME_PER_GROUP * groups;
     loop {
-        let node = context.nodes.changing().filter(|_| !is_cancelled())?;
+        let can_end = || !is_cancelled() && context.nodes.given_up().is_empty();
+        let node = context.nodes.changing().filter(|_| can_end())?;
         if Instant::now() >= deadline {
             return Some(node);
         }

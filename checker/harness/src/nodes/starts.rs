@@ -63,13 +63,14 @@ impl<S: System + ?Sized> Nodes<S> {
         lock(&self.starts).get(&id).is_some_and(is_fresh)
     }
 
-    /// Whether a node whose port cannot be watched does not reply, but is within the time for its start.
+    /// Whether a node does not reply, but is within the time for its start. Its port may be open already, or
+    /// be unknown. A process that has met a fault of its disk does not count.
     pub(super) fn has_silent_start(&self) -> bool {
         let timeout = self.system.start_timeout().unwrap_or(START_TIMEOUT);
-        let starts = lock(&self.starts).clone();
+        let (starts, wounded) = (lock(&self.starts).clone(), self.wounded());
         starts.into_iter().any(|(id, start)| {
             start.began.elapsed() < timeout
-                && self.system.is_listening(id).is_none()
+                && !wounded.contains(&id)
                 && self.is_alive(id)
                 && self.status(id).is_none()
         })

@@ -64,6 +64,7 @@ impl<S: System + ?Sized> Nodes<S> {
                 && let Some(since) = wound.watched.map(|watched| watched.max(calm))
                 && since.elapsed() >= grace
                 && !self.has_slow_start()
+                && self.changing() != Some(id)
             {
                 match written > since && self.is_ready(id) {
                     true => self.has_served(id),
