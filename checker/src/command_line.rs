@@ -21,7 +21,7 @@ mod running;
 mod stop;
 mod verifying;
 
-pub use maelstrom::MaelstromLine;
+pub use maelstrom::{MaelstromLine, lacking_command};
 use running::RunLine;
 pub use stop::Stop;
 use stop::unusable;

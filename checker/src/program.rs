@@ -30,6 +30,7 @@ fn run(command: Command, given: Vec<String>) -> Result<u8, Stop> {
         Command::Verify(line) => code(verifier::verify(&line.settings(given)?), failed),
         Command::Run(line) => perform(&line.campaign(&given)?),
         Command::Maelstrom(MaelstromLine::Test(line)) => perform(&line.campaign(&given)?),
+        Command::Maelstrom(MaelstromLine::Demo) => return Err(command_line::lacking_command()),
         Command::Serve(options) | Command::Maelstrom(MaelstromLine::Serve(options)) => {
             code(done(serve::serve(&options)), |_| BAD_ARGUMENTS)
         }

@@ -172,7 +172,11 @@ impl Check {
         let (mut codes, mut rows, mut searched) = (Vec::new(), Vec::new(), Vec::new());
         let entries = entries(&self.model, &self.overrides)?;
         // The searches may take long.
-        self.with_report(|file| File::options().append(true).create(true).open(file).map(drop))?;
+        self.with_report(|file| match File::create_new(file) {
+            // A search that is interrupted must leave no empty page.
+            Ok(_) => fs::remove_file(file),
+            Err(_) => File::options().append(true).open(file).map(drop),
+        })?;
         for entry in entries {
             for search in searches(entry, &self.overrides) {
                 let wanted = self.only.as_ref().is_none_or(|text| search.bounds.contains(text));

@@ -16,7 +16,7 @@ pub use crate::linearizability::check::check_all_until;
 pub use crate::linearizability::verdict::observed;
 pub use crate::objects::causes::{Causes, cause};
 pub use crate::objects::check::check_with_causes;
-pub use crate::objects::weak::{Tallied, Tally, Weak, final_reads};
+pub use crate::objects::weak::{FinalPhase, Finals, Tallied, Tally, Weak, final_reads};
 
 pub mod kafka {
     pub use crate::history::kafka::*;

@@ -27,7 +27,7 @@ pub(super) fn check(
         history.objects.len(),
         |at, bounds| {
             let object = &history.objects[at];
-            let finals = final_reads(object, &history.events, settings.has_final_phase);
+            let finals = final_reads(object, &history.events, settings.final_phase);
             model.check(object, &history.values, initial.unwrap_or(0), &finals, bounds)
         },
         |checked| objects::is_late(&checked.verdict),

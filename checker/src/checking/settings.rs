@@ -1,5 +1,6 @@
 //! All options of `checker verify`.
 
+use quorate_consistency::internal::FinalPhase;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
@@ -24,8 +25,8 @@ pub struct Settings {
     /// The level at which transactions must be possible. `None`: the strictest that the file can be
     /// checked for.
     pub consistency: Option<Level>,
-    /// Whether the test is known to end with a final read of each process, even if none is marked.
-    pub has_final_phase: bool,
+    /// What is known about the final reads of the test.
+    pub final_phase: FinalPhase,
     /// How events are interpreted.
     pub pairing: Pairing,
     /// Limits for each key, or for all transactions.

@@ -5,6 +5,7 @@ use std::io::Read;
 use std::path::Path;
 
 use clap::ValueEnum;
+use quorate_consistency::internal::FinalPhase;
 
 use super::{Model, Settings};
 use crate::records;
@@ -16,15 +17,18 @@ const HEAD_BYTES: u64 = 256 << 10;
 /// Returns the settings for the test in `dir`, if it has a workload of Maelstrom and the user has chosen no
 /// model.
 pub fn of_test(settings: &Settings, dir: &Path) -> Option<Settings> {
-    let (workload, level) = in_log(dir).or_else(|| in_run(dir))?;
+    let of_jepsen = in_log(dir).map(|test| (test, FinalPhase::Certain));
+    let ((workload, level), final_phase) =
+        of_jepsen.or_else(|| Some((in_run(dir)?, FinalPhase::Marked)))?;
     let model = Model::of_maelstrom(&workload).filter(|_| settings.model.is_none())?;
-    let mut settings = Settings { model: Some(model), has_final_phase: true, ..settings.clone() };
+    let mut settings = Settings { model: Some(model), final_phase, ..settings.clone() };
     settings.notes.push(format!("workload {workload}, as in the test"));
     let has_transactions = matches!(model, Model::ListAppend | Model::RwRegister);
     if let Some(level) = level.filter(|_| has_transactions && settings.consistency.is_none()) {
         settings.consistency = Some(level);
         settings.notes.push(format!("checked as {}", level.name()));
     }
+    settings.notes.push(String::from("the history alone, without availability and crashes"));
     Some(settings)
 }
 

@@ -22,6 +22,15 @@ use crate::workloads::maelstrom;
 pub enum MaelstromLine {
     Test(Box<TestLine>),
     Serve(serve::Options),
+    #[command(hide = true, alias = "doc")]
+    Demo,
+}
+
+/// The error for [`MaelstromLine::Demo`].
+pub fn lacking_command() -> Stop {
+    unusable(String::from(
+        "the checker lacks Maelstrom's commands demo and doc; use `test --bin FILE`, and see `test --help`",
+    ))
 }
 
 /// Run one workload of Maelstrom on a program
@@ -211,6 +220,8 @@ impl TestLine {
         }
         let is_on = |is_on: bool| is_on.then(|| String::from("yes"));
         let arguments = Vec::from_iter(self.arguments.iter().map(|word| quoted(word)));
+        // In Maelstrom, each echo must come back.
+        let needs_all = self.workload == "echo" && ["none", "partition"].contains(&&*self.nemesis);
         let set = [
             ("program", Some(self.bin.clone())),
             ("arguments", Some(arguments.join(" ")).filter(|it| !it.is_empty())),
@@ -220,7 +231,10 @@ impl TestLine {
             ("latency", self.latency.clone()),
             ("latency_dist", self.latency_dist.clone()),
             ("topology", self.topology.clone()),
-            ("availability", self.availability.clone()),
+            (
+                "availability",
+                self.availability.clone().or(needs_all.then(|| String::from("total"))),
+            ),
             ("max_txn_length", self.max_txn_length.clone()),
             ("max_writes_per_key", self.max_writes_per_key.clone()),
             ("final_wait", self.final_wait.clone()),

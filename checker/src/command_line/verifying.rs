@@ -139,7 +139,7 @@ impl VerifyLine {
             files: self.files,
             file_time,
             deadline: None,
-            has_final_phase: false,
+            final_phase: quorate_consistency::internal::FinalPhase::Unknown,
             notes: Vec::new(),
             clock_skew: self.clock_skew,
             report: self.report,

@@ -300,6 +300,8 @@ mod tests {
         Demands {
             requests: requests.map(|request| (request, request.kind != kill::POWER_LOSS)).collect(),
             wants_faults: true,
+            needs_only_successes: false,
+            may_need_no_peers: false,
             functions: vec!["read", "write", "cas"],
             failover: Duration::ZERO,
             finds_leader: true,
@@ -308,7 +310,11 @@ mod tests {
     }
 
     fn gaps(demands: &Demands, faults: &[Injected]) -> Vec<(String, Remedy)> {
-        let gaps = demands.gaps(&Evidence { ok: tally([20; 3]), faults: faults.to_vec() });
+        let gaps = demands.gaps(&Evidence {
+            ok: tally([20; 3]),
+            faults: faults.to_vec(),
+            are_links_unused: false,
+        });
         gaps.into_iter().map(|gap| (gap.reason, gap.remedy)).collect()
     }
 
@@ -381,7 +387,11 @@ mod tests {
     #[test]
     fn shortage_of_the_whole_run_explains_the_others() {
         let faults = vec![changed(fault("kill", "one"), |one| one.record.ok = Tally::default())];
-        let gaps = demands("kill").gaps(&Evidence { ok: tally([20, 20, 4]), faults });
+        let gaps = demands("kill").gaps(&Evidence {
+            ok: tally([20, 20, 4]),
+            faults,
+            are_links_unused: false,
+        });
         let reasons: Vec<&str> = gaps.iter().map(|gap| gap.reason.as_str()).collect();
         assert_eq!(reasons, ["only 4 cas operations succeeded"]);
     }

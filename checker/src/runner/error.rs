@@ -12,7 +12,7 @@ use crate::history::ReadError;
 use crate::nodes;
 use crate::records;
 use crate::stdio::located;
-use crate::verdict::{BAD_ARGUMENTS, CHECKER_FAILED};
+use crate::verdict::{BAD_ARGUMENTS, CHECKER_FAILED, Verdict};
 
 /// An error that prevents a verdict.
 #[derive(Debug)]
@@ -29,6 +29,8 @@ pub enum Error {
     File(ClusterError),
     /// The cluster could not be started.
     Cluster(nodes::Error),
+    /// A node has not started, although the user's program is all that it consists of.
+    Crashed(nodes::Error),
     /// A file, a socket or a signal handler failed.
     Io {
         /// The resource or task that failed.
@@ -53,6 +55,7 @@ impl Error {
             Error::NoProgram(_) | Error::Impossible(..) | Error::File(_) => BAD_ARGUMENTS,
             Error::Replay(error) | Error::Bundle(error) => error.code(),
             Error::Stopped => 0,
+            Error::Crashed(_) => Verdict::Crashed.code(),
             Error::Scheduled(code, _) => *code,
             _ => CHECKER_FAILED,
         }
@@ -95,7 +98,7 @@ impl fmt::Display for Error {
             Error::Stopped => f.write_str("the replay was stopped, and has no verdict"),
             Error::Scheduled(_, message) | Error::Unscheduled(message) => f.write_str(message),
             Error::File(error) => write!(f, "{error}"),
-            Error::Cluster(error) => write!(f, "{error}"),
+            Error::Cluster(error) | Error::Crashed(error) => write!(f, "{error}"),
             Error::Io { what, error } => write!(f, "{what}: {}", with_remedy(error)),
             Error::History(error) => write!(f, "cannot read the recorded history: {error}"),
         }

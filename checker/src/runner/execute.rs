@@ -135,7 +135,17 @@ pub(super) fn perform(
     nodes.aim(settings.aiming.clone(), patience, settings.seed);
     let is_cancelled = |_, _: &str| interrupts.received();
     let history = dir.history();
-    let recorder = (nodes.start_all_or_cancel(&is_cancelled).map_err(Error::from))
+    let of_start = |error| match error {
+        nodes::Error::Ended { .. }
+        | nodes::Error::NotReady { .. }
+        | nodes::Error::InitFailed(_)
+            if settings.as_maelstrom.is_some() =>
+        {
+            Error::Crashed(error)
+        }
+        error => Error::Cluster(error),
+    };
+    let recorder = (nodes.start_all_or_cancel(&is_cancelled).map_err(of_start))
         .and_then(|()| Recorder::create(&history).map_err(Error::file(&history)))
         .inspect_err(|error| write_failed_start(settings, dir, error))?;
     quorate_scheduler::guest::mark_origin();
@@ -207,11 +217,12 @@ pub(super) fn write_failed_start(settings: &Settings, dir: &RunDir, error: &Erro
     }
 }
 
-/// The results of a run without a load. It proves nothing, because the cause may be the description,
-/// the client or the machine.
+/// The results of a run without a load. It usually proves nothing, because the cause may be the
+/// description, the client or the machine.
 fn failed_start(settings: &Settings, error: &Error) -> Results {
+    let is_crash = error.code() == Verdict::Crashed.code();
     Results {
-        verdict: Verdict::Vacuous,
+        verdict: if is_crash { Verdict::Crashed } else { Verdict::Vacuous },
         exit_code: error.code(),
         reasons: vec![format!("the load did not start: {error}")],
         ended_early: true,
@@ -302,6 +313,11 @@ impl Performed {
                 id.0
             )
         }));
+        if settings.workload.is_of_maelstrom() {
+            outcome.reasons.extend(maelstrom::last_words(nodes, &load_results.ended));
+            let is_explained = nodes.system().breach().is_some() || !load_results.ended.is_empty();
+            outcome.overload.take_if(|_| is_explained);
+        }
         outcome.reasons.splice(0..0, client_mistakes::reasons(&mistakes));
         if let Some(system) = settings.system.as_ref().filter(|_| verdict == Verdict::Invalid) {
             let Settings { workload, nemesis, nodes, .. } = settings;

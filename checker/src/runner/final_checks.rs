@@ -55,7 +55,8 @@ pub(super) fn run(
     if context.nodes.system().breach().is_some() {
         return Ok(final_checks);
     }
-    let came_before = interrupts.received();
+    // Nobody who has interrupted a run wants to sit through the wait before its final reads.
+    let came_before = interrupts.received() && context.settings.workload.hooks.settling.is_none();
     let is_cancelled = || interrupts.received() && !came_before;
     context.proxy.heal();
     // The verdict already contains nodes that ended unexpectedly. Restart them to read their data.

@@ -4,12 +4,13 @@
 use std::fs;
 use std::io;
 use std::os::unix::fs::symlink;
+use std::process::ExitStatus;
 
 use quorate_client::wire::NodeId;
 use serde_json::{Value as Json, json};
 
 use crate::load::Totals;
-use crate::nodes::{Messages, Traffic};
+use crate::nodes::{Messages, Nodes, Traffic};
 use crate::records::{Results, RunDir, Settings};
 use crate::stdio::located;
 use crate::verdict::Verdict;
@@ -23,6 +24,14 @@ pub(super) fn unavailability(settings: &Settings, totals: &Totals) -> Option<Str
         totals.invoked,
         if least == 1.0 { String::from("total") } else { least.to_string() }
     ))
+}
+
+/// The end of the log of the first node that has ended, as lines.
+pub(super) fn last_words(nodes: &Nodes, ended: &[(NodeId, ExitStatus)]) -> Vec<String> {
+    let Some((id, _)) = ended.first() else { return Vec::new() };
+    let tail = nodes.log_tail(*id);
+    let heading = (!tail.is_empty()).then(|| format!("the last lines of node-logs/n{}.log:", id.0));
+    heading.into_iter().chain(tail.lines().map(|line| format!("  {line}"))).collect()
 }
 
 pub(super) fn messages_line(Messages { clients, servers }: Messages, totals: &Totals) -> String {

@@ -1,7 +1,8 @@
 //! The schedule of a run, which has a fault for every request, and what it must prove.
 
 use super::coverage::Demands;
-use crate::faults::{self, FaultRequest, GAP_MS, Kind, Schedule, Script, Step, aim};
+use crate::faults::kinds::partition::PARTITION;
+use crate::faults::{self, Aim, FaultRequest, GAP_MS, Kind, Schedule, Script, Shape, Step, aim};
 use crate::records::Settings;
 
 /// Number of faults in the sweep of a cluster, and in that of a single node, which recovers faster.
@@ -29,6 +30,13 @@ impl Settings {
             for Step { at_ms, heal_ms, .. } in &mut drawn.steps {
                 (*at_ms, *heal_ms) = (*at_ms + end_ms, *heal_ms + end_ms);
             }
+        }
+        if self.as_maelstrom.is_some() {
+            // A short run has only one partition, and many shapes leave a path around each cut.
+            let complete =
+                if self.nodes > 3 && self.seed % 2 == 1 { Shape::Halves } else { Shape::One };
+            let shapes = [Some(Aim::Links(complete)), None];
+            aim(&mut drawn, &shapes.map(|aim| FaultRequest { aim, ..PARTITION.into() }));
         }
         aim(&mut drawn, &requests);
         if self.as_maelstrom.is_some() {
@@ -122,6 +130,8 @@ impl Settings {
 
 #[cfg(test)]
 mod tests {
+    use quorate_client::wire::NodeId;
+
     use super::*;
     use crate::command_line::tests::campaign;
     use crate::faults::kinds::{clock::CLOCK, pause::PAUSE};

@@ -25,6 +25,7 @@ impl Settings {
         let library = self.sets_rates().then(Library::find).flatten();
         // If disks were requested by name, the attempt to mount them reports what is missing.
         let no_disks = (self.is_all && self.has_disks()).then(disks).and_then(Result::err);
+        let mut spared = Vec::new();
         for kind in self.nemesis.clone() {
             let is_required = !self.is_all || self.named_kinds().contains(&kind);
             let why = match self.refusal(kind, library.is_some()) {
@@ -41,9 +42,17 @@ impl Settings {
                 refusal => refusal.or(no_disks.clone().filter(|_| kind.needs == Needs::Disks)),
             };
             if let Some(why) = why {
-                self.remark(format!("leaving out {kind} faults: {why}"));
+                match self.as_maelstrom {
+                    // The reasons name settings that this command line lacks.
+                    Some(_) => spared.push(kind.name),
+                    None => self.remark(format!("leaving out {kind} faults: {why}")),
+                }
                 self.nemesis.retain(|other| *other != kind);
             }
+        }
+        if !spared.is_empty() {
+            let kinds = spared.join(", ");
+            self.remark(format!("leaving out faults that a sound node may not survive: {kinds}"));
         }
         if let Some(warning) = self.unfairness() {
             self.remark(warning.to_string());

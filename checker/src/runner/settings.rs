@@ -143,6 +143,7 @@ impl Settings {
             checking::Model::of_maelstrom(self.workload.name)
         {
             (settings.model, settings.pairing.keyed) = (Some(model), Keyed::No);
+            settings.final_phase = quorate_consistency::internal::FinalPhase::Marked;
         }
         settings
     }

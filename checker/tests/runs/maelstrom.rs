@@ -188,6 +188,15 @@ fn each_mistake_of_a_node_is_quoted_with_its_remedy() {
             r#"say '"type":"echo_ok","echo":1'"#.into(),
             "a reply needs `in_reply_to`, here 1",
         ),
+        ("echo", r#"say '"type":"echo_ok","in_reply_to":99'"#.into(), "a request that was sent"),
+        ("echo", r#"say '"type":"echo_ok","in_reply_to":"1"'"#.into(), "must be an integer"),
+        ("echo", reply(r#""type":"error","code":"10""#), "`code` of an error"),
+        (
+            "echo",
+            format!(r#"to='"src":"'$src'","dest":"n0"'; {}"#, reply(r#""type":"echo_ok""#)),
+            "must exchange `src` and `dest`",
+        ),
+        ("echo", "echo 'last words' >&2; exit 1".into(), "last words"),
         ("echo", reply(r#""type":"echo""#), "expected the type echo_ok"),
         (
             "unique-ids",
@@ -211,6 +220,50 @@ fn each_mistake_of_a_node_is_quoted_with_its_remedy() {
 }
 
 #[test]
+fn echo_must_come_back_and_a_node_must_start() {
+    let course = Course::new();
+    let line = "maelstrom test -w echo --node-count 1 --time-limit 1 --rate 20 --bin wrong";
+    let refuses = r#"say '"type":"error","code":11,"in_reply_to":'"$id""#;
+    write_script(&course.file("wrong"), &SHELL_NODE.replace("ON_REQUEST", refuses));
+    course.expect(line, 1, &["not available"]);
+    fs::write(course.file("wrong"), "import sys\nprint(1)\n").expect("ours");
+    course.expect(line, 4, &["ended unexpectedly", "a script needs a first line"]);
+    assert_eq!(read_json(&course.file("store/latest/results.json"))["verdict"], "crashed");
+    course.expect("maelstrom demo", 254, &["lacks Maelstrom's commands"]);
+}
+
+#[test]
+fn run_that_ends_before_its_final_reads_accuses_no_read_of_a_loss() {
+    let course = Course::new();
+    let forgets = r#"case $line in
+        *'"type":"add"'*) say '"type":"add_ok","in_reply_to":'"$id"; added=1 ;;
+        *) say '"type":"read_ok","value":VALUE,"in_reply_to":'"$id"; [ -z "$added" ] || exit 1 ;;
+        esac"#;
+    for (workload, value) in [("g-set", "[]"), ("pn-counter", "99")] {
+        let script = SHELL_NODE.replace("ON_REQUEST", &forgets.replace("VALUE", value));
+        write_script(&course.file("wrong"), &script);
+        let line = format!("maelstrom test -w {workload} --node-count 1 --rate 50 --bin wrong");
+        let said = course.expect(&line, 4, &["ended unexpectedly"]);
+        assert!(!said.contains("lost element") && !said.contains("wrong sum"), "{said}");
+    }
+}
+
+#[test]
+fn first_partition_leaves_no_path_around_it() {
+    let Some(course) = Course::in_virtual_time() else { return };
+    for seed in 1..=6 {
+        let line = format!(
+            "maelstrom test -w echo --time-limit 2 --nemesis partition --deterministic --seed {seed} --bin node echo"
+        );
+        course.expect(&line, 0, &[]);
+        let history =
+            fs::read_to_string(course.file("store/latest/history.jsonl")).expect("a file");
+        let first = history.split_once("\"partition ").expect("a partition").1;
+        assert!(first.starts_with("one") || first.starts_with("halves"), "{first}");
+    }
+}
+
+#[test]
 fn program_or_option_that_cannot_work_is_refused_in_one_line() {
     let course = Course::new();
     fs::write(course.file("plain"), "#!/bin/sh\n").expect("ours");
@@ -229,6 +282,7 @@ fn program_or_option_that_cannot_work_is_refused_in_one_line() {
     }
     for (options, words) in [
         ("--bin absent", "the node absent is missing"),
+        ("--bin .", "is a directory"),
         ("--bin plain", "chmod +x plain"),
         ("--bin dos", "ends with CRLF"),
         ("--bin marked", "byte order mark"),

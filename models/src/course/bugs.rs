@@ -32,7 +32,7 @@ impl Bug {
             }
             Bug::Round => {
                 "The leader adopts a log, but does not record that it has accepted it in its own round. At the \
-                 next election, what it decides now ranks below an older log that was never decided."
+                 next election, what it decides now can lose against a log that lacks it."
             }
             Bug::Index => {
                 "The follower takes this message without knowing the index to which it belongs. The message \

@@ -224,8 +224,8 @@ impl CheckedModel for Course {
             ("na", "the round in which the sender has accepted its log"),
             ("ld", "the number of decided commands"),
             ("[ab], suffix", "a log with the commands a and b; the end of a log"),
-            ("Prepare", "a new leader collects the logs of a majority"),
-            ("Accept", "the leader sends a command; AcceptSync sends its log"),
+            ("Prepare, Promise", "a new leader asks for the logs of a majority; a reply"),
+            ("Accept, Accepted", "the leader sends a command, or with AcceptSync its log; a reply"),
             ("Decide", "a majority has accepted, so the command is decided"),
         ]
     }

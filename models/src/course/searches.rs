@@ -56,6 +56,7 @@ fn fault(shown: Bug, version: &str, bugs: &[Bug], overrides: &Overrides) -> Sear
     let left = overrides.budget(own);
     // On FIFO links, no message arrives twice.
     let left = if fifo { Budget { duplicates: 0, ..left } } else { left };
+    let leaders = &leaders[..leaders.len().min(left.elections.into())];
     let course =
         Course { version: version.to_string(), bugs: bugs.to_vec(), ..course(fifo, left, leaders) };
     Search {

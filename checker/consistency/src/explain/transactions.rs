@@ -394,7 +394,8 @@ impl Explainer<'_> {
         let value = observation.value.map_or(String::new(), |value| self.value(value).to_string());
         match observation.anomaly {
             Anomaly::GarbageRead => {
-                format!("T1 read {value} in key {key}, where it was never written")
+                let hint = if value == "0" { "; a missing key must be read as null" } else { "" };
+                format!("T1 read {value} in key {key}, where it was never written{hint}")
             }
             Anomaly::DuplicateElements => {
                 format!("T1 read {value} twice in list {key}, but it was appended once")

@@ -20,7 +20,7 @@ mod queue;
 mod set;
 mod watch;
 
-pub use finals::final_reads;
+pub use finals::{FinalPhase, Finals, final_reads};
 
 /// What an object promises, if that is less than linearizability.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -84,14 +84,14 @@ impl Weak {
         }
     }
 
-    /// `initial`: the first value of a counter. `finals`: from [`final_reads`]. Fails with the rank of an event that does not fit the
-    /// object, and the reason.
+    /// `initial`: the first value of a counter. Fails with the rank of an event that does not fit the object,
+    /// and the reason.
     pub fn check(
         self,
         history: &ObjectHistory,
         values: &Values,
         initial: i128,
-        finals: &[Rank],
+        finals: &Finals,
         bounds: &Bounds,
     ) -> Result<Tallied, (Rank, String)> {
         let functions: &[Function] = match self {
@@ -129,10 +129,11 @@ impl Weak {
         history: &ObjectHistory,
         values: &Values,
         initial: Counter,
-        finals: &[Rank],
+        finals: &Finals,
         bounds: &Bounds,
     ) -> Result<Tallied, (Rank, String)> {
-        let finals = if finals.is_empty() { finals::inferred(history) } else { finals.to_vec() };
+        let is_known = finals.are_missing || !finals.reads.is_empty();
+        let finals = if is_known { finals.reads.clone() } else { finals::inferred(history) };
         let finals =
             (self == Weak::PnCounter).then(|| Vec::from_iter(finals.iter().map(|at| at.0.into())));
         let mut omitted = Causes::new();
@@ -155,8 +156,7 @@ type Recorded = Operation<Done>;
 /// What the rules have found so far.
 struct Found<'a> {
     values: &'a Values,
-    /// The invocations of the final reads, in order.
-    finals: &'a [Rank],
+    finals: &'a Finals,
     lags: Vec<Option<(Rank, Rank)>>,
     violations: Vec<Violation>,
     omitted: Causes,

@@ -63,7 +63,13 @@ fn agrees(
         let calls: Vec<Call> = calls.collect();
         let (text, (is_valid, counts)) = (text(&calls), expected(&calls));
         let history = history::read(text.as_bytes(), None, &Pairing::default()).expect("a history");
-        let checked = model.check(&history.objects[0], &history.values, 0, &[], &Bounds::default());
+        let checked = model.check(
+            &history.objects[0],
+            &history.values,
+            0,
+            &Default::default(),
+            &Bounds::default(),
+        );
         let Tallied { verdict, tally, .. } = checked.expect("it fits");
         let found = matches!(verdict.expect("the proof is right"), Verdict::Valid { .. });
         assert_eq!(found, is_valid, "SEED={seed}\n{text}");

@@ -150,8 +150,13 @@ fn damage(messages: &mut Vec<Json>, kind: usize, random: &mut Rng) {
 fn is_valid(events: &[Json]) -> bool {
     let text: String = events.iter().map(|event| format!("{event}\n")).collect();
     let history = history::read(text.as_bytes(), None, &Default::default()).expect(&text);
-    let checked =
-        Weak::Watch.check(&history.objects[0], &history.values, 0, &[], &Bounds::default());
+    let checked = Weak::Watch.check(
+        &history.objects[0],
+        &history.values,
+        0,
+        &Default::default(),
+        &Bounds::default(),
+    );
     let checked = checked.expect("all operations are well-formed");
     matches!(checked.verdict, Ok(Verdict::Valid { .. })) && !checked.is_vacuous
 }

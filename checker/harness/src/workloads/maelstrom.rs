@@ -61,16 +61,17 @@ static UNIQUE_IDS: Workload = Workload {
     ..plain()
 };
 
-/// Defines a workload that changes one object and reads it, and whose nodes agree in the end.
+/// Defines a workload that changes one object and reads it, and whose nodes agree in the end. As in Maelstrom,
+/// one of `$of` operations is a change; the figure of messages for each operation depends on that.
 macro_rules! eventual {
-    ($item:ident, $name:literal, $help:literal, $write:literal, $argument:expr) => {
+    ($item:ident, $name:literal, $help:literal, $write:literal, $of:literal, $argument:expr) => {
         static $item: Workload = Workload {
             name: $name,
             help: $help,
             functions: &[READ, Function::write($write)],
             next: |draws, seen| {
                 let argument: fn(&mut Draws, &SeenValues) -> Json = $argument;
-                match draws.random.bool() {
+                match draws.random.u8(..$of) == 0 {
                     true => $item.call($write, 0, argument(draws, seen)),
                     false => $item.call("read", 0, ()),
                 }
@@ -93,10 +94,11 @@ eventual!(
     "broadcast",
     "Maelstrom: bring each message to all nodes",
     "broadcast",
+    2,
     element
 );
-eventual!(G_SET, "g-set", "Maelstrom: a set that only grows", "add", element);
-eventual!(G_COUNTER, "g-counter", "Maelstrom: a counter that only grows", "add", |draws, _| {
+eventual!(G_SET, "g-set", "Maelstrom: a set that only grows", "add", 2, element);
+eventual!(G_COUNTER, "g-counter", "Maelstrom: a counter that only grows", "add", 3, |draws, _| {
     draws.random.i64(0..5).into()
 });
 eventual!(
@@ -104,6 +106,7 @@ eventual!(
     "pn-counter",
     "Maelstrom: a counter that grows and shrinks",
     "add",
+    2,
     |draws, _| { draws.random.i64(-5..5).into() }
 );
 

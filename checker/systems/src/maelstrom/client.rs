@@ -158,10 +158,13 @@ impl NodeClient {
         let replies = replies
             .ok_or_else(|| Completion::NotExecuted(format!("{} is down", node_name(node))))?;
         let Ok((by, mut reply)) = replies.recv_timeout(timeout) else {
-            lock(&self.network.0).give_up(self.process);
+            let stray = lock(&self.network.0).give_up(self.process);
+            let instead = stray.map_or(String::new(), |id| {
+                format!(" with `in_reply_to` {}, but only with {id}", self.count)
+            });
+            let name = node_name(node);
             return Err(Completion::Indeterminate(format!(
-                "{} did not reply to {kind}",
-                node_name(node)
+                "{name} did not reply to {kind}{instead}"
             )));
         };
         let in_words = |reply: &Json| {
@@ -179,6 +182,9 @@ impl NodeClient {
             }
             (Some(code), _) if reply["type"] == "error" && DEFINITE.contains(&code) => {
                 return Err(Completion::NotExecuted(in_words(&reply)));
+            }
+            _ if reply["type"] == "error" && reply["code"].is_string() => {
+                String::from("`code` of an error must be an integer")
             }
             _ if reply["type"] == "error" => {
                 return Err(Completion::Indeterminate(in_words(&reply)));

@@ -135,7 +135,11 @@ impl System for Maelstrom {
     }
 
     fn advice(&self, status: ExitStatus) -> Option<String> {
-        status.success().then(|| String::from("a node must read messages until its input ends"))
+        let advice = match program::lacks_interpreter(&self.options.program) {
+            true => Some("a script needs a first line such as #!/usr/bin/env python3"),
+            false => status.success().then_some("a node must read messages until its input ends"),
+        };
+        advice.map(String::from)
     }
 
     fn status(&self, _: NodeId) -> Option<Status> {

@@ -74,6 +74,8 @@ struct Request {
     kind: String,
     id: u64,
     replies: Sender<(NodeId, Json)>,
+    /// The `in_reply_to` of the latest reply that came meanwhile, and belongs to an earlier request.
+    stray: Option<u64>,
 }
 
 #[derive(Clone, Copy)]
@@ -171,23 +173,29 @@ impl Network {
         to: NodeId,
         body: &Json,
     ) -> Option<Receiver<(NodeId, Json)>> {
-        (self.nodes[&to].stage == Stage::Ready).then_some(())?;
+        (self.nodes[&to].stage == Stage::Ready && self.breach.is_none()).then_some(())?;
         let (replies, receiver) = mpsc::channel();
         let (kind, id) = (body["type"].as_str()?.to_string(), body["msg_id"].as_u64()?);
-        self.requests.insert(client, Request { kind, id, replies });
+        self.requests.insert(client, Request { kind, id, replies, stray: None });
         self.send_as_client(client, to, body);
         Some(receiver)
     }
 
-    /// Ends the wait of a client.
-    pub fn give_up(&mut self, client: u64) {
-        self.requests.remove(&client);
+    /// Ends the wait of a client. Returns the id of an earlier request to which it got a reply instead.
+    pub fn give_up(&mut self, client: u64) -> Option<u64> {
+        self.requests.remove(&client)?.stray
     }
 
     /// Notes a mistake in a reply.
     pub fn refuse(&mut self, by: NodeId, kind: &str, reply: &Json, why: &str) {
         let (name, reply) = (node_name(by), excerpt(reply.to_string().as_bytes()));
-        self.breach.get_or_insert(format!("{name} replied to {kind} with {reply}: {why}"));
+        self.note_breach(format!("{name} replied to {kind} with {reply}: {why}"));
+    }
+
+    /// Ends the waits of all clients, because the run is over.
+    fn note_breach(&mut self, sentence: String) {
+        self.breach.get_or_insert(sentence);
+        self.requests.clear();
     }
 
     fn node(&mut self, id: NodeId) -> &mut Node {
@@ -286,8 +294,7 @@ impl Network {
     }
 
     fn complain(&mut self, by: NodeId, line: &[u8], why: &str) {
-        self.breach
-            .get_or_insert_with(|| format!("{} printed {}: {why}", node_name(by), excerpt(line)));
+        self.note_breach(format!("{} printed {}: {why}", node_name(by), excerpt(line)));
     }
 
     /// Takes a line that a node has printed into these pipes.
@@ -312,7 +319,11 @@ impl Network {
                 false => self.take_reply(by, client, body),
             };
         }
+        let is_reply = || body.get().contains("\"in_reply_to\"");
         match self.route(by, &dest) {
+            Some(Route::Direct(_)) if number(&src, 'c').is_some() && is_reply() => {
+                self.complain(by, printed, "a reply must exchange `src` and `dest` of its request")
+            }
             Some(route) if self.route(by, &src).is_some() || number(&src, 'c').is_some() => {
                 self.travel(route, line)
             }
@@ -366,15 +377,17 @@ impl Network {
     /// Whether `reply` belongs to the request of this type and id. Notes a mistake if it is only meant to.
     fn is_reply(&mut self, by: NodeId, (kind, id): (&str, u64), reply: &Json) -> bool {
         let is_meant = reply["type"] == "error" || reply["type"] == format!("{kind}_ok");
-        if is_meant && !reply["in_reply_to"].is_number() {
-            self.refuse(
-                by,
-                kind,
-                reply,
-                &format!(
-                    "a reply needs `in_reply_to`, here {id}: copy the `msg_id` of its request"
-                ),
-            );
+        let mistake = match &reply["in_reply_to"] {
+            Json::Null => Some("a reply needs `in_reply_to`"),
+            named if !named.is_number() => Some("`in_reply_to` must be an integer"),
+            named if named.as_f64() > Some(id as f64) => {
+                Some("`in_reply_to` must name a request that was sent")
+            }
+            _ => None,
+        };
+        if let Some(mistake) = mistake.filter(|_| is_meant) {
+            let why = format!("{mistake}, here {id}: copy the `msg_id` of its request");
+            self.refuse(by, kind, reply, &why);
         }
         reply["in_reply_to"].as_f64() == Some(id as f64)
     }
@@ -385,7 +398,8 @@ impl Network {
             // The client may just have given up.
             let _ = request.replies.send((by, reply));
         } else if self.breach.is_none() {
-            self.requests.insert(client, request);
+            let stray = reply["in_reply_to"].as_u64().or(request.stray);
+            self.requests.insert(client, Request { stray, ..request });
         }
     }
 

@@ -12,7 +12,8 @@ pub(crate) fn check_program(program: &Path, named: &str) -> Result<(), String> {
     let name = quoted(named);
     if !program.is_file() {
         let remedy = "give the path of an executable file, with --bin or --set program=./node";
-        return Err(format!("the node {name} is missing: {remedy}"));
+        let state = if program.is_dir() { "a directory" } else { "missing" };
+        return Err(format!("the node {name} is {state}: {remedy}"));
     }
     if access(program, Access::EXEC_OK).is_err() {
         return Err(format!("the node {name} is not executable; run: chmod +x {name}"));
@@ -42,4 +43,11 @@ pub(crate) fn check_program(program: &Path, named: &str) -> Result<(), String> {
         )),
         _ => Ok(()),
     }
+}
+
+/// Whether a program is a script without `#!`, which the shell runs, whatever its language is.
+pub(super) fn lacks_interpreter(program: &Path) -> bool {
+    let mut head = [0; 2];
+    let read = File::open(program).and_then(|mut file| file.read_exact(&mut head));
+    read.is_ok() && ![*b"#!", *b"\x7fE"].contains(&head)
 }

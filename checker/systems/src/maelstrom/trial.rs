@@ -61,8 +61,10 @@ fn try_workload(
     let mut last = String::new();
     for _ in 0..TRIES {
         let write = client.perform(0, &(workload.final_write)(0, String::new()));
-        let completion =
-            if write.is_ok() { client.perform(0, &generator.draw(&seen)) } else { write };
+        let reads = workload.hooks.settling.iter().flat_map(|settling| (settling.first)(1));
+        let completion = reads.chain([generator.draw(&seen)]).fold(write, |last, operation| {
+            if last.is_ok() { client.perform(0, &operation) } else { last }
+        });
         match nodes.system().breach() {
             Some(breach) => return Ok(Err(breach)),
             None if completion.is_ok() => return Ok(Ok(())),

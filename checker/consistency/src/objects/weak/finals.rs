@@ -5,22 +5,40 @@ use hashbrown::HashMap;
 use crate::history::objects::{Function, ObjectHistory};
 use crate::history::{Events, Rank};
 
-/// Returns the invocations of the final reads, in order: of the reads that are marked `final?`, the last
-/// successful one of each process. `has_final_phase`: whether the test is known to end with a read of each
-/// process, so that no marks are needed.
-pub fn final_reads(history: &ObjectHistory, events: &Events, has_final_phase: bool) -> Vec<Rank> {
+/// What is known about the end of a test.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum FinalPhase {
+    /// Only its marks `final?` show whether it has final reads.
+    Unknown,
+    /// It ends with a read of each process, which may lack its mark.
+    Certain,
+    /// It has marked final reads, unless it was cut short.
+    Marked,
+}
+
+/// The final reads of an object.
+#[derive(Default)]
+pub struct Finals {
+    /// Their invocations, in order.
+    pub(super) reads: Vec<Rank>,
+    /// Whether the test has ended before them. No other read must then be complete.
+    pub(super) are_missing: bool,
+}
+
+/// Of the reads that are marked `final?`, returns the last successful one of each process.
+pub fn final_reads(history: &ObjectHistory, events: &Events, phase: FinalPhase) -> Finals {
     let marked = &events.notes().finals;
-    if marked.is_empty() {
-        return if has_final_phase { inferred(history) } else { Vec::new() };
+    if marked.is_empty() && phase == FinalPhase::Certain {
+        return Finals { reads: inferred(history), are_missing: false };
     }
     let marked = hashbrown::HashSet::<(u64, u64)>::from_iter(marked.iter().copied());
     let reads = super::completed(history, Function::Read).filter(|read| {
         events.line(read.invoke).is_some_and(|line| marked.contains(&(line.into(), read.process)))
     });
     let last = HashMap::<u64, Rank>::from_iter(reads.map(|read| (read.process, read.invoke)));
-    let mut finals = Vec::from_iter(last.into_values());
-    finals.sort();
-    finals
+    let mut reads = Vec::from_iter(last.into_values());
+    reads.sort();
+    Finals { are_missing: reads.is_empty() && phase == FinalPhase::Marked, reads }
 }
 
 /// The reads that are the last operations of their processes, and follow the events of all adds.

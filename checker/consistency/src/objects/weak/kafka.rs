@@ -145,7 +145,7 @@ fn check_losses(calls: &Calls<'_>, logs: &Logs<'_>, found: &mut Found<'_>) {
     let tail = calls.iter().rev().take_while(|call| !is_send(call));
     let is_poll =
         |(one, call): &&(&Recorded, Call)| matches!(call, Call::Poll(_)) && !one.is_indeterminate();
-    let last_poll = tail.clone().find(is_poll).filter(|_| !found.finals.is_empty());
+    let last_poll = tail.clone().find(is_poll).filter(|_| !found.finals.reads.is_empty());
     for sent in calls.iter().filter(is_send).flat_map(sightings) {
         let Sighting { key, offset, message, .. } = sent;
         let next = logs[key].polled.range(offset..).next().map(|(_, seen)| seen);

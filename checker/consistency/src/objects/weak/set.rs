@@ -60,12 +60,13 @@ pub(super) fn check(
         }
     }
     for &(read, values) in
-        reads.iter().filter(|(read, _)| found.finals.binary_search(&read.invoke).is_ok())
+        reads.iter().filter(|(read, _)| found.finals.reads.binary_search(&read.invoke).is_ok())
     {
         let returned = HashSet::<Value>::from_iter(values.iter().copied());
         for element in elements.iter_mut().filter(|element| !returned.contains(&element.value)) {
             // An element that is known only from a read may have arrived there just before.
-            let is_due = element.known().is_some_and(|known| known.complete < found.finals[0]);
+            let is_due =
+                element.known().is_some_and(|known| known.complete < found.finals.reads[0]);
             element.missed_by = element.missed_by.or(is_due.then_some(read));
         }
     }
@@ -115,7 +116,8 @@ impl<'a> Element<'a> {
         let known = self.known();
         let lacking = reads.get(self.streak).map(|(read, _)| *read);
         let missed = known.zip(lacking).filter(|(known, read)| known.complete < read.invoke);
-        let lost = known.zip(self.missed_by).or(missed.filter(|_| !self.is_stable));
+        let is_late = !self.is_stable && !found.finals.are_missing;
+        let lost = known.zip(self.missed_by).or(missed.filter(|_| is_late));
         let is_stable = self.is_stable && lost.is_none();
         found
             .lags
