@@ -159,7 +159,7 @@ fn simulator_meets_every_case_of_level_2() {
 fn bad_arguments_and_a_used_address_give_one_line() {
     let taken = std::net::TcpListener::bind("127.0.0.1:0").expect("some port is free");
     let address = taken.local_addr().expect("it is bound").to_string();
-    let cases: [&[&str]; 9] = [
+    let cases: [&[&str]; _] = [
         &["check", "raft"],
         &["explore", "all"],
         &["explore", "replication", "--only", "9 nodes"],

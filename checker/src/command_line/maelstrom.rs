@@ -31,6 +31,7 @@ pub fn lacking_command() -> Stop {
     unusable(String::from(
         "the checker lacks Maelstrom's commands demo and doc; use `test --bin FILE`, and see `test --help`",
     ))
+    .into()
 }
 
 /// Run one workload of Maelstrom on a program

@@ -6,9 +6,10 @@ use crate::history::objects::{Function, ObjectHistory};
 use crate::history::{Events, Rank};
 
 /// What is known about the end of a test.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum FinalPhase {
     /// Only its marks `final?` show whether it has final reads.
+    #[default]
     Unknown,
     /// It ends with a read of each process, which may lack its mark.
     Certain,
