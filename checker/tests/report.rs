@@ -338,7 +338,7 @@ fn report_names_system_version_settings_and_nodes() {
     let run = embedded(&page);
     assert_eq!(
         (&run["operations"]["node"], &run["violation_us"]),
-        (&json!([0, 0, 3]), &json!(6_000))
+        (&json!([null, null, 3]), &json!(6_000))
     );
 }
 
