@@ -4,13 +4,18 @@
 //! The client sets [`OF_LEVEL_2`] in the index of each [page request](crate::wire::RequestBody::Page).
 //! After the first one, `from` is a number of bytes to skip, 4, and the lowest key. In place of pairs, a
 //! page has the revision, 8, and the next bytes of the [stamped](super::stamped) pairs; none at the end.
+//!
+//! With [`OF_LEASES`] instead, `from` is a number of leases to skip, 8, and a page has the id and the seconds of
+//! the next ones, 8 each. Release 7925483 replies that it has no such copy.
 
 use super::{BLOCK_BYTES, pairs, put_stamped, successor};
-use crate::kv::mvcc::{Revision, Span, View};
-use crate::protocol::Malformed;
+use crate::kv::mvcc::{LeaseId, Revision, Span, View};
+use crate::protocol::{Index, Malformed};
 
 /// The flag in the index of a request.
 pub const OF_LEVEL_2: u64 = 1 << 63;
+/// The flag for the leases of a copy.
+pub const OF_LEASES: u64 = 1 << 62;
 
 /// Joins the pages of one copy.
 #[derive(Default)]
@@ -35,6 +40,25 @@ pub fn put(view: &View<'_>, from: &[u8], page: &mut Vec<u8>) {
             break;
         }
     }
+}
+
+/// All leases, with their seconds.
+pub fn all_leases<'a>(view: &View<'a>) -> impl Iterator<Item = (LeaseId, u64)> + use<'a> {
+    view.leases_from(Index::ZERO).map(|(id, lease)| (id, lease.ttl_s))
+}
+
+/// Appends the leases that `from` requests to `page`.
+pub fn put_leases(view: &View<'_>, from: &[u8], page: &mut Vec<u8>) {
+    let skipped = from.first_chunk().map_or(0, |count| u64::from_le_bytes(*count));
+    for (LeaseId(id), ttl_s) in all_leases(view).skip(skipped as usize).take(BLOCK_BYTES / 16) {
+        page.extend([id.to_le_bytes(), ttl_s.to_le_bytes()].as_flattened());
+    }
+}
+
+/// Reads what [`put_leases`] has appended.
+pub fn leases(page: &[u8]) -> impl Iterator<Item = (LeaseId, u64)> {
+    let pairs = page.as_chunks::<8>().0.as_chunks().0.iter();
+    pairs.map(|[id, ttl_s]| (LeaseId(i64::from_le_bytes(*id)), u64::from_le_bytes(*ttl_s)))
 }
 
 /// Splits what [`put`] has appended into the revision and the bytes of pairs.

@@ -9,7 +9,7 @@ use crate::protocol::Malformed;
 pub struct Head {
     /// The revision of the pairs.
     pub revision: Revision,
-    /// The leases to grant, with their seconds. Only a copy of etcd has any.
+    /// The leases to grant, with their seconds.
     pub leases: Vec<(LeaseId, u64)>,
 }
 

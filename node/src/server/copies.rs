@@ -45,7 +45,8 @@ impl Copies {
             return ResponseBody::Reply(Reply::NotFound);
         };
         let (applied, has_stamps) = (replica.status().applied, index.0 & pages::OF_LEVEL_2 != 0);
-        let index = Index(index.0 & !pages::OF_LEVEL_2);
+        let has_leases = index.0 & pages::OF_LEASES != 0;
+        let index = Index(index.0 & !(pages::OF_LEVEL_2 | pages::OF_LEASES));
         let index = match from {
             [] if applied < index => return ResponseBody::Busy,
             [] => applied,
@@ -71,12 +72,13 @@ impl Copies {
         page.extend_from_slice(&(store.key_count() as u64).to_le_bytes());
         let start = page.len();
         match store.view() {
+            Some(view) if has_leases => pages::put_leases(&view, from, &mut page),
             Some(view) if has_stamps => pages::put(&view, from, &mut page),
-            None if has_stamps => return ResponseBody::Reply(Reply::Malformed),
+            None if has_stamps || has_leases => return ResponseBody::Reply(Reply::Malformed),
             _ => store.put_page(from, BLOCK_BYTES, &mut page),
         }
         let is_large = |(key, value): (&[u8], &[u8])| key.len() + value.len() > PAIR_BYTES_MAX;
-        if !has_stamps && backup::pairs(&page[start..]).flatten().any(is_large) {
+        if !has_stamps && !has_leases && backup::pairs(&page[start..]).flatten().any(is_large) {
             return self.refuse_large_value(groups.now());
         }
         ResponseBody::Reply(Reply::Found(page.into()))

@@ -14,7 +14,7 @@ use crate::backup::{self, Head, Writer};
 use crate::command_line::Salvage;
 use crate::identity::{self, Identity, Record, Stored};
 use crate::kv::Store;
-use crate::kv::mvcc::{LeaseId, Span};
+use crate::kv::mvcc::Span;
 use crate::protocol::{
     Ballot, Contradiction, Durable, GroupId, Index, State, StateMachine, Summary,
 };
@@ -149,16 +149,10 @@ pub fn salvage(
             None => lost_groups.push(group.0),
         }
     }
+    // One at a time, to save memory. Only the first is verified before the question.
     let mut stores =
         chosen.iter().map(|(copy, group)| copy.state(*group, copy.groups[group].accepted().1));
-    // One at a time, to save memory. A cluster at level 2 has only the first.
     let first = stores.next().transpose()?;
-    if let Some(view) = first.as_ref().and_then(Store::view) {
-        let leased = view.leases_from(Index::ZERO).map(|(_, lease)| lease.keys().count() as u64);
-        if let count @ 1.. = leased.sum() {
-            let _ = writeln!(report, "LEFT OUT: {} with a lease.", counted(count, "key"));
-        }
-    }
     report += "POSSIBLY LOST: writes acknowledged by nodes whose directories were not given.\n";
     if !confirm(&report, cluster) {
         return Ok(None);
@@ -170,13 +164,15 @@ pub fn salvage(
     Ok(Some(Salvaged { key_count: writer.finish().map_err(failed)?, lost_groups }))
 }
 
-/// Writes the pairs of a store in the format of its level, without those that have a lease.
+/// Writes the pairs of a store in the format of its level.
 fn write_pairs(store: &Store, writer: &mut Writer) -> io::Result<()> {
     if let Some(view) = store.view() {
-        writer.set_head(&Head { revision: view.revision(), leases: Vec::new() });
-        let all = view.pairs(Span { key: &[], end: &[0] });
-        let mut kept = all.filter(|pair| pair.stamp().lease == LeaseId::NONE);
-        return kept.try_for_each(|pair| writer.pair(pair.key(), pair.stamp(), pair.value()));
+        writer.set_head(&Head {
+            revision: view.revision(),
+            leases: backup::pages::all_leases(&view).collect(),
+        });
+        let mut all = view.pairs(Span { key: &[], end: &[0] });
+        return all.try_for_each(|pair| writer.pair(pair.key(), pair.stamp(), pair.value()));
     }
     let mut from = Vec::new();
     loop {
