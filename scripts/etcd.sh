@@ -5,13 +5,14 @@
 #   patroni      two PostgreSQL servers under Patroni; the primary is killed, and the replica takes over
 #   python, node, rust   the libraries aetcd, etcd3 and etcd-client
 #   recipes      the recipes of docs/etcd.md
+#   switch       etcd's keys move here by a snapshot, into a cluster that etcd's flags form, and back again
 #   random       seeded random requests get the same replies as from etcd. SEED=N runs one seed instead of
 #                four, and REQUESTS=N sets the number for each (6000)
 # Libraries and Patroni are installed below target/etcd. Other programs are taken from PATH, and a missing
 # one is named. BIN=DIR names a build of this checkout. Exit code: 0 passed, 1 failed, 254 could not run.
 set -euo pipefail
 case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
-cases=(etcdctl kubernetes patroni python node rust recipes random)
+cases=(etcdctl kubernetes patroni python node rust recipes switch random)
 [ $# -gt 0 ] || set -- "${cases[@]}"
 root=$(cd "$(dirname "$0")/.." && pwd)
 here=$root/scripts/etcd
@@ -85,6 +86,10 @@ prepare() { # prepare CASE
         need etcdctl 'apt-get install etcd-client'
         need jq 'apt-get install jq'
         install_python
+        ;;
+    switch)
+        need etcd 'apt-get install etcd-server'
+        need etcdctl 'apt-get install etcd-client'
         ;;
     random) need etcd 'apt-get install etcd-server' ;;
     esac
@@ -270,6 +275,77 @@ case_recipes() {
     create http
     launch "$packages/python/bin/python" "$here/recipes.py" "$root/docs/etcd.md" "${urls[2]}"
     judge docs/etcd.md
+}
+
+as_etcd() { # as_etcd COMMAND...: starts the members 1 to 3 with the flags of etcd
+    local id
+    stop KILL "${!pids[@]}"
+    for id in 1 2 3; do
+        "$@" --name "m$id" --data-dir "$phase$id" --initial-cluster "$members" --listen-peer-urls "${peers[id]}" \
+            --initial-advertise-peer-urls "${peers[id]}" --listen-client-urls "${urls[id]}" \
+            --advertise-client-urls "${urls[id]}" </dev/null >>"$phase$id.log" 2>&1 &
+        pids[$id]=$!
+    done
+    for id in 1 2 3; do await "member $id serves" is_healthy "${urls[id]}"; done
+}
+
+ctl() { etcdctl --endpoints "${urls[2]}" --command-timeout 60s "$@"; }
+revision() { ctl get none --write-out fields | sed -n 's/^"Revision" : //p'; }
+
+contents() { # prints all keys with their revisions, and all leases
+    ctl get '' --from-key --write-out fields | sed '1,/RaftTerm/d'
+    ctl lease list | sort
+}
+
+write_and_save() { # changes keys of all kinds, and saves PHASE.db and PHASE.txt
+    local round lease
+    lease=$(ctl lease grant 3600 | cut -d ' ' -f 2)
+    for round in $(seq 20); do
+        { echo && seq -f "put $phase/$round/%g $(printf '%0300d' "$round")" 100 && printf '\n\n'; } | ctl txn
+    done
+    head -c 900000 /dev/urandom | ctl put "$phase/large"
+    ctl put --lease "$lease" "$phase/leased" x && ctl put shared "$phase" && ctl del --prefix "$phase/7/"
+    ctl snapshot save "$phase.db" 2>save.log || fail "no snapshot: $(tail -n 1 save.log)"
+    contents >"$phase.txt"
+    saved=$phase saved_revision=$(revision)
+} >/dev/null
+
+compare() { # compare TEXT
+    contents | cmp -s - "$saved.txt" || fail "$1: the keys or leases differ from $saved.txt"
+    [ "$(revision)" -ge "$saved_revision" ] || fail "$1: the revision is below $saved_revision"
+    echo "ok: $1: $(grep -c '^"Key"' "$saved.txt") keys are equal, at revision $(revision)"
+}
+
+case_switch() {
+    local id ports peers=() members='' phase=before saved saved_revision utility
+    cd "$(mktemp -d "$work/XXXXXX")"
+    curl_flags=()
+    read -r -a ports < <(free_ports 6)
+    for id in 1 2 3; do
+        urls[id]=http://127.0.0.1:${ports[id - 1]} peers[id]=http://127.0.0.1:${ports[id + 2]}
+        members+=${members:+,}m$id=${peers[id]}
+    done
+    as_etcd etcd
+    write_and_save
+
+    phase=here
+    as_etcd "$bin/quorate-etcd"
+    kv --cluster here1/cluster.json restore before.db >/dev/null || fail "kv does not restore the snapshot"
+    compare "from etcd"
+    write_and_save
+
+    phase=back
+    utility=$(command -v etcdutl || command -v etcdctl)
+    for id in 1 2 3; do
+        "$utility" snapshot restore here.db --name "m$id" --data-dir "back$id" --initial-cluster "$members" \
+            --initial-advertise-peer-urls "${peers[id]}" >restore.log 2>&1 || fail "$(tail -n 1 restore.log)"
+    done
+    as_etcd etcd
+    compare "back to etcd"
+    write_and_save
+    ctl defrag >/dev/null || fail "etcd cannot rewrite the restored file"
+    as_etcd etcd
+    compare "after further writes and a restart"
 }
 
 case_random() {

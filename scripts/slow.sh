@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The checks that are too slow for the gate, check.sh. CI runs them after it. Lists what it proved and what
-# it skipped. Needs git and cargo with clippy; uses etcd, chromium and cargo-deny if they are installed.
+# it skipped. Needs git and cargo with clippy; uses etcd, etcdctl, chromium and cargo-deny if they are installed.
 set -euo pipefail
 case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
 [ $# -eq 0 ] || {
@@ -16,6 +16,8 @@ waiting_lane() {
     tests waiting $((2 * $(nproc))) slow
     optional etcd 'apt-get install etcd-server' "random requests get the same replies as from etcd" \
         env BIN="$programs" scripts/etcd.sh random
+    optional etcdctl 'apt-get install etcd-client etcd-server' "snapshots move keys from etcd and back" \
+        env BIN="$programs" scripts/etcd.sh switch
     if command -v chromium >/dev/null && python3 -c 'import playwright' 2>/dev/null; then
         step "the explorer and the pages work in a browser" python3 checker/tests/pages.py "$programs"
     else

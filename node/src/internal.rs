@@ -22,6 +22,9 @@ pub use quorate_client::internal::transport::{Event, Transport};
 pub use quorate_client::internal::*;
 pub use quorate_terminal::{BAD_ARGUMENTS, Stop, counted};
 
+/// The highest limit for a write through etcd's API, and so for a value. It fits an entry and a block of a backup.
+pub const REQUEST_BYTES_MAX: usize = 7 << 20;
+
 /// The rules for a replica that may not vote yet.
 pub mod recovery {
     pub use crate::server::recovery::{Handling, may_answer, may_send, receive, tick};

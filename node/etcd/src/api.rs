@@ -8,6 +8,7 @@ pub mod kv;
 pub mod lease;
 pub mod lock;
 mod reading;
+pub mod snapshot;
 pub mod watch;
 
 use futures_util::stream::BoxStream;

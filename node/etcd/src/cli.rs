@@ -1,26 +1,40 @@
-//! The command line. No file is opened here.
+//! The command line. No file is opened here, except for etcd's `--config-file`.
 
+mod config_file;
+mod founding;
 mod settings;
+mod table;
 
 use std::ffi::OsString;
 use std::fmt;
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use clap::builder::BoolishValueParser;
+use clap::builder::{BoolishValueParser, PossibleValuesParser};
 use clap::error::ErrorKind;
 use clap::{ArgAction, Args, CommandFactory, FromArgMatches, Parser};
 use http::Uri;
-use node::internal::{Member, Run, Stop};
+use node::internal::{Member, REQUEST_BYTES_MAX, Run, Stop};
+use serde::{Deserialize, Serialize};
+use tracing::level_filters::LevelFilter;
+
+use crate::limits::Sizes;
+pub use founding::{Founding, Members};
+
+/// The version of etcd that a node reports by default. kubeadm refuses an earlier one.
+const ETCD_VERSION: &str = "3.5.24";
 
 const AFTER_HELP: &str = "\
 Examples:
   quorate-etcd                 one node on 127.0.0.1:2379, with its data in default.quorate
+  quorate-etcd --name a --initial-cluster a=http://10.0.0.1:2380,b=http://10.0.0.2:2380,c=http://10.0.0.3:2380
+                               a member of a cluster, as in etcd
   quorate-etcd --id 1 --cluster cluster.json --data n1 --listen-client-urls http://127.0.0.1:2379
                                a node of a cluster, after `quorate-node init` and `format`
   quorate-etcd export --help   how to save the keys of a running etcd as a backup
 
-Flags that etcd also has can be environment variables, such as ETCD_DATA_DIR for --data-dir.
+Settings of etcd can be flags, variables such as ETCD_DATA_DIR, or lines of a --config-file. Those that are not
+listed here get a warning, or are refused if the store would be less safe without them.
 
 Manual, in Quorate's repository:
   docs/etcd.md        TLS, supported calls, differences from etcd
@@ -33,18 +47,19 @@ Exit codes:
 
 /// Run a node of Quorate that also serves version 3 of etcd's API, as gRPC and as JSON
 ///
-/// Without --id, --cluster and --data, it runs a cluster of one node. Otherwise it is `quorate-node` with a
+/// It starts as etcd does, alone or with --initial-cluster. With --id, --cluster and --data it is `quorate-node` with a
 /// port for etcd's clients; both programs use the same files, and can be mixed in a cluster. The cluster
 /// must have one group. A new cluster serves etcd's API at once; a cluster that `quorate-node` has used
 /// needs `kv upgrade` first.
 #[derive(Debug, Parser)]
-#[command(name = "quorate-etcd", version, after_help = AFTER_HELP)]
+#[command(name = "quorate-etcd", version, after_help = AFTER_HELP, args_override_self = true)]
 pub struct Plan {
     #[command(flatten)]
     pub member: Option<Member>,
-    /// The data directory of a single-node cluster; created if it is missing
-    #[arg(long, value_name = "DIR", default_value = "default.quorate", conflicts_with = "Member")]
-    pub data_dir: PathBuf,
+    /// The directory for all files of this member; created if it is missing [default: default.quorate, or
+    /// NAME.quorate with several members]
+    #[arg(long, value_name = "DIR", conflicts_with = "Member")]
+    pub data_dir: Option<PathBuf>,
     #[command(flatten)]
     pub run: Run,
     /// The URLs at which to serve clients, separated by commas. With port 0, a free port is picked and logged
@@ -79,9 +94,42 @@ pub struct Plan {
     /// Serve other machines without client certificates: any client that reaches the port can read and write
     #[arg(long)]
     pub insecure: bool,
-    /// The variables of etcd that are set, and have no effect.
+    /// The most compares of a transaction, and the most steps of each branch
+    #[arg(long, value_name = "N", default_value_t = Sizes::OF_ETCD.steps as u32)]
+    #[arg(value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    max_txn_ops: u32,
+    /// The size of the largest write
+    #[arg(long, value_name = "N", default_value_t = Sizes::OF_ETCD.request_bytes as u32)]
+    #[arg(value_parser = clap::value_parser!(u32).range(1..=REQUEST_BYTES_MAX as i64))]
+    max_request_bytes: u32,
+    /// The version of etcd to report to clients and installers
+    #[arg(long, value_name = "X.Y.Z", default_value = ETCD_VERSION, value_parser = version)]
+    pub etcd_version: String,
+    /// etcd's name for --log
+    #[arg(long, value_name = "LEVEL", hide_possible_values = true)]
+    #[arg(value_parser = PossibleValuesParser::new(["debug", "info", "warn", "error", "panic", "fatal"]))]
+    log_level: Option<String>,
+    #[command(flatten)]
+    pub founding: Founding,
+    /// The settings of etcd that have no effect.
     #[arg(skip)]
-    pub ignored_variables: Vec<String>,
+    pub ignored_settings: Vec<String>,
+    /// Whether the program is called `etcd`, or has its flags for a cluster. It then has etcd's defaults.
+    #[arg(skip)]
+    pub is_as_etcd: bool,
+}
+
+impl Plan {
+    pub fn sizes(&self) -> Sizes {
+        Sizes { steps: self.max_txn_ops as usize, request_bytes: self.max_request_bytes as usize }
+    }
+}
+
+fn version(text: &str) -> Result<String, &'static str> {
+    let numbers = Vec::from_iter(text.split('.').map(str::parse::<u16>));
+    matches!(numbers[..], [Ok(_), Ok(_), Ok(_)])
+        .then(|| text.to_owned())
+        .ok_or("expected a version such as 3.6.5")
 }
 
 /// The files for `https` URLs.
@@ -101,10 +149,20 @@ pub struct Tls {
     #[arg(default_value_t = false, default_missing_value = "true", hide_default_value = true)]
     #[arg(hide_possible_values = true, value_parser = BoolishValueParser::new())]
     pub client_cert_auth: bool,
+    /// The cipher suites of TLS 1.2 to allow, separated by commas [default: all with ECDHE and AEAD]
+    #[arg(long, value_name = "NAMES", value_delimiter = ',')]
+    pub cipher_suites: Vec<String>,
+    /// The lowest version of TLS
+    #[arg(long, value_name = "VERSION", default_value = "TLS1.2", value_parser = ["TLS1.2", "TLS1.3"])]
+    pub tls_min_version: String,
+    /// The highest version of TLS
+    #[arg(long, value_name = "VERSION", default_value = "TLS1.3", value_parser = ["TLS1.2", "TLS1.3"])]
+    pub tls_max_version: String,
 }
 
 /// An `http` or `https` URL with a port, and without a path.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
 pub struct Url {
     pub has_tls: bool,
     /// A name or an address; one of IPv6 in brackets.
@@ -132,6 +190,20 @@ impl Url {
     }
 }
 
+impl TryFrom<String> for Url {
+    type Error = &'static str;
+
+    fn try_from(text: String) -> Result<Url, &'static str> {
+        Url::parse(&text)
+    }
+}
+
+impl From<Url> for String {
+    fn from(url: Url) -> String {
+        url.to_string()
+    }
+}
+
 impl fmt::Display for Url {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "http{}://{}:{}", if self.has_tls { "s" } else { "" }, self.host, self.port)
@@ -146,14 +218,23 @@ pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, Stop
             flag.required(false).requires_all(OF_MEMBER.into_iter().filter(|it| *it != name))
         })
     };
-    let grammar = OF_MEMBER.into_iter().fold(Plan::command(), all_or_none);
-    let is_own = |name: &str| grammar.get_arguments().any(|flag| flag.get_long() == Some(name));
+    let mut grammar = OF_MEMBER.into_iter().fold(Plan::command(), all_or_none);
+    let arguments = Vec::from_iter(arguments);
+    let is_etcd = arguments.first().is_some_and(|program| Path::new(program).ends_with("etcd"));
+    if is_etcd {
+        // Playbooks read this line.
+        grammar = grammar.display_name("etcd Version:").version(ETCD_VERSION);
+    }
     let settings::Completed { arguments, added, ignored } =
-        settings::complete(arguments.into_iter().collect(), is_own, std::env::vars_os())
+        settings::complete(arguments, std::env::vars_os())
             .map_err(|why| clap::Error::raw(ErrorKind::UnknownArgument, why))?;
     let matches =
         grammar.try_get_matches_from(arguments).map_err(|error| name_variable(error, &added))?;
-    let mut plan = Plan { ignored_variables: ignored, ..Plan::from_arg_matches(&matches)? };
+    let mut plan = Plan { ignored_settings: ignored, ..Plan::from_arg_matches(&matches)? };
+    plan.is_as_etcd = is_etcd || plan.founding.initial_cluster.is_some();
+    if let Some(level) = plan.log_level.as_ref().filter(|_| plan.run.log == LevelFilter::INFO) {
+        plan.run.log = level.parse().unwrap_or(LevelFilter::ERROR);
+    }
     plan.listen_metrics_urls.extend(plan.metrics.map(|address| {
         let host = if address.is_ipv6() {
             format!("[{}]", address.ip())
@@ -168,8 +249,11 @@ pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, Stop
         _ if plan.tls.client_cert_auth && plan.tls.trusted_ca_file.is_none() => {
             "--client-cert-auth needs --trusted-ca-file"
         }
+        _ if plan.tls.tls_min_version > plan.tls.tls_max_version => {
+            "--tls-min-version is above --tls-max-version; exchange them"
+        }
         (true, false) => "an https URL needs --cert-file and --key-file",
-        (false, true) => {
+        (false, true) if !plan.is_as_etcd => {
             "--cert-file has no effect, because no URL of --listen-client-urls starts with https"
         }
         _ => return Ok(plan),
@@ -189,7 +273,8 @@ fn name_variable(error: clap::Error, added: &[(String, String)]) -> clap::Error 
     };
     match added
         .iter()
-        .find(|(flag, _)| error.use_stderr() && (mistake.contains(flag) || requires(flag)))
+        .filter(|(flag, _)| error.use_stderr() && (mistake.contains(flag) || requires(flag)))
+        .max_by_key(|(flag, _)| (mistake.contains(flag), flag.len()))
     {
         Some((flag, variable)) => {
             clap::Error::raw(error.kind(), format!("{mistake}; {flag} comes from {variable}"))

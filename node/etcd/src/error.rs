@@ -18,7 +18,7 @@ pub enum Error {
     LongLease,
     LargeRequest,
     /// A message of more than the limit of the transport.
-    LargeMessage,
+    LargeMessage(usize),
     LargeReply,
     /// The request did not run, because the node is at one of its limits.
     Busy,
@@ -75,7 +75,7 @@ impl Error {
             | Error::SortOption
             | Error::LargeRequest
             | Error::Malformed(_) => Code::InvalidArgument,
-            Error::LargeMessage
+            Error::LargeMessage(_)
             | Error::LargeReply
             | Error::Busy
             | Error::NoSpace
@@ -118,8 +118,8 @@ impl Error {
                     "a key has more than {bytes} bytes; shorten it, or raise limits.key_bytes in the cluster file"
                 );
             }
-            Error::LargeMessage => {
-                return "grpc: received message larger than max (2097152)".into();
+            Error::LargeMessage(bytes) => {
+                return format!("grpc: received message larger than max ({bytes})");
             }
             Error::Removed => {
                 return "this node is not a member of the cluster; use another one, and see: kv member list".into();
@@ -137,7 +137,6 @@ impl Error {
                 let remedies = [
                     ("member", "use kv member"),
                     ("leader", "use kv leader move"),
-                    ("snapshot", "use kv backup"),
                     ("alarm", "the alarm NOSPACE follows --quota-backend-bytes, and there is no other"),
                     ("hash", "kv status compares the nodes"),
                     ("auth", "use client certificates instead of users"),

@@ -1,4 +1,5 @@
-//! `quorate-etcd export`: writes the keys and leases of a running etcd as a backup of format 2.
+//! `quorate-etcd export`: writes the keys and leases of a running etcd, or of its snapshot, as a backup of
+//! format 2.
 
 mod connection;
 mod pages;
@@ -26,6 +27,7 @@ use crate::proto::{
     Empty, KeyValue, LeaseLeasesResponse, LeaseTimeToLiveRequest, LeaseTimeToLiveResponse,
     RangeResponse,
 };
+use crate::snapshot::Snapshot;
 use crate::start::Failure;
 use pages::Pages;
 use source::Source;
@@ -33,27 +35,34 @@ use source::Source;
 /// The word that selects this command.
 pub const NAME: &str = "export";
 
+/// The start of a line on standard error that is no reason for a failure.
+const WARNING: &str = "warning: ";
+
 /// The most requests about leases in flight.
 const LEASES_IN_FLIGHT: usize = 32;
 
 const AFTER_HELP: &str = "\
 Examples:
   quorate-etcd export http://127.0.0.1:2379 > etcd.backup
+  quorate-etcd export --snapshot snapshot.db > etcd.backup
 
 Exit codes:
   0    the backup is complete
-  1    it is not: etcd does not reply, refuses, or has compacted the revision
+  1    it is not: etcd does not reply, refuses, or has compacted the revision; or the snapshot is damaged
   254  bad arguments or certificates";
 
 /// Write the keys of a running etcd, at one revision, and its leases to standard output
 ///
-/// The output is a backup for `kv restore`. `kv restore --from-etcd` runs this command.
+/// The output is a backup for `kv restore`. That runs this command for --from-etcd, and for a snapshot.
 #[derive(Debug, Parser)]
 #[command(name = "quorate-etcd export", bin_name = "quorate-etcd export", after_help = AFTER_HELP)]
 struct Plan {
     /// A member of the etcd cluster, as http://HOST:PORT or https://HOST:PORT
-    #[arg(value_parser = Url::parse)]
-    url: Url,
+    #[arg(value_parser = Url::parse, required_unless_present = "snapshot")]
+    url: Option<Url>,
+    /// Read this file of `etcdctl snapshot save` instead, or member/snap/db of an etcd that has stopped
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["url", "cacert", "cert", "user"])]
+    snapshot: Option<PathBuf>,
     /// The authorities that have signed the certificate of etcd, as PEM
     #[arg(long, value_name = "FILE")]
     cacert: Option<PathBuf>,
@@ -70,6 +79,12 @@ struct Plan {
     #[arg(long, value_name = "N", default_value_t = 5000)]
     #[arg(value_parser = clap::value_parser!(u64).range(1..=600_000))]
     timeout_ms: u64,
+}
+
+impl Plan {
+    fn url(&self) -> &Url {
+        self.url.as_ref().expect("clap requires it without a snapshot")
+    }
 }
 
 /// Runs the command. `arguments`: the command line from [`NAME`] on.
@@ -99,22 +114,59 @@ async fn export(plan: &Plan) -> Result<(), Failure> {
     }
     let output = File::from(io::stdout().as_fd().try_clone_to_owned().map_err(unwritten)?);
     let mut writer = Writer::of_stream(output, Path::new("standard output"));
+    if let Some(file) = &plan.snapshot {
+        copy_snapshot(file, &mut writer)?;
+        return writer.finish().map(drop).map_err(unwritten);
+    }
     let (etcd, mut pages) = (Source::open(plan).await?, Pages::new());
     let mut page = read(&etcd, &pages, 0).await?;
+    if etcd.has_authentication().await {
+        warn_of_users();
+    }
     let revision = page.header.map_or(0, |header| header.revision);
     // After the first page, so that only a lease that has ended since is missing.
     writer.set_head(&Head { revision, leases: leases(&etcd).await? });
     loop {
-        for KeyValue { key, create_revision, mod_revision, version, value, lease } in &page.kvs {
-            let (created, modified, lease) = (*create_revision, *mod_revision, LeaseId(*lease));
-            let stamp = Stamp { created, modified, version: *version, lease };
-            writer.pair(key, stamp, value).map_err(unwritten)?;
-        }
+        page.kvs.iter().try_for_each(|pair| put(&mut writer, pair)).map_err(unwritten)?;
         if !pages.advance(&page) {
             return writer.finish().map(drop).map_err(unwritten);
         }
         page = read(&etcd, &pages, revision).await?;
     }
+}
+
+fn copy_snapshot(file: &Path, writer: &mut Writer) -> Result<(), Failure> {
+    let unread = |error: io::Error| {
+        let name = file.display();
+        Failure::machine(match error.kind() {
+            io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof => format!(
+                "{name} is not a complete snapshot of etcd: {error}; make another one with etcdctl snapshot save"
+            ),
+            _ => format!("{name}: cannot be read: {error}; check the path and its rights"),
+        })
+    };
+    let snapshot = Snapshot::open(file).map_err(unread)?;
+    writer.set_head(&snapshot.head().map_err(unread)?);
+    let mut is_written = true;
+    let copied = snapshot.pairs(|pair| put(writer, &pair).inspect_err(|_| is_written = false));
+    copied.map_err(|error| if is_written { unread(error) } else { unwritten(error) })?;
+    if snapshot.has_authentication().map_err(unread)? {
+        warn_of_users();
+    }
+    Ok(())
+}
+
+fn put(writer: &mut Writer, pair: &KeyValue) -> io::Result<()> {
+    let (created, modified, lease) = (pair.create_revision, pair.mod_revision, LeaseId(pair.lease));
+    writer.pair(&pair.key, Stamp { created, modified, version: pair.version, lease }, &pair.value)
+}
+
+fn warn_of_users() {
+    let _ = writeln!(
+        io::stderr(),
+        "{WARNING}this etcd has authentication on, but users and roles are not copied: every client that may \
+         connect can read and write all keys. Require client certificates with --trusted-ca-file"
+    );
 }
 
 /// Reads the next page, with fewer keys if the reply would be too large. `revision`: zero for the current one.

@@ -74,6 +74,8 @@ pub struct Front {
     pub watchers: Watchers,
     expiry: Expiry,
     pub probe: Probe,
+    /// The writes that have found no leader, or have timed out.
+    pub failed_proposals: AtomicU64,
     /// Each connection holds a receiver, so the sender also notices when the last one has ended.
     pub condition: watch::Sender<Condition>,
     election_timeout: Duration,
@@ -118,6 +120,7 @@ impl Front {
             watchers: Watchers::new(state.clone(), mailbox.clone(), limits.watches_bytes),
             expiry: Expiry::new(),
             probe,
+            failed_proposals: AtomicU64::new(0),
             condition: watch::Sender::new(Condition::Serving),
             election_timeout: Duration::from_millis(cluster.timing.election_ms()),
             leader_changed: Mutex::new(Instant::now()),
@@ -236,7 +239,12 @@ impl Front {
             Operation::Grant { .. } => (Request::Prompt(encoded), Share::Small),
             _ => (Request::Operation(encoded), Share::of(size_bytes)),
         };
-        let (receipt, state) = self.request(request, size_bytes, share).await?;
+        let count = |error: &Error| {
+            if matches!(error, Error::NoLeader | Error::TimedOut) {
+                self.failed_proposals.fetch_add(1, Ordering::Relaxed);
+            }
+        };
+        let (receipt, state) = self.request(request, size_bytes, share).await.inspect_err(count)?;
         self.acknowledged.fetch_max(receipt.applied.0, Ordering::AcqRel);
         Ok((receipt, state))
     }

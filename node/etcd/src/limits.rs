@@ -17,7 +17,7 @@
 //! a snapshot holds its old keys, the image and the new keys.
 
 use node::internal::memory;
-use node::kv::mvcc::HISTORY_BYTES;
+use node::kv::mvcc::{HISTORY_BYTES, STEPS_MAX};
 
 /// The buffers of a connection with TLS and HTTP/2, or of one that uploads with HTTP/1.
 const CONNECTION_BYTES: u64 = 64 << 10;
@@ -32,8 +32,27 @@ pub const METRICS_CONNECTIONS: usize = 24;
 /// The lowest limit of open files at which a node starts.
 pub const FILES_MIN: u64 = OWN_FILES + METRICS_CONNECTIONS as u64 + 8;
 
+/// The limits of one request.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Sizes {
+    /// The compares of a transaction, and the steps of each branch.
+    pub steps: usize,
+    /// The size of a write.
+    pub request_bytes: usize,
+}
+
+impl Sizes {
+    pub const OF_ETCD: Sizes = Sizes { steps: STEPS_MAX, request_bytes: 1536 << 10 };
+
+    /// The largest message of gRPC, as in etcd.
+    pub fn message_bytes(self) -> usize {
+        self.request_bytes + (512 << 10)
+    }
+}
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Limits {
+    pub sizes: Sizes,
     pub memory_bytes: u64,
     pub connections: usize,
     pub requests_bytes: usize,
@@ -68,6 +87,7 @@ impl Limits {
         let taken =
             BASE_BYTES + of_clients / 2 + history_bytes + memory::log_bytes_max(memory_bytes);
         Limits {
+            sizes: Sizes::OF_ETCD,
             memory_bytes,
             connections: spare_files.min(connections_bytes / CONNECTION_BYTES) as usize,
             requests_bytes: requests_bytes as usize,

@@ -9,19 +9,22 @@
 //! 2. [`api`] has one function for each method of etcd.
 //! 3. [`http`] accepts connections, and calls these functions for gRPC and for JSON.
 //!
-//! [`export`] is a separate command: a client that reads another etcd.
+//! [`export`] is a separate command: it reads another etcd, or its [`snapshot`].
 
 mod allocator;
 mod api;
 mod cli;
+mod directory;
 mod error;
 mod export;
 mod front;
 mod http;
 mod limits;
 mod proto;
-mod single;
+mod sharing;
+mod snapshot;
 mod start;
+mod systemd;
 
 use std::io::{self, Write};
 use std::process::ExitCode;

@@ -7,7 +7,7 @@ use std::{io, panic, process, thread};
 use futures_util::FutureExt;
 use node::config::Cluster;
 use node::internal::memory;
-use node::internal::{BAD_ARGUMENTS, Member};
+use node::internal::{BAD_ARGUMENTS, Member, Run};
 use node::server::{self, Server};
 use rustix::process::{Resource, getrlimit};
 use tokio::runtime::{Builder, Runtime};
@@ -15,10 +15,12 @@ use tokio::sync::oneshot;
 use tracing::{info, warn};
 
 use crate::cli::{Plan, Url};
+use crate::directory::{self, Opened};
 use crate::front::{Front, Mailbox, Members};
 use crate::http::{Connections, Listener, Scope, Tls};
 use crate::limits::{FILES_MIN, Limits, METRICS_CONNECTIONS};
-use crate::single;
+use crate::sharing::Sharing;
+use crate::systemd;
 
 /// How long calls may still run after the node has stopped.
 const GRACE: Duration = Duration::from_secs(1);
@@ -53,16 +55,17 @@ pub fn run(plan: &Plan) -> Result<(), Failure> {
     let tls = Tls::load(&plan.tls).map_err(Failure::arguments)?.map(Arc::new);
     let limits = limits(plan)?;
     let listeners = bind(plan, tls.as_ref())?;
-    let member = match &plan.member {
-        Some(member) => member.clone(),
-        None => single::open(&plan.data_dir, plan.listen_client_urls[0].port)?,
+    let Opened { member, names, listen, sharing } = match &plan.member {
+        Some(member) => member.clone().into(),
+        None => directory::open(plan)?,
     };
     let secret = check_cluster(&member)?;
     let of_node = |failure: server::Failure| Failure {
         message: format!("{failure}{}", failure.remedy(member.id)),
         code: failure.code(),
     };
-    let mut server = Server::open(&member, &plan.run).map_err(of_node)?;
+    let run = Run { listen: plan.run.listen.or(listen), ..plan.run.clone() };
+    let mut server = Server::open(&member, &run).map_err(of_node)?;
     let urls = advertised(plan, &listeners, server.cluster(), &member);
     info!(
         memory_bytes = limits.memory_bytes,
@@ -71,10 +74,10 @@ pub fn run(plan: &Plan) -> Result<(), Failure> {
         "limits"
     );
 
-    if !plan.ignored_variables.is_empty() {
+    if !plan.ignored_settings.is_empty() {
         warn!(
             "ignores settings of etcd that have no effect here: {}",
-            plan.ignored_variables.join(", ")
+            plan.ignored_settings.join(", ")
         );
     }
 
@@ -84,6 +87,7 @@ pub fn run(plan: &Plan) -> Result<(), Failure> {
     let (mailbox, entered) = (Mailbox::new(server.waker()), runtime.enter());
     let probe = server.probe();
     let members = Members::new(server.cluster(), member.id, &member.data, urls, limits.quota_bytes);
+    let members = members.named(names, &plan.etcd_version);
     let front = Front::start(server.cluster(), secret, member.id, members, limits, mailbox, probe)
         .map_err(machine)?;
     server.embed(front.clone());
@@ -93,6 +97,8 @@ pub fn run(plan: &Plan) -> Result<(), Failure> {
         info!(url = %listener.url, "serves {}", listener.scope);
         listener.serve(front.clone(), connections.clone()).map_err(machine)?;
     }
+    runtime.spawn(systemd::notify_when_ready(front.clone()));
+    runtime.spawn(close_when_formed(sharing, front.clone()));
     runtime.spawn(crate::allocator::release_free_memory());
     drop(entered);
 
@@ -106,6 +112,17 @@ pub fn run(plan: &Plan) -> Result<(), Failure> {
     drop(runs);
     serving.join().expect("a panic ends the program");
     stopped.map_err(of_node)
+}
+
+/// Keeps the port for the secret open until all founders have it, or for ever if it demands certificates.
+async fn close_when_formed(sharing: Option<Sharing>, front: Arc<Front>) {
+    let Some(sharing) = sharing else { return };
+    if sharing.is_guarded() {
+        return std::future::pending().await;
+    }
+    while front.latest().await.ok().is_none_or(|state| state.cluster_id.is_none()) {
+        tokio::time::sleep(Duration::from_millis(50)).await;
+    }
 }
 
 fn limits(plan: &Plan) -> Result<Limits, Failure> {
@@ -128,7 +145,7 @@ fn limits(plan: &Plan) -> Result<Limits, Failure> {
             limits.quota_bytes
         );
     }
-    Ok(Limits { quota_bytes, ..limits })
+    Ok(Limits { quota_bytes, sizes: plan.sizes(), ..limits })
 }
 
 fn runtime(limits: &Limits) -> io::Result<Runtime> {
@@ -159,7 +176,12 @@ fn bind(plan: &Plan, tls: Option<&Arc<Tls>>) -> Result<Vec<Listener>, Failure> {
         })?;
         let is_local = addresses.iter().all(|address| address.ip().to_canonical().is_loopback());
         let is_guarded = url.has_tls && plan.tls.trusted_ca_file.is_some();
-        if scope == Scope::Clients && !is_local && !is_guarded && !plan.insecure {
+        let is_open = scope == Scope::Clients && !is_local && !is_guarded && !plan.insecure;
+        if is_open && plan.is_as_etcd {
+            warn!(
+                "{url}: as with etcd, any machine that reaches this port can read and write all keys"
+            );
+        } else if is_open {
             return Err(Failure::arguments(format!(
                 "{url}: any machine that reaches this port could read and write all keys; use https with \
                  --cert-file, --key-file and --trusted-ca-file, or allow it with --insecure"

@@ -57,6 +57,15 @@ fn metrics_match_the_manual_and_count_calls_watches_and_leases() {
     }
     for (series, value) in [
         ("quorate_etcd_request_duration_seconds_count{method=\"Put\"}", 3.0),
+        (
+            r#"grpc_server_started_total{grpc_method="Watch",grpc_service="etcdserverpb.Watch",grpc_type="bidi_stream"}"#,
+            1.0,
+        ),
+        (
+            r#"grpc_server_handled_total{grpc_code="OK",grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary"}"#,
+            2.0,
+        ),
+        ("etcd_mvcc_db_total_size_in_bytes", page.value("quorate_etcd_quota_used_bytes")),
         ("quorate_etcd_watch_streams", 1.0),
         ("quorate_etcd_leases", 1.0),
         ("quorate_etcd_oldest_revision", 2.0),

@@ -137,7 +137,7 @@ pub enum KvCommand {
     /// The backup contains every write that was acknowledged before the command started; it prints the
     /// time. The cluster continues to serve. With several groups, a backup is not of one moment: they
     /// are copied one after another, so it may contain a later write without an earlier one. At level
-    /// 2, keys with a lease are left out.
+    /// 2, it has the leases, too.
     #[command(after_help = manual::OPERATION)]
     Backup {
         /// The file, which must not exist; - is standard output, and the report goes to standard error
@@ -150,7 +150,7 @@ pub enum KvCommand {
     /// does. The revision then continues at the microseconds since 1970.
     #[command(override_usage = RESTORE_USAGE, after_help = manual::RESTORE)]
     Restore {
-        /// The backup; - is standard input, which is first copied to TMPDIR and verified
+        /// The backup, or a snapshot of etcd; - is a backup on standard input, which is first copied to TMPDIR and verified
         #[arg(required_unless_present = "url")]
         file: Option<PathBuf>,
         /// At level 2, continue at least at this revision, if clients may have seen a higher one than the clock gives

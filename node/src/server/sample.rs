@@ -65,10 +65,12 @@ const COLUMNS: [Column; 17] = [
 ];
 
 /// Names of etcd, each with its metric in [`COLUMNS`].
-const OF_ETCD: [(&str, &str); 3] = [
+const OF_ETCD: [(&str, &str); 5] = [
     ("etcd_server_has_leader", "quorate_has_leader"),
     ("etcd_server_is_leader", "quorate_is_leader"),
     ("etcd_server_leader_changes_seen_total", "quorate_leader_changes_total"),
+    ("etcd_server_proposals_committed_total", "quorate_decided_entries"),
+    ("etcd_server_proposals_applied_total", "quorate_applied_entries"),
 ];
 
 impl Sample {
@@ -128,6 +130,26 @@ impl Sample {
             let (_, help, value) = COLUMNS.iter().find(|it| it.0 == ours).expect("it is listed");
             page.family(kind(name), name, help).add(&[], value(&self.groups[0]));
         }
+        let status = &self.groups[0].status;
+        let help = "Entries that the node has accepted, but not applied.";
+        page.gauge(
+            "etcd_server_proposals_pending",
+            help,
+            status.accepted.0.saturating_sub(status.applied.0),
+        );
+        // A write needs no other sync than that of the log.
+        for name in
+            ["etcd_disk_wal_fsync_duration_seconds", "etcd_disk_backend_commit_duration_seconds"]
+        {
+            page.family(Kind::Histogram, name, "Syncs of the log.").add_histogram(&[], &self.syncs);
+        }
+        let Traffic { received_bytes, sent_bytes, .. } = self.traffic;
+        page.counter(
+            "etcd_network_peer_received_bytes_total",
+            "Bytes in received datagrams.",
+            received_bytes,
+        );
+        page.counter("etcd_network_peer_sent_bytes_total", "Bytes in sent datagrams.", sent_bytes);
     }
 
     fn write_traffic(&self, page: &mut Page, by_kernel: Option<u64>) {

@@ -44,7 +44,11 @@ fn fill(dir: &Path) -> Pairs {
     propose(dir, &Operation::Grant { lease: LEASE, ttl_s: 600 });
     put(dir, b"lock", b"mine", LEASE);
     put(dir, b"a", b"", LeaseId::NONE);
-    vec![(b"a".into(), stamp(2, 5, 2), Vec::new()), (b"large".into(), stamp(3, 3, 1), large)]
+    vec![
+        (b"a".into(), stamp(2, 5, 2), Vec::new()),
+        (b"large".into(), stamp(3, 3, 1), large),
+        (b"lock".into(), Stamp { lease: LEASE, ..stamp(4, 4, 1) }, b"mine".into()),
+    ]
 }
 
 /// Returns the microseconds since 1970.
@@ -63,8 +67,10 @@ fn restore_keeps_stamps_and_large_values_and_continues_at_the_clock() {
     let _nodes = [upgraded(from), serving(to)];
     let (expected, file) = (fill(from), from.join("a.backup"));
     let report = succeeded(from, &["backup", text(&file)]);
-    assert!(report["keys"] == 2 && report["left_out"] == 1 && report["revision"] == 5, "{report}");
-    assert!(read(&file) == (Some(Head { revision: 5, leases: Vec::new() }), expected.clone()));
+    assert!(report["keys"] == 3 && report["left_out"] == 0 && report["revision"] == 5, "{report}");
+    assert!(
+        read(&file) == (Some(Head { revision: 5, leases: vec![(LEASE, 600)] }), expected.clone())
+    );
 
     let restore = |bytes: &[u8]| fed(kv(to, &["restore", "-", "--timeout-ms", "60000"]), bytes);
     let whole = fs::read(&file).expect("it was written");
@@ -73,11 +79,12 @@ fn restore_keeps_stamps_and_large_values_and_continues_at_the_clock() {
     let (before, (code, done, error)) = (clock(), restore(&whole));
     let revision = revision(to);
     assert!((before..clock()).contains(&revision), "{before} {revision}");
-    let text_of_done =
-        format!("2 keys restored; the revision is {revision}; the cluster was raised to level 2\n");
+    let text_of_done = format!(
+        "3 keys and 1 lease restored; the revision is {revision}; the cluster was raised to level 2\n"
+    );
     assert_eq!((code, done, error), (Some(0), text_of_done, String::new()));
     let (code, _, error) = restore(&whole);
-    assert!(code == Some(1) && error.contains("the cluster holds 2 keys"), "{error}");
+    assert!(code == Some(1) && error.contains("the cluster holds 3 keys"), "{error}");
 
     let again = to.join("a.backup");
     succeeded(to, &["backup", text(&again)]);
@@ -94,8 +101,8 @@ fn salvage_writes_format_2_at_level_2() {
     let mut salvage = Command::new(env!("CARGO_BIN_EXE_quorate-node"));
     salvage.args(["salvage", "--data", "data/1", "--to", "a.backup"]).current_dir(dir.path());
     let (code, _, report) = fed(salvage, b"local\n");
-    assert!(code == Some(0) && report.contains("LEFT OUT: 1 key with a lease"), "{report}");
-    assert!(read(&file) == (Some(Head { revision: 5, leases: Vec::new() }), expected));
+    assert!(code == Some(0), "{report}");
+    assert!(read(&file) == (Some(Head { revision: 5, leases: vec![(LEASE, 600)] }), expected));
 }
 
 #[test]
@@ -147,7 +154,7 @@ fn backup_beyond_the_limits_of_the_cluster_is_refused() {
     for (revision, key_bytes, value_bytes, expected) in [
         (9, 1_025, 0, "kkk\"... has 1025 bytes, but limits.key_bytes of this cluster is 1024"),
         (9, 5_000, 0, "no cluster takes more than 4096"),
-        (9, 1, 2 << 20, "the key \"k\" has a value of 2097152 bytes"),
+        (9, 1, (7 << 20) + 1, "the key \"k\" has a value of 7340033 bytes"),
         (i64::MAX, 1, 0, "is too high"),
         (9, 1, 0, "level 2 needs one group"),
     ] {

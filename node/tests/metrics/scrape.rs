@@ -83,10 +83,14 @@ impl Page {
         let (of_both, _) = MANUAL.split_once("## Metrics of quorate-etcd").expect("a heading");
         let mut documented = documented(if has_front { MANUAL } else { of_both });
         let mut families = self.families();
-        // A cluster of one node has no series of this metric.
-        families
-            .entry("quorate_peer_is_suspected")
-            .and_modify(|labels| _ = labels.entry("peer").or_default());
+        // A cluster of one node has no series of these metrics.
+        for (name, label) in [
+            ("quorate_peer_is_suspected", "peer"),
+            ("etcd_network_peer_round_trip_time_seconds", "To"),
+            ("etcd_network_peer_sent_failures_total", "To"),
+        ] {
+            families.entry(name).and_modify(|labels| _ = labels.entry(label).or_default());
+        }
         for (name, labels) in &families {
             let labels = labels.keys().copied().filter(|label| *label != "le").collect();
             assert_eq!(documented.remove(name), Some(labels), "{name} in docs/metrics.md");

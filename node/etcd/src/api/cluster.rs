@@ -12,10 +12,6 @@ use crate::proto::{
     HealthCheckResponse, Member, MemberListRequest, MemberListResponse, StatusResponse,
 };
 
-/// The version of etcd that this node reports. With an earlier one, Kubernetes requests no progress, and so
-/// serves no consistent list from its cache.
-pub const VERSION: &str = "3.5.13";
-
 pub async fn members(front: Arc<Front>, request: MemberListRequest) -> Result<MemberListResponse> {
     let state = if request.linearizable { front.barrier().await? } else { front.latest().await? };
     let roster = state.roster.clone().ok_or(Error::NoLeader)?;
@@ -23,7 +19,7 @@ pub async fn members(front: Arc<Front>, request: MemberListRequest) -> Result<Me
     front.statuses(&roster).await;
     let member = |&protocol::Member { node, votes, address, .. }: &protocol::Member| Member {
         id: node.0.into(),
-        name: node.to_string(),
+        name: front.members.name(node),
         peer_ur_ls: address
             .or(front.members.address(node))
             .map(|it| format!("udp://{it}"))
@@ -49,7 +45,7 @@ pub async fn status(front: Arc<Front>, _: Empty) -> Result<StatusResponse> {
     let alarm = front.is_full(&state).then(|| format!("memberID:{} alarm:NOSPACE ", front.node.0));
     Ok(StatusResponse {
         header: front.header(&state, state.revision()),
-        version: VERSION.into(),
+        version: front.members.version.clone(),
         db_size: size_bytes,
         db_size_in_use: size_bytes,
         leader: state.leader.map_or(0, |leader| leader.0.into()),

@@ -16,9 +16,6 @@ use crate::proto::{
     PutResponse, RangeRequest, RangeResponse, RequestOp, ResponseHeader, TxnRequest, TxnResponse,
 };
 
-/// The largest request that writes, as in etcd.
-const REQUEST_BYTES_MAX: usize = 1536 << 10;
-
 pub async fn range(front: Arc<Front>, mut request: RangeRequest) -> Result<RangeResponse> {
     request.revision = request.revision.max(0);
     let mut whole = txn(front, of_step(Request::RequestRange(request))).await?;
@@ -54,11 +51,11 @@ pub async fn delete_range(
 }
 
 pub async fn txn(front: Arc<Front>, request: TxnRequest) -> Result<TxnResponse> {
-    let txn = checked(&request, front.key_bytes_max)?;
+    let txn = checked(&request, front.limits.sizes.steps, front.key_bytes_max)?;
     if !txn.may_write() {
         return read(&front, Checked { request: &request, txn: &txn }).await;
     }
-    if request.encoded_len() > REQUEST_BYTES_MAX {
+    if request.encoded_len() > front.limits.sizes.request_bytes {
         return Err(Error::LargeRequest);
     }
     // It would run, but this node could not build the reply.
@@ -92,9 +89,9 @@ pub(super) fn of_step(step: Request) -> TxnRequest {
 }
 
 /// Returns the transaction, or the error for its first fault.
-fn checked(request: &TxnRequest, key_bytes_max: usize) -> Result<Txn<'_>> {
+fn checked(request: &TxnRequest, steps_max: usize, key_bytes_max: usize) -> Result<Txn<'_>> {
     let txn = convert::txn(request)?;
-    txn.validate(key_bytes_max).map_err(|invalid| match invalid {
+    txn.validate_within(steps_max, key_bytes_max).map_err(|invalid| match invalid {
         Invalid::LongKey => Error::LongKey(key_bytes_max),
         Invalid::EmptyKey => convert::missing_key(request).unwrap_or(Error::Invalid(invalid)),
         invalid => Error::Invalid(invalid),
@@ -172,7 +169,7 @@ mod tests {
             RequestOp { request: Some(Request::RequestPut(put)) }
         };
         let error =
-            |success| checked(&TxnRequest { success, ..Default::default() }, 8).unwrap_err();
+            |success| checked(&TxnRequest { success, ..Default::default() }, 128, 8).unwrap_err();
         let empty = RequestOp::default;
         assert_eq!(error(vec![put("a", false), empty(), put("", false)]), Refusal::NoKey.into());
         assert_eq!(error(vec![put("", false), empty()]), Error::Invalid(Invalid::EmptyKey));

@@ -1,150 +1,170 @@
-//! The settings of etcd, which users bring along as flags or as variables such as `ETCD_DATA_DIR`.
-//!
-//! A variable that is ignored must not change what the store guarantees: three nodes with the variables of
-//! an etcd cluster would be three stores, each with its own locks.
+//! Turns the settings of etcd, which users bring along as flags, as variables such as `ETCD_DATA_DIR` or in a
+//! file, into a command line of this program.
 
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
+use std::os::unix::ffi::OsStrExt;
+use std::path::Path;
 
-/// What this program does with a setting.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Kind {
-    /// It has the same flag.
-    Shared,
-    /// The setting names other members, which a cluster of one node would ignore.
-    Members,
-    /// It cannot do what the setting requires.
-    Unsupported,
-    /// It needs no such setting, or has it in the cluster file.
-    Needless,
-}
+use super::config_file;
+use super::table::{self, Kind};
 
-/// The names of the flags. One that ends with a hyphen stands for all that start so.
-const SETTINGS: [(Kind, &str); 4] = [
-    (
-        Kind::Shared,
-        "data-dir listen-client-urls advertise-client-urls listen-metrics-urls cert-file key-file \
-         trusted-ca-file client-cert-auth quota-backend-bytes",
-    ),
-    (
-        Kind::Members,
-        "initial-cluster initial-cluster-state discovery discovery-srv discovery-endpoints",
-    ),
-    (
-        Kind::Unsupported,
-        "config-file client-crl-file client-cert-allowed-hostname host-whitelist cipher-suites tls-min-version \
-         auto-tls force-new-cluster proxy root-password root-password-file",
-    ),
-    (
-        Kind::Needless,
-        "name initial- discovery- listen-peer-urls listen-client-http-urls peer- proxy- wal-dir auto-compaction- \
-         backend- snapshot-count max- heartbeat-interval election-timeout pre-vote \
-         strict-reconfig-check grpc-keepalive- auth-token auth-token-ttl bcrypt-cost cors tls-max-version enable- \
-         log- logger debug metrics unsafe-no-fsync experimental-",
-    ),
-];
+const CONFIG_FILE: &str = "config-file";
 
-const CLUSTER_REMEDY: &str = "make a cluster with `quorate-node init` and `format`, and start each node with --id, --cluster and --data";
-
-/// A command line, with the settings of the variables.
+/// A command line of this program.
 #[derive(Debug)]
 pub struct Completed {
     pub arguments: Vec<OsString>,
-    /// Each flag that was added, with its variable.
+    /// Each flag that was not on the command line, with its source.
     pub added: Vec<(String, String)>,
-    /// The variables that have no effect.
+    /// The settings that have no effect, as the user wrote them.
     pub ignored: Vec<String>,
 }
 
-/// Adds the flags that are missing, and set as variables. Returns the reason if a setting is refused.
-/// `is_own`: whether this program has a flag of that name.
+struct Setting {
+    name: String,
+    value: OsString,
+    /// The variable or the line of the file; `None` for a flag.
+    source: Option<String>,
+}
+
+/// Returns one line about all settings that are refused, if there are any.
 pub fn complete(
     arguments: Vec<OsString>,
-    is_own: impl Fn(&str) -> bool,
     variables: impl IntoIterator<Item = (OsString, OsString)>,
 ) -> Result<Completed, String> {
-    let flags: Vec<String> = arguments.iter().filter_map(flag_name).collect();
+    let (mut settings, arguments) = split(arguments);
     let mut completed = Completed { arguments, added: Vec::new(), ignored: Vec::new() };
-    if flags.iter().any(|flag| ["help", "version"].contains(&flag.as_str())) {
+    let has = |names: &[&str]| {
+        completed.arguments.iter().filter_map(flag).any(|it| names.contains(&&*it.0))
+    };
+    let has_cluster_file = has(&["cluster"]);
+    if has(&["help", "version"]) {
         return Ok(completed);
     }
-    for flag in &flags {
-        let remedy = match kind(flag) {
-            None | Some(Kind::Shared) => continue,
-            Some(_) if is_own(flag) => continue,
-            Some(Kind::Members) => {
-                format!("that names members; remove it. For several nodes, {CLUSTER_REMEDY}")
-            }
-            Some(Kind::Unsupported) => {
-                "that is not supported; remove it, if you can do without".into()
-            }
-            Some(Kind::Needless) => "that has no effect here; remove it".into(),
-        };
-        return Err(format!("--{} is a flag of etcd {remedy}", flag.escape_debug()));
+    let is_new = |variable: &Setting| settings.iter().all(|flag| flag.name != variable.name);
+    settings.extend(Vec::from_iter(variables.into_iter().filter_map(of_variable).filter(is_new)));
+    if let Some(at) = settings.iter().rposition(|it| it.name == CONFIG_FILE) {
+        // As in etcd, the file replaces all flags and variables.
+        let file = config_file::read(Path::new(&settings.remove(at).value))?;
+        completed.ignored.extend(settings.drain(..).map(|it| it.as_written()));
+        settings.extend(file.into_iter().map(|(name, value)| {
+            let source = Some(format!("{} in --{CONFIG_FILE}", name.escape_debug()));
+            Setting { name, value: value.into(), source }
+        }));
     }
-    let is_single = !flags.iter().any(|flag| flag == "cluster");
-    for (variable, value) in variables {
-        let variable = variable.to_string_lossy().escape_debug().to_string();
-        let Some(name) = variable.strip_prefix("ETCD_").filter(|_| !value.is_empty()) else {
-            continue;
+    let has_peers = !has_cluster_file && settings.iter().any(Setting::names_several_members);
+    let mut refused = Vec::new();
+    for setting in &settings {
+        let is_one_of = |values: &[&str]| {
+            values.iter().chain(&[""]).any(|it| setting.value.eq_ignore_ascii_case(it))
         };
-        let (name, text) = (name.replace('_', "-").to_lowercase(), value.to_string_lossy());
-        match kind(&name) {
-            None => {}
-            Some(Kind::Shared) if flags.contains(&name) => {}
-            Some(Kind::Shared) => {
-                let mut flag = OsString::from(format!("--{name}="));
-                flag.push(&value);
-                completed.arguments.push(flag);
-                completed.added.push((format!("--{name}"), variable));
+        let is_moot = has_cluster_file && setting.name.starts_with("discovery");
+        match table::kind(&setting.name).unwrap_or(Kind::Harmless) {
+            // A flag that contradicts --data is a mistake, but units set the variable in any case.
+            Kind::Founding
+                if has_cluster_file && (setting.source.is_some() || setting.name != "data-dir") =>
+            {
+                completed.ignored.push(setting.as_written());
             }
-            Some(Kind::Members) if is_single && names_others(&name, &text) => {
-                return Err(format!(
-                    "{variable} names a cluster of etcd, but this node would run alone; {CLUSTER_REMEDY}"
-                ));
+            Kind::Applied | Kind::Founding => completed.add(setting),
+            Kind::Refused(values) if !is_one_of(values) && !is_moot => {
+                refused.push(setting.as_written())
             }
-            Some(Kind::Unsupported) if !is_default(&name, &text) => {
-                return Err(format!(
-                    "{variable} is a setting of etcd that is not supported; unset it, if you can do without"
-                ));
+            Kind::OfPeers(values) if !is_one_of(values) && has_peers => {
+                refused.push(setting.as_written())
             }
-            Some(_) => completed.ignored.push(variable),
+            Kind::Harmless | Kind::Refused(_) | Kind::OfPeers(_) => {
+                completed.ignored.push(setting.as_written())
+            }
         }
     }
     completed.ignored.sort();
-    Ok(completed)
-}
-
-fn flag_name(word: &OsString) -> Option<String> {
-    Some(word.to_string_lossy().strip_prefix("--")?.split('=').next()?.to_owned())
-}
-
-fn kind(name: &str) -> Option<Kind> {
-    let matches = |known: &str| known == name || known.ends_with('-') && name.starts_with(known);
-    SETTINGS.into_iter().find(|(_, names)| names.split(' ').any(matches)).map(|(kind, _)| kind)
-}
-
-/// Whether a setting of [`Kind::Unsupported`] has a value that requires nothing.
-fn is_default(name: &str, value: &str) -> bool {
-    let values: &[&str] = match name {
-        "auto-tls" | "force-new-cluster" => &["false", "f", "0"],
-        "proxy" => &["off"],
-        "host-whitelist" => &["*"],
-        "tls-min-version" => &["TLS1.2"],
-        _ => &[],
-    };
-    values.iter().any(|default| default.eq_ignore_ascii_case(value))
-}
-
-/// Whether a setting of [`Kind::Members`] has a value for more than one member.
-fn names_others(name: &str, value: &str) -> bool {
-    match name {
-        "initial-cluster-state" => value != "new",
-        // One member can have several URLs.
-        "initial-cluster" => {
-            let mut members =
-                value.split(',').filter_map(|url| Some(url.split_once('=')?.0.trim()));
-            members.next().is_some_and(|first| members.any(|other| other != first))
-        }
-        _ => true,
+    refused.sort();
+    match refused.is_empty() {
+        true => Ok(completed),
+        false => Err(format!(
+            "settings of etcd that are not supported: {}; remove them, if you can do without. Only \
+             --initial-cluster names other members",
+            refused.join(", ")
+        )),
     }
+}
+
+impl Completed {
+    fn add(&mut self, Setting { name, value, source }: &Setting) {
+        if value.is_empty() {
+            return;
+        }
+        let mut flag = OsString::from(format!("--{name}="));
+        flag.push(value);
+        self.arguments.push(flag);
+        self.added.extend(source.clone().map(|source| (format!("--{name}"), source)));
+    }
+}
+
+impl Setting {
+    fn as_written(&self) -> String {
+        self.source.clone().unwrap_or_else(|| format!("--{}", self.name.escape_debug()))
+    }
+
+    /// One member can have several URLs.
+    fn names_several_members(&self) -> bool {
+        let value = self.value.to_string_lossy();
+        let mut members = value.split(',').filter_map(|url| Some(url.split_once('=')?.0.trim()));
+        self.name == "initial-cluster"
+            && members.next().is_some_and(|first| members.any(|it| it != first))
+    }
+}
+
+/// Separates the flags of etcd from all other words.
+fn split(arguments: Vec<OsString>) -> (Vec<Setting>, Vec<OsString>) {
+    let (mut settings, mut others, mut words) =
+        (Vec::new(), Vec::new(), arguments.into_iter().peekable());
+    while let Some(word) = words.next() {
+        let Some((name, value)) = flag(&word).filter(|(name, _)| is_known(name)) else {
+            others.push(word);
+            continue;
+        };
+        // No word stands for itself, so one that is no flag is a value.
+        let is_value = |next: &OsString| !matches!(next.as_bytes(), [b'-', b'-' | b'a'..=b'z', ..]);
+        let value = value.or_else(|| words.next_if(is_value));
+        // This program has flags of these names, too.
+        let is_own = match (name.as_str(), value.as_ref().and_then(|it| it.to_str())) {
+            ("metrics", value) => !matches!(value, Some("basic" | "extensive")),
+            ("log-format", value) => value != Some("console"),
+            _ => false,
+        };
+        let needs_value = matches!(table::kind(&name), Some(Kind::Applied | Kind::Founding));
+        match value {
+            // The parser knows whether this is a mistake.
+            None if needs_value || is_own => others.push(format!("--{name}").into()),
+            Some(value) if is_own => others.extend([format!("--{name}").into(), value]),
+            value => {
+                settings.push(Setting { name, value: value.unwrap_or("true".into()), source: None })
+            }
+        }
+    }
+    (settings, others)
+}
+
+/// Splits a flag into its name and its value. As in Go, one hyphen is enough.
+fn flag(word: &OsString) -> Option<(String, Option<OsString>)> {
+    let rest = word.as_bytes().strip_prefix(b"-")?;
+    let mut parts = rest.strip_prefix(b"-").unwrap_or(rest).splitn(2, |byte| *byte == b'=');
+    let name = String::from_utf8_lossy(parts.next()?).into_owned();
+    Some((name, parts.next().map(|value| OsStr::from_bytes(value).to_owned())))
+}
+
+fn of_variable((variable, value): (OsString, OsString)) -> Option<Setting> {
+    let variable = variable.to_string_lossy().escape_debug().to_string();
+    let name = variable.strip_prefix("ETCD_")?.replace('_', "-").to_lowercase();
+    (is_known(&name) && !value.is_empty()).then_some(Setting {
+        name,
+        value,
+        source: Some(variable),
+    })
+}
+
+fn is_known(name: &str) -> bool {
+    name == CONFIG_FILE || table::kind(name).is_some()
 }

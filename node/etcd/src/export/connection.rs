@@ -15,6 +15,7 @@ use super::{Plan, tls};
 use crate::cli::Url;
 use crate::error::Error;
 use crate::http::tls::{Peer, explained};
+use crate::proto::Empty;
 use crate::start::Failure;
 
 /// The largest reply that is read.
@@ -47,10 +48,16 @@ struct AuthenticateResponse {
     token: String,
 }
 
+#[derive(Message)]
+struct AuthStatusResponse {
+    #[prost(bool, tag = "2")]
+    enabled: bool,
+}
+
 impl Connection {
     /// Connects, and authenticates the user if there is one.
     pub async fn open(plan: &Plan) -> Result<Connection, Failure> {
-        let (url, timeout) = (plan.url.clone(), Duration::from_millis(plan.timeout_ms));
+        let (url, timeout) = (plan.url().clone(), Duration::from_millis(plan.timeout_ms));
         let tls = tls::connector(plan).map_err(Failure::arguments)?;
         let user = plan.user.clone().or(std::env::var("ETCDCTL_USER").ok());
         let user = user.filter(|user| !user.is_empty()).map(|user| match user.split_once(':') {
@@ -123,6 +130,16 @@ impl Connection {
             }
             _ => Err(broken(format!("the reply is not gRPC, and has the status {}", head.status))),
         }
+    }
+
+    /// Whether etcd has accepted a password, or reports that it demands one or a name in a certificate.
+    pub async fn has_authentication(&self) -> bool {
+        let status = self.call("Auth/AuthStatus", &Empty {}).await;
+        self.token.is_some()
+            || status.map_or_else(
+                |status| status.code() == Code::PermissionDenied,
+                |AuthStatusResponse { enabled }| enabled,
+            )
     }
 
     /// Returns the line for the user about a failed call.

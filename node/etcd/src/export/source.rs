@@ -68,6 +68,11 @@ impl Source<'_> {
         }
     }
 
+    pub async fn has_authentication(&self) -> bool {
+        let connection = self.state.borrow().0.clone();
+        connection.has_authentication().await
+    }
+
     /// Returns the line for the user about a failed call.
     pub fn failure(&self, status: &Status) -> Failure {
         self.state.borrow().0.failure(status)

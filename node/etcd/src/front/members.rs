@@ -13,6 +13,7 @@ use std::time::{Duration, Instant};
 use futures_util::future::join_all;
 use node::client::Done;
 use node::config::Cluster;
+use node::internal::metrics::Histogram;
 use node::internal::status::{self, Status};
 use node::kv::mvcc::TimerQuery;
 use node::protocol::{NodeId, Roster};
@@ -42,6 +43,10 @@ pub struct Members {
     node: NodeId,
     data: PathBuf,
     own_quota_bytes: u64,
+    /// The names of the nodes from id 1 on, if they have any.
+    names: Vec<String>,
+    /// The version of etcd that this node reports.
+    pub version: String,
     /// The lowest quota of all members, because each holds all keys.
     quota_bytes: AtomicU64,
     /// The last round of requests: its roster, its replies and its end.
@@ -58,6 +63,14 @@ struct Known {
     quotas: BTreeMap<NodeId, u64>,
     /// The members that have not replied to their last request.
     silent: BTreeSet<NodeId>,
+    probes: BTreeMap<NodeId, Probes>,
+}
+
+/// The requests for the status of another member.
+#[derive(Clone)]
+pub struct Probes {
+    pub round_trips: Histogram,
+    pub failures: u64,
 }
 
 impl Members {
@@ -79,10 +92,21 @@ impl Members {
             node,
             data: data.to_owned(),
             own_quota_bytes: quota_bytes,
+            names: Vec::new(),
+            version: String::new(),
             quota_bytes: quota_bytes.into(),
             last: Default::default(),
             known: Mutex::new(known),
         }
+    }
+
+    pub fn named(self, names: Vec<String>, version: &str) -> Members {
+        Members { names, version: version.to_owned(), ..self }
+    }
+
+    pub fn name(&self, node: NodeId) -> String {
+        let name = usize::from(node.0).checked_sub(1).and_then(|at| self.names.get(at));
+        name.cloned().unwrap_or_else(|| node.to_string())
     }
 
     /// The last known URLs at which a member serves clients.
@@ -93,6 +117,21 @@ impl Members {
     /// The address of a member's datagrams, according to the cluster file.
     pub fn address(&self, node: NodeId) -> Option<SocketAddr> {
         self.cluster.node(node).ok().map(|node| node.address)
+    }
+
+    pub fn probes(&self) -> BTreeMap<NodeId, Probes> {
+        locked(&self.known).probes.clone()
+    }
+
+    /// `round_trip`: none if the member has not replied.
+    fn count_probe(&self, node: NodeId, round_trip: Option<Duration>) {
+        let probes = &mut locked(&self.known).probes;
+        let of_node =
+            probes.entry(node).or_insert(Probes { round_trips: Histogram::new(), failures: 0 });
+        match round_trip {
+            Some(round_trip) => of_node.round_trips.record(round_trip),
+            None => of_node.failures += 1,
+        }
     }
 
     pub(super) fn quota_bytes(&self) -> u64 {
@@ -111,7 +150,7 @@ impl Members {
 
     /// Takes the replies of a round.
     fn learn(&self, roster: &Roster, statuses: &BTreeMap<NodeId, Status>) {
-        let Known { urls, quotas, silent, .. } = &mut *locked(&self.known);
+        let Known { urls, quotas, silent, probes, .. } = &mut *locked(&self.known);
         *silent = roster.members.iter().filter(|node| !statuses.contains_key(node)).collect();
         for (node, status) in statuses.iter().filter(|(node, _)| **node != self.node) {
             for (other, theirs) in &status.front.member_urls {
@@ -126,6 +165,7 @@ impl Members {
         // After a start, the first rosters may be old.
         urls.retain(|node, _| is_member(NodeId(*node)) || !silent.is_empty());
         quotas.retain(|node, _| is_member(*node));
+        probes.retain(|node, _| is_member(*node));
         let lowest = quotas.values().copied().fold(self.own_quota_bytes, u64::min);
         self.quota_bytes.store(lowest, Ordering::Relaxed);
     }
@@ -158,9 +198,16 @@ impl Front {
         {
             return statuses.clone();
         }
-        let status = async |node| match self.ask(node, None).await? {
-            Done::Status(json) => Some((node, Status::parse(&json)?)),
-            _ => None,
+        let status = async |node| {
+            let (sent, reply) = (Instant::now(), self.ask(node, None).await);
+            let json = reply.and_then(|done| match done {
+                Done::Status(json) => Some(json),
+                _ => None,
+            });
+            if node != self.node {
+                self.members.count_probe(node, json.as_ref().map(|_| sent.elapsed()));
+            }
+            Some((node, Status::parse(&json?)?))
         };
         let replies = join_all(roster.members.iter().map(status)).await;
         let statuses: Statuses = Arc::new(replies.into_iter().flatten().collect());

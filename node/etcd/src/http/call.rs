@@ -2,6 +2,7 @@
 
 use std::future::{pending, ready};
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
@@ -12,7 +13,7 @@ use tokio::time::sleep;
 
 use super::body::Outlet;
 use super::connections::Connection;
-use super::meter::Meter;
+use super::meter::{Meter, RECEIVED_BYTES, SENT_BYTES};
 use super::pieces::{Encoding, Outgoing};
 use super::upload::Upload;
 use super::{Request, Response, grpc, json};
@@ -48,7 +49,7 @@ impl Call {
     ) -> BoxFuture<'static, Response> {
         let (metered, admitted) = (self.meter.call(), self.admit());
         let Call { front, request, encoding, connection, .. } = self;
-        let upload = Upload::new(request.into_body(), &front.budget, &connection.eviction);
+        let upload = Upload::new(request.into_body(), &front, &connection.eviction);
         let served = async move {
             let mut in_use = None;
             let timeout = admitted.clone().unwrap_or_default();
@@ -62,6 +63,7 @@ impl Call {
                         Encoding::Json => Box::pin(json::request(upload)).await?,
                     };
                     in_use = Some(connection.in_use());
+                    RECEIVED_BYTES.fetch_add(In::encoded_len(&request) as u64, Relaxed);
                     method(front.clone(), request).await
                 } => result,
                 error = deadline(timeout) => Err(error),
@@ -72,6 +74,7 @@ impl Call {
                 Err(error) => return failure(error, encoding),
             };
             let size_bytes = response.encoded_len();
+            SENT_BYTES.fetch_add(size_bytes as u64, Relaxed);
             let budget =
                 if size_bytes > Share::SMALL_BYTES_MAX { &front.replies } else { &front.budget };
             let outlet = Outlet { budget: budget.clone(), connection };
@@ -118,7 +121,7 @@ impl Call {
                 return ready(failure(error, encoding)).boxed();
             }
         };
-        let upload = Upload::of_stream(request.into_body(), &front.budget, &connection.eviction);
+        let upload = Upload::of_stream(request.into_body(), &front, &connection.eviction);
         let requests = match encoding {
             Encoding::Grpc => grpc::requests(upload),
             Encoding::Json => json::requests(upload),
@@ -142,6 +145,9 @@ impl Call {
             let next = std::task::ready!(responses.try_poll_next_unpin(context));
             let next = next.or_else(|| responses.take_result().map(Err));
             in_use.get_or_insert_with(|| of_stream.in_use());
+            if let Some(Ok(response)) = &next {
+                SENT_BYTES.fetch_add(response.encoded_len() as u64, Relaxed);
+            }
             if let Some((_, metered)) = open.take_if(|_| !matches!(next, Some(Ok(_)))) {
                 metered.end(next.as_ref().and_then(|result| result.as_ref().err()));
             }

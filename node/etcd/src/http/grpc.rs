@@ -26,8 +26,6 @@ use crate::error::{Error, Result};
 use crate::front::{Reserved, Share};
 use crate::proto::TxnRequest;
 
-/// The largest message, as in etcd. Writes have a lower limit.
-const MESSAGE_BYTES_MAX: usize = 2 << 20;
 /// The size of the header of a message.
 const PREFIX_BYTES: usize = 5;
 /// The memory of a compare or a step of a transaction, in all its forms. Two bytes can encode one.
@@ -97,8 +95,8 @@ async fn next<T: Incoming>(upload: &mut Upload, is_only: bool) -> Result<Option<
     let size_bytes = (&prefix[1..]).get_u32() as usize;
     if prefix[0] != 0 {
         return Err(Error::Compressed);
-    } else if size_bytes > MESSAGE_BYTES_MAX {
-        return Err(Error::LargeMessage);
+    } else if size_bytes > upload.sizes.message_bytes() {
+        return Err(Error::LargeMessage(upload.sizes.message_bytes()));
     }
     let share = if !is_only && size_bytes < 64 { Share::Renewal } else { Share::of(size_bytes) };
     let mut reserved = upload.budget.acquire(size_bytes, share).await?;
@@ -110,7 +108,7 @@ async fn next<T: Incoming>(upload: &mut Upload, is_only: bool) -> Result<Option<
     }
     upload.settle();
     if TypeId::of::<T>() == TypeId::of::<TxnRequest>() {
-        let steps_bytes = STEP_BYTES * count_steps(&bytes, 0)?;
+        let steps_bytes = STEP_BYTES * count_steps(&bytes, upload.sizes.steps, 0)?;
         reserved.merge(upload.budget.reserve(steps_bytes, Share::of(steps_bytes))?);
     }
     let request = T::decode(Bytes::from(bytes)).map_err(|error| Error::of_decoding(&error))?;
@@ -119,17 +117,17 @@ async fn next<T: Incoming>(upload: &mut Upload, is_only: bool) -> Result<Option<
 
 /// Counts the compares and steps of an encoded transaction, also nested ones, before they take memory. Stops at
 /// malformed bytes, which the decoder reports.
-fn count_steps(txn: &[u8], depth: usize) -> Result<usize> {
+fn count_steps(txn: &[u8], steps_max: usize, depth: usize) -> Result<usize> {
     let (mut counts, mut nested) = ([0; 3], 0);
     for (number, step) in messages(txn) {
         let Some(count) = counts.get_mut(number as usize - 1) else { continue };
         *count += 1;
-        if *count > STEPS_MAX || depth > STEPS_MAX {
+        if *count > steps_max || depth > STEPS_MAX {
             return Err(Error::Invalid(Invalid::TooManySteps));
         }
         // Field 1 has the compares, and field 4 of a step is a transaction.
         for (_, inner) in messages(step).filter(|(field, _)| number > 1 && *field == 4) {
-            nested += count_steps(inner, depth + 1)?;
+            nested += count_steps(inner, steps_max, depth + 1)?;
         }
     }
     Ok(counts.iter().sum::<usize>() + nested)
@@ -260,12 +258,12 @@ mod tests {
             failure: vec![RequestOp::default()],
         };
         let nested = RequestOp { request: Some(Request::RequestTxn(txn(3, RequestOp::default()))) };
-        let count = |txn: TxnRequest| count_steps(&txn.encode_to_vec(), 0);
+        let count = |txn: TxnRequest| count_steps(&txn.encode_to_vec(), STEPS_MAX, 0);
         assert_eq!(count(txn(10, nested)), Ok(12 + 10 * 5));
         assert_eq!(
             count(txn(129, RequestOp::default())),
             Err(Error::Invalid(Invalid::TooManySteps))
         );
-        assert_eq!(count_steps(b"\x12\x00\x12\x7f", 0), Ok(1));
+        assert_eq!(count_steps(b"\x12\x00\x12\x7f", STEPS_MAX, 0), Ok(1));
     }
 }

@@ -10,7 +10,6 @@ use tokio::time::timeout;
 use super::connections::Connection;
 use super::listener::Port;
 use super::{Request, Response, json, metrics};
-use crate::api::cluster::VERSION;
 use crate::error::{Error, Result};
 use crate::front::Front;
 
@@ -26,7 +25,12 @@ pub async fn respond(port: Port, request: Request, connection: Arc<Connection>) 
     let is_local = has("serializable=true") || has("exclude=linearizable_read");
     match request.uri().path() {
         "/version" => {
-            json::value(StatusCode::OK, &json!({"etcdserver": VERSION, "etcdcluster": "3.5.0"}))
+            let version = &front.members.version;
+            let minor = version.rsplit_once('.').map_or("", |(minor, _)| minor);
+            json::value(
+                StatusCode::OK,
+                &json!({"etcdserver": version, "etcdcluster": format!("{minor}.0")}),
+            )
         }
         "/metrics" => metrics::respond(port, connection).await,
         "/livez"

@@ -24,8 +24,6 @@ use crate::api::Messages;
 use crate::error::{Error, Result};
 use crate::front::{Reserved, Share};
 
-/// The largest request. Base64 makes one of 1.5 MiB a third larger.
-const REQUEST_BYTES_MAX: usize = 3 << 20;
 /// The largest request of a stream.
 const STREAMED_BYTES_MAX: usize = 64 << 10;
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
@@ -160,7 +158,8 @@ impl Text {
         let is_too_large = if self.is_stream {
             self.bytes.len() > STREAMED_BYTES_MAX
         } else {
-            size_bytes > REQUEST_BYTES_MAX
+            // Base64 takes a third more.
+            size_bytes > self.upload.sizes.message_bytes() / 2 * 3
         };
         if is_too_large {
             return Err(Error::LargeRequest);

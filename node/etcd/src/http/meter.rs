@@ -33,8 +33,14 @@ const CODES: [&str; 17] = [
 const ALWAYS_LISTED: [Code; 4] =
     [Code::Ok, Code::Cancelled, Code::ResourceExhausted, Code::Unavailable];
 
-/// The calls of one method that have ended.
+/// The bytes of all requests of calls, and of all responses, as gRPC encodes them.
+pub static RECEIVED_BYTES: AtomicU64 = AtomicU64::new(0);
+pub static SENT_BYTES: AtomicU64 = AtomicU64::new(0);
+
+/// The calls of one method.
 pub struct Meter {
+    started: AtomicU64,
+    /// Those that have ended.
     by_code: [AtomicU64; CODES.len()],
     pub durations: Histogram,
 }
@@ -49,19 +55,31 @@ pub struct Metered {
 
 impl Meter {
     pub const fn new() -> Meter {
-        Meter { by_code: [const { AtomicU64::new(0) }; _], durations: Histogram::new() }
+        Meter {
+            started: AtomicU64::new(0),
+            by_code: [const { AtomicU64::new(0) }; _],
+            durations: Histogram::new(),
+        }
     }
 
     pub fn call(&'static self) -> Metered {
+        self.started.fetch_add(1, Relaxed);
         Metered { meter: self, started: Some(Instant::now()), code: Code::Cancelled }
     }
 
     pub fn stream(&'static self) -> Metered {
+        self.started.fetch_add(1, Relaxed);
         Metered { meter: self, started: None, code: Code::Cancelled }
     }
 
-    pub fn count(&self, code: Code) {
-        self.by_code[code as usize].fetch_add(1, Relaxed);
+    /// Counts a call that was refused at once.
+    pub fn count(&'static self, code: Code) {
+        let mut metered = self.stream();
+        metered.code = code;
+    }
+
+    pub fn started(&self) -> u64 {
+        self.started.load(Relaxed)
     }
 
     /// Returns names of codes, with their numbers of calls.
@@ -83,7 +101,7 @@ impl Metered {
 
 impl Drop for Metered {
     fn drop(&mut self) {
-        self.meter.count(self.code);
+        self.meter.by_code[self.code as usize].fetch_add(1, Relaxed);
         self.started.into_iter().for_each(|started| self.meter.durations.record(started.elapsed()));
     }
 }

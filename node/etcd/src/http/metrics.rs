@@ -1,5 +1,7 @@
 //! The page `/metrics`: the metrics of the node, and those of its front.
 
+mod of_etcd;
+
 use std::sync::Arc;
 
 use http::{HeaderValue, StatusCode, header};
@@ -25,6 +27,7 @@ pub async fn respond(port: Port, connection: Arc<Connection>) -> Response {
         let mut page = port.front.probe.page_for_etcd().map_err(|error| error.to_string())?;
         write_front(&mut page, &port, &state);
         write_calls(&mut page);
+        of_etcd::write(&mut page, &port.front, &state);
         Ok(page.into_text())
     });
     match written.await.unwrap_or_else(|_| Err("the node is stopping".to_owned())) {

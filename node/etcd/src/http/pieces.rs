@@ -147,6 +147,7 @@ impl Outgoing for proto::LeaseTimeToLiveResponse {}
 impl Outgoing for proto::LockResponse {}
 impl Outgoing for proto::MemberListResponse {}
 impl Outgoing for proto::PutResponse {}
+impl Outgoing for proto::SnapshotResponse {}
 impl Outgoing for proto::StatusResponse {}
 
 #[cfg(test)]

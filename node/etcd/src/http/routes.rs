@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use http::{Method, StatusCode, header};
+use http::{StatusCode, header};
 
 use super::call::{Call, failure};
 use super::connections::Connection;
@@ -12,7 +12,7 @@ use super::listener::Port;
 use super::meter::Meter;
 use super::pieces::Encoding;
 use super::{Request, Response, Scope, grpc, health, json};
-use crate::api::{cluster, election, kv, lease, lock, watch};
+use crate::api::{cluster, election, kv, lease, lock, snapshot, watch};
 use crate::error::Error;
 
 /// A method of the API.
@@ -34,7 +34,7 @@ const fn route(
 }
 
 #[rustfmt::skip]
-static ROUTES: [Route; 25] = [
+static ROUTES: [Route; 26] = [
     route("/etcdserverpb.KV/Range", &["kv/range"], |call| call.unary(kv::range)),
     route("/etcdserverpb.KV/Put", &["kv/put"], |call| call.unary(kv::put)),
     route("/etcdserverpb.KV/Txn", &["kv/txn"], |call| call.unary(kv::txn)),
@@ -50,6 +50,7 @@ static ROUTES: [Route; 25] = [
     route("/etcdserverpb.Maintenance/Status", &["maintenance/status"], |call| call.unary(cluster::status)),
     route("/etcdserverpb.Maintenance/Alarm", &["maintenance/alarm"], |call| call.unary(cluster::alarm)),
     route("/etcdserverpb.Maintenance/Defragment", &["maintenance/defragment"], |call| call.unary(cluster::nothing)),
+    route("/etcdserverpb.Maintenance/Snapshot", &["maintenance/snapshot"], |call| call.streaming(snapshot::snapshot)),
     route("/etcdserverpb.Auth/Authenticate", &["auth/authenticate"], |call| call.unary(cluster::authenticate)),
     route("/etcdserverpb.Auth/AuthStatus", &["auth/status"], |call| call.unary(cluster::nothing)),
     route("/grpc.health.v1.Health/Check", &[], |call| call.unary(cluster::health)),
@@ -65,10 +66,23 @@ static ROUTES: [Route; 25] = [
 /// The calls of all methods that are not served.
 static OTHERS: Meter = Meter::new();
 
+/// A method that is served, and its calls.
+pub struct Method {
+    pub service: &'static str,
+    pub name: &'static str,
+    pub meter: &'static Meter,
+}
+
+pub fn methods() -> impl Iterator<Item = Method> {
+    ROUTES.iter().map(|Route { grpc, meter, .. }| {
+        let (service, name) = grpc[1..].split_once('/').expect("a path has both");
+        Method { service, name, meter }
+    })
+}
+
 /// Returns the name of each method, and its calls.
 pub fn meters() -> impl Iterator<Item = (&'static str, &'static Meter)> {
-    let name = |route: &Route| route.grpc.rsplit('/').next().unwrap_or_default();
-    ROUTES.iter().map(move |route| (name(route), &route.meter)).chain([("other", &OTHERS)])
+    methods().map(|method| (method.name, method.meter)).chain([("other", &OTHERS)])
 }
 
 pub fn respond(
@@ -104,7 +118,7 @@ pub fn respond(
             OTHERS.count(error.code());
             ready(failure(error, encoding))
         }
-        Some(_) if request.method() != Method::POST => {
+        Some(_) if request.method() != http::Method::POST => {
             ready(json::text(StatusCode::METHOD_NOT_ALLOWED, "use POST\n"))
         }
         Some(route) if grpc::is_compressed(&request) => {

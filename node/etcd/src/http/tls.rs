@@ -11,13 +11,14 @@ use std::time::{Duration, Instant};
 use std::{fs, io};
 
 use tokio::net::TcpStream;
-use tokio_rustls::TlsAcceptor;
-use tokio_rustls::rustls::ServerConfig;
 use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
 use tokio_rustls::rustls::pki_types::pem::PemObject;
-use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use tokio_rustls::rustls::server::NoServerSessionStorage;
+use tokio_rustls::rustls::version::{TLS12, TLS13};
+use tokio_rustls::rustls::{ClientConfig, ServerConfig, SupportedCipherSuite};
 use tokio_rustls::server::TlsStream;
+use tokio_rustls::{TlsAcceptor, TlsConnector};
 use tracing::{info, warn};
 
 pub use remedies::{Peer, explained};
@@ -57,7 +58,7 @@ impl Tls {
         Ok(Some(Tls { files: files.clone(), loaded: Mutex::new(loaded), warned: Mutex::new(None) }))
     }
 
-    pub(super) async fn accept(
+    pub async fn accept(
         &self,
         stream: TcpStream,
         from: SocketAddr,
@@ -109,10 +110,16 @@ fn acceptor(files: &cli::Tls, contents: &Contents) -> Result<TlsAcceptor, String
         );
     let ((chain_file, chain), (key_file, key)) =
         (chain.expect("checked by load")?, key.expect("required by clap")?);
-    let (key, provider) = (private_key(key_file, &key)?, provider());
+    let (key, mut provider) = (private_key(key_file, &key)?, Arc::unwrap_or_clone(provider()));
+    provider.cipher_suites.retain(|suite| is_allowed(*suite, &files.cipher_suites));
+    let versions =
+        [(&TLS12, files.tls_min_version == "TLS1.2"), (&TLS13, files.tls_max_version == "TLS1.3")];
+    let versions = Vec::from_iter(versions.into_iter().filter(|it| it.1).map(|it| it.0));
     let builder =
-        ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
-    let builder = builder.expect("ring supports TLS 1.2 and 1.3");
+        ServerConfig::builder_with_provider(provider.into()).with_protocol_versions(&versions);
+    let builder = builder.map_err(|error| {
+        format!("--cipher-suites: {error}; add one such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256")
+    })?;
     let builder = match trusted.transpose()? {
         None => builder.with_no_client_auth(),
         Some((file, text)) => builder.with_client_cert_verifier(trust(file, &text)?),
@@ -129,13 +136,46 @@ fn acceptor(files: &cli::Tls, contents: &Contents) -> Result<TlsAcceptor, String
     Ok(Arc::new(config).into())
 }
 
+/// As in Go, the list does not concern TLS 1.3, and a suite with ChaCha20 may lack the name of its hash.
+fn is_allowed(suite: SupportedCipherSuite, names: &[String]) -> bool {
+    let own = suite.suite().as_str().unwrap_or_default();
+    let is_named = |name: &String| [name.trim(), &format!("{}_SHA256", name.trim())].contains(&own);
+    names.is_empty() || suite.tls13().is_some() || names.iter().any(is_named)
+}
+
+/// Connects to servers with a certificate from the authorities in `trusted`. `own`: a certificate and its key.
+pub fn connector(trusted: &Path, own: Option<(&Path, &Path)>) -> Result<TlsConnector, String> {
+    let builder = ClientConfig::builder_with_provider(provider())
+        .with_safe_default_protocol_versions()
+        .expect("ring supports TLS 1.2 and 1.3")
+        .dangerous()
+        .with_custom_certificate_verifier(trust(trusted, &read_file(trusted)?)?);
+    let mut config = match own {
+        None => builder.with_no_client_auth(),
+        Some((cert, key)) => builder
+            .with_client_auth_cert(
+                certificates(cert, &read_file(cert)?)?,
+                private_key(key, &read_file(key)?)?,
+            )
+            .map_err(|error| mismatch(cert, key, &error))?,
+    };
+    config.alpn_protocols = vec![b"h2".to_vec()];
+    Ok(Arc::new(config).into())
+}
+
+/// The name that the server at `url` must prove.
+pub fn server_name(url: &cli::Url) -> Result<ServerName<'static>, String> {
+    ServerName::try_from(url.name().to_owned())
+        .map_err(|error| format!("{url}: {error}; use a host name or an address"))
+}
+
 #[allow(deprecated, reason = "ring has no post-quantum key exchange, but the node links it anyway")]
 pub fn provider() -> Arc<CryptoProvider> {
     Arc::new(ring::default_provider())
 }
 
 /// Reads a PEM file. Here and below, an error is a line for the user.
-pub fn read_file(file: &Path) -> Result<Vec<u8>, String> {
+fn read_file(file: &Path) -> Result<Vec<u8>, String> {
     match fs::read(file) {
         Ok(text) => Ok(text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&text).to_vec()),
         Err(error) => Err(format!(
@@ -145,13 +185,13 @@ pub fn read_file(file: &Path) -> Result<Vec<u8>, String> {
     }
 }
 
-pub fn private_key(file: &Path, text: &[u8]) -> Result<PrivateKeyDer<'static>, String> {
+fn private_key(file: &Path, text: &[u8]) -> Result<PrivateKeyDer<'static>, String> {
     PrivateKeyDer::from_pem_slice(text).map_err(|error| {
         format!("{}: no private key: {error}; use a PEM file without a password", file.display())
     })
 }
 
-pub fn trust(file: &Path, text: &[u8]) -> Result<Arc<Trust>, String> {
+fn trust(file: &Path, text: &[u8]) -> Result<Arc<Trust>, String> {
     let trust = Trust::new(certificates(file, text)?);
     trust.map(Arc::new).map_err(|error| {
         format!("{}: {error}; use the certificates of authorities", file.display())
@@ -159,14 +199,14 @@ pub fn trust(file: &Path, text: &[u8]) -> Result<Arc<Trust>, String> {
 }
 
 /// Returns the line about a certificate that cannot be used with a key.
-pub fn mismatch(chain_file: &Path, key_file: &Path, error: &dyn Display) -> String {
+fn mismatch(chain_file: &Path, key_file: &Path, error: &dyn Display) -> String {
     let (chain_file, key_file) = (chain_file.display(), key_file.display());
     format!(
         "{chain_file} and {key_file}: {error}; use a certificate of X.509 version 3, and its own key: RSA of 2,048 to 4,096 bits, P-256, P-384 or Ed25519"
     )
 }
 
-pub fn certificates(file: &Path, text: &[u8]) -> Result<Vec<CertificateDer<'static>>, String> {
+fn certificates(file: &Path, text: &[u8]) -> Result<Vec<CertificateDer<'static>>, String> {
     match CertificateDer::pem_slice_iter(text).collect::<Result<Vec<_>, _>>() {
         Ok(found) if !found.is_empty() => Ok(found),
         _ => Err(format!(

@@ -16,7 +16,8 @@ use tokio::time::timeout;
 use tonic::Code;
 
 use crate::error::{Error, Result};
-use crate::front::{Budget, Debt, Reserved, Share};
+use crate::front::{Budget, Debt, Front, Reserved, Share};
+use crate::limits::Sizes;
 
 /// The memory of a chunk in a queue, besides its bytes.
 const CHUNK_BYTES: usize = 256;
@@ -32,6 +33,7 @@ pub struct Upload {
     /// The bytes that have arrived, and were not taken yet.
     rest: Bytes,
     pub budget: Budget,
+    pub sizes: Sizes,
     eviction: Arc<Notify>,
     debt: Option<Debt>,
 }
@@ -42,9 +44,10 @@ enum Source {
 }
 
 impl Upload {
-    pub fn new(incoming: Incoming, budget: &Budget, eviction: &Arc<Notify>) -> Upload {
-        let (budget, eviction) = (budget.clone(), eviction.clone());
+    pub fn new(incoming: Incoming, front: &Front, eviction: &Arc<Notify>) -> Upload {
+        let (budget, eviction) = (front.budget.clone(), eviction.clone());
         Upload {
+            sizes: front.limits.sizes,
             source: Source::Direct(incoming),
             rest: Bytes::new(),
             budget,
@@ -55,10 +58,11 @@ impl Upload {
 
     /// For a stream, which takes no request while its client reads no response. A task reads the requests anyway:
     /// unread ones would use up the window of the whole connection, in memory that no budget sees.
-    pub fn of_stream(mut incoming: Incoming, budget: &Budget, eviction: &Arc<Notify>) -> Upload {
+    pub fn of_stream(mut incoming: Incoming, front: &Front, eviction: &Arc<Notify>) -> Upload {
         let ((queue, queued), budget, eviction) =
-            (mpsc::channel(Semaphore::MAX_PERMITS), budget.clone(), eviction.clone());
+            (mpsc::channel(Semaphore::MAX_PERMITS), front.budget.clone(), eviction.clone());
         let upload = Upload {
+            sizes: front.limits.sizes,
             source: Source::Queued(queued),
             rest: Bytes::new(),
             budget: budget.clone(),

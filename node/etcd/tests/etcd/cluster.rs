@@ -54,7 +54,7 @@ pub fn program(dir: &Path) -> Command {
 fn command(dir: &Path, words: &[&str]) -> Command {
     let mut command = program(dir);
     for word in words {
-        match word.split_once('=').filter(|_| word.starts_with("ETCD_")) {
+        match word.split_once('=').filter(|_| word.starts_with(char::is_uppercase)) {
             Some((name, value)) => command.env(name, value),
             None => command.arg(word),
         };
@@ -94,10 +94,23 @@ impl Node {
         Node::spawn(dir, shell).await
     }
 
-    async fn spawn(dir: &Path, mut command: Command) -> Node {
+    async fn spawn(dir: &Path, command: Command) -> Node {
+        Node::of(dir, command).serving().await
+    }
+
+    /// Starts a node, and does not wait for its port.
+    pub fn launch(dir: &Path, flags: &[&str]) -> Node {
+        Node::of(dir, command(dir, flags))
+    }
+
+    fn of(dir: &Path, mut command: Command) -> Node {
         let log = tempfile::NamedTempFile::new_in(dir).unwrap().keep().unwrap().1;
         let child = command.stderr(File::create(&log).unwrap()).spawn().unwrap();
-        let mut node = Node { child, port: 0, log };
+        Node { child, port: 0, log }
+    }
+
+    pub async fn serving(self) -> Node {
+        let mut node = self;
         node.port = eventually("the node serves", async || {
             assert!(node.child.try_wait().unwrap().is_none(), "{}", node.log());
             let log = node.log();

@@ -4,12 +4,14 @@ mod client;
 mod cluster;
 mod export;
 mod failures;
+mod founding;
 mod input;
 mod limits;
 mod locks;
 #[path = "../../src/proto.rs"]
 mod proto;
 mod releases;
+mod snapshots;
 mod start;
 mod tls;
 mod watches;

@@ -75,10 +75,13 @@ async fn variables_of_a_single_etcd_are_taken_or_named() {
         "ETCD_VERSION=3",
         "ETCD_AUTO_TLS=False",
         "--metrics=127.0.0.1:0",
+        "--snapshot-count",
+        "10000",
+        "--feature-gates=InitialCorruptCheck=true",
     ])
     .await;
     assert!(dir.path().join("own/cluster.json").exists());
-    let named = "here: ETCD_AUTO_TLS, ETCD_INITIAL_CLUSTER, ETCD_INITIAL_CLUSTER_STATE, ETCD_NAME, ETCD_PROXY\n";
+    let named = "here: --feature-gates, --snapshot-count, ETCD_AUTO_TLS, ETCD_PROXY\n";
     assert!(node.log().contains(named), "{}", node.log());
 }
 
@@ -101,7 +104,7 @@ fn bad_start_gets_one_line_and_changes_no_file() {
     cluster::init(&dir.path().join("groups"), 4);
     fs::create_dir_all(dir.path().join("old.etcd/member")).unwrap();
     let [listen, any] = ANY_PORT;
-    let cases: [(&[&str], i32, &str); 22] = [
+    let cases: [(&[&str], i32, &str); _] = [
         (&[listen, "127.0.0.1:0"], 254, "expected http://HOST:PORT"),
         (&[listen, "http://0.0.0.0:0"], 254, "--insecure"),
         (&[listen, "https://127.0.0.1:0"], 254, "needs --cert-file"),
@@ -113,26 +116,27 @@ fn bad_start_gets_one_line_and_changes_no_file() {
         (&[listen, &taken], 1, "choose another port"),
         (&[listen, any, "--client-cert-auth"], 254, "--trusted-ca-file"),
         (&[listen, any, "--id=1"], 254, "--cluster"),
-        (&[listen, any, "ETCD_INITIAL_CLUSTER=a=http://a:1,b=http://b:1"], 254, "would run alone"),
+        (&[listen, any, "ETCD_INITIAL_CLUSTER=a=http://a:1,b=http://b:1"], 254, "lacks the --name"),
         (&[listen, any, "ETCD_INITIAL_CLUSTER_STATE=existing"], 254, "would run alone"),
-        (&[listen, any, "ETCD_DISCOVERY_SRV=example.org"], 254, "would run alone"),
+        (&[listen, any, "ETCD_DISCOVERY_SRV=example.org"], 254, "not supported"),
         (&[listen, any, "ETCD_CLIENT_CRL_FILE=revoked.pem"], 254, "not supported"),
         (
             &[listen, any, "ETCD_CLIENT_CERT_AUTH=1"],
             254,
             "needs --trusted-ca-file; --client-cert-auth comes from ETCD_",
         ),
-        (
-            &["--id=1", "--cluster=c", "--data=n1", "ETCD_DATA_DIR=d"],
-            254,
-            "comes from ETCD_DATA_DIR",
-        ),
+        (&["--id=1", "--cluster=c", "--data=n1", "--data-dir=d"], 254, "cannot be used with"),
         (&[listen, any, "ETCD_HOST_WHITELIST=a.example"], 254, "not supported"),
         (&[listen, any, "ETCD_ROOT_PASSWORD=0"], 254, "not supported"),
         (&[listen, any, "ETCD_CERT_FILE=a.crt"], 254, "comes from ETCD_CERT_FILE"),
-        (&["--config-file", "etcd.yml"], 254, "not supported"),
-        (&["--listen-peer-urls=http://127.0.0.1:0"], 254, "no effect"),
-        (&["--initial-cluster", "a=http://a:1"], 254, "quorate-node init"),
+        (&["--config-file", "etcd.yml"], 254, "give a YAML file"),
+        (&["--auto-tls", "--proxy", "on", "--pre-vote"], 254, ": --auto-tls, --proxy;"),
+        (
+            &["--initial-cluster=a=https://a:1,b=https://b:1", "--peer-auto-tls"],
+            254,
+            "not supported",
+        ),
+        (&[listen, any, "ETCD_MAX_REQUEST_BYTES=99000000"], 254, "comes from ETCD_MAX_REQUEST"),
         (&[listen, any, "--data-dir=groups"], 254, "no directory data"),
         (&[listen, any, "--data-dir=old.etcd"], 254, "kv restore --from-etcd"),
         (

@@ -41,7 +41,7 @@ const PROGRESS_PAIRS: u64 = 10_000;
 /// What a backup has read.
 struct Copied {
     size_bytes: u64,
-    /// At level 2: the revision, and the number of keys that were left out because they have a lease.
+    /// At level 2: the revision, and the number of keys that were left out because their lease is unknown.
     level_2: Option<(Revision, u64)>,
 }
 
@@ -96,7 +96,10 @@ impl Kv {
         if let Some((revision, left_out)) = level_2 {
             text += &format!(", up to revision {revision}");
             if left_out > 0 {
-                text += &format!("; left out {} with a lease", counted(left_out, "key"));
+                let keys = counted(left_out, "key");
+                text += &format!(
+                    "; left out {keys} with a lease, because the leader runs an earlier release"
+                );
             }
             (json["revision"], json["left_out"]) = (revision.into(), left_out.into());
         }
@@ -121,19 +124,21 @@ impl Kv {
         Ok(Some(Copied { size_bytes, level_2: None }))
     }
 
-    /// As [`Kv::read_all`], at level 2. Leaves out keys with a lease: their owners do not know the restored
-    /// cluster, and without the lease they would stay forever.
+    /// As [`Kv::read_all`], at level 2. Leaves out keys with a lease if the node sends no leases: they
+    /// would stay forever.
     fn read_all_stamped(&mut self, writer: &mut Writer) -> Result<Option<Copied>, Stop> {
         let malformed = |_| Stop::failed("a node has sent a malformed page; use kv of its release");
         let (group, mut joiner) = (GroupId(0), pages::Joiner::default());
         let (mut progress, mut size_bytes, mut left_out) = (Progress::new(), 0, 0);
         let mut page = self.first_page(group, pages::OF_LEVEL_2)?;
         let (revision, _) = pages::split(&page.pairs).map_err(malformed)?;
-        writer.set_head(&Head { revision, leases: Vec::new() });
+        let leases = self.read_leases(page.index)?;
+        let has_leases = leases.is_some();
+        writer.set_head(&Head { revision, leases: leases.unwrap_or_default() });
         while let (_, piece @ [_, ..]) = pages::split(&page.pairs).map_err(malformed)? {
             for pair in node::internal::stamped(&joiner.add(piece)) {
                 let (key, stamp, value) = pair.map_err(malformed)?;
-                if stamp.lease == LeaseId::NONE {
+                if has_leases || stamp.lease == LeaseId::NONE {
                     writer.pair(key, stamp, value).map_err(Stop::failed)?;
                     size_bytes += (key.len() + value.len()) as u64;
                 } else {
@@ -151,8 +156,29 @@ impl Kv {
         Ok(is_complete.then_some(Copied { size_bytes, level_2: Some((revision, left_out)) }))
     }
 
+    /// Returns the leases of the copy with this index. None if the node has lost it, or is of release 7925483.
+    fn read_leases(&mut self, index: u64) -> Result<Option<Vec<(LeaseId, u64)>>, Stop> {
+        let (group, index, mut leases) = (GroupId(0), index | pages::OF_LEASES, Vec::new());
+        loop {
+            let from = &(leases.len() as u64).to_le_bytes();
+            match self.client.run(Request::Page { group, index, from }) {
+                Outcome::Ok(Done::Page(page)) if page.pairs.is_empty() => return Ok(Some(leases)),
+                Outcome::Ok(Done::Page(page)) => leases.extend(pages::leases(&page.pairs)),
+                Outcome::Ok(_) | Outcome::Fail(Failure::Missing) => return Ok(None),
+                _ => {
+                    return Err(Stop::failed(
+                        "no backup: the leader does not reply; see kv status",
+                    ));
+                }
+            }
+        }
+    }
+
     /// Writes all pairs of a backup into the cluster, which must be empty.
     pub fn restore(&mut self, file: &Path) -> Result<Report, Stop> {
+        if !is_stream(file) && etcd::is_snapshot(file) {
+            return self.restore_snapshot(file);
+        }
         let limits = &self.cluster.limits;
         let backup = match is_stream(file) {
             true => Verified::of_stream(stream(io::stdin())?, Path::new("standard input"), limits)?,

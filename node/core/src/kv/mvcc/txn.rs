@@ -135,7 +135,13 @@ impl<'a> Txn<'a> {
 
     /// Checks what etcd checks before it proposes a transaction, in the same order.
     pub fn validate(&self, key_bytes_max: usize) -> Result<(), Invalid> {
-        self.check_fields(STEPS_MAX, key_bytes_max.min(KEY_BYTES_MAX))?;
+        self.validate_within(STEPS_MAX, key_bytes_max)
+    }
+
+    /// As [`Txn::validate`], with another limit than [`STEPS_MAX`].
+    #[doc(hidden)]
+    pub fn validate_within(&self, steps_max: usize, key_bytes_max: usize) -> Result<(), Invalid> {
+        self.check_fields(steps_max, key_bytes_max.min(KEY_BYTES_MAX))?;
         if matches!((&self.success[..], &self.failure[..]), ([Step::Put(_)], [] | [Step::Range(_)]))
         {
             return Ok(());

@@ -1,8 +1,10 @@
-//! `kv restore --from-etcd`. `kv` has neither gRPC nor TLS, so `quorate-etcd export` reads the keys, and
-//! passes them on as a backup.
+//! `kv restore` from a running etcd, or from its snapshot. `kv` has neither gRPC, TLS nor bbolt, so
+//! `quorate-etcd export` reads the keys, and passes them on as a backup.
 
-use std::io::ErrorKind;
+use std::fs::File;
+use std::io::{self, ErrorKind, Write};
 use std::os::fd::OwnedFd;
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -12,19 +14,21 @@ use node::internal::Etcd;
 
 const PROGRAM: &str = "quorate-etcd";
 
+/// The bytes by which a file of bbolt is recognized, and their position.
+const BOLT_MAGIC: ([u8; 4], u64) = (0xED0C_DAED_u32.to_le_bytes(), 16);
+
+/// Whether this seems to be a snapshot of etcd.
+pub fn is_snapshot(file: &Path) -> bool {
+    let mut magic = [0; 4];
+    file.is_file()
+        && File::open(file).and_then(|file| file.read_exact_at(&mut magic, BOLT_MAGIC.1)).is_ok()
+        && magic == BOLT_MAGIC.0
+}
+
 impl Kv {
     /// Copies the keys and leases of a running etcd into the cluster, which must be empty.
     pub fn restore_from_etcd(&mut self, etcd: &Etcd) -> Result<Report, Stop> {
-        // The copy may take long, so report first what can be known without it.
-        self.check_one_group()?;
-        self.check_empty()?;
-        let backup = self.export(etcd)?;
-        self.restore_verified(&backup)
-    }
-
-    fn export(&self, etcd: &Etcd) -> Result<Verified, Stop> {
-        let program = program();
-        let mut command = Command::new(&program);
+        let mut command = Command::new(program());
         command.args(["export", "--timeout-ms", &self.timeout.as_millis().to_string()]);
         for (flag, file) in
             [("--cacert", &etcd.cacert), ("--cert", &etcd.cert), ("--key", &etcd.key)]
@@ -32,11 +36,30 @@ impl Kv {
             file.iter().for_each(|file| _ = command.arg(flag).arg(file));
         }
         command.envs(etcd.user.iter().map(|user| ("ETCDCTL_USER", user)));
-        command.args(["--", &etcd.url]);
+        self.restore_export(command.args(["--", &etcd.url]), "--from-etcd")
+    }
+
+    pub(super) fn restore_snapshot(&mut self, file: &Path) -> Result<Report, Stop> {
+        let mut command = Command::new(program());
+        let file = Path::new(".").join(file);
+        self.restore_export(command.args(["export", "--snapshot"]).arg(file), "a snapshot of etcd")
+    }
+
+    /// `source`: the words for what `command` reads.
+    fn restore_export(&mut self, command: &mut Command, source: &str) -> Result<Report, Stop> {
+        // The copy may take long, so report first what can be known without it.
+        self.check_one_group()?;
+        self.check_empty()?;
+        let backup = self.export(command, source)?;
+        self.restore_verified(&backup)
+    }
+
+    fn export(&self, command: &mut Command, source: &str) -> Result<Verified, Stop> {
+        let program = PathBuf::from(command.get_program());
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut child = command.spawn().map_err(|error| match error.kind() {
             ErrorKind::NotFound => Stop::failed(format!(
-                "--from-etcd needs the program {PROGRAM}, which is neither beside kv nor in PATH; install \
+                "{source} needs the program {PROGRAM}, which is neither beside kv nor in PATH; install \
                  the package {PROGRAM}"
             )),
             _ => Stop::failed(format!("{}: cannot be run: {error}", program.display())),
@@ -46,7 +69,13 @@ impl Kv {
         let backup = Verified::of_stream(stream, Path::new(&name), &self.cluster.limits);
         // The program ends without a message if its output was closed.
         let ended = child.wait_with_output().map_err(Stop::failed)?;
-        match String::from_utf8_lossy(&ended.stderr).lines().next() {
+        let said = String::from_utf8_lossy(&ended.stderr);
+        let (warnings, errors): (Vec<_>, Vec<_>) =
+            said.lines().partition(|line| line.starts_with("warning: "));
+        for warning in warnings.iter().filter(|_| backup.is_ok()) {
+            let _ = writeln!(io::stderr(), "kv: {warning}");
+        }
+        match errors.first() {
             Some(why) if backup.is_err() => {
                 let code = if ended.status.code() == Some(254) { 254 } else { 1 };
                 Err(Stop { code, why: Some(why.trim_start_matches("error: ").to_owned()) })

@@ -7,14 +7,12 @@ use std::path::{Path, PathBuf};
 
 use node::backup::{self, Reader, Unusable, Writer};
 use node::config::Limits;
-use node::internal::Head;
+use node::internal::{Head, REQUEST_BYTES_MAX};
 use node::kv::mvcc::KEY_BYTES_MAX;
 
 use super::super::Stop;
 use super::Progress;
 
-/// The largest value at level 2: that of the largest request of etcd's API.
-const VALUE_BYTES_MAX: usize = 1536 << 10;
 /// The most characters of a key in a message.
 const SHOWN_MAX: usize = 60;
 
@@ -114,9 +112,9 @@ fn excess_at_level_2((key, value): (&[u8], &[u8]), limits: &Limits) -> Option<St
         format!("has {key_bytes} bytes, but no cluster takes more than {KEY_BYTES_MAX}; delete it")
     } else if key_bytes > limit {
         format!("has {key_bytes} bytes, but limits.key_bytes of this cluster is {limit}; {RAISE}")
-    } else if value.len() > VALUE_BYTES_MAX {
+    } else if value.len() > REQUEST_BYTES_MAX {
         format!(
-            "has a value of {} bytes, but the limit is {VALUE_BYTES_MAX}; delete it",
+            "has a value of {} bytes, but the limit is {REQUEST_BYTES_MAX}; delete it",
             value.len()
         )
     } else {

@@ -1,0 +1,122 @@
+//! The flags with which etcd forms a cluster.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use clap::Args;
+use clap::builder::PossibleValuesParser;
+
+use super::{Tls, Url};
+
+/// The most members of one group.
+const MEMBERS_MAX: usize = 32;
+
+#[derive(Clone, Debug, Args)]
+#[command(next_help_heading = "A cluster as in etcd")]
+pub struct Founding {
+    /// The name of this member, in --initial-cluster and in the member list
+    #[arg(long)]
+    pub name: Option<String>,
+    /// For the first start: all members, as NAME=http://HOST:PORT, separated by commas. They use these ports
+    /// with TCP to share a secret, and then with UDP
+    #[arg(long, value_name = "MEMBERS", value_parser = members)]
+    pub initial_cluster: Option<Members>,
+    /// With `existing`, a member without data never starts a new cluster
+    #[arg(long, value_name = "STATE", default_value = "new", value_parser = PossibleValuesParser::new(["new", "existing"]))]
+    pub initial_cluster_state: String,
+    /// A word that tells this cluster from others with the same members
+    #[arg(long, value_name = "TEXT", default_value = "etcd-cluster")]
+    pub initial_cluster_token: String,
+    /// The address to bind for the other members [default: that in --initial-cluster]
+    #[arg(long, value_name = "URLS", value_delimiter = ',', value_parser = Url::parse)]
+    pub listen_peer_urls: Vec<Url>,
+    /// For https in --initial-cluster: the certificate of this member
+    #[arg(long, value_name = "FILE")]
+    peer_cert_file: Option<PathBuf>,
+    /// The private key of that certificate
+    #[arg(long, value_name = "FILE")]
+    peer_key_file: Option<PathBuf>,
+    /// Only holders of a certificate from these authorities get the secret of the cluster
+    #[arg(long, value_name = "FILE")]
+    peer_trusted_ca_file: Option<PathBuf>,
+    /// The certificate with which this member connects [default: --peer-cert-file]
+    #[arg(long, value_name = "FILE")]
+    peer_client_cert_file: Option<PathBuf>,
+    /// The private key of that certificate
+    #[arg(long, value_name = "FILE")]
+    peer_client_key_file: Option<PathBuf>,
+    /// The time between heartbeats [default: 25, or 100 with --election-timeout]
+    #[arg(long, value_name = "MS", value_parser = clap::value_parser!(u64).range(1..=10_000))]
+    heartbeat_interval: Option<u64>,
+    /// The silence after which a member is suspected [default: 100, or 1000 with --heartbeat-interval]
+    #[arg(long, value_name = "MS", value_parser = clap::value_parser!(u64).range(2..=50_000))]
+    election_timeout: Option<u64>,
+}
+
+/// The first URL of each member, by its name. In this order, they get their ids.
+pub type Members = BTreeMap<String, Url>;
+
+fn members(text: &str) -> Result<Members, String> {
+    let mut members = Members::new();
+    for entry in text.split(',').map(str::trim).filter(|entry| !entry.is_empty()) {
+        let (name, url) = entry.split_once('=').ok_or("expected NAME=http://HOST:PORT")?;
+        let url = Url::parse(url)?;
+        let first = members.entry(name.to_owned()).or_insert(url.clone());
+        // Members may list these in any order.
+        if url.to_string() < first.to_string() {
+            *first = url;
+        }
+    }
+    match members.len() {
+        1..=MEMBERS_MAX => Ok(members),
+        _ => Err(format!("expected 1 to {MEMBERS_MAX} members")),
+    }
+}
+
+impl Founding {
+    /// All members, if there are several.
+    pub fn several(&self) -> Option<&Members> {
+        self.initial_cluster.as_ref().filter(|members| members.len() > 1)
+    }
+
+    pub fn name(&self) -> &str {
+        self.name.as_deref().unwrap_or("default")
+    }
+
+    pub fn is_new(&self) -> bool {
+        self.initial_cluster_state == "new"
+    }
+
+    /// The field `timing` of the cluster file, if a flag sets it.
+    pub fn timing(&self) -> Option<serde_json::Value> {
+        self.heartbeat_interval.or(self.election_timeout)?;
+        let election_ms = self.election_timeout.unwrap_or(1_000);
+        let wanted_ms = self.heartbeat_interval.unwrap_or(100);
+        let heartbeat_ms = wanted_ms.clamp(election_ms.div_ceil(100), election_ms / 2);
+        let ticks = election_ms.div_ceil(heartbeat_ms);
+        let retransmit_ms = (heartbeat_ms * ticks).div_ceil(24).max(heartbeat_ms.min(8));
+        Some(serde_json::json!({
+            "heartbeat_ms": heartbeat_ms, "election_ticks": ticks, "retransmit_ms": retransmit_ms,
+        }))
+    }
+
+    /// The files with which this member accepts others, and those with which it connects to them.
+    pub fn tls(&self, of_clients: &Tls) -> Result<[Tls; 2], String> {
+        let accepting = Tls {
+            cert_file: self.peer_cert_file.clone(),
+            key_file: self.peer_key_file.clone(),
+            trusted_ca_file: self.peer_trusted_ca_file.clone(),
+            ..of_clients.clone()
+        };
+        if [&accepting.cert_file, &accepting.key_file, &accepting.trusted_ca_file].contains(&&None)
+        {
+            return Err("https in --initial-cluster needs --peer-cert-file, --peer-key-file and --peer-trusted-ca-file".into());
+        }
+        let connecting = Tls {
+            cert_file: self.peer_client_cert_file.clone().or(accepting.cert_file.clone()),
+            key_file: self.peer_client_key_file.clone().or(accepting.key_file.clone()),
+            ..accepting.clone()
+        };
+        Ok([accepting, connecting])
+    }
+}

@@ -1,0 +1,195 @@
+//! The directory of `--data-dir`, whose files the first start creates.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `cluster.json`, `cluster.secret`, `client.secret` | as from `quorate-node init` |
+//! | `data` | the data directory of the node |
+//! | `members.json` | only with several members: a [`Founder`] |
+//! | `unfinished` | exists while the directory has never served, so a start after a crash can repeat the creation |
+
+mod founder;
+
+use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use node::config::{CLIENT_SECRET_FILE, CLUSTER_FILE, Init, SECRET_FILE};
+use node::internal::Member;
+use node::protocol::NodeId;
+use node::server;
+use node::storage::{self, Disk, Storage};
+
+use crate::cli::Plan;
+use crate::sharing::Sharing;
+use crate::start::Failure;
+use founder::Founder;
+
+const DEFAULT: &str = "default.quorate";
+const DATA: &str = "data";
+const UNFINISHED: &str = "unfinished";
+const FILES: [&str; 4] = [CLUSTER_FILE, SECRET_FILE, CLIENT_SECRET_FILE, founder::FILE];
+
+/// A node whose files exist.
+pub struct Opened {
+    pub member: Member,
+    /// The names of the founders, from id 1 on.
+    pub names: Vec<String>,
+    /// The address for datagrams, unless it is that in the cluster file.
+    pub listen: Option<SocketAddr>,
+    pub sharing: Option<Sharing>,
+}
+
+impl From<Member> for Opened {
+    fn from(member: Member) -> Opened {
+        Opened { member, names: Vec::new(), listen: None, sharing: None }
+    }
+}
+
+/// Returns the node in the directory. If that is missing or empty, creates it first.
+pub fn open(plan: &Plan) -> Result<Opened, Failure> {
+    let (dir, founding) = (&chosen(plan)?, &plan.founding);
+    let is_complete = || dir.join(CLUSTER_FILE).exists() && !dir.join(UNFINISHED).exists();
+    let founder = match is_complete() {
+        true => Founder::read(dir)?,
+        false => founding.several().map(|members| Founder::of(founding, members)).transpose()?,
+    };
+    if founder.is_none() && (founding.several().is_some() || !founding.is_new() && !is_complete()) {
+        return Err(Failure::arguments(format!(
+            "{}: the settings name a cluster, but this node would run alone; name all members in \
+             --initial-cluster, and choose an empty --data-dir",
+            dir.display()
+        )));
+    }
+    let id = founder.as_ref().map_or(NodeId(1), Founder::id);
+    let member = Member { id, cluster: dir.join(CLUSTER_FILE), data: dir.join(DATA) };
+    let mut opened = Opened { names: Vec::from_iter(founding.name.clone()), ..member.into() };
+    if let Some(founder) = &founder {
+        let (address, sharing) = founder.open_port(plan, dir)?;
+        (opened.names, opened.listen, opened.sharing) =
+            (founder.names(), Some(address), Some(sharing));
+    }
+    if !is_complete() {
+        fs::create_dir_all(dir).map_err(failed(dir))?;
+        let lock = fs::File::open(dir).map_err(failed(dir))?;
+        lock.lock().map_err(failed(dir))?;
+        if !is_complete() {
+            create(plan, dir, &opened, founder.as_ref())?;
+        }
+    } else if !opened.member.data.try_exists().map_err(failed(dir))? {
+        return Err(Failure::arguments(format!(
+            "{}: has {CLUSTER_FILE}, but no directory data; start a node of that cluster with --id, --cluster \
+             and --data, or choose an empty --data-dir",
+            dir.display()
+        )));
+    }
+    founding.timing().map_or(Ok(()), |timing| set_timing(dir, timing)).map_err(failed(dir))?;
+    Ok(opened)
+}
+
+/// Without `--data-dir`, members of a cluster that run in one directory differ by their names.
+fn chosen(plan: &Plan) -> Result<PathBuf, Failure> {
+    if let Some(dir) = &plan.data_dir {
+        return Ok(dir.clone());
+    }
+    let name = plan.founding.name();
+    let own = PathBuf::from(
+        plan.founding.several().map_or(DEFAULT.into(), |_| format!("{name}.quorate")),
+    );
+    let of_etcd = PathBuf::from(format!("{name}.etcd"));
+    match !own.exists() && plan.is_as_etcd && of_etcd.join("member").exists() {
+        true => Err(has_data_of_etcd(&of_etcd)),
+        false => Ok(own),
+    }
+}
+
+fn create(
+    plan: &Plan,
+    dir: &Path,
+    opened: &Opened,
+    founder: Option<&Founder>,
+) -> Result<(), Failure> {
+    // An operator gives it to a member that has lost its disk.
+    let copied = founder.and_then(|_| fs::read_to_string(dir.join(SECRET_FILE)).ok());
+    let copied = copied.filter(|_| !dir.join(UNFINISHED).exists());
+    if !dir.join(UNFINISHED).exists() {
+        let mut names = Disk.list(dir).map_err(failed(dir))?;
+        names.retain(|name| name != "lost+found" && (name != SECRET_FILE || copied.is_none()));
+        refuse_other_files(dir, &names)?;
+    }
+    let secret = match founder.zip(opened.sharing.as_ref()).filter(|_| copied.is_none()) {
+        Some((founder, sharing)) => {
+            founder.fetch(sharing, plan.founding.is_new()).map_err(failed(dir))?
+        }
+        None => copied,
+    };
+    fs::write(dir.join(UNFINISHED), "").and_then(|()| sync(dir)).map_err(failed(dir))?;
+    remove_own(dir).map_err(failed(dir))?;
+    match founder {
+        Some(founder) => founder.create(dir, &opened.member, secret, plan.founding.is_new())?,
+        None => create_single(dir, &opened.member, plan.listen_client_urls[0].port)?,
+    }
+    finish(dir).map_err(failed(dir))
+}
+
+/// Its datagrams get the number of `client_port`, which no other program will take while the node is down.
+fn create_single(dir: &Path, member: &Member, client_port: u16) -> Result<(), Failure> {
+    let is_free = client_port > 0 && UdpSocket::bind((Ipv4Addr::LOCALHOST, client_port)).is_ok();
+    let (base_port, name) = (is_free.then_some(client_port), "default".to_owned());
+    let init =
+        Init { nodes: 1, dir: dir.to_owned(), group_count: 1, replication: None, base_port, name };
+    node::internal::init_with(&init, true).map_err(server::Failure::Config)?;
+    Ok(server::format(member, false)?)
+}
+
+fn set_timing(dir: &Path, timing: serde_json::Value) -> io::Result<()> {
+    let text = fs::read_to_string(dir.join(CLUSTER_FILE))?;
+    let mut file: serde_json::Map<_, _> =
+        serde_json::from_str(text.trim_start_matches('\u{feff}'))?;
+    match file.insert("timing".into(), timing.clone()) == Some(timing) {
+        true => Ok(()),
+        false => storage::put(&Disk, dir, CLUSTER_FILE, &serde_json::to_vec_pretty(&file)?),
+    }
+}
+
+fn refuse_other_files(dir: &Path, names: &[String]) -> Result<(), Failure> {
+    match names {
+        [] => Ok(()),
+        _ if names.iter().any(|name| name == "member") => Err(has_data_of_etcd(dir)),
+        _ => Err(Failure::arguments(format!(
+            "{}: has other files, but no {CLUSTER_FILE}; choose an empty --data-dir, or start a node of a \
+             cluster with --id, --cluster and --data",
+            dir.display()
+        ))),
+    }
+}
+
+fn has_data_of_etcd(dir: &Path) -> Failure {
+    Failure::arguments(format!(
+        "{}: has the data of etcd; move it away or choose another --data-dir, and copy the keys with kv restore \
+         SNAPSHOT or kv restore --from-etcd",
+        dir.display()
+    ))
+}
+
+fn failed(dir: &Path) -> impl Fn(io::Error) -> Failure {
+    move |error| Failure::machine(format!("{}: {error}; choose another --data-dir", dir.display()))
+}
+
+fn remove_own(dir: &Path) -> io::Result<()> {
+    let files = FILES.map(|name| fs::remove_file(dir.join(name)));
+    let mut errors =
+        files.into_iter().chain([fs::remove_dir_all(dir.join(DATA))]).filter_map(Result::err);
+    errors.find(|error| error.kind() != io::ErrorKind::NotFound).map_or(Ok(()), Err)
+}
+
+/// Makes all files durable, and then removes the file `unfinished`.
+fn finish(dir: &Path) -> io::Result<()> {
+    let paths = FILES.iter().chain(&[".", ".."]).map(|name| dir.join(name));
+    paths.filter(|path| path.exists()).try_for_each(|path| sync(&path))?;
+    fs::remove_file(dir.join(UNFINISHED))?;
+    sync(dir)
+}
+
+fn sync(path: &Path) -> io::Result<()> {
+    fs::File::open(path)?.sync_all()
+}

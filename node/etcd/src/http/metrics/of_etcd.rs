@@ -1,0 +1,88 @@
+//! The metrics of the front under etcd's names and labels, for its alerts and its dashboard.
+
+use std::fmt::Display;
+use std::sync::atomic::Ordering::Relaxed;
+
+use node::internal::metrics::{Kind, Page};
+
+use super::super::meter::{RECEIVED_BYTES, SENT_BYTES};
+use super::super::routes::{self, Method};
+use crate::front::{Front, State};
+
+pub fn write(page: &mut Page, front: &Front, state: &State) {
+    let (size_bytes, help) =
+        (state.store.memory_bytes(), "Size of the keys and leases, as the quota counts it.");
+    page.gauge("etcd_mvcc_db_total_size_in_bytes", help, size_bytes);
+    page.gauge("etcd_mvcc_db_total_size_in_use_in_bytes", help, size_bytes);
+    page.gauge(
+        "etcd_server_quota_backend_bytes",
+        "The lowest quota of all members.",
+        front.quota_bytes(),
+    );
+    let help = "Writes that found no leader, or timed out.";
+    page.counter("etcd_server_proposals_failed_total", help, front.failed_proposals.load(Relaxed));
+    page.counter(
+        "etcd_network_client_grpc_received_bytes_total",
+        "Bytes of requests.",
+        RECEIVED_BYTES.load(Relaxed),
+    );
+    page.counter(
+        "etcd_network_client_grpc_sent_bytes_total",
+        "Bytes of responses.",
+        SENT_BYTES.load(Relaxed),
+    );
+    write_peers(page, front);
+    write_calls(page);
+}
+
+fn write_peers(page: &mut Page, front: &Front) {
+    let probes = Vec::from_iter(
+        front.members.probes().into_iter().map(|(node, it)| (format!("{:x}", node.0), it)),
+    );
+    let help = "Time until a member replies to a request for its status.";
+    let mut family =
+        page.family(Kind::Histogram, "etcd_network_peer_round_trip_time_seconds", help);
+    probes.iter().for_each(|(id, probes)| family.add_histogram(&[("To", id)], &probes.round_trips));
+    let help = "Requests for its status to which a member has not replied.";
+    let mut family = page.family(Kind::Counter, "etcd_network_peer_sent_failures_total", help);
+    probes.iter().for_each(|(id, probes)| family.add(&[("To", id)], probes.failures));
+}
+
+fn write_calls(page: &mut Page) {
+    let mut family = page.family(
+        Kind::Counter,
+        "grpc_server_started_total",
+        "Calls and streams that have begun.",
+    );
+    routes::methods().for_each(|method| family.add(&labels(&method), method.meter.started()));
+    let mut family = page.family(
+        Kind::Counter,
+        "grpc_server_handled_total",
+        "Calls and streams that have ended.",
+    );
+    for method in routes::methods() {
+        for (code, count) in method.meter.counts() {
+            family.add(
+                &[&[("grpc_code", &code as &dyn Display)], &labels(&method)[..]].concat(),
+                count,
+            );
+        }
+    }
+    let help =
+        "Time from the headers of a call to its result; without streams, and waits for locks.";
+    let mut family = page.family(Kind::Histogram, "grpc_server_handling_seconds", help);
+    let is_timed =
+        |it: &Method| !it.meter.durations.is_empty() && !["Lock", "Campaign"].contains(&it.name);
+    for method in routes::methods().filter(is_timed) {
+        family.add_histogram(&labels(&method), &method.meter.durations);
+    }
+}
+
+fn labels(method: &Method) -> [(&'static str, &dyn Display); 3] {
+    let kind = match method.name {
+        "Watch" | "LeaseKeepAlive" => &"bidi_stream",
+        "Snapshot" | "Observe" => &"server_stream",
+        _ => &"unary",
+    };
+    [("grpc_method", &method.name), ("grpc_service", &method.service), ("grpc_type", kind)]
+}

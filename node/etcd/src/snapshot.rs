@@ -1,0 +1,40 @@
+//! etcd's snapshot: a file of bbolt with etcd's buckets, followed by its SHA-256.
+//!
+//! | bucket | key | value |
+//! |---|---|---|
+//! | `key` | the revision and the position within it; with `t` for a deletion | a `KeyValue` |
+//! | `lease` | the id | a [`StoredLease`] |
+//! | `meta` | `finishedCompactRev`, `scheduledCompactRev` | a revision |
+//! | `auth` | `authEnabled` | 0 or 1 |
+
+mod bolt;
+mod read;
+mod write;
+
+use node::kv::mvcc::Revision;
+
+pub use read::Snapshot;
+pub use write::Layout;
+
+const KEYS: &str = "key";
+const LEASES: &str = "lease";
+const META: &str = "meta";
+const COMPACTIONS: [&str; 2] = ["finishedCompactRev", "scheduledCompactRev"];
+
+const HASH_BYTES: u64 = 32;
+/// The size of a key of [`KEYS`], without the mark of a deletion.
+const POSITION_BYTES: usize = 17;
+const DELETION: u8 = b't';
+
+#[derive(prost::Message)]
+struct StoredLease {
+    #[prost(int64, tag = "1")]
+    id: i64,
+    #[prost(int64, tag = "2")]
+    ttl_s: i64,
+}
+
+/// The key of the change number `at` of a revision.
+fn position(revision: Revision, at: u64) -> Vec<u8> {
+    [&revision.to_be_bytes()[..], b"_", &at.to_be_bytes()].concat()
+}

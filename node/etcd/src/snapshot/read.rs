@@ -1,0 +1,109 @@
+//! Reads the current keys and the leases of a snapshot, or of the file `member/snap/db` of a stopped etcd.
+
+use std::collections::HashSet;
+use std::fs::File;
+use std::io::{self, ErrorKind, Read};
+use std::ops::ControlFlow::{Break, Continue};
+use std::path::Path;
+
+use node::internal::Head;
+use node::kv::mvcc::{LeaseId, Revision};
+use prost::Message;
+use ring::digest::{Context, SHA256};
+
+use super::bolt::Reader;
+use super::{COMPACTIONS, DELETION, HASH_BYTES, KEYS, LEASES, META, POSITION_BYTES, StoredLease};
+use crate::proto::KeyValue;
+
+/// A file of bbolt has a multiple of this size.
+const SECTOR_BYTES: u64 = 512;
+
+/// A file whose size and hash are right. An error of the kind `InvalidData` has the reason why one is not.
+pub struct Snapshot(Reader);
+
+impl Snapshot {
+    pub fn open(path: &Path) -> io::Result<Snapshot> {
+        let mut file = File::open(path)?;
+        if file.try_lock_shared().is_err_and(|it| matches!(it, std::fs::TryLockError::WouldBlock)) {
+            return Err(invalid("a running etcd writes to it"));
+        }
+        let reader =
+            Reader::open(file.try_clone()?).ok_or_else(|| invalid("it has no valid header"))?;
+        let (size_bytes, least_bytes) = (file.metadata()?.len(), reader.size_bytes());
+        if size_bytes < least_bytes || ![0, HASH_BYTES].contains(&(size_bytes % SECTOR_BYTES)) {
+            return Err(invalid(&format!("it is cut off after {size_bytes} bytes")));
+        }
+        if size_bytes % SECTOR_BYTES == HASH_BYTES {
+            check_hash(&mut file, size_bytes - HASH_BYTES)?;
+        }
+        Ok(Snapshot(reader))
+    }
+
+    pub fn head(&self) -> io::Result<Head> {
+        let (mut revision, mut leases) = (1, Vec::new());
+        let has_keys = self.0.visit(KEYS, &mut |position, _| {
+            revision = revision.max(revision_in(position)?);
+            Ok(Break(()))
+        })?;
+        let has_meta = self.0.visit(META, &mut |name, position| {
+            if COMPACTIONS.iter().any(|known| known.as_bytes() == name) {
+                revision = revision.max(revision_in(position)?);
+            }
+            Ok(Continue(()))
+        })?;
+        if !has_keys || !has_meta {
+            return Err(invalid("it is the database of another program"));
+        }
+        self.0.visit(LEASES, &mut |_, stored| {
+            let StoredLease { id, ttl_s } = StoredLease::decode(stored)?;
+            leases.push((LeaseId(id), ttl_s.max(1) as u64));
+            Ok(Continue(()))
+        })?;
+        Ok(Head { revision, leases })
+    }
+
+    pub fn has_authentication(&self) -> io::Result<bool> {
+        let mut is_enabled = false;
+        self.0.visit("auth", &mut |name, value| {
+            is_enabled |= name == b"authEnabled" && value == [1];
+            Ok(Continue(()))
+        })?;
+        Ok(is_enabled)
+    }
+
+    /// Passes the newest version of each key to `take`. Keeps the names of the keys in memory, but no values.
+    pub fn pairs(&self, mut take: impl FnMut(KeyValue) -> io::Result<()>) -> io::Result<()> {
+        let mut seen = HashSet::new();
+        let visited = self.0.visit(KEYS, &mut |position, stored| {
+            let pair = KeyValue::decode(stored)?;
+            let is_put = position.get(POSITION_BYTES) != Some(&DELETION);
+            if seen.insert(Box::<[u8]>::from(&pair.key[..])) && is_put {
+                take(pair)?;
+            }
+            Ok(Continue(()))
+        });
+        visited.map(drop)
+    }
+}
+
+fn check_hash(file: &mut File, size_bytes: u64) -> io::Result<()> {
+    let (mut hash, mut buffer) = (Context::new(&SHA256), vec![0; 1 << 16]);
+    let mut hashed = file.take(size_bytes);
+    while let read_bytes @ 1.. = hashed.read(&mut buffer)? {
+        hash.update(&buffer[..read_bytes]);
+    }
+    let mut stored = [0; HASH_BYTES as usize];
+    file.read_exact(&mut stored)?;
+    (hash.finish().as_ref() == stored).then_some(()).ok_or_else(|| invalid("its hash is wrong"))
+}
+
+fn revision_in(position: &[u8]) -> io::Result<Revision> {
+    let bytes = position.first_chunk().filter(|_| position.len() >= POSITION_BYTES);
+    bytes
+        .map(|bytes| Revision::from_be_bytes(*bytes))
+        .ok_or_else(|| invalid("a revision is malformed"))
+}
+
+fn invalid(why: &str) -> io::Error {
+    io::Error::new(ErrorKind::InvalidData, why)
+}

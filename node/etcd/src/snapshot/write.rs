@@ -1,0 +1,149 @@
+//! Writes a store as a snapshot that is compacted at its revision.
+
+use std::io::{self, Write};
+
+use bytes::Bytes;
+use node::kv::mvcc::{Pair, Revision, Span, Stamp, View};
+use node::protocol::Index;
+use prost::Message;
+use ring::digest::{Context, SHA256};
+
+use super::bolt::{Meta, Writer};
+use super::{COMPACTIONS, DELETION, HASH_BYTES, KEYS, LEASES, META, StoredLease, position};
+use crate::proto::KeyValue;
+
+/// The most keys that are sorted at once. Each further batch reads all keys again.
+const BATCH_MAX: usize = 1 << 18;
+
+/// A store whose snapshot has been measured. A file starts with its own size and the place of its root.
+pub struct Layout<'a> {
+    view: View<'a>,
+    meta: Meta,
+}
+
+/// Passes bytes on, and hashes them.
+struct Hashing<W>(W, Context);
+
+impl<'a> Layout<'a> {
+    pub fn of(view: View<'a>) -> Layout<'a> {
+        let meta = put_buckets(view, io::sink(), Meta::default()).expect("a sink takes all");
+        Layout { view, meta }
+    }
+
+    /// The size of the snapshot, with its hash.
+    pub fn size_bytes(&self) -> u64 {
+        self.meta.size_bytes() + HASH_BYTES
+    }
+
+    pub fn write(&self, out: impl Write) -> io::Result<()> {
+        let mut hashing = Hashing(out, Context::new(&SHA256));
+        put_buckets(self.view, &mut hashing, self.meta)?;
+        let Hashing(mut out, hash) = hashing;
+        out.write_all(hash.finish().as_ref())?;
+        out.flush()
+    }
+}
+
+fn put_buckets(view: View<'_>, out: impl Write, meta: Meta) -> io::Result<Meta> {
+    let mut file = Writer::new(out, meta)?;
+    for name in ["alarm", "auth", "authRoles", "authUsers", "cluster"] {
+        file.bucket(name, std::iter::empty())?;
+    }
+    file.bucket(KEYS, changes(view))?;
+    let mut leases = Vec::from_iter(view.leases_from(Index::ZERO).map(|(id, lease)| {
+        let stored = StoredLease { id: id.0, ttl_s: lease.ttl_s as i64 };
+        (id.0.to_be_bytes().to_vec(), stored.encode_to_vec())
+    }));
+    leases.sort();
+    file.bucket(LEASES, leases.into_iter())?;
+    for name in ["members", "members_removed"] {
+        file.bucket(name, std::iter::empty())?;
+    }
+    // This also sets the revision, if the last change was a deletion or a restore.
+    let compactions = COMPACTIONS.map(|name| (name.into(), position(view.revision(), 0)));
+    file.bucket(META, compactions.into_iter())?;
+    file.finish()
+}
+
+/// The last put of each key, and the deletions of the newest revision, at which a watch may still start.
+fn changes(view: View<'_>) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
+    let puts = by_revision(view, BATCH_MAX).map(|pair| {
+        let Stamp { created, modified, version, lease } = pair.stamp();
+        let (key, value) =
+            (Bytes::copy_from_slice(pair.key()), Bytes::copy_from_slice(pair.value()));
+        let (create_revision, mod_revision, lease) = (created, modified, lease.0);
+        (modified, KeyValue { key, create_revision, mod_revision, version, value, lease })
+    });
+    let newest = view.changes(view.revision()).unwrap_or_default().iter();
+    let deletions = newest.filter(|change| change.new.is_none()).map(move |change| {
+        let key = Bytes::copy_from_slice(change.key());
+        (view.revision(), KeyValue { key, ..KeyValue::default() })
+    });
+    puts.chain(deletions).scan((0, 0), |(last, at), (revision, stored)| {
+        (*at, *last) = (if revision == *last { *at + 1 } else { 0 }, revision);
+        let mut key = position(revision, *at);
+        key.extend((stored.version == 0).then_some(DELETION));
+        Some((key, stored.encode_to_vec()))
+    })
+}
+
+/// All pairs by their revisions, and then by their keys. etcd has no empty key, so that is left out.
+fn by_revision(view: View<'_>, batch_max: usize) -> impl Iterator<Item = Pair> {
+    let mut done: Option<(Revision, usize)> = None;
+    let next_batch = move || {
+        let mut batch = Vec::new();
+        for (at, pair) in view.pairs(Span { key: &[0], end: &[0] }).enumerate() {
+            let place = (pair.stamp().modified, at);
+            batch.extend((Some(place) > done).then_some((place, pair)));
+            if batch.len() == 2 * batch_max {
+                batch.select_nth_unstable_by_key(batch_max, |(place, _)| *place);
+                batch.truncate(batch_max);
+            }
+        }
+        batch.sort_unstable_by_key(|(place, _)| *place);
+        batch.truncate(batch_max);
+        done = Some(batch.last()?.0);
+        Some(batch)
+    };
+    std::iter::from_fn(next_batch).flatten().map(|(_, pair)| pair)
+}
+
+impl<W: Write> Write for Hashing<W> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.1.update(bytes);
+        self.0.write_all(bytes).map(|()| bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.0.flush()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use node::kv::mvcc::Upgrade;
+    use node::kv::{Command, Operation, Store};
+    use node::protocol::StateMachine;
+    use node::wire::SessionId;
+
+    use super::*;
+
+    #[test]
+    fn batches_of_any_size_give_the_order_of_the_writes() {
+        let (mut store, mut entry) = (Store::default(), Vec::new());
+        Command::OPEN.encode(&mut entry);
+        store.apply(Index(0), &entry);
+        store.apply(Index(1), &Upgrade { history_bytes: 0 }.encode());
+        let keys = Vec::from_iter((1..=50_u8).map(|at| [at.wrapping_mul(37)]));
+        for (number, key) in (1..).zip(&keys) {
+            let (session, operation) = (SessionId(1), Operation::Put { key, value: b"" });
+            entry.clear();
+            Command { session, number, acknowledged: 0, operation }.encode(&mut entry);
+            store.apply(Index(1 + number), &entry);
+        }
+        for batch_max in [1, 7, 25, 50, 51] {
+            let pairs = by_revision(store.view().expect("it was upgraded"), batch_max);
+            assert_eq!(Vec::from_iter(pairs.map(|pair| [pair.key()[0]])), keys, "{batch_max}");
+        }
+    }
+}

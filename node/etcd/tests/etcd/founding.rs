@@ -1,0 +1,148 @@
+//! Starts with etcd's flags, variables and file.
+
+use std::fs;
+use std::net::TcpStream;
+use std::os::unix::net::UnixDatagram;
+use std::path::Path;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use rcgen::{CertificateParams, KeyPair};
+
+use crate::client::http;
+use crate::cluster::{self, ANY_PORT, Node, eventually};
+use crate::proto::*;
+use crate::tls::authority;
+
+/// The flags of three members, at an address that no other test has.
+struct Founders {
+    dir: tempfile::TempDir,
+    ip: String,
+    members: String,
+}
+
+impl Founders {
+    fn new(scheme: &str) -> Founders {
+        let ip = node::internal::private_ip().unwrap().to_string();
+        let members = [("b", 2381), ("a", 2380), ("c", 2382)];
+        let members =
+            members.map(|(name, port)| format!("{name}={scheme}://{ip}:{port}")).join(",");
+        Founders { dir: tempfile::tempdir().unwrap(), ip, members }
+    }
+
+    fn launch(&self, name: &str, more: &[&str]) -> Node {
+        let own = ["--name", name, "--initial-cluster", &self.members];
+        Node::launch(self.dir.path(), &[&own[..], &ANY_PORT, more].concat())
+    }
+
+    async fn start_all(&self, more: &[&str]) -> Vec<Node> {
+        join_all(["a", "b", "c"].map(|name| self.launch(name, more).serving())).await
+    }
+
+    /// Writes `NAME.crt` and `NAME.key`, and the certificate of their own authority as `NAME.ca`.
+    fn certify(&self, name: &str) {
+        let (issuer, key) = (authority(name), KeyPair::generate().unwrap());
+        let own =
+            CertificateParams::new([self.ip.clone()]).unwrap().signed_by(&key, &issuer).unwrap();
+        for (suffix, pem) in
+            [("crt", own.pem()), ("key", key.serialize_pem()), ("ca", issuer.pem())]
+        {
+            fs::write(self.dir.path().join(format!("{name}.{suffix}")), pem).unwrap();
+        }
+    }
+}
+
+async fn logs(node: &Node, words: &str) {
+    eventually(words, async || node.log().find(words)).await;
+}
+
+#[tokio::test]
+async fn initial_cluster_forms_one_store_and_a_lost_disk_forms_no_other() {
+    let founders = Founders::new("http");
+    let mut nodes = founders.start_all(&["--election-timeout", "300"]).await;
+    let client = nodes[2].ready().await;
+    nodes[0].ready().await.put("k", "v").await;
+    assert_eq!(client.get("k").await.unwrap().value, "v");
+    let list: MemberListResponse = client.call("Cluster/MemberList", Empty {}).await.unwrap();
+    assert_eq!(Vec::from_iter(list.members.iter().map(|it| it.name.as_str())), ["a", "b", "c"]);
+    let file = |name| founders.dir.path().join(name);
+    assert!(
+        fs::read_to_string(file("c.quorate/cluster.json"))
+            .unwrap()
+            .contains(r#""election_ticks": 3"#)
+    );
+    for port in [2381, 2382] {
+        eventually("the port closes", async || TcpStream::connect((&*founders.ip, port)).err())
+            .await;
+    }
+
+    drop(nodes.remove(0));
+    fs::remove_dir_all(file("a.quorate")).unwrap();
+    logs(&founders.launch("a", &[]), "copy cluster.secret").await;
+    fs::copy(file("b.quorate/cluster.secret"), file("a.quorate/cluster.secret")).unwrap();
+    let replaced = founders.launch("a", &[]);
+    logs(&replaced, "this node has no vote").await;
+
+    drop(nodes.pop());
+    let again =
+        Node::start(founders.dir.path(), &[ANY_PORT[0], ANY_PORT[1], "--data-dir=c.quorate"]).await;
+    assert_eq!(again.ready().await.get("k").await.unwrap().value, "v");
+}
+
+#[tokio::test]
+async fn only_a_holder_of_a_certificate_gets_the_secret() {
+    let founders = Founders::new("https");
+    ["peer", "stranger"].into_iter().for_each(|name| founders.certify(name));
+    let flags =
+        ["--peer-cert-file=peer.crt", "--peer-key-file=peer.key", "--peer-trusted-ca-file=peer.ca"];
+    let mut nodes = founders.start_all(&flags).await;
+    nodes[2].ready().await.put("k", "v").await;
+
+    drop(nodes.remove(0));
+    let dir = founders.dir.path().join("a.quorate");
+    fs::remove_dir_all(&dir).unwrap();
+    let foreign = ["--peer-cert-file=stranger.crt", "--peer-key-file=stranger.key", flags[2]];
+    logs(&founders.launch("a", &foreign), "waits for the secret").await;
+    assert!(!dir.join("cluster.secret").exists());
+    logs(&founders.launch("a", &flags), "this node has no vote").await;
+}
+
+#[tokio::test]
+async fn member_with_other_flags_is_told_so() {
+    let founders = Founders::new("http");
+    let _other = founders.launch("b", &["--initial-cluster-token", "other"]);
+    logs(&founders.launch("a", &[]), "has another --initial-cluster").await;
+}
+
+#[tokio::test]
+async fn file_replaces_flags_and_the_node_reports_that_it_is_ready() {
+    let dir = tempfile::tempdir().unwrap();
+    let file = "\u{feff}name: cp1\r\ndata-dir: own\r\n\r\nsnapshot-count: 10000\r\nwal-dir:\r\n\
+                listen-client-urls: http://127.0.0.1:0\r\nclient-transport-security:\r\n  auto-tls: false\r\n";
+    fs::write(dir.path().join("etcd.yml"), file).unwrap();
+    let manager = UnixDatagram::bind(dir.path().join("notify")).unwrap();
+    manager.set_read_timeout(Some(Duration::from_secs(120))).unwrap();
+    let flags = [
+        "-config-file",
+        "etcd.yml",
+        "ETCD_DATA_DIR=other",
+        "--etcd-version=3.6.5",
+        "NOTIFY_SOCKET=notify",
+    ];
+    let (node, mut message) = (Node::start(dir.path(), &flags).await, [0; 7]);
+    manager.recv(&mut message).unwrap();
+    assert_eq!(&message, b"READY=1");
+    let ignored =
+        "here: ETCD_DATA_DIR, auto-tls in --config-file, snapshot-count in --config-file\n";
+    assert!(node.log().contains(ignored) && dir.path().join("own/data").exists(), "{}", node.log());
+    assert!(http(node.port, "GET /version", "", "").1.contains(r#""etcdcluster":"3.6.0""#));
+}
+
+#[test]
+fn link_named_etcd_prints_the_version_of_etcd() {
+    let dir = tempfile::tempdir().unwrap();
+    let (program, link) = (cluster::program(Path::new(".")), dir.path().join("etcd"));
+    std::os::unix::fs::symlink(program.get_program(), &link).unwrap();
+    let output = std::process::Command::new(link).arg("--version").output().unwrap();
+    assert_eq!(output.stdout, b"etcd Version: 3.5.24\n");
+}

@@ -1,0 +1,108 @@
+//! etcd's snapshots, out of a node and into one. `scripts/etcd.sh switch` gives them to a real etcd.
+
+use std::fs;
+use std::path::Path;
+
+use crate::client::{Client, bytes, put, txn};
+use crate::cluster::Node;
+use crate::export::{all, fill, kv};
+use crate::proto::request_op::Request;
+use crate::proto::*;
+
+/// From etcd 3.5.16: `a` was put three times, `gone` was deleted, `held` has the lease 77 of 900,000 s, `large`
+/// has 9,000 bytes, there are 100 keys below `n/`, and authentication is on.
+const OF_ETCD: &[u8] = include_bytes!("etcd-3.5.16.snapshot");
+
+async fn save(client: &Client) -> Vec<u8> {
+    let (mut call, mut file) = (client.open("Maintenance/Snapshot").await.unwrap(), Vec::new());
+    call.send(Empty {}, true);
+    loop {
+        let SnapshotResponse { blob, remaining_bytes, .. } = call.next().await.unwrap();
+        file.extend(blob);
+        if remaining_bytes == 0 {
+            return file;
+        }
+    }
+}
+
+fn restore(dir: &Path, snapshot: &[u8]) -> (i32, String) {
+    fs::write(dir.join("snapshot.db"), snapshot).unwrap();
+    kv(dir, &["restore", "snapshot.db"])
+}
+
+#[tokio::test]
+async fn snapshot_has_every_key_with_its_revisions_and_its_lease() {
+    let ((_source, from, _kept), (_target, to, dir)) =
+        tokio::join!(Node::single(&[]), Node::single(&[]));
+    assert!(restore(dir.path(), &save(&from).await).1.starts_with("0 keys restored"));
+    fill(&from).await;
+    // Enough for two levels of branches.
+    for round in 0..12 {
+        let puts =
+            (0..128).map(|at| Request::RequestPut(put(&format!("{at}/{round}"), &"v".repeat(900))));
+        from.call::<TxnResponse>("KV/Txn", txn(puts)).await.unwrap();
+    }
+    let id = from.grant(600).await;
+    from.call::<PutResponse>("KV/Put", PutRequest { lease: id, ..put("lock", "mine") })
+        .await
+        .unwrap();
+    let deletion = DeleteRangeRequest { key: bytes("k7"), ..Default::default() };
+    from.call::<DeleteRangeResponse>("KV/DeleteRange", deletion).await.unwrap();
+
+    let (code, said) = restore(dir.path(), &save(&from).await);
+    assert!(code == 0 && said.starts_with("1637 keys and 1 lease restored"), "{said}");
+    assert!(all(&to, 0).await.unwrap() == all(&from, 0).await.unwrap());
+}
+
+#[tokio::test]
+async fn snapshot_of_etcd_is_restored_with_a_warning_about_its_users() {
+    let (_node, client, dir) = Node::single(&[]).await;
+    let (code, said) = restore(dir.path(), OF_ETCD);
+    assert!(code == 0 && said.starts_with("103 keys and 1 lease restored"), "{said}");
+    assert!(said.contains("users and roles are not copied"), "{said}");
+    let a = client.get("a").await.unwrap();
+    assert_eq!((a.value, a.create_revision, a.mod_revision, a.version), (bytes("3"), 2, 4, 3));
+    assert_eq!((client.get("gone").await, client.get("held").await.unwrap().lease), (None, 77));
+    assert_eq!(client.get("large").await.unwrap().value.len(), 9_000);
+}
+
+#[tokio::test]
+async fn damaged_snapshot_gets_one_line_and_changes_nothing() {
+    let (_node, client, dir) = Node::single(&[]).await;
+    let without_hash = &OF_ETCD[..OF_ETCD.len() - 32];
+    let flipped = [&OF_ETCD[..9_000], &[!OF_ETCD[9_000]], &OF_ETCD[9_001..]].concat();
+    let emptied = [&without_hash[..8_192], &vec![0; without_hash.len() - 8_192]].concat();
+    let key = without_hash.windows(3).enumerate().filter(|(_, it)| it == b"key").map(|(at, _)| at);
+    let mut foreign = without_hash.to_vec();
+    key.for_each(|at| foreign[at] = b'j');
+    for (snapshot, cause) in [
+        (&OF_ETCD[..OF_ETCD.len() - 1], "cut off"),
+        (&OF_ETCD[..12_288], "cut off"),
+        (&OF_ETCD[..40], "no valid header"),
+        (&flipped, "its hash is wrong"),
+        (&emptied, "a page is malformed"),
+        (&foreign, "another program"),
+    ] {
+        let (code, said) = restore(dir.path(), snapshot);
+        assert!(code == 1 && said.contains(cause) && said.lines().count() == 1, "{cause}: {said}");
+    }
+    assert_eq!(client.put("first", "").await, 2);
+}
+
+#[tokio::test]
+async fn raised_limits_admit_writes_that_survive_a_restart_and_a_backup() {
+    let raised = ["ETCD_MAX_TXN_OPS=300", "--max-request-bytes=7340032"];
+    let ((node, client, dir), (_target, to, other)) =
+        tokio::join!(Node::single(&raised), Node::single(&[]));
+    let puts = |count| txn((0..count).map(|at| Request::RequestPut(put(&format!("k{at}"), ""))));
+    client.call::<TxnResponse>("KV/Txn", puts(300)).await.unwrap();
+    let refusal = client.call::<TxnResponse>("KV/Txn", puts(301)).await.unwrap_err().1;
+    assert_eq!(refusal, "etcdserver: too many operations in txn request");
+    client.put("large", &"v".repeat(7_340_000)).await;
+    drop(node);
+    let node = Node::start(dir.path(), &crate::cluster::ANY_PORT).await;
+    let (client, backup) = (node.ready().await, other.path().join("a.backup"));
+    assert_eq!(kv(dir.path(), &["backup", backup.to_str().unwrap()]).0, 0);
+    assert_eq!(kv(other.path(), &["restore", "a.backup"]).0, 0);
+    assert!(all(&to, 0).await.unwrap() == all(&client, 0).await.unwrap());
+}
