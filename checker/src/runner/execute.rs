@@ -198,7 +198,7 @@ fn observe(
     if let Some(breach) = nodes.system().breach() {
         // It explains all later failures.
         (final_checks.broken, final_checks.failed) = (vec![breach], Vec::new());
-    } else {
+    } else if load_results.ended.is_empty() {
         final_checks.diverged.extend(maelstrom::unavailability(settings, &recorder.totals()));
     }
     final_checks.diverged.extend(alarms(&profile.alarms, nodes));

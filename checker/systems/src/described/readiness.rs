@@ -107,7 +107,9 @@ impl Readiness {
         if !matches!(config.description.client, ClientName::Program(_)) {
             let connected = config.connect(timeout, Arc::default())(id);
             let completion = connected.map_err(|error| error.to_string())?.perform(0, &read);
-            return Ok(succeeded(completion).map_err(|why| format!("a read failed: {why}"))?);
+            let read = succeeded(completion);
+            self.has_client_read |= read.is_ok();
+            return read.map_err(|why| self.failed_read(&why, true));
         }
         let launch = config.launch(id, timeout).map_err(NotReady::Ever)?;
         // A client need not cope with a node that is starting, so these mistakes are not reported.
@@ -140,10 +142,14 @@ impl Readiness {
         });
         // Most programs take long to start.
         thread::sleep(COMMAND_PAUSE);
+        Err(self.failed_read(&why, program.state() == State::Ready))
+    }
+
+    /// `is_reply`: whether the client has worked, so that the node may have refused it.
+    fn failed_read(&self, why: &str, is_reply: bool) -> NotReady {
         let advice = "; if followers refuse clients, add `only_leader_serves = true`";
-        let may_follow =
-            self.has_client_read && !self.has_served && program.state() == State::Ready;
-        Err(format!("a read failed: {why}{}", if may_follow { advice } else { "" }).into())
+        let may_follow = self.has_client_read && !self.has_served && is_reply;
+        format!("a read failed: {why}{}", if may_follow { advice } else { "" }).into()
     }
 }
 
