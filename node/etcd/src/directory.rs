@@ -5,6 +5,7 @@
 //! | `cluster.json`, `cluster.secret`, `client.secret` | as from `quorate-node init` |
 //! | `data` | the data directory of the node |
 //! | `members.json` | only with several members: a [`Founder`] |
+//! | `formed` | only with several members and `http`: all have had the secret, so it is not offered any more |
 //! | `unfinished` | exists while the directory has never served, so a start after a crash can repeat the creation |
 
 mod founder;
@@ -27,7 +28,8 @@ use founder::Founder;
 const DEFAULT: &str = "default.quorate";
 const DATA: &str = "data";
 const UNFINISHED: &str = "unfinished";
-const FILES: [&str; 4] = [CLUSTER_FILE, SECRET_FILE, CLIENT_SECRET_FILE, founder::FILE];
+const FORMED: &str = "formed";
+const FILES: [&str; 5] = [CLUSTER_FILE, SECRET_FILE, CLIENT_SECRET_FILE, founder::FILE, FORMED];
 
 /// A node whose files exist.
 pub struct Opened {
@@ -65,8 +67,7 @@ pub fn open(plan: &Plan) -> Result<Opened, Failure> {
     let mut opened = Opened { names: Vec::from_iter(founding.name.clone()), ..member.into() };
     if let Some(founder) = &founder {
         let (address, sharing) = founder.open_port(plan, dir)?;
-        (opened.names, opened.listen, opened.sharing) =
-            (founder.names(), Some(address), Some(sharing));
+        (opened.names, opened.listen, opened.sharing) = (founder.names(), Some(address), sharing);
     }
     if !is_complete() {
         fs::create_dir_all(dir).map_err(failed(dir))?;

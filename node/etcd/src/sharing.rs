@@ -42,6 +42,7 @@ const WARNING_PAUSE: Duration = Duration::from_secs(5);
 pub struct Sharing {
     cluster: String,
     connector: Option<TlsConnector>,
+    formed: PathBuf,
     _is_open: oneshot::Sender<()>,
 }
 
@@ -52,6 +53,8 @@ pub struct Offer {
     pub secret: PathBuf,
     /// While this file exists, the secret may still be replaced.
     pub unfinished: PathBuf,
+    /// The file that [`Sharing::close`] creates.
+    pub formed: PathBuf,
 }
 
 impl Sharing {
@@ -78,18 +81,26 @@ impl Sharing {
         listener.set_nonblocking(true).map_err(failed)?;
         let runtime = Builder::new_current_thread().enable_all().build().map_err(failed)?;
         let ((is_open, closed), cluster) = (oneshot::channel::<()>(), offer.cluster.clone());
+        let formed = offer.formed.clone();
         let serving = move || {
             runtime.block_on(async {
                 tokio::select! { _ = closed => {}, _ = serve(listener, acceptor, offer) => {} }
             })
         };
         thread::Builder::new().name("sharing".into()).spawn(serving).map_err(failed)?;
-        Ok(Sharing { cluster, connector: connecting, _is_open: is_open })
+        Ok(Sharing { cluster, connector: connecting, formed, _is_open: is_open })
     }
 
     /// Whether only the holders of certificates get the secret.
     pub fn is_guarded(&self) -> bool {
         self.connector.is_some()
+    }
+
+    /// Closes the port, and notes that later starts must not open it.
+    pub fn close(self) {
+        if let Err(error) = fs::write(&self.formed, "") {
+            warn!("{}: {error}; the next start will offer the secret again", self.formed.display());
+        }
     }
 
     /// Waits until a member sends the secret. If `may_draw`, returns `None` when no member has one.

@@ -123,6 +123,7 @@ async fn close_when_formed(sharing: Option<Sharing>, front: Arc<Front>) {
     while front.latest().await.ok().is_none_or(|state| state.cluster_id.is_none()) {
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
+    sharing.close();
 }
 
 fn limits(plan: &Plan) -> Result<Limits, Failure> {

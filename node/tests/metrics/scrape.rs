@@ -114,7 +114,10 @@ impl Page {
                 (family.lines().skip(1), family.split(' ').next().expect("a name"));
             let (kind, suffixes): (_, &[&str]) = match name {
                 _ if name.ends_with("_total") => ("counter", &[""]),
-                _ if name.ends_with("_duration_seconds") => {
+                _ if ["_duration_seconds", "_trip_time_seconds", "_handling_seconds"]
+                    .iter()
+                    .any(|end| name.ends_with(end)) =>
+                {
                     ("histogram", &["_bucket", "_sum", "_count"])
                 }
                 _ => ("gauge", &[""]),

@@ -14,7 +14,7 @@ use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::{UNFINISHED, failed};
+use super::{FORMED, UNFINISHED, failed};
 use crate::cli::{Founding, Members, Plan, Url};
 use crate::http::Listener;
 use crate::sharing::{Offer, Sharing};
@@ -73,8 +73,12 @@ impl Founder {
         self.members.keys().cloned().collect()
     }
 
-    /// Returns the address of this member, and its port for TCP.
-    pub fn open_port(&self, plan: &Plan, dir: &Path) -> Result<(SocketAddr, Sharing), Failure> {
+    /// Returns the address of this member, and its port for TCP while that is needed.
+    pub fn open_port(
+        &self,
+        plan: &Plan,
+        dir: &Path,
+    ) -> Result<(SocketAddr, Option<Sharing>), Failure> {
         let own = &self.members[&self.name];
         let listed = &plan.founding.listen_peer_urls;
         let is_local = |url: &&Url| ["localhost", "127.0.0.1", "::1"].contains(&url.name());
@@ -99,8 +103,10 @@ impl Founder {
             cluster: self.cluster(),
             secret: dir.join(SECRET_FILE),
             unfinished: dir.join(UNFINISHED),
+            formed: dir.join(FORMED),
         };
-        Ok((address, Sharing::open(address, tls, offer)?))
+        let is_closed = offer.formed.exists() && offer.secret.exists() && dir.join(FILE).exists();
+        Ok((address, (!is_closed).then(|| Sharing::open(address, tls, offer)).transpose()?))
     }
 
     /// Waits for the secret. `None`: this member must draw it.

@@ -84,6 +84,8 @@ async fn initial_cluster_forms_one_store_and_a_lost_disk_forms_no_other() {
     logs(&replaced, "this node has no vote").await;
 
     drop(nodes.pop());
+    let _taken =
+        std::net::TcpListener::bind((&*founders.ip, 2382)).expect("a restart must not need it");
     let again =
         Node::start(founders.dir.path(), &[ANY_PORT[0], ANY_PORT[1], "--data-dir=c.quorate"]).await;
     assert_eq!(again.ready().await.get("k").await.unwrap().value, "v");
