@@ -200,7 +200,7 @@ fn invalid_history_is_refused_with_its_line() {
         (
             invoke.replace("write", "increment"),
             "1: f is \"increment\"; expected read, write, cas, delete, append, add, enqueue, dequeue, \
-             drain, acquire, release, transfer, broadcast, generate, change, watch or txn",
+             drain, acquire, release, transfer, broadcast, generate, echo, send, poll, assign, change, watch or txn",
         ),
         (
             [invoke, ok, r#"{"process":0,"type":"invoke","f":"add","value":1}"#].join("\n"),
