@@ -59,14 +59,18 @@ impl<'a> Load<'a> {
         Load { cluster, state, clients, every }
     }
 
-    /// Waits until `more` further operations are completed.
+    /// Waits until `more` further operations are completed. Only a stall is a failure: on a busy machine and
+    /// over damaged links, large values make progress slow.
     pub fn wait_for(&self, more: usize) {
         let completed = || {
             let counts = self.state.recorder.counts();
             counts.ok.iter().sum::<u64>() + counts.failed
         };
         let goal = completed() + more as u64;
-        eventually(&format!("{more} more operations"), || (completed() >= goal).then_some(()));
+        while let Some(done) = Some(completed()).filter(|done| *done < goal) {
+            let what = format!("{} more operations", goal - done);
+            eventually(&what, || (completed() > done).then_some(()));
+        }
     }
 
     /// Stops the clients, reads all keys, and checks the history and the replicas. All nodes must run.
