@@ -68,8 +68,8 @@ mod tests {
         let elected = Event { line: 0, from: None, label: "n1 is elected".to_owned() };
         let prepare = Event { line: 1, from: Some((0, 1)), label: "prepare <1>".to_owned() };
         let svg = draw(&lines, &[elected, prepare]);
-        assert!(svg.contains("<circle cx='30' cy='60'"), "{svg}");
-        assert!(svg.contains("<line x1='30' y1='60' x2='140' y2='90' marker-end"), "{svg}");
-        assert!(svg.contains(">prepare &lt;1&gt;</text>"), "{svg}");
+        assert!(svg.contains("<circle cx='30' cy='54'"), "{svg}");
+        assert!(svg.contains("<line x1='30' y1='54' x2='90' y2='78' marker-end"), "{svg}");
+        assert!(svg.contains(">2. prepare &lt;1&gt;</text>"), "{svg}");
     }
 }
