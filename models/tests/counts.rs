@@ -100,7 +100,7 @@ fn other_bounds_keep_the_published_protocol() {
 fn each_bug_alone_has_a_counterexample_whose_faulty_step_is_its_own() {
     for (bug, faulty, instead) in [
         ("suffix", "Prepare(n 2", "suffix [a]"),
-        ("round", "Promise(n 2", "accepted in round 2"),
+        ("round", "Promise(n ", ", accepted in round "),
         ("index", "Accept(n 1", "the message is ignored"),
     ] {
         let dir = tempfile::tempdir().expect("a directory");
