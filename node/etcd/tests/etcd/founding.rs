@@ -76,6 +76,17 @@ async fn initial_cluster_forms_one_store_and_a_lost_disk_forms_no_other() {
             .await;
     }
 
+    let count = |series: &str| {
+        let page = http(nodes[2].port, "GET /metrics", "", "").1;
+        page.lines().find_map(|line| line.strip_prefix(series)?.trim().parse::<u64>().ok())
+    };
+    let failures = r#"etcd_network_peer_sent_failures_total{To="1"}"#;
+    let round_trips = r#"etcd_network_peer_round_trip_time_seconds_count{To="1"}"#;
+    eventually("a replies", async || count(round_trips).filter(|count| *count > 0)).await;
+    nodes[0].signal(rustix::process::Signal::KILL);
+    let before = count(failures);
+    eventually("a is missed", async || (count(failures) > before).then_some(())).await;
+
     drop(nodes.remove(0));
     fs::remove_dir_all(file("a.quorate")).unwrap();
     logs(&founders.launch("a", &[]), "copy cluster.secret").await;
