@@ -100,10 +100,11 @@ impl Injection for Change {
 /// paused, it stays so.
 fn replace_disk(scene: &mut Scene<'_>, node: NodeId) -> io::Result<()> {
     scene.cluster.discard_disk();
+    // A node runs on with a full disk, and only a new process gets the new one.
+    reached(scene.cluster.kill(node))?;
     if scene.others.keep(node, Hold::Down) {
         return Ok(());
     }
-    reached(scene.cluster.kill(node))?;
     scene.cluster.restart(node)?;
     if scene.others.let_work(node) { Ok(()) } else { reached(scene.cluster.pause(node)).map(drop) }
 }
