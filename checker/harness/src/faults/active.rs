@@ -97,8 +97,13 @@ impl<'a> Others<'a> {
 
     /// Whether a fault holds the node in this way.
     pub fn keep(self, node: NodeId, hold: Hold) -> bool {
+        self.holders(node, hold) > 0
+    }
+
+    /// The number of faults that hold the node in this way.
+    pub fn holders(self, node: NodeId, hold: Hold) -> usize {
         let holds = |other: &&ActiveFault| other.injection.hold() == Some(hold);
-        self.iter().filter(holds).any(|other| other.extent.nodes.contains(&node))
+        self.iter().filter(holds).filter(|other| other.extent.nodes.contains(&node)).count()
     }
 
     /// Whether no fault keeps the node down or paused.

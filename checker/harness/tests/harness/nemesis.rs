@@ -408,6 +408,21 @@ fn unfinished_change_stays_active_for_five_seconds_after_the_other_faults() {
 }
 
 #[test]
+fn node_with_a_full_disk_is_ended_to_get_its_new_one_and_a_killed_node_is_not() {
+    let network = Network::of(3, 1);
+    let full = Fault::Disk { fault: DiskFault::Full, target: Target::One };
+    for other in [full, Fault::Kill(Target::One)] {
+        let remove = step(500, 1_000, Fault::Remove(Target::One), &[1, 2, 3]);
+        // A full disk spares a removed node, but one that started earlier can still be full.
+        let plan = Plan { steps: vec![remove, step(600, 2_000, other, &[1, 2, 3])] };
+        let mut nodes = Nodes::of(&network, 1);
+        run(&network, &mut nodes, &plan, u64::MAX).0.expect("nothing fails");
+        let kills = nodes.actions.iter().filter(|(what, node, _)| (*what, node.0) == ("kill", 1));
+        assert_eq!(kills.count(), 1, "{:?}", nodes.actions);
+    }
+}
+
+#[test]
 fn fault_affects_the_current_leader() {
     let network = Network::of(3, 1);
     let mut nodes = Nodes::of(&network, 1);

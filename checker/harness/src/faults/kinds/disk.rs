@@ -54,6 +54,14 @@ const fn row(name: &'static str) -> Row {
     }
 }
 
+/// Whether one of `others` has ended the node. A full disk only keeps it from starting.
+pub(super) fn is_ended(node: NodeId, others: Others<'_>) -> bool {
+    let is_full = |(disk, nodes): &(&FaultyDisk, &[NodeId])| {
+        disk.fault == DiskFault::Full && nodes.contains(&node)
+    };
+    others.holders(node, Hold::Down) > others.of::<FaultyDisk>().filter(is_full).count()
+}
+
 #[derive(PartialEq, Serialize, Deserialize)]
 struct FaultyDisk {
     fault: DiskFault,

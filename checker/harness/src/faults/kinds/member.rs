@@ -7,7 +7,7 @@ use std::io;
 use quorate_client::wire::NodeId;
 
 use super::{Aims, Fault, Hold, Idle, Injection, Kind, Needs, Others, Row, Scene, Target, Traits};
-use super::{for_all, in_turn, reached};
+use super::{disk, for_all, in_turn, reached};
 
 /// A member gets a new disk.
 pub const MEMBER: Kind = Kind(&Row {
@@ -100,8 +100,10 @@ impl Injection for Change {
 /// paused, it stays so.
 fn replace_disk(scene: &mut Scene<'_>, node: NodeId) -> io::Result<()> {
     scene.cluster.discard_disk();
-    // A node runs on with a full disk, and only a new process gets the new one.
-    reached(scene.cluster.kill(node))?;
+    // Only a new process gets the new disk.
+    if !disk::is_ended(node, scene.others) {
+        reached(scene.cluster.kill(node))?;
+    }
     if scene.others.keep(node, Hold::Down) {
         return Ok(());
     }
