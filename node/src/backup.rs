@@ -1,18 +1,18 @@
 //! Backup files. They contain the pairs of all groups, but no sessions and no log, so a backup can be
 //! restored into a cluster with any number of nodes. Format 1 is that of level 1, and fits any number of
-//! groups; format 2 is that of level 2.
+//! groups; format 2 is that of level 2, and format 3 adds its users.
 //!
 //! ```text
 //!   offset  bytes
 //!        0      8  magic "QUOBACK\n"
-//!        8      2  version, 1 or 2; all numbers are little-endian
-//!       10         only in format 2: the revision, 8; number of leases, 4; each id and seconds, 8 and 8;
-//!                  checksum, 4
+//!        8      2  version, 1 to 3; all numbers are little-endian
+//!       10         from format 2 on: the revision, 8; number of leases, 4; each id and seconds, 8 and 8;
+//!                  in format 3 the size of the users, 4, and their pairs; checksum, 4
 //!                  blocks, each: its size, 4, above zero; pairs; checksum, 4
 //!                  the end: zero, 4; number of pairs, 8; checksum, 4
 //! ```
 //! A pair is a key and a value, each after its size, 4. Each checksum is the CRC32C of everything before
-//! it, so a lost or moved block is noticed like a damaged one. In format 2, each value starts with
+//! it, so a lost or moved block is noticed like a damaged one. From format 2 on, each value starts with
 //! its stamp: the revisions of its creation and of its latest put, its version and its lease, 8 each.
 
 pub(crate) mod draft;
@@ -35,7 +35,8 @@ pub(crate) use stamps::{Head, stamped};
 
 const MAGIC: [u8; 8] = *b"QUOBACK\n";
 const VERSION_OF_LEVEL_1: u16 = 1;
-const VERSION: u16 = 2;
+const VERSION_WITHOUT_USERS: u16 = 2;
+const VERSION: u16 = 3;
 
 /// The size at which a block is complete. Nodes send pairs in pages of the same size, whose
 /// datagrams fit the default buffer of a socket.
@@ -168,16 +169,20 @@ impl Writer {
         writer
     }
 
-    /// Selects format 2, before the first pair. All values must then have stamps.
-    pub fn set_head(&mut self, Head { revision, leases }: &Head) {
+    /// Selects format 2 or 3, before the first pair. All values must then have stamps.
+    pub fn set_head(&mut self, Head { revision, leases, users }: &Head) {
         assert!(self.pair_count == 0 && self.collected.is_empty(), "the head comes first");
         (self.pending, self.checksum) = (Vec::new(), 0);
         self.put(&MAGIC);
-        self.put(&VERSION.to_le_bytes());
+        self.put(&if users.is_empty() { VERSION_WITHOUT_USERS } else { VERSION }.to_le_bytes());
         self.put(&revision.to_le_bytes());
         self.put(&u32::try_from(leases.len()).expect("they fit a reply").to_le_bytes());
         for (LeaseId(id), ttl_s) in leases {
             self.put(&[id.to_le_bytes(), ttl_s.to_le_bytes()].concat());
+        }
+        if !users.is_empty() {
+            self.put(&u32::try_from(users.len()).expect("the registry is small").to_le_bytes());
+            self.put(users);
         }
         self.put(&self.checksum.to_le_bytes());
     }
@@ -221,15 +226,19 @@ impl Reader {
         Ok(Some(plain))
     }
 
-    fn take_head(&mut self) -> Result<Head, Unusable> {
+    fn take_head(&mut self, has_users: bool) -> Result<Head, Unusable> {
         let (valid, revision) = (self.offset, Revision::from_le_bytes(self.take()?));
         let mut leases = Vec::new();
         for _ in 0..u32::from_le_bytes(self.take()?) {
             let id = LeaseId(i64::from_le_bytes(self.take()?));
             leases.push((id, u64::from_le_bytes(self.take()?)));
         }
-        match self.checksum == u32::from_le_bytes(self.take()?) {
-            true => Ok(Head { revision, leases }),
+        let size_bytes = if has_users { u32::from_le_bytes(self.take()?) as usize } else { 0 };
+        let mut users = vec![0; size_bytes.min(JOINED_BYTES_MAX)];
+        self.fill(&mut users)?;
+        let is_sound = size_bytes == users.len() && pairs(&users).all(|pair| pair.is_ok());
+        match self.checksum == u32::from_le_bytes(self.take()?) && is_sound {
+            true => Ok(Head { revision, leases, users }),
             false => Err(Unusable::Damaged(self.path.clone(), valid)),
         }
     }
@@ -266,7 +275,9 @@ impl Reader {
         }
         match u16::from_le_bytes(reader.take()?) {
             VERSION_OF_LEVEL_1 => Ok(reader),
-            VERSION => Ok(Reader { head: Some(reader.take_head()?), ..reader }),
+            found @ (VERSION_WITHOUT_USERS | VERSION) => {
+                Ok(Reader { head: Some(reader.take_head(found == VERSION)?), ..reader })
+            }
             found => Err(Unusable::Version(reader.path, found)),
         }
     }
@@ -394,7 +405,8 @@ mod tests {
         let dir = tempfile::tempdir().expect("a directory");
         let path = dir.path().join("a.backup");
         let mut writer = Writer::create(&path).expect("a new file");
-        writer.set_head(&Head { revision: 9, leases: vec![(LeaseId(7), 60)] });
+        let users = b"\x01\0\0\0u\x01\0\0\0v".to_vec();
+        writer.set_head(&Head { revision: 9, leases: vec![(LeaseId(7), 60)], users });
         writer.pair(b"a", Stamp::default(), b"value").expect("written");
         assert_eq!(writer.finish().expect("written"), 1);
         assert_eq!(Reader::verify(&path, |_, _| {}).expect("intact"), 1);

@@ -6,6 +6,7 @@
 pub use crate::backup::draft::scratch;
 pub use crate::backup::revision::continued_revision;
 pub use crate::backup::stamps::{Head, stamped};
+pub use crate::bytes::put_bytes;
 pub use crate::command_line::kv::{Etcd, KvCommand, KvLine, is_stream, parse as parse_kv};
 pub use crate::command_line::kv::{KvOptions, LeaderCommand, MemberCommand};
 pub use crate::command_line::{Member, NodeCommand, NodeLine, Run, Salvage, refuse_start};
@@ -14,7 +15,7 @@ pub use crate::config::rotation::{Step, rotate};
 pub use crate::identity::stored::Stored;
 pub use crate::server::admission::Admission;
 pub use crate::server::clients::{announcement, redirect};
-pub use crate::server::observed::{Embedder, Observed};
+pub use crate::server::observed::{Embedder, History, Observed};
 pub use crate::server::peers::{Outgoing, Peers, Screened, Sender};
 pub use crate::server::service::{barrier, known_leader};
 pub use quorate_client::internal::directory::Directory;

@@ -31,6 +31,7 @@ mod command_line;
 mod compat;
 pub mod config;
 mod formats;
+mod history;
 pub mod identity;
 #[doc(hidden)]
 pub mod internal;

@@ -99,6 +99,16 @@ pub struct Server {
 impl Server {
     /// Reads the cluster file and the data directory, recovers the replicas, and binds the address.
     pub fn open(member: &Member, run: &Run) -> Result<Server, Failure> {
+        Server::open_with(member, run, None)
+    }
+
+    /// As [`Server::open`], for a program that may read the history.
+    #[doc(hidden)]
+    pub fn open_with(
+        member: &Member,
+        run: &Run,
+        history: Option<observed::History>,
+    ) -> Result<Server, Failure> {
         raise_file_limit();
         let machine = |what: &'static str| move |error| Failure::Machine(what, error);
         let poll = Poll::new().map_err(machine("cannot wait for events"))?;
@@ -110,7 +120,14 @@ impl Server {
         let mut socket = Socket::bind(address).map_err(|error| Failure::Bind(address, error))?;
         socket.register(poll.registry(), SOCKET).map_err(machine("cannot wait for datagrams"))?;
         let (secret, waker, drops) = (secret.as_ref(), Arc::new(waker), socket.kernel_drops());
-        let driver = startup::open(member, run, &cluster, secret, waker.clone(), (address, drops))?;
+        let driver = startup::open(
+            member,
+            (run, history),
+            &cluster,
+            secret,
+            waker.clone(),
+            (address, drops),
+        )?;
         let boot = DiskId::starts(driver.process.boot);
         info!(node = member.id.0, cluster = cluster.name, %address, boot, "started");
         if let Some(bytes) = socket.capped_buffer_bytes() {

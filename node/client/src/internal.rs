@@ -2,7 +2,7 @@
 
 #![allow(missing_docs, reason = "its modules repeat documented ones")]
 
-pub use crate::client::proposer::{Proposer, Sizes, Unfinished};
+pub use crate::client::proposer::{Proposer, Question, Sizes, Unfinished};
 pub use crate::config::cluster::replication_default;
 pub use crate::config::hosts::{
     NO_NAME_SERVICE, Refresher, address_argument, is_passing, is_unresolved,
@@ -20,6 +20,10 @@ pub use crate::wire::votes::votes_in;
 /// The status of a node.
 pub mod status {
     pub use crate::status::*;
+}
+
+pub mod view {
+    pub use crate::view::*;
 }
 
 pub mod directory {

@@ -18,6 +18,7 @@ pub mod placement;
 mod random;
 mod socket;
 mod status;
+mod view;
 pub mod wire;
 
 #[cfg(test)]

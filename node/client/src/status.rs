@@ -45,6 +45,8 @@ pub struct Status {
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Front {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
     pub client_urls: Vec<String>,
     /// By the id of the node.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]

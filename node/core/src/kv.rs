@@ -6,12 +6,12 @@
 //!
 //! | bytes | field |
 //! |---|---|
-//! | 1 | version: 2 at level 1, and 3 at level 2 |
+//! | 1 | version: 2 at level 1, 3 or 4 at level 2, and 5 or 6 at level 3 |
 //! | 8, then each | number of pairs; key, value, each a `u32` length and its bytes; keys ascend |
 //! | 4, 4 | limits: sessions, results of a session |
 //! | 4, then each | number of sessions; id, last used, acknowledged, 8 each; ids ascend; followed by |
 //! | 4, then each | number of its results; number, 8; tag of the reply, 1; a receipt, if it is one; numbers ascend |
-//! | ... | in version 3, the state of [level 2](mvcc); each value above then starts with its stamp |
+//! | ... | from version 3 on, the state of [level 2](mvcc); each value above then starts with its stamp |
 //! | 8 | digest of the state |
 //!
 //! Version 1 has complete replies instead of tags, each as a `u32` length and its bytes. It can
@@ -45,6 +45,8 @@ const IMAGE_VERSION: u8 = 2;
 const IMAGE_OF_LEVEL_2: u8 = 3;
 /// As version 3, for a store whose history lacks even the newest revision.
 const IMAGE_WITHOUT_HISTORY: u8 = 4;
+/// As versions 3 and 4, with a registry.
+const IMAGES_OF_LEVEL_3: [u8; 2] = [5, 6];
 /// Version 1, in which each result contains its value, and the digest covers these values.
 const IMAGE_WITH_VALUES: u8 = 1;
 
@@ -152,9 +154,17 @@ impl Store {
         })
     }
 
-    /// The level: 1, or 2 after an [`Upgrade`].
+    /// Returns a copy whose history has this limit; none if this one has it, or has no history.
+    pub fn with_history_bytes(&self, size_bytes: u64) -> Option<Store> {
+        self.view().filter(|view| view.history_bytes().1 != size_bytes)?;
+        let mut store = self.clone();
+        store.mvcc.as_mut()?.limit_history(size_bytes);
+        Some(store)
+    }
+
+    /// The level: 1; 2 after an [`Upgrade`](mvcc::Upgrade); 3 after the first edit of the registry.
     pub fn level(&self) -> u8 {
-        1 + u8::from(self.mvcc.is_some())
+        self.mvcc.as_ref().map_or(1, |state| 2 + u8::from(state.registry.version() > 0))
     }
 
     /// Returns the reads of level 2; none at level 1.
@@ -254,6 +264,9 @@ impl StateMachine for Store {
     fn encode(&self, put: &mut dyn FnMut(&[u8])) {
         put(&[match &self.mvcc {
             None => IMAGE_VERSION,
+            Some(state) if self.level() == 3 => {
+                IMAGES_OF_LEVEL_3[usize::from(state.lacks_newest())]
+            }
             Some(state) if state.lacks_newest() => IMAGE_WITHOUT_HISTORY,
             Some(_) => IMAGE_OF_LEVEL_2,
         }]);
@@ -269,14 +282,15 @@ impl StateMachine for Store {
         let mut from = Reader(image);
         let version = from.u8()?;
         let has_values = version == IMAGE_WITH_VALUES;
-        if !(IMAGE_WITH_VALUES..=IMAGE_WITHOUT_HISTORY).contains(&version) {
+        if !(IMAGE_WITH_VALUES..=IMAGES_OF_LEVEL_3[1]).contains(&version) {
             return Err(Malformed);
         }
         let map = Map::decode(&mut from)?;
         let sessions = Sessions::decode(&mut from, index, has_values)?;
-        let lacks_newest = version == IMAGE_WITHOUT_HISTORY;
+        let lacks_newest = [IMAGE_WITHOUT_HISTORY, IMAGES_OF_LEVEL_3[1]].contains(&version);
+        let has_registry = IMAGES_OF_LEVEL_3.contains(&version);
         let mvcc = (version >= IMAGE_OF_LEVEL_2)
-            .then(|| mvcc::State::decode(&mut from, &map, index, lacks_newest));
+            .then(|| mvcc::State::decode(&mut from, &map, index, (lacks_newest, has_registry)));
         let store = Store { mvcc: mvcc.transpose()?.map(Box::new), map, sessions };
         // The digest of version 1 covers values that were dropped here, so it cannot be compared.
         // The snapshot file has its own checksum.

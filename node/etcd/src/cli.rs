@@ -9,6 +9,7 @@ use std::ffi::OsString;
 use std::fmt;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use clap::builder::{BoolishValueParser, PossibleValuesParser};
 use clap::error::ErrorKind;
@@ -18,7 +19,7 @@ use node::internal::{Member, REQUEST_BYTES_MAX, Run, Stop};
 use serde::{Deserialize, Serialize};
 use tracing::level_filters::LevelFilter;
 
-use crate::limits::Sizes;
+use crate::limits::{BCRYPT_COST, Sizes};
 pub use founding::{Founding, Members};
 
 /// The version of etcd that a node reports by default. kubeadm refuses an earlier one.
@@ -77,8 +78,8 @@ pub struct Plan {
     metrics: Option<SocketAddr>,
     #[command(flatten)]
     pub tls: Tls,
-    /// For a new cluster: the size of the history, which serves watches and reads of earlier revisions
-    /// [default: 134217728, or a sixteenth of the memory if that is less]
+    /// The size of this node's history, which serves watches and reads of earlier revisions [default: as at the
+    /// first start of the cluster, which is 134217728, or a sixteenth of the memory if that is less]
     #[arg(long, value_name = "N")]
     pub history_bytes: Option<u64>,
     /// Refuse puts and new leases while the keys take this much memory; -1 for no quota
@@ -102,6 +103,12 @@ pub struct Plan {
     #[arg(long, value_name = "N", default_value_t = Sizes::OF_ETCD.request_bytes as u32)]
     #[arg(value_parser = clap::value_parser!(u32).range(1..=REQUEST_BYTES_MAX as i64))]
     max_request_bytes: u32,
+    /// The seconds after which a token expires that this node has not seen meanwhile
+    #[arg(long, value_name = "SECONDS", default_value_t = 300)]
+    auth_token_ttl: u64,
+    /// The cost of the hash of a new password; each step doubles its time. Outside of 4 to 31, the default
+    #[arg(long, value_name = "N", default_value_t = BCRYPT_COST)]
+    bcrypt_cost: u32,
     /// The version of etcd to report to clients and installers
     #[arg(long, value_name = "X.Y.Z", default_value = ETCD_VERSION, value_parser = version)]
     pub etcd_version: String,
@@ -123,6 +130,15 @@ impl Plan {
     pub fn sizes(&self) -> Sizes {
         Sizes { steps: self.max_txn_ops as usize, request_bytes: self.max_request_bytes as usize }
     }
+
+    /// As in etcd, zero stands for the default.
+    pub fn token_ttl(&self) -> Duration {
+        Duration::from_secs(if self.auth_token_ttl == 0 { 300 } else { self.auth_token_ttl })
+    }
+
+    pub fn bcrypt_cost(&self) -> u32 {
+        if (4..=31).contains(&self.bcrypt_cost) { self.bcrypt_cost } else { BCRYPT_COST }
+    }
 }
 
 fn version(text: &str) -> Result<String, &'static str> {
@@ -141,10 +157,10 @@ pub struct Tls {
     /// The private key of that certificate, as PEM
     #[arg(long, value_name = "FILE", requires = "cert_file")]
     pub key_file: Option<PathBuf>,
-    /// Require a client certificate from one of these authorities, as PEM. Such a client has all rights
+    /// Require a client certificate from one of these authorities, as PEM
     #[arg(long, value_name = "FILE", requires = "cert_file")]
     pub trusted_ca_file: Option<PathBuf>,
-    /// Refuse to start without --trusted-ca-file
+    /// Take the common name of a client's certificate as its user. It needs --trusted-ca-file
     #[arg(long, action = ArgAction::Set, num_args = 0..=1, require_equals = true, value_name = "BOOL")]
     #[arg(default_value_t = false, default_missing_value = "true", hide_default_value = true)]
     #[arg(hide_possible_values = true, value_parser = BoolishValueParser::new())]
@@ -225,13 +241,14 @@ pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, Stop
         // Playbooks read this line.
         grammar = grammar.display_name("etcd Version:").version(ETCD_VERSION);
     }
-    let settings::Completed { arguments, added, ignored } =
+    let settings::Completed { arguments, added, ignored, restricts_peers } =
         settings::complete(arguments, std::env::vars_os())
             .map_err(|why| clap::Error::raw(ErrorKind::UnknownArgument, why))?;
     let matches =
         grammar.try_get_matches_from(arguments).map_err(|error| name_variable(error, &added))?;
     let mut plan = Plan { ignored_settings: ignored, ..Plan::from_arg_matches(&matches)? };
     plan.is_as_etcd = is_etcd || plan.founding.initial_cluster.is_some();
+    plan.founding.complete(plan.is_as_etcd, restricts_peers);
     if let Some(level) = plan.log_level.as_ref().filter(|_| plan.run.log == LevelFilter::INFO) {
         plan.run.log = level.parse().unwrap_or(LevelFilter::ERROR);
     }

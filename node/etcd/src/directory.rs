@@ -4,13 +4,13 @@
 //! |---|---|
 //! | `cluster.json`, `cluster.secret`, `client.secret` | as from `quorate-node init` |
 //! | `data` | the data directory of the node |
-//! | `members.json` | only with several members: a [`Founder`] |
-//! | `formed` | only with several members and `http`: all have had the secret, so it is not offered any more |
+//! | `members.json` | only with a peer URL: a [`Founder`] |
+//! | `formed` | only with `http` in that URL: all have had the secret, so it is not offered any more |
 //! | `unfinished` | exists while the directory has never served, so a start after a crash can repeat the creation |
 
 mod founder;
 
-use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
+use std::net::{Ipv4Addr, UdpSocket};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -21,7 +21,8 @@ use node::server;
 use node::storage::{self, Disk, Storage};
 
 use crate::cli::Plan;
-use crate::sharing::Sharing;
+use crate::front::Names;
+use crate::sharing::{Port, Sharing};
 use crate::start::Failure;
 use founder::Founder;
 
@@ -34,49 +35,27 @@ const FILES: [&str; 5] = [CLUSTER_FILE, SECRET_FILE, CLIENT_SECRET_FILE, founder
 /// A node whose files exist.
 pub struct Opened {
     pub member: Member,
-    /// The names of the founders, from id 1 on.
-    pub names: Vec<String>,
-    /// The address for datagrams, unless it is that in the cluster file.
-    pub listen: Option<SocketAddr>,
-    pub sharing: Option<Sharing>,
-}
-
-impl From<Member> for Opened {
-    fn from(member: Member) -> Opened {
-        Opened { member, names: Vec::new(), listen: None, sharing: None }
-    }
+    pub names: Names,
+    /// The port for peers, and whether it is open. Without one, datagrams have the address in the cluster file.
+    pub port: Option<(Port, Option<Sharing>)>,
 }
 
 /// Returns the node in the directory. If that is missing or empty, creates it first.
 pub fn open(plan: &Plan) -> Result<Opened, Failure> {
-    let (dir, founding) = (&chosen(plan)?, &plan.founding);
-    let is_complete = || dir.join(CLUSTER_FILE).exists() && !dir.join(UNFINISHED).exists();
-    let founder = match is_complete() {
-        true => Founder::read(dir)?,
-        false => founding.several().map(|members| Founder::of(founding, members)).transpose()?,
-    };
-    if founder.is_none() && (founding.several().is_some() || !founding.is_new() && !is_complete()) {
-        return Err(Failure::arguments(format!(
-            "{}: the settings name a cluster, but this node would run alone; name all members in \
-             --initial-cluster, and choose an empty --data-dir",
-            dir.display()
-        )));
+    let founding = &plan.founding;
+    let names = Names { own: founding.name.clone(), founders: Vec::new() };
+    if let Some(member) = plan.member.clone() {
+        return Ok(Opened { member, names, port: None });
     }
-    let id = founder.as_ref().map_or(NodeId(1), Founder::id);
-    let member = Member { id, cluster: dir.join(CLUSTER_FILE), data: dir.join(DATA) };
-    let mut opened = Opened { names: Vec::from_iter(founding.name.clone()), ..member.into() };
-    if let Some(founder) = &founder {
-        let (address, sharing) = founder.open_port(plan, dir)?;
-        (opened.names, opened.listen, opened.sharing) = (founder.names(), Some(address), sharing);
+    let dir = &chosen(plan)?;
+    if !is_complete(dir) {
+        create(plan, dir)?;
     }
-    if !is_complete() {
-        fs::create_dir_all(dir).map_err(failed(dir))?;
-        let lock = fs::File::open(dir).map_err(failed(dir))?;
-        lock.lock().map_err(failed(dir))?;
-        if !is_complete() {
-            create(plan, dir, &opened, founder.as_ref())?;
-        }
-    } else if !opened.member.data.try_exists().map_err(failed(dir))? {
+    let founder = Founder::read(dir)?;
+    let member = member(dir, founder.as_ref());
+    if founder.is_none() && founding.several().is_some() {
+        return Err(would_run_alone(dir));
+    } else if !member.data.try_exists().map_err(failed(dir))? {
         return Err(Failure::arguments(format!(
             "{}: has {CLUSTER_FILE}, but no directory data; start a node of that cluster with --id, --cluster \
              and --data, or choose an empty --data-dir",
@@ -84,7 +63,27 @@ pub fn open(plan: &Plan) -> Result<Opened, Failure> {
         )));
     }
     founding.timing().map_or(Ok(()), |timing| set_timing(dir, timing)).map_err(failed(dir))?;
-    Ok(opened)
+    let Some(founder) = founder else { return Ok(Opened { member, names, port: None }) };
+    let port = founder.port(plan, dir)?;
+    let sharing = (!dir.join(FORMED).exists()).then(|| port.open()).transpose()?;
+    Ok(Opened { member, names: founder.names(), port: Some((port, sharing)) })
+}
+
+fn is_complete(dir: &Path) -> bool {
+    dir.join(CLUSTER_FILE).exists() && !dir.join(UNFINISHED).exists()
+}
+
+fn member(dir: &Path, founder: Option<&Founder>) -> Member {
+    let id = founder.map_or(NodeId(1), Founder::id);
+    Member { id, cluster: dir.join(CLUSTER_FILE), data: dir.join(DATA) }
+}
+
+fn would_run_alone(dir: &Path) -> Failure {
+    Failure::arguments(format!(
+        "{}: the settings name a cluster, but this node would run alone; name all members in \
+         --initial-cluster, and choose an empty --data-dir",
+        dir.display()
+    ))
 }
 
 /// Without `--data-dir`, members of a cluster that run in one directory differ by their names.
@@ -103,21 +102,29 @@ fn chosen(plan: &Plan) -> Result<PathBuf, Failure> {
     }
 }
 
-fn create(
-    plan: &Plan,
-    dir: &Path,
-    opened: &Opened,
-    founder: Option<&Founder>,
-) -> Result<(), Failure> {
+fn create(plan: &Plan, dir: &Path) -> Result<(), Failure> {
+    let founding = &plan.founding;
+    let mut founder = match founding.several() {
+        Some(members) => Some(Founder::of(founding, members)?),
+        None if founding.is_new() => Founder::of_only(plan, dir),
+        None => return Err(would_run_alone(dir)),
+    };
+    let sharing = founder.as_ref().map(|it| it.port(plan, dir)?.open()).transpose()?;
+    fs::create_dir_all(dir).map_err(failed(dir))?;
+    let lock = fs::File::open(dir).map_err(failed(dir))?;
+    lock.lock().map_err(failed(dir))?;
+    if is_complete(dir) {
+        return Ok(());
+    }
     // An operator gives it to a member that has lost its disk.
-    let copied = founder.and_then(|_| fs::read_to_string(dir.join(SECRET_FILE)).ok());
+    let copied = founder.as_ref().and_then(|_| fs::read_to_string(dir.join(SECRET_FILE)).ok());
     let copied = copied.filter(|_| !dir.join(UNFINISHED).exists());
     if !dir.join(UNFINISHED).exists() {
         let mut names = Disk.list(dir).map_err(failed(dir))?;
         names.retain(|name| name != "lost+found" && (name != SECRET_FILE || copied.is_none()));
         refuse_other_files(dir, &names)?;
     }
-    let secret = match founder.zip(opened.sharing.as_ref()).filter(|_| copied.is_none()) {
+    let secret = match founder.as_mut().zip(sharing.as_ref()).filter(|_| copied.is_none()) {
         Some((founder, sharing)) => {
             founder.fetch(sharing, plan.founding.is_new()).map_err(failed(dir))?
         }
@@ -125,9 +132,10 @@ fn create(
     };
     fs::write(dir.join(UNFINISHED), "").and_then(|()| sync(dir)).map_err(failed(dir))?;
     remove_own(dir).map_err(failed(dir))?;
+    let member = member(dir, founder.as_ref());
     match founder {
-        Some(founder) => founder.create(dir, &opened.member, secret, plan.founding.is_new())?,
-        None => create_single(dir, &opened.member, plan.listen_client_urls[0].port)?,
+        Some(founder) => founder.create(dir, &member, secret, plan.founding.is_new())?,
+        None => create_single(dir, &member, plan.listen_client_urls[0].port)?,
     }
     finish(dir).map_err(failed(dir))
 }

@@ -35,7 +35,8 @@ pub enum Error {
     Removed,
     /// The cluster is at level 1.
     NotUpgraded,
-    NoAuthentication,
+    /// A refusal that concerns users or members, with etcd's code and text.
+    Of(Code, &'static str),
     /// The method with this path is not served.
     Unsupported(String),
     Compressed,
@@ -48,6 +49,20 @@ pub enum Error {
 }
 
 impl Error {
+    pub const NO_AUTHENTICATION: Error = Error::unmet("authentication is not enabled");
+    pub const NO_USER: Error = Error::Of(Code::InvalidArgument, "user name is empty");
+    pub const UNKNOWN_USER: Error = Error::unmet("user name not found");
+    pub const DENIED: Error = Error::Of(Code::PermissionDenied, "permission denied");
+    pub const BAD_TOKEN: Error = Error::Of(Code::Unauthenticated, "invalid auth token");
+    pub const UNKNOWN_MEMBER: Error = Error::unmet("member not found");
+    pub const LEARNER_LAGS: Error =
+        Error::unmet("can only promote a learner member which is in sync with leader");
+
+    /// A refusal of etcd, because of the state of the cluster.
+    pub const fn unmet(text: &'static str) -> Error {
+        Error::Of(Code::FailedPrecondition, text)
+    }
+
     /// Returns the error for a request that cannot be decoded. Only transactions can be nested.
     pub fn of_decoding(error: &dyn std::error::Error) -> Error {
         let text = error.to_string();
@@ -66,9 +81,9 @@ impl Error {
                 Code::OutOfRange
             }
             Error::Refused(Refusal::NoLease) => Code::NotFound,
-            Error::Refused(Refusal::LeaseExists | Refusal::NotEmpty)
-            | Error::NotUpgraded
-            | Error::NoAuthentication => Code::FailedPrecondition,
+            Error::Refused(Refusal::LeaseExists | Refusal::NotEmpty) | Error::NotUpgraded => {
+                Code::FailedPrecondition
+            }
             Error::Invalid(_)
             | Error::Refused(Refusal::NoKey | Refusal::Malformed)
             | Error::LongKey(_)
@@ -79,14 +94,14 @@ impl Error {
             | Error::LargeReply
             | Error::Busy
             | Error::NoSpace
-            | Error::Refused(Refusal::PartsGone) => Code::ResourceExhausted,
+            | Error::Refused(Refusal::PartsGone | Refusal::Outdated) => Code::ResourceExhausted,
             Error::NoLeader | Error::TimedOut | Error::Stopped | Error::Removed => {
                 Code::Unavailable
             }
             Error::Unsupported(_) | Error::Compressed => Code::Unimplemented,
             Error::Deadline => Code::DeadlineExceeded,
             Error::Unknown(_) => Code::Unknown,
-            Error::Transport(code, _) => *code,
+            Error::Of(code, _) | Error::Transport(code, _) => *code,
         }
     }
 
@@ -106,13 +121,13 @@ impl Error {
             Error::SortOption => "invalid sort option",
             Error::LongLease => "too large lease TTL",
             Error::LargeRequest | Error::Invalid(Invalid::LongKey) => "request is too large",
-            Error::Busy | Error::Refused(Refusal::PartsGone) => "too many requests",
+            Error::Busy | Error::Refused(Refusal::PartsGone | Refusal::Outdated) => "too many requests",
             Error::NoSpace => "mvcc: database space exceeded",
             Error::Deadline => return "context deadline exceeded".into(),
             Error::NoLeader => "no leader",
             Error::TimedOut => "request timed out",
             Error::Stopped => "server stopped",
-            Error::NoAuthentication => "authentication is not enabled",
+            Error::Of(_, text) => text,
             Error::LongKey(bytes) => {
                 return format!(
                     "a key has more than {bytes} bytes; shorten it, or raise limits.key_bytes in the cluster file"
@@ -134,16 +149,7 @@ impl Error {
             }
             Error::Unsupported(path) => {
                 let path: String = path.chars().take(80).collect();
-                let remedies = [
-                    ("member", "use kv member"),
-                    ("leader", "use kv leader move"),
-                    ("alarm", "the alarm NOSPACE follows --quota-backend-bytes, and there is no other"),
-                    ("hash", "kv status compares the nodes"),
-                    ("auth", "use client certificates instead of users"),
-                ];
-                let remedy = remedies.into_iter().find(|(topic, _)| path.to_lowercase().contains(topic));
-                let remedy = remedy.map_or("see the list of calls in docs/etcd.md", |(_, remedy)| remedy);
-                return format!("quorate-etcd does not serve {path}; {remedy}");
+                return format!("quorate-etcd does not serve {path}; see the list of calls in docs/etcd.md");
             }
             Error::Malformed(text) | Error::Transport(_, text) => return text.clone(),
             Error::Unknown(text) => return (*text).into(),

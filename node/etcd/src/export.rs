@@ -1,10 +1,10 @@
-//! `quorate-etcd export`: writes the keys and leases of a running etcd, or of its snapshot, as a backup of
-//! format 2.
+//! `quorate-etcd export`: writes the keys, leases and users of a running etcd, or of its snapshot, as a backup.
 
 mod connection;
 mod pages;
 mod source;
 mod tls;
+mod users;
 
 use std::ffi::OsString;
 use std::fs::File;
@@ -51,7 +51,7 @@ Exit codes:
   1    it is not: etcd does not reply, refuses, or has compacted the revision; or the snapshot is damaged
   254  bad arguments or certificates";
 
-/// Write the keys of a running etcd, at one revision, and its leases to standard output
+/// Write the keys of a running etcd, at one revision, with its leases and users to standard output
 ///
 /// The output is a backup for `kv restore`. That runs this command for --from-etcd, and for a snapshot.
 #[derive(Debug, Parser)]
@@ -72,7 +72,7 @@ struct Plan {
     /// The private key of that certificate, as PEM
     #[arg(long, value_name = "FILE", requires = "cert")]
     key: Option<PathBuf>,
-    /// A user that may read all keys [default: the variable ETCDCTL_USER]
+    /// A user with the role root; any other that may read all keys gets no users [default: the variable ETCDCTL_USER]
     #[arg(long, value_name = "NAME:PASSWORD")]
     user: Option<String>,
     /// The longest wait for the connection, and for the next bytes of a reply
@@ -119,13 +119,13 @@ async fn export(plan: &Plan) -> Result<(), Failure> {
         return writer.finish().map(drop).map_err(unwritten);
     }
     let (etcd, mut pages) = (Source::open(plan).await?, Pages::new());
+    // This may take long, and the revision of the keys must last.
+    let users = users::copy(&etcd).await?;
     let mut page = read(&etcd, &pages, 0).await?;
-    if etcd.has_authentication().await {
-        warn_of_users();
-    }
+    let users = users.unwrap_or_else(users::warn);
     let revision = page.header.map_or(0, |header| header.revision);
     // After the first page, so that only a lease that has ended since is missing.
-    writer.set_head(&Head { revision, leases: leases(&etcd).await? });
+    writer.set_head(&Head { revision, leases: leases(&etcd).await?, users });
     loop {
         page.kvs.iter().try_for_each(|pair| put(&mut writer, pair)).map_err(unwritten)?;
         if !pages.advance(&page) {
@@ -145,28 +145,16 @@ fn copy_snapshot(file: &Path, writer: &mut Writer) -> Result<(), Failure> {
             _ => format!("{name}: cannot be read: {error}; check the path and its rights"),
         })
     };
-    let snapshot = Snapshot::open(file).map_err(unread)?;
+    let snapshot = File::open(file).and_then(Snapshot::open).map_err(unread)?;
     writer.set_head(&snapshot.head().map_err(unread)?);
     let mut is_written = true;
     let copied = snapshot.pairs(|pair| put(writer, &pair).inspect_err(|_| is_written = false));
-    copied.map_err(|error| if is_written { unread(error) } else { unwritten(error) })?;
-    if snapshot.has_authentication().map_err(unread)? {
-        warn_of_users();
-    }
-    Ok(())
+    copied.map_err(|error| if is_written { unread(error) } else { unwritten(error) })
 }
 
 fn put(writer: &mut Writer, pair: &KeyValue) -> io::Result<()> {
     let (created, modified, lease) = (pair.create_revision, pair.mod_revision, LeaseId(pair.lease));
     writer.pair(&pair.key, Stamp { created, modified, version: pair.version, lease }, &pair.value)
-}
-
-fn warn_of_users() {
-    let _ = writeln!(
-        io::stderr(),
-        "{WARNING}this etcd has authentication on, but users and roles are not copied: every client that may \
-         connect can read and write all keys. Require client certificates with --trusted-ca-file"
-    );
 }
 
 /// Reads the next page, with fewer keys if the reply would be too large. `revision`: zero for the current one.

@@ -14,12 +14,16 @@ mod embedding;
 mod expiry;
 mod mailbox;
 mod members;
+mod operator;
 mod pump;
+mod registry;
+pub mod seats;
 mod state;
 mod upgrade;
 mod watchers;
 
 use std::io;
+use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
@@ -27,9 +31,9 @@ use std::time::{Duration, Instant};
 use node::client::Done;
 use node::config::{Cluster, Secret};
 use node::internal::ClusterId;
-use node::internal::Proposer;
 use node::internal::metrics::Probe;
-use node::kv::mvcc::{JOINED_BYTES_MAX, Operation, Receipt, Revision, TimerQuery};
+use node::internal::{Proposer, Question};
+use node::kv::mvcc::{Check, JOINED_BYTES_MAX, Operation, Receipt, Revision};
 use node::protocol::{Index, NodeId};
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use tokio::time::{sleep, timeout};
@@ -38,17 +42,18 @@ pub use budget::{Budget, Debt, Reserved, Share};
 pub use condition::Condition;
 use expiry::Expiry;
 pub use mailbox::Mailbox;
-pub use members::Members;
+pub use members::{Members, Names};
 use pump::{Order, Request};
-pub use state::State;
+pub use state::{ALARMS, State};
 pub use watchers::{Subscription, Watchers};
 
 use crate::error::{Error, Result};
 use crate::limits::Limits;
 use crate::proto::ResponseHeader;
+use crate::users::tokens::Tokens;
 
 /// The time for which a request is repeated, as in etcd.
-const TIMEOUT: Duration = Duration::from_secs(7);
+pub const TIMEOUT: Duration = Duration::from_secs(7);
 /// What a request counts in the budget while it waits for the leader, besides its bytes.
 const WAITING_BYTES: usize = 512;
 /// The pause of a call that waits for what no event reports.
@@ -56,6 +61,8 @@ const PAUSE: Duration = Duration::from_millis(20);
 
 pub struct Front {
     pub node: NodeId,
+    /// See [`State::member_id`].
+    member_id: AtomicU64,
     pub key_bytes_max: usize,
     pub limits: Limits,
     /// The memory of requests, and of small replies.
@@ -70,7 +77,10 @@ pub struct Front {
     pub readers: Arc<Semaphore>,
     /// The queue of the reads that wait for room in `replies`.
     turns: tokio::sync::Mutex<()>,
+    /// The queue of the edits of the registry.
+    registering: tokio::sync::Mutex<()>,
     pub members: Members,
+    pub tokens: Tokens,
     pub watchers: Watchers,
     expiry: Expiry,
     pub probe: Probe,
@@ -99,7 +109,7 @@ impl Front {
         cluster: &Cluster,
         secret: Option<Secret>,
         node: NodeId,
-        members: Members,
+        (members, tokens): (Members, Tokens),
         limits: Limits,
         mailbox: Mailbox,
         probe: Probe,
@@ -108,6 +118,7 @@ impl Front {
         let (state, (orders, received)) = (Arc::new(State::default()), mpsc::unbounded_channel());
         let front = Arc::new(Front {
             node,
+            member_id: AtomicU64::new(node.0.into()),
             key_bytes_max: cluster.limits.key_bytes,
             limits,
             budget: Budget::new(limits.requests_bytes),
@@ -116,7 +127,9 @@ impl Front {
             streams: Semaphore::new(limits.streams).into(),
             readers: Semaphore::new(limits.readers).into(),
             turns: Default::default(),
+            registering: Default::default(),
             members,
+            tokens,
             watchers: Watchers::new(state.clone(), mailbox.clone(), limits.watches_bytes),
             expiry: Expiry::new(),
             probe,
@@ -134,6 +147,9 @@ impl Front {
         tokio::spawn(condition::run(front.clone()));
         tokio::spawn(expiry::run(front.clone()));
         tokio::spawn(members::run(front.clone()));
+        tokio::spawn(operator::run(front.clone()));
+        let own = front.clone();
+        tokio::spawn(async move { own.tokens.keep().await });
         Ok(front)
     }
 
@@ -154,6 +170,10 @@ impl Front {
         locked(&self.state).clone()
     }
 
+    pub fn member_id(&self) -> u64 {
+        self.member_id.load(Ordering::Relaxed)
+    }
+
     pub fn is_removed(&self) -> bool {
         locked(&self.state).is_removed
     }
@@ -165,6 +185,10 @@ impl Front {
 
     /// Whether the alarm NOSPACE holds. All members with the same state agree on that.
     pub fn is_full(&self, state: &State) -> bool {
+        self.is_at_quota(state) || !state.is_removed && state.alarms().next().is_some()
+    }
+
+    pub fn is_at_quota(&self, state: &State) -> bool {
         !state.is_removed && state.store.memory_bytes() >= self.quota_bytes()
     }
 
@@ -193,7 +217,7 @@ impl Front {
 
     /// Returns the header of a response.
     pub fn header(&self, state: &State, revision: Revision) -> Option<ResponseHeader> {
-        let (cluster_id, member_id) = (ClusterId::number(state.cluster_id), self.node.0.into());
+        let (cluster_id, member_id) = (ClusterId::number(state.cluster_id), self.member_id());
         Some(ResponseHeader { cluster_id, member_id, revision, raft_term: state.round })
     }
 
@@ -216,7 +240,16 @@ impl Front {
     /// Runs an operation exactly once. Returns its receipt, and a state that may lack its effect: see
     /// [`Front::reach`].
     pub async fn propose(&self, operation: &Operation<'_>) -> Result<(Receipt, Arc<State>)> {
-        let encoded = encoded(operation);
+        self.propose_checked(operation, None).await
+    }
+
+    /// As [`Front::propose`], with the state on which its rights were checked.
+    pub async fn propose_checked(
+        &self,
+        operation: &Operation<'_>,
+        check: Option<Check>,
+    ) -> Result<(Receipt, Arc<State>)> {
+        let encoded = encoded(operation, check);
         if encoded.len() > JOINED_BYTES_MAX {
             return Err(Error::LargeRequest);
         }
@@ -253,13 +286,18 @@ impl Front {
     async fn propose_own(&self, operation: &Operation<'_>) -> Result<()> {
         self.caught_up().await?;
         let reserved = self.budget.count(WAITING_BYTES);
-        self.request_counted(Request::Prompt(encoded(operation)), reserved).await.map(drop)
+        self.request_counted(Request::Prompt(encoded(operation, None)), reserved).await.map(drop)
     }
 
-    /// Asks a member for its status, or for a timer. None if it does not reply soon.
-    async fn ask(&self, node: NodeId, timer: Option<TimerQuery>) -> Option<Done> {
+    /// Asks a node, which may run at `address`. None if it does not reply soon.
+    async fn ask(
+        &self,
+        node: NodeId,
+        address: Option<SocketAddr>,
+        question: Question,
+    ) -> Option<Done> {
         let (reply, replied) = oneshot::channel();
-        let _ = self.orders.send(Order::Ask(node, timer, reply));
+        let _ = self.orders.send(Order::Ask(node, address, question, reply));
         replied.await.ok()
     }
 
@@ -356,9 +394,12 @@ impl Front {
     }
 }
 
-fn encoded(operation: &Operation<'_>) -> Vec<u8> {
+fn encoded(operation: &Operation<'_>, check: Option<Check>) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(128);
-    operation.encode(&mut bytes);
+    match check {
+        Some(check) => operation.encode_checked(check, &mut bytes),
+        None => operation.encode(&mut bytes),
+    }
     bytes
 }
 

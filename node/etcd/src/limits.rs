@@ -32,6 +32,9 @@ pub const METRICS_CONNECTIONS: usize = 24;
 /// The lowest limit of open files at which a node starts.
 pub const FILES_MIN: u64 = OWN_FILES + METRICS_CONNECTIONS as u64 + 8;
 
+/// As in etcd.
+pub const BCRYPT_COST: u32 = 10;
+
 /// The limits of one request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Sizes {
@@ -53,6 +56,8 @@ impl Sizes {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Limits {
     pub sizes: Sizes,
+    /// The logarithm of the work for a new password.
+    pub bcrypt_cost: u32,
     pub memory_bytes: u64,
     pub connections: usize,
     pub requests_bytes: usize,
@@ -88,6 +93,7 @@ impl Limits {
             BASE_BYTES + of_clients / 2 + history_bytes + memory::log_bytes_max(memory_bytes);
         Limits {
             sizes: Sizes::OF_ETCD,
+            bcrypt_cost: BCRYPT_COST,
             memory_bytes,
             connections: spare_files.min(connections_bytes / CONNECTION_BYTES) as usize,
             requests_bytes: requests_bytes as usize,

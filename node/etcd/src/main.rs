@@ -25,6 +25,7 @@ mod sharing;
 mod snapshot;
 mod start;
 mod systemd;
+mod users;
 
 use std::io::{self, Write};
 use std::process::ExitCode;

@@ -1,21 +1,23 @@
-//! Gives the secret of a cluster to the members that `--initial-cluster` names, over TCP at their peer URLs.
+//! Gives the secret of a cluster to its founders and to awaited members, over TCP at the peer URLs.
 //!
 //! ```text
-//!   member ── the name of its cluster ──► member
-//!          ◄── the secret, `none` or `other` ──
+//!   member ── the name of its cluster, and in a second line its own URL ──► member
+//!          ◄── an invitation as JSON, the secret, `none` or `other` ──
 //! ```
 //! The first member by name draws the secret, and only when all others have replied `none`. So a member that
 //! has lost its disk never starts a second cluster. With https, both sides show a certificate. With http,
-//! whoever knows the flags gets the secret, so the port closes as soon as the cluster has formed.
+//! whoever knows the flags gets the secret, so the port is open only while a member is missing.
 
 use std::net::{SocketAddr, TcpListener};
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use std::{fs, io, thread};
 
 use futures_util::future::join_all;
 use futures_util::{StreamExt, stream};
+use node::protocol::NodeId;
+use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::runtime::Builder;
@@ -24,46 +26,102 @@ use tokio::time::{sleep, timeout};
 use tokio_rustls::TlsConnector;
 use tracing::warn;
 
-use crate::cli::{self, Url};
+use crate::cli::{self, Members, Url};
+use crate::front::{Front, locked, seats};
 use crate::http::Tls;
 use crate::http::tls::{connector, server_name};
 use crate::start::Failure;
 
 const NONE: &str = "none";
 const OTHER: &str = "other";
-const MESSAGE_BYTES_MAX: u64 = 4096;
+const MESSAGE_BYTES_MAX: u64 = 32 << 10;
 const TIMEOUT: Duration = Duration::from_secs(3);
 const EXCHANGES_MAX: usize = 8;
 /// The time between two rounds of requests, and between two warnings about the members that are missing.
 const PAUSE: Duration = Duration::from_millis(200);
 const WARNING_PAUSE: Duration = Duration::from_secs(5);
 
-/// The port of this member. It closes when this is dropped.
+/// The port of this member, open or not.
+pub struct Port {
+    pub address: SocketAddr,
+    /// The files to accept members, and those to connect to them.
+    pub tls: Option<[cli::Tls; 2]>,
+    pub offer: Arc<Offer>,
+}
+
+/// An open [`Port`]. It closes when this is dropped.
 pub struct Sharing {
     cluster: String,
     connector: Option<TlsConnector>,
-    formed: PathBuf,
-    _is_open: oneshot::Sender<()>,
+    /// The thread serves until the sender is dropped.
+    serving: Option<(oneshot::Sender<()>, thread::JoinHandle<()>)>,
 }
 
 /// What a member offers.
 pub struct Offer {
-    /// The name of the cluster, which stands for `--initial-cluster` and its token.
+    /// The name of the cluster, which stands for `founders` and `token`.
     pub cluster: String,
+    pub founders: Members,
+    pub token: String,
     pub secret: PathBuf,
     /// While this file exists, the secret may still be replaced.
     pub unfinished: PathBuf,
-    /// The file that [`Sharing::close`] creates.
+    /// Once this file exists, a start does not open the port.
     pub formed: PathBuf,
+    /// The ids and the peer URLs of the awaited members.
+    pub awaited: Mutex<Vec<(NodeId, Vec<String>)>>,
 }
 
-impl Sharing {
-    /// `tls`: the files to accept members, and those to connect to them.
-    pub fn open(
-        address: SocketAddr,
-        tls: Option<[cli::Tls; 2]>,
-        offer: Offer,
-    ) -> Result<Sharing, Failure> {
+/// What a member gets.
+pub enum Shared {
+    Secret(String),
+    Invitation(Invitation),
+}
+
+/// All that an added member needs.
+#[derive(Serialize, Deserialize)]
+pub struct Invitation {
+    pub id: u16,
+    pub founders: Members,
+    pub token: String,
+    pub secret: String,
+}
+
+impl Port {
+    /// Keeps the port open while a founder may lack the secret, or a member is awaited; with https for ever.
+    pub async fn tend(self, mut sharing: Option<Sharing>, front: Arc<Front>) {
+        let mut has_warned = false;
+        loop {
+            sleep(PAUSE / 4).await;
+            let state = front.state();
+            if state.cluster_id.is_none() {
+                continue;
+            }
+            let seats = state.awaited_seats().filter(|_| state.leader.is_some());
+            let awaited = Vec::from_iter(seats.map(|(node, seat)| (node, seat.peer_urls)));
+            let is_needed = self.tls.is_some() || !awaited.is_empty();
+            *locked(&self.offer.awaited) = awaited;
+            drop(state);
+            if is_needed && sharing.is_none() {
+                match self.open() {
+                    Ok(open) => (sharing, has_warned) = (Some(open), false),
+                    Err(_) if std::mem::replace(&mut has_warned, true) => {}
+                    Err(failure) => warn!("cannot invite a new member: {}", failure.message),
+                }
+            } else if !is_needed
+                && sharing.take().is_some()
+                && let Err(error) = fs::write(&self.offer.formed, "")
+            {
+                warn!(
+                    "{}: {error}; the next start will offer the secret again",
+                    self.offer.formed.display()
+                );
+            }
+        }
+    }
+
+    pub fn open(&self) -> Result<Sharing, Failure> {
+        let (address, tls, offer) = (self.address, &self.tls, self.offer.clone());
         let (mut acceptor, mut connecting) = (None, None);
         if let Some([own, cli::Tls { cert_file, key_file, trusted_ca_file, .. }]) = &tls {
             acceptor = Tls::load(own).map_err(Failure::arguments)?;
@@ -81,41 +139,39 @@ impl Sharing {
         listener.set_nonblocking(true).map_err(failed)?;
         let runtime = Builder::new_current_thread().enable_all().build().map_err(failed)?;
         let ((is_open, closed), cluster) = (oneshot::channel::<()>(), offer.cluster.clone());
-        let formed = offer.formed.clone();
         let serving = move || {
             runtime.block_on(async {
                 tokio::select! { _ = closed => {}, _ = serve(listener, acceptor, offer) => {} }
             })
         };
-        thread::Builder::new().name("sharing".into()).spawn(serving).map_err(failed)?;
-        Ok(Sharing { cluster, connector: connecting, formed, _is_open: is_open })
+        let thread =
+            thread::Builder::new().name("sharing".into()).spawn(serving).map_err(failed)?;
+        Ok(Sharing { cluster, connector: connecting, serving: Some((is_open, thread)) })
     }
+}
 
-    /// Whether only the holders of certificates get the secret.
-    pub fn is_guarded(&self) -> bool {
-        self.connector.is_some()
-    }
-
-    /// Closes the port, and notes that later starts must not open it.
-    pub fn close(self) {
-        if let Err(error) = fs::write(&self.formed, "") {
-            warn!("{}: {error}; the next start will offer the secret again", self.formed.display());
-        }
-    }
-
+impl Sharing {
     /// Waits until a member sends the secret. If `may_draw`, returns `None` when no member has one.
-    pub fn fetch(&self, others: &[(&str, &Url)], may_draw: bool) -> io::Result<Option<String>> {
+    pub fn fetch(
+        &self,
+        own: &Url,
+        others: &[(&str, &Url)],
+        may_draw: bool,
+    ) -> io::Result<Option<Shared>> {
         let rounds = async {
             let mut warned = Instant::now();
             loop {
-                let replies = join_all(others.iter().map(|(_, url)| self.request(url))).await;
+                let replies = join_all(others.iter().map(|(_, url)| self.request(own, url))).await;
                 let mut missing = Vec::new();
                 for ((name, url), reply) in others.iter().zip(replies) {
                     let why = match reply.as_deref() {
                         Ok(NONE) => continue,
-                        Ok(OTHER) => "has another --initial-cluster or --initial-cluster-token; make them equal".into(),
-                        Ok(secret) if secret.ends_with('\n') => return Some(secret.to_owned()),
-                        Ok(_) => "is no member of Quorate; check the URL".into(),
+                        Ok(OTHER) => "has another --initial-cluster or --initial-cluster-token; make them equal, or run etcdctl member add".into(),
+                        Ok(secret) if secret.ends_with('\n') => return Some(Shared::Secret(secret.to_owned())),
+                        Ok(text) => match serde_json::from_str(text) {
+                            Ok(invitation) => return Some(Shared::Invitation(invitation)),
+                            Err(_) => "is no member of Quorate; check the URL".into(),
+                        },
                         Err(error) => format!("does not reply: {error}"),
                     };
                     missing.push(format!("{name:?} at {url} {why}"));
@@ -127,7 +183,8 @@ impl Sharing {
                     warned = Instant::now();
                     warn!(
                         "waits for the secret of the cluster. A new cluster needs all members; if it has served \
-                         before, copy cluster.secret of a member into --data-dir, and start again: {}",
+                         before, run etcdctl member add with this peer URL, or copy cluster.secret of a member into \
+                         --data-dir and start again: {}",
                         missing.join("; ")
                     );
                 }
@@ -137,7 +194,7 @@ impl Sharing {
         Ok(Builder::new_current_thread().enable_all().build()?.block_on(rounds))
     }
 
-    async fn request(&self, url: &Url) -> io::Result<String> {
+    async fn request(&self, own: &Url, url: &Url) -> io::Result<String> {
         let exchange = async {
             let stream = TcpStream::connect((url.name(), url.port)).await?;
             let mut stream: Box<dyn Stream> = match &self.connector {
@@ -146,10 +203,20 @@ impl Sharing {
                 ),
                 None => Box::new(stream),
             };
-            send(&mut stream, &self.cluster).await?;
+            send(&mut stream, &format!("{}\n{own}", self.cluster)).await?;
             receive(&mut stream).await
         };
         timeout(TIMEOUT, exchange).await?
+    }
+}
+
+impl Drop for Sharing {
+    /// Waits until the port is free again.
+    fn drop(&mut self) {
+        if let Some((is_open, thread)) = self.serving.take() {
+            drop(is_open);
+            let _ = thread.join();
+        }
     }
 }
 
@@ -157,7 +224,7 @@ trait Stream: AsyncRead + AsyncWrite + Unpin {}
 
 impl<T: AsyncRead + AsyncWrite + Unpin> Stream for T {}
 
-async fn serve(listener: TcpListener, tls: Option<Tls>, offer: Offer) -> io::Result<()> {
+async fn serve(listener: TcpListener, tls: Option<Tls>, offer: Arc<Offer>) -> io::Result<()> {
     let (listener, shared) = (tokio::net::TcpListener::from_std(listener)?, Arc::new((tls, offer)));
     let accepted = stream::poll_fn(|context| listener.poll_accept(context).map(Some));
     let reply = |accepted: io::Result<(TcpStream, SocketAddr)>| {
@@ -169,8 +236,8 @@ async fn serve(listener: TcpListener, tls: Option<Tls>, offer: Offer) -> io::Res
                     Some(tls) => Box::new(tls.accept(stream, from).await?),
                     None => Box::new(stream),
                 };
-                let cluster = receive(&mut stream).await?;
-                send(&mut stream, &shared.1.reply(&cluster)?).await
+                let request = receive(&mut stream).await?;
+                send(&mut stream, &shared.1.reply(&request)?).await
             };
             // The other member reports a failure.
             let _ = timeout(TIMEOUT, exchange).await;
@@ -181,15 +248,22 @@ async fn serve(listener: TcpListener, tls: Option<Tls>, offer: Offer) -> io::Res
 }
 
 impl Offer {
-    fn reply(&self, cluster: &str) -> io::Result<String> {
-        if cluster != self.cluster {
+    fn reply(&self, request: &str) -> io::Result<String> {
+        let (cluster, url) = request.split_once('\n').unwrap_or((request, ""));
+        let is_it = |own: &String| seats::endpoint(own) == seats::endpoint(url);
+        let id =
+            locked(&self.awaited).iter().find(|(_, urls)| urls.iter().any(is_it)).map(|it| it.0.0);
+        if id.is_none() && cluster != self.cluster {
             return Ok(OTHER.into());
         }
         // In this order: the secret is written while the other file exists.
-        match self.secret.try_exists()? && !self.unfinished.try_exists()? {
-            true => fs::read_to_string(&self.secret).map(|text| format!("{}\n", text.trim_end())),
-            false => Ok(NONE.into()),
+        if !self.secret.try_exists()? || self.unfinished.try_exists()? {
+            return Ok(NONE.into());
         }
+        let secret = format!("{}\n", fs::read_to_string(&self.secret)?.trim_end());
+        let Some(id) = id else { return Ok(secret) };
+        let (founders, token) = (self.founders.clone(), self.token.clone());
+        Ok(serde_json::to_string(&Invitation { id, founders, token, secret })?)
     }
 }
 

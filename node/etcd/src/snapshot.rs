@@ -5,7 +5,8 @@
 //! | `key` | the revision and the position within it; with `t` for a deletion | a `KeyValue` |
 //! | `lease` | the id | a [`StoredLease`] |
 //! | `meta` | `finishedCompactRev`, `scheduledCompactRev` | a revision |
-//! | `auth` | `authEnabled` | 0 or 1 |
+//! | `auth` | `authEnabled`, `authRevision` | 0 or 1; a number of 8 bytes |
+//! | `authUsers`, `authRoles` | the name | a `User`, a `Role` |
 
 mod bolt;
 mod read;
@@ -13,12 +14,19 @@ mod write;
 
 use node::kv::mvcc::Revision;
 
+use crate::users::{ROLE, USER};
+
 pub use read::Snapshot;
 pub use write::Layout;
 
 const KEYS: &str = "key";
 const LEASES: &str = "lease";
 const META: &str = "meta";
+const AUTH: &str = "auth";
+const ENABLED: &[u8] = b"authEnabled";
+const AUTH_REVISION: &[u8] = b"authRevision";
+/// The buckets of roles and users, with the starts of their names in the registry.
+const KINDS: [(&str, &[u8]); 2] = [("authRoles", ROLE), ("authUsers", USER)];
 const COMPACTIONS: [&str; 2] = ["finishedCompactRev", "scheduledCompactRev"];
 
 const HASH_BYTES: u64 = 32;

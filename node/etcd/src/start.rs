@@ -7,7 +7,7 @@ use std::{io, panic, process, thread};
 use futures_util::FutureExt;
 use node::config::Cluster;
 use node::internal::memory;
-use node::internal::{BAD_ARGUMENTS, Member, Run};
+use node::internal::{BAD_ARGUMENTS, History, Member, Run};
 use node::server::{self, Server};
 use rustix::process::{Resource, getrlimit};
 use tokio::runtime::{Builder, Runtime};
@@ -19,13 +19,13 @@ use crate::directory::{self, Opened};
 use crate::front::{Front, Mailbox, Members};
 use crate::http::{Connections, Listener, Scope, Tls};
 use crate::limits::{FILES_MIN, Limits, METRICS_CONNECTIONS};
-use crate::sharing::Sharing;
 use crate::systemd;
+use crate::users::{passwords, tokens::Tokens};
 
 /// How long calls may still run after the node has stopped.
 const GRACE: Duration = Duration::from_secs(1);
-/// The threads beside those for long reads: for the metrics, and for the file of URLs.
-const OTHER_THREADS: usize = 2;
+/// The threads beside those for long reads: for the metrics, for small files and names, and for passwords.
+const OTHER_THREADS: usize = 3 + passwords::THREADS;
 
 /// Why the program ends, and its exit code.
 pub struct Failure {
@@ -55,17 +55,16 @@ pub fn run(plan: &Plan) -> Result<(), Failure> {
     let tls = Tls::load(&plan.tls).map_err(Failure::arguments)?.map(Arc::new);
     let limits = limits(plan)?;
     let listeners = bind(plan, tls.as_ref())?;
-    let Opened { member, names, listen, sharing } = match &plan.member {
-        Some(member) => member.clone().into(),
-        None => directory::open(plan)?,
-    };
+    let Opened { member, names, port } = directory::open(plan)?;
     let secret = check_cluster(&member)?;
     let of_node = |failure: server::Failure| Failure {
         message: format!("{failure}{}", failure.remedy(member.id)),
         code: failure.code(),
     };
+    let listen = port.as_ref().map(|(port, _)| port.address);
     let run = Run { listen: plan.run.listen.or(listen), ..plan.run.clone() };
-    let mut server = Server::open(&member, &run).map_err(of_node)?;
+    let history = Some(History { size_bytes: plan.history_bytes });
+    let mut server = Server::open_with(&member, &run, history).map_err(of_node)?;
     let urls = advertised(plan, &listeners, server.cluster(), &member);
     info!(
         memory_bytes = limits.memory_bytes,
@@ -88,8 +87,17 @@ pub fn run(plan: &Plan) -> Result<(), Failure> {
     let probe = server.probe();
     let members = Members::new(server.cluster(), member.id, &member.data, urls, limits.quota_bytes);
     let members = members.named(names, &plan.etcd_version);
-    let front = Front::start(server.cluster(), secret, member.id, members, limits, mailbox, probe)
-        .map_err(machine)?;
+    let tokens = Tokens::open(&member.data, plan.token_ttl());
+    let front = Front::start(
+        server.cluster(),
+        secret,
+        member.id,
+        (members, tokens),
+        limits,
+        mailbox,
+        probe,
+    )
+    .map_err(machine)?;
     server.embed(front.clone());
     front.upgrade_if_new(plan.history_bytes);
     let connections = [limits.connections, METRICS_CONNECTIONS].map(Connections::new);
@@ -98,7 +106,9 @@ pub fn run(plan: &Plan) -> Result<(), Failure> {
         listener.serve(front.clone(), connections.clone()).map_err(machine)?;
     }
     runtime.spawn(systemd::notify_when_ready(front.clone()));
-    runtime.spawn(close_when_formed(sharing, front.clone()));
+    if let Some((port, sharing)) = port {
+        runtime.spawn(port.tend(sharing, front.clone()));
+    }
     runtime.spawn(crate::allocator::release_free_memory());
     drop(entered);
 
@@ -112,18 +122,6 @@ pub fn run(plan: &Plan) -> Result<(), Failure> {
     drop(runs);
     serving.join().expect("a panic ends the program");
     stopped.map_err(of_node)
-}
-
-/// Keeps the port for the secret open until all founders have it, or for ever if it demands certificates.
-async fn close_when_formed(sharing: Option<Sharing>, front: Arc<Front>) {
-    let Some(sharing) = sharing else { return };
-    if sharing.is_guarded() {
-        return std::future::pending().await;
-    }
-    while front.latest().await.ok().is_none_or(|state| state.cluster_id.is_none()) {
-        tokio::time::sleep(Duration::from_millis(50)).await;
-    }
-    sharing.close();
 }
 
 fn limits(plan: &Plan) -> Result<Limits, Failure> {
@@ -146,7 +144,7 @@ fn limits(plan: &Plan) -> Result<Limits, Failure> {
             limits.quota_bytes
         );
     }
-    Ok(Limits { quota_bytes, sizes: plan.sizes(), ..limits })
+    Ok(Limits { quota_bytes, sizes: plan.sizes(), bcrypt_cost: plan.bcrypt_cost(), ..limits })
 }
 
 fn runtime(limits: &Limits) -> io::Result<Runtime> {
@@ -180,7 +178,7 @@ fn bind(plan: &Plan, tls: Option<&Arc<Tls>>) -> Result<Vec<Listener>, Failure> {
         let is_open = scope == Scope::Clients && !is_local && !is_guarded && !plan.insecure;
         if is_open && plan.is_as_etcd {
             warn!(
-                "{url}: as with etcd, any machine that reaches this port can read and write all keys"
+                "{url}: as with etcd, any machine that reaches this port can read and write all keys, unless users are enabled"
             );
         } else if is_open {
             return Err(Failure::arguments(format!(

@@ -6,16 +6,21 @@
 //! page has the revision, 8, and the next bytes of the [stamped](super::stamped) pairs; none at the end.
 //!
 //! With [`OF_LEASES`] instead, `from` is a number of leases to skip, 8, and a page has the id and the seconds of
-//! the next ones, 8 each. Release 7925483 replies that it has no such copy.
+//! the next ones, 8 each. Release 7925483 replies that it has no such copy. With both flags, `from` is a number of
+//! bytes to skip, 8, and a page has the next bytes of the [users](all_users).
 
 use super::{BLOCK_BYTES, pairs, put_stamped, successor};
-use crate::kv::mvcc::{LeaseId, Revision, Span, View};
+use crate::bytes::put_bytes;
+use crate::kv::mvcc::{LeaseId, Revision, Span, USERS, View};
 use crate::protocol::{Index, Malformed};
 
 /// The flag in the index of a request.
 pub const OF_LEVEL_2: u64 = 1 << 63;
 /// The flag for the leases of a copy.
 pub const OF_LEASES: u64 = 1 << 62;
+
+/// The size of a lease in a page.
+pub const LEASE_BYTES: usize = 16;
 
 /// Joins the pages of one copy.
 #[derive(Default)]
@@ -50,9 +55,25 @@ pub fn all_leases<'a>(view: &View<'a>) -> impl Iterator<Item = (LeaseId, u64)> +
 /// Appends the leases that `from` requests to `page`.
 pub fn put_leases(view: &View<'_>, from: &[u8], page: &mut Vec<u8>) {
     let skipped = from.first_chunk().map_or(0, |count| u64::from_le_bytes(*count));
-    for (LeaseId(id), ttl_s) in all_leases(view).skip(skipped as usize).take(BLOCK_BYTES / 16) {
+    for (LeaseId(id), ttl_s) in
+        all_leases(view).skip(skipped as usize).take(BLOCK_BYTES / LEASE_BYTES)
+    {
         page.extend([id.to_le_bytes(), ttl_s.to_le_bytes()].as_flattened());
     }
+}
+
+/// The items of the registry for users and roles, as a block of pairs.
+pub fn all_users(view: &View<'_>) -> Vec<u8> {
+    let mut block = Vec::new();
+    let fields = view.registry().starting_with(USERS).flat_map(<[_; 2]>::from);
+    fields.for_each(|field| put_bytes(&mut block, field));
+    block
+}
+
+/// Appends the bytes of the users that `from` requests to `page`.
+pub fn put_users(view: &View<'_>, from: &[u8], page: &mut Vec<u8>) {
+    let skipped = from.first_chunk().map_or(0, |count| u64::from_le_bytes(*count));
+    page.extend(all_users(view).into_iter().skip(skipped as usize).take(BLOCK_BYTES));
 }
 
 /// Reads what [`put_leases`] has appended.

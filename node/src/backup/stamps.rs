@@ -11,6 +11,8 @@ pub struct Head {
     pub revision: Revision,
     /// The leases to grant, with their seconds.
     pub leases: Vec<(LeaseId, u64)>,
+    /// The items of the registry for users and roles, as a block of [`pairs`]. With any, the format is 3.
+    pub users: Vec<u8>,
 }
 
 /// Returns the keys, stamps and values in a block of format 2.

@@ -72,6 +72,7 @@ impl Copies {
         page.extend_from_slice(&(store.key_count() as u64).to_le_bytes());
         let start = page.len();
         match store.view() {
+            Some(view) if has_leases && has_stamps => pages::put_users(&view, from, &mut page),
             Some(view) if has_leases => pages::put_leases(&view, from, &mut page),
             Some(view) if has_stamps => pages::put(&view, from, &mut page),
             None if has_stamps || has_leases => return ResponseBody::Reply(Reply::Malformed),

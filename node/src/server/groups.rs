@@ -44,6 +44,8 @@ pub struct Groups {
     now: Instant,
     /// Positions of the replicas in recovery: see [`Groups::take_part`].
     recovering: Vec<usize>,
+    /// The size of the history, unless it is that of the cluster.
+    pub history_bytes: Option<u64>,
 }
 
 /// A replica and its output.
@@ -147,6 +149,7 @@ impl Groups {
             appended: Vec::new(),
             unsynced: VecDeque::new(),
             now: Instant::now(),
+            history_bytes: None,
         }
     }
 
@@ -380,6 +383,15 @@ impl Groups {
     /// much smaller. Only a cluster with one group has a history.
     fn free_history(&mut self) -> bool {
         let replica = &mut self.groups[0].replica;
+        // A snapshot of a peer has the size of the cluster.
+        if let Some(store) =
+            self.history_bytes.and_then(|it| replica.machine().with_history_bytes(it))
+        {
+            replica.replace_machine(store);
+        }
+        if let Some(view) = replica.machine().view() {
+            self.saver.give(Order::RetireHistory(view.oldest()));
+        }
         let horizon = replica.machine().view().and_then(|view| self.space.age(view.horizon()));
         if let Some(store) = horizon.and_then(|it| replica.machine().without_surplus(it)) {
             self.saver.give(Order::Drop(replica.replace_machine(store)));

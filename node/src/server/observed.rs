@@ -24,6 +24,13 @@ pub trait Embedder: Send + Sync {
     fn drain(&self) -> bool;
 }
 
+/// The history of a node whose embedder reads it. It is kept across a restart.
+#[derive(Clone, Copy)]
+pub struct History {
+    /// None for the size that the cluster has had since its upgrade.
+    pub size_bytes: Option<u64>,
+}
+
 /// The first group of the node.
 pub struct Observed<'a> {
     replica: &'a Replica<Store>,

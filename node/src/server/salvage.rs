@@ -170,6 +170,7 @@ fn write_pairs(store: &Store, writer: &mut Writer) -> io::Result<()> {
         writer.set_head(&Head {
             revision: view.revision(),
             leases: backup::pages::all_leases(&view).collect(),
+            users: backup::pages::all_users(&view),
         });
         let mut all = view.pairs(Span { key: &[], end: &[0] });
         return all.try_for_each(|pair| writer.pair(pair.key(), pair.stamp(), pair.value()));

@@ -1,7 +1,9 @@
 //! Encodes and saves snapshots in a thread, so that requests do not wait for it.
 
 use super::worker::Worker;
+use crate::history;
 use crate::kv::Store;
+use crate::kv::mvcc::Revision;
 use crate::protocol::{Content, GroupId, Image, Index, Malformed, Save, State};
 use crate::snapshot::Images;
 use crate::storage::{Disk, Storage};
@@ -9,6 +11,7 @@ use crate::wal::Waker;
 use std::collections::VecDeque;
 use std::io;
 use std::path::PathBuf;
+use std::time::Instant;
 use tracing::warn;
 
 /// The niceness of the thread, 10 of 19 steps: about a tenth of the share of the main thread, if
@@ -32,6 +35,8 @@ pub enum Order {
     Retire(GroupId, Index),
     /// Remove the images of the group that are newer than `named`, except those in `kept`.
     Discard { group: GroupId, named: Index, kept: Vec<Index> },
+    /// Remove the files of the history that are old, or end before this revision.
+    RetireHistory(Revision),
     /// Remove this file.
     Remove(PathBuf),
     /// Free this state, which takes long if it is large.
@@ -91,7 +96,11 @@ impl Saves {
 }
 
 /// Starts the thread, which calls `wake` after each saved snapshot.
-pub fn start(images: Images<Disk>, wake: Waker) -> io::Result<Saver> {
+pub fn start(
+    images: Images<Disk>,
+    mut history: Option<history::Files>,
+    wake: Waker,
+) -> io::Result<Saver> {
     // The damaged snapshot that was last logged. The replica pulls it repeatedly until the source
     // has a newer one.
     let mut damaged = None;
@@ -100,7 +109,16 @@ pub fn start(images: Images<Disk>, wake: Waker) -> io::Result<Saver> {
         // but nothing else changes.
         let _ = rustix::process::setpriority_process(None, NICENESS);
         match order {
-            Order::Save(group, save) => save_to(&images, group, save, &mut damaged).map(Some),
+            Order::Save(group, save) => {
+                if let (Some(files), Content::State(state)) = (&mut history, &save.content) {
+                    state.machine.view().into_iter().for_each(|view| files.save(view));
+                }
+                save_to(&images, group, save, &mut damaged).map(Some)
+            }
+            Order::RetireHistory(oldest) => {
+                history.iter_mut().for_each(|files| files.retire(oldest, Instant::now()));
+                Ok(None)
+            }
             Order::Retire(group, needed) => images.retire(group, needed).map(|()| None),
             Order::Discard { group, named, kept } => {
                 let is_unused = |index| index > named && !kept.contains(&index);
@@ -168,7 +186,8 @@ mod tests {
     impl Fixture {
         fn new() -> Fixture {
             let (dir, (wake, woken)) = (tempfile::tempdir().expect("a directory"), mpsc::channel());
-            let saver = start(Images::new(Disk, dir.path()), Box::new(move || _ = wake.send(())));
+            let saver =
+                start(Images::new(Disk, dir.path()), None, Box::new(move || _ = wake.send(())));
             Fixture { dir, saver: saver.expect("a thread"), woken, saves: Saves::default() }
         }
 

@@ -5,6 +5,7 @@ use super::driver::Driver;
 use super::failure::Failure;
 use super::groups::{Group, Groups};
 use super::memory;
+use super::observed::History;
 use super::peers::Peers;
 use super::status::Process;
 use super::timers::Timers;
@@ -19,7 +20,7 @@ use crate::snapshot::Images;
 use crate::socket::KernelDrops;
 use crate::storage::Disk;
 use crate::wal::{Opened, Options, SyncMode, Waker, Wal};
-use crate::{formats, migration};
+use crate::{formats, history, migration};
 use quorate_client::internal::is_unresolved;
 use std::io;
 use std::net::SocketAddr;
@@ -65,7 +66,7 @@ pub fn load(
 /// `bound` is the address of its socket, at which `kernel_drops` counts the drops.
 pub fn open(
     member: &Member,
-    run: &Run,
+    (run, history): (&Run, Option<History>),
     cluster: &Cluster,
     secret: Option<&Secret>,
     waker: Arc<mio::Waker>,
@@ -94,6 +95,14 @@ pub fn open(
         let durable = groups.remove(&config.group);
         replicas.push(start(config, durable, &dir, &images, &mut wal)?);
     }
+    let files = history.map(|_| history::Files::open(&member.data)).transpose().map_err(disk)?;
+    let history_bytes = history.and_then(|it| it.size_bytes);
+    if let (Some(files), [(replica, ..)]) = (&files, &mut replicas[..]) {
+        let sized = history_bytes.and_then(|it| replica.machine().with_history_bytes(it));
+        let mut store = sized.unwrap_or_else(|| replica.machine().clone());
+        files.load(&mut store);
+        replica.replace_machine(store);
+    }
     // Only now, because a log that was refused may have lost the record that names an image.
     for (replica, ..) in &replicas {
         let named = replica.status().snapshot;
@@ -114,14 +123,15 @@ pub fn open(
         wal = wal.into_background(wake()).map_err(thread)?;
     }
     let is_urgent = images.is_urgent.clone();
-    let saver = saver::start(images, wake()).map_err(thread)?;
+    let saver = saver::start(images, files, wake()).map_err(thread)?;
     let applier = applier::start(wake()).map_err(thread)?;
     let random = |error: getrandom::Error| {
         Failure::Machine("no random numbers", io::Error::other(error.to_string()))
     };
     let timers = Timers::new(cluster.timing, replicas.len(), getrandom::u64().map_err(random)?);
-    let groups =
+    let mut groups =
         Groups::new(replicas, cluster.group_count, timers, wal, (saver, applier), is_urgent);
+    groups.history_bytes = history_bytes;
     let mut token_key = [0; blake3::KEY_LEN];
     getrandom::fill(&mut token_key).map_err(random)?;
     let (data, started) = (member.data.clone(), Instant::now());

@@ -149,6 +149,7 @@ pub fn members(
         "accepted": status.accepted.0,
         "applied": status.applied.0,
         "level_max": LEVEL_MAX,
+        "level": replica.machine().level(),
         "revision": replica.machine().view().map(|view| view.revision()),
     })
 }

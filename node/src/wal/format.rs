@@ -28,14 +28,14 @@
 //!   9  mark         salt of the segment u64, durable bytes of the segment u64 (always group 0)
 //!  10  copy         index u64, count u32, entries
 //! ```
-//! If one of the entries is an upgrade to level 2, 128 is added to the kind. A program that would skip
-//! that entry refuses the log instead.
+//! If one of the entries is an upgrade to level 2, 128 is added to the kind, and 64 for a command of level 3.
+//! A program that would skip that entry refuses the log instead.
 //!
 //! Decoding is strict: each record has exactly one encoding, and everything else is refused.
 
 use crate::bytes::Reader;
-use crate::fields::{Writer, entries};
-use crate::kv::mvcc::Upgrade;
+use crate::fields::{Writer, entries, flag};
+use crate::kv::mvcc::{Command, Upgrade};
 use crate::protocol::{Ballot, Entries, GroupId, Index, Malformed, NodeId, Record, Summary};
 
 /// The version of the file format.
@@ -62,6 +62,9 @@ pub(super) const CHECKPOINT: u8 = 8;
 const MARK: u8 = 9;
 const COPY: u8 = 10;
 const UPGRADES: u8 = 128;
+/// As [`UPGRADES`], for an entry of level 3.
+const LEVEL_3: u8 = 64;
+const LEVELS: u8 = UPGRADES | LEVEL_3;
 
 /// The header of a segment.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -262,7 +265,7 @@ fn framed(
 
 /// Returns the kind of a record with these entries.
 fn marked(kind: u8, entries: &Entries) -> u8 {
-    if Upgrade::is_among(entries) { kind | UPGRADES } else { kind }
+    kind | flag(Upgrade::is_among(entries), UPGRADES) | flag(Command::has_level_3(entries), LEVEL_3)
 }
 
 fn checksum_of(record: &[u8]) -> u32 {
@@ -272,7 +275,7 @@ fn checksum_of(record: &[u8]) -> u32 {
 pub(super) fn read(group: GroupId, kind: u8, content: &[u8]) -> Result<Item, Malformed> {
     let mut from = Reader(content);
     let from = &mut from;
-    let item = match kind & !UPGRADES {
+    let item = match kind & !LEVELS {
         CREATED => Item::Record(group, Record::Created { group, node: from.node()? }),
         BOOT => Item::Record(group, Record::Boot(from.u64()?)),
         PROMISE => Item::Record(group, Record::Promise(ballot(from)?)),
@@ -310,12 +313,12 @@ pub(super) fn read(group: GroupId, kind: u8, content: &[u8]) -> Result<Item, Mal
         MARK if group == GroupId(0) => Item::Mark { salt: from.u64()?, synced: from.u64()? },
         _ => return Err(Malformed),
     };
-    let upgrades = || match &item {
+    let levels = || match &item {
         Item::Record(_, Record::Append { entries, .. } | Record::Sync { entries, .. })
-        | Item::Copy(_, _, entries) => Upgrade::is_among(entries),
-        _ => false,
+        | Item::Copy(_, _, entries) => marked(0, entries),
+        _ => 0,
     };
-    if kind & UPGRADES != 0 && !upgrades() {
+    if kind & LEVELS != 0 && kind & LEVELS & !levels() != 0 {
         return Err(Malformed);
     }
     from.end().map(|()| item)

@@ -69,7 +69,11 @@ fn restore_keeps_stamps_and_large_values_and_continues_at_the_clock() {
     let report = succeeded(from, &["backup", text(&file)]);
     assert!(report["keys"] == 3 && report["left_out"] == 0 && report["revision"] == 5, "{report}");
     assert!(
-        read(&file) == (Some(Head { revision: 5, leases: vec![(LEASE, 600)] }), expected.clone())
+        read(&file)
+            == (
+                Some(Head { revision: 5, leases: vec![(LEASE, 600)], users: Vec::new() }),
+                expected.clone()
+            )
     );
 
     let restore = |bytes: &[u8]| fed(kv(to, &["restore", "-", "--timeout-ms", "60000"]), bytes);
@@ -102,7 +106,13 @@ fn salvage_writes_format_2_at_level_2() {
     salvage.args(["salvage", "--data", "data/1", "--to", "a.backup"]).current_dir(dir.path());
     let (code, _, report) = fed(salvage, b"local\n");
     assert!(code == Some(0), "{report}");
-    assert!(read(&file) == (Some(Head { revision: 5, leases: vec![(LEASE, 600)] }), expected));
+    assert!(
+        read(&file)
+            == (
+                Some(Head { revision: 5, leases: vec![(LEASE, 600)], users: Vec::new() }),
+                expected
+            )
+    );
 }
 
 #[test]
@@ -160,7 +170,7 @@ fn backup_beyond_the_limits_of_the_cluster_is_refused() {
     ] {
         let file = dir.path().join("a.backup");
         let mut writer = Writer::create(&file).expect("a new file");
-        writer.set_head(&Head { revision, leases: Vec::new() });
+        writer.set_head(&Head { revision, leases: Vec::new(), users: Vec::new() });
         writer
             .pair(&vec![b'k'; key_bytes], stamp(2, 2, 1), &vec![0; value_bytes])
             .expect("written");

@@ -1,4 +1,4 @@
-//! Golden files of level 2: its commands, the image of the state after them, and a backup. To change them is
+//! Golden files of levels 2 and 3: their commands, the images of the states after them, and backups. To change them is
 //! to change a format: existing data could not be read any more. `REWRITE=1` rewrites them.
 
 use std::fs;
@@ -7,8 +7,8 @@ use std::path::PathBuf;
 use node::backup::{Reader, Writer};
 use node::internal::Head;
 use node::kv::mvcc::{
-    Command, Compare, Delete, LeaseId, Operation, Put, Range, Receipt, Relation, Span, Stamp, Step,
-    Target, Txn, Upgrade,
+    Check, Command, Compare, Delete, GUARD, Horizon, LeaseId, Operation, Put, Range, Receipt,
+    Relation, Span, Stamp, Step, Target, Txn, Upgrade,
 };
 use node::kv::{self, Store};
 use node::protocol::{Index, StateMachine};
@@ -121,6 +121,51 @@ fn commands_their_replies_and_image_3_equal_their_golden_files() {
 }
 
 #[test]
+fn commands_of_level_3_and_images_4_to_6_equal_their_golden_files() {
+    let (mut store, mut entries) = (Store::default(), entries());
+    let check_of_rights = Check { version: 1, revision: 52 };
+    let large = "v".repeat(2 << 20).leak();
+    let operations = [
+        Operation::Txn(Txn::of(put("large", large, LeaseId::NONE))),
+        Operation::Txn(Txn::of(Step::Delete(Delete {
+            span: Span::of(b"large"),
+            returns_old: false,
+        }))),
+        Operation::Register { version: Some(0), edits: vec![(GUARD, Some(b"")), (b"gone", None)] },
+        Operation::Checked(check_of_rights, Operation::Txn(Txn::of(put("k", "v", LEASE))).into()),
+    ];
+    for (number, operation) in (100..).zip(operations) {
+        let mut entry = Vec::new();
+        Command { session: SessionId(1), number, acknowledged: 99, operation }.encode(&mut entry);
+        entries.push(entry);
+    }
+    check("level-3.entries", &entries[entries.len() - 2..].concat());
+    for (index, entry) in (0..).zip(&entries) {
+        store.apply(Index(index), entry);
+        let version = match entries.len() as u64 - index {
+            3 => {
+                store = store
+                    .without_surplus(Horizon { revision: 54, floor: 51 })
+                    .expect("it is large");
+                4
+            }
+            2 => 6,
+            1 => 5,
+            _ => continue,
+        };
+        let mut image = Vec::new();
+        store.encode(&mut |bytes| image.extend_from_slice(bytes));
+        check(&format!("state-{version}.image"), &image);
+        assert!(
+            image[0] == version && Store::decode(&image, Index(index + 1)).as_ref() == Ok(&store)
+        );
+    }
+    assert!(
+        store.view().is_some_and(|view| view.get(b"k").is_some() && view.registry().is_guarded())
+    );
+}
+
+#[test]
 fn backup_of_format_2_equals_its_golden_file() {
     let pairs: [(&[u8], Stamp, &[u8]); 4] = [
         (b"a", stamp(2, 9, 3, LeaseId::NONE), b""),
@@ -130,7 +175,7 @@ fn backup_of_format_2_equals_its_golden_file() {
     ];
     let dir = tempfile::tempdir().expect("a directory");
     let mut writer = Writer::create(&dir.path().join("new")).expect("a new file");
-    writer.set_head(&Head { revision: 9, leases: vec![(LEASE, 60)] });
+    writer.set_head(&Head { revision: 9, leases: vec![(LEASE, 60)], users: Vec::new() });
     pairs.iter().for_each(|(key, stamp, value)| writer.pair(key, *stamp, value).expect("written"));
     writer.finish().expect("written");
     check("keys.backup", &fs::read(dir.path().join("new")).expect("it was written"));

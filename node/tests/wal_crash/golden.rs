@@ -11,7 +11,7 @@ const GROUP: GroupId = GroupId(0x0a0b_0c0d);
 const NODE: NodeId = NodeId(0x0102);
 const BALLOT: Ballot = Ballot { round: 0x1122_3344_5566_7788, priority: 9, node: NODE };
 
-fn records() -> [(&'static str, Record); 10] {
+fn records() -> [(&'static str, Record); 11] {
     let entries = || Entries::of([b"".as_slice(), b"put k", b"v"]);
     let sync = |snapshot| {
         let (ballot, from, entries) = (BALLOT, Index(4), entries());
@@ -29,6 +29,14 @@ fn records() -> [(&'static str, Record); 10] {
         (
             "sync-upgrade",
             Record::Sync { ballot: BALLOT, from: Index(4), entries: upgrade(), snapshot: false },
+        ),
+        (
+            "append-level-3",
+            Record::Append {
+                ballot: BALLOT,
+                index: Index(7),
+                entries: Entries::of([b"\x1a".as_slice()]),
+            },
         ),
         ("decided", Record::Decided(Index(9))),
         ("trim", Record::Trim { snapshot: Index(8), first: Index(6) }),

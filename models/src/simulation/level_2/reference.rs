@@ -260,7 +260,11 @@ impl Reference {
                 self.model.revoke(lease)
             }
             Operation::Part(_) => Ok(()),
-            Operation::Join(_) | Operation::Advance { .. } | Operation::Load(_) => {
+            Operation::Join(_)
+            | Operation::Advance { .. }
+            | Operation::Load(_)
+            | Operation::Register { .. }
+            | Operation::Checked(..) => {
                 unreachable!("no client expects it")
             }
         };

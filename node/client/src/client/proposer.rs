@@ -24,7 +24,7 @@ use crate::kv::mvcc::{
     BARRIER, Command, JOINED_BYTES_MAX, Operation, PART_BYTES_MAX, Receipt, Refusal, TimerQuery,
     Upgrade,
 };
-use crate::protocol::Index;
+use crate::protocol::{Index, Roster};
 use crate::wire::{ClusterId, Mismatch, NodeId, SessionId};
 
 /// Marks the tags of the requests for a [`Large`] operation.
@@ -52,6 +52,19 @@ const SIZES: Sizes = Sizes {
     window_bytes: 1 << 20,
     results_max: WINDOW,
 };
+
+/// A request to one node.
+#[derive(Clone, Debug)]
+pub enum Question {
+    /// See [`Request::Status`].
+    Status,
+    /// The time that it gives a lease.
+    Timer(TimerQuery),
+    /// See [`Request::Members`].
+    Members(Option<Roster>),
+    /// See [`Request::HandOver`].
+    HandOver(NodeId),
+}
 
 /// Why a request has no receipt.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -240,12 +253,21 @@ impl<T: Transport> Proposer<T> {
         self.requests.submit(PLAIN | tag, request, self.link.now());
     }
 
-    /// Asks an [introduced](Proposer::introduce) node for its status, or with `timer` for that timer. The
-    /// outcome is for [`Proposer::completed`].
-    pub fn ask(&mut self, tag: u64, node: NodeId, timer: Option<TimerQuery>, timeout: Duration) {
+    /// Asks an [introduced](Proposer::introduce) node. The outcome is for [`Proposer::completed`].
+    pub fn ask(&mut self, tag: u64, node: NodeId, question: Question, timeout: Duration) {
         let (now, mut bytes) = (self.link.now(), Vec::new());
-        timer.into_iter().for_each(|timer| timer.encode(&mut bytes));
-        let kind = if timer.is_some() { Kind::Timer } else { Kind::Status };
+        let kind = match question {
+            Question::Status => Kind::Status,
+            Question::Timer(timer) => {
+                timer.encode(&mut bytes);
+                Kind::Timer
+            }
+            Question::Members(next) => {
+                bytes.extend(next.iter().flat_map(Roster::encode));
+                Kind::Members
+            }
+            Question::HandOver(to) => Kind::HandOver(Some(to)),
+        };
         self.requests.submit_to(
             PLAIN | tag,
             node,

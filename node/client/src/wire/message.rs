@@ -5,8 +5,8 @@ use super::frame::{Frame, kind};
 use super::packet::Packet;
 use crate::bytes::Reader;
 use crate::fields::{Writer, entries, flag};
-use crate::kv::mvcc::Upgrade;
-use crate::protocol::{DiskId, Envelope, Malformed, Message};
+use crate::kv::mvcc::{Command, Upgrade};
+use crate::protocol::{DiskId, Entries, Envelope, Malformed, Message};
 use std::ops::Range;
 
 /// Flag: this part is the last of a reply.
@@ -22,6 +22,9 @@ const AHEAD: u8 = 4;
 const LASTING: u8 = 1;
 /// Flag: one of the entries is an [`Upgrade`]. A program that would skip it drops the message instead.
 const UPGRADES: u8 = 2;
+/// Flag: one of the entries is of level 3, with the same effect.
+const LEVEL_3: u8 = 4;
+const LEVELS: u8 = UPGRADES | LEVEL_3;
 
 /// Appends `message` to `bytes`, as the content of a frame. Returns the frame's kind and flags.
 pub(crate) fn encode(message: &Message, bytes: &mut Vec<u8>) -> (u8, u8) {
@@ -37,7 +40,7 @@ pub(crate) fn encode(message: &Message, bytes: &mut Vec<u8>) -> (u8, u8) {
         }
         Message::Accept { ballot, index, entries, decided } => (
             kind::ACCEPT,
-            flag(Upgrade::is_among(entries), UPGRADES),
+            levels(entries),
             to.ballot(ballot).index(index).index(decided).entries(entries),
         ),
         Message::Accepted { ballot, accepted } => {
@@ -52,7 +55,7 @@ pub(crate) fn encode(message: &Message, bytes: &mut Vec<u8>) -> (u8, u8) {
         }
         Message::Pulled { ballot, accepted_ballot, index, entries, last } => {
             let to = to.ballot(ballot).ballot(accepted_ballot).index(index).entries(entries);
-            (kind::PULLED, flag(*last, LAST) | flag(Upgrade::is_among(entries), UPGRADES), to)
+            (kind::PULLED, flag(*last, LAST) | levels(entries), to)
         }
         Message::SnapshotPull { accepted_ballot, index, offset } => {
             let to = index.iter().fold(to.ballot(accepted_ballot).u64(*offset), Writer::index);
@@ -108,8 +111,8 @@ pub(crate) fn decode(kind: u8, flags: u8, content: &[u8]) -> Result<Message, Mal
     let mut from = Reader(content);
     let from = &mut from;
     let known_flags = match kind {
-        kind::ACCEPT => UPGRADES,
-        kind::PULLED => LAST | UPGRADES,
+        kind::ACCEPT => LEVELS,
+        kind::PULLED => LAST | LEVELS,
         kind::SNAPSHOT_PIECE => LAST,
         kind::SNAPSHOT_PULL => INDEXED,
         kind::LEAD => LASTING,
@@ -189,12 +192,17 @@ pub(crate) fn decode(kind: u8, flags: u8, content: &[u8]) -> Result<Message, Mal
         _ => return Err(Malformed),
     };
     if let Message::Accept { entries, .. } | Message::Pulled { entries, .. } = &message
-        && has(UPGRADES)
-        && !Upgrade::is_among(entries)
+        && has(LEVELS)
+        && flags & LEVELS & !levels(entries) != 0
     {
         return Err(Malformed);
     }
     from.end().map(|()| message)
+}
+
+/// Returns the flags for the levels that a program needs for these entries.
+fn levels(entries: &Entries) -> u8 {
+    flag(Upgrade::is_among(entries), UPGRADES) | flag(Command::has_level_3(entries), LEVEL_3)
 }
 
 /// Returns the range of a message's bytes that may differ between two attempts to send it. They are

@@ -1,5 +1,5 @@
 //! Level 2 of the store: revisions, transactions, leases and a history of changes, with the semantics of
-//! etcd. `docs/protocol.md` explains the levels.
+//! etcd. Level 3 adds a [`Registry`]. `docs/protocol.md` explains the levels.
 //!
 //! ```text
 //!   Command ─► log ─► state.rs ─► Receipt: a code and a few numbers, which is all that a retry needs
@@ -12,12 +12,14 @@
 
 mod command;
 mod deletions;
+mod earlier;
 mod history;
 mod leases;
 mod pair;
 mod parts;
 mod range;
 mod receipt;
+mod registry;
 mod state;
 #[cfg(test)]
 mod tests;
@@ -28,12 +30,14 @@ mod watch;
 
 pub use super::entry::Entry;
 pub use command::{BARRIER, Command, Operation, TimerQuery, Upgrade};
+pub use earlier::Earlier;
 pub use history::{Change, Horizon};
 pub use leases::{Lease, LeaseId};
 pub use pair::{Pair, Span, Stamp};
 pub use parts::{JOINED_BYTES_MAX, PART_BYTES_MAX};
 pub use range::{Found, Range, SortOrder, SortTarget};
 pub use receipt::{Receipt, Refusal};
+pub use registry::{Check, Edit, GUARD, Registry, USERS};
 pub(super) use state::{BYTES_PER_COST, State};
 pub use timers::Timers;
 pub use txn::{Compare, Delete, Invalid, Put, Relation, STEPS_MAX, Step, Target, Txn};
@@ -44,7 +48,7 @@ pub use watch::{Compacted, Event, Watch};
 pub type Revision = i64;
 
 /// The highest level that this release supports.
-pub const LEVEL_MAX: u8 = 2;
+pub const LEVEL_MAX: u8 = 3;
 /// The longest key that can be written, whatever the cluster file says.
 pub const KEY_BYTES_MAX: usize = 4 << 10;
 /// The default size of the history.

@@ -1,14 +1,11 @@
 //! Elections: a [lock] whose keys have values.
 
-use std::sync::Arc;
-
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use node::kv::mvcc::{Refusal, Revision};
 
-use super::{Messages, kv, lock};
+use super::{Client, Messages, kv, lock};
 use crate::error::{Error, Result};
-use crate::front::Front;
 use crate::proto::range_request::SortOrder;
 use crate::proto::request_op::Request;
 use crate::proto::{
@@ -18,13 +15,13 @@ use crate::proto::{
 
 const NO_KEY: Error = Error::Unknown("\"leader\" field must be provided");
 
-pub async fn campaign(front: Arc<Front>, request: CampaignRequest) -> Result<CampaignResponse> {
+pub async fn campaign(client: Client, request: CampaignRequest) -> Result<CampaignResponse> {
     let (header, leader) =
-        lock::acquire(front, request.name, request.lease, Some(request.value)).await?;
+        lock::acquire(client, request.name, request.lease, Some(request.value)).await?;
     Ok(CampaignResponse { header, leader: Some(leader) })
 }
 
-pub async fn proclaim(front: Arc<Front>, request: ProclaimRequest) -> Result<HeaderResponse> {
+pub async fn proclaim(client: Client, request: ProclaimRequest) -> Result<HeaderResponse> {
     let own = request.leader.ok_or(NO_KEY)?;
     let put = PutRequest {
         key: own.key.clone(),
@@ -32,26 +29,26 @@ pub async fn proclaim(front: Arc<Front>, request: ProclaimRequest) -> Result<Hea
         lease: own.lease,
         ..Default::default()
     };
-    match lock::if_present(front, &own, Request::RequestPut(put)).await? {
+    match lock::if_present(client, &own, Request::RequestPut(put)).await? {
         response if response.succeeded => Ok(HeaderResponse { header: response.header }),
         _ => Err(Error::Unknown("election: not leader")),
     }
 }
 
-pub async fn resign(front: Arc<Front>, request: ResignRequest) -> Result<HeaderResponse> {
-    Ok(HeaderResponse { header: lock::leave(front, request.leader.ok_or(NO_KEY)?).await?.header })
+pub async fn resign(client: Client, request: ResignRequest) -> Result<HeaderResponse> {
+    Ok(HeaderResponse { header: lock::leave(client, request.leader.ok_or(NO_KEY)?).await?.header })
 }
 
-pub async fn leader(front: Arc<Front>, request: LeaderRequest) -> Result<LeaderResponse> {
-    let (response, _) = leader_at(front, &request.name, 0).await?;
+pub async fn leader(client: Client, request: LeaderRequest) -> Result<LeaderResponse> {
+    let (response, _) = leader_at(client, &request.name, 0).await?;
     if response.kv.is_some() { Ok(response) } else { Err(Error::Unknown("election: no leader")) }
 }
 
 /// Returns the leader, and then each further leader and each of their values.
-pub fn observe(front: Arc<Front>, requests: Messages<LeaderRequest>) -> Messages<LeaderResponse> {
+pub fn observe(client: Client, requests: Messages<LeaderRequest>) -> Messages<LeaderResponse> {
     let of_name = move |LeaderRequest { name }| {
-        let front = front.clone();
-        stream::try_unfold(None, move |seen| next_leader(front.clone(), name.clone(), seen))
+        let client = client.clone();
+        stream::try_unfold(None, move |seen| next_leader(client.clone(), name.clone(), seen))
     };
     requests.take(1).map_ok(of_name).try_flatten().boxed()
 }
@@ -60,7 +57,7 @@ pub fn observe(front: Arc<Front>, requests: Messages<LeaderRequest>) -> Messages
 type Seen = Option<(Revision, Revision)>;
 
 async fn next_leader(
-    front: Arc<Front>,
+    client: Client,
     name: Bytes,
     mut seen: Seen,
 ) -> Result<Option<(LeaderResponse, Seen)>> {
@@ -71,10 +68,10 @@ async fn next_leader(
             let (key, range_end, start_revision) = (key.clone(), range_end.clone(), revision + 1);
             let create =
                 WatchCreateRequest { key, range_end, start_revision, ..Default::default() };
-            revision = lock::changed(front.clone(), create).await?;
+            revision = lock::changed(client.clone(), create).await?;
         }
-        let (response, revision) = match leader_at(front.clone(), &name, revision).await {
-            Err(Error::Refused(Refusal::Compacted)) => leader_at(front.clone(), &name, 0).await,
+        let (response, revision) = match leader_at(client.clone(), &name, revision).await {
+            Err(Error::Refused(Refusal::Compacted)) => leader_at(client.clone(), &name, 0).await,
             result => result,
         }?;
         let modified = response.kv.as_ref().map_or(reported, |kv| kv.mod_revision);
@@ -87,12 +84,12 @@ async fn next_leader(
 
 /// Reads the leader at a revision, or now if that is zero. Also returns the revision that it has read.
 async fn leader_at(
-    front: Arc<Front>,
+    client: Client,
     name: &[u8],
     revision: Revision,
 ) -> Result<(LeaderResponse, Revision)> {
     let mut found =
-        kv::range(front, RangeRequest { revision, ..lock::by_age(name, SortOrder::Ascend) })
+        kv::range(client, RangeRequest { revision, ..lock::by_age(name, SortOrder::Ascend) })
             .await?;
     let revision = if revision > 0 { revision } else { found.header.unwrap_or_default().revision };
     Ok((LeaderResponse { header: found.header, kv: found.kvs.pop() }, revision))

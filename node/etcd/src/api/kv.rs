@@ -5,8 +5,8 @@ use std::sync::Arc;
 use node::kv::mvcc::{Invalid, LeaseId, Operation, Receipt, Refusal, Room, Txn};
 use prost::Message;
 
-use super::convert;
 use super::reading::{Checked, on_view};
+use super::{Client, convert};
 use crate::error::{Error, Result};
 use crate::front::{Front, State};
 use crate::proto::request_op::Request;
@@ -15,22 +15,23 @@ use crate::proto::{
     CompactionRequest, DeleteRangeRequest, DeleteRangeResponse, HeaderResponse, PutRequest,
     PutResponse, RangeRequest, RangeResponse, RequestOp, ResponseHeader, TxnRequest, TxnResponse,
 };
+use crate::users::{Right, Rights};
 
-pub async fn range(front: Arc<Front>, mut request: RangeRequest) -> Result<RangeResponse> {
+pub async fn range(client: Client, mut request: RangeRequest) -> Result<RangeResponse> {
     request.revision = request.revision.max(0);
-    let mut whole = txn(front, of_step(Request::RequestRange(request))).await?;
+    let mut whole = txn(client, of_step(Request::RequestRange(request))).await?;
     let Response::ResponseRange(step) = only_step(&mut whole) else {
         unreachable!("it was a range")
     };
     Ok(RangeResponse { header: whole.header, ..step })
 }
 
-pub async fn put(front: Arc<Front>, request: PutRequest) -> Result<PutResponse> {
+pub async fn put(client: Client, request: PutRequest) -> Result<PutResponse> {
     let lease = LeaseId(request.lease);
-    let mut whole = match txn(front.clone(), of_step(Request::RequestPut(request))).await {
+    let mut whole = match run(&client, of_step(Request::RequestPut(request)), lease).await {
         // Outside of a transaction, etcd checks the lease first.
         Err(Error::Refused(Refusal::NoKey)) if lease != LeaseId::NONE => {
-            let exists = front.local().await?.view().lease(lease).is_some();
+            let exists = client.front.local().await?.view().lease(lease).is_some();
             Err(if exists { Refusal::NoKey } else { Refusal::NoLease }.into())
         }
         result => result,
@@ -40,20 +41,26 @@ pub async fn put(front: Arc<Front>, request: PutRequest) -> Result<PutResponse> 
 }
 
 pub async fn delete_range(
-    front: Arc<Front>,
+    client: Client,
     request: DeleteRangeRequest,
 ) -> Result<DeleteRangeResponse> {
-    let mut whole = txn(front, of_step(Request::RequestDeleteRange(request))).await?;
+    let mut whole = txn(client, of_step(Request::RequestDeleteRange(request))).await?;
     let Response::ResponseDeleteRange(step) = only_step(&mut whole) else {
         unreachable!("it was a delete")
     };
     Ok(DeleteRangeResponse { header: whole.header, ..step })
 }
 
-pub async fn txn(front: Arc<Front>, request: TxnRequest) -> Result<TxnResponse> {
+pub async fn txn(client: Client, request: TxnRequest) -> Result<TxnResponse> {
+    run(&client, request, LeaseId::NONE).await
+}
+
+/// `lease`: that of a put outside of a transaction. As in etcd, it needs the right to write all its keys.
+async fn run(client: &Client, request: TxnRequest, lease: LeaseId) -> Result<TxnResponse> {
+    let front = &client.front;
     let txn = checked(&request, front.limits.sizes.steps, front.key_bytes_max)?;
     if !txn.may_write() {
-        return read(&front, Checked { request: &request, txn: &txn }).await;
+        return read(client, Checked { request: &request, txn: &txn }).await;
     }
     if request.encoded_len() > front.limits.sizes.request_bytes {
         return Err(Error::LargeRequest);
@@ -63,21 +70,31 @@ pub async fn txn(front: Arc<Front>, request: TxnRequest) -> Result<TxnResponse> 
         return Err(Error::Removed);
     }
     if txn.names_revision() {
-        Box::pin(check_history(&front, Checked { request: &request, txn: &txn })).await?;
+        Box::pin(check_history(client, Checked { request: &request, txn: &txn })).await?;
     }
     let operation = Operation::Txn(txn);
-    let (receipt, state) = front.propose(&operation).await?;
     let Operation::Txn(txn) = &operation else { unreachable!("it was made above") };
+    if lease != LeaseId::NONE && client.rights(&front.state()).is_ok_and(|it| it.root().is_err()) {
+        // The keys of the lease must be current.
+        Box::pin(front.confirmed()).await?;
+    }
+    let check = |rights: &Rights<'_>, state: &State| {
+        rights.txn(txn)?;
+        rights.lease(Right::Write, state.view().lease(lease))
+    };
+    let (receipt, state) = client.propose(&operation, check).await?;
     receipt.result?;
     let header = front.header(&state, receipt.after);
     let response = match txn.plain_reply(&receipt) {
         Some(reply) => convert::txn_response(reply),
-        None => rebuild(&front, Checked { request: &request, txn }, receipt, state).await?,
+        None => rebuild(front, Checked { request: &request, txn }, receipt, state).await?,
     };
     Ok(TxnResponse { header, ..response })
 }
 
-pub async fn compact(front: Arc<Front>, request: CompactionRequest) -> Result<HeaderResponse> {
+pub async fn compact(client: Client, request: CompactionRequest) -> Result<HeaderResponse> {
+    let front = &client.front;
+    drop(client.confirmed(|rights| rights.known()).await?);
     let (receipt, state) = front.propose(&Operation::Compact(request.revision)).await?;
     receipt.result?;
     Ok(HeaderResponse { header: front.header(&state, receipt.after) })
@@ -111,10 +128,11 @@ fn is_serializable(request: &TxnRequest) -> bool {
         && steps.all(|step| matches!(step, Some(Request::RequestRange(it)) if it.serializable))
 }
 
-async fn read(front: &Arc<Front>, txn: Checked<'_>) -> Result<TxnResponse> {
+async fn read(client: &Client, txn: Checked<'_>) -> Result<TxnResponse> {
+    let (front, check) = (&client.front, |rights: &Rights<'_>| rights.txn(txn.txn));
     let state = match is_serializable(txn.request) {
-        true => front.local().await?,
-        false => front.confirmed().await?,
+        true => client.allowed(front.local().await?, check).await?,
+        false => client.confirmed(check).await?,
     };
     let header = front.header(&state, 0).unwrap_or_default();
     let read = move |state: &State, txn: &Txn<'_>, room: Room<'_>| {
@@ -127,9 +145,10 @@ async fn read(front: &Arc<Front>, txn: Checked<'_>) -> Result<TxnResponse> {
 }
 
 /// Refuses a write that reads a revision beyond the history. It would run, and then have no reply.
-async fn check_history(front: &Arc<Front>, txn: Checked<'_>) -> Result<()> {
+async fn check_history(client: &Client, txn: Checked<'_>) -> Result<()> {
     let lacks = |state: &State, txn: &Txn<'_>, _: Room<'_>| state.view().lacks_revision_of(txn);
-    match on_view(front, txn, front.confirmed().await?, None, lacks).await?.0 {
+    let state = client.confirmed(|rights| rights.txn(txn.txn)).await?;
+    match on_view(&client.front, txn, state, None, lacks).await?.0 {
         true => Err(Refusal::Compacted.into()),
         false => Ok(()),
     }

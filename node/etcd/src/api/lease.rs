@@ -8,13 +8,14 @@ use futures_util::{StreamExt, TryStreamExt};
 use node::kv::mvcc::{LeaseId, Operation, Refusal, TimerQuery};
 use node::protocol::Index;
 
-use super::Messages;
+use super::{Client, Messages};
 use crate::error::{Error, Result};
 use crate::front::{Front, State};
 use crate::proto::{
     self, Empty, HeaderResponse, LeaseGrantRequest, LeaseLeasesResponse, LeaseResponse,
     LeaseTimeToLiveRequest, LeaseTimeToLiveResponse,
 };
+use crate::users::{Right, Rights};
 
 /// The shortest and the longest lease, as in etcd with its default timing.
 const TTL_S_MIN: i64 = 2;
@@ -24,7 +25,10 @@ const RENEWALS_MAX: usize = 128;
 /// A reply with more keys or leases waits for memory.
 const FEW_ITEMS_MAX: usize = 256;
 
-pub async fn grant(front: Arc<Front>, request: LeaseGrantRequest) -> Result<LeaseResponse> {
+pub async fn grant(client: Client, request: LeaseGrantRequest) -> Result<LeaseResponse> {
+    let front = &client.front;
+    // As in etcd, it needs no user, but a token must be valid.
+    drop(client.allowed(front.state(), |_| Ok(())).await?);
     if request.ttl > TTL_S_MAX {
         return Err(Error::LongLease);
     }
@@ -40,14 +44,17 @@ pub async fn grant(front: Arc<Front>, request: LeaseGrantRequest) -> Result<Leas
     }
 }
 
-pub async fn revoke(front: Arc<Front>, lease: proto::LeaseId) -> Result<HeaderResponse> {
-    let (receipt, state) = front.propose(&Operation::Revoke(LeaseId(lease.id))).await?;
+pub async fn revoke(client: Client, lease: proto::LeaseId) -> Result<HeaderResponse> {
+    let (front, lease) = (&client.front, LeaseId(lease.id));
+    let check =
+        |rights: &Rights<'_>, state: &State| rights.lease(Right::Write, state.view().lease(lease));
+    let (receipt, state) = client.propose(&Operation::Revoke(lease), check).await?;
     receipt.result?;
     Ok(HeaderResponse { header: front.header(&state, receipt.after) })
 }
 
 pub fn keep_alive(
-    front: Arc<Front>,
+    Client { front, .. }: Client,
     requests: Messages<proto::LeaseId>,
 ) -> Messages<LeaseResponse> {
     requests.map_ok(move |lease| renew(front.clone(), lease)).try_buffered(RENEWALS_MAX).boxed()
@@ -55,9 +62,10 @@ pub fn keep_alive(
 
 /// An unknown lease has -1 seconds.
 pub async fn time_to_live(
-    front: Arc<Front>,
+    client: Client,
     request: LeaseTimeToLiveRequest,
 ) -> Result<LeaseTimeToLiveResponse> {
+    let front = &client.front;
     let (state, id) = (front.confirmed().await?, request.id);
     let lease = LeaseId(id);
     let query = state.view().lease(lease).map(|it| TimerQuery { lease, renewed_at: it.renewed_at });
@@ -70,7 +78,11 @@ pub async fn time_to_live(
         let keys = state.view().lease(lease).filter(|_| request.keys).map(|it| it.keys());
         keys.map_or(0, |keys| keys.take(FEW_ITEMS_MAX + 1).count())
     };
-    let state = with_room(&front, listed).await?;
+    let state = with_room(front, listed).await?;
+    if request.keys {
+        let rights = client.rights(&state)?;
+        rights.known().and_then(|()| rights.lease(Right::Read, state.view().lease(lease)))?;
+    }
     let header = front.header(&state, state.revision());
     let Some(lease) = state.view().lease(lease).filter(|_| query.is_some()) else {
         return Ok(LeaseTimeToLiveResponse { header, id, ttl: -1, ..Default::default() });
@@ -81,7 +93,7 @@ pub async fn time_to_live(
     Ok(LeaseTimeToLiveResponse { header, id, ttl, granted_ttl: lease.ttl_s as i64, keys })
 }
 
-pub async fn list(front: Arc<Front>, _: Empty) -> Result<LeaseLeasesResponse> {
+pub async fn list(Client { front, .. }: Client, _: Empty) -> Result<LeaseLeasesResponse> {
     // etcd needs no quorum for this, so etcdctl would repeat it for ever.
     let has_leader = front.state().leader.is_some();
     drop(if has_leader { front.confirmed().await? } else { front.local().await? });

@@ -7,17 +7,14 @@
 //! the first one may be handled later than the second. So a call that ends early never deletes the oldest key,
 //! which another call may have got as its lock. That key then ends with its lease, or with an Unlock.
 
-use std::sync::Arc;
-
 use bytes::Bytes;
 use futures_util::TryStreamExt;
-use node::kv::mvcc::{Refusal, Revision};
+use node::kv::mvcc::{Refusal, Revision, Span};
 use tokio::runtime::Handle;
 use tonic::Code;
 
-use super::{kv, lease, watch};
+use super::{Client, kv, lease, watch};
 use crate::error::{Error, Result};
-use crate::front::Front;
 use crate::proto::compare::{CompareResult, CompareTarget, TargetUnion};
 use crate::proto::range_request::{SortOrder, SortTarget};
 use crate::proto::request_op::Request;
@@ -28,6 +25,7 @@ use crate::proto::{
     LockResponse, PutRequest, RangeRequest, RequestOp, ResponseHeader, TxnRequest, TxnResponse,
     UnlockRequest, WatchCreateRequest,
 };
+use crate::users::Right;
 
 /// The lease of a contender that brings none, as in etcd.
 const TTL_S: i64 = 60;
@@ -35,7 +33,7 @@ const EXPIRED: Error = Error::Unknown("mutex: session is expired");
 
 /// Deletes the key of a contender whose call ends before its turn.
 struct Contender {
-    front: Arc<Front>,
+    client: Client,
     key: Option<LeaderKey>,
     /// Whether the call has granted the lease, so that no other call can have the key.
     has_own_lease: bool,
@@ -51,32 +49,32 @@ struct Entered {
 }
 
 pub async fn lock(
-    front: Arc<Front>,
+    client: Client,
     LockRequest { name, lease }: LockRequest,
 ) -> Result<LockResponse> {
-    let (header, LeaderKey { key, .. }) = acquire(front, name, lease, None).await?;
+    let (header, LeaderKey { key, .. }) = acquire(client, name, lease, None).await?;
     Ok(LockResponse { header, key })
 }
 
 pub async fn unlock(
-    front: Arc<Front>,
+    client: Client,
     UnlockRequest { key }: UnlockRequest,
 ) -> Result<HeaderResponse> {
-    let deleted = kv::delete_range(front, DeleteRangeRequest { key, ..Default::default() }).await;
+    let deleted = kv::delete_range(client, DeleteRangeRequest { key, ..Default::default() }).await;
     Ok(HeaderResponse { header: deleted.map_err(without_code)?.header })
 }
 
 /// Puts the key of a contender, and waits until it is the oldest under `name`. `value`: that of a candidate.
 /// As in etcd, a candidate gets the header of its entry, and the holder of a lock that of its turn.
 pub(super) async fn acquire(
-    front: Arc<Front>,
+    client: Client,
     name: Bytes,
     lease: i64,
     value: Option<Bytes>,
 ) -> Result<(Option<ResponseHeader>, LeaderKey)> {
     let has_own_lease = lease == 0;
     let lease = match lease {
-        0 => lease::grant(front.clone(), LeaseGrantRequest { ttl: TTL_S, id: 0 }).await?.id,
+        0 => lease::grant(client.clone(), LeaseGrantRequest { ttl: TTL_S, id: 0 }).await?.id,
         given => given,
     };
     let wanted = LeaderKey { key: key_of(&name, lease), name, rev: 0, lease };
@@ -84,14 +82,14 @@ pub(super) async fn acquire(
     loop {
         // In a task of its own, because the key must be deleted even if the client leaves during the put.
         let entering =
-            tokio::spawn(enter(front.clone(), wanted.clone(), value.clone(), has_own_lease));
+            tokio::spawn(enter(client.clone(), wanted.clone(), value.clone(), has_own_lease));
         let Entered { header, own, is_adopted, mut contender } =
             match entering.await.unwrap_or(Err(Error::Stopped)) {
                 Err(Error::Refused(Refusal::NoLease)) if is_repeated => return Err(EXPIRED),
                 entered => entered.map_err(without_code)?,
             };
         contender.key = Some(own.clone());
-        let turn = await_turn(&front, &own).await?;
+        let turn = await_turn(&client, &own).await?;
         contender.key = None;
         match turn {
             Some(turn) => return Ok((if value.is_some() { header } else { Some(turn) }, own)),
@@ -103,12 +101,13 @@ pub(super) async fn acquire(
 }
 
 /// Waits until a key is the oldest under its name. Returns the header of that read; none if the key is gone.
-async fn await_turn(front: &Arc<Front>, own: &LeaderKey) -> Result<Option<ResponseHeader>> {
+async fn await_turn(client: &Client, own: &LeaderKey) -> Result<Option<ResponseHeader>> {
     loop {
         let earlier =
             RangeRequest { max_create_revision: own.rev, ..by_age(&own.name, SortOrder::Descend) };
         let found =
-            kv::range(front.clone(), RangeRequest { limit: 2, keys_only: true, ..earlier }).await?;
+            kv::range(client.clone(), RangeRequest { limit: 2, keys_only: true, ..earlier })
+                .await?;
         let before = match &found.kvs[..] {
             [last, rest @ ..] if (&last.key, last.create_revision) == (&own.key, own.rev) => {
                 rest.first()
@@ -120,7 +119,7 @@ async fn await_turn(front: &Arc<Front>, own: &LeaderKey) -> Result<Option<Respon
         let deletion = |key: &Bytes| {
             let (key, filters) = (key.clone(), vec![FilterType::Noput.into()]);
             changed(
-                front.clone(),
+                client.clone(),
                 WatchCreateRequest { key, start_revision, filters, ..Default::default() },
             )
         };
@@ -133,20 +132,20 @@ async fn await_turn(front: &Arc<Front>, own: &LeaderKey) -> Result<Option<Respon
 
 /// Runs `step` if the key of a contender is still the one that it has created.
 pub(super) async fn if_present(
-    front: Arc<Front>,
+    client: Client,
     own: &LeaderKey,
     step: Request,
 ) -> Result<TxnResponse> {
-    kv::txn(front, guarded(own, step)).await.map_err(without_code)
+    kv::txn(client, guarded(own, step)).await.map_err(without_code)
 }
 
 /// Deletes the key of a contender.
-pub(super) async fn leave(front: Arc<Front>, own: LeaderKey) -> Result<TxnResponse> {
-    if_present(front, &own, deletion_of(&own)).await
+pub(super) async fn leave(client: Client, own: LeaderKey) -> Result<TxnResponse> {
+    if_present(client, &own, deletion_of(&own)).await
 }
 
 /// Deletes the key of a contender, unless it is the oldest.
-async fn leave_queue(front: Arc<Front>, own: LeaderKey) -> Result<TxnResponse> {
+async fn leave_queue(client: Client, own: LeaderKey) -> Result<TxnResponse> {
     let RangeRequest { key, range_end, .. } = by_age(&own.name, SortOrder::Ascend);
     let none_is_older = Compare {
         result: CompareResult::Greater.into(),
@@ -157,7 +156,7 @@ async fn leave_queue(front: Arc<Front>, own: LeaderKey) -> Result<TxnResponse> {
     };
     let leave = RequestOp { request: Some(Request::RequestTxn(guarded(&own, deletion_of(&own)))) };
     kv::txn(
-        front,
+        client,
         TxnRequest { compare: vec![none_is_older], success: vec![], failure: vec![leave] },
     )
     .await
@@ -180,13 +179,22 @@ pub(super) fn by_age(name: &[u8], order: SortOrder) -> RangeRequest {
 }
 
 /// Waits for the first event of a watch, and returns its revision; zero if events were missed.
-pub(super) async fn changed(front: Arc<Front>, create: WatchCreateRequest) -> Result<Revision> {
-    let mut responses = watch::single(front, create);
+pub(super) async fn changed(client: Client, create: WatchCreateRequest) -> Result<Revision> {
+    let key = create.key.clone();
+    let mut responses = watch::single(client.clone(), create);
     while let Some(response) = responses.try_next().await? {
         match response.events.first().and_then(|event| event.kv.as_ref()) {
             Some(kv) => return Ok(kv.mod_revision),
             None if response.compact_revision > 0 => return Ok(0),
-            None if response.canceled => return Err(Error::Busy),
+            None if response.canceled => {
+                // The watch has lost its rights, or found no room.
+                client
+                    .allowed(client.front.local().await?, |rights| {
+                        rights.span(Right::Read, Span::of(&key))
+                    })
+                    .await?;
+                return Err(Error::Busy);
+            }
             None => {}
         }
     }
@@ -222,7 +230,7 @@ fn key_of(name: &[u8], lease: i64) -> Bytes {
 
 /// Puts the key of a contender, unless it exists. Then it keeps its place, and a candidate changes its value.
 async fn enter(
-    front: Arc<Front>,
+    client: Client,
     mut own: LeaderKey,
     value: Option<Bytes>,
     has_own_lease: bool,
@@ -235,7 +243,7 @@ async fn enter(
     });
     let read = Request::RequestRange(RangeRequest { key: own.key.clone(), ..Default::default() });
     let create = TxnRequest { failure: kv::of_step(read).success, ..guarded(&own, put.clone()) };
-    let mut response = kv::txn(front.clone(), create).await?;
+    let mut response = kv::txn(client.clone(), create).await?;
     let old = match kv::only_step(&mut response) {
         Response::ResponseRange(mut found) => found.kvs.pop(),
         _ => None,
@@ -246,10 +254,10 @@ async fn enter(
     // If its client has left by now, an adopted key is that of a call which may still wait.
     let is_adopted = old.is_some();
     let key = (!is_adopted).then(|| own.clone());
-    let contender = Contender { front: front.clone(), key, has_own_lease };
+    let contender = Contender { client: client.clone(), key, has_own_lease };
     if old.zip(value).is_some_and(|(old, value)| old.value != value) {
         // If the key is gone by now, the wait for its turn reports that.
-        if_present(front, &own, put).await?;
+        if_present(client, &own, put).await?;
     }
     Ok(Entered { header: response.header, own, is_adopted, contender })
 }
@@ -259,9 +267,9 @@ impl Drop for Contender {
         if let Some((own, runtime)) = self.key.take().zip(Handle::try_current().ok()) {
             // If this fails, the key ends with its lease.
             if self.has_own_lease {
-                runtime.spawn(leave(self.front.clone(), own));
+                runtime.spawn(leave(self.client.clone(), own));
             } else {
-                runtime.spawn(leave_queue(self.front.clone(), own));
+                runtime.spawn(leave_queue(self.client.clone(), own));
             }
         }
     }

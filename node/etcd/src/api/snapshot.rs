@@ -1,7 +1,6 @@
 //! Snapshot: streams the store as a file that etcd's tools restore.
 
 use std::io::{self, BufWriter, ErrorKind, Write};
-use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -9,9 +8,8 @@ use futures_util::{FutureExt, StreamExt, TryFutureExt, stream};
 use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, mpsc, oneshot};
 
-use super::Messages;
+use super::{Client, Messages};
 use crate::error::{Error, Result};
-use crate::front::Front;
 use crate::proto::{Empty, ResponseHeader, SnapshotResponse};
 use crate::snapshot::Layout;
 
@@ -29,16 +27,18 @@ struct Blobs {
     remaining_bytes: u64,
 }
 
-pub fn snapshot(front: Arc<Front>, _: Messages<Empty>) -> Messages<SnapshotResponse> {
-    start(front).try_flatten_stream().boxed()
+pub fn snapshot(client: Client, _: Messages<Empty>) -> Messages<SnapshotResponse> {
+    start(client).try_flatten_stream().boxed()
 }
 
-async fn start(front: Arc<Front>) -> Result<Messages<SnapshotResponse>> {
+async fn start(client: Client) -> Result<Messages<SnapshotResponse>> {
+    let front = &client.front;
+    drop(client.as_root().await?);
     let permit = RUNNING.acquire().await.map_err(|_| Error::Stopped)?;
     // As in etcd, a member without a quorum saves what it has: that is how a lost cluster is rescued.
     let state = match front.state().leader {
-        Some(_) => front.confirmed().await?,
-        None => front.local().await?,
+        Some(_) => client.confirmed(|rights| rights.root()).await?,
+        None => client.as_root().await?,
     };
     let ((responses, mut received), (end, ended)) = (mpsc::channel(2), oneshot::channel());
     let (runtime, header) = (Handle::current(), front.header(&state, state.revision()));

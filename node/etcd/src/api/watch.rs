@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::future::pending;
-use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -11,13 +10,14 @@ use node::kv::mvcc::{self, Change, Compacted, Pair, Revision, Span, Watch};
 use prost::Message;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::{ITEM_BYTES, Messages, convert};
-use crate::error::Result;
-use crate::front::{Front, Reserved, State, Subscription};
+use super::{Client, ITEM_BYTES, Messages, convert};
+use crate::error::{Error, Result};
+use crate::front::{Reserved, State, Subscription};
 use crate::proto::event::EventType;
 use crate::proto::watch_create_request::FilterType;
 use crate::proto::watch_request::RequestUnion;
 use crate::proto::{Event, KeyValue, WatchCreateRequest, WatchRequest, WatchResponse};
+use crate::users::Right;
 
 /// The size of the events that a stream prepares at a time. A revision is never split.
 const BATCH_BYTES: usize = 1 << 20;
@@ -34,7 +34,9 @@ const NO_WATCH: i64 = -1;
 
 /// Invariant: a watch that is not `behind` has no event up to the state that the subscription returned last.
 struct Stream {
-    front: Arc<Front>,
+    client: Client,
+    /// The version of the registry at which all watches had their rights.
+    checked: u64,
     /// None after the client has closed its half, which does not end the watches.
     requests: Option<Messages<WatchRequest>>,
     subscription: Subscription,
@@ -62,10 +64,11 @@ struct Entry {
     is_quiet: bool,
 }
 
-pub fn watch(front: Arc<Front>, requests: Messages<WatchRequest>) -> Messages<WatchResponse> {
+pub fn watch(client: Client, requests: Messages<WatchRequest>) -> Messages<WatchResponse> {
     let stream = Stream {
-        subscription: front.watchers.subscribe(),
-        front,
+        subscription: client.front.watchers.subscribe(),
+        client,
+        checked: 0,
         requests: Some(requests),
         watches: BTreeMap::new(),
         next_id: 0,
@@ -80,9 +83,9 @@ pub fn watch(front: Arc<Front>, requests: Messages<WatchRequest>) -> Messages<Wa
 }
 
 /// Returns the responses of one watch, for a lock or an election.
-pub(super) fn single(front: Arc<Front>, create: WatchCreateRequest) -> Messages<WatchResponse> {
+pub(super) fn single(client: Client, create: WatchCreateRequest) -> Messages<WatchResponse> {
     let request = WatchRequest { request_union: Some(RequestUnion::CreateRequest(create)) };
-    watch(front, stream::iter([Ok(request)]).boxed())
+    watch(client, stream::iter([Ok(request)]).boxed())
 }
 
 impl Stream {
@@ -100,7 +103,7 @@ impl Stream {
             if let Some(request) = next_request(&mut self.requests).now_or_never() {
                 self.handle(request?).await?;
             }
-            if self.outbox.is_empty() && !self.front.events.has_room() {
+            if self.outbox.is_empty() && !self.client.front.events.has_room() {
                 sleep(PAUSE).await;
                 continue;
             }
@@ -128,19 +131,30 @@ impl Stream {
     }
 
     async fn handle(&mut self, request: WatchRequest) -> Result<()> {
-        let state = self.front.local().await?;
-        let header = self.front.header(&state, state.revision());
+        let mut state = self.client.front.local().await?;
+        let mut refusal = None;
+        if let Some(RequestUnion::CreateRequest(create)) = &request.request_union {
+            match self.client.allowed(state.clone(), |it| it.span(Right::Read, span(create))).await
+            {
+                Ok(allowed) => state = allowed,
+                Err(error @ Error::Of(..)) => refusal = Some(cancel_reason(&error)),
+                Err(error) => return Err(error),
+            }
+        }
+        let header = self.client.front.header(&state, state.revision());
         let response = match request.request_union {
-            Some(RequestUnion::CreateRequest(create)) => match self.create(create, &state) {
-                Ok(watch_id) => WatchResponse { watch_id, created: true, ..Default::default() },
-                Err(cancel_reason) => WatchResponse {
-                    watch_id: NO_WATCH,
-                    created: true,
-                    canceled: true,
-                    cancel_reason,
-                    ..Default::default()
-                },
-            },
+            Some(RequestUnion::CreateRequest(create)) => {
+                match refusal.map_or_else(|| self.create(create, &state), Err) {
+                    Ok(watch_id) => WatchResponse { watch_id, created: true, ..Default::default() },
+                    Err(cancel_reason) => WatchResponse {
+                        watch_id: NO_WATCH,
+                        created: true,
+                        canceled: true,
+                        cancel_reason,
+                        ..Default::default()
+                    },
+                }
+            }
             Some(RequestUnion::CancelRequest(cancel)) if self.remove(cancel.watch_id) => {
                 WatchResponse { watch_id: cancel.watch_id, canceled: true, ..Default::default() }
             }
@@ -161,9 +175,8 @@ impl Stream {
         state: &State,
     ) -> std::result::Result<i64, String> {
         let (revision, floor) = (state.revision(), state.view().floor());
-        let key = if create.key.is_empty() { &[0][..] } else { &create.key };
-        let span = Span { key, end: &create.range_end };
-        if !span.contains(key) {
+        let span = span(&create);
+        if !span.contains(span.key) {
             return Err("mvcc: watcher range is empty".into());
         }
         if create.watch_id != 0 && self.watches.contains_key(&create.watch_id) {
@@ -214,9 +227,13 @@ impl Stream {
                 self.behind.push_back(id);
             }
         });
+        if std::mem::replace(&mut self.checked, state.registry_version()) != self.checked {
+            self.cancel_forbidden(&state);
+        }
         let mut size_bytes = 0;
         // While half of the budget is unread, a stream prepares one revision at a time.
-        let is_crowded = self.front.events.used_bytes() > self.front.events.limit_bytes() / 2;
+        let is_crowded =
+            self.client.front.events.used_bytes() > self.client.front.events.limit_bytes() / 2;
         let bytes_max = if is_crowded { 1 } else { BATCH_BYTES };
         let until = Instant::now() + BATCH_TIME;
         for _ in 0..self.behind.len() {
@@ -226,7 +243,7 @@ impl Stream {
                 break;
             }
         }
-        self.reserved = (size_bytes > 0).then(|| self.front.events.count(size_bytes));
+        self.reserved = (size_bytes > 0).then(|| self.client.front.events.count(size_bytes));
         if self.notify_at.is_some_and(|at| at <= Instant::now()) {
             self.notify_at = Some(Instant::now() + NOTIFY_INTERVAL);
             self.notify_quiet(&state);
@@ -238,6 +255,24 @@ impl Stream {
         {
             self.progress_requests -= 1;
             self.outbox.push_back(self.response(&state, revision, NO_WATCH));
+        }
+    }
+
+    /// Ends the watches whose keys the client may not read any more.
+    fn cancel_forbidden(&mut self, state: &State) {
+        let rights = self.client.rights(state);
+        let refusal = |(id, entry): (&i64, &Entry)| {
+            let allowed = rights
+                .as_ref()
+                .map_err(Error::clone)
+                .and_then(|it| it.span(Right::Read, entry.watch.span()));
+            Some((*id, cancel_reason(&allowed.err()?)))
+        };
+        for (id, cancel_reason) in Vec::from_iter(self.watches.iter().filter_map(refusal)) {
+            self.remove(id);
+            // Without a revision, because the client may lack earlier events.
+            let response = self.response(state, 0, id);
+            self.outbox.push_back(WatchResponse { canceled: true, cancel_reason, ..response });
         }
     }
 
@@ -292,7 +327,7 @@ impl Stream {
 
     fn notify_quiet(&mut self, state: &State) {
         let revision = state.revision();
-        let header = self.front.header(state, revision);
+        let header = self.client.front.header(state, revision);
         for (id, entry) in self.watches.iter_mut().filter(|(_, entry)| entry.wants_progress) {
             if std::mem::replace(&mut entry.is_quiet, true) && entry.reaches(revision) {
                 self.outbox.push_back(WatchResponse {
@@ -305,7 +340,11 @@ impl Stream {
     }
 
     fn response(&self, state: &State, revision: Revision, watch_id: i64) -> WatchResponse {
-        WatchResponse { header: self.front.header(state, revision), watch_id, ..Default::default() }
+        WatchResponse {
+            header: self.client.front.header(state, revision),
+            watch_id,
+            ..Default::default()
+        }
     }
 }
 
@@ -317,6 +356,15 @@ impl Entry {
         }
         self.watch.has_reached(revision)
     }
+}
+
+fn span(create: &WatchCreateRequest) -> Span<'_> {
+    Span { key: if create.key.is_empty() { &[0] } else { &create.key }, end: &create.range_end }
+}
+
+/// Clients compare this with the text of an error in Go.
+fn cancel_reason(error: &Error) -> String {
+    format!("rpc error: code = {:?} desc = {}", error.code(), error.message())
 }
 
 /// Waits for the next request; forever after the last one.

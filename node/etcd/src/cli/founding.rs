@@ -21,12 +21,15 @@ pub struct Founding {
     /// with TCP to share a secret, and then with UDP
     #[arg(long, value_name = "MEMBERS", value_parser = members)]
     pub initial_cluster: Option<Members>,
-    /// With `existing`, a member without data never starts a new cluster
+    /// With `existing`, a member without data never starts a new cluster; it joins after `etcdctl member add`
     #[arg(long, value_name = "STATE", default_value = "new", value_parser = PossibleValuesParser::new(["new", "existing"]))]
     pub initial_cluster_state: String,
     /// A word that tells this cluster from others with the same members
     #[arg(long, value_name = "TEXT", default_value = "etcd-cluster")]
     pub initial_cluster_token: String,
+    /// Without --initial-cluster: the URL at which later members reach this one
+    #[arg(long, value_name = "URLS")]
+    initial_advertise_peer_urls: Option<String>,
     /// The address to bind for the other members [default: that in --initial-cluster]
     #[arg(long, value_name = "URLS", value_delimiter = ',', value_parser = Url::parse)]
     pub listen_peer_urls: Vec<Url>,
@@ -51,6 +54,9 @@ pub struct Founding {
     /// The silence after which a member is suspected [default: 100, or 1000 with --heartbeat-interval]
     #[arg(long, value_name = "MS", value_parser = clap::value_parser!(u64).range(2..=50_000))]
     election_timeout: Option<u64>,
+    /// The only member, if others may join it.
+    #[arg(skip)]
+    pub only: Option<Members>,
 }
 
 /// The first URL of each member, by its name. In this order, they get their ids.
@@ -74,6 +80,15 @@ fn members(text: &str) -> Result<Members, String> {
 }
 
 impl Founding {
+    /// Sets `only`. `restricts_peers`: whether a setting about peers is ignored, so that none may join.
+    pub(super) fn complete(&mut self, is_as_etcd: bool, restricts_peers: bool) {
+        let urls = self.initial_advertise_peer_urls.iter().flat_map(|urls| urls.split(','));
+        let own = Vec::from_iter(urls.map(|url| format!("{}={url}", self.name()))).join(",");
+        let members = self.initial_cluster.clone().or_else(|| members(&own).ok());
+        self.only =
+            members.filter(|it| it.len() == 1 && is_as_etcd && !restricts_peers && self.is_new());
+    }
+
     /// All members, if there are several.
     pub fn several(&self) -> Option<&Members> {
         self.initial_cluster.as_ref().filter(|members| members.len() > 1)

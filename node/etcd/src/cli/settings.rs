@@ -18,6 +18,8 @@ pub struct Completed {
     pub added: Vec<(String, String)>,
     /// The settings that have no effect, as the user wrote them.
     pub ignored: Vec<String>,
+    /// Whether one of them would restrict who may join.
+    pub restricts_peers: bool,
 }
 
 struct Setting {
@@ -33,7 +35,8 @@ pub fn complete(
     variables: impl IntoIterator<Item = (OsString, OsString)>,
 ) -> Result<Completed, String> {
     let (mut settings, arguments) = split(arguments);
-    let mut completed = Completed { arguments, added: Vec::new(), ignored: Vec::new() };
+    let mut completed =
+        Completed { arguments, added: Vec::new(), ignored: Vec::new(), restricts_peers: false };
     let has = |names: &[&str]| {
         completed.arguments.iter().filter_map(flag).any(|it| names.contains(&&*it.0))
     };
@@ -70,8 +73,10 @@ pub fn complete(
             Kind::Refused(values) if !is_one_of(values) && !is_moot => {
                 refused.push(setting.as_written())
             }
-            Kind::OfPeers(values) if !is_one_of(values) && has_peers => {
-                refused.push(setting.as_written())
+            Kind::OfPeers(values) if !is_one_of(values) => {
+                completed.restricts_peers = true;
+                if has_peers { &mut refused } else { &mut completed.ignored }
+                    .push(setting.as_written());
             }
             Kind::Harmless | Kind::Refused(_) | Kind::OfPeers(_) => {
                 completed.ignored.push(setting.as_written())

@@ -25,13 +25,13 @@ const SETTINGS: [(Kind, &str); 9] = [
         Kind::Applied,
         "name listen-client-urls advertise-client-urls listen-metrics-urls cert-file key-file trusted-ca-file \
          client-cert-auth cipher-suites tls-min-version tls-max-version quota-backend-bytes max-txn-ops \
-         max-request-bytes log-level",
+         max-request-bytes log-level auth-token-ttl bcrypt-cost",
     ),
     (
         Kind::Founding,
         "data-dir initial-cluster initial-cluster-state initial-cluster-token listen-peer-urls peer-cert-file \
          peer-key-file peer-trusted-ca-file peer-client-cert-file peer-client-key-file heartbeat-interval \
-         election-timeout",
+         election-timeout initial-advertise-peer-urls",
     ),
     (Kind::OfPeers(&[]), "peer-cert-allowed-cn peer-cert-allowed-hostname peer-crl-file"),
     (Kind::OfPeers(OFF), "peer-auto-tls"),
@@ -46,7 +46,7 @@ const SETTINGS: [(Kind, &str); 9] = [
     (
         Kind::Harmless,
         "initial- discovery- listen-client-http-urls peer- proxy- wal-dir auto-compaction- backend- snapshot- max- \
-         pre-vote strict-reconfig-check grpc-keepalive- auth-token auth-token-ttl bcrypt-cost cors enable- log- \
+         pre-vote strict-reconfig-check grpc-keepalive- auth-token cors enable- log- \
          logger debug metrics unsafe-no-fsync experimental- feature-gates watch-progress-notify-interval socket- \
          raft- v2-deprecation client-cert-file client-key-file self-signed-cert-validity compaction- compact-hash- \
          corrupt-check-time warning- downgrade-check-time memory-mlock bootstrap-defrag- distributed-tracing- \

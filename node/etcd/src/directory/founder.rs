@@ -1,8 +1,8 @@
-//! A member of a cluster that `--initial-cluster` has formed.
+//! A member of a cluster that `--initial-cluster` has formed, from its start or from later on.
 
 use std::fs;
 use std::io::{self, Write};
-use std::net::SocketAddr;
+use std::net::{TcpListener, UdpSocket};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
@@ -13,11 +13,13 @@ use node::server;
 use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
+use tracing::warn;
 
 use super::{FORMED, UNFINISHED, failed};
 use crate::cli::{Founding, Members, Plan, Url};
-use crate::http::Listener;
-use crate::sharing::{Offer, Sharing};
+use crate::front::Names;
+use crate::http::{Listener, Tls};
+use crate::sharing::{Offer, Port, Shared, Sharing};
 use crate::start::Failure;
 
 pub const FILE: &str = "members.json";
@@ -27,7 +29,11 @@ pub const FILE: &str = "members.json";
 pub struct Founder {
     name: String,
     token: String,
+    /// The founders.
     members: Members,
+    /// The id and the peer URL of a member that was added.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    added: Option<(u16, Url)>,
 }
 
 impl Founder {
@@ -47,39 +53,69 @@ impl Founder {
             name,
             token: founding.initial_cluster_token.clone(),
             members: members.clone(),
+            added: None,
         })
     }
 
-    /// `None` for a cluster of one node.
+    /// `None` for a node that has no peer URL.
     pub fn read(dir: &Path) -> Result<Option<Founder>, Failure> {
         let read = match fs::read(dir.join(FILE)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             read => read.ok().and_then(|text| serde_json::from_slice::<Founder>(&text).ok()),
         };
-        read.filter(|it| it.members.contains_key(&it.name)).map(Some).ok_or_else(|| {
-            let file = dir.join(FILE);
-            Failure::machine(format!(
-                "{}: cannot be read; copy it from a member, and set its name",
-                file.display()
-            ))
-        })
+        read.filter(|it| it.added.is_some() || it.members.contains_key(&it.name))
+            .map(Some)
+            .ok_or_else(|| {
+                let file = dir.join(FILE);
+                Failure::machine(format!(
+                    "{}: cannot be read; copy it from a member, and set its name",
+                    file.display()
+                ))
+            })
+    }
+
+    /// Returns the only member, if its peer URL works. etcd's clients need none, so a node starts without.
+    pub fn of_only(plan: &Plan, dir: &Path) -> Option<Founder> {
+        let usable =
+            Founder::of(&plan.founding, plan.founding.only.as_ref()?).and_then(|founder| {
+                let port = founder.port(plan, dir)?;
+                let unbound = |error| Failure::machine(format!("{}: {error}", founder.url()));
+                port.tls
+                    .iter()
+                    .flatten()
+                    .try_for_each(|it| Tls::load(it).map(drop))
+                    .map_err(Failure::arguments)?;
+                Listener::resolve(founder.url())
+                    .and(TcpListener::bind(port.address))
+                    .map_err(unbound)?;
+                UdpSocket::bind(port.address).map_err(unbound)?;
+                let is_reachable =
+                    founder.url().port > 0 && !["0.0.0.0", "::"].contains(&founder.url().name());
+                is_reachable
+                    .then_some(founder)
+                    .ok_or(Failure::arguments("the peer URL names no address".into()))
+            });
+        usable.inspect_err(|failure| warn!("no member can join this one: {}", failure.message)).ok()
     }
 
     pub fn id(&self) -> NodeId {
-        NodeId(1 + self.members.keys().take_while(|name| **name != self.name).count() as u16)
+        let place =
+            || 1 + self.members.keys().take_while(|name| **name != self.name).count() as u16;
+        NodeId(self.added.as_ref().map_or_else(place, |(id, _)| *id))
     }
 
-    pub fn names(&self) -> Vec<String> {
-        self.members.keys().cloned().collect()
+    pub fn names(&self) -> Names {
+        let founders = self.members.iter().map(|(name, url)| (name.clone(), url.to_string()));
+        Names { own: Some(self.name.clone()), founders: founders.collect() }
     }
 
-    /// Returns the address of this member, and its port for TCP while that is needed.
-    pub fn open_port(
-        &self,
-        plan: &Plan,
-        dir: &Path,
-    ) -> Result<(SocketAddr, Option<Sharing>), Failure> {
-        let own = &self.members[&self.name];
+    fn url(&self) -> &Url {
+        self.added.as_ref().map_or_else(|| &self.members[&self.name], |(_, url)| url)
+    }
+
+    /// Returns the port of this member. Its datagrams have the same address.
+    pub fn port(&self, plan: &Plan, dir: &Path) -> Result<Port, Failure> {
+        let own = self.url();
         let listed = &plan.founding.listen_peer_urls;
         let is_local = |url: &&Url| ["localhost", "127.0.0.1", "::1"].contains(&url.name());
         let url = listed
@@ -101,19 +137,29 @@ impl Founder {
             .map_err(Failure::arguments)?;
         let offer = Offer {
             cluster: self.cluster(),
+            founders: self.members.clone(),
+            token: self.token.clone(),
+            awaited: Default::default(),
             secret: dir.join(SECRET_FILE),
             unfinished: dir.join(UNFINISHED),
             formed: dir.join(FORMED),
         };
-        let is_closed = offer.formed.exists() && offer.secret.exists() && dir.join(FILE).exists();
-        Ok((address, (!is_closed).then(|| Sharing::open(address, tls, offer)).transpose()?))
+        Ok(Port { address, tls, offer: offer.into() })
     }
 
-    /// Waits for the secret. `None`: this member must draw it.
-    pub fn fetch(&self, sharing: &Sharing, is_new: bool) -> io::Result<Option<String>> {
+    /// Waits for the secret, and takes the place that an invitation names. `None`: this member must draw it.
+    pub fn fetch(&mut self, sharing: &Sharing, is_new: bool) -> io::Result<Option<String>> {
         let others = self.members.iter().filter(|(name, _)| **name != self.name);
         let others = Vec::from_iter(others.map(|(name, url)| (name.as_str(), url)));
-        sharing.fetch(&others, is_new && self.id() == NodeId(1))
+        Ok(match sharing.fetch(self.url(), &others, is_new && self.id() == NodeId(1))? {
+            None => None,
+            Some(Shared::Secret(secret)) => Some(secret),
+            Some(Shared::Invitation(invitation)) => {
+                self.added = Some((invitation.id, self.url().clone()));
+                (self.members, self.token) = (invitation.founders, invitation.token);
+                Some(invitation.secret)
+            }
+        })
     }
 
     /// Writes all files. In a cluster that has served, the node gets no vote.
@@ -127,7 +173,7 @@ impl Founder {
         self.write(dir, secret).map_err(failed(dir))?;
         node::internal::write_client_secret(&member.cluster, None)
             .map_err(server::Failure::Config)?;
-        match server::format(member, !is_new) {
+        match server::format(member, !is_new || self.added.is_some()) {
             Err(server::Failure::NotNew(_)) => Ok(server::format(member, true)?),
             formatted => Ok(formatted?),
         }

@@ -1,4 +1,4 @@
-//! A connection to etcd, for gRPC calls with one request and one reply.
+//! A connection to etcd, for gRPC calls with one request.
 
 use std::fmt::Display;
 use std::time::Duration;
@@ -15,7 +15,7 @@ use super::{Plan, tls};
 use crate::cli::Url;
 use crate::error::Error;
 use crate::http::tls::{Peer, explained};
-use crate::proto::Empty;
+use crate::proto::{AuthenticateRequest, AuthenticateResponse};
 use crate::start::Failure;
 
 /// The largest reply that is read.
@@ -32,26 +32,6 @@ pub struct Connection {
     timeout: Duration,
     /// The proof of the user, if etcd has users.
     token: Option<HeaderValue>,
-}
-
-#[derive(Message)]
-struct AuthenticateRequest {
-    #[prost(string, tag = "1")]
-    name: String,
-    #[prost(string, tag = "2")]
-    password: String,
-}
-
-#[derive(Message)]
-struct AuthenticateResponse {
-    #[prost(string, tag = "2")]
-    token: String,
-}
-
-#[derive(Message)]
-struct AuthStatusResponse {
-    #[prost(bool, tag = "2")]
-    enabled: bool,
 }
 
 impl Connection {
@@ -82,8 +62,8 @@ impl Connection {
         let mut etcd = Connection { url, sender, timeout, token: None };
         let Some(user) = user else { return Ok(etcd) };
         match etcd.call("Auth/Authenticate", &user).await {
-            Ok(AuthenticateResponse { token }) => etcd.token = token.try_into().ok(),
-            Err(status) if status.message() == Error::NoAuthentication.message() => {}
+            Ok(AuthenticateResponse { token, .. }) => etcd.token = token.try_into().ok(),
+            Err(status) if status.message() == Error::NO_AUTHENTICATION.message() => {}
             Err(status) => return Err(etcd.failure(&status)),
         }
         Ok(etcd)
@@ -96,6 +76,18 @@ impl Connection {
         method: &str,
         request: &impl Message,
     ) -> Result<T, Status> {
+        let mut reply = None;
+        self.stream(method, request, &mut |message| reply.replace(message).is_none()).await?;
+        reply.ok_or_else(|| broken("the call has no reply"))
+    }
+
+    /// As [`Connection::call`], and passes each reply to `take`, until that returns false.
+    pub async fn stream<T: Message + Default>(
+        &self,
+        method: &str,
+        request: &impl Message,
+        take: &mut impl FnMut(T) -> bool,
+    ) -> Result<(), Status> {
         let mut head = http::Request::post(format!("{}/etcdserverpb.{method}", self.url))
             .header("content-type", "application/grpc")
             .header("te", "trailers");
@@ -120,26 +112,24 @@ impl Connection {
             if reply.len() > REPLY_BYTES_MAX {
                 return Err(Status::resource_exhausted("the reply is too large"));
             }
+            while let Some(end) =
+                reply.get(1..PREFIX_BYTES).map(|mut it| PREFIX_BYTES + it.get_u32() as usize)
+                && end <= reply.len()
+            {
+                if !take(
+                    T::decode(reply.split_to(end).freeze().slice(PREFIX_BYTES..))
+                        .map_err(broken)?,
+                ) {
+                    return Ok(());
+                }
+            }
         }
         let trailers = within(self.timeout, body.trailers()).await?.unwrap_or(head.headers);
         match Status::from_header_map(&trailers) {
             Some(status) if status.code() != Code::Ok => Err(status),
-            Some(_) if reply.len() >= PREFIX_BYTES => {
-                reply.advance(PREFIX_BYTES);
-                T::decode(reply.freeze()).map_err(broken)
-            }
+            Some(_) if reply.is_empty() => Ok(()),
             _ => Err(broken(format!("the reply is not gRPC, and has the status {}", head.status))),
         }
-    }
-
-    /// Whether etcd has accepted a password, or reports that it demands one or a name in a certificate.
-    pub async fn has_authentication(&self) -> bool {
-        let status = self.call("Auth/AuthStatus", &Empty {}).await;
-        self.token.is_some()
-            || status.map_or_else(
-                |status| status.code() == Code::PermissionDenied,
-                |AuthStatusResponse { enabled }| enabled,
-            )
     }
 
     /// Returns the line for the user about a failed call.

@@ -68,9 +68,8 @@ impl Source<'_> {
         }
     }
 
-    pub async fn has_authentication(&self) -> bool {
-        let connection = self.state.borrow().0.clone();
-        connection.has_authentication().await
+    pub fn connection(&self) -> Connection {
+        self.state.borrow().0.clone()
     }
 
     /// Returns the line for the user about a failed call.

@@ -62,7 +62,7 @@ pub(super) async fn run(front: Arc<Front>) {
         } else {
             Condition::Serving
         });
-        let (is_full, quota_bytes) = (front.is_full(&front.state()), front.quota_bytes());
+        let (is_full, quota_bytes) = (front.is_at_quota(&front.state()), front.quota_bytes());
         match (std::mem::replace(&mut was_full, is_full), is_full) {
             (false, true) => warn!(
                 quota_bytes,

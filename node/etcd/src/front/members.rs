@@ -13,6 +13,7 @@ use std::time::{Duration, Instant};
 use futures_util::future::join_all;
 use node::client::Done;
 use node::config::Cluster;
+use node::internal::Question;
 use node::internal::metrics::Histogram;
 use node::internal::status::{self, Status};
 use node::kv::mvcc::TimerQuery;
@@ -22,7 +23,7 @@ use serde_json::json;
 use tokio::time::sleep;
 use tracing::warn;
 
-use super::{Front, locked};
+use super::{Front, State, locked};
 
 /// The file in the data directory with the URLs: a JSON object with a list for the id of each member.
 const FILE: &str = "client-urls.json";
@@ -43,8 +44,7 @@ pub struct Members {
     node: NodeId,
     data: PathBuf,
     own_quota_bytes: u64,
-    /// The names of the nodes from id 1 on, if they have any.
-    names: Vec<String>,
+    names: Names,
     /// The version of etcd that this node reports.
     pub version: String,
     /// The lowest quota of all members, because each holds all keys.
@@ -52,6 +52,14 @@ pub struct Members {
     /// The last round of requests: its roster, its replies and its end.
     last: tokio::sync::Mutex<Option<(Roster, Statuses, Instant)>>,
     known: Mutex<Known>,
+}
+
+/// What etcd's flags say about the members.
+#[derive(Default)]
+pub struct Names {
+    pub own: Option<String>,
+    /// The names and the peer URLs of the founders, from id 1 on.
+    pub founders: Vec<(String, String)>,
 }
 
 #[derive(Default)]
@@ -92,7 +100,7 @@ impl Members {
             node,
             data: data.to_owned(),
             own_quota_bytes: quota_bytes,
-            names: Vec::new(),
+            names: Names::default(),
             version: String::new(),
             quota_bytes: quota_bytes.into(),
             last: Default::default(),
@@ -100,13 +108,43 @@ impl Members {
         }
     }
 
-    pub fn named(self, names: Vec<String>, version: &str) -> Members {
+    pub fn named(self, names: Names, version: &str) -> Members {
         Members { names, version: version.to_owned(), ..self }
     }
 
-    pub fn name(&self, node: NodeId) -> String {
-        let name = usize::from(node.0).checked_sub(1).and_then(|at| self.names.get(at));
-        name.cloned().unwrap_or_else(|| node.to_string())
+    pub fn name(&self, node: NodeId, state: &State) -> String {
+        let of_flags = || self.founder(node).map(|(name, _)| name.clone());
+        let own = || self.names.own.clone().filter(|_| node == self.node);
+        let name = state.seat(node).map_or_else(|| of_flags().or_else(own), |seat| seat.name);
+        name.unwrap_or_else(|| node.to_string())
+    }
+
+    /// `listed`: the address in the roster.
+    pub fn peer_urls(
+        &self,
+        node: NodeId,
+        listed: Option<SocketAddr>,
+        state: &State,
+    ) -> Vec<String> {
+        let of_flags = self.founder(node).filter(|_| listed.is_none()).map(|(_, url)| url.clone());
+        let of_address = || listed.or(self.address(node)).map(|it| format!("udp://{it}"));
+        state
+            .seat(node)
+            .map_or_else(|| Vec::from_iter(of_flags.or_else(of_address)), |it| it.peer_urls)
+    }
+
+    /// Returns what a roster lists for a member at `address`: nothing, if all cluster files have that.
+    pub fn listed_address(&self, node: NodeId, address: SocketAddr) -> Option<SocketAddr> {
+        Some(address)
+            .filter(|_| !self.cluster.is_founder(node) || self.address(node) != Some(address))
+    }
+
+    pub fn cluster(&self) -> &Cluster {
+        &self.cluster
+    }
+
+    fn founder(&self, node: NodeId) -> Option<&(String, String)> {
+        self.names.founders.get(usize::from(node.0).checked_sub(1)?)
     }
 
     /// The last known URLs at which a member serves clients.
@@ -134,6 +172,11 @@ impl Members {
         }
     }
 
+    /// Lets the next call of [`Front::statuses`] send new requests.
+    pub(super) async fn forget_statuses(&self) {
+        *self.last.lock().await = None;
+    }
+
     pub(super) fn quota_bytes(&self) -> u64 {
         self.quota_bytes.load(Ordering::Relaxed)
     }
@@ -142,6 +185,7 @@ impl Members {
     pub(super) fn describe(&self) -> status::Front {
         let urls = &locked(&self.known).urls;
         status::Front {
+            name: self.names.own.clone(),
             client_urls: urls[&self.node.0].clone(),
             member_urls: urls.iter().map(|(id, urls)| (id.to_string(), urls.clone())).collect(),
             quota_bytes: Some(self.own_quota_bytes),
@@ -199,7 +243,7 @@ impl Front {
             return statuses.clone();
         }
         let status = async |node| {
-            let (sent, reply) = (Instant::now(), self.ask(node, None).await);
+            let (sent, reply) = (Instant::now(), self.ask(node, None, Question::Status).await);
             let json = reply.and_then(|done| match done {
                 Done::Status(json) => Some(json),
                 _ => None,
@@ -224,7 +268,7 @@ impl Front {
         let roster = self.state().roster.clone()?;
         let silent = locked(&self.members.known).silent.clone();
         let others = roster.members.iter().filter(|it| *it != self.node && !silent.contains(it));
-        let left_ms = async |node| match self.ask(node, Some(query)).await? {
+        let left_ms = async |node| match self.ask(node, None, Question::Timer(query)).await? {
             Done::Found(bytes) => Some(u64::from_le_bytes(bytes[..].try_into().ok()?)),
             _ => None,
         };

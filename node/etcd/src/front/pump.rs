@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeMap, HashMap};
 use std::io;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use node::client::{Cause, Done, Outcome};
-use node::internal::{Proposer, Unfinished};
-use node::kv::mvcc::{Receipt, TimerQuery, Upgrade};
+use node::internal::{Proposer, Question, Unfinished};
+use node::kv::mvcc::{Receipt, Upgrade};
 use node::protocol::{Index, NodeId};
 use tokio::io::Interest;
 use tokio::net::UdpSocket;
@@ -27,8 +28,8 @@ const BARRIERS_MAX: usize = 2;
 
 pub enum Order {
     Request(Request, Caller),
-    /// Asks a member for its status, or for a timer.
-    Ask(NodeId, Option<TimerQuery>, oneshot::Sender<Done>),
+    /// Asks a node, which may run at this address.
+    Ask(NodeId, Option<SocketAddr>, Question, oneshot::Sender<Done>),
     /// The node has stopped, so no further state will come.
     Stop,
 }
@@ -140,10 +141,10 @@ impl Pump {
         self.count += 1;
         match order {
             Order::Request(request, caller) => self.request(request, caller),
-            Order::Ask(node, timer, reply) => {
+            Order::Ask(node, address, question, reply) => {
                 // The caller may have an earlier roster than the last one.
-                self.proposer.introduce(node, None);
-                self.proposer.ask(self.count, node, timer, members::TIMEOUT);
+                self.proposer.introduce(node, address);
+                self.proposer.ask(self.count, node, question, members::TIMEOUT);
                 self.asked.insert(self.count, reply);
             }
             Order::Stop => {
@@ -263,6 +264,9 @@ impl Pump {
             && state.leader.or(self.state.leader).is_some()
         {
             *locked(&self.front.leader_changed) = Instant::now();
+        }
+        if state.registry_version() != self.state.registry_version() {
+            self.front.member_id.store(state.member_id(self.front.node), Ordering::Relaxed);
         }
         *locked(&self.front.state) = state.clone();
         if state.roster != self.state.roster {

@@ -6,6 +6,11 @@ use node::kv::Store;
 use node::kv::mvcc::{Revision, View};
 use node::protocol::{Index, NodeId, Roster};
 
+use crate::users::Users;
+
+/// The start of the names of the items for raised alarms. The id of a member follows.
+pub const ALARMS: &[u8] = b"alarms/";
+
 /// Keeping one for long keeps all values that were replaced since, so no stream holds one while it waits.
 #[derive(Default)]
 pub struct State {
@@ -39,6 +44,23 @@ impl State {
     /// Panics at level 1: see [`Front::local`](super::Front::local).
     pub fn view(&self) -> View<'_> {
         self.store.view().expect("calls wait for level 2, from which there is no way back")
+    }
+
+    /// The users, if authentication is on.
+    pub fn enabled_users(&self) -> Option<Users<'_>> {
+        Some(Users(self.store.view()?.registry())).filter(|users| users.are_enabled())
+    }
+
+    /// The version of the registry; zero below level 3.
+    pub fn registry_version(&self) -> u64 {
+        self.store.view().map_or(0, |view| view.registry().version())
+    }
+
+    /// The ids for which clients have raised the alarm NOSPACE.
+    pub fn alarms(&self) -> impl Iterator<Item = u64> {
+        let registry = self.store.view().map(|view| view.registry()).filter(|it| it.version() > 0);
+        let items = registry.into_iter().flat_map(|registry| registry.starting_with(ALARMS));
+        items.filter_map(|(name, _)| str::from_utf8(&name[ALARMS.len()..]).ok()?.parse().ok())
     }
 
     /// The revision; zero at level 1.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use node::kv::mvcc::{LEVEL_MAX, Upgrade};
+use node::kv::mvcc::Upgrade;
 use node::protocol::NodeId;
 use tokio::time::sleep;
 use tracing::{info, warn};
@@ -34,12 +34,6 @@ pub(super) async fn run(front: Arc<Front>, asked_bytes: Option<u64>) {
     if !warned.is_empty() {
         info!("the cluster is at level 2");
     }
-    let (_, history_bytes) = front.state().view().history_bytes();
-    if asked_bytes.is_some_and(|asked_bytes| asked_bytes != history_bytes) {
-        warn!(
-            "--history-bytes has no effect: the cluster has had {history_bytes} since its upgrade"
-        );
-    }
     // Also without a client, so that serializable reads work if the quorum is lost later.
     while front.local().await.is_err() {
         sleep(PAUSE).await;
@@ -55,7 +49,7 @@ async fn attempt(front: &Front, upgrade: Upgrade) -> Option<String> {
         return Some("it has been in use; when all nodes run this release, run: kv upgrade".into());
     }
     let statuses = front.statuses(roster).await;
-    let is_old = |node: &NodeId| statuses.get(node).is_some_and(|it| it.level_max() < LEVEL_MAX);
+    let is_old = |node: &NodeId| statuses.get(node).is_some_and(|it| it.level_max() < 2);
     if let Some(node) = roster.members.iter().find(is_old) {
         return Some(format!("{node} runs an earlier release; start it with this one"));
     }

@@ -89,6 +89,10 @@ impl Watchers {
         let before = std::mem::replace(&mut registry.state, state.clone());
         let Registry { by_prefix, lengths, streams, watch_count, .. } = &mut *registry;
         let Some(view) = state.store.view().filter(|_| *watch_count > 0) else { return };
+        if before.registry_version() != view.registry().version() {
+            // Their rights may have changed.
+            streams.values().for_each(|inbox| inbox.wake.notify_one());
+        }
         let first = before.revision() + 1;
         let revisions: Option<Vec<&[Change]>> =
             (first..=view.revision()).map(|it| view.changes(it)).collect();

@@ -17,7 +17,7 @@ use super::meter::{Meter, RECEIVED_BYTES, SENT_BYTES};
 use super::pieces::{Encoding, Outgoing};
 use super::upload::Upload;
 use super::{Request, Response, grpc, json};
-use crate::api::Messages;
+use crate::api::{Client, Messages};
 use crate::error::{Error, Result};
 use crate::front::{Condition, Front, Share};
 
@@ -45,9 +45,10 @@ impl Call {
         Served: Future<Output = Result<Out>> + Send + 'static,
     >(
         self,
-        method: impl FnOnce(Arc<Front>, In) -> Served + Send + 'static,
+        method: impl FnOnce(Client, In) -> Served + Send + 'static,
     ) -> BoxFuture<'static, Response> {
         let (metered, admitted) = (self.meter.call(), self.admit());
+        let client = self.client();
         let Call { front, request, encoding, connection, .. } = self;
         let upload = Upload::new(request.into_body(), &front, &connection.eviction);
         let served = async move {
@@ -64,7 +65,7 @@ impl Call {
                     };
                     in_use = Some(connection.in_use());
                     RECEIVED_BYTES.fetch_add(In::encoded_len(&request) as u64, Relaxed);
-                    method(front.clone(), request).await
+                    method(client, request).await
                 } => result,
                 error = deadline(timeout) => Err(error),
             };
@@ -93,15 +94,15 @@ impl Call {
         Served: Future<Output = Result<Out>> + Send + 'static,
     >(
         self,
-        method: fn(Arc<Front>, In) -> Served,
+        method: fn(Client, In) -> Served,
     ) -> BoxFuture<'static, Response> {
         let (interruption, admitted) = (self.interruption(), self.admit_stream());
-        self.unary(move |front, request| async move {
+        self.unary(move |client, request| async move {
             let _permit = admitted?;
             tokio::select! {
                 biased;
                 error = interruption => Err(error),
-                result = method(front, request) => result,
+                result = method(client, request) => result,
             }
         })
     }
@@ -109,9 +110,10 @@ impl Call {
     /// Serves a method with streams of requests and responses.
     pub fn streaming<In: Incoming, Out: Outgoing>(
         self,
-        method: fn(Arc<Front>, Messages<In>) -> Messages<Out>,
+        method: fn(Client, Messages<In>) -> Messages<Out>,
     ) -> BoxFuture<'static, Response> {
         let admitted = self.admit().and_then(|timeout| Ok((timeout, self.admit_stream()?)));
+        let client = self.client();
         let (interruption, Call { front, request, encoding, meter, connection }) =
             (self.interruption(), self);
         let (timeout, permit) = match admitted {
@@ -135,7 +137,7 @@ impl Call {
         // A stream that has never had a response is of no use yet.
         let (mut in_use, of_stream) = (None, connection.clone());
         let outlet = Outlet { budget: front.events.clone(), connection };
-        let mut responses = method(front, requests).take_until(end.boxed());
+        let mut responses = method(client, requests).take_until(end.boxed());
         // Ends after the first error.
         let mut open = Some((permit, meter.stream()));
         let responses = stream::poll_fn(move |context| {
@@ -157,6 +159,12 @@ impl Call {
             Encoding::Grpc => ready(grpc::responses(responses, outlet)).boxed(),
             Encoding::Json => json::responses(responses, outlet).boxed(),
         }
+    }
+
+    fn client(&self) -> Client {
+        let names = ["token", "grpc-metadata-token", "authorization"];
+        let token = names.into_iter().find_map(|name| self.request.headers().get(name));
+        Client::new(self.front.clone(), token.map(|it| it.as_bytes()), self.connection.name.get())
     }
 
     /// Whether the client prefers an error to a node that is cut off, as Kubernetes does.

@@ -4,7 +4,7 @@
 use std::collections::HashMap;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicU64, AtomicUsize};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
@@ -31,6 +31,8 @@ pub struct Connections {
 pub struct Connection {
     /// Closes the connection.
     pub eviction: Arc<Notify>,
+    /// The user that the certificate of the client names.
+    pub name: OnceLock<Arc<str>>,
     /// The start of [`Connections`], from which the times count.
     started: Instant,
     opened_ms: u64,
@@ -74,6 +76,7 @@ impl Connections {
         let (started, (eviction, used_ms, calls)) = (self.started, Default::default());
         let connection = Arc::new(Connection {
             eviction,
+            name: OnceLock::new(),
             started,
             opened_ms: elapsed_ms(started),
             used_ms,

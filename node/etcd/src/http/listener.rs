@@ -201,6 +201,9 @@ impl Port {
             match self.tls.clone() {
                 Some(tls) => {
                     let stream = Box::pin(timeout(HANDSHAKE, tls.accept(stream, from))).await??;
+                    tls.user(&stream)
+                        .into_iter()
+                        .for_each(|name| _ = connection.name.set(name.into()));
                     Box::pin(self.exchange(stream, connection.clone())).await
                 }
                 None => Box::pin(self.exchange(stream, connection.clone())).await,

@@ -134,9 +134,15 @@ impl Outgoing for ResponseOp {
 }
 
 impl Outgoing for proto::AlarmResponse {}
+impl Outgoing for proto::AuthRoleGetResponse {}
+impl Outgoing for proto::AuthRolesResponse {}
+impl Outgoing for proto::AuthStatusResponse {}
+impl Outgoing for proto::AuthUserListResponse {}
+impl Outgoing for proto::AuthenticateResponse {}
 impl Outgoing for proto::CampaignResponse {}
 impl Outgoing for proto::Empty {}
 impl Outgoing for proto::Event {}
+impl Outgoing for proto::HashResponse {}
 impl Outgoing for proto::HeaderResponse {}
 impl Outgoing for proto::HealthCheckResponse {}
 impl Outgoing for proto::KeyValue {}
@@ -145,6 +151,7 @@ impl Outgoing for proto::LeaseLeasesResponse {}
 impl Outgoing for proto::LeaseResponse {}
 impl Outgoing for proto::LeaseTimeToLiveResponse {}
 impl Outgoing for proto::LockResponse {}
+impl Outgoing for proto::MemberAddResponse {}
 impl Outgoing for proto::MemberListResponse {}
 impl Outgoing for proto::PutResponse {}
 impl Outgoing for proto::SnapshotResponse {}

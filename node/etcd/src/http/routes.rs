@@ -12,7 +12,7 @@ use super::listener::Port;
 use super::meter::Meter;
 use super::pieces::Encoding;
 use super::{Request, Response, Scope, grpc, health, json};
-use crate::api::{cluster, election, kv, lease, lock, snapshot, watch};
+use crate::api::{auth, cluster, election, kv, lease, lock, maintenance, snapshot, watch};
 use crate::error::Error;
 
 /// A method of the API.
@@ -34,7 +34,7 @@ const fn route(
 }
 
 #[rustfmt::skip]
-static ROUTES: [Route; 26] = [
+static ROUTES: [Route; 48] = [
     route("/etcdserverpb.KV/Range", &["kv/range"], |call| call.unary(kv::range)),
     route("/etcdserverpb.KV/Put", &["kv/put"], |call| call.unary(kv::put)),
     route("/etcdserverpb.KV/Txn", &["kv/txn"], |call| call.unary(kv::txn)),
@@ -46,14 +46,36 @@ static ROUTES: [Route; 26] = [
     route("/etcdserverpb.Lease/LeaseKeepAlive", &["lease/keepalive"], |call| call.streaming(lease::keep_alive)),
     route("/etcdserverpb.Lease/LeaseTimeToLive", &["lease/timetolive", "kv/lease/timetolive"], |call| call.unary(lease::time_to_live)),
     route("/etcdserverpb.Lease/LeaseLeases", &["lease/leases", "kv/lease/leases"], |call| call.unary(lease::list)),
-    route("/etcdserverpb.Cluster/MemberList", &["cluster/member/list"], |call| call.unary(cluster::members)),
-    route("/etcdserverpb.Maintenance/Status", &["maintenance/status"], |call| call.unary(cluster::status)),
-    route("/etcdserverpb.Maintenance/Alarm", &["maintenance/alarm"], |call| call.unary(cluster::alarm)),
-    route("/etcdserverpb.Maintenance/Defragment", &["maintenance/defragment"], |call| call.unary(cluster::nothing)),
+    route("/etcdserverpb.Cluster/MemberList", &["cluster/member/list"], |call| call.unary(cluster::list)),
+    route("/etcdserverpb.Cluster/MemberAdd", &["cluster/member/add"], |call| call.unary(cluster::add)),
+    route("/etcdserverpb.Cluster/MemberRemove", &["cluster/member/remove"], |call| call.unary(cluster::remove)),
+    route("/etcdserverpb.Cluster/MemberUpdate", &["cluster/member/update"], |call| call.unary(cluster::update)),
+    route("/etcdserverpb.Cluster/MemberPromote", &["cluster/member/promote"], |call| call.unary(cluster::promote)),
+    route("/etcdserverpb.Maintenance/Status", &["maintenance/status"], |call| call.unary(maintenance::status)),
+    route("/etcdserverpb.Maintenance/Alarm", &["maintenance/alarm"], |call| call.unary(maintenance::alarm)),
+    route("/etcdserverpb.Maintenance/Defragment", &["maintenance/defragment"], |call| call.unary(maintenance::defragment)),
+    route("/etcdserverpb.Maintenance/Hash", &["maintenance/hash"], |call| call.unary(maintenance::hash)),
+    route("/etcdserverpb.Maintenance/HashKV", &["maintenance/hashkv"], |call| call.unary(maintenance::hash_keys)),
+    route("/etcdserverpb.Maintenance/MoveLeader", &["maintenance/transfer-leadership"], |call| call.unary(cluster::move_leader)),
     route("/etcdserverpb.Maintenance/Snapshot", &["maintenance/snapshot"], |call| call.streaming(snapshot::snapshot)),
-    route("/etcdserverpb.Auth/Authenticate", &["auth/authenticate"], |call| call.unary(cluster::authenticate)),
-    route("/etcdserverpb.Auth/AuthStatus", &["auth/status"], |call| call.unary(cluster::nothing)),
-    route("/grpc.health.v1.Health/Check", &[], |call| call.unary(cluster::health)),
+    route("/etcdserverpb.Auth/Authenticate", &["auth/authenticate"], |call| call.unary(auth::authenticate)),
+    route("/etcdserverpb.Auth/AuthEnable", &["auth/enable"], |call| call.unary(auth::enable)),
+    route("/etcdserverpb.Auth/AuthDisable", &["auth/disable"], |call| call.unary(auth::disable)),
+    route("/etcdserverpb.Auth/AuthStatus", &["auth/status"], |call| call.unary(auth::status)),
+    route("/etcdserverpb.Auth/UserAdd", &["auth/user/add"], |call| call.unary(auth::add_user)),
+    route("/etcdserverpb.Auth/UserGet", &["auth/user/get"], |call| call.unary(auth::get_user)),
+    route("/etcdserverpb.Auth/UserList", &["auth/user/list"], |call| call.unary(auth::list_users)),
+    route("/etcdserverpb.Auth/UserDelete", &["auth/user/delete"], |call| call.unary(auth::delete_user)),
+    route("/etcdserverpb.Auth/UserChangePassword", &["auth/user/changepw"], |call| call.unary(auth::change_password)),
+    route("/etcdserverpb.Auth/UserGrantRole", &["auth/user/grant"], |call| call.unary(auth::grant_role)),
+    route("/etcdserverpb.Auth/UserRevokeRole", &["auth/user/revoke"], |call| call.unary(auth::revoke_role)),
+    route("/etcdserverpb.Auth/RoleAdd", &["auth/role/add"], |call| call.unary(auth::add_role)),
+    route("/etcdserverpb.Auth/RoleGet", &["auth/role/get"], |call| call.unary(auth::get_role)),
+    route("/etcdserverpb.Auth/RoleList", &["auth/role/list"], |call| call.unary(auth::list_roles)),
+    route("/etcdserverpb.Auth/RoleDelete", &["auth/role/delete"], |call| call.unary(auth::delete_role)),
+    route("/etcdserverpb.Auth/RoleGrantPermission", &["auth/role/grant"], |call| call.unary(auth::grant_permission)),
+    route("/etcdserverpb.Auth/RoleRevokePermission", &["auth/role/revoke"], |call| call.unary(auth::revoke_permission)),
+    route("/grpc.health.v1.Health/Check", &[], |call| call.unary(maintenance::health)),
     route("/v3lockpb.Lock/Lock", &["lock/lock"], |call| call.waiting(lock::lock)),
     route("/v3lockpb.Lock/Unlock", &["lock/unlock"], |call| call.unary(lock::unlock)),
     route("/v3electionpb.Election/Campaign", &["election/campaign"], |call| call.waiting(election::campaign)),

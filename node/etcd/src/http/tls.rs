@@ -75,6 +75,13 @@ impl Tls {
         })
     }
 
+    /// Returns the user that the certificate of a client names. As in etcd, only with `--client-cert-auth`.
+    pub fn user(&self, stream: &TlsStream<TcpStream>) -> Option<String> {
+        let chain =
+            stream.get_ref().1.peer_certificates().filter(|_| self.files.client_cert_auth)?;
+        trust::common_name(chain.first()?).filter(|name| !name.is_empty())
+    }
+
     fn current(&self) -> TlsAcceptor {
         let mut loaded = locked(&self.loaded);
         if loaded.checked.elapsed() > INTERVAL {

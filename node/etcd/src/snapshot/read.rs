@@ -1,19 +1,22 @@
-//! Reads the current keys and the leases of a snapshot, or of the file `member/snap/db` of a stopped etcd.
+//! Reads the current keys, the leases and the users of a snapshot, or of the file `member/snap/db` of a stopped etcd.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::fs::File;
 use std::io::{self, ErrorKind, Read};
 use std::ops::ControlFlow::{Break, Continue};
-use std::path::Path;
 
-use node::internal::Head;
-use node::kv::mvcc::{LeaseId, Revision};
+use node::internal::{Head, put_bytes};
+use node::kv::mvcc::{GUARD, LeaseId, Revision};
 use prost::Message;
 use ring::digest::{Context, SHA256};
 
 use super::bolt::Reader;
-use super::{COMPACTIONS, DELETION, HASH_BYTES, KEYS, LEASES, META, POSITION_BYTES, StoredLease};
+use super::{
+    AUTH, AUTH_REVISION, COMPACTIONS, DELETION, ENABLED, HASH_BYTES, KEYS, KINDS, LEASES, META,
+    POSITION_BYTES, StoredLease,
+};
 use crate::proto::KeyValue;
+use crate::users::{REVISION, item};
 
 /// A file of bbolt has a multiple of this size.
 const SECTOR_BYTES: u64 = 512;
@@ -22,8 +25,8 @@ const SECTOR_BYTES: u64 = 512;
 pub struct Snapshot(Reader);
 
 impl Snapshot {
-    pub fn open(path: &Path) -> io::Result<Snapshot> {
-        let mut file = File::open(path)?;
+    /// `file`: at its start.
+    pub fn open(mut file: File) -> io::Result<Snapshot> {
         if file.try_lock_shared().is_err_and(|it| matches!(it, std::fs::TryLockError::WouldBlock)) {
             return Err(invalid("a running etcd writes to it"));
         }
@@ -59,16 +62,29 @@ impl Snapshot {
             leases.push((LeaseId(id), ttl_s.max(1) as u64));
             Ok(Continue(()))
         })?;
-        Ok(Head { revision, leases })
+        Ok(Head { revision, leases, users: self.users()? })
     }
 
-    pub fn has_authentication(&self) -> io::Result<bool> {
-        let mut is_enabled = false;
-        self.0.visit("auth", &mut |name, value| {
-            is_enabled |= name == b"authEnabled" && value == [1];
+    /// Returns the users and roles as the [`Head`] has them; nothing if there are none.
+    pub fn users(&self) -> io::Result<Vec<u8>> {
+        let (mut items, mut block) = (BTreeMap::new(), Vec::new());
+        for (bucket, kind) in KINDS {
+            self.0.visit(bucket, &mut |name, stored| {
+                items.insert(item(kind, name), stored.to_vec());
+                Ok(Continue(()))
+            })?;
+        }
+        let has_any = !items.is_empty();
+        self.0.visit(AUTH, &mut |name, value| {
+            match (name, value) {
+                (ENABLED, [1]) => _ = items.insert(GUARD.into(), Vec::new()),
+                (AUTH_REVISION, _) if has_any => _ = items.insert(REVISION.into(), value.into()),
+                _ => {}
+            }
             Ok(Continue(()))
         })?;
-        Ok(is_enabled)
+        items.into_iter().flat_map(<[_; 2]>::from).for_each(|field| put_bytes(&mut block, &field));
+        Ok(block)
     }
 
     /// Passes the newest version of each key to `take`. Keeps the names of the keys in memory, but no values.

@@ -9,8 +9,12 @@ use prost::Message;
 use ring::digest::{Context, SHA256};
 
 use super::bolt::{Meta, Writer};
-use super::{COMPACTIONS, DELETION, HASH_BYTES, KEYS, LEASES, META, StoredLease, position};
+use super::{
+    AUTH, AUTH_REVISION, COMPACTIONS, DELETION, ENABLED, HASH_BYTES, KEYS, KINDS, LEASES, META,
+    StoredLease, position,
+};
 use crate::proto::KeyValue;
+use crate::users::Users;
 
 /// The most keys that are sorted at once. Each further batch reads all keys again.
 const BATCH_MAX: usize = 1 << 18;
@@ -46,9 +50,15 @@ impl<'a> Layout<'a> {
 
 fn put_buckets(view: View<'_>, out: impl Write, meta: Meta) -> io::Result<Meta> {
     let mut file = Writer::new(out, meta)?;
-    for name in ["alarm", "auth", "authRoles", "authUsers", "cluster"] {
-        file.bucket(name, std::iter::empty())?;
+    file.bucket("alarm", std::iter::empty())?;
+    let users = Users(view.registry());
+    let flag = (ENABLED.into(), vec![users.are_enabled().into()]);
+    let revision = (AUTH_REVISION.into(), users.revision().to_be_bytes().into());
+    file.bucket(AUTH, [flag, revision].into_iter())?;
+    for (bucket, kind) in KINDS {
+        file.bucket(bucket, users.all(kind).map(|(name, stored)| (name.into(), stored.into())))?;
     }
+    file.bucket("cluster", std::iter::empty())?;
     file.bucket(KEYS, changes(view))?;
     let mut leases = Vec::from_iter(view.leases_from(Index::ZERO).map(|(id, lease)| {
         let stored = StoredLease { id: id.0, ttl_s: lease.ttl_s as i64 };

@@ -20,9 +20,10 @@ pub type Failure = (Code, String);
 
 #[derive(Clone)]
 pub struct Client {
-    sender: SendRequest<Bytes>,
+    pub sender: SendRequest<Bytes>,
     pub requires_leader: bool,
     pub encoding: &'static str,
+    pub token: Option<String>,
 }
 
 pub struct Call {
@@ -44,7 +45,7 @@ impl Client {
         let (sender, connection) =
             builder.initial_connection_window_size(1 << 30).handshake(stream).await?;
         tokio::spawn(connection);
-        Ok(Client { sender, requires_leader: false, encoding: "identity" })
+        Ok(Client { sender, requires_leader: false, encoding: "identity", token: None })
     }
 
     /// Starts a call. `method`: its path, without the package if that is `etcdserverpb`.
@@ -54,6 +55,7 @@ impl Client {
             .header("content-type", "application/grpc")
             .header("grpc-encoding", self.encoding)
             .header("hasleader", self.requires_leader.to_string());
+        let request = self.token.iter().fold(request, |it, token| it.header("token", token));
         let mut sender = self.sender.clone().ready().await.map_err(broken)?;
         let (response, requests) =
             sender.send_request(request.body(()).unwrap(), false).map_err(broken)?;

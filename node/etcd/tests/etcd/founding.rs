@@ -15,14 +15,14 @@ use crate::proto::*;
 use crate::tls::authority;
 
 /// The flags of three members, at an address that no other test has.
-struct Founders {
-    dir: tempfile::TempDir,
-    ip: String,
-    members: String,
+pub struct Founders {
+    pub dir: tempfile::TempDir,
+    pub ip: String,
+    pub members: String,
 }
 
 impl Founders {
-    fn new(scheme: &str) -> Founders {
+    pub fn new(scheme: &str) -> Founders {
         let ip = node::internal::private_ip().unwrap().to_string();
         let members = [("b", 2381), ("a", 2380), ("c", 2382)];
         let members =
@@ -30,17 +30,17 @@ impl Founders {
         Founders { dir: tempfile::tempdir().unwrap(), ip, members }
     }
 
-    fn launch(&self, name: &str, more: &[&str]) -> Node {
+    pub fn launch(&self, name: &str, more: &[&str]) -> Node {
         let own = ["--name", name, "--initial-cluster", &self.members];
         Node::launch(self.dir.path(), &[&own[..], &ANY_PORT, more].concat())
     }
 
-    async fn start_all(&self, more: &[&str]) -> Vec<Node> {
+    pub async fn start_all(&self, more: &[&str]) -> Vec<Node> {
         join_all(["a", "b", "c"].map(|name| self.launch(name, more).serving())).await
     }
 
     /// Writes `NAME.crt` and `NAME.key`, and the certificate of their own authority as `NAME.ca`.
-    fn certify(&self, name: &str) {
+    pub fn certify(&self, name: &str) {
         let (issuer, key) = (authority(name), KeyPair::generate().unwrap());
         let own =
             CertificateParams::new([self.ip.clone()]).unwrap().signed_by(&key, &issuer).unwrap();
@@ -52,7 +52,7 @@ impl Founders {
     }
 }
 
-async fn logs(node: &Node, words: &str) {
+pub async fn logs(node: &Node, words: &str) {
     eventually(words, async || node.log().find(words)).await;
 }
 

@@ -5,13 +5,16 @@ mod cluster;
 mod export;
 mod failures;
 mod founding;
+mod history;
 mod input;
 mod limits;
 mod locks;
+mod members;
 #[path = "../../src/proto.rs"]
 mod proto;
 mod releases;
 mod snapshots;
 mod start;
 mod tls;
+mod users;
 mod watches;

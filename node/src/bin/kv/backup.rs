@@ -132,9 +132,10 @@ impl Kv {
         let (mut progress, mut size_bytes, mut left_out) = (Progress::new(), 0, 0);
         let mut page = self.first_page(group, pages::OF_LEVEL_2)?;
         let (revision, _) = pages::split(&page.pairs).map_err(malformed)?;
-        let leases = self.read_leases(page.index)?;
-        let has_leases = leases.is_some();
-        writer.set_head(&Head { revision, leases: leases.unwrap_or_default() });
+        let leases = self.read_list(page.index | pages::OF_LEASES, pages::LEASE_BYTES)?;
+        let (has_leases, users) = (leases.is_some(), self.read_users(page.index)?);
+        let leases = pages::leases(&leases.unwrap_or_default()).collect();
+        writer.set_head(&Head { revision, leases, users });
         while let (_, piece @ [_, ..]) = pages::split(&page.pairs).map_err(malformed)? {
             for pair in node::internal::stamped(&joiner.add(piece)) {
                 let (key, stamp, value) = pair.map_err(malformed)?;
@@ -156,14 +157,20 @@ impl Kv {
         Ok(is_complete.then_some(Copied { size_bytes, level_2: Some((revision, left_out)) }))
     }
 
-    /// Returns the leases of the copy with this index. None if the node has lost it, or is of release 7925483.
-    fn read_leases(&mut self, index: u64) -> Result<Option<Vec<(LeaseId, u64)>>, Stop> {
-        let (group, index, mut leases) = (GroupId(0), index | pages::OF_LEASES, Vec::new());
+    /// Returns the users of the copy with this index.
+    fn read_users(&mut self, index: u64) -> Result<Vec<u8>, Stop> {
+        Ok(self.read_list(index | pages::OF_LEASES | pages::OF_LEVEL_2, 1)?.unwrap_or_default())
+    }
+
+    /// Joins the pages for this index and its flags, which have items of `item_bytes`. None if the node has lost
+    /// the copy, or is of release 7925483.
+    fn read_list(&mut self, index: u64, item_bytes: usize) -> Result<Option<Vec<u8>>, Stop> {
+        let (group, mut all) = (GroupId(0), Vec::new());
         loop {
-            let from = &(leases.len() as u64).to_le_bytes();
+            let from = &((all.len() / item_bytes) as u64).to_le_bytes();
             match self.client.run(Request::Page { group, index, from }) {
-                Outcome::Ok(Done::Page(page)) if page.pairs.is_empty() => return Ok(Some(leases)),
-                Outcome::Ok(Done::Page(page)) => leases.extend(pages::leases(&page.pairs)),
+                Outcome::Ok(Done::Page(page)) if page.pairs.is_empty() => return Ok(Some(all)),
+                Outcome::Ok(Done::Page(page)) => all.extend(page.pairs),
                 Outcome::Ok(_) | Outcome::Fail(Failure::Missing) => return Ok(None),
                 _ => {
                     return Err(Stop::failed(

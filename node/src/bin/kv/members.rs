@@ -19,11 +19,10 @@ use std::time::{Duration, Instant};
 use node::client::{
     Cause, Cluster, Completion, Done, Mismatch, Outcome, Pipeline, Request, Secret,
 };
-use node::internal::ClusterId;
+use node::internal::view::{Refused, View};
 use node::internal::{MemberCommand, counted};
 use node::protocol::{DiskId, Member, Members, Roster};
 use node::wire::{GroupId, NodeId};
-use serde::Deserialize;
 use serde_json::json;
 
 use super::{INDETERMINATE, Kv, Report, Stop};
@@ -109,69 +108,6 @@ fn report(nodes: &[NodeId], what: &str, roster: u32) -> Report {
     let ids: Vec<u16> = nodes.iter().map(|node| node.0).collect();
     let text = format!("{} {what}: roster {roster}", NodeId::list(nodes));
     Report::done(text, json!({"nodes": ids, "roster": roster}))
-}
-
-/// The members of a group as one node knows them, and the state of this node.
-#[derive(Clone, Deserialize)]
-struct View {
-    roster: u32,
-    members: Vec<Listed>,
-    refused: Option<Refused>,
-    disk: String,
-    /// None until the node knows its cluster.
-    #[serde(default = "unnamed")]
-    cluster_id: Option<String>,
-    is_founder: bool,
-    leads: bool,
-    /// Whether the node exchanges messages with a majority of the members.
-    connected: bool,
-    accepted: u64,
-    /// None if the program of the node does not report it.
-    applied: Option<u64>,
-    /// The highest level that the program of the node supports; zero for one that knows no levels.
-    #[serde(default)]
-    level_max: u8,
-    /// None at level 1.
-    revision: Option<i64>,
-}
-
-#[derive(Clone, Deserialize)]
-struct Listed {
-    node: u16,
-    disk: String,
-    votes: bool,
-    address: Option<SocketAddr>,
-}
-
-#[derive(Clone, Deserialize)]
-struct Refused {
-    reason: String,
-    why: String,
-}
-
-impl View {
-    fn members(&self) -> Vec<Member> {
-        let member = |Listed { node, disk, votes, address }: &Listed| Member {
-            node: NodeId(*node),
-            disk: disk_of(disk),
-            votes: *votes,
-            address: *address,
-        };
-        self.members.iter().map(member).collect()
-    }
-
-    fn member(&self, node: NodeId) -> Option<Member> {
-        self.members().into_iter().find(|member| member.node == node)
-    }
-}
-
-/// Returns the cluster id of a node whose release has none.
-fn unnamed() -> Option<String> {
-    Some(ClusterId::UNNAMED.to_string())
-}
-
-fn disk_of(digits: &str) -> DiskId {
-    DiskId(u32::from_str_radix(digits, 16).unwrap_or_default())
 }
 
 type Views = BTreeMap<NodeId, View>;
@@ -540,7 +476,7 @@ impl Operator<'_> {
                     continue;
                 };
                 levels::check(*node, running, &view)?;
-                let disk = disk_of(&running.disk);
+                let disk = running.disk();
                 if listed.is_some_and(|member| member.disk == disk) {
                     continue;
                 }
@@ -661,7 +597,7 @@ impl Operator<'_> {
 
 /// Returns the view of a member, if it runs on the listed disk.
 fn views_of<'a>(views: &'a Views, member: &Member) -> Option<&'a View> {
-    views.get(&member.node).filter(|view| disk_of(&view.disk) == member.disk)
+    views.get(&member.node).filter(|view| view.disk() == member.disk)
 }
 
 /// Returns a message that names the voters that are not in `views`; none if a majority is there.

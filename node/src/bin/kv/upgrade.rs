@@ -2,7 +2,7 @@
 
 use node::client::Cause;
 use node::internal::{Proposer, Unfinished};
-use node::kv::mvcc::{HISTORY_BYTES, LEVEL_MAX, Receipt, Revision, Upgrade};
+use node::kv::mvcc::{HISTORY_BYTES, Receipt, Revision, Upgrade};
 use serde_json::json;
 
 use super::{Kv, Report, Stop};
@@ -17,10 +17,10 @@ impl Kv {
             }
             (false, None) => "the cluster is already at level 2; nothing has changed",
             (false, Some(_)) => {
-                "the cluster is already at level 2; nothing has changed, not even the size of its history"
+                "the cluster is already at level 2; nothing has changed; for another size of the history, start quorate-etcd with --history-bytes"
             }
         };
-        let json = json!({"level": LEVEL_MAX, "revision": revision, "changed": is_raised});
+        let json = json!({"level": 2, "revision": revision, "changed": is_raised});
         Ok(Report::done(text.to_owned(), json))
     }
 
@@ -30,7 +30,7 @@ impl Kv {
         if let Some(revision) = self.revision()? {
             return Ok((revision, false));
         }
-        self.check_members_for_upgrade()?;
+        self.check_members_for_level(2)?;
         let mut proposer = self.proposer()?;
         proposer.upgrade(0, Upgrade { history_bytes });
         match self.finished(&mut proposer).1 {

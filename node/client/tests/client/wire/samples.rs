@@ -62,6 +62,16 @@ fn nodes() -> Vec<Sample> {
             Message::Accept { ballot, index, entries: upgrade(), decided: Index(200) },
         ),
         of(
+            "accept-level-3",
+            "ballot 11, index 8, decided 8, count 4, end of entry 4, tag of the command *",
+            Message::Accept {
+                ballot,
+                index,
+                entries: Entries::of([&b"\x1a"[..]]),
+                decided: Index(200),
+            },
+        ),
+        of(
             "pulled-upgrade",
             "ballot 11, accepted ballot 11, index 8, count 4, end of entry 4, upgrade *",
             Message::Pulled { ballot, accepted_ballot, index, entries: upgrade(), last: true },

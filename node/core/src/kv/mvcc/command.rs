@@ -13,11 +13,14 @@
 //! | 23 | join | count, then the index of each part. Together they are a tag and its fields |
 //! | 24 | advance | revision; 1 byte, whether the map must be empty |
 //! | 25 | load | count, then each key, stamp and value |
+//! | 26 | register, of level 3 | version, or -1; count, then each name, 1 byte, and a value if that is 1 |
+//! | 27 | checked, of level 3 | version, revision; the tag and the fields of a transaction or a revocation |
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use super::{
-    KEY_BYTES_MAX, LEVEL_MAX, LeaseId, PART_BYTES_MAX, REVISION_MAX, Revision, Stamp, Txn,
+    Check, Edit, KEY_BYTES_MAX, LeaseId, PART_BYTES_MAX, REVISION_MAX, Revision, Stamp, Txn,
 };
 use crate::bytes::{Reader, put_bytes, put_count};
 use crate::command::SessionId;
@@ -100,6 +103,14 @@ pub enum Operation<'a> {
     /// For a restore: adds absent keys with their compacted stamps, without a revision or an event. Leaves
     /// out those whose lease has ended.
     Load(Vec<(&'a [u8], Stamp, &'a [u8])>),
+    /// Edits the registry, unless it has another version than this one. The first raises the store to level 3,
+    /// and must not be joined from parts: see [`Command::has_level_3`].
+    Register {
+        version: Option<u64>,
+        edits: Vec<Edit<'a>>,
+    },
+    /// A transaction or a revocation whose rights were checked.
+    Checked(Check, Box<Operation<'a>>),
 }
 
 impl Upgrade {
@@ -108,14 +119,14 @@ impl Upgrade {
 
     /// Encodes the tag, the level in 1 byte, and the size of the history.
     pub fn encode(&self) -> Vec<u8> {
-        [Upgrade::TAG, &[LEVEL_MAX], &self.history_bytes.to_le_bytes()].concat()
+        [Upgrade::TAG, &[2], &self.history_bytes.to_le_bytes()].concat()
     }
 
     pub fn decode(entry: &[u8]) -> Result<Upgrade, Malformed> {
         let mut from = Reader(entry.strip_prefix(Upgrade::TAG).ok_or(Malformed)?);
         let (level, history_bytes) = (from.u8()?, from.u64()?);
         from.end()?;
-        if level == LEVEL_MAX { Ok(Upgrade { history_bytes }) } else { Err(Malformed) }
+        if level == 2 { Ok(Upgrade { history_bytes }) } else { Err(Malformed) }
     }
 
     /// Whether one of `entries` is an upgrade.
@@ -150,6 +161,12 @@ impl<'a> Command<'a> {
         Ok(Command { session, number, acknowledged, operation: Operation::read(tag, from)? })
     }
 
+    /// Whether one of `entries` is a command of level 3. Messages and records with one are marked, like those
+    /// with an [`Upgrade`].
+    pub fn has_level_3(entries: &Entries) -> bool {
+        entries.iter().any(|entry| matches!(entry, [26 | 27, ..]))
+    }
+
     /// Returns the key that a transaction compares or changes first, without decoding the rest.
     pub(in super::super) fn first_key(entry: &[u8]) -> Option<&[u8]> {
         let (_ticket, txn) = entry.strip_prefix(&[16])?.split_at_checked(3 * 8)?;
@@ -163,6 +180,7 @@ impl<'a> Operation<'a> {
         match self {
             Operation::Txn(txn) => txn.may_put(),
             Operation::Grant { .. } | Operation::Part(_) | Operation::Load(_) => true,
+            Operation::Checked(_, operation) => operation.needs_space(),
             _ => false,
         }
     }
@@ -205,7 +223,24 @@ impl<'a> Operation<'a> {
                     put_bytes(bytes, value);
                 }
             }
+            Operation::Register { version, edits } => {
+                head(26, &[version.map_or(-1, |version| version as i64)]);
+                put_count(bytes, edits.len());
+                for (name, value) in edits {
+                    put_bytes(bytes, name);
+                    bytes.push(u8::from(value.is_some()));
+                    value.iter().for_each(|value| put_bytes(bytes, value));
+                }
+            }
+            Operation::Checked(check, operation) => operation.encode_checked(*check, bytes),
         }
+    }
+
+    /// Encodes this operation as the inner one of an [`Operation::Checked`].
+    pub fn encode_checked(&self, Check { version, revision }: Check, bytes: &mut Vec<u8>) {
+        bytes.push(27);
+        bytes.extend_from_slice([version, revision as u64].map(u64::to_le_bytes).as_flattened());
+        self.encode(bytes);
     }
 
     /// Decodes what `encode` writes.
@@ -230,6 +265,21 @@ impl<'a> Operation<'a> {
                 25 => Operation::Load(from.list(|from| {
                     Ok((from.bytes()?, Stamp::decode(&from.array()?), from.bytes()?))
                 })?),
+                26 => Operation::Register {
+                    version: match from.i64()? {
+                        -1 => None,
+                        version => Some(version as u64),
+                    },
+                    edits: from.list(|from| {
+                        Ok((from.bytes()?, from.flag()?.then(|| from.bytes()).transpose()?))
+                    })?,
+                },
+                27 => match (Check { version: from.u64()?, revision: from.i64()? }, from.rest()) {
+                    (check, inner @ [16 | 20, ..]) => {
+                        Operation::Checked(check, Operation::decode(inner)?.into())
+                    }
+                    _ => return Err(Malformed),
+                },
                 _ => return Err(Malformed),
             };
         from.end()?;

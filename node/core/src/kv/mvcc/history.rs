@@ -49,7 +49,9 @@ pub(super) struct History {
     size_bytes: u64,
     charged_bytes: u64,
     pub image_bytes: u64,
+    /// The limit of this replica, and that of the cluster for replicas without their own.
     pub size_bytes_max: u64,
+    pub default_bytes: u64,
 }
 
 impl Change {
@@ -92,9 +94,35 @@ impl History {
             charged_bytes: 0,
             image_bytes: image_bytes(&[]),
             size_bytes_max,
+            default_bytes: size_bytes_max,
         };
         changes.into_iter().for_each(|changes| history.push(changes.into()));
         history
+    }
+
+    /// Returns a history with the same limits that starts with a revision without changes.
+    pub fn emptied(&self, newest: Revision) -> History {
+        let history = History::new(newest, Some(Vec::new()), self.size_bytes_max);
+        History { default_bytes: self.default_bytes, ..history }
+    }
+
+    /// Sets the limit of this replica. What exceeds it becomes [surplus](History::surplus).
+    pub fn limit(&mut self, size_bytes_max: u64) {
+        self.size_bytes_max = size_bytes_max;
+        let charges = self.revisions.iter().map(|(changes, _)| self.charge(size_of_all(changes)));
+        self.charged_bytes = charges.sum();
+    }
+
+    /// Adds the revision before the first, if there is room for it. Returns whether there was.
+    pub fn prepend(&mut self, changes: Arc<[Change]>) -> bool {
+        let size_bytes = size_of_all(&changes);
+        let has_room = self.size_bytes + size_bytes <= self.size_bytes_max;
+        if has_room {
+            self.size_bytes += size_bytes;
+            self.charged_bytes += self.charge(size_bytes);
+            self.revisions.push_front(with_order(changes));
+        }
+        has_room
     }
 
     pub fn newest(&self) -> Revision {
@@ -246,7 +274,7 @@ impl History {
 impl PartialEq for History {
     fn eq(&self, other: &History) -> bool {
         let is_unknown = self.revisions.is_empty() || other.revisions.is_empty();
-        (self.newest, self.size_bytes_max) == (other.newest, other.size_bytes_max)
+        (self.newest, self.default_bytes) == (other.newest, other.default_bytes)
             && (is_unknown || self.latest() == other.latest())
     }
 }

@@ -39,6 +39,8 @@ pub enum Refusal {
     NotEmpty = 8,
     /// Joined parts are not a command, or a loaded pair has an impossible stamp.
     Malformed = 9,
+    /// The registry is not the one that the command names. Check the command again.
+    Outdated = 10,
 }
 
 impl Receipt {
@@ -71,6 +73,7 @@ impl Receipt {
             PartsGone,
             NotEmpty,
             Refusal::Malformed,
+            Refusal::Outdated,
         ];
         let mut from = Reader(bytes);
         let result = match from.u8()? {

@@ -2,7 +2,8 @@
 //!
 //! In an image it follows the sessions: revision, floor and size of the history, 8 bytes each; the leases;
 //! the parts; the deletions; the changes of the newest revision; and a hash of these changes, 8 bytes. An
-//! image of version 4 lists no changes, because the history had dropped them.
+//! image of version 4 lists no changes, because the history had dropped them. Versions 5 and 6 are 3 and 4
+//! with the registry at the end.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -14,8 +15,8 @@ use super::history::{History, Horizon};
 use super::leases::Leases;
 use super::parts::Parts;
 use super::{
-    Change, LeaseId, Operation, Pair, Put, Receipt, Refusal, Revision, Span, Stamp, Step, Txn,
-    Upgrade,
+    Change, Check, LeaseId, Operation, Pair, Put, Receipt, Refusal, Registry, Revision, Span,
+    Stamp, Step, Txn, Upgrade,
 };
 use crate::bytes::Reader;
 use crate::digest::{Digest, Fingerprint, Kind};
@@ -34,6 +35,7 @@ pub(in super::super) struct State {
     pub(super) leases: Leases,
     parts: Parts,
     pub(super) deletions: Deletions,
+    pub registry: Registry,
 }
 
 impl State {
@@ -49,8 +51,8 @@ impl State {
         }
         // Old keys have no events, so a watch of them cannot start at this revision.
         let history = History::new(1, (map.pairs.len() == 0).then(Vec::new), history_bytes);
-        let (leases, parts, deletions) = Default::default();
-        State { floor: -1, history, leases, parts, deletions }
+        let (leases, parts, deletions, registry) = Default::default();
+        State { floor: -1, history, leases, parts, deletions, registry }
     }
 
     pub fn revision(&self) -> Revision {
@@ -68,6 +70,11 @@ impl State {
         let count = self.history.surplus(horizon);
         self.history.forget(count);
         count > 0
+    }
+
+    /// Sets the size of the history of this replica.
+    pub fn limit_history(&mut self, size_bytes: u64) {
+        self.history.limit(size_bytes);
     }
 
     /// Returns the user's value in a value of the map.
@@ -124,6 +131,8 @@ impl State {
                 keys.all(|key| add(Span::of(key)));
             }
             Operation::Load(pairs) => cost += pairs.len() as u64,
+            Operation::Register { edits, .. } => cost += 1 + edits.len() as u64,
+            Operation::Checked(_, operation) => return self.cost(map, operation, limit),
             Operation::Join(_) | Operation::Advance { .. } => return u64::MAX,
             Operation::Compact(_)
             | Operation::Grant { .. }
@@ -142,7 +151,7 @@ impl State {
         let mut digest = self.leases.digest.and(self.parts.digest).and(self.deletions.digest);
         let head = Fingerprint::named("level 2");
         digest.add(self.numbers().into_iter().fold(head, Fingerprint::number));
-        digest
+        digest.and(self.registry.digest())
     }
 
     pub fn encode(&self, put: &mut dyn FnMut(&[u8])) {
@@ -152,13 +161,15 @@ impl State {
         self.deletions.encode(&mut bytes);
         put(&bytes);
         self.history.encode(put);
-        put(&self.hash_of_changes().to_le_bytes());
+        let mut bytes = self.hash_of_changes().to_le_bytes().to_vec();
+        self.registry.encode(&mut bytes);
+        put(&bytes);
     }
 
     pub fn image_bytes(&self) -> u64 {
         let lists =
             [self.leases.image_bytes(), self.parts.image_bytes(), self.deletions.image_bytes()];
-        4 * 8 + lists.iter().sum::<u64>() + self.history.image_bytes
+        4 * 8 + lists.iter().sum::<u64>() + self.history.image_bytes + self.registry.image_bytes()
     }
 
     /// Decodes what `encode` wrote after `applied` entries, beside `map`. `lacks_newest`: as that method
@@ -167,7 +178,7 @@ impl State {
         from: &mut Reader<'_>,
         map: &Map,
         applied: Index,
-        lacks_newest: bool,
+        (lacks_newest, has_registry): (bool, bool),
     ) -> Result<State, Malformed> {
         let (revision, floor, history_bytes) = (from.i64()?, from.i64()?, from.u64()?);
         let (leases, parts) = (Leases::decode(from, applied)?, Parts::decode(from, applied)?);
@@ -180,9 +191,13 @@ impl State {
             return Err(Malformed);
         }
         let history = History::new(revision, (!is_unknown).then_some(changes), history_bytes);
-        let mut state = State { floor, history, leases, parts, deletions };
+        let mut state =
+            State { floor, history, leases, parts, deletions, registry: Registry::default() };
         if from.u64()? != state.hash_of_changes() {
             return Err(Malformed);
+        }
+        if has_registry {
+            state.registry = Registry::decode(from)?;
         }
         for (key, stored) in map.pairs.pairs_from(&[]) {
             let stamp = Stamp::decode(stored.first_chunk().ok_or(Malformed)?);
@@ -197,7 +212,7 @@ impl State {
     }
 
     fn numbers(&self) -> [u64; 3] {
-        [self.revision() as u64, self.floor as u64, self.history.size_bytes_max]
+        [self.revision() as u64, self.floor as u64, self.history.default_bytes]
     }
 
     /// The digest leaves these changes out, because each write would have to hash its pairs twice.
@@ -214,8 +229,13 @@ impl State {
         index: Index,
         operation: &Operation<'_>,
     ) -> Result<(bool, u64), Refusal> {
-        let count = match *operation {
+        let count = match *self.admit(map, operation)? {
             Operation::Txn(ref txn) => return self.transact(map, txn),
+            Operation::Register { ref edits, .. } => {
+                self.registry.edit(edits);
+                0
+            }
+            Operation::Checked(..) => return Err(Refusal::Malformed),
             Operation::Compact(revision) if revision <= self.floor => {
                 return Err(Refusal::Compacted);
             }
@@ -245,6 +265,11 @@ impl State {
                     Ok(Operation::Part(_) | Operation::Join(_)) | Err(Malformed) => {
                         Err(Refusal::Malformed)
                     }
+                    Ok(Operation::Register { .. } | Operation::Checked(..))
+                        if self.registry.version() == 0 =>
+                    {
+                        Err(Refusal::Malformed)
+                    }
                     Ok(joined) => self.execute(map, index, &joined),
                 };
             }
@@ -254,13 +279,37 @@ impl State {
             Operation::Advance { revision, .. } => {
                 // A watch that has all events waits for the next revision. It must end, too.
                 self.floor = revision.max(self.revision() + 2);
-                self.history =
-                    History::new(self.floor, Some(Vec::new()), self.history.size_bytes_max);
+                self.history = self.history.emptied(self.floor);
                 0
             }
             Operation::Load(ref pairs) => self.load(map, pairs)?,
         };
         Ok((true, count))
+    }
+
+    /// Returns the operation to run, unless it rests on another registry or on other keys of its lease.
+    fn admit<'a, 'b>(
+        &self,
+        map: &Map,
+        operation: &'a Operation<'b>,
+    ) -> Result<&'a Operation<'b>, Refusal> {
+        let is_current = |version| version == self.registry.version();
+        let (holds, operation) = match operation {
+            Operation::Txn(_) | Operation::Revoke(_) => (!self.registry.is_guarded(), operation),
+            Operation::Register { version, .. } => (version.is_none_or(is_current), operation),
+            Operation::Checked(Check { version, revision }, inner) => {
+                let lease = match **inner {
+                    Operation::Revoke(lease) => self.leases.get(lease),
+                    _ => None,
+                };
+                let keys = lease.into_iter().flat_map(|lease| lease.keys());
+                let mut stamps = keys.filter_map(|key| map.pairs.get(key));
+                let is_seen = stamps.all(|it| Stamp::split(it.bytes()).0.modified <= *revision);
+                (is_current(*version) && is_seen, &**inner)
+            }
+            _ => (true, operation),
+        };
+        holds.then_some(operation).ok_or(Refusal::Outdated)
     }
 
     /// All checks come before the first change. Reads are only checked; a [`View`](super::View) runs them.

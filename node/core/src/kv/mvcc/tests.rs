@@ -1,3 +1,4 @@
+mod level_3;
 mod model;
 mod random;
 
@@ -568,4 +569,37 @@ fn page_of_a_large_span_is_quick_and_a_refused_step_ends_the_read() {
     };
     assert_eq!(view.read(&three, &mut room), Ok(None));
     assert_eq!(seen, [1, 2]);
+}
+
+#[test]
+fn history_is_rebuilt_from_its_old_values_and_an_image() {
+    let mut random = Random::seeded();
+    for _ in 0..20 {
+        let (mut client, mut model) = (Client::new(1 << 30), Model::new());
+        (0..150).for_each(|_| _ = step(&mut random, &mut client, &mut model));
+        let (view, mut restarted) = (client.view(), client.restarted());
+        let mut earlier = Earlier::of(&mut restarted.store).unwrap();
+        for revision in (1..=view.revision()).rev() {
+            let mut bytes = Vec::new();
+            Earlier::encode(view.changes(revision).unwrap(), &mut bytes);
+            assert_eq!(earlier.add(revision, &mut crate::bytes::Reader(&bytes)), Ok(true));
+        }
+        assert_eq!(restarted.view().oldest(), view.oldest());
+        for revision in view.oldest()..=view.revision() {
+            assert_eq!(restarted.view().changes(revision), view.changes(revision));
+        }
+        assert_eq!(restarted.image(), client.image());
+    }
+}
+
+#[test]
+fn size_of_the_history_of_one_replica_is_no_part_of_its_state() {
+    let mut client = Client::new(0);
+    let mut larger = Client { store: client.store.with_history_bytes(1 << 20).unwrap(), ..client };
+    for it in [&mut client, &mut larger] {
+        it.run(Operation::Advance { revision: 10, if_empty: false });
+        (0..5).for_each(|_| _ = it.put(b"k", b"v", 0));
+    }
+    assert_eq!([client.view().oldest(), larger.view().oldest()], [15, 10]);
+    assert_eq!(client.image(), larger.image());
 }

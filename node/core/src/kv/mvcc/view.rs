@@ -4,8 +4,8 @@ use alloc::vec::Vec;
 
 use super::super::tree::Tree;
 use super::{
-    Change, Delete, Found, Horizon, Lease, LeaseId, Pair, Put, Range, Receipt, Refusal, Revision,
-    Span, Stamp, State, Step, Txn,
+    Change, Delete, Found, Horizon, Lease, LeaseId, Pair, Put, Range, Receipt, Refusal, Registry,
+    Revision, Span, Stamp, State, Step, Txn,
 };
 use crate::protocol::Index;
 
@@ -98,6 +98,27 @@ impl<'a> View<'a> {
     /// Returns the current pairs of a span, in order.
     pub fn pairs(&self, span: Span<'a>) -> impl Iterator<Item = Pair> + use<'a> {
         span.pairs(self.pairs).map(Pair::of)
+    }
+
+    /// Passes each key, stamp and value at `revision` to `take`, in order. Zero is the current revision.
+    pub fn visit_all(
+        &self,
+        revision: Revision,
+        mut take: impl FnMut(&[u8], Stamp, &[u8]),
+    ) -> Result<(), Refusal> {
+        self.state.check_revision(revision)?;
+        let revision = if revision == 0 { self.revision() } else { revision };
+        for (key, stored) in
+            self.undo(revision, |_| true).ok_or(Refusal::Compacted)?.pairs_from(&[])
+        {
+            let (stamp, value) = Stamp::split(stored);
+            take(key, stamp, value);
+        }
+        Ok(())
+    }
+
+    pub fn registry(&self) -> &'a Registry {
+        &self.state.registry
     }
 
     pub fn lease(&self, id: LeaseId) -> Option<&'a Lease> {

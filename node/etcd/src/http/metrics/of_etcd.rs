@@ -37,7 +37,11 @@ pub fn write(page: &mut Page, front: &Front, state: &State) {
 
 fn write_peers(page: &mut Page, front: &Front) {
     let probes = Vec::from_iter(
-        front.members.probes().into_iter().map(|(node, it)| (format!("{:x}", node.0), it)),
+        front
+            .members
+            .probes()
+            .into_iter()
+            .map(|(node, it)| (format!("{:x}", front.state().member_id(node)), it)),
     );
     let help = "Time until a member replies to a request for its status.";
     let mut family =

@@ -26,6 +26,8 @@ use super::provider;
 /// The numbers of the extensions basicConstraints and keyUsage.
 const CONSTRAINTS: &[u8] = b"\x55\x1d\x13";
 const USAGE: &[u8] = b"\x55\x1d\x0f";
+/// The number of the attribute commonName.
+const COMMON_NAME: &[u8] = b"\x55\x04\x03";
 
 /// The certificates of a file. Each is accepted itself, and that of an authority also signs others.
 #[derive(Debug)]
@@ -106,6 +108,19 @@ impl Trusted {
         }
         Some(Trusted { validity, may_sign: is_authority && signs_certificates, der })
     }
+}
+
+/// Returns the common name of the subject; as in Go, the last of several.
+pub fn common_name(der: &CertificateDer<'_>) -> Option<String> {
+    let fields = elements(elements(AnyRef::from_der(der).ok()?.value())?.first()?.value())?;
+    let has_version = fields.first()?.tag().is_context_specific();
+    let sets = elements(fields.get(4 + usize::from(has_version))?.value())?;
+    let attributes = sets.iter().filter_map(|set| elements(set.value())).flatten();
+    let mut names = attributes.filter_map(|attribute| match elements(attribute.value())?[..] {
+        [kind, name] if kind.value() == COMMON_NAME => Some(name),
+        _ => None,
+    });
+    String::from_utf8(names.next_back()?.value().into()).ok()
 }
 
 fn elements(bytes: &[u8]) -> Option<Vec<AnyRef<'_>>> {

@@ -1,7 +1,7 @@
 //! Restores a backup of format 2, with the revisions of its keys.
 //!
 //! ```text
-//!   Advance, if empty ─► Load keys ─► Grant leases ─► Load their keys ─► Advance
+//!   Advance, if empty ─► Register users ─► Load keys ─► Grant leases ─► Load their keys ─► Advance
 //! ```
 //! Clients may have seen later revisions than the backup has, and must never see them go back. So the
 //! cluster continues far ahead. Loaded keys cause no events; the second advance compacts the revision at
@@ -10,10 +10,14 @@
 use std::io::{self, Write};
 use std::time::SystemTime;
 
-use node::internal::Head;
+use node::backup::pairs;
 use node::internal::Proposer;
 use node::internal::counted;
-use node::kv::mvcc::{HISTORY_BYTES, LeaseId, Operation, REVISION_MAX, Receipt, Refusal, Revision};
+use node::internal::{Head, pages};
+use node::kv::mvcc::{
+    HISTORY_BYTES, JOINED_BYTES_MAX, LeaseId, Operation, REVISION_MAX, Receipt, Refusal, Revision,
+};
+use node::wire::GroupId;
 use serde_json::json;
 
 use super::super::{Kv, Report, Stop};
@@ -55,7 +59,7 @@ impl Kv {
     }
 
     /// Loads a backup with this head. Raises a cluster at level 1 first.
-    pub(super) fn load(&self, backup: &Verified, head: &Head) -> Result<Report, Stop> {
+    pub(super) fn load(&mut self, backup: &Verified, head: &Head) -> Result<Report, Stop> {
         let revision = self.revision_after(head.revision);
         if revision >= REVISION_MAX {
             return Err(Stop::refused(format!(
@@ -63,10 +67,22 @@ impl Kv {
                 head.revision
             )));
         }
+        let has_users = !head.users.is_empty();
+        if has_users {
+            self.check_members_for_level(3)?;
+        }
         let (_, is_raised) = self.reach_level_2(HISTORY_BYTES)?;
+        let mut replaced = Vec::new();
+        if has_users {
+            let index = self.first_page(GroupId(0), pages::OF_LEVEL_2)?.index;
+            replaced = self.read_users(index)?;
+        }
         let (proposer, progress, count) = (self.proposer()?, Progress::new(), backup.count);
         let mut loader = Loader { kv: self, proposer, in_flight_bytes: 0, progress, count };
         loader.start(revision)?;
+        if has_users {
+            loader.register(&replaced, &head.users)?;
+        }
         loader.load(backup, false)?;
         // Last, because the time of a lease starts with its grant.
         if !head.leases.is_empty() {
@@ -86,11 +102,13 @@ impl Kv {
         if keys < count {
             text += &format!("; left out {} whose lease has ended", counted(count - keys, "key"));
         }
-        if is_raised {
+        if has_users {
+            text += "; the users and roles are those of the backup, and the cluster is at level 3";
+        } else if is_raised {
             text += "; the cluster was raised to level 2";
         }
         let json = json!({
-            "keys": keys, "leases": leases, "left_out": count - keys, "revision": revision,
+            "keys": keys, "leases": leases, "left_out": count - keys, "has_users": has_users, "revision": revision,
         });
         Ok(Report::done(text, json))
     }
@@ -110,6 +128,18 @@ impl Loader<'_> {
         self.receipt()
     }
 
+    /// Replaces the users, before there is a key that they protect. Both are blocks of pairs.
+    fn register(&mut self, replaced: &[u8], users: &[u8]) -> Result<(), Stop> {
+        let removals = pairs(replaced).flatten().map(|(name, _)| (name, None));
+        let edits = removals.chain(pairs(users).flatten().map(|(name, it)| (name, Some(it))));
+        // The first raises the level.
+        for edits in [Vec::new(), edits.collect()] {
+            self.propose(&Operation::Register { version: None, edits })?;
+            self.wait(0)?;
+        }
+        Ok(())
+    }
+
     /// Loads the keys that have a lease, or the others.
     fn load(&mut self, backup: &Verified, with_lease: bool) -> Result<(), Stop> {
         let mut reader = backup.reader().map_err(|why| self.stopped(why))?;
@@ -126,6 +156,9 @@ impl Loader<'_> {
 
     fn propose(&mut self, operation: &Operation<'_>) -> Result<(), Stop> {
         let operation = encoded(operation);
+        if operation.len() > JOINED_BYTES_MAX {
+            return Err(self.stopped("the users and roles have more than 8 MiB"));
+        }
         let size_bytes = WRITE_BYTES + operation.len();
         self.in_flight_bytes += size_bytes;
         self.proposer.propose(size_bytes as u64, operation);

@@ -1,6 +1,6 @@
 //! Checks that the programs of the members support the level of the store.
 
-use node::kv::mvcc::{LEVEL_MAX, Revision};
+use node::kv::mvcc::Revision;
 use node::protocol::Member;
 use node::wire::{GroupId, NodeId};
 
@@ -8,12 +8,12 @@ use super::super::{Kv, Stop};
 use super::{Operator, View, Views, views_of};
 
 impl Kv {
-    /// Fails unless each member of the only group, even a learner, replies and supports level 2.
-    pub fn check_members_for_upgrade(&self) -> Result<(), Stop> {
+    /// Fails unless each member of the only group, even a learner, replies and supports this level.
+    pub fn check_members_for_level(&self, level: u8) -> Result<(), Stop> {
         let mut operator = Operator::new(self);
         let (views, _, view) = operator.led(GroupId(0)).map_err(unchanged)?;
         let obstacles = |views: &Views| -> Vec<String> {
-            view.members().iter().filter_map(|member| obstacle(views, member)).collect()
+            view.members().iter().filter_map(|member| obstacle(views, member, level)).collect()
         };
         if obstacles(&views).is_empty() {
             return Ok(());
@@ -22,7 +22,7 @@ impl Kv {
         operator.unresponsive.clear();
         match obstacles(&operator.ask(GroupId(0))?).join("; ") {
             none if none.is_empty() => Ok(()),
-            all => Err(Stop::refused(format!("all members must support level 2, but {all}"))),
+            all => Err(Stop::refused(format!("all members must support level {level}, but {all}"))),
         }
     }
 
@@ -34,25 +34,26 @@ impl Kv {
 
 /// Whether the program of `node` lacks the level that the store of `leader` has.
 pub(super) fn is_too_old(node: &View, leader: &View) -> bool {
-    leader.revision.is_some() && node.level_max < LEVEL_MAX
+    node.level_max.max(1) < leader.level()
 }
 
 /// Fails if `node`, which has the view `own`, could not follow `leader`.
 pub(super) fn check(node: NodeId, own: &View, leader: &View) -> Result<(), Stop> {
     match is_too_old(own, leader) {
         true => Err(Stop::refused(format!(
-            "{node} runs an earlier release, which cannot follow a cluster at level 2; start it with this \
-             release, and repeat this command"
+            "{node} runs an earlier release, which cannot follow a cluster at level {}; start it with this \
+             release, and repeat this command",
+            leader.level()
         ))),
         false => Ok(()),
     }
 }
 
 /// Returns why a member prevents the upgrade, and the remedy.
-fn obstacle(views: &Views, member: &Member) -> Option<String> {
+fn obstacle(views: &Views, member: &Member, level: u8) -> Option<String> {
     let (node, id) = (member.node, member.node.0);
     match views_of(views, member) {
-        Some(view) if view.level_max >= LEVEL_MAX => None,
+        Some(view) if view.level_max >= level => None,
         Some(_) => Some(format!("{node} runs an earlier release: restart it with this one")),
         None if views.contains_key(&node) => {
             Some(format!("{node} runs on another disk: run `kv member replace {id}`"))

@@ -1,0 +1,104 @@
+//! The client of a call, and the checks of its rights.
+
+use std::sync::Arc;
+use std::time::Instant;
+
+use node::kv::mvcc::{Check, Operation, Receipt, Refusal, Revision};
+
+use crate::error::{Error, Result};
+use crate::front::{Front, State, TIMEOUT};
+use crate::users::Rights;
+use crate::users::tokens::Token;
+
+#[derive(Clone)]
+pub struct Client {
+    pub front: Arc<Front>,
+    proof: Proof,
+}
+
+/// What a client has shown when its call started.
+#[derive(Clone)]
+enum Proof {
+    Nothing,
+    /// None if it has expired, or is malformed.
+    Token(Option<Arc<Token>>),
+    /// The common name of its certificate.
+    Name(Arc<str>),
+}
+
+impl Client {
+    pub fn new(front: Arc<Front>, token: Option<&[u8]>, name: Option<&Arc<str>>) -> Client {
+        let proof = match token {
+            Some(text) => Proof::Token(front.tokens.read(text).map(Arc::new)),
+            None => name.cloned().map_or(Proof::Nothing, Proof::Name),
+        };
+        Client { front, proof }
+    }
+
+    pub fn rights<'a>(&self, state: &'a State) -> Result<Rights<'a>> {
+        let Some(users) = state.enabled_users() else { return Ok(Rights::All) };
+        match &self.proof {
+            Proof::Nothing => Ok(Rights::Anonymous),
+            Proof::Name(name) => {
+                Ok(users.user(name).map_or(Rights::Stranger, |it| Rights::of(users, it)))
+            }
+            Proof::Token(token) => {
+                let user = token.as_ref().and_then(|token| self.front.tokens.verify(token, users));
+                user.map(|user| Rights::of(users, user)).ok_or(Error::BAD_TOKEN)
+            }
+        }
+    }
+
+    /// Returns `state` if `check` passes on it. A refusal is checked again on a confirmed state, which is then
+    /// returned: a right that another node has just granted holds here, too.
+    pub async fn allowed(
+        &self,
+        state: Arc<State>,
+        check: impl Fn(&Rights<'_>) -> Result<()>,
+    ) -> Result<Arc<State>> {
+        match self.rights(&state).and_then(|rights| check(&rights)) {
+            Err(_) if state.leader.is_some() => drop(state),
+            result => return result.map(|()| state),
+        }
+        Box::pin(self.confirmed(check)).await
+    }
+
+    /// Returns a [confirmed](Front::confirmed) state, if `check` passes on it.
+    pub async fn confirmed(&self, check: impl Fn(&Rights<'_>) -> Result<()>) -> Result<Arc<State>> {
+        let state = self.front.confirmed().await?;
+        check(&self.rights(&state)?).map(|()| state)
+    }
+
+    /// Returns the [local](Front::local) state, if the client has all rights.
+    pub async fn as_root(&self) -> Result<Arc<State>> {
+        self.allowed(self.front.local().await?, |rights| rights.root()).await
+    }
+
+    /// Proposes a transaction or a revocation. It runs only while the users are those with which `check` has passed.
+    pub async fn propose(
+        &self,
+        operation: &Operation<'_>,
+        check: impl Fn(&Rights<'_>, &State) -> Result<()>,
+    ) -> Result<(Receipt, Arc<State>)> {
+        let checked = |state: &State| {
+            let Some(users) = state.enabled_users() else { return Ok(None) };
+            let rights = self.rights(state)?;
+            check(&rights, state)?;
+            let revision = if rights.root().is_ok() { Revision::MAX } else { state.revision() };
+            Ok(Some(Check { version: users.0.version(), revision }))
+        };
+        let (mut result, mut deadline): (Result<_>, _) = (checked(&self.front.state()), None);
+        loop {
+            if let Ok(check) = result {
+                let (receipt, state) = self.front.propose_checked(operation, check).await?;
+                if receipt.result != Err(Refusal::Outdated) {
+                    return Ok((receipt, state));
+                }
+            }
+            if Instant::now() > *deadline.get_or_insert_with(|| Instant::now() + TIMEOUT) {
+                return Err(Error::Busy);
+            }
+            result = Ok(checked(&*Box::pin(self.front.confirmed()).await?)?);
+        }
+    }
+}

@@ -1,0 +1,200 @@
+//! Changes the roster through the leader, and lists the members of awaited [seats](super::seats) once they run.
+//!
+//! A change names the roster that it follows, and the leader refuses one after which the cluster could not go on.
+//! So any number of fronts may act at once, beside `kv member`.
+
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use futures_util::future::join_all;
+use futures_util::stream::{FuturesUnordered, StreamExt};
+use node::client::Done;
+use node::internal::Question;
+use node::internal::status::Status;
+use node::internal::view::View;
+use node::protocol::{DiskId, Member, Members, NodeId, Roster};
+use tokio::time::sleep;
+use tonic::Code;
+use tracing::{info, warn};
+
+use super::seats::{self, Seat, Standing};
+use super::{Front, PAUSE, State, TIMEOUT};
+use crate::error::{Error, Result};
+
+/// A new leader needs a moment until it knows which members reply, and how many entries they have.
+const REFUSED_MAX: Duration = Duration::from_secs(2);
+/// The pause between two looks at the awaited seats: of the leader, and of the others, in case it has no front.
+const TICKS: [Duration; 2] = [Duration::from_millis(100), Duration::from_secs(1)];
+
+const UNHEALTHY: Error = Error::Of(Code::Unavailable, "unhealthy cluster");
+const TOO_FEW: Error = Error::unmet("re-configuration failed due to not enough started members");
+
+impl Front {
+    /// Changes the members with `edit`, until that leaves them as they are. Returns them. `edit` also gets a state
+    /// that is at least as recent.
+    pub async fn change_members(
+        &self,
+        edit: impl Fn(&mut Vec<Member>, &State) -> Result<()>,
+    ) -> Result<Vec<Member>> {
+        // While this roster may still come, any refusal could be untrue.
+        let (started, mut pending) = (Instant::now(), None);
+        loop {
+            let unknown = |error| if pending.is_some() { Error::TimedOut } else { error };
+            let (leader, view) = self.led(started + TIMEOUT).await.map_err(unknown)?;
+            let (mut members, number) = (view.members(), view.roster + 1);
+            let state = self.barrier().await;
+            edit(&mut members, state.as_ref().unwrap_or(&self.state()))?;
+            members.sort();
+            if members == view.members() {
+                return Ok(members);
+            }
+            drop(state.map_err(unknown)?);
+            let is_named = members.iter().all(|member| member.disk != DiskId::FOUNDER);
+            let members = Members::of(members).filter(|_| is_named).ok_or(TOO_FEW)?;
+            let refusal = match self.has_majority(&members).await {
+                false => Some(UNHEALTHY),
+                true => {
+                    let reply = self.view_of(leader, None, Some(Roster { number, members })).await;
+                    match reply.as_ref().and_then(|it| it.refused.as_ref()).map(|it| &*it.reason) {
+                        Some("lags") => Some(Error::LEARNER_LAGS),
+                        Some("no-quorum") => Some(UNHEALTHY),
+                        Some("changed") => None,
+                        _ => pending.replace(number).and(None),
+                    }
+                }
+            };
+            match refusal.filter(|_| pending != Some(number)) {
+                Some(refusal) if started.elapsed() > REFUSED_MAX => return Err(refusal),
+                _ if started.elapsed() > TIMEOUT => return Err(Error::TimedOut),
+                _ => sleep(PAUSE).await,
+            }
+        }
+    }
+
+    /// Lets this node hand its leadership over.
+    pub async fn hand_over(&self, to: NodeId) -> Result<()> {
+        let deadline = Instant::now() + TIMEOUT;
+        while self.state().leader != Some(to) {
+            if Instant::now() > deadline {
+                return Err(Error::Unknown(
+                    "etcdserver: request timed out, leader transfer took too long",
+                ));
+            }
+            self.ask(self.state().leader.unwrap_or(self.node), None, Question::HandOver(to)).await;
+            sleep(PAUSE).await;
+        }
+        Ok(())
+    }
+
+    /// Waits for a leader, and returns its view. This node may have been removed, and know none.
+    async fn led(&self, deadline: Instant) -> Result<(NodeId, View)> {
+        while Instant::now() < deadline {
+            let roster = self.state().roster.clone();
+            let nodes = roster.iter().flat_map(|roster| roster.members.iter());
+            let view = async |node| (node, self.view_of(node, None, None).await);
+            let mut views = FuturesUnordered::from_iter(nodes.map(view));
+            while let Some((node, view)) = views.next().await {
+                if let Some(view) = view.filter(|view| view.leads) {
+                    return Ok((node, view));
+                }
+            }
+            sleep(PAUSE).await;
+        }
+        Err(Error::NoLeader)
+    }
+
+    /// For up to an election timeout, the leader still counts on a voter that has stopped.
+    async fn has_majority(&self, members: &Members) -> bool {
+        let replies = async |it: &Member| {
+            let view = self.view_of(it.node, it.address, None).await;
+            view.is_some_and(|view| view.disk() == it.disk)
+        };
+        let replies = join_all(members.list().iter().filter(|it| it.votes).map(replies)).await;
+        2 * replies.iter().filter(|has_replied| **has_replied).count() > replies.len()
+    }
+
+    async fn view_of(
+        &self,
+        node: NodeId,
+        address: Option<SocketAddr>,
+        next: Option<Roster>,
+    ) -> Option<View> {
+        let Done::Status(json) = self.ask(node, address, Question::Members(next)).await? else {
+            return None;
+        };
+        serde_json::from_str(&json).ok()
+    }
+
+    /// Takes the next step for an awaited seat. Returns what keeps a running node from it.
+    async fn fill(&self, node: NodeId, seat: &Seat) -> Result<Option<&'static str>> {
+        let listed = self.led(Instant::now() + TIMEOUT).await?.1.member(node);
+        if listed.is_some_and(|it| it.votes || seat.awaited == Some(Standing::Learner)) {
+            info!("{node} has joined");
+            return self
+                .edit_seat(node, seat, Seat { awaited: None, ..seat.clone() })
+                .await
+                .map(|()| None);
+        }
+        let Some(address) = seats::resolve(&seat.peer_urls).await else { return Ok(None) };
+        let Some(view) = self.view_of(node, Some(address), None).await else { return Ok(None) };
+        let is_listed = listed.is_some_and(|it| it.disk == view.disk());
+        if !is_listed && (view.is_founder || view.cluster_id.is_some()) {
+            return Ok(Some(
+                "runs on the data of an earlier member; start it with an empty directory",
+            ));
+        } else if view.level_max < 3 {
+            return Ok(Some("runs an earlier release; start it with this one"));
+        }
+        let Some(Done::Status(json)) = self.ask(node, None, Question::Status).await else {
+            return Ok(None);
+        };
+        let name = Status::parse(&json).and_then(|status| status.front.name);
+        if name != seat.name {
+            return self.edit_seat(node, seat, Seat { name, ..seat.clone() }).await.map(|()| None);
+        }
+        let address = self.members.listed_address(node, address);
+        let next = Member { node, disk: view.disk(), votes: is_listed, address };
+        self.change_members(|members, state| {
+            // Another front may have been faster, and a client may have removed the member since.
+            let is_awaited = state.seat(node).as_ref() == Some(seat);
+            if is_awaited && members.iter().find(|it| it.node == node) == listed.as_ref() {
+                members.retain(|it| it.node != node);
+                members.push(next);
+            }
+            Ok(())
+        })
+        .await
+        .map(|_| None)
+    }
+
+    async fn edit_seat(&self, node: NodeId, old: &Seat, new: Seat) -> Result<()> {
+        let edits = |state: &State| {
+            Ok(Vec::from_iter((state.seat(node).as_ref() == Some(old)).then(|| new.set(node))))
+        };
+        self.register(edits).await.map(drop)
+    }
+}
+
+pub(super) async fn run(front: Arc<Front>) {
+    let mut warned = BTreeSet::new();
+    loop {
+        sleep(TICKS[usize::from(front.state().leader != Some(front.node))]).await;
+        if front.state().awaited_seats().next().is_none() {
+            warned.clear();
+            continue;
+        }
+        let Ok(seats) = front.confirmed().await.map(|it| Vec::from_iter(it.awaited_seats())) else {
+            continue;
+        };
+        for (node, seat) in seats {
+            // After an error, the next round tries again.
+            if let Ok(Some(obstacle)) = front.fill(node, &seat).await
+                && warned.insert((node, obstacle))
+            {
+                warn!("the new member {node} {obstacle}");
+            }
+        }
+    }
+}

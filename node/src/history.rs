@@ -1,0 +1,117 @@
+//! Keeps the history of level 2 across a restart. The log has the changes after the last snapshot, so each
+//! snapshot first writes those that no file has yet.
+//!
+//! ```text
+//!   history-<first revision>-<last revision>.bin, little-endian
+//!    0  magic                  "QUOHIST\n"
+//!    8  version                u16
+//!   10  the revisions, from the last to the first, as `Earlier` encodes them
+//!       checksum of all that   u32, CRC32C
+//! ```
+//! No write depends on the files. Without one, or with a damaged one, the history starts after it.
+
+use crate::bytes::Reader;
+use crate::kv::Store;
+use crate::kv::mvcc::{Earlier, Revision, View};
+use crate::storage::{self, BLOCK_BYTES, Disk, NewFile, Storage};
+use std::collections::VecDeque;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+use tracing::warn;
+
+const HEADER: &[u8] = b"QUOHIST\n\x01\x00";
+/// The time for which a file stays. Every five minutes, Kubernetes compacts what is five minutes old.
+const KEPT: Duration = Duration::from_secs(600);
+
+/// The files of one data directory.
+pub struct Files {
+    dir: PathBuf,
+    /// The first and the last revision of each, and when it was written or found; oldest first.
+    spans: VecDeque<(Revision, Revision, Instant)>,
+}
+
+impl Files {
+    pub fn open(dir: &Path) -> io::Result<Files> {
+        let span = |name: String| {
+            let (first, last) =
+                name.strip_prefix("history-")?.strip_suffix(".bin")?.split_once('-')?;
+            Some((first.parse().ok()?, last.parse().ok()?, Instant::now()))
+        };
+        let mut spans = Vec::from_iter(Disk.list(dir)?.into_iter().filter_map(span));
+        spans.sort();
+        Ok(Files { dir: dir.to_owned(), spans: spans.into() })
+    }
+
+    /// Extends the history of `store` by the revisions in the files, while it has room.
+    pub fn load(&self, store: &mut Store) {
+        let Some(mut earlier) = Earlier::of(store) else { return };
+        for &(first, last, _) in self.spans.iter().rev() {
+            if !earlier.next().is_some_and(|next| (first..=last).contains(&next)) {
+                continue;
+            }
+            let path = self.path(first, last);
+            let bytes = storage::read(&Disk, &path).unwrap_or_default();
+            let revisions = bytes
+                .split_last_chunk()
+                .filter(|(content, checksum)| crc32c::crc32c(content).to_le_bytes() == **checksum)
+                .and_then(|(content, _)| content.strip_prefix(HEADER));
+            let mut from = Reader(revisions.unwrap_or_default());
+            let mut added = (first..=last).rev().map(|revision| earlier.add(revision, &mut from));
+            match added.find(|has_room| *has_room != Ok(true)) {
+                Some(Ok(_)) => return,
+                Some(Err(_)) => {
+                    return warn!("{} is damaged; the history starts after it", path.display());
+                }
+                None => {}
+            }
+        }
+    }
+
+    /// Writes the revisions of `view` that no file has, except for the newest, which an image has.
+    pub fn save(&mut self, view: View<'_>) {
+        let saved = self.spans.back().map_or(0, |(_, last, _)| *last);
+        let (first, last) = (view.oldest().max(saved + 1), view.revision() - 1);
+        if first <= last {
+            match self.write(view, first, last) {
+                Ok(()) => self.spans.push_back((first, last, Instant::now())),
+                Err(error) => warn!("after a restart, the history may start later: {error}"),
+            }
+        }
+        self.retire(view.oldest(), Instant::now());
+    }
+
+    /// Removes the files that are old, or end before the revision `oldest`.
+    pub fn retire(&mut self, oldest: Revision, now: Instant) {
+        let is_over =
+            |(_, last, since): &mut (_, Revision, Instant)| *last < oldest || now > *since + KEPT;
+        while let Some((first, last, _)) = self.spans.pop_front_if(is_over) {
+            // The next start finds a file that stays, and removes it.
+            let _ = Disk.remove(&self.path(first, last));
+        }
+    }
+
+    fn write(&self, view: View<'_>, first: Revision, last: Revision) -> io::Result<()> {
+        let mut file = NewFile::create(&Disk, &self.dir, &name(first, last))?;
+        let (mut bytes, mut checksum) = (HEADER.to_vec(), 0);
+        let written = (first..=last).rev().try_for_each(|revision| {
+            Earlier::encode(view.changes(revision).expect("it is in the history"), &mut bytes);
+            if bytes.len() >= BLOCK_BYTES || revision == first {
+                checksum = crc32c::crc32c_append(checksum, &bytes);
+                file.write(&bytes)?;
+                bytes.clear();
+            }
+            Ok(())
+        });
+        let written = written.and_then(|()| file.write(&checksum.to_le_bytes()));
+        written.and_then(|_| file.finish()).inspect_err(|_| file.discard())
+    }
+
+    fn path(&self, first: Revision, last: Revision) -> PathBuf {
+        self.dir.join(name(first, last))
+    }
+}
+
+fn name(first: Revision, last: Revision) -> String {
+    format!("history-{first:016}-{last:016}.bin")
+}
