@@ -32,6 +32,23 @@ pub struct MemberCommands {
     pub lead: Command,
 }
 
+/// The calls that change the membership of one node, in place of [`MemberCommands`]. Each makes one attempt, and
+/// returns a line for the log; as an error, unless its step is done.
+pub trait MemberCalls: Send {
+    /// Removes the node from the members.
+    fn remove(&mut self) -> Result<String, String>;
+    /// Is repeated until the new disk votes.
+    fn admit(&mut self) -> Result<String, String>;
+    /// Makes the node the leader.
+    fn lead(&mut self) -> Result<String, String>;
+}
+
+/// How a change is made.
+pub(super) enum Means {
+    Commands(Box<MemberCommands>),
+    Calls(Box<dyn MemberCalls>),
+}
+
 /// A change of members that has started. It is cancelled on drop.
 pub(super) struct Change {
     pub node: NodeId,
@@ -55,16 +72,11 @@ pub(super) enum Phase {
 impl Change {
     /// Starts a change. `removes`: whether the node is removed first. `log` receives the output of
     /// the commands.
-    pub fn start(
-        node: NodeId,
-        commands: MemberCommands,
-        removes: bool,
-        log: File,
-    ) -> io::Result<Change> {
+    pub fn start(node: NodeId, means: Means, removes: bool, log: File) -> io::Result<Change> {
         let phase = Arc::new(Mutex::new(Phase::OldDisk));
         let operator = Operator { phase: phase.clone(), log };
         let thread = thread::Builder::new().spawn(move || {
-            if let Err(error) = operator.change(commands, removes) {
+            if let Err(error) = operator.change(means, removes) {
                 // The final checks report that the change is not over.
                 let _ = writeln!(&operator.log, "checker: {error}");
             }
@@ -87,17 +99,33 @@ struct Operator {
 }
 
 impl Operator {
-    fn change(&self, mut commands: MemberCommands, removes: bool) -> io::Result<()> {
-        if removes {
-            self.run(&mut commands.remove)?;
-        }
+    fn change(&self, mut means: Means, removes: bool) -> io::Result<()> {
+        match &mut means {
+            Means::Commands(commands) if removes => self.run(&mut commands.remove)?,
+            Means::Calls(calls) if removes => self.note(calls.remove())?,
+            _ => false,
+        };
         while self.pause(POLL_INTERVAL)? != Phase::NewDisk {}
-        while !commands.admit.iter_mut().try_fold(false, |_, command| self.run(command))? {
+        while !match &mut means {
+            Means::Commands(it) => {
+                it.admit.iter_mut().try_fold(false, |_, command| self.run(command))?
+            }
+            Means::Calls(calls) => self.note(calls.admit())?,
+        } {
             self.pause(RETRY_PAUSE)?;
         }
-        self.run(&mut commands.lead)?;
+        match &mut means {
+            Means::Commands(commands) => self.run(&mut commands.lead)?,
+            Means::Calls(calls) => self.note(calls.lead())?,
+        };
         *lock(&self.phase) = Phase::Over;
         Ok(())
+    }
+
+    /// Logs the result of a call. Returns whether its step is done.
+    fn note(&self, result: Result<String, String>) -> io::Result<bool> {
+        let (Ok(line) | Err(line)) = &result;
+        writeln!(&self.log, "{}", line.replace(char::is_control, " ")).map(|()| result.is_ok())
     }
 
     /// Logs the last three words of a command, and runs it. Returns whether it succeeded. Fails if it

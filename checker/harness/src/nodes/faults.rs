@@ -9,7 +9,7 @@ use quorate_client::wire::NodeId;
 use quorate_scheduler::guest;
 use rustix::process::Signal;
 
-use super::change::{Change, Phase};
+use super::change::{Change, Means, Phase};
 use super::clocks::Clock;
 use super::crash_points::PATIENCE_MIN;
 use super::wounds::Lasts;
@@ -91,7 +91,11 @@ impl<S: System + ?Sized> faults::Cluster for &Nodes<S> {
         }
         let log = self.dir.join("members.log");
         let log = File::options().create(true).append(true).open(&log).map_err(located(&log))?;
-        let change = Change::start(id, self.system.member_commands(id)?, removes, log)?;
+        let means = match self.system.member_calls(id) {
+            Some(calls) => Means::Calls(calls),
+            None => Means::Commands(self.system.member_commands(id)?.into()),
+        };
+        let change = Change::start(id, means, removes, log)?;
         *lock(&self.change) = Some(change);
         Ok(true)
     }

@@ -41,6 +41,8 @@ pub mod subject;
 mod system;
 mod wounds;
 
+#[doc(hidden)]
+pub use change::MemberCalls;
 pub use change::MemberCommands;
 use change::{Change, Phase};
 use clocks::{Clock, Library};

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use quorate_client::wire::NodeId;
 
-use super::MemberCommands;
+use super::{MemberCalls, MemberCommands};
 use crate::client::{Access, Client, Mistake};
 use crate::faults::{self, Kind};
 use crate::proxy::Proxy;
@@ -34,6 +34,12 @@ pub trait System: Send + Sync {
     /// The commands that change the membership of a node.
     fn member_commands(&self, _id: NodeId) -> io::Result<MemberCommands> {
         Err(io::ErrorKind::Unsupported.into())
+    }
+
+    /// The calls that take the place of these commands, if there are any.
+    #[doc(hidden)]
+    fn member_calls(&self, _id: NodeId) -> Option<Box<dyn MemberCalls>> {
+        None
     }
 
     /// Checks that a node which reports its status also serves clients.

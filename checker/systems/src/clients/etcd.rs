@@ -13,12 +13,14 @@ use crate::workloads::{Completion, Operation, register};
 mod endpoint;
 mod grpc;
 mod lock;
+mod members;
 mod protobuf;
 mod queue;
 mod transactions;
 mod watch;
 
 use endpoint::Endpoint;
+pub(crate) use members::Rejoin;
 
 pub(super) const CLIENT: super::BuiltIn = super::BuiltIn {
     name: "etcd",

@@ -13,6 +13,7 @@ mod postgres;
 pub(crate) mod program;
 mod redis;
 
+pub(crate) use etcd::Rejoin;
 pub(crate) use quorate_harness::internal::client::{Access, Client, Connect, Connection, Roaming};
 
 /// The clients that the field `client` of a description can name.

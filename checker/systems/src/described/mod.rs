@@ -16,7 +16,9 @@ use crate::clients::{Access, Client};
 use crate::disk::Disk;
 use crate::faults::{self, Kind};
 use crate::lock::lock;
-use crate::nodes::{self, MemberCommands, NotReady, Replica, Status, StatusReader, System};
+use crate::nodes::{
+    self, MemberCalls, MemberCommands, NotReady, Replica, Status, StatusReader, System,
+};
 use crate::proxy::Proxy;
 use crate::quorate::Operator;
 use crate::sandbox::{self, Host};
@@ -226,6 +228,14 @@ impl System for Described {
 
     fn member_commands(&self, id: NodeId) -> io::Result<MemberCommands> {
         self.operator.as_ref().ok_or(io::ErrorKind::Unsupported)?.member_commands(id)
+    }
+
+    fn member_calls(&self, id: NodeId) -> Option<Box<dyn MemberCalls>> {
+        self.config.description.set.get("members").filter(|means| *means == "etcd")?;
+        let peer = self.operator.as_ref()?.cluster.node(id).ok()?.address;
+        let others = self.ids().into_iter().filter(|other| *other != id);
+        let others = others.map(|other| self.config.address(other)).collect();
+        Some(Box::new(crate::clients::Rejoin::new(self.config.address(id), others, peer)))
     }
 
     fn check_ready(&self, id: NodeId) -> Result<(), NotReady> {

@@ -56,7 +56,7 @@ impl Error {
         }
     }
 
-    fn text(self) -> String {
+    pub fn text(self) -> String {
         let (Error::NotSent(why) | Error::NoReply(why) | Error::Refused(why)) = self;
         why
     }
