@@ -5,14 +5,15 @@
 #   patroni      two PostgreSQL servers under Patroni; the primary is killed, and the replica takes over
 #   python, node, rust   the libraries aetcd, etcd3 and etcd-client
 #   recipes      the recipes of docs/etcd.md
-#   switch       etcd's keys move here by a snapshot, into a cluster that etcd's flags form, and back again
+#   switch       etcd's keys and users move here by a snapshot, into a cluster that etcd's flags form, and back again
 #   random       seeded random requests get the same replies as from etcd. SEED=N runs one seed instead of
 #                four, and REQUESTS=N sets the number for each (6000)
+#   rights       the same for users with random rights
 # Libraries and Patroni are installed below target/etcd. Other programs are taken from PATH, and a missing
 # one is named. BIN=DIR names a build of this checkout. Exit code: 0 passed, 1 failed, 254 could not run.
 set -euo pipefail
 case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
-cases=(etcdctl kubernetes patroni python node rust recipes switch random)
+cases=(etcdctl kubernetes patroni python node rust recipes switch random rights)
 [ $# -gt 0 ] || set -- "${cases[@]}"
 root=$(cd "$(dirname "$0")/.." && pwd)
 here=$root/scripts/etcd
@@ -91,7 +92,7 @@ prepare() { # prepare CASE
         need etcd 'apt-get install etcd-server'
         need etcdctl 'apt-get install etcd-client'
         ;;
-    random) need etcd 'apt-get install etcd-server' ;;
+    random | rights) need etcd 'apt-get install etcd-server' ;;
     esac
 }
 
@@ -175,7 +176,7 @@ create() { # create SCHEME: starts three new nodes in a new working directory
     local id port signed=(-CA ca.crt -CAkey ca.key -addext 'basicConstraints=critical,CA:FALSE')
     stop KILL "${!pids[@]}"
     cd "$(mktemp -d "$work/XXXXXX")"
-    node_flags=() curl_flags=() id=0
+    node_flags=(--bcrypt-cost 4) curl_flags=() id=0
     if [ "$1" = https ]; then
         certify ca
         certify node "${signed[@]}" -addext subjectAltName=IP:127.0.0.1
@@ -289,12 +290,14 @@ as_etcd() { # as_etcd COMMAND...: starts the members 1 to 3 with the flags of et
     for id in 1 2 3; do await "member $id serves" is_healthy "${urls[id]}"; done
 }
 
-ctl() { etcdctl --endpoints "${urls[2]}" --command-timeout 60s "$@"; }
+ctl() { etcdctl --endpoints "${urls[2]}" --command-timeout 60s --dial-timeout 60s "$@"; }
 revision() { ctl get none --write-out fields | sed -n 's/^"Revision" : //p'; }
 
-contents() { # prints all keys with their revisions, and all leases
+contents() { # prints all keys with their revisions, all leases, and what a user may do
     ctl get '' --from-key --write-out fields | sed '1,/RaftTerm/d'
     ctl lease list | sort
+    ctl user list && ctl role get reader
+    ! ETCDCTL_USER=reader:pw ctl put shared x 2>/dev/null && ETCDCTL_USER=reader:pw ctl get shared
 }
 
 write_and_save() { # changes keys of all kinds, and saves PHASE.db and PHASE.txt
@@ -304,20 +307,20 @@ write_and_save() { # changes keys of all kinds, and saves PHASE.db and PHASE.txt
         { echo && seq -f "put $phase/$round/%g $(printf '%0300d' "$round")" 100 && printf '\n\n'; } | ctl txn
     done
     head -c 900000 /dev/urandom | ctl put "$phase/large"
-    ctl put --lease "$lease" "$phase/leased" x && ctl put shared "$phase" && ctl del --prefix "$phase/7/"
+    ctl put --lease "$lease" "$phase/leased" x && ctl put shared "$phase" && ctl user add "$phase$RANDOM:pw" && ctl del --prefix "$phase/7/"
     ctl snapshot save "$phase.db" 2>save.log || fail "no snapshot: $(tail -n 1 save.log)"
     contents >"$phase.txt"
     saved=$phase saved_revision=$(revision)
 } >/dev/null
 
 compare() { # compare TEXT
-    contents | cmp -s - "$saved.txt" || fail "$1: the keys or leases differ from $saved.txt"
+    contents | cmp -s - "$saved.txt" || fail "$1: the keys, leases or users differ from $saved.txt"
     [ "$(revision)" -ge "$saved_revision" ] || fail "$1: the revision is below $saved_revision"
     echo "ok: $1: $(grep -c '^"Key"' "$saved.txt") keys are equal, at revision $(revision)"
 }
 
 case_switch() {
-    local id ports peers=() members='' phase=before saved saved_revision utility
+    local id ports peers=() members='' phase=before saved saved_revision utility step
     cd "$(mktemp -d "$work/XXXXXX")"
     curl_flags=()
     read -r -a ports < <(free_ports 6)
@@ -325,7 +328,13 @@ case_switch() {
         urls[id]=http://127.0.0.1:${ports[id - 1]} peers[id]=http://127.0.0.1:${ports[id + 2]}
         members+=${members:+,}m$id=${peers[id]}
     done
-    as_etcd etcd
+    as_etcd etcd --bcrypt-cost 4
+    for step in 'user add root:pw' 'user grant-role root root' 'user add reader:pw' 'role add reader' \
+        'role grant-permission reader read shared' 'user grant-role reader reader' 'auth enable'; do
+        # shellcheck disable=SC2086 # It is several words.
+        ctl $step >>users.log 2>&1
+    done
+    local -x ETCDCTL_USER=root:pw
     write_and_save
 
     phase=here
@@ -348,19 +357,22 @@ case_switch() {
     compare "after further writes and a restart"
 }
 
-case_random() {
+beside_etcd() { # beside_etcd SCRIPT
     local seed client peer
     for seed in ${SEED:-1 2 3 $RANDOM}; do
         create http
         read -r client peer < <(free_ports 2)
         client=http://127.0.0.1:$client peer=http://127.0.0.1:$peer
         etcd --data-dir etcd --listen-client-urls "$client" --advertise-client-urls "$client" --listen-peer-urls "$peer" \
-            --initial-advertise-peer-urls "$peer" --initial-cluster "default=$peer" </dev/null >etcd.log 2>&1 &
+            --initial-advertise-peer-urls "$peer" --initial-cluster "default=$peer" --bcrypt-cost 4 </dev/null >etcd.log 2>&1 &
         pids[etcd]=$!
         await "etcd serves" is_healthy "$client"
-        launch python3 "$here/compare.py" "$seed" "${REQUESTS:-6000}" "$(etcd --version)" "$client" "${urls[@]}"
+        launch python3 "$here/$1" "$seed" "${REQUESTS:-6000}" "$(etcd --version)" "$client" "${urls[@]}"
         judge "SEED=$seed beside etcd $(etcd --version | sed -n '1s/.* //p')"
     done
 }
+
+case_random() { beside_etcd compare.py; }
+case_rights() { beside_etcd rights.py; }
 
 for name; do "case_$name"; done

@@ -21,10 +21,11 @@ class Gateway:
     def __init__(self, url: str) -> None:
         self.address = urlsplit(url).netloc
         self.connection = http.client.HTTPConnection(self.address, timeout=TIMEOUT_S)
+        self.headers: dict[str, str] = {}
 
     def call(self, path: str, request: Json) -> Json:
         """Returns the reply, with its HTTP status under `status`."""
-        self.connection.request("POST", f"/v3/{path}", json.dumps(request).encode())
+        self.connection.request("POST", f"/v3/{path}", json.dumps(request).encode(), self.headers)
         response = self.connection.getresponse()
         return {"status": response.status, **json.loads(response.read())}
 
@@ -34,7 +35,7 @@ class Stream:
 
     def __init__(self, gateway: Gateway, path: str, *requests: Json) -> None:
         self.connection = http.client.HTTPConnection(gateway.address, timeout=TIMEOUT_S)
-        self.connection.request("POST", f"/v3/{path}", "".join(map(json.dumps, requests)).encode())
+        self.connection.request("POST", f"/v3/{path}", "".join(map(json.dumps, requests)).encode(), gateway.headers)
         self.response = self.connection.getresponse()
 
     def next(self) -> Json:
