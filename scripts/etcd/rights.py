@@ -4,7 +4,9 @@ Usage: rights.py SEED COUNT VERSION ETCD_URL NODE_URL...
 It leaves out the requests for which etcd 3.5.16 checks too little: see "Users and roles" in docs/etcd.md.
 """
 
+import base64
 import sys
+from typing import Any
 
 from compare import Comparison, close, tidy
 from draw import BOUNDS
@@ -61,7 +63,8 @@ class Rights:
             if draw.chance(0.05):
                 self.watch()
             else:
-                self.comparison.call(*self.use())
+                path, request = self.use()
+                self.comparison.call(path, with_keys(request))
 
     def management(self) -> tuple[str, Json]:
         draw = self.draw
@@ -104,12 +107,22 @@ class Rights:
         return f"lease/{path}", draw.grant() if path == "grant" else {"ID": draw.lease(), **draw.flags(0.7, "keys")}
 
     def watch(self) -> None:
-        span = self.draw.span()
+        span = with_keys(self.draw.span())
         if span.get("range_end") != text(b"\0"):
             stores = self.comparison.etcd, self.comparison.next_node(is_local=True)
             streams = [Stream(store, "watch", {"create_request": span}) for store in stores]
             self.comparison.check("watch", span, *(tidy("watch", stream.next()) for stream in streams))
             close(streams)
+
+
+def with_keys(request: Any) -> Any:
+    """Drops the end of each range without keys. Whether etcd denies one depends on the shape of its tree."""
+    if isinstance(request, list):
+        return [with_keys(item) for item in request]
+    if not isinstance(request, dict):
+        return request
+    key, end = (base64.b64decode(request.get(name, "")) for name in ["key", "range_end"])
+    return {name: with_keys(it) for name, it in request.items() if name != "range_end" or end == b"\0" or key < end}
 
 
 def main() -> None:
