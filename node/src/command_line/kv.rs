@@ -171,7 +171,7 @@ pub enum KvCommand {
         #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1 << 10..=1 << 40))]
         #[arg(help = format!(
             "The memory of each node for the latest changes, which watches and reads of earlier \
-             revisions need; it cannot change later [default: {HISTORY_BYTES}]"
+             revisions need; the same flag of a node overrides it [default: {HISTORY_BYTES}]"
         ))]
         history_bytes: Option<u64>,
     },
