@@ -33,7 +33,7 @@ fn metrics_match_the_manual_and_count_calls_watches_and_leases() {
         ("lease/grant", r#"{"TTL": 600}"#),
         ("lease/keepalive", r#"{"ID": 1}"#),
         ("lease/keepalive", "]"),
-        ("auth/enable", ""),
+        ("maintenance/downgrade", ""),
     ] {
         exchange(address, &post(path, body));
     }

@@ -41,9 +41,9 @@ async fn bad_request_gets_the_error_of_etcd() {
         let (code, text) = client.call::<TxnResponse>("KV/Txn", request).await.unwrap_err();
         assert!(code == expected && text.starts_with(start), "{start}: {code:?}, {text}");
     }
-    let unsupported = client.call::<Empty>("Maintenance/MoveLeader", Empty {}).await.unwrap_err();
+    let unsupported = client.call::<Empty>("Maintenance/Downgrade", Empty {}).await.unwrap_err();
     assert!(
-        unsupported.0 == Code::Unimplemented && unsupported.1.contains("kv leader"),
+        unsupported.0 == Code::Unimplemented && unsupported.1.contains("Downgrade"),
         "{unsupported:?}"
     );
     let mut compressing = client.clone();

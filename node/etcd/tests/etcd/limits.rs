@@ -36,7 +36,8 @@ async fn quota_refuses_puts_until_keys_are_deleted() {
     assert_eq!(refused, (Code::ResourceExhausted, no_space.into()));
     assert!(count >= 9, "only {count} puts fit");
     assert_eq!(alarm(AlarmAction::Get).await, Ok(1));
-    assert_eq!(alarm(AlarmAction::Activate).await.unwrap_err().0, Code::Unimplemented);
+    assert_eq!(alarm(AlarmAction::Deactivate).await, Ok(1));
+    assert_eq!(alarm(AlarmAction::Get).await, Ok(1), "the store is still full");
     let renewed = client.call::<LeaseResponse>("Lease/LeaseKeepAlive", LeaseId { id: lease }).await;
     assert_eq!(renewed.unwrap().ttl, 600);
     assert_eq!(delete_all(&client).await, count);
