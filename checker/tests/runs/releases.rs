@@ -34,7 +34,14 @@ use crate::{node, read_json, run, text};
 
 /// The releases with pins of their command lines.
 const RELEASES: [&str; 2] = ["e7f1d74", "7925483"];
-const RUNS: [&str; 4] = ["d4d5065/run", "e7f1d74/run", "7925483/run", "7925483/described"];
+const RUNS: [&str; 6] = [
+    "d4d5065/run",
+    "e7f1d74/run",
+    "7925483/run",
+    "7925483/described",
+    "0.3/deterministic",
+    "0.3/maelstrom",
+];
 
 fn pinned(release: &str, name: &str) -> PathBuf {
     Path::new("tests/releases").join(release).join(name)
@@ -134,8 +141,16 @@ fn stored_runs_are_read_whatever_their_version() {
     }
 }
 
-fn assert_replay_writes_the_same_keys(release: &str) {
-    let store = store_of(&format!("{release}/run"));
+#[test]
+fn messages_of_0_3_are_drawn() {
+    let store = store_of("0.3/maelstrom");
+    succeeds(checker("report").arg(store.path().join("run")));
+    let report = fs::read_to_string(store.path().join("run/report.html")).expect("it is there");
+    assert!(report.contains("read_ok"), "only nodes/messages.jsonl has this type");
+}
+
+fn assert_replay_writes_the_same_keys(sample: &str) {
+    let store = store_of(sample);
     let (then, now) = (store.path().join("run"), store.path().join("latest"));
     let output = run(store.path()).arg("--replay").arg(&then).output().expect("it runs");
     // On a busy machine, so few operations may prove nothing.
@@ -147,21 +162,31 @@ fn assert_replay_writes_the_same_keys(release: &str) {
         let mut gone = &keys(&then) - &keys(&now);
         // Only operations that did not succeed have it.
         gone.remove("/error");
+        // These keys name the programs and the variables of one machine.
+        let local = ["/deterministic/programs/", "/deterministic/environment/"];
+        gone.retain(|key| !local.iter().any(|start| key.starts_with(start)));
         assert!(gone.is_empty(), "{name}: {gone:?} are gone");
     }
 }
 
 #[test]
 fn run_of_d4d5065_is_replayed_with_the_same_json_keys() {
-    assert_replay_writes_the_same_keys("d4d5065");
+    assert_replay_writes_the_same_keys("d4d5065/run");
 }
 
 #[test]
 fn run_of_e7f1d74_is_replayed_with_the_same_json_keys() {
-    assert_replay_writes_the_same_keys("e7f1d74");
+    assert_replay_writes_the_same_keys("e7f1d74/run");
 }
 
 #[test]
 fn run_of_7925483_is_replayed_with_the_same_json_keys() {
-    assert_replay_writes_the_same_keys("7925483");
+    assert_replay_writes_the_same_keys("7925483/run");
+}
+
+#[test]
+fn deterministic_run_of_0_3_is_replayed_with_the_same_json_keys() {
+    if crate::deterministic::store().is_some() {
+        assert_replay_writes_the_same_keys("0.3/deterministic");
+    }
 }

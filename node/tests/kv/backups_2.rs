@@ -148,8 +148,7 @@ fn sample_of_format_2_is_restored_with_its_lease() {
     let _node = upgraded(dir.path());
     let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/golden/level-2/keys.backup");
     let revision = 9_000_000_000_000_002_i64;
-    let expected =
-        json!({"outcome": "ok", "keys": 3, "leases": 1, "left_out": 1, "revision": revision});
+    let expected = json!({"outcome": "ok", "keys": 3, "leases": 1, "left_out": 1, "revision": revision, "has_users": false});
     let restore = ["restore", file, "--revision-min=9000000000000000"];
     assert_eq!(succeeded(dir.path(), &restore), expected);
     assert_eq!(succeeded(dir.path(), &["get", "lock"])["value"], "mine");

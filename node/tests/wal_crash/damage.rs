@@ -317,6 +317,21 @@ fn every_record_has_one_encoding() {
                 format::put_copy(group, index, &entries, &mut again);
             }
         }
+        // Earlier releases log any command without the mark of level 3, so only that may be added.
+        if again[12] == record[12] + 64 {
+            again[12] = record[12];
+            let checksum = crc32c::crc32c_append(crc32c::crc32c(&again[..4]), &again[8..]);
+            again[4..8].copy_from_slice(&checksum.to_le_bytes());
+            let unmarked = format::take(&again).map(|(item, _)| item);
+            let Ok(
+                Item::Record(_, Record::Append { entries, .. } | Record::Sync { entries, .. })
+                | Item::Copy(_, _, entries),
+            ) = unmarked
+            else {
+                panic!("a mark without entries: {record:?}");
+            };
+            assert!(node::kv::mvcc::Command::has_level_3(&entries), "{record:?}");
+        }
         assert_eq!(again, record[..size]);
     }
     assert!(decoded > 10_000);

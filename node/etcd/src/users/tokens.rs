@@ -123,3 +123,17 @@ fn signed(user: &User, issued_ms: u64) -> Vec<u8> {
 fn now_ms() -> u64 {
     SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as u64
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn last_use_of_a_token_is_read_from_the_file_of_0_3() {
+        let sample = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/releases/0.3"));
+        let tokens = Tokens::open(&sample.join("member/data"), Duration::MAX);
+        let text = std::fs::read(sample.join("token.txt")).unwrap();
+        let token = tokens.read(text.trim_ascii()).unwrap();
+        assert_eq!(locked(&tokens.used_ms)[&token.id()], 1_798_421_120_352);
+    }
+}

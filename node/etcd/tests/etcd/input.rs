@@ -110,7 +110,8 @@ async fn gateway_accepts_what_clients_write_and_refuses_the_rest() {
     }
     assert_eq!(post("/v3/watch", "{").1["error"]["grpc_code"], 3);
     assert_eq!(post("/v3/lease/keepalive", r#"{"ID": 7}"#).1["result"]["ID"], "7");
-    assert_eq!(post("/v3/cluster/member/add", "{}").0, 501);
+    assert_eq!(post("/v3/cluster/member/add", "{}").0, 400);
+    assert_eq!(post("/v3/maintenance/downgrade", "{}").0, 501);
     assert_eq!(http(node.port, "GET /v3/kv/range", "", "").0, 405);
     assert_eq!(http(node.port, "POST /v3/kv/put", "Origin: null\r\n", "").0, 403);
 }

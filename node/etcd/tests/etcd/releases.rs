@@ -8,9 +8,10 @@ use std::process::Command;
 
 use tempfile::TempDir;
 
-use crate::client::bytes;
-use crate::cluster::{Cluster, program};
+use crate::client::{Client, bytes};
+use crate::cluster::{ANY_PORT, Cluster, Node, kv, program};
 use crate::proto::*;
+use crate::users::text;
 
 const SAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/releases/7925483");
 
@@ -70,4 +71,60 @@ async fn directories_of_7925483_keep_revisions_leases_and_the_compaction() {
     assert!(refused.1.contains("compacted"), "{refused:?}");
     let events = client.watch(207).await.next::<WatchResponse>().await.unwrap().events;
     assert_eq!(events[0].kv.as_ref().unwrap().key, "leased");
+}
+
+/// Copies the samples of 0.3, and gives its member a free port, private secrets and the zeros of its log.
+fn sample_of_0_3() -> TempDir {
+    let dir = tempfile::tempdir().unwrap();
+    let mut copy = Command::new("cp");
+    copy.arg("-R").arg(format!("{SAMPLES}/../0.3/.")).arg(dir.path());
+    assert!(copy.status().unwrap().success());
+    let (member, free) = (dir.path().join("member"), node::internal::free_addresses(1).unwrap()[0]);
+    for path in ["cluster.json", "members.json"].map(|name| member.join(name)) {
+        let text = fs::read_to_string(&path).unwrap();
+        fs::write(path, text.replace("127.0.0.1:27101", &free.to_string())).unwrap();
+    }
+    for secret in ["cluster.secret", "client.secret"] {
+        fs::set_permissions(member.join(secret), fs::Permissions::from_mode(0o600)).unwrap();
+    }
+    let log = member.join("data/wal-0000000000000003.log");
+    fs::File::options().write(true).open(log).unwrap().set_len(64 << 20).unwrap();
+    dir
+}
+
+async fn assert_keys_and_rights_of_0_3(anonymous: &Client, a: &Client) {
+    assert_eq!(text(anonymous.try_get("a/1").await), "user name is empty");
+    assert_eq!(text(a.try_get("secret").await), "permission denied");
+    let KeyValue { value, create_revision, version, .. } = a.get("a/1").await.unwrap();
+    assert_eq!((value, create_revision, version), (bytes("third"), 8, 3));
+    assert_eq!(a.get("a/3").await.unwrap().value, "v");
+}
+
+#[tokio::test]
+async fn directory_of_0_3_keeps_users_tokens_members_and_the_history() {
+    let dir = sample_of_0_3();
+    let flags = [&ANY_PORT[..], &["--data-dir=member", "--auth-token-ttl=4000000000"]].concat();
+    let node = Node::start(dir.path(), &flags).await;
+    let anonymous = Client::connect(node.port).await;
+    let token = fs::read_to_string(dir.path().join("token.txt")).unwrap();
+    let a = Client { token: Some(token.trim().into()), ..anonymous.clone() };
+    crate::cluster::eventually("a read", async || a.try_get("a/1").await.ok()).await;
+    assert_keys_and_rights_of_0_3(&anonymous, &a).await;
+
+    let early = RangeRequest { key: bytes("a/1"), revision: 8, ..Default::default() };
+    assert_eq!(a.call::<RangeResponse>("KV/Range", early).await.unwrap().kvs[0].value, "first");
+    let list: MemberListResponse = a.call("Cluster/MemberList", Empty {}).await.unwrap();
+    let members = list.members.iter().map(|it| (it.id, &*it.name, it.is_learner));
+    assert_eq!(Vec::from_iter(members), [(1, "a", false), (2, "", true)]);
+    assert_eq!(list.members[1].peer_ur_ls, ["http://127.0.0.1:27102"]);
+}
+
+#[tokio::test]
+async fn backup_of_0_3_has_its_users() {
+    let (dir, (_node, client, own)) = (sample_of_0_3(), Node::single(&[]).await);
+    let backup = dir.path().join("users.backup");
+    let words = ["--cluster", "default.quorate/cluster.json", "restore", backup.to_str().unwrap()];
+    let (code, said) = kv(own.path(), &words);
+    assert_eq!(code, 0, "{said}");
+    assert_keys_and_rights_of_0_3(&client, &client.login("a", "pw").await.unwrap()).await;
 }

@@ -10,7 +10,7 @@ use crate::proto::request_op::Request;
 use crate::proto::*;
 
 /// From etcd 3.5.16: `a` was put three times, `gone` was deleted, `held` has the lease 77 of 900,000 s, `large`
-/// has 9,000 bytes, there are 100 keys below `n/`, and authentication is on.
+/// has 9,000 bytes, there are 100 keys below `n/`, and authentication is on. The password of root is `pw`.
 const OF_ETCD: &[u8] = include_bytes!("etcd-3.5.16.snapshot");
 
 async fn save(client: &Client) -> Vec<u8> {
@@ -55,11 +55,14 @@ async fn snapshot_has_every_key_with_its_revisions_and_its_lease() {
 }
 
 #[tokio::test]
-async fn snapshot_of_etcd_is_restored_with_a_warning_about_its_users() {
+async fn snapshot_of_etcd_is_restored_with_its_users() {
     let (_node, client, dir) = Node::single(&[]).await;
     let (code, said) = restore(dir.path(), OF_ETCD);
     assert!(code == 0 && said.starts_with("103 keys and 1 lease restored"), "{said}");
-    assert!(said.contains("users and roles are not copied"), "{said}");
+    assert!(said.contains("users and roles are those of the backup"), "{said}");
+    let refused = client.try_get("a").await.unwrap_err();
+    assert_eq!(refused.1, "etcdserver: user name is empty");
+    let client = client.login("root", "pw").await.unwrap();
     let a = client.get("a").await.unwrap();
     assert_eq!((a.value, a.create_revision, a.mod_revision, a.version), (bytes("3"), 2, 4, 3));
     assert_eq!((client.get("gone").await, client.get("held").await.unwrap().lease), (None, 77));

@@ -86,15 +86,22 @@ async fn variables_of_a_single_etcd_are_taken_or_named() {
 }
 
 #[tokio::test]
-async fn later_size_of_the_history_gets_a_warning() {
-    let (node, _client, dir) = Node::single(&["--history-bytes=200000"]).await;
-    assert!(!node.log().contains("no effect"));
-    drop(node);
-    let node = Node::start(dir.path(), &[ANY_PORT[0], ANY_PORT[1], "--history-bytes=300000"]).await;
-    cluster::eventually("it warns", async || {
-        node.log().find("no effect: the cluster has had 200000")
-    })
-    .await;
+async fn later_size_of_the_history_holds_for_that_start() {
+    let (node, client, dir) = Node::single(&["--history-bytes=200000"]).await;
+    drop((node, client));
+    for (flags, size_bytes) in
+        [(&["--history-bytes=300000"][..], 300_000), (&["--history-bytes=100000"], 100_000)]
+    {
+        let node = Node::start(dir.path(), &[&ANY_PORT[..], flags].concat()).await;
+        let line = format!("\nquorate_etcd_history_max_bytes {size_bytes}\n");
+        let page = || crate::client::http(node.port, "GET /metrics", "", "").1;
+        let client = node.ready().await;
+        cluster::eventually("the size is applied", async || {
+            client.put("k", "v").await;
+            page().find(&line)
+        })
+        .await;
+    }
 }
 
 #[test]

@@ -10,6 +10,7 @@ use tokio_rustls::rustls::{ClientConfig, RootCertStore};
 
 use crate::client::Client;
 use crate::cluster::{Node, eventually, refused};
+use crate::users::{CHEAP, text};
 
 type Authority = CertifiedIssuer<'static, KeyPair>;
 
@@ -20,31 +21,80 @@ pub fn authority(name: &str) -> Authority {
     CertifiedIssuer::self_signed(parameters, KeyPair::generate().unwrap()).unwrap()
 }
 
-pub fn issue(authority: &Authority) -> (rcgen::Certificate, KeyPair) {
+type Issued = (rcgen::Certificate, KeyPair);
+
+pub fn issue(authority: &Authority) -> Issued {
+    issue_to("someone", authority)
+}
+
+fn issue_to(name: &str, authority: &Authority) -> Issued {
+    let mut parameters = CertificateParams::new(["test".to_owned()]).unwrap();
+    parameters.distinguished_name.push(DnType::CommonName, name);
     let key = KeyPair::generate().unwrap();
-    (CertificateParams::new(["test".to_owned()]).unwrap().signed_by(&key, authority).unwrap(), key)
+    (parameters.signed_by(&key, authority).unwrap(), key)
 }
 
 /// Whether a client that trusts `trusted`, and has a certificate of `issuer`, can read.
-#[allow(deprecated, reason = "the only provider is ring")]
 async fn can_read(node: &Node, trusted: &Authority, issuer: Option<&Authority>) -> bool {
+    let Some(client) = connect(node, trusted, issuer.map(issue)).await else { return false };
+    client.try_get("k").await.is_ok()
+}
+
+#[allow(deprecated, reason = "the only provider is ring")]
+async fn connect(node: &Node, trusted: &Authority, own: Option<Issued>) -> Option<Client> {
     let mut roots = RootCertStore::empty();
     roots.add(trusted.der().clone()).unwrap();
     let builder = ClientConfig::builder().with_root_certificates(roots);
-    let config = match issuer.map(issue) {
+    let config = match own {
         Some((own, key)) => builder
             .with_client_auth_cert(vec![own.der().clone()], key.serialize_der().try_into().unwrap())
             .unwrap(),
         None => builder.with_no_client_auth(),
     };
     let stream = TcpStream::connect(("127.0.0.1", node.port)).await.unwrap();
-    let Ok(stream) =
-        TlsConnector::from(Arc::new(config)).connect("test".try_into().unwrap(), stream).await
-    else {
-        return false;
+    let stream = TlsConnector::from(Arc::new(config)).connect("test".try_into().unwrap(), stream);
+    Client::over(stream.await.ok()?).await.ok()
+}
+
+#[tokio::test]
+async fn common_name_is_the_user_only_with_client_cert_auth_and_without_a_token() {
+    let (dir, authority) = (tempfile::tempdir().unwrap(), authority("ca"));
+    let (own, key) = issue(&authority);
+    for (name, pem) in [("crt", own.pem()), ("key", key.serialize_pem()), ("ca", authority.pem())] {
+        fs::write(dir.path().join(name), pem).unwrap();
+    }
+    let url = "--listen-client-urls=https://127.0.0.1:0";
+    let flags = [
+        "--client-cert-auth",
+        url,
+        "--cert-file=crt",
+        "--key-file=key",
+        "--trusted-ca-file=ca",
+        CHEAP,
+    ];
+    let of = async |node: &Node, name| {
+        connect(node, &authority, Some(issue_to(name, &authority))).await.unwrap()
     };
-    let Ok(client) = Client::over(stream).await else { return false };
-    client.try_get("k").await.is_ok()
+    let node = Node::start(dir.path(), &flags).await;
+    let (root, a, stranger) = (of(&node, "root").await, of(&node, "a").await, of(&node, "b").await);
+    eventually("a read", async || root.try_get("k").await.ok()).await;
+    root.enable_users().await;
+    let with_token = root.login("a", "pw").await.unwrap();
+    for (client, key, expected) in [
+        (&root, "secret", "ok"),
+        (&a, "a/1", "ok"),
+        (&a, "secret", "permission denied"),
+        (&stranger, "a/1", "permission denied"),
+        (&with_token, "secret", "permission denied"),
+    ] {
+        assert_eq!(text(client.try_get(key).await), expected, "{key}");
+    }
+
+    drop(node);
+    let node = Node::start(dir.path(), &flags[1..]).await;
+    let root = of(&node, "root").await;
+    eventually("a login", async || root.login("a", "pw").await.ok()).await;
+    assert_eq!(text(root.try_get("secret").await), "user name is empty");
 }
 
 #[tokio::test]

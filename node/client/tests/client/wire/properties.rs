@@ -6,6 +6,8 @@ use quorate_client::wire::{
     DATAGRAM_BYTES, DATAGRAM_BYTES_MAX, DATAGRAM_BYTES_MIN, Dropped, Drops, Frame, Inbox, Keys,
     MESSAGE_BYTES_MAX, Packet, PacketKind, Reassembly,
 };
+use quorate_core::kv::mvcc::Command;
+use quorate_core::protocol::Message;
 
 const KINDS_OF_PACKETS: [PacketKind; 3] =
     [PacketKind::Node, PacketKind::Request, PacketKind::Response];
@@ -125,11 +127,26 @@ fn read_all(packet: &Packet<'_>, reassembly: &mut Reassembly) -> usize {
     for frame in packet.frames() {
         let Ok(Some(whole)) = reassembly.whole(packet.boot, frame) else { continue };
         if let Ok(message) = Any::read(packet, &whole) {
-            assert_eq!(content_of(&message), format!("{whole:?}"), "one message, one encoding");
+            let (mut again, given) = (content_of(&message), format!("{whole:?}"));
+            // Earlier releases pass on any command without the flag of level 3, so only that may be added.
+            if again != given && has_level_3(&message) {
+                again = (0..4).fold(again, |text, flags| {
+                    text.replacen(&format!("flags: {},", flags + 4), &format!("flags: {flags},"), 1)
+                });
+            }
+            assert_eq!(again, given, "one message, one encoding");
             read += 1;
         }
     }
     read
+}
+
+fn has_level_3(message: &Any) -> bool {
+    let Any::Node(Message::Accept { entries, .. } | Message::Pulled { entries, .. }) = message
+    else {
+        return false;
+    };
+    Command::has_level_3(entries)
 }
 
 /// Returns the frame of a message as text, because its fields are not public.
