@@ -151,10 +151,14 @@ fn messages_of_0_3_are_drawn() {
 
 fn assert_replay_writes_the_same_keys(sample: &str) {
     let store = store_of(sample);
-    let (then, now) = (store.path().join("run"), store.path().join("latest"));
+    let then = store.path().join("run");
     let output = run(store.path()).arg("--replay").arg(&then).output().expect("it runs");
     // On a busy machine, so few operations may prove nothing.
     assert!(matches!(output.status.code(), Some(0 | 3)), "{}", text(&output));
+    // After a deterministic replay, `latest` is still the original.
+    let said = text(&output);
+    let now = said.lines().find_map(|line| line.split_once("history, results and logs: "));
+    let now = PathBuf::from(now.expect("it names its directory").1);
     let schedule = |dir: &Path| read_json(&dir.join("test.json"))["schedule"].clone();
     assert_eq!(schedule(&now), schedule(&then));
     for name in ["test.json", "results.json", "history.jsonl", "leaders.jsonl"] {
