@@ -1,4 +1,4 @@
-//! Changes the roster through the leader, and lists the members of awaited [seats](super::seats) once they run.
+//! Changes the roster through the leader, and lists the members of awaited [seats] once they run.
 //!
 //! A change names the roster that it follows, and the leader refuses one after which the cluster could not go on.
 //! So any number of fronts may act at once, beside `kv member`.
