@@ -5,8 +5,8 @@
 # Usage: bench.sh [--compare | --etcd | --regression | --deterministic] [SECONDS]
 #   SECONDS         the time for each measurement, by default 5
 #   --compare       only the comparison
-#   --etcd          only quorate-etcd beside etcd, both through gRPC: speed, watchers, failed writes while
-#                   leaders are killed; and its memory, and the deletion of a million keys
+#   --etcd          only quorate-etcd beside etcd, both through gRPC: speed, lists, restarts, watchers, failed
+#                   writes while leaders are killed; and its memory, and the deletion of a million keys
 #   --regression    only puts and gets beside BEFORE, with the Rust client and through gRPC
 #   --deterministic only `checker run --deterministic` beside the same run in real time, on one core
 # Environment:

@@ -17,6 +17,9 @@ include "figures";
   row("processor time of the servers for a put, µs"; "put"; .processor_us),
   row("gets a second, 256 in flight"; "get"; .per_second),
   row("processor time of the servers for a get, µs"; "get"; .processor_us),
+  row("a list of 100,000 keys in pages of 500, ms"; "list"; .time_us / 1000),
+  row("restart of a follower with 1,000,000 keys, s"; "restart-one"; .time_us / 1e6),
+  row("restart of all members with 1,000,000 keys, s"; "restart-all"; .time_us / 1e6),
   row("p99 from a put to its event at 1,000 watchers, ms"; "watch"; .p99_us / 1000),
   (["failed writes in \(runs("quorate"; "kill") | length) kills of the leader"]
    + both(runs(.; "kill") | "\(map(.not_ok) | add | commas) of \(map(.ok + .not_ok) | add | commas)") + [""] | line),

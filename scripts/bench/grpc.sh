@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2154
 # `bench.sh --etcd`: quorate-etcd beside etcd, with the same generator. Uses the functions of compare.sh.
 
-watchers=1000 kills=${KILLS:-10}
+watchers=1000 listed_keys=100000 kills=${KILLS:-10}
 
 processor_us() { # prints the processor time of all members so far
     local pid stat ticks=0
@@ -44,6 +44,33 @@ measure_kills() { # measure_kills SYSTEM
         wait "$load"
         wait "$pause"
         record "$1" kill .
+    done
+}
+
+measure_list() { # measure_list SYSTEM
+    await "$generator" fill "$etcd_members" "$listed_keys" "$small_bytes"
+    for _ in 1 2 3; do
+        await "$generator" list "$etcd_members" "$listed_keys" >"$store/result"
+        record "$1" list .
+    done
+}
+
+# The time from the start of killed members until the first of them serves a linearizable get.
+measure_restart() { # measure_restart SYSTEM LOAD POSITION...
+    local i started
+    for i in "${@:3}"; do { kill -KILL "${etcd_processes[i]}" && wait "${etcd_processes[i]}"; } 2>/dev/null || true; done
+    started=${EPOCHREALTIME/[.,]/}
+    for i in "${@:3}"; do start_member "$1" "$i"; done
+    await "$generator" serves "127.0.0.1:${etcd_ports[$3]}" "$many_keys" "$small_bytes"
+    echo "{\"time_us\": $((${EPOCHREALTIME/[.,]/} - started))}" >"$store/result"
+    record "$1" "$2" .
+}
+
+measure_restarts() { # measure_restarts SYSTEM
+    await "$generator" fill "$etcd_members" "$many_keys" "$small_bytes"
+    for _ in 1 2 3; do
+        measure_restart "$1" restart-one $((($(leader_position) + 1) % 3))
+        measure_restart "$1" restart-all 0 1 2
     done
 }
 
@@ -101,6 +128,8 @@ compare_grpc() { # prints the table as Markdown, and each result as JSON on stan
             await "$generator" watch "$etcd_members" "$watchers" $((20 * seconds)) >"$store/result"
             record "$system" watch .
             [ "$round" -gt 0 ] || measure_kills "$system"
+            measure_list "$system"
+            [ "$round" -ge "$large_rounds" ] || measure_restarts "$system"
             stop_etcd
         done
     done

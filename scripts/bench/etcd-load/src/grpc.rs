@@ -89,7 +89,12 @@ impl Method {
 
     /// Sends a message of these numbered strings, and returns the reply if its status is OK.
     pub async fn call(&mut self, strings: &[(u8, &[u8])]) -> Result<Bytes, Failure> {
-        let reply = tokio::time::timeout(TIMEOUT, self.exchange(encode(strings))).await;
+        self.call_with(encode(strings)).await
+    }
+
+    /// As [`Method::call`], for a message that is encoded.
+    pub async fn call_with(&mut self, message: Bytes) -> Result<Bytes, Failure> {
+        let reply = tokio::time::timeout(TIMEOUT, self.exchange(message)).await;
         reply.unwrap_or(Err(Failure::Unexpected("no reply in time")))
     }
 
@@ -173,18 +178,28 @@ fn check_status(headers: &HeaderMap) -> Result<(), Failure> {
 
 /// Returns a message with its prefix. The numbers of the fields must be below 16.
 pub fn encode(strings: &[(u8, &[u8])]) -> Bytes {
+    encode_with(strings, &[])
+}
+
+/// As [`encode`], with fields that are integers.
+pub fn encode_with(strings: &[(u8, &[u8])], integers: &[(u8, u64)]) -> Bytes {
     let bytes_max: usize = strings.iter().map(|(_, string)| 6 + string.len()).sum();
     let mut message = Vec::with_capacity(PREFIX_BYTES + bytes_max);
     message.resize(PREFIX_BYTES, 0);
-    for (number, string) in strings {
-        message.push(number << 3 | 2);
-        let mut length = string.len();
-        while length >= 0x80 {
-            message.push(length as u8 | 0x80);
-            length >>= 7;
+    let start = |message: &mut Vec<u8>, tag: u8, mut integer: u64| {
+        message.push(tag);
+        while integer >= 0x80 {
+            message.push(integer as u8 | 0x80);
+            integer >>= 7;
         }
-        message.push(length as u8);
+        message.push(integer as u8);
+    };
+    for (number, string) in strings {
+        start(&mut message, number << 3 | 2, string.len() as u64);
         message.extend_from_slice(string);
+    }
+    for (number, integer) in integers {
+        start(&mut message, number << 3, *integer);
     }
     let length = (message.len() - PREFIX_BYTES) as u32;
     message[1..PREFIX_BYTES].copy_from_slice(&length.to_be_bytes());

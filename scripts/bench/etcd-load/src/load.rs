@@ -5,10 +5,13 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::grpc::{Failure, Field, Method, field};
+use crate::grpc::{Failure, Field, Method, encode_with, field, fields};
 
 /// The number of writes in flight while each key gets its first value.
 const FILLING: u64 = 256;
+
+/// The keys in a page of a list, as Kubernetes asks for them.
+const PAGE_KEYS: u64 = 500;
 
 /// etcd reads and writes each connection in one goroutine, which should not limit it.
 const CONNECTIONS: usize = 4;
@@ -130,6 +133,38 @@ pub async fn clear(server: SocketAddr) -> Result<u64, Failure> {
         Some(Field::Integer(deleted)) => Ok(deleted),
         _ => Ok(0),
     }
+}
+
+/// Reads all keys of the load in pages, at the revision of the first. Returns their number.
+pub async fn list(server: SocketAddr) -> Result<u64, Failure> {
+    let mut range = Method::connect(server, "/etcdserverpb.KV/Range").await?;
+    let (mut from, mut revision, mut count) = (b"bench-".to_vec(), 0, 0);
+    loop {
+        let request = encode_with(&[(1, &from), (2, b"bench.")], &[(3, PAGE_KEYS), (4, revision)]);
+        let reply = range.call_with(request).await?;
+        // RangeResponse.header, ResponseHeader.revision; RangeResponse.kvs, KeyValue.key
+        if let (0, Some(Field::Integer(first))) = (revision, field(&reply, &[1, 3])) {
+            revision = first;
+        }
+        for pair in fields(&reply, 2) {
+            let Field::Bytes(pair) = pair else { continue };
+            match field(pair, &[1]) {
+                Some(Field::Bytes(key)) if *key >= *from => from = [key, &[0]].concat(),
+                _ => return Err(Failure::Unexpected("the keys of a list are not in order")),
+            }
+            count += 1;
+        }
+        // RangeResponse.more
+        if field(&reply, &[3]).is_none() {
+            return Ok(count);
+        }
+    }
+}
+
+/// Whether a linearizable get of the key `number` finds its value.
+pub async fn serves(server: SocketAddr, number: u64, value_bytes: usize) -> Result<(), Failure> {
+    let client = Client::connect(server, Operation::Get, value_bytes).await?;
+    client.send(&mut client.connections[0].clone(), number).await
 }
 
 /// Whether the member at `server` leads its cluster.

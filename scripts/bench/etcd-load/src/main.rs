@@ -18,9 +18,11 @@ use load::{Client, Operation};
 const USAGE: &str = "usage: etcd-load ports COUNT | fill ADDRESS,... KEYS VALUE_BYTES \
                      | put|get ADDRESS,... KEYS VALUE_BYTES IN_FLIGHT WARM_UP_S DURATION_S \
                      | leader ADDRESS,... | watch ADDRESS,... WATCHERS PUTS | clear ADDRESS \
+                     | list ADDRESS,... KEYS | serves ADDRESS KEYS VALUE_BYTES \
                      | quiet ADDRESS STREAMS WATCHES_EACH | stuck ADDRESS STREAMS";
 
 const ELECTION_TIMEOUT: Duration = Duration::from_secs(20);
+const START_TIMEOUT: Duration = Duration::from_secs(300);
 
 enum Error {
     Usage,
@@ -77,6 +79,33 @@ async fn run(arguments: &[&str]) -> Result<(), Error> {
             let latencies = watch::latencies(&all, leader, count(watchers)?, count(puts)?).await?;
             println!("{{{}}}", percentiles(latencies));
             Ok(())
+        }
+        ["list", members, keys] => {
+            let (leader, started) = (leader(members).await?, Instant::now());
+            match load::list(leader).await? {
+                listed if listed == count(keys)? => {
+                    println!(r#"{{"time_us":{}}}"#, started.elapsed().as_micros());
+                    Ok(())
+                }
+                listed => Err(Error::Failed(format!("the list has {listed} keys, not {keys}"))),
+            }
+        }
+        ["serves", member, keys, value_bytes] => {
+            let (last, value_bytes) = (count(keys)? - 1, count(value_bytes)? as usize);
+            let started = Instant::now();
+            loop {
+                // A call may wait in vain for a leader that is elected meanwhile.
+                let served = load::serves(parse(member)?, last, value_bytes);
+                match tokio::time::timeout(Duration::from_millis(200), served).await {
+                    Ok(Ok(())) => return Ok(()),
+                    _ if started.elapsed() > START_TIMEOUT => {
+                        return Err(Error::Failed(format!(
+                            "{member} does not serve; read its log"
+                        )));
+                    }
+                    _ => tokio::time::sleep(Duration::from_millis(10)).await,
+                }
+            }
         }
         ["clear", member] => {
             Ok(load::clear(parse(member)?).await.map(|deleted| println!("{deleted}"))?)
