@@ -18,6 +18,10 @@ leader_position() {
     for i in 0 1 2; do [ "$leader" != "127.0.0.1:${etcd_ports[i]}" ] || echo "$i"; done
 }
 
+kill_member() { # kill_member POSITION
+    { kill -KILL "${etcd_processes[$1]}" && wait "${etcd_processes[$1]}"; } 2>/dev/null || true
+}
+
 measure_grpc() { # measure_grpc SYSTEM OPERATION
     local before
     await "$generator" "$2" "$etcd_members" "$keys" "$small_bytes" 256 0 "$warm_up" >/dev/null
@@ -38,7 +42,7 @@ measure_kills() { # measure_kills SYSTEM
         "$generator" put "127.0.0.1:${etcd_ports[(leader + 1 + kill % 2) % 3]}" "$keys" "$small_bytes" 64 0 2.5 >"$store/result" &
         load=$!
         sleep 1
-        { kill -KILL "${etcd_processes[leader]}" && wait "${etcd_processes[leader]}"; } 2>/dev/null || true
+        kill_member "$leader"
         sleep 0.5
         start_member "$1" "$leader"
         wait "$load"
@@ -58,7 +62,7 @@ measure_list() { # measure_list SYSTEM
 # The time from the start of killed members until the first of them serves a linearizable get.
 measure_restart() { # measure_restart SYSTEM LOAD POSITION...
     local i started
-    for i in "${@:3}"; do { kill -KILL "${etcd_processes[i]}" && wait "${etcd_processes[i]}"; } 2>/dev/null || true; done
+    for i in "${@:3}"; do kill_member "$i"; done
     started=${EPOCHREALTIME/[.,]/}
     for i in "${@:3}"; do start_member "$1" "$i"; done
     await "$generator" serves "127.0.0.1:${etcd_ports[$3]}" "$many_keys" "$small_bytes"

@@ -19,22 +19,36 @@ fn pinned(name: &str) -> String {
     fs::read_to_string(Path::new(SAMPLES).join(name)).unwrap()
 }
 
-/// Copies the cluster at level 2, and gives it free ports, private secrets and the zeros of its logs.
-fn sample() -> TempDir {
+/// Copies a sample, and restores what git does not keep: private secrets in `secrets`, and the zeros of its `logs`.
+fn copy_of(sample: &str, secrets: &str, logs: &[impl AsRef<Path>]) -> TempDir {
     let dir = tempfile::tempdir().unwrap();
     let mut copy = Command::new("cp");
-    copy.arg("-R").arg(format!("{SAMPLES}/level-2/cluster/.")).arg(dir.path());
+    copy.arg("-R").arg(format!("{SAMPLES}/{sample}/.")).arg(dir.path());
     assert!(copy.status().unwrap().success());
+    for secret in ["cluster.secret", "client.secret"] {
+        let path = dir.path().join(secrets).join(secret);
+        fs::set_permissions(path, fs::Permissions::from_mode(0o600)).unwrap();
+    }
+    for log in logs {
+        fs::File::options()
+            .write(true)
+            .open(dir.path().join(log))
+            .unwrap()
+            .set_len(64 << 20)
+            .unwrap();
+    }
+    dir
+}
+
+/// Copies the cluster at level 2, and gives it free ports.
+fn sample() -> TempDir {
+    let logs = [1, 2, 3].map(|id| format!("n{id}/wal-0000000000000001.log"));
+    let dir = copy_of("level-2/cluster", ".", &logs);
     let mut file = pinned("level-2/cluster/cluster.json");
     for (id, free) in (1..).zip(node::internal::free_addresses(3).unwrap()) {
         file = file.replace(&format!("127.0.0.1:2710{id}"), &free.to_string());
-        let log = dir.path().join(format!("n{id}/wal-0000000000000001.log"));
-        fs::File::options().write(true).open(log).unwrap().set_len(64 << 20).unwrap();
     }
     fs::write(dir.path().join("cluster.json"), file).unwrap();
-    for secret in ["cluster.secret", "client.secret"] {
-        fs::set_permissions(dir.path().join(secret), fs::Permissions::from_mode(0o600)).unwrap();
-    }
     dir
 }
 
@@ -73,22 +87,14 @@ async fn directories_of_7925483_keep_revisions_leases_and_the_compaction() {
     assert_eq!(events[0].kv.as_ref().unwrap().key, "leased");
 }
 
-/// Copies the samples of 0.3, and gives its member a free port, private secrets and the zeros of its log.
+/// Copies the samples of 0.3, and gives its member a free port.
 fn sample_of_0_3() -> TempDir {
-    let dir = tempfile::tempdir().unwrap();
-    let mut copy = Command::new("cp");
-    copy.arg("-R").arg(format!("{SAMPLES}/../0.3/.")).arg(dir.path());
-    assert!(copy.status().unwrap().success());
+    let dir = copy_of("../0.3", "member", &["member/data/wal-0000000000000003.log"]);
     let (member, free) = (dir.path().join("member"), node::internal::free_addresses(1).unwrap()[0]);
     for path in ["cluster.json", "members.json"].map(|name| member.join(name)) {
         let text = fs::read_to_string(&path).unwrap();
         fs::write(path, text.replace("127.0.0.1:27101", &free.to_string())).unwrap();
     }
-    for secret in ["cluster.secret", "client.secret"] {
-        fs::set_permissions(member.join(secret), fs::Permissions::from_mode(0o600)).unwrap();
-    }
-    let log = member.join("data/wal-0000000000000003.log");
-    fs::File::options().write(true).open(log).unwrap().set_len(64 << 20).unwrap();
     dir
 }
 

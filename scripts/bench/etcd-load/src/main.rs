@@ -94,7 +94,7 @@ async fn run(arguments: &[&str]) -> Result<(), Error> {
             let (last, value_bytes) = (count(keys)? - 1, count(value_bytes)? as usize);
             let started = Instant::now();
             loop {
-                // A call may wait in vain for a leader that is elected meanwhile.
+                // A call that was sent before the election may get no reply.
                 let served = load::serves(parse(member)?, last, value_bytes);
                 match tokio::time::timeout(Duration::from_millis(200), served).await {
                     Ok(Ok(())) => return Ok(()),
