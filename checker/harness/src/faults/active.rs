@@ -97,18 +97,18 @@ impl<'a> Others<'a> {
 
     /// Whether a fault holds the node in this way.
     pub fn keep(self, node: NodeId, hold: Hold) -> bool {
-        self.holders(node, hold) > 0
+        let holds = |other: &&ActiveFault| other.injection.hold() == Some(hold);
+        self.iter().filter(holds).any(|other| other.extent.nodes.contains(&node))
     }
 
-    /// The number of faults that hold the node in this way.
-    pub fn holders(self, node: NodeId, hold: Hold) -> usize {
-        let holds = |other: &&ActiveFault| other.injection.hold() == Some(hold);
-        self.iter().filter(holds).filter(|other| other.extent.nodes.contains(&node)).count()
+    /// Whether a fault has ended the node, or may end it.
+    pub fn keep_down(self, node: NodeId) -> bool {
+        self.keep(node, Hold::Ended) || self.keep(node, Hold::MayEnd)
     }
 
     /// Whether no fault keeps the node down or paused.
     pub fn let_work(self, node: NodeId) -> bool {
-        !self.keep(node, Hold::Down) && !self.keep(node, Hold::Paused)
+        !self.keep_down(node) && !self.keep(node, Hold::Paused)
     }
 }
 
@@ -133,7 +133,7 @@ impl Scene<'_> {
     /// The nodes of the fault that no other fault keeps down.
     pub fn running(&self) -> Vec<NodeId> {
         let nodes = self.own.nodes.iter().copied();
-        nodes.filter(|node| !self.others.keep(*node, Hold::Down)).collect()
+        nodes.filter(|node| !self.others.keep_down(*node)).collect()
     }
 
     /// The nodes of the fault that no other fault keeps down or paused.
@@ -146,9 +146,13 @@ impl Scene<'_> {
         for_all(self.running(), |node| self.cluster.restart(node))
     }
 
-    /// Resumes the nodes that no other fault keeps down or paused. Continues after an error.
+    /// Resumes the nodes that no other fault has ended or keeps paused. Continues after an error.
     pub fn resume(&mut self) -> io::Result<()> {
-        for_all(self.working(), |node| reached(self.cluster.resume(node)).map(drop))
+        let mut nodes = self.own.nodes.clone();
+        nodes.retain(|node| {
+            !self.others.keep(*node, Hold::Ended) && !self.others.keep(*node, Hold::Paused)
+        });
+        for_all(nodes, |node| reached(self.cluster.resume(node)).map(drop))
     }
 
     /// Replaces the link faults of this fault.

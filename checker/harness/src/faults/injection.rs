@@ -104,8 +104,9 @@ pub(super) trait Injection: Any {
 /// The state in which a fault keeps its nodes.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Hold {
-    /// The nodes have ended, or may end.
-    Down,
+    Ended,
+    /// The nodes may still run. Those that end cannot start.
+    MayEnd,
     Paused,
     /// The nodes work, but cannot reply for a moment.
     Stopped,

@@ -47,9 +47,6 @@ impl<S: System + ?Sized> faults::Cluster for &Nodes<S> {
     fn start_disk_fault(&mut self, id: NodeId, fault: DiskFault) -> io::Result<()> {
         let no_disk = || io::Error::other(format!("node {} has no disk", id.0));
         let disk = self.disk(id).ok_or_else(no_disk)?;
-        if fault == DiskFault::Full {
-            self.wound(id, FULL, Lasts::Process);
-        }
         disk.start(fault);
         Ok(())
     }
@@ -59,7 +56,12 @@ impl<S: System + ?Sized> faults::Cluster for &Nodes<S> {
     }
 
     fn heal_disk_fault(&mut self, id: NodeId, fault: DiskFault) {
-        self.disk(id).inspect(|disk| disk.heal(fault));
+        // Keeps `Nodes::ended` from seeing a node that has neither a full disk nor its wound.
+        let _running = self.running();
+        let affected = self.disk(id).map_or(0, |disk| disk.heal_counted(fault));
+        if fault == DiskFault::Full && affected > 0 {
+            self.wound(id, FULL, Lasts::Process);
+        }
     }
 
     fn restart(&mut self, id: NodeId) -> io::Result<()> {

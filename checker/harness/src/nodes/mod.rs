@@ -430,7 +430,7 @@ impl<S: System + ?Sized> Nodes<S> {
         let running = running.iter_mut();
         let running = running.filter(|(id, _)| !wounds.contains_key(id) && !exhausted.contains(id));
         let ended = running.map(|(&id, child)| Some((id, child.try_wait().ok()??)));
-        ended.flatten().collect()
+        ended.flatten().filter(|(id, _)| !self.meets_full_disk(*id)).collect()
     }
 
     /// Forgets nodes that ended unexpectedly, so that they can be started again.

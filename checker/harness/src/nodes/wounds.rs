@@ -85,11 +85,17 @@ impl<S: System + ?Sized> Nodes<S> {
     /// The nodes whose process has met a fault of its disk.
     pub fn wounded(&self) -> Vec<NodeId> {
         let wounds = lock(&self.wounds);
-        wounds.iter().filter(|(_, it)| it.is_same_process).map(|(id, _)| *id).collect()
+        let is_wounded = |id: &NodeId| wounds.get(id).is_some_and(|it| it.is_same_process);
+        self.ids().into_iter().filter(|id| is_wounded(id) || self.meets_full_disk(*id)).collect()
     }
 }
 
 impl<S: System + ?Sized> Nodes<S> {
+    /// Whether the disk of a node is full, and the node has noticed. A full disk excuses nothing before that.
+    pub(super) fn meets_full_disk(&self, id: NodeId) -> bool {
+        self.disk(id).is_some_and(|disk| disk.affected(DiskFault::Full) > Some(0))
+    }
+
     /// Allows a node to end from now on.
     pub(super) fn wound(&self, id: NodeId, cause: Kind, lasts: Lasts) {
         let (watched, mut wounds) = (Some(Instant::now()), lock(&self.wounds));

@@ -150,7 +150,13 @@ impl Disk {
 
     /// Ends a fault.
     pub fn heal(&self, fault: DiskFault) {
-        self.state().faults.remove(&fault);
+        self.heal_counted(fault);
+    }
+
+    /// Ends a fault, and returns the number of requests that it has affected.
+    #[doc(hidden)]
+    pub fn heal_counted(&self, fault: DiskFault) -> u64 {
+        self.state().faults.remove(&fault).unwrap_or(0)
     }
 
     /// Undoes changes that were not synced; some of them may survive. Kill all programs that use the

@@ -31,10 +31,10 @@ impl Injection for Cpu {
         if scene.now_ms < self.turn_ms {
             return Ok(());
         }
-        for node in scene.working() {
-            if self.is_stopped {
-                reached(scene.cluster.resume(node))?;
-            } else {
+        if self.is_stopped {
+            scene.resume()?;
+        } else {
+            for node in scene.working() {
                 scene.own.affected += u64::from(reached(scene.cluster.pause(node))?);
             }
         }

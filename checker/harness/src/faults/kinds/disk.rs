@@ -54,14 +54,6 @@ const fn row(name: &'static str) -> Row {
     }
 }
 
-/// Whether one of `others` has ended the node. A full disk only keeps it from starting.
-pub(super) fn is_ended(node: NodeId, others: Others<'_>) -> bool {
-    let is_full = |(disk, nodes): &(&FaultyDisk, &[NodeId])| {
-        disk.fault == DiskFault::Full && nodes.contains(&node)
-    };
-    others.holders(node, Hold::Down) > others.of::<FaultyDisk>().filter(is_full).count()
-}
-
 #[derive(PartialEq, Serialize, Deserialize)]
 struct FaultyDisk {
     fault: DiskFault,
@@ -97,7 +89,7 @@ impl Injection for FaultyDisk {
     }
 
     fn hold(&self) -> Option<Hold> {
-        (self.fault == DiskFault::Full).then_some(Hold::Down)
+        (self.fault == DiskFault::Full).then_some(Hold::MayEnd)
     }
 
     fn observe(&mut self, scene: &mut Scene<'_>) {
@@ -108,7 +100,7 @@ impl Injection for FaultyDisk {
     fn heal(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
         for_all(scene.own.nodes.clone(), |node| {
             scene.cluster.heal_disk_fault(node, self.fault);
-            if scene.others.keep(node, Hold::Down) { Ok(()) } else { scene.cluster.restart(node) }
+            if scene.others.keep_down(node) { Ok(()) } else { scene.cluster.restart(node) }
         })
     }
 }
@@ -155,7 +147,7 @@ impl Injection for Damage {
     }
 
     fn hold(&self) -> Option<Hold> {
-        Some(Hold::Down)
+        Some(Hold::Ended)
     }
 
     fn heal(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {

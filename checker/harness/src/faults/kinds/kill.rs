@@ -108,7 +108,7 @@ impl Injection for Kill {
     }
 
     fn hold(&self) -> Option<Hold> {
-        Some(Hold::Down)
+        Some(Hold::Ended)
     }
 
     fn heal(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {

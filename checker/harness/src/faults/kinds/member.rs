@@ -7,7 +7,7 @@ use std::io;
 use quorate_client::wire::NodeId;
 
 use super::{Aims, Fault, Hold, Idle, Injection, Kind, Needs, Others, Row, Scene, Target, Traits};
-use super::{disk, for_all, in_turn, reached};
+use super::{for_all, in_turn, reached};
 
 /// A member gets a new disk.
 pub const MEMBER: Kind = Kind(&Row {
@@ -101,10 +101,10 @@ impl Injection for Change {
 fn replace_disk(scene: &mut Scene<'_>, node: NodeId) -> io::Result<()> {
     scene.cluster.discard_disk();
     // Only a new process gets the new disk.
-    if !disk::is_ended(node, scene.others) {
+    if !scene.others.keep(node, Hold::Ended) {
         reached(scene.cluster.kill(node))?;
     }
-    if scene.others.keep(node, Hold::Down) {
+    if scene.others.keep_down(node) {
         return Ok(());
     }
     scene.cluster.restart(node)?;

@@ -90,7 +90,7 @@ impl Injection for Own {
     }
 
     fn hold(&self) -> Option<Hold> {
-        self.is_down.then_some(Hold::Down)
+        self.is_down.then_some(Hold::Ended)
     }
 
     fn lingers(&mut self, scene: &mut Scene<'_>) -> io::Result<bool> {

@@ -10,7 +10,7 @@ use std::io;
 use quorate_client::wire::NodeId;
 
 use super::partition::PARTITION;
-use super::{Blocks, Fault, Hold, Injection, Kind, Links, Options, Scene, Target, Traits};
+use super::{Blocks, Fault, Injection, Kind, Links, Options, Scene, Target, Traits};
 use super::{cut_off, reached};
 use crate::faults::cluster::EventKind;
 use crate::proxy::Triggered;
@@ -101,7 +101,7 @@ impl KillVoters {
         self.later = Some((later_ms, cut_off(&scene.own.nodes, &scene.own.order)));
         scene.own.nodes.extend(voters);
         let mut killed = voters.to_vec();
-        killed.retain(|voter| !scene.others.keep(*voter, Hold::Down));
+        killed.retain(|voter| !scene.others.keep_down(*voter));
         for voter in &killed {
             scene.own.affected += u64::from(reached(scene.cluster.kill(*voter))?);
         }
