@@ -52,8 +52,9 @@ struct Slot {
 struct Mark {
     time: Instant,
     applied: Index,
-    /// The leader, the round, the id of the cluster, and whether the node is a member.
-    standing: (Option<NodeId>, u64, u64, bool),
+    /// What changes without an entry: the leader, the round, the id of the cluster, whether the node is a member,
+    /// and the limit of the history.
+    standing: (Option<NodeId>, u64, u64, bool, u64),
 }
 
 impl Mailbox {
@@ -65,7 +66,8 @@ impl Mailbox {
     /// Records a turn of the node, and posts its state if that is due.
     pub fn post(&self, observed: &Observed<'_>) {
         let &Observed { applied, leader, round, cluster_id, .. } = observed;
-        let standing = (leader, round, ClusterId::number(cluster_id), observed.is_member());
+        let history_bytes_max = observed.store.view().map_or(0, |view| view.history_bytes().1);
+        let standing = (leader, round, ClusterId::number(cluster_id), observed.is_member(), history_bytes_max);
         self.record(Mark { time: Instant::now(), applied, standing }, || State::of(observed));
     }
 
@@ -155,7 +157,7 @@ mod tests {
         // Returns whether the front was woken, and the state that it takes with its next need.
         let turn = |(time_ms, applied, round), need| {
             let (time, applied) = (start + Duration::from_millis(time_ms), Index(applied));
-            let mark = Mark { time, applied, standing: (None, round, 0, true) };
+            let mark = Mark { time, applied, standing: (None, round, 0, true, 0) };
             mailbox.record(mark, || State { applied, ..State::default() });
             let is_woken = mailbox.news().now_or_never().is_some();
             let (state, latest) = mailbox.take(need);

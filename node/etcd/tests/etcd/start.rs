@@ -95,12 +95,8 @@ async fn later_size_of_the_history_holds_for_that_start() {
         let node = Node::start(dir.path(), &[&ANY_PORT[..], flags].concat()).await;
         let line = format!("\nquorate_etcd_history_max_bytes {size_bytes}\n");
         let page = || crate::client::http(node.port, "GET /metrics", "", "").1;
-        let client = node.ready().await;
-        cluster::eventually("the size is applied", async || {
-            client.put("k", "v").await;
-            page().find(&line)
-        })
-        .await;
+        node.ready().await;
+        cluster::eventually("the size is applied", async || page().find(&line)).await;
     }
 }
 

@@ -196,6 +196,19 @@ fn replaced_member_restarts_while_another_group_lists_the_disk_before() {
 }
 
 #[test]
+fn new_disk_is_not_rejected_by_a_founder_that_starts_with_it() {
+    let mut cluster = Cluster::new(3);
+    cluster.form();
+    cluster.replace(2);
+    (0..2).for_each(|_| cluster.list(&[0, 1, 2]));
+    cluster.form();
+    (0..3).for_each(|at| cluster.restart(at));
+    cluster.turn(0, || true);
+    assert_eq!(cluster.members[2].admission.rejecting(), []);
+    cluster.form();
+}
+
+#[test]
 fn replaced_disk_that_runs_again_does_not_disturb_the_new_one() {
     let mut cluster = Cluster::new(3);
     cluster.form();
