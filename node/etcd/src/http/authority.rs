@@ -96,8 +96,9 @@ impl Frames {
                 Part::Preface(at) if *at + 1 == PREFACE.len() => self.part = Frames::NEXT,
                 Part::Preface(at) => *at += 1,
                 Part::Header(header, at) => {
-                    header[*at] = first;
-                    *at += 1;
+                    count = bytes.len().min(header.len() - *at);
+                    header[*at..][..count].copy_from_slice(&bytes[..count]);
+                    *at += count;
                     if *at == header.len() {
                         self.part = payload(*header);
                     }
@@ -113,8 +114,14 @@ impl Frames {
                     *before -= 1;
                 }
                 Part::Payload { block: block @ 1.., .. } => {
-                    self.field = self.field.next(&mut bytes[0]);
-                    *block -= 1;
+                    (self.field, count) = match self.field {
+                        // Most bytes belong to values that stay as they are.
+                        Field::Text(text @ Text { is_authority: false, .. }) => {
+                            text.skip(bytes.len().min(*block))
+                        }
+                        field => (field.next(&mut bytes[0]), 1),
+                    };
+                    *block -= count;
                 }
                 Part::Payload { after, .. } => {
                     count = bytes.len().min(*after);
@@ -188,6 +195,12 @@ impl Field {
 }
 
 impl Text {
+    /// Passes at most `count_max` bytes. Returns the position after them, and their number.
+    fn skip(self, count_max: usize) -> (Field, usize) {
+        let count = count_max.min(self.size_bytes - self.done_bytes);
+        (Text { done_bytes: self.done_bytes + count, ..self }.rest(), count)
+    }
+
     fn rest(self) -> Field {
         if self.done_bytes < self.size_bytes {
             Field::Text(self)
