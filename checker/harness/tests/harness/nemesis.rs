@@ -426,7 +426,8 @@ fn node_with_a_full_disk_is_ended_to_get_its_new_one_and_a_killed_node_is_not() 
 #[test]
 fn pause_that_ends_during_a_full_disk_resumes_its_node() {
     let network = Network::of(3, 1);
-    let full = step(500, 2_000, Fault::Disk { fault: DiskFault::Full, target: Target::One }, &[1, 2, 3]);
+    let full =
+        step(500, 2_000, Fault::Disk { fault: DiskFault::Full, target: Target::One }, &[1, 2, 3]);
     let plan = Plan { steps: vec![step(0, 1_000, Fault::Pause(Target::One), &[1, 2, 3]), full] };
     let mut nodes = Nodes::of(&network, 1);
     run(&network, &mut nodes, &plan, u64::MAX).0.expect("nothing fails");

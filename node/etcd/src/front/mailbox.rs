@@ -66,8 +66,9 @@ impl Mailbox {
     /// Records a turn of the node, and posts its state if that is due.
     pub fn post(&self, observed: &Observed<'_>) {
         let &Observed { applied, leader, round, cluster_id, .. } = observed;
-        let history_bytes_max = observed.store.view().map_or(0, |view| view.history_bytes().1);
-        let standing = (leader, round, ClusterId::number(cluster_id), observed.is_member(), history_bytes_max);
+        let history_bytes_max = observed.store().view().map_or(0, |view| view.history_bytes().1);
+        let standing =
+            (leader, round, ClusterId::number(cluster_id), observed.is_member(), history_bytes_max);
         self.record(Mark { time: Instant::now(), applied, standing }, || State::of(observed));
     }
 
