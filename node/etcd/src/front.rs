@@ -147,6 +147,7 @@ impl Front {
         tokio::spawn(condition::run(front.clone()));
         tokio::spawn(expiry::run(front.clone()));
         tokio::spawn(members::run(front.clone()));
+        tokio::spawn(members::time_slow_ones(front.clone()));
         tokio::spawn(operator::run(front.clone()));
         let own = front.clone();
         tokio::spawn(async move { own.tokens.keep().await });
@@ -296,8 +297,18 @@ impl Front {
         address: Option<SocketAddr>,
         question: Question,
     ) -> Option<Done> {
+        self.ask_within(node, address, question, members::TIMEOUT).await
+    }
+
+    async fn ask_within(
+        &self,
+        node: NodeId,
+        address: Option<SocketAddr>,
+        question: Question,
+        patience: Duration,
+    ) -> Option<Done> {
         let (reply, replied) = oneshot::channel();
-        let _ = self.orders.send(Order::Ask(node, address, question, reply));
+        let _ = self.orders.send(Order::Ask(node, address, question, patience, reply));
         replied.await.ok()
     }
 

@@ -29,6 +29,8 @@ use super::{Front, State, locked};
 const FILE: &str = "client-urls.json";
 /// How long to wait for the reply of a member.
 pub(super) const TIMEOUT: Duration = Duration::from_millis(300);
+/// The longest round trip that is measured.
+const ROUND_TRIP_MAX: Duration = Duration::from_secs(5);
 /// Calls within this time share one round of requests.
 const FRESH: Duration = Duration::from_millis(200);
 /// The time between two rounds without a call, while a member does not reply, and while all do.
@@ -284,5 +286,20 @@ pub(super) async fn run(front: Arc<Front>) {
         let has_all = front.statuses(&roster).await.len() == roster.members.count();
         front.members.store().await;
         pause = INTERVALS[usize::from(has_all)].min(2 * pause);
+    }
+}
+
+/// Measures the round trips to the members that do not reply within [`TIMEOUT`], for etcd's alert on slow links.
+pub(super) async fn time_slow_ones(front: Arc<Front>) {
+    loop {
+        sleep(INTERVALS[0]).await;
+        let silent = locked(&front.members.known).silent.clone();
+        let time = async |node| {
+            let sent = Instant::now();
+            if front.ask_within(node, None, Question::Status, ROUND_TRIP_MAX).await.is_some() {
+                front.members.count_probe(node, Some(sent.elapsed()));
+            }
+        };
+        join_all(silent.into_iter().filter(|node| *node != front.node).map(time)).await;
     }
 }

@@ -17,7 +17,7 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::sleep_until;
 
 use super::mailbox::Need;
-use super::{Condition, Front, Reserved, Share, State, TIMEOUT, locked, members};
+use super::{Condition, Front, Reserved, Share, State, TIMEOUT, locked};
 use crate::error::{Error, Result};
 
 /// How long a caller with a receipt waits for this node to apply its entry. After that, a write whose reply
@@ -28,8 +28,8 @@ const BARRIERS_MAX: usize = 2;
 
 pub enum Order {
     Request(Request, Caller),
-    /// Asks a node, which may run at this address.
-    Ask(NodeId, Option<SocketAddr>, Question, oneshot::Sender<Done>),
+    /// Asks a node, which may run at this address, and waits that long.
+    Ask(NodeId, Option<SocketAddr>, Question, Duration, oneshot::Sender<Done>),
     /// The node has stopped, so no further state will come.
     Stop,
 }
@@ -141,10 +141,10 @@ impl Pump {
         self.count += 1;
         match order {
             Order::Request(request, caller) => self.request(request, caller),
-            Order::Ask(node, address, question, reply) => {
+            Order::Ask(node, address, question, patience, reply) => {
                 // The caller may have an earlier roster than the last one.
                 self.proposer.introduce(node, address);
-                self.proposer.ask(self.count, node, question, members::TIMEOUT);
+                self.proposer.ask(self.count, node, question, patience);
                 self.asked.insert(self.count, reply);
             }
             Order::Stop => {
