@@ -356,7 +356,11 @@ impl fmt::Display for Unusable {
                 write!(f, "{}: cannot be read: {error}", path.display())
             }
             Unusable::NotABackup(path) => {
-                write!(f, "{}: not a backup; use a file that kv backup has written", path.display())
+                write!(
+                    f,
+                    "{}: not a backup; use a file that kv backup has written, or etcdctl snapshot save",
+                    path.display()
+                )
             }
             Unusable::Version(path, found) => crate::formats::describe(f, path, *found, VERSION),
             Unusable::Damaged(path, offset) => write!(

@@ -92,9 +92,10 @@ fn chosen(plan: &Plan) -> Result<PathBuf, Failure> {
         return Ok(dir.clone());
     }
     let name = plan.founding.name();
-    let own = PathBuf::from(
-        plan.founding.several().map_or(DEFAULT.into(), |_| format!("{name}.quorate")),
-    );
+    let named = PathBuf::from(format!("{name}.quorate"));
+    // Later starts need not have --initial-cluster.
+    let is_named = plan.founding.several().is_some() || named.join(founder::FILE).exists();
+    let own = if is_named { named } else { DEFAULT.into() };
     let of_etcd = PathBuf::from(format!("{name}.etcd"));
     match !own.exists() && plan.is_as_etcd && of_etcd.join("member").exists() {
         true => Err(has_data_of_etcd(&of_etcd)),
@@ -104,6 +105,7 @@ fn chosen(plan: &Plan) -> Result<PathBuf, Failure> {
 
 fn create(plan: &Plan, dir: &Path) -> Result<(), Failure> {
     let founding = &plan.founding;
+    founding.check_own_entry().map_err(Failure::arguments)?;
     let mut founder = match founding.several() {
         Some(members) => Some(Founder::of(founding, members)?),
         None if founding.is_new() => Founder::of_only(plan, dir),

@@ -7,6 +7,7 @@ use clap::Args;
 use clap::builder::PossibleValuesParser;
 
 use super::{Tls, Url};
+use crate::http::Listener;
 
 /// The most members of one group.
 const MEMBERS_MAX: usize = 32;
@@ -87,6 +88,38 @@ impl Founding {
         let members = self.initial_cluster.clone().or_else(|| members(&own).ok());
         self.only =
             members.filter(|it| it.len() == 1 && is_as_etcd && !restricts_peers && self.is_new());
+    }
+
+    /// Checks before the first start that `--initial-cluster` describes this member as its other flags do.
+    pub fn check_own_entry(&self) -> Result<(), String> {
+        let Some(members) = &self.initial_cluster else { return Ok(()) };
+        let Some(own) = members.get(self.name()) else {
+            // etcd puts the name into its default list.
+            let is_default = self.name.is_none() || members.keys().eq(["default"]);
+            return if is_default { Ok(()) } else { Err(self.lacks_name()) };
+        };
+        let urls = self.initial_advertise_peer_urls.iter().flat_map(|urls| urls.split(','));
+        let urls = Vec::from_iter(urls.flat_map(Url::parse));
+        // A name that does not resolve yet proves no mistake.
+        let may_be_own = |url: &Url| match (Listener::resolve(url), Listener::resolve(own)) {
+            (Ok(these), Ok(those)) => these.iter().any(|address| those.contains(address)),
+            _ => true,
+        };
+        match urls.first() {
+            Some(url)
+                if members.len() > 1 && !urls.contains(own) && !urls.iter().any(may_be_own) =>
+            {
+                Err(format!(
+                    "--initial-cluster has {own} for this member, but --initial-advertise-peer-urls has {url}; \
+                     make them equal"
+                ))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    pub fn lacks_name(&self) -> String {
+        format!("--initial-cluster lacks the --name {:?}; add it, or correct the name", self.name())
     }
 
     /// All members, if there are several.

@@ -85,12 +85,15 @@ pub fn complete(
     }
     completed.ignored.sort();
     refused.sort();
+    let forces = refused.iter().any(|it| it.to_lowercase().replace('_', "-").contains("force-new"));
+    let salvage = ". After the loss of a majority, run: quorate-node salvage --data DATA-DIR/data";
     match refused.is_empty() {
         true => Ok(completed),
         false => Err(format!(
             "settings of etcd that are not supported: {}; remove them, if you can do without. Only \
-             --initial-cluster names other members",
-            refused.join(", ")
+             --initial-cluster names other members{}",
+            refused.join(", "),
+            if forces { salvage } else { "" }
         )),
     }
 }

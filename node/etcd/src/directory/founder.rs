@@ -40,9 +40,7 @@ impl Founder {
     pub fn of(founding: &Founding, members: &Members) -> Result<Founder, Failure> {
         let name = founding.name().to_owned();
         let Some(own) = members.get(&name) else {
-            return Err(Failure::arguments(format!(
-                "--initial-cluster lacks the --name {name:?}; add it, or correct the name"
-            )));
+            return Err(Failure::arguments(founding.lacks_name()));
         };
         if members.values().any(|url| url.has_tls != own.has_tls) {
             return Err(Failure::arguments(

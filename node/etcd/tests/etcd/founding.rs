@@ -76,13 +76,25 @@ async fn initial_cluster_forms_one_store_and_a_lost_disk_forms_no_other() {
             .await;
     }
 
-    let count = |series: &str| {
+    let sample = |series: &str| {
         let page = http(nodes[2].port, "GET /metrics", "", "").1;
-        page.lines().find_map(|line| line.strip_prefix(series)?.trim().parse::<u64>().ok())
+        page.lines().find_map(|line| line.strip_prefix(series)?.trim().parse::<f64>().ok())
     };
+    let count = |series: &str| sample(series).map(|value| value as u64);
     let failures = r#"etcd_network_peer_sent_failures_total{To="1"}"#;
     let round_trips = r#"etcd_network_peer_round_trip_time_seconds_count{To="1"}"#;
     eventually("a replies", async || count(round_trips).filter(|count| *count > 0)).await;
+    eventually("a late reply is timed", async || {
+        let total_s = || sample(r#"etcd_network_peer_round_trip_time_seconds_sum{To="1"}"#);
+        let (before_s, before) = (total_s()?, count(failures)?);
+        nodes[0].signal(rustix::process::Signal::STOP);
+        eventually("a is missed", async || count(failures).filter(|it| *it > before + 3)).await;
+        let timed = count(round_trips);
+        nodes[0].signal(rustix::process::Signal::CONT);
+        eventually("a replies", async || (count(round_trips) > timed).then_some(())).await;
+        total_s().filter(|total_s| *total_s > before_s + 0.7)
+    })
+    .await;
     nodes[0].signal(rustix::process::Signal::KILL);
     let before = count(failures);
     eventually("a is missed", async || (count(failures) > before).then_some(())).await;
@@ -97,9 +109,29 @@ async fn initial_cluster_forms_one_store_and_a_lost_disk_forms_no_other() {
     drop(nodes.pop());
     let _taken =
         std::net::TcpListener::bind((&*founders.ip, 2382)).expect("a restart must not need it");
-    let again =
-        Node::start(founders.dir.path(), &[ANY_PORT[0], ANY_PORT[1], "--data-dir=c.quorate"]).await;
-    assert_eq!(again.ready().await.get("k").await.unwrap().value, "v");
+    for flag in ["--data-dir=c.quorate", "--name=c"] {
+        let again = Node::start(founders.dir.path(), &[ANY_PORT[0], ANY_PORT[1], flag]).await;
+        assert_eq!(again.ready().await.get("k").await.unwrap().value, "v", "{flag}");
+    }
+}
+
+#[test]
+fn first_start_is_refused_if_the_list_contradicts_the_member() {
+    let Founders { dir, ip, members } = Founders::new("http");
+    let (other, url) = (format!("a=http://{ip}:2380"), format!("http://{ip}:2390"));
+    for (flags, part) in [
+        (&["--initial-cluster", &other][..], "lacks the --name \"b\""),
+        (
+            &["--initial-cluster", &members, "--initial-advertise-peer-urls", &url],
+            "make them equal",
+        ),
+        (&["--force-new-cluster"], "quorate-node salvage"),
+    ] {
+        let (code, said) =
+            cluster::refused(dir.path(), &[&["--name=b"], &ANY_PORT[..], flags].concat());
+        assert!(code == 254 && said.contains(part), "{said}");
+        assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 0);
+    }
 }
 
 #[tokio::test]

@@ -210,7 +210,7 @@ impl Kv {
         if held > 0 {
             return Err(Stop::refused(format!(
                 "the cluster holds {}; a backup can only be restored into an empty cluster, also \
-                 after an interrupted restore",
+                 after an interrupted restore. Stop its clients, and create it again with empty data directories",
                 counted(held, "key")
             )));
         }
