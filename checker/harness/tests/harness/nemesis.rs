@@ -117,6 +117,7 @@ struct Nodes<'a> {
     proxy: &'a Proxy,
     down: BTreeSet<NodeId>,
     paused: BTreeSet<NodeId>,
+    full: BTreeSet<NodeId>,
     clocks: BTreeMap<NodeId, u32>,
     /// A node whose clock never changes.
     true_clock: Option<NodeId>,
@@ -144,6 +145,7 @@ impl Nodes<'_> {
             proxy,
             down,
             paused,
+            full: BTreeSet::new(),
             clocks,
             true_clock,
             stuck_change,
@@ -189,7 +191,8 @@ impl Cluster for Nodes<'_> {
         Ok(())
     }
 
-    fn start_disk_fault(&mut self, node: NodeId, _: DiskFault) -> io::Result<()> {
+    fn start_disk_fault(&mut self, node: NodeId, fault: DiskFault) -> io::Result<()> {
+        self.full.extend((fault == DiskFault::Full).then_some(node));
         self.act("start disk fault", node)
     }
 
@@ -199,7 +202,7 @@ impl Cluster for Nodes<'_> {
 
     fn heal_disk_fault(&mut self, node: NodeId, fault: DiskFault) {
         // Some nodes end on a full disk, and others run on.
-        if fault == DiskFault::Full && node.0.is_multiple_of(2) {
+        if fault == DiskFault::Full && self.full.remove(&node) && node.0.is_multiple_of(2) {
             self.down.insert(node);
             self.paused.remove(&node);
         }
@@ -233,6 +236,10 @@ impl Cluster for Nodes<'_> {
     }
 
     fn resume(&mut self, node: NodeId) -> io::Result<()> {
+        // The nemesis cannot know whether a node with a full disk runs.
+        if self.full.contains(&node) && self.down.contains(&node) {
+            return Err(io::ErrorKind::NotConnected.into());
+        }
         assert!(!self.down.contains(&node), "{node:?} is down");
         self.paused.remove(&node);
         self.act("resume", node)
