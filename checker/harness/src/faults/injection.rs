@@ -105,7 +105,7 @@ pub(super) trait Injection: Any {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Hold {
     Ended,
-    /// The nodes may still run. Those that end cannot start.
+    /// The nodes may still run. Those that end are restarted only to heal.
     MayEnd,
     Paused,
     /// The nodes work, but cannot reply for a moment.

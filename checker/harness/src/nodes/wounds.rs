@@ -55,7 +55,8 @@ impl<S: System + ?Sized> Nodes<S> {
         let wounds = lock(&self.wounds).clone();
         for (id, wound) in wounds {
             let is_full = self.disk(id).is_some_and(|it| it.affected(DiskFault::Full).is_some());
-            if is_full || wound.is_given_up || self.process(id).is_none() || self.is_frozen() {
+            let is_held = is_full || lock(&self.exhausted).contains(&id);
+            if is_held || wound.is_given_up || self.process(id).is_none() || self.is_frozen() {
                 continue;
             }
             if !self.is_alive(id) {

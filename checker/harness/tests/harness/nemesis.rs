@@ -118,6 +118,8 @@ struct Nodes<'a> {
     down: BTreeSet<NodeId>,
     paused: BTreeSet<NodeId>,
     full: BTreeSet<NodeId>,
+    /// The nodes that have ended for lack of memory.
+    exhausted: BTreeSet<NodeId>,
     clocks: BTreeMap<NodeId, u32>,
     /// A node whose clock never changes.
     true_clock: Option<NodeId>,
@@ -146,6 +148,7 @@ impl Nodes<'_> {
             down,
             paused,
             full: BTreeSet::new(),
+            exhausted: BTreeSet::new(),
             clocks,
             true_clock,
             stuck_change,
@@ -186,7 +189,10 @@ impl Cluster for Nodes<'_> {
 
     fn kill(&mut self, node: NodeId) -> io::Result<()> {
         self.act("kill", node)?;
-        assert!(self.down.insert(node), "{node:?} is down already");
+        assert!(
+            self.down.insert(node) || self.exhausted.contains(&node),
+            "{node:?} is down already"
+        );
         self.paused.remove(&node);
         Ok(())
     }
@@ -210,11 +216,12 @@ impl Cluster for Nodes<'_> {
 
     fn restart(&mut self, node: NodeId) -> io::Result<()> {
         self.down.remove(&node);
+        self.exhausted.remove(&node);
         self.act("restart", node)
     }
 
     fn exhaust_memory(&mut self, node: NodeId) -> io::Result<()> {
-        self.kill(node)
+        self.kill(node).map(|()| _ = self.exhausted.insert(node))
     }
 
     fn start_change(&mut self, node: NodeId, _removes: bool) -> io::Result<bool> {
@@ -236,8 +243,9 @@ impl Cluster for Nodes<'_> {
     }
 
     fn resume(&mut self, node: NodeId) -> io::Result<()> {
-        // The nemesis cannot know whether a node with a full disk runs.
-        if self.full.contains(&node) && self.down.contains(&node) {
+        // The nemesis cannot know whether such a node runs.
+        if self.full.contains(&node) && self.down.contains(&node) || self.exhausted.contains(&node)
+        {
             return Err(io::ErrorKind::NotConnected.into());
         }
         assert!(!self.down.contains(&node), "{node:?} is down");
@@ -416,17 +424,20 @@ fn unfinished_change_stays_active_for_five_seconds_after_the_other_faults() {
 }
 
 #[test]
-fn node_with_a_full_disk_is_ended_to_get_its_new_one_and_a_killed_node_is_not() {
+fn node_that_may_still_run_is_ended_to_get_its_new_disk_and_a_killed_node_is_not() {
     let network = Network::of(3, 1);
     let full = Fault::Disk { fault: DiskFault::Full, target: Target::One };
-    for other in [full, Fault::Kill(Target::One)] {
+    // The lack of memory counts as a kill, too.
+    for (other, count) in
+        [(full, 1), (Fault::Kill(Target::One), 1), (Fault::Memory(Target::One), 2)]
+    {
         let remove = step(500, 1_000, Fault::Remove(Target::One), &[1, 2, 3]);
         // A full disk spares a removed node, but one that started earlier can still be full.
         let plan = Plan { steps: vec![remove, step(600, 2_000, other, &[1, 2, 3])] };
         let mut nodes = Nodes::of(&network, 1);
         run(&network, &mut nodes, &plan, u64::MAX).0.expect("nothing fails");
         let kills = nodes.actions.iter().filter(|(what, node, _)| (*what, node.0) == ("kill", 1));
-        assert_eq!(kills.count(), 1, "{:?}", nodes.actions);
+        assert_eq!(kills.count(), count, "{:?}", nodes.actions);
     }
 }
 

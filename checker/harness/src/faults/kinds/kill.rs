@@ -108,7 +108,7 @@ impl Injection for Kill {
     }
 
     fn hold(&self) -> Option<Hold> {
-        Some(Hold::Ended)
+        Some(if self.kind == MEMORY { Hold::MayEnd } else { Hold::Ended })
     }
 
     fn heal(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
