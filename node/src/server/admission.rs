@@ -181,7 +181,7 @@ impl Admission {
         let own = self.node();
         let others = groups.iter().flat_map(Members::iter).filter(|node| *node != own);
         others.for_each(|node| _ = self.peers.entry(node).or_default());
-        // A peer that has not introduced itself yet must not be told of a disk that was replaced.
+        // An introduction must not name a replaced disk, even before the peer has sent its own.
         for (node, first) in &self.wanted.record.peers {
             if is_replaced(&groups, *node, first.disk) {
                 self.peers.entry(*node).and_modify(|peer| peer.is_founder = false);

@@ -85,7 +85,9 @@ pub fn complete(
     }
     completed.ignored.sort();
     refused.sort();
-    let forces = refused.iter().any(|it| it.to_lowercase().replace('_', "-").contains("force-new"));
+    let forces = settings
+        .iter()
+        .any(|it| it.name == "force-new-cluster" && refused.contains(&it.as_written()));
     let salvage = ". After the loss of a majority, run: quorate-node salvage --data DATA-DIR/data";
     match refused.is_empty() {
         true => Ok(completed),
