@@ -48,8 +48,7 @@ fn draw(random: &mut Rng) -> (String, Vec<Holding>) {
 
 #[test]
 fn tokens_increase_and_old_ones_are_refused() {
-    let (seed, count, mut invalid) = (random::seed(fastrand::u64(..)), random::count(1_000), 0);
-    for seed in (0..count).map(|round| seed.wrapping_add(round)) {
+    random::with_both_verdicts(1_000, |seed| {
         let (text, mut holdings) = draw(&mut Rng::with_seed(seed));
         holdings.sort_by_key(|holding| holding.token);
         let is_valid = holdings.iter().enumerate().all(|(at, one)| {
@@ -59,12 +58,11 @@ fn tokens_increase_and_old_ones_are_refused() {
                 .all(|later| one.token < later.token && last_use < later.events[1])
         });
         match verdict(Kind::Mutex, &text, seed) {
-            Verdict::Valid { .. } if is_valid => {}
-            Verdict::Invalid { .. } if !is_valid => invalid += 1,
+            Verdict::Valid { .. } if is_valid => Some(true),
+            Verdict::Invalid { .. } if !is_valid => Some(false),
             other => panic!("SEED={seed} is valid: {is_valid}, but {other:?}\n{text}"),
         }
-    }
-    assert!(invalid > count / 20 && invalid < count - count / 20, "too few of a kind");
+    });
 }
 
 #[test]

@@ -157,26 +157,20 @@ fn agrees<S: Sample>(
     processes: usize,
     is_valid: impl Fn(&[Call<S>]) -> bool,
 ) {
-    let seed = random::seed(fastrand::u64(..));
-    let count = random::count(1_000);
-    let mut counts = [0; 2];
-    for round in 0..count {
-        let seed = seed.wrapping_add(round);
+    random::with_both_verdicts(1_000, |seed| {
         let calls = draw(initial.clone(), processes, &mut Rng::with_seed(seed));
         let text = json(&calls);
         if text.lines().all(|event| event.contains("read")) {
-            continue; // Registers are read, too.
+            return None; // Registers are read, too.
         }
         let verdict = verdict(kind, &text, seed);
         let is_valid = is_valid(&calls);
-        counts[match verdict {
-            Verdict::Valid { .. } if is_valid => 1,
-            Verdict::Invalid { .. } if !is_valid => 0,
+        match verdict {
+            Verdict::Valid { .. } if is_valid => Some(true),
+            Verdict::Invalid { .. } if !is_valid => Some(false),
             _ => panic!("SEED={seed} is valid: {is_valid}, but {verdict:?}\n{text}"),
-        }] += 1;
-    }
-    println!("{kind:?}: {} invalid, {} valid", counts[0], counts[1]);
-    assert!(counts.iter().all(|kind| *kind > count / 20), "too few of a kind");
+        }
+    });
 }
 
 /// A set that is read whole.
@@ -408,10 +402,7 @@ fn draw_drains(random: &mut Rng) -> Vec<Steps> {
 
 #[test]
 fn drain_is_one_dequeue_after_the_other() {
-    let seed = random::seed(fastrand::u64(..));
-    let count = random::count(1_000);
-    let mut counts = [0; 2];
-    for seed in (0..count).map(|round| seed.wrapping_add(round)) {
+    random::with_both_verdicts(1_000, |seed| {
         let random = &mut Rng::with_seed(seed);
         let mut calls = draw_drains(random);
         let mut events: Vec<(u32, String)> = Vec::new();
@@ -438,14 +429,13 @@ fn drain_is_one_dequeue_after_the_other() {
         events.sort_unstable();
         let text: String = events.into_iter().map(|(_, event)| event).collect();
         if calls.iter().all(|call| call.is_enqueue) {
-            continue;
+            return None;
         }
         let is_valid = has_order(&calls, &mut vec![0; calls.len()], &VecDeque::new());
         let found = matches!(verdict(Kind::Queue, &text, seed), Verdict::Valid { .. });
         assert_eq!(found, is_valid, "SEED={seed}\n{text}");
-        counts[usize::from(is_valid)] += 1;
-    }
-    assert!(counts.iter().all(|kind| *kind > count / 20), "invalid, valid: {counts:?}");
+        Some(is_valid)
+    });
 }
 
 /// A lock that any client may release.
@@ -535,7 +525,7 @@ impl<const STEPS: i8> Sample for Counter<STEPS> {
 
     fn damage(op: &CounterOp, number: &mut i8, random: &mut Rng) {
         if let CounterOp::Read = op {
-            *number += random.i8(-1..2);
+            *number += if random.bool() { 1 } else { -1 };
         }
     }
 
