@@ -146,6 +146,14 @@ impl Scene<'_> {
         for_all(self.running(), |node| self.cluster.restart(node))
     }
 
+    /// Pauses the nodes that work, and counts them as affected.
+    pub fn pause(&mut self) -> io::Result<()> {
+        for node in self.working() {
+            self.own.affected += u64::from(reached(self.cluster.pause(node))?);
+        }
+        Ok(())
+    }
+
     /// Resumes the nodes that no other fault has ended or keeps paused. Continues after an error.
     pub fn resume(&mut self) -> io::Result<()> {
         let mut nodes = self.own.nodes.clone();

@@ -2,7 +2,7 @@
 
 use std::io;
 
-use super::{Hold, Injection, Kind, Row, Scene, reached};
+use super::{Hold, Injection, Kind, Row, Scene};
 
 /// Nodes are stopped for 90 of 100 ms.
 pub const CPU: Kind = Kind(&Row::new("cpu", |_| Ok(Box::new(Cpu::default()))));
@@ -34,9 +34,7 @@ impl Injection for Cpu {
         if self.is_stopped {
             scene.resume()?;
         } else {
-            for node in scene.working() {
-                scene.own.affected += u64::from(reached(scene.cluster.pause(node))?);
-            }
+            scene.pause()?;
         }
         self.is_stopped = !self.is_stopped;
         self.turn_ms = scene.now_ms + if self.is_stopped { STOPS_MS } else { RUNS_MS };

@@ -7,7 +7,7 @@
 use std::{io, iter};
 
 use super::{Fault, Hold, Injection, Kind, Links, Row, Scene, Target, Traits};
-use super::{cut_off, few, in_turn, reached};
+use super::{cut_off, few, in_turn};
 
 /// Nodes are paused. A suspended leader is drawn twice as often as the others, because only this
 /// fault finds a leader that answers reads without confirming its leadership.
@@ -57,10 +57,7 @@ impl Injection for Pause {
     }
 
     fn start(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
-        for node in scene.working() {
-            scene.own.affected += u64::from(reached(scene.cluster.pause(node))?);
-        }
-        Ok(())
+        scene.pause()
     }
 
     fn hold(&self) -> Option<Hold> {
