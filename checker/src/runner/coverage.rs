@@ -18,7 +18,8 @@ const OK_MIN: u64 = 5;
 /// some elections and the operations.
 const QUORUM_NS_MIN: u64 = 1_000_000_000;
 
-/// After this many faults without an effect, `all` leaves out a kind that may be [`Idle::Unused`].
+/// After this many faults without an effect, `all` repeats none of a kind that may be [`Idle::Unused`].
+/// If no fault of that kind had an effect, it is left out.
 const IDLE_MAX: usize = 3;
 
 /// The kinds that affect only messages.
@@ -131,7 +132,7 @@ impl Demands {
         }
         gaps.extend(idle.into_iter().map(|idle| Gap {
             reason: format!("a fault had no effect: {}", idle.record.what),
-            remedy: Remedy::Repeat(idle.fault.clone()),
+            remedy: Remedy::Repeat(idle.fault.repetition()),
         }));
         gaps.extend(self.missed_leader(evidence).filter(|_| gaps.is_empty()));
         gaps
@@ -210,11 +211,17 @@ impl Demands {
         let faults = &evidence.faults;
         let is_excused = |at: usize| {
             let fault = &faults[at].fault;
-            let may_be_idle = matches!(fault.kind().idle, Idle::Skipped | Idle::Lossless);
-            let proves =
-                |one: &Injected| one.fault.kind() == fault.kind() && one.record.affected > 0;
-            (may_be_idle && faults.iter().any(proves))
-                || faults[at + 1..].iter().any(|later| later.fault == *fault)
+            let of_kind = || faults.iter().filter(|one| one.fault.kind() == fault.kind());
+            let may_be_idle = match fault.kind().idle {
+                Idle::Skipped | Idle::Lossless => true,
+                Idle::Unused(_) if self.unnamed.contains(&fault.kind()) => {
+                    of_kind().filter(|one| one.record.affected == 0).count() >= IDLE_MAX
+                }
+                _ => false,
+            };
+            let repetition = fault.repetition();
+            (may_be_idle && of_kind().any(|one| one.record.affected > 0))
+                || faults[at + 1..].iter().any(|later| later.fault.repetition() == repetition)
         };
         let idle = (0..faults.len()).filter(|at| faults[*at].record.affected == 0);
         idle.filter(|at| !is_excused(*at)).map(|at| &faults[at]).collect()
@@ -229,7 +236,7 @@ impl Demands {
         let aimed = evidence.faults.iter().rfind(|one| one.fault.wants_leader())?;
         let reason = String::from("no fault affected a leader, although some were aimed at it");
         let is_missed = self.finds_leader && !evidence.faults.iter().any(hit);
-        is_missed.then_some(Gap { reason, remedy: Remedy::Repeat(aimed.fault.clone()) })
+        is_missed.then_some(Gap { reason, remedy: Remedy::Repeat(aimed.fault.repetition()) })
     }
 }
 
@@ -448,5 +455,36 @@ mod tests {
         assert_eq!(gaps(&all, &slow), []);
         assert_eq!(gaps(&all, &slow[1..]).len(), 1);
         assert_eq!(gaps(&demands("disk-slow"), &slow).len(), 1);
+    }
+
+    #[test]
+    fn all_is_content_with_a_full_disk_that_nodes_seldom_meet() {
+        let full = |target| {
+            let fault = serde_json::json!({"disk": {"fault": "full", "target": target}});
+            serde_json::from_value(fault).expect("a fault")
+        };
+        let faults = [vec![good(full("leader"))], vec![idle(full("all")); IDLE_MAX]].concat();
+        let all = Demands { unnamed: vec![disk::FULL], ..demands("disk-full") };
+        assert_eq!(gaps(&all, &faults), []);
+        assert_eq!(gaps(&all, &faults[..IDLE_MAX]).len(), 1);
+        assert_eq!(gaps(&demands("disk-full"), &faults).len(), 1);
+    }
+
+    #[test]
+    fn rare_reset_is_repeated_as_a_frequent_one() {
+        let reset = |reset: u16| -> Fault {
+            let links =
+                serde_json::json!({"kind": "reset", "target": "all", "weather": {"reset": reset}});
+            serde_json::from_value(serde_json::json!({"weather": links})).expect("a fault")
+        };
+        let remedies = |faults: &[Injected]| {
+            Vec::from_iter(gaps(&demands("reset"), faults).into_iter().map(|(_, remedy)| remedy))
+        };
+        let frequent = reset(2).repetition();
+        assert_eq!(serde_json::json!(frequent)["weather"]["weather"]["reset"], 50);
+        let repeat = [Remedy::Repeat(frequent.clone())];
+        assert_eq!(remedies(&[idle(reset(2))]), repeat);
+        assert_eq!(remedies(&[idle(reset(2)), idle(frequent.clone())]), repeat);
+        assert_eq!(remedies(&[idle(reset(2)), good(frequent)]), []);
     }
 }

@@ -115,6 +115,11 @@ impl Fault {
         Fault { aim, ..self }
     }
 
+    /// Returns the fault that makes up for this one if that had no effect.
+    pub fn repetition(&self) -> Fault {
+        (self.kind.repeat)(self.clone())
+    }
+
     /// Whether the cut links describe the fault better than its nodes do.
     pub fn isolates(&self) -> bool {
         self.traits().isolates

@@ -43,6 +43,8 @@ pub struct Row {
     pub(super) draw: fn(Kind, &Options) -> Supply,
     /// Converts a drawn fault to the one that a [`Script`](super::Script) chooses.
     pub(super) choose: fn(Fault, &Options) -> Fault,
+    /// Converts a fault without an effect to the one that repeats it. A second call changes nothing.
+    pub(super) repeat: fn(Fault) -> Fault,
     /// Returns the implementation of a fault. Fails if it has the wrong parameters for this kind.
     pub(super) build: Build,
 }
@@ -122,6 +124,7 @@ impl Row {
             variants: &[],
             draw: |kind, options| aimed(options, Fault::new(kind)),
             choose: |fault, _| fault,
+            repeat: |fault| fault,
             build,
         }
     }

@@ -19,11 +19,15 @@ pub const REORDER: Kind = Kind(&row("reorder"));
 /// Datagrams are changed or truncated.
 pub const CORRUPT: Kind = Kind(&Row { needs: Needs::Checksums, ..row("corrupt") });
 /// TCP connections are reset.
-pub const RESET: Kind = Kind(&Row { needs: Needs::Tcp, ..row("reset") });
+pub const RESET: Kind =
+    Kind(&Row { needs: Needs::Tcp, repeat: with_frequent_resets, ..row("reset") });
 
 /// The highest probability, per mille, with which a chosen fault loses or corrupts a packet. With
 /// more, TCP backs off until no operation succeeds.
 const DAMAGE_MAX: u16 = 50;
+
+/// The lowest probability, per mille, with which a repeated fault resets a connection.
+const REPEATED_RESET_MIN: u16 = 50;
 
 const fn row(name: &'static str) -> Row {
     Row {
@@ -90,5 +94,13 @@ fn moderate(fault: Fault, _: &Options) -> Fault {
     let LinkFaults { loss, burst_max, corrupt, reset, .. } = &mut links.link_faults;
     (*loss, *corrupt) = (DAMAGE_MAX.min(*loss), DAMAGE_MAX.min(*corrupt));
     (*burst_max, *reset) = (2.min(*burst_max), if *reset > 0 { 10.max(*reset) } else { 0 });
+    fault.with(links)
+}
+
+/// Under a light load, the drawn probability may hit no packet in all repetitions.
+fn with_frequent_resets(fault: Fault) -> Fault {
+    let mut links: FaultyLinks = fault.parameters().expect("the fault has run");
+    let reset = &mut links.link_faults.reset;
+    *reset = if *reset > 0 { REPEATED_RESET_MIN.max(*reset) } else { 0 };
     fault.with(links)
 }
