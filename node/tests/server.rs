@@ -184,6 +184,8 @@ fn salvage_prints_its_result_as_json() {
         let mut salvage = Command::new(env!("CARGO_BIN_EXE_quorate-node"));
         salvage
             .args(["salvage", "--json", "--data", "data", "--data", "./data", "--to", "b"])
+            // As the --data-dir of quorate-etcd.
+            .args(["--data", "."])
             .current_dir(dir.path());
         let output =
             salvage.stdin(fs::File::open(typed).expect("a file")).output().expect("it runs");

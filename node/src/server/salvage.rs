@@ -107,6 +107,12 @@ impl Copy<'_> {
     }
 }
 
+/// The `--data-dir` of `quorate-etcd` contains the data directory.
+fn data_directory(path: &Path) -> PathBuf {
+    let (inner, has_identity) = (path.join("data"), |dir: &Path| dir.join(identity::FILE).exists());
+    if !has_identity(path) && has_identity(&inner) { inner } else { path.to_owned() }
+}
+
 /// Writes the backup if `confirm` returns true. `confirm` gets a report of what may be lost, and
 /// the name of the cluster. Returns none if the backup was not written.
 pub fn salvage(
@@ -118,7 +124,8 @@ pub fn salvage(
     drop(Writer::create(&plan.to).map_err(failed)?);
     let mut seen = BTreeSet::new();
     let is_new = |path: &&PathBuf| path.canonicalize().map_or(true, |path| seen.insert(path));
-    let copies = plan.data.iter().filter(is_new).map(|path| Copy::open(path));
+    let paths = Vec::from_iter(plan.data.iter().map(|path| data_directory(path)));
+    let copies = paths.iter().filter(is_new).map(|path| Copy::open(path));
     let copies: Vec<Copy<'_>> = copies.collect::<Result<_, Failure>>()?;
     let Identity { cluster, layout, .. } = copies[0].identity();
     for (at, copy) in copies.iter().enumerate() {
