@@ -149,7 +149,16 @@ fn copy_snapshot(file: &Path, writer: &mut Writer) -> Result<(), Failure> {
     writer.set_head(&snapshot.head().map_err(unread)?);
     let mut is_written = true;
     let copied = snapshot.pairs(|pair| put(writer, &pair).inspect_err(|_| is_written = false));
-    copied.map_err(|error| if is_written { unread(error) } else { unwritten(error) })
+    copied.map_err(|error| if is_written { unread(error) } else { unwritten(error) })?;
+    if !snapshot.has_hash {
+        let _ = writeln!(
+            io::stderr(),
+            "{WARNING}{} has no hash, so a damaged value is not detected, and it may lack the last writes \
+             of an etcd that crashed. Prefer a file of etcdctl snapshot save",
+            file.display()
+        );
+    }
+    Ok(())
 }
 
 fn put(writer: &mut Writer, pair: &KeyValue) -> io::Result<()> {

@@ -22,7 +22,11 @@ use crate::users::{REVISION, item};
 const SECTOR_BYTES: u64 = 512;
 
 /// A file whose size and hash are right. An error of the kind `InvalidData` has the reason why one is not.
-pub struct Snapshot(Reader);
+pub struct Snapshot {
+    reader: Reader,
+    /// The database of a stopped etcd has none.
+    pub has_hash: bool,
+}
 
 impl Snapshot {
     /// `file`: at its start.
@@ -36,19 +40,20 @@ impl Snapshot {
         if size_bytes < least_bytes || ![0, HASH_BYTES].contains(&(size_bytes % SECTOR_BYTES)) {
             return Err(invalid(&format!("it is cut off after {size_bytes} bytes")));
         }
-        if size_bytes % SECTOR_BYTES == HASH_BYTES {
+        let has_hash = size_bytes % SECTOR_BYTES == HASH_BYTES;
+        if has_hash {
             check_hash(&mut file, size_bytes - HASH_BYTES)?;
         }
-        Ok(Snapshot(reader))
+        Ok(Snapshot { reader, has_hash })
     }
 
     pub fn head(&self) -> io::Result<Head> {
         let (mut revision, mut leases) = (1, Vec::new());
-        let has_keys = self.0.visit(KEYS, &mut |position, _| {
+        let has_keys = self.reader.visit(KEYS, &mut |position, _| {
             revision = revision.max(revision_in(position)?);
             Ok(Break(()))
         })?;
-        let has_meta = self.0.visit(META, &mut |name, position| {
+        let has_meta = self.reader.visit(META, &mut |name, position| {
             if COMPACTIONS.iter().any(|known| known.as_bytes() == name) {
                 revision = revision.max(revision_in(position)?);
             }
@@ -57,7 +62,7 @@ impl Snapshot {
         if !has_keys || !has_meta {
             return Err(invalid("it is the database of another program"));
         }
-        self.0.visit(LEASES, &mut |_, stored| {
+        self.reader.visit(LEASES, &mut |_, stored| {
             let StoredLease { id, ttl_s } = StoredLease::decode(stored)?;
             leases.push((LeaseId(id), ttl_s.max(1) as u64));
             Ok(Continue(()))
@@ -69,13 +74,13 @@ impl Snapshot {
     pub fn users(&self) -> io::Result<Vec<u8>> {
         let (mut items, mut block) = (BTreeMap::new(), Vec::new());
         for (bucket, kind) in KINDS {
-            self.0.visit(bucket, &mut |name, stored| {
+            self.reader.visit(bucket, &mut |name, stored| {
                 items.insert(item(kind, name), stored.to_vec());
                 Ok(Continue(()))
             })?;
         }
         let has_any = !items.is_empty();
-        self.0.visit(AUTH, &mut |name, value| {
+        self.reader.visit(AUTH, &mut |name, value| {
             match (name, value) {
                 (ENABLED, [1]) => _ = items.insert(GUARD.into(), Vec::new()),
                 (AUTH_REVISION, _) if has_any => _ = items.insert(REVISION.into(), value.into()),
@@ -90,7 +95,7 @@ impl Snapshot {
     /// Passes the newest version of each key to `take`. Keeps the names of the keys in memory, but no values.
     pub fn pairs(&self, mut take: impl FnMut(KeyValue) -> io::Result<()>) -> io::Result<()> {
         let mut seen = HashSet::new();
-        let visited = self.0.visit(KEYS, &mut |position, stored| {
+        let visited = self.reader.visit(KEYS, &mut |position, stored| {
             let pair = KeyValue::decode(stored)?;
             let is_put = position.get(POSITION_BYTES) != Some(&DELETION);
             if seen.insert(Box::<[u8]>::from(&pair.key[..])) && is_put {

@@ -70,6 +70,16 @@ async fn snapshot_of_etcd_is_restored_with_its_users() {
 }
 
 #[tokio::test]
+async fn snapshot_without_a_hash_is_restored_with_a_warning() {
+    for (cut, warns) in [(32, true), (0, false)] {
+        let (_node, _client, dir) = Node::single(&[]).await;
+        let (code, said) = restore(dir.path(), &OF_ETCD[..OF_ETCD.len() - cut]);
+        assert!(code == 0 && said.contains("103 keys"), "{said}");
+        assert_eq!(said.contains("snapshot.db has no hash"), warns, "{said}");
+    }
+}
+
+#[tokio::test]
 async fn damaged_snapshot_gets_one_line_and_changes_nothing() {
     let (_node, client, dir) = Node::single(&[]).await;
     let without_hash = &OF_ETCD[..OF_ETCD.len() - 32];
