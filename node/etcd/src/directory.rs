@@ -11,6 +11,7 @@
 mod founder;
 
 use std::net::{Ipv4Addr, UdpSocket};
+use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -43,7 +44,7 @@ pub struct Opened {
 /// Returns the node in the directory. If that is missing or empty, creates it first.
 pub fn open(plan: &Plan) -> Result<Opened, Failure> {
     let founding = &plan.founding;
-    let names = Names { own: founding.name.clone(), founders: Vec::new() };
+    let names = Names { own: founding.name.clone(), ..Names::default() };
     if let Some(member) = plan.member.clone() {
         return Ok(Opened { member, names, port: None });
     }
@@ -63,7 +64,9 @@ pub fn open(plan: &Plan) -> Result<Opened, Failure> {
         )));
     }
     founding.timing().map_or(Ok(()), |timing| set_timing(dir, timing)).map_err(failed(dir))?;
-    let Some(founder) = founder else { return Ok(Opened { member, names, port: None }) };
+    let Some(founder) = founder else {
+        return Ok(Opened { member, names: Names { stays_alone: true, ..names }, port: None });
+    };
     let port = founder.port(plan, dir)?;
     let sharing = (!dir.join(FORMED).exists()).then(|| port.open()).transpose()?;
     Ok(Opened { member, names: founder.names(), port: Some((port, sharing)) })
@@ -112,7 +115,7 @@ fn create(plan: &Plan, dir: &Path) -> Result<(), Failure> {
         None => return Err(would_run_alone(dir)),
     };
     let sharing = founder.as_ref().map(|it| it.port(plan, dir)?.open()).transpose()?;
-    fs::create_dir_all(dir).map_err(failed(dir))?;
+    create_private(dir).map_err(failed(dir))?;
     let lock = fs::File::open(dir).map_err(failed(dir))?;
     lock.lock().map_err(failed(dir))?;
     if is_complete(dir) {
@@ -140,6 +143,12 @@ fn create(plan: &Plan, dir: &Path) -> Result<(), Failure> {
         None => create_single(dir, &member, plan.listen_client_urls[0].port)?,
     }
     finish(dir).map_err(failed(dir))
+}
+
+/// As in etcd, only the owner can enter a new directory. One that exists keeps its mode.
+fn create_private(dir: &Path) -> io::Result<()> {
+    dir.parent().map_or(Ok(()), fs::create_dir_all)?;
+    fs::DirBuilder::new().recursive(true).mode(0o700).create(dir)
 }
 
 /// Its datagrams get the number of `client_port`, which no other program will take while the node is down.

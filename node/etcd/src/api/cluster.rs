@@ -17,6 +17,10 @@ use crate::proto::{
 };
 
 const BAD_URLS: Error = Error::Of(Code::InvalidArgument, "given member URLs are invalid");
+const STAYS_ALONE: Error = Error::unmet(
+    "this member first started without a usable peer URL, so none can join it; restore its snapshot into a \
+     cluster with --initial-cluster",
+);
 const URLS_MAX: usize = 8;
 
 pub async fn list(
@@ -35,6 +39,9 @@ pub async fn add(client: Client, request: MemberAddRequest) -> Result<MemberAddR
     let front = &client.front;
     drop(client.as_root().await?);
     let (urls, address) = checked(front, request.peer_ur_ls).await?;
+    if front.members.stays_alone() {
+        return Err(STAYS_ALONE);
+    }
     let awaited = Some(if request.is_learner { Standing::Learner } else { Standing::Voter });
     let id = AtomicU64::new(0);
     let edits = |state: &State| {

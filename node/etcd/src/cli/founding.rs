@@ -83,8 +83,8 @@ fn members(text: &str) -> Result<Members, String> {
 impl Founding {
     /// Sets `only`. `restricts_peers`: whether a setting about peers is ignored, so that none may join.
     pub(super) fn complete(&mut self, is_as_etcd: bool, restricts_peers: bool) {
-        let urls = self.initial_advertise_peer_urls.iter().flat_map(|urls| urls.split(','));
-        let own = Vec::from_iter(urls.map(|url| format!("{}={url}", self.name()))).join(",");
+        let own = self.advertised().map(|url| format!("{}={url}", self.name()));
+        let own = Vec::from_iter(own).join(",");
         let members = self.initial_cluster.clone().or_else(|| members(&own).ok());
         self.only =
             members.filter(|it| it.len() == 1 && is_as_etcd && !restricts_peers && self.is_new());
@@ -93,13 +93,12 @@ impl Founding {
     /// Checks before the first start that `--initial-cluster` describes this member as its other flags do.
     pub fn check_own_entry(&self) -> Result<(), String> {
         let Some(members) = &self.initial_cluster else { return Ok(()) };
-        let Some(own) = members.get(self.name()) else {
+        let own = match self.own_url(members) {
             // etcd puts the name into its default list.
-            let is_default = self.name.is_none() || members.keys().eq(["default"]);
-            return if is_default { Ok(()) } else { Err(self.lacks_name()) };
+            Err(_) if self.name.is_none() || members.keys().eq(["default"]) => return Ok(()),
+            own => own?,
         };
-        let urls = self.initial_advertise_peer_urls.iter().flat_map(|urls| urls.split(','));
-        let urls = Vec::from_iter(urls.flat_map(Url::parse));
+        let urls = Vec::from_iter(self.advertised().flat_map(Url::parse));
         // A name that does not resolve yet proves no mistake.
         let may_be_own = |url: &Url| match (Listener::resolve(url), Listener::resolve(own)) {
             (Ok(these), Ok(those)) => these.iter().any(|address| those.contains(address)),
@@ -118,8 +117,16 @@ impl Founding {
         }
     }
 
-    pub fn lacks_name(&self) -> String {
-        format!("--initial-cluster lacks the --name {:?}; add it, or correct the name", self.name())
+    fn advertised(&self) -> impl Iterator<Item = &str> {
+        self.initial_advertise_peer_urls.iter().flat_map(|urls| urls.split(','))
+    }
+
+    /// The URL that `members` has for this member.
+    pub fn own_url<'a>(&self, members: &'a Members) -> Result<&'a Url, String> {
+        let name = self.name();
+        members.get(name).ok_or_else(|| {
+            format!("--initial-cluster lacks the --name {name:?}; add it, or correct the name")
+        })
     }
 
     /// All members, if there are several.

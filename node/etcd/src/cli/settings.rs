@@ -78,7 +78,8 @@ pub fn complete(
                 if has_peers { &mut refused } else { &mut completed.ignored }
                     .push(setting.as_written());
             }
-            Kind::Harmless | Kind::Refused(_) | Kind::OfPeers(_) => {
+            Kind::Implied if !has_cluster_file && !is_one_of(table::OFF) => {}
+            Kind::Implied | Kind::Harmless | Kind::Refused(_) | Kind::OfPeers(_) => {
                 completed.ignored.push(setting.as_written())
             }
         }
@@ -88,7 +89,7 @@ pub fn complete(
     let forces = settings
         .iter()
         .any(|it| it.name == "force-new-cluster" && refused.contains(&it.as_written()));
-    let salvage = ". After the loss of a majority, run: quorate-node salvage --data DATA-DIR/data";
+    let salvage = ". After the loss of a majority, run: quorate-node salvage --data DATA-DIR";
     match refused.is_empty() {
         true => Ok(completed),
         false => Err(format!(

@@ -9,6 +9,8 @@ pub enum Kind {
     Applied,
     /// It has the same flag, for which `--id`, `--cluster` and `--data` leave no use.
     Founding,
+    /// It always does what the setting requires.
+    Implied,
     /// Nothing, except for a warning.
     Harmless,
     /// It cannot do what the setting requires, unless that has one of these values.
@@ -17,10 +19,10 @@ pub enum Kind {
     OfPeers(&'static [&'static str]),
 }
 
-const OFF: &[&str] = &["false", "f", "0"];
+pub const OFF: &[&str] = &["false", "f", "0"];
 
 /// The names of the flags; the first match counts. One that ends with a hyphen stands for all that start so.
-const SETTINGS: [(Kind, &str); 9] = [
+const SETTINGS: [(Kind, &str); 10] = [
     (
         Kind::Applied,
         "name listen-client-urls advertise-client-urls listen-metrics-urls cert-file key-file trusted-ca-file \
@@ -33,6 +35,7 @@ const SETTINGS: [(Kind, &str); 9] = [
          peer-key-file peer-trusted-ca-file peer-client-cert-file peer-client-key-file heartbeat-interval \
          election-timeout initial-advertise-peer-urls",
     ),
+    (Kind::Implied, "peer-client-cert-auth"),
     (Kind::OfPeers(&[]), "peer-cert-allowed-cn peer-cert-allowed-hostname peer-crl-file"),
     (Kind::OfPeers(OFF), "peer-auto-tls"),
     (Kind::Refused(OFF), "auto-tls force-new-cluster"),

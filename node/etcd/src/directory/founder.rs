@@ -38,17 +38,14 @@ pub struct Founder {
 
 impl Founder {
     pub fn of(founding: &Founding, members: &Members) -> Result<Founder, Failure> {
-        let name = founding.name().to_owned();
-        let Some(own) = members.get(&name) else {
-            return Err(Failure::arguments(founding.lacks_name()));
-        };
+        let own = founding.own_url(members).map_err(Failure::arguments)?;
         if members.values().any(|url| url.has_tls != own.has_tls) {
             return Err(Failure::arguments(
                 "--initial-cluster mixes http and https; use one of them".into(),
             ));
         }
         Ok(Founder {
-            name,
+            name: founding.name().to_owned(),
             token: founding.initial_cluster_token.clone(),
             members: members.clone(),
             added: None,
@@ -104,7 +101,7 @@ impl Founder {
 
     pub fn names(&self) -> Names {
         let founders = self.members.iter().map(|(name, url)| (name.clone(), url.to_string()));
-        Names { own: Some(self.name.clone()), founders: founders.collect() }
+        Names { own: Some(self.name.clone()), founders: founders.collect(), stays_alone: false }
     }
 
     fn url(&self) -> &Url {

@@ -62,6 +62,8 @@ pub struct Names {
     pub own: Option<String>,
     /// The names and the peer URLs of the founders, from id 1 on.
     pub founders: Vec<(String, String)>,
+    /// Whether the first start had no usable peer URL, so that no other member can fetch the secret.
+    pub stays_alone: bool,
 }
 
 #[derive(Default)]
@@ -143,6 +145,10 @@ impl Members {
 
     pub fn cluster(&self) -> &Cluster {
         &self.cluster
+    }
+
+    pub fn stays_alone(&self) -> bool {
+        self.names.stays_alone
     }
 
     fn founder(&self, node: NodeId) -> Option<&(String, String)> {

@@ -3,7 +3,7 @@
 use std::fs;
 
 use crate::client::{Client, Failure, put};
-use crate::cluster::{Cluster, eventually, leader};
+use crate::cluster::{Cluster, Node, eventually, leader};
 use crate::founding::{Founders, logs};
 use crate::proto::*;
 use crate::users::text;
@@ -136,6 +136,14 @@ async fn member_with_a_lost_disk_is_removed_and_added_and_another_moves() {
     let client = nodes[1].ready().await;
     assert_eq!(client.members().await[1].peer_ur_ls, [moved]);
     eventually("the two decide", async || client.run("KV/Put", put("k", "v")).await.ok()).await;
+}
+
+#[tokio::test]
+async fn member_without_a_peer_url_refuses_others() {
+    let (_node, client, _dir) = Node::single(&[]).await;
+    let refusal = client.add("http://127.0.0.1:2380", false).await.unwrap_err().1;
+    assert!(refusal.contains("without a usable peer URL"), "{refusal}");
+    assert_eq!(client.members().await.len(), 1);
 }
 
 #[tokio::test]

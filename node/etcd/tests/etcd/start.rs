@@ -78,9 +78,11 @@ async fn variables_of_a_single_etcd_are_taken_or_named() {
         "--snapshot-count",
         "10000",
         "--feature-gates=InitialCorruptCheck=true",
+        "--peer-client-cert-auth=true",
     ])
     .await;
     assert!(dir.path().join("own/cluster.json").exists());
+    assert_eq!(fs::metadata(dir.path().join("own")).unwrap().permissions().mode() & 0o777, 0o700);
     let named = "here: --feature-gates, --snapshot-count, ETCD_AUTO_TLS, ETCD_PROXY\n";
     assert!(node.log().contains(named), "{}", node.log());
 }
