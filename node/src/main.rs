@@ -73,8 +73,8 @@ fn format(plan: &Member, join: bool) -> ExitCode {
 
 fn salvage(plan: &Salvage) -> ExitCode {
     let confirm = |report: &str, cluster: &str| {
-        let question =
-            "These nodes must never serve again. To continue, type the name of the cluster: ";
+        let question = "These nodes must never serve again. To continue, type the name of the cluster, which \
+                        is the field \"cluster\" of its cluster file: ";
         let _ = write!(io::stderr(), "{report}{question}");
         let mut line = String::new();
         io::stdin().read_line(&mut line).is_ok() && line.trim() == cluster
