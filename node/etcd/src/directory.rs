@@ -2,12 +2,13 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | `cluster.json`, `cluster.secret`, `client.secret` | as from `quorate-node init` |
+//! | `cluster.json`, `cluster.secret`, `client.secret` | as from `quorate-node init`; see [`cluster_file`] |
 //! | `data` | the data directory of the node |
 //! | `members.json` | only with a peer URL: a [`Founder`] |
 //! | `formed` | only with `http` in that URL: all have had the secret, so it is not offered any more |
 //! | `unfinished` | exists while the directory has never served, so a start after a crash can repeat the creation |
 
+mod cluster_file;
 mod founder;
 
 use std::net::{Ipv4Addr, UdpSocket};
@@ -19,12 +20,14 @@ use node::config::{CLIENT_SECRET_FILE, CLUSTER_FILE, Init, SECRET_FILE};
 use node::internal::Member;
 use node::protocol::NodeId;
 use node::server;
-use node::storage::{self, Disk, Storage};
+use node::storage::{Disk, Storage};
 
 use crate::cli::Plan;
 use crate::front::Names;
 use crate::sharing::{Port, Sharing};
 use crate::start::Failure;
+pub use cluster_file::keep_joined;
+use cluster_file::set_timing;
 use founder::Founder;
 
 const DEFAULT: &str = "default.quorate";
@@ -129,6 +132,8 @@ fn create(plan: &Plan, dir: &Path) -> Result<(), Failure> {
         names.retain(|name| name != "lost+found" && (name != SECRET_FILE || copied.is_none()));
         refuse_other_files(dir, &names)?;
     }
+    // The flags of a member that joins name neither the founders nor its id, so it needs an invitation.
+    let copied = copied.filter(|_| founding.is_new());
     let secret = match founder.as_mut().zip(sharing.as_ref()).filter(|_| copied.is_none()) {
         Some((founder, sharing)) => {
             founder.fetch(sharing, plan.founding.is_new()).map_err(failed(dir))?
@@ -159,16 +164,6 @@ fn create_single(dir: &Path, member: &Member, client_port: u16) -> Result<(), Fa
         Init { nodes: 1, dir: dir.to_owned(), group_count: 1, replication: None, base_port, name };
     node::internal::init_with(&init, true).map_err(server::Failure::Config)?;
     Ok(server::format(member, false)?)
-}
-
-fn set_timing(dir: &Path, timing: serde_json::Value) -> io::Result<()> {
-    let text = fs::read_to_string(dir.join(CLUSTER_FILE))?;
-    let mut file: serde_json::Map<_, _> =
-        serde_json::from_str(text.trim_start_matches('\u{feff}'))?;
-    match file.insert("timing".into(), timing.clone()) == Some(timing) {
-        true => Ok(()),
-        false => storage::put(&Disk, dir, CLUSTER_FILE, &serde_json::to_vec_pretty(&file)?),
-    }
 }
 
 fn refuse_other_files(dir: &Path, names: &[String]) -> Result<(), Failure> {

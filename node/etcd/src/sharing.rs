@@ -1,7 +1,7 @@
 //! Gives the secret of a cluster to its founders and to awaited members, over TCP at the peer URLs.
 //!
 //! ```text
-//!   member ── the name of its cluster, and in a second line its own URL ──► member
+//!   member ── in lines: the name of its cluster, its own URL, and `existing` if it joins ──► member
 //!          ◄── an invitation as JSON, the secret, `none` or `other` ──
 //! ```
 //! The first member by name draws the secret, and only when all others have replied `none`. So a member that
@@ -34,6 +34,7 @@ use crate::start::Failure;
 
 const NONE: &str = "none";
 const OTHER: &str = "other";
+const EXISTING: &str = "existing";
 const MESSAGE_BYTES_MAX: u64 = 32 << 10;
 const TIMEOUT: Duration = Duration::from_secs(3);
 const EXCHANGES_MAX: usize = 8;
@@ -68,8 +69,25 @@ pub struct Offer {
     pub unfinished: PathBuf,
     /// Once this file exists, a start does not open the port.
     pub formed: PathBuf,
-    /// The ids and the peer URLs of the awaited members.
-    pub awaited: Mutex<Vec<(NodeId, Vec<String>)>>,
+    pub places: Mutex<Places>,
+}
+
+/// The ids and the peer URLs of the members that get an invitation.
+#[derive(Default)]
+pub struct Places {
+    awaited: Vec<(NodeId, Vec<String>)>,
+    /// One of these that requests the secret has lost its disk.
+    listed: Vec<(NodeId, Vec<String>)>,
+}
+
+/// Why a member has no secret.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Arrival {
+    /// Its flags describe a new cluster.
+    Founds {
+        may_draw: bool,
+    },
+    Joins,
 }
 
 /// What a member gets.
@@ -100,7 +118,10 @@ impl Port {
             let seats = state.awaited_seats().filter(|_| state.leader.is_some());
             let awaited = Vec::from_iter(seats.map(|(node, seat)| (node, seat.peer_urls)));
             let is_needed = self.tls.is_some() || !awaited.is_empty();
-            *locked(&self.offer.awaited) = awaited;
+            let listed = state.roster.iter().filter(|_| is_needed).flat_map(|it| it.members.list());
+            let listed =
+                listed.map(|it| (it.node, front.members.peer_urls(it.node, it.address, &state)));
+            *locked(&self.offer.places) = Places { awaited, listed: listed.collect() };
             drop(state);
             if is_needed && sharing.is_none() {
                 match self.open() {
@@ -151,17 +172,18 @@ impl Port {
 }
 
 impl Sharing {
-    /// Waits until a member sends the secret. If `may_draw`, returns `None` when no member has one.
+    /// Waits until a member sends the secret. Returns `None` if this one may draw it, and no member has one.
     pub fn fetch(
         &self,
         own: &Url,
         others: &[(&str, &Url)],
-        may_draw: bool,
+        arrival: Arrival,
     ) -> io::Result<Option<Shared>> {
         let rounds = async {
             let mut warned = Instant::now();
             loop {
-                let replies = join_all(others.iter().map(|(_, url)| self.request(own, url))).await;
+                let replies =
+                    join_all(others.iter().map(|(_, url)| self.request(own, arrival, url))).await;
                 let mut missing = Vec::new();
                 for ((name, url), reply) in others.iter().zip(replies) {
                     let why = match reply.as_deref() {
@@ -176,17 +198,22 @@ impl Sharing {
                     };
                     missing.push(format!("{name:?} at {url} {why}"));
                 }
-                if missing.is_empty() && may_draw {
+                if missing.is_empty() && arrival == (Arrival::Founds { may_draw: true }) {
                     return None;
                 }
                 if warned.elapsed() > WARNING_PAUSE {
                     warned = Instant::now();
-                    warn!(
-                        "waits for the secret of the cluster. A new cluster needs all members; if it has served \
-                         before, run etcdctl member add with this peer URL, or copy cluster.secret of a member into \
-                         --data-dir and start again: {}",
-                        missing.join("; ")
-                    );
+                    let remedy = match arrival {
+                        Arrival::Founds { .. } => {
+                            "A new cluster needs all members; if it has served before, run etcdctl member add \
+                             with this peer URL, or copy cluster.secret of a member into --data-dir and start again"
+                        }
+                        Arrival::Joins => {
+                            "Run etcdctl member add with this peer URL; if the cluster lists it already, run \
+                             etcdctl member remove first"
+                        }
+                    };
+                    warn!("waits for the secret of the cluster. {remedy}: {}", missing.join("; "));
                 }
                 sleep(PAUSE).await;
             }
@@ -194,7 +221,7 @@ impl Sharing {
         Ok(Builder::new_current_thread().enable_all().build()?.block_on(rounds))
     }
 
-    async fn request(&self, own: &Url, url: &Url) -> io::Result<String> {
+    async fn request(&self, own: &Url, arrival: Arrival, url: &Url) -> io::Result<String> {
         let exchange = async {
             let stream = TcpStream::connect((url.name(), url.port)).await?;
             let mut stream: Box<dyn Stream> = match &self.connector {
@@ -203,7 +230,8 @@ impl Sharing {
                 ),
                 None => Box::new(stream),
             };
-            send(&mut stream, &format!("{}\n{own}", self.cluster)).await?;
+            let state = if arrival == Arrival::Joins { EXISTING } else { "" };
+            send(&mut stream, &format!("{}\n{own}\n{state}", self.cluster)).await?;
             receive(&mut stream).await
         };
         timeout(TIMEOUT, exchange).await?
@@ -249,10 +277,14 @@ async fn serve(listener: TcpListener, tls: Option<Tls>, offer: Arc<Offer>) -> io
 
 impl Offer {
     fn reply(&self, request: &str) -> io::Result<String> {
-        let (cluster, url) = request.split_once('\n').unwrap_or((request, ""));
+        let mut lines = request.lines();
+        let [cluster, url, state] = [(); 3].map(|()| lines.next().unwrap_or_default());
         let is_it = |own: &String| seats::endpoint(own) == seats::endpoint(url);
-        let id =
-            locked(&self.awaited).iter().find(|(_, urls)| urls.iter().any(is_it)).map(|it| it.0.0);
+        let id = {
+            let Places { awaited, listed } = &*locked(&self.places);
+            let mut places = awaited.iter().chain(listed.iter().filter(|_| state == EXISTING));
+            places.find(|(_, urls)| urls.iter().any(is_it)).map(|(node, _)| node.0)
+        };
         if id.is_none() && cluster != self.cluster {
             return Ok(OTHER.into());
         }

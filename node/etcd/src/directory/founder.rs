@@ -19,7 +19,7 @@ use super::{FORMED, UNFINISHED, failed};
 use crate::cli::{Founding, Members, Plan, Url};
 use crate::front::Names;
 use crate::http::{Listener, Tls};
-use crate::sharing::{Offer, Port, Shared, Sharing};
+use crate::sharing::{Arrival, Offer, Port, Shared, Sharing};
 use crate::start::Failure;
 
 pub const FILE: &str = "members.json";
@@ -134,7 +134,7 @@ impl Founder {
             cluster: self.cluster(),
             founders: self.members.clone(),
             token: self.token.clone(),
-            awaited: Default::default(),
+            places: Default::default(),
             secret: dir.join(SECRET_FILE),
             unfinished: dir.join(UNFINISHED),
             formed: dir.join(FORMED),
@@ -146,7 +146,11 @@ impl Founder {
     pub fn fetch(&mut self, sharing: &Sharing, is_new: bool) -> io::Result<Option<String>> {
         let others = self.members.iter().filter(|(name, _)| **name != self.name);
         let others = Vec::from_iter(others.map(|(name, url)| (name.as_str(), url)));
-        Ok(match sharing.fetch(self.url(), &others, is_new && self.id() == NodeId(1))? {
+        let arrival = match is_new {
+            true => Arrival::Founds { may_draw: self.id() == NodeId(1) },
+            false => Arrival::Joins,
+        };
+        Ok(match sharing.fetch(self.url(), &others, arrival)? {
             None => None,
             Some(Shared::Secret(secret)) => Some(secret),
             Some(Shared::Invitation(invitation)) => {

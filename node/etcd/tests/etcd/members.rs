@@ -1,6 +1,7 @@
 //! Changes of members through etcd's calls, and the hashes that compare them.
 
 use std::fs;
+use std::path::Path;
 
 use crate::client::{Client, Failure, put};
 use crate::cluster::{Cluster, Node, eventually, leader};
@@ -97,11 +98,50 @@ async fn one_member_grows_to_three_and_leaves() {
     assert_eq!(client.get("k").await.unwrap().value, "v");
     let listed = client.members().await.into_iter().map(|it| (it.name, it.peer_ur_ls));
     assert_eq!(Vec::from_iter(listed), [("b".into(), vec![b]), ("c".into(), vec![c])]);
+    let found = async || (kv(&founders.dir.path().join("c.quorate"), "health") == 0).then_some(());
+    eventually("kv finds the cluster without its founder", found).await;
+}
+
+fn kv(dir: &Path, command: &str) -> i32 {
+    crate::cluster::kv(
+        dir,
+        &[&["--cluster=cluster.json"], &Vec::from_iter(command.split(' '))[..]].concat(),
+    )
+    .0
+}
+
+#[tokio::test]
+async fn added_member_with_a_lost_disk_gets_its_id_again_but_no_vote() {
+    let mut founders = Founders::new("https");
+    founders.certify("peer");
+    let tls =
+        ["--peer-cert-file=peer.crt", "--peer-key-file=peer.key", "--peer-trusted-ca-file=peer.ca"];
+    let nodes = founders.start_all(&tls).await;
+    let (client, url) = (nodes[0].ready().await, format!("https://{}:2383", founders.ip));
+    let mut id = eventually("it is added", async || client.add(&url, false).await.ok()).await;
+    // By its name, it would be the first.
+    founders.members += &format!(",0={url}");
+    let joining = [&tls[..], &["--initial-cluster-state=existing"]].concat();
+    let mut added = founders.launch("0", &joining).serving().await;
+    for replaces in [true, false] {
+        assert_eq!(added.ready().await.votes_as().await, id);
+        drop(added);
+        fs::remove_dir_all(founders.dir.path().join("0.quorate")).unwrap();
+        added = founders.launch("0", &joining).serving().await;
+        logs(&added, "this node has no vote").await;
+        if replaces {
+            assert_eq!(kv(&founders.dir.path().join("a.quorate"), "member replace 4"), 0);
+        } else {
+            client.change("Cluster/MemberRemove", id, "member not found").await;
+            id = eventually("it is added", async || client.add(&url, false).await.ok()).await;
+        }
+    }
+    assert_eq!(added.ready().await.votes_as().await, id);
 }
 
 #[tokio::test]
 async fn member_with_a_lost_disk_is_removed_and_added_and_another_moves() {
-    let founders = Founders::new("http");
+    let mut founders = Founders::new("http");
     let mut nodes = founders.start_all(&[]).await;
     let client = nodes[0].ready().await;
     let url = client.members().await[2].peer_ur_ls[0].clone();
@@ -120,9 +160,15 @@ async fn member_with_a_lost_disk_is_removed_and_added_and_another_moves() {
     let old = founders.launch("c", &[]);
     logs(&nodes[0], "runs on the data of an earlier member").await;
     drop(old);
-    fs::remove_dir_all(founders.dir.path().join("c.quorate")).unwrap();
+    let [own, other] = ["c.quorate", "a.quorate"].map(|name| founders.dir.path().join(name));
+    fs::remove_dir_all(&own).and_then(|()| fs::create_dir(&own)).unwrap();
+    // With the copy alone, another name would give it the id of another member.
+    fs::copy(other.join("cluster.secret"), own.join("cluster.secret")).unwrap();
+    let members = founders.members.clone();
+    founders.members = members.replace("b=", "d=");
     nodes.push(founders.launch("c", &["--initial-cluster-state=existing"]).serving().await);
     assert_eq!(nodes[2].ready().await.votes_as().await, id);
+    founders.members = members;
 
     let moved = format!("http://{}:2390", founders.ip);
     let update = MemberUpdateRequest { id: 2, peer_ur_ls: vec![moved.clone()] };
