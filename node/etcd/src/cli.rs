@@ -67,6 +67,9 @@ pub struct Plan {
     #[arg(long, value_name = "URLS", value_delimiter = ',', value_parser = Url::parse)]
     #[arg(default_value = "http://127.0.0.1:2379")]
     pub listen_client_urls: Vec<Url>,
+    /// More such URLs. Unlike in etcd, all URLs serve both gRPC and HTTP
+    #[arg(long, value_name = "URLS", value_delimiter = ',', value_parser = Url::parse)]
+    listen_client_http_urls: Vec<Url>,
     /// The URLs that the member list shows for this node [default: --listen-client-urls]
     #[arg(long, value_name = "URLS", value_delimiter = ',', value_parser = Url::parse)]
     pub advertise_client_urls: Vec<Url>,
@@ -113,8 +116,8 @@ pub struct Plan {
     #[arg(long, value_name = "X.Y.Z", default_value = ETCD_VERSION, value_parser = version)]
     pub etcd_version: String,
     /// etcd's name for --log
-    #[arg(long, value_name = "LEVEL", hide_possible_values = true)]
-    #[arg(value_parser = PossibleValuesParser::new(["debug", "info", "warn", "error", "panic", "fatal"]))]
+    #[arg(long, value_name = "LEVEL", hide_possible_values = true, ignore_case = true)]
+    #[arg(value_parser = PossibleValuesParser::new(["debug", "info", "warn", "error", "dpanic", "panic", "fatal"]))]
     log_level: Option<String>,
     #[command(flatten)]
     pub founding: Founding,
@@ -189,6 +192,9 @@ pub struct Url {
 impl Url {
     pub fn parse(text: &str) -> Result<Url, &'static str> {
         const EXPECTED: &str = "expected http://HOST:PORT or https://HOST:PORT";
+        if text.trim().starts_with("unix") {
+            return Err("Unix sockets are not supported; use a port of 127.0.0.1");
+        }
         let uri: Uri = text.trim().parse().map_err(|_| EXPECTED)?;
         match (uri.scheme_str(), uri.host(), uri.port_u16(), uri.path()) {
             (Some(scheme @ ("http" | "https")), Some(host), Some(port), "/")
@@ -252,6 +258,18 @@ pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, Stop
     if let Some(level) = plan.log_level.as_ref().filter(|_| plan.run.log == LevelFilter::INFO) {
         plan.run.log = level.parse().unwrap_or(LevelFilter::ERROR);
     }
+    let mut urls = std::mem::take(&mut plan.listen_client_urls);
+    urls.append(&mut plan.listen_client_http_urls);
+    for url in urls {
+        if url.port == 0 || !plan.listen_client_urls.contains(&url) {
+            plan.listen_client_urls.push(url);
+        }
+    }
+    let shares_port = |url: &Url| {
+        url.port > 0
+            && plan.listen_client_urls.contains(&Url { has_tls: !url.has_tls, ..url.clone() })
+    };
+    let mixes_schemes = plan.listen_client_urls.iter().any(shares_port);
     plan.listen_metrics_urls.extend(plan.metrics.map(|address| {
         let host = if address.is_ipv6() {
             format!("[{}]", address.ip())
@@ -268,6 +286,9 @@ pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, Stop
         }
         _ if plan.tls.tls_min_version > plan.tls.tls_max_version => {
             "--tls-min-version is above --tls-max-version; exchange them"
+        }
+        _ if mixes_schemes => {
+            "--listen-client-urls has http and https at one port; give each its own port"
         }
         (true, false) => "an https URL needs --cert-file and --key-file",
         (false, true) if !plan.is_as_etcd => {

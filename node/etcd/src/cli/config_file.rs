@@ -1,5 +1,6 @@
 //! Reads etcd's `--config-file`, in YAML, as names and values of flags.
 
+use std::collections::HashMap;
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
@@ -8,6 +9,12 @@ use yaml_rust2::parser::{Event, Parser};
 use yaml_rust2::{Yaml, YamlLoader};
 
 const FILE_BYTES_MAX: u64 = 1 << 20;
+/// The most memory of the values, with all aliases replaced.
+const EXPANDED_BYTES_MAX: usize = 2 << 20;
+/// The name of the entry whose maps are merged into its own.
+const MERGE: &str = "<<";
+/// The ends of the names of applied settings that are integers.
+const NUMBERS: [&str; 6] = ["-bytes", "-ops", "-interval", "-timeout", "-ttl", "-cost"];
 
 /// Leaves out settings without a value. An error is a line for the user.
 pub fn read(file: &Path) -> Result<Vec<(String, String)>, String> {
@@ -34,22 +41,36 @@ fn settings(text: &str) -> Result<Vec<(String, String)>, String> {
 
 /// Aliases of aliases, and deep nesting, let a small file take any amount of memory.
 fn check_size(text: &str) -> Result<(), String> {
-    let (mut parser, mut open, mut anchored) = (Parser::new_from_str(text), 0, Vec::new());
-    loop {
-        match parser.next_token().map_err(|error| error.to_string())?.0 {
+    let mut parser = Parser::new_from_str(text);
+    // The anchor of each open collection, with the total at its start; the size of each anchored value.
+    let (mut open, mut anchored, mut total_bytes) = (Vec::new(), HashMap::new(), 0);
+    while total_bytes <= EXPANDED_BYTES_MAX {
+        let start_bytes = total_bytes;
+        total_bytes += size_of::<Yaml>();
+        let ended = match parser.next_token().map_err(|error| error.to_string())?.0 {
             Event::StreamEnd => return Ok(()),
-            Event::Scalar(_, _, anchor @ 1.., _) => anchored.push(anchor),
-            Event::Alias(anchor) if !anchored.contains(&anchor) => {
-                return Err("an alias may name only a single value".into());
+            Event::Scalar(text, _, anchor, _) => {
+                total_bytes += text.len();
+                Some((anchor, start_bytes))
             }
-            Event::SequenceStart(..) | Event::MappingStart(..) if open == 8 => {
+            Event::Alias(anchor) => {
+                total_bytes +=
+                    anchored.get(&anchor).ok_or("an alias names a value that contains it")?;
+                None
+            }
+            Event::SequenceStart(..) | Event::MappingStart(..) if open.len() == 8 => {
                 return Err("it is nested too deeply".into());
             }
-            Event::SequenceStart(..) | Event::MappingStart(..) => open += 1,
-            Event::SequenceEnd | Event::MappingEnd => open -= 1,
-            _ => {}
-        }
+            Event::SequenceStart(anchor, _) | Event::MappingStart(anchor, _) => {
+                open.push((anchor, start_bytes));
+                None
+            }
+            Event::SequenceEnd | Event::MappingEnd => open.pop(),
+            _ => None,
+        };
+        anchored.extend(ended.map(|(anchor, start_bytes)| (anchor, total_bytes - start_bytes)));
     }
+    Err("it has too many values, or too many aliases".into())
 }
 
 /// `side`: `client` or `peer`, within the settings for TLS.
@@ -62,8 +83,11 @@ fn collect(
         Yaml::Null | Yaml::BadValue => return Ok(()),
         map => map.as_hash().ok_or("expected names with values")?,
     };
-    for (name, value) in entries {
-        let name = scalar(name).ok_or("a name is no text")?;
+    // Own entries override merged ones, and an earlier merged map overrides a later one.
+    let merged = map[MERGE].as_vec().map_or(std::slice::from_ref(&map[MERGE]), Vec::as_slice);
+    merged.iter().rev().try_for_each(|merged| collect(merged, side, found))?;
+    for (name, value) in entries.iter().filter(|(name, _)| name.as_str() != Some(MERGE)) {
+        let name = scalar(name).ok_or("a name is no text")?.to_lowercase();
         if let Some(side) = name.strip_suffix("-transport-security") {
             collect(value, Some(side), found)?;
             continue;
@@ -78,9 +102,18 @@ fn collect(
             Yaml::Array(items) => Vec::from_iter(items.iter().filter_map(scalar)).join(","),
             value => scalar(value).unwrap_or_default(),
         };
+        let is_number = NUMBERS.iter().any(|end| name.ends_with(end));
+        let value = integer(&value).filter(|_| is_number).unwrap_or(value);
+        found.retain(|(other, _)| *other != name);
         found.extend((!value.is_empty()).then_some((name, value)));
     }
     Ok(())
+}
+
+/// Reads `8_000_000`, and `8e+06`, which Helm writes for large integers.
+fn integer(text: &str) -> Option<String> {
+    let number: f64 = text.replace('_', "").parse().ok()?;
+    (number.fract() == 0.0 && number.abs() < 1e15).then(|| (number as i64).to_string())
 }
 
 fn scalar(value: &Yaml) -> Option<String> {
@@ -108,8 +141,24 @@ mod tests {
     }
 
     #[test]
+    fn merges_numbers_and_capitals_are_read_as_etcd_reads_them() {
+        let text = "Name: 1e3\nquota-backend-bytes: 8.589934592e+09\nmax-txn-ops: 1_000\nbcrypt-cost: 4.5\n\
+                    client-transport-security: &t {cert-file: c, key-file: k, auto-tls: true}\n\
+                    peer-transport-security: {key-file: p, auto-tls: '', <<: [{cert-file: d}, *t]}";
+        let found =
+            settings(text).unwrap().into_iter().map(|(name, value)| format!("{name}={value}"));
+        let expected = "name=1e3 quota-backend-bytes=8589934592 max-txn-ops=1000 bcrypt-cost=4.5 cert-file=c \
+                        key-file=k auto-tls=true peer-cert-file=d peer-key-file=p";
+        assert_eq!(Vec::from_iter(found).join(" "), expected);
+    }
+
+    #[test]
     fn file_that_could_explode_is_refused() {
-        for text in ["a: &a [1, 1]\nb: [*a, *a]", &"[".repeat(99), "just words", "a: [", "- a"] {
+        let doubled = (1..40).map(|at| format!("a{at}: &a{at} [*a{0}, *a{0}]\n", at - 1));
+        let doubled = format!("a0: &a0 1\n{}", String::from_iter(doubled));
+        let copied = format!("a: &a {}\nb: [{}]", "x".repeat(100_000), "*a,".repeat(100));
+        for text in [&doubled, &copied, "a: &a [*a]", &"[".repeat(99), "just words", "a: [", "- a"]
+        {
             assert!(settings(text).is_err(), "{text}");
         }
         assert_eq!(settings("a: &a 1\nb: *a").unwrap().len(), 2);

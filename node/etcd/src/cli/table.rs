@@ -19,15 +19,16 @@ pub enum Kind {
     OfPeers(&'static [&'static str]),
 }
 
-pub const OFF: &[&str] = &["false", "f", "0"];
+/// In Go's flags, and in YAML 1.1.
+pub const OFF: &[&str] = &["false", "f", "0", "no", "n", "off"];
 
 /// The names of the flags; the first match counts. One that ends with a hyphen stands for all that start so.
 const SETTINGS: [(Kind, &str); 10] = [
     (
         Kind::Applied,
-        "name listen-client-urls advertise-client-urls listen-metrics-urls cert-file key-file trusted-ca-file \
-         client-cert-auth cipher-suites tls-min-version tls-max-version quota-backend-bytes max-txn-ops \
-         max-request-bytes log-level auth-token-ttl bcrypt-cost",
+        "name listen-client-urls listen-client-http-urls advertise-client-urls listen-metrics-urls cert-file \
+         key-file trusted-ca-file client-cert-auth cipher-suites tls-min-version tls-max-version \
+         quota-backend-bytes max-txn-ops max-request-bytes log-level auth-token-ttl bcrypt-cost",
     ),
     (
         Kind::Founding,
@@ -48,7 +49,7 @@ const SETTINGS: [(Kind, &str); 10] = [
     ),
     (
         Kind::Harmless,
-        "initial- discovery- listen-client-http-urls peer- proxy- wal-dir auto-compaction- backend- snapshot- max- \
+        "initial- discovery- peer- proxy- wal-dir auto-compaction- backend- snapshot- max- \
          pre-vote strict-reconfig-check grpc-keepalive- auth-token cors enable- log- \
          logger debug metrics unsafe-no-fsync experimental- feature-gates watch-progress-notify-interval socket- \
          raft- v2-deprecation client-cert-file client-key-file self-signed-cert-validity compaction- compact-hash- \

@@ -163,7 +163,8 @@ async fn member_with_other_flags_is_told_so() {
 async fn file_replaces_flags_and_the_node_reports_that_it_is_ready() {
     let dir = tempfile::tempdir().unwrap();
     let file = "\u{feff}name: cp1\r\ndata-dir: own\r\n\r\nsnapshot-count: 10000\r\nwal-dir:\r\n\
-                listen-client-urls: http://127.0.0.1:0\r\nclient-transport-security:\r\n  auto-tls: false\r\n";
+                listen-client-urls: http://127.0.0.1:0\r\nclient-transport-security:\r\n  auto-tls: No\r\n\
+                log-level: INFO\r\n";
     fs::write(dir.path().join("etcd.yml"), file).unwrap();
     let manager = UnixDatagram::bind(dir.path().join("notify")).unwrap();
     manager.set_read_timeout(Some(Duration::from_secs(120))).unwrap();

@@ -88,6 +88,21 @@ async fn variables_of_a_single_etcd_are_taken_or_named() {
 }
 
 #[tokio::test]
+async fn urls_for_http_are_served_and_equal_urls_once() {
+    let (dir, ip) = (tempfile::tempdir().unwrap(), node::internal::private_ip().unwrap());
+    let flags = [
+        format!("--listen-client-urls=http://{ip}:2379,http://{ip}:2379"),
+        String::from("--listen-client-http-urls=http://127.0.0.1:0"),
+    ];
+    let node = Node::start(dir.path(), &flags.each_ref().map(String::as_str)).await;
+    let port = async || {
+        let log = node.log();
+        log.split_once("url=http://127.0.0.1:")?.1.split_once('\n')?.0.parse().ok()
+    };
+    assert_eq!(http(eventually("it serves HTTP", port).await, "GET /version", "", "").0, 200);
+}
+
+#[tokio::test]
 async fn later_size_of_the_history_holds_for_that_start() {
     let (node, client, dir) = Node::single(&["--history-bytes=200000"]).await;
     drop((node, client));
@@ -118,6 +133,8 @@ fn bad_start_gets_one_line_and_changes_no_file() {
             254,
             "none: cannot be read",
         ),
+        (&[listen, "unix://etcd.sock:0"], 254, "Unix sockets"),
+        (&[listen, "http://127.0.0.1:1,https://127.0.0.1:1"], 254, "its own port"),
         (&[listen, &taken], 1, "choose another port"),
         (&[listen, any, "--client-cert-auth"], 254, "--trusted-ca-file"),
         (&[listen, any, "--id=1"], 254, "--cluster"),
