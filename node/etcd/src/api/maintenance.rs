@@ -4,7 +4,7 @@ use node::kv::mvcc::Stamp;
 
 use super::Client;
 use crate::error::{Error, Result};
-use crate::front::{ALARMS, State};
+use crate::front::{ALARMS, Front, State};
 use crate::proto::alarm_request::AlarmAction;
 use crate::proto::{
     AlarmMember, AlarmRequest, AlarmResponse, AlarmType, Empty, HashRequest, HashResponse,
@@ -18,11 +18,9 @@ pub async fn status(Client { front, .. }: Client, _: Empty) -> Result<StatusResp
         (!state.is_removed && state.leader.is_none(), Error::NoLeader),
         (!state.is_removed && state.store.level() == 1, Error::NotUpgraded),
     ];
-    let members = state.roster.iter().flat_map(|roster| roster.members.list());
     // As the quota counts it. Clients divide by it.
     let size_bytes = state.store.memory_bytes().max(1) as i64;
-    let alarm =
-        front.is_full(&state).then(|| format!("memberID:{} alarm:NOSPACE ", front.member_id()));
+    let alarms = alarmed(&front, &state).into_iter().filter(|_| !state.is_removed);
     Ok(StatusResponse {
         header: front.header(&state, state.revision()),
         version: front.members.version.clone(),
@@ -36,10 +34,16 @@ pub async fn status(Client { front, .. }: Client, _: Empty) -> Result<StatusResp
             .into_iter()
             .filter(|(holds, _)| *holds)
             .map(|(_, error)| error.message())
-            .chain(alarm)
+            .chain(alarms.map(|id| format!("memberID:{id} alarm:NOSPACE ")))
             .collect(),
-        is_learner: !members.into_iter().any(|member| member.node == front.node && member.votes),
+        is_learner: !state.votes(front.node),
     })
+}
+
+/// The ids of the members that have an alarm.
+fn alarmed(front: &Front, state: &State) -> Vec<u64> {
+    let own = front.is_at_quota(state).then_some(front.member_id());
+    Vec::from_iter(state.alarms().filter(|id| own != Some(*id)).chain(own))
 }
 
 /// The only alarm is NOSPACE. One that a client has raised lasts until it is disarmed. That of the quota follows
@@ -51,7 +55,7 @@ pub async fn alarm(client: Client, request: AlarmRequest) -> Result<AlarmRespons
     let mut ids = Vec::new();
     match (AlarmAction::try_from(request.action), AlarmType::try_from(request.alarm)) {
         (Ok(AlarmAction::Get), Ok(AlarmType::None | AlarmType::Nospace)) => {
-            ids.extend(state.alarms().filter(|id| own(&state) != Some(*id)).chain(own(&state)));
+            ids = alarmed(front, &state);
         }
         (Ok(action), Ok(AlarmType::Nospace)) => {
             let raises = action == AlarmAction::Activate;

@@ -147,6 +147,11 @@ impl Members {
         &self.cluster
     }
 
+    /// [`Members::version`] without its last number.
+    pub fn minor_version(&self) -> &str {
+        self.version.rsplit_once('.').map_or("", |(minor, _)| minor)
+    }
+
     pub fn stays_alone(&self) -> bool {
         self.names.stays_alone
     }

@@ -41,6 +41,11 @@ impl State {
         }
     }
 
+    pub fn votes(&self, node: NodeId) -> bool {
+        let mut members = self.roster.iter().flat_map(|roster| roster.members.list());
+        members.any(|member| member.node == node && member.votes)
+    }
+
     /// Panics at level 1: see [`Front::local`](super::Front::local).
     pub fn view(&self) -> View<'_> {
         self.store.view().expect("calls wait for level 2, from which there is no way back")

@@ -26,7 +26,7 @@ pub async fn respond(port: Port, request: Request, connection: Arc<Connection>) 
     match request.uri().path() {
         "/version" => {
             let version = &front.members.version;
-            let minor = version.rsplit_once('.').map_or("", |(minor, _)| minor);
+            let minor = front.members.minor_version();
             json::value(
                 StatusCode::OK,
                 &json!({"etcdserver": version, "etcdcluster": format!("{minor}.0")}),
@@ -45,10 +45,16 @@ pub async fn respond(port: Port, request: Request, connection: Arc<Connection>) 
         ),
         "/health" => match if is_local { alive(&front) } else { ready(&front).await } {
             Ok(()) => json::value(StatusCode::OK, &json!({"health": "true", "reason": ""})),
-            Err(error) => json::value(
-                StatusCode::SERVICE_UNAVAILABLE,
-                &json!({"health": "false", "reason": error.message()}),
-            ),
+            Err(error) => {
+                let reason = match error {
+                    Error::NoLeader => "RAFT NO LEADER".into(),
+                    error => error.message(),
+                };
+                json::value(
+                    StatusCode::SERVICE_UNAVAILABLE,
+                    &json!({"health": "false", "reason": reason}),
+                )
+            }
         },
         _ => json::text(StatusCode::NOT_FOUND, "404 page not found\n"),
     }

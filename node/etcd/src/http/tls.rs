@@ -75,11 +75,12 @@ impl Tls {
         })
     }
 
-    /// Returns the user that the certificate of a client names. As in etcd, only with `--client-cert-auth`.
+    /// Returns the user that the certificate of a client names. As in etcd, only with `--client-cert-auth`,
+    /// and a certificate without a name is an unknown user, not an anonymous client.
     pub fn user(&self, stream: &TlsStream<TcpStream>) -> Option<String> {
         let chain =
             stream.get_ref().1.peer_certificates().filter(|_| self.files.client_cert_auth)?;
-        trust::common_name(chain.first()?).filter(|name| !name.is_empty())
+        Some(trust::common_name(chain.first()?).unwrap_or_default())
     }
 
     fn current(&self) -> TlsAcceptor {

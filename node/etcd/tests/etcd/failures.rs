@@ -121,6 +121,7 @@ async fn node_that_is_cut_off_serves_only_serializable_reads() {
         Ok(Ok(_))
     ));
     clients[2].call::<LeaseLeasesResponse>("Lease/LeaseLeases", Empty {}).await.unwrap();
+    assert!(http(cluster.nodes[2].port, "GET /health", "", "").1.contains("RAFT NO LEADER"));
     let check = |path: &str| http(cluster.nodes[2].port, &format!("GET {path}"), "", "").0;
     assert_eq!(
         ["/readyz", "/readyz?exclude=linearizable_read", "/livez/serializable_read"].map(check),

@@ -46,6 +46,20 @@ async fn quota_refuses_puts_until_keys_are_deleted() {
 }
 
 #[tokio::test]
+async fn raised_alarm_is_in_the_status_and_refuses_puts_until_it_is_cleared() {
+    let (_node, client, _dir) = Node::single(&[]).await;
+    let steps: [(_, &[&str]); 2] =
+        [(AlarmAction::Activate, &["memberID:5 alarm:NOSPACE "]), (AlarmAction::Deactivate, &[])];
+    for (action, errors) in steps {
+        let request = AlarmRequest { action: action.into(), member_id: 5, alarm: 1 };
+        client.call::<AlarmResponse>("Maintenance/Alarm", request).await.unwrap();
+        let status = client.call::<StatusResponse>("Maintenance/Status", Empty {}).await.unwrap();
+        assert_eq!(status.errors, errors);
+        assert_eq!(client.run("KV/Put", put("k", "v")).await.is_ok(), errors.is_empty());
+    }
+}
+
+#[tokio::test]
 async fn silent_connections_leave_files_to_the_log_and_make_way() {
     let dir = tempfile::tempdir().unwrap();
     let node = Node::start_with_files(dir.path(), &ANY_PORT, 160).await;

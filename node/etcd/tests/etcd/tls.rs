@@ -85,6 +85,7 @@ async fn common_name_is_the_user_only_with_client_cert_auth_and_without_a_token(
         (&a, "a/1", "ok"),
         (&a, "secret", "permission denied"),
         (&stranger, "a/1", "permission denied"),
+        (&of(&node, "").await, "a/1", "permission denied"),
         (&with_token, "secret", "permission denied"),
     ] {
         assert_eq!(text(client.try_get(key).await), expected, "{key}");

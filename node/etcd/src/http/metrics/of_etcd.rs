@@ -31,8 +31,34 @@ pub fn write(page: &mut Page, front: &Front, state: &State) {
         "Bytes of responses.",
         SENT_BYTES.load(Relaxed),
     );
+    let help = "The revision of the store.";
+    page.gauge("etcd_debugging_mvcc_current_revision", help, state.revision());
+    write_member(page, front, state);
     write_peers(page, front);
     write_calls(page);
+}
+
+fn write_member(page: &mut Page, front: &Front, state: &State) {
+    let (members, id) = (&front.members, format!("{:x}", front.member_id()));
+    for (name, label, value, help) in [
+        (
+            "etcd_server_version",
+            "server_version",
+            &*members.version,
+            "The reported version of etcd.",
+        ),
+        (
+            "etcd_cluster_version",
+            "cluster_version",
+            members.minor_version(),
+            "Its first two numbers.",
+        ),
+        ("etcd_server_id", "server_id", &id, "The id of this member."),
+    ] {
+        page.family(Kind::Gauge, name, help).add(&[(label, &value)], 1);
+    }
+    let is_learner = u8::from(!state.votes(front.node));
+    page.gauge("etcd_server_is_learner", "Whether this member has no vote.", is_learner);
 }
 
 fn write_peers(page: &mut Page, front: &Front) {
