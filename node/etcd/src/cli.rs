@@ -25,6 +25,9 @@ pub use founding::{Founding, Members};
 /// The version of etcd that a node reports by default. kubeadm refuses an earlier one.
 const ETCD_VERSION: &str = "3.5.24";
 
+/// etcd's settings that are on or off.
+const SWITCHES: [&str; 3] = ["client_cert_auth", "auto_tls", "peer_auto_tls"];
+
 const AFTER_HELP: &str = "\
 Examples:
   quorate-etcd                 one node on 127.0.0.1:2379, with its data in default.quorate
@@ -164,10 +167,11 @@ pub struct Tls {
     #[arg(long, value_name = "FILE", requires = "cert_file")]
     pub trusted_ca_file: Option<PathBuf>,
     /// Take the common name of a client's certificate as its user. It needs --trusted-ca-file
-    #[arg(long, action = ArgAction::Set, num_args = 0..=1, require_equals = true, value_name = "BOOL")]
-    #[arg(default_value_t = false, default_missing_value = "true", hide_default_value = true)]
-    #[arg(hide_possible_values = true, value_parser = BoolishValueParser::new())]
+    #[arg(long)]
     pub client_cert_auth: bool,
+    /// Without --cert-file: make a new certificate at each start. It encrypts, but clients cannot verify it
+    #[arg(long)]
+    pub auto_tls: bool,
     /// The cipher suites of TLS 1.2 to allow, separated by commas [default: all with ECDHE and AEAD]
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     pub cipher_suites: Vec<String>,
@@ -240,7 +244,8 @@ pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, Stop
             flag.required(false).requires_all(OF_MEMBER.into_iter().filter(|it| *it != name))
         })
     };
-    let mut grammar = OF_MEMBER.into_iter().fold(Plan::command(), all_or_none);
+    let grammar = OF_MEMBER.into_iter().fold(Plan::command(), all_or_none);
+    let mut grammar = SWITCHES.into_iter().fold(grammar, |it, name| it.mut_arg(name, with_value));
     let arguments = Vec::from_iter(arguments);
     let is_etcd = arguments.first().is_some_and(|program| Path::new(program).ends_with("etcd"));
     if is_etcd {
@@ -290,13 +295,23 @@ pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, Stop
         _ if mixes_schemes => {
             "--listen-client-urls has http and https at one port; give each its own port"
         }
-        (true, false) => "an https URL needs --cert-file and --key-file",
+        (true, false) if !plan.tls.auto_tls => "an https URL needs --cert-file and --key-file",
         (false, true) if !plan.is_as_etcd => {
             "--cert-file has no effect, because no URL of --listen-client-urls starts with https"
         }
         _ => return Ok(plan),
     };
     Err(name_variable(clap::Error::raw(ErrorKind::ArgumentConflict, conflict), &added).into())
+}
+
+/// As in Go, a switch may have a value, such as `=false`.
+fn with_value(switch: clap::Arg) -> clap::Arg {
+    let switch = switch.action(ArgAction::Set).num_args(0..=1).require_equals(true);
+    let switch = switch.default_value("false").default_missing_value("true").value_name("BOOL");
+    switch
+        .hide_default_value(true)
+        .hide_possible_values(true)
+        .value_parser(BoolishValueParser::new())
 }
 
 /// Adds to an error about a flag the variable that it came from.

@@ -5,7 +5,7 @@
 //! | `cluster.json`, `cluster.secret`, `client.secret` | as from `quorate-node init`; see [`cluster_file`] |
 //! | `data` | the data directory of the node |
 //! | `members.json` | only with a peer URL: a [`Founder`] |
-//! | `formed` | only with `http` in that URL: all have had the secret, so it is not offered any more |
+//! | `formed` | only without peer certificates: all have had the secret, so it is not offered any more |
 //! | `unfinished` | exists while the directory has never served, so a start after a crash can repeat the creation |
 
 mod cluster_file;

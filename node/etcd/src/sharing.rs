@@ -5,8 +5,9 @@
 //!          ◄── an invitation as JSON, the secret, `none` or `other` ──
 //! ```
 //! The first member by name draws the secret, and only when all others have replied `none`. So a member that
-//! has lost its disk never starts a second cluster. With https, both sides show a certificate. With http,
-//! whoever knows the flags gets the secret, so the port is open only while a member is missing.
+//! has lost its disk never starts a second cluster. With peer certificates, both sides show one. With http
+//! or `--peer-auto-tls`, any machine that knows the flags gets the secret, so the port is open only while a member
+//! is missing.
 
 use std::net::{SocketAddr, TcpListener};
 use std::path::PathBuf;
@@ -29,7 +30,7 @@ use tracing::warn;
 use crate::cli::{self, Members, Url};
 use crate::front::{Front, locked, seats};
 use crate::http::Tls;
-use crate::http::tls::{connector, server_name};
+use crate::http::tls::{connector, server_name, unverified_connector};
 use crate::start::Failure;
 
 const NONE: &str = "none";
@@ -106,8 +107,14 @@ pub struct Invitation {
 }
 
 impl Port {
-    /// Keeps the port open while a founder may lack the secret, or a member is awaited; with https for ever.
+    /// Keeps the port open while a founder may lack the secret, or a member is awaited; with peer certificates for ever.
     pub async fn tend(self, mut sharing: Option<Sharing>, front: Arc<Front>) {
+        let checks_peers = self.tls.as_ref().is_some_and(|[own, _]| own.trusted_ca_file.is_some());
+        if self.tls.is_some() && !checks_peers {
+            warn!(
+                "as in etcd, --peer-auto-tls does not check who joins; use peer certificates for that"
+            );
+        }
         let mut has_warned = false;
         loop {
             sleep(PAUSE / 4).await;
@@ -117,7 +124,7 @@ impl Port {
             }
             let seats = state.awaited_seats().filter(|_| state.leader.is_some());
             let awaited = Vec::from_iter(seats.map(|(node, seat)| (node, seat.peer_urls)));
-            let is_needed = self.tls.is_some() || !awaited.is_empty();
+            let is_needed = checks_peers || !awaited.is_empty();
             let listed = state.roster.iter().filter(|_| is_needed).flat_map(|it| it.members.list());
             let listed =
                 listed.map(|it| (it.node, front.members.peer_urls(it.node, it.address, &state)));
@@ -148,8 +155,8 @@ impl Port {
             acceptor = Tls::load(own).map_err(Failure::arguments)?;
             let (trusted, own) =
                 (trusted_ca_file.as_deref(), cert_file.as_deref().zip(key_file.as_deref()));
-            connecting =
-                trusted.map(|it| connector(it, own)).transpose().map_err(Failure::arguments)?;
+            let made = trusted.map_or_else(unverified_connector, |it| connector(it, own));
+            connecting = Some(made.map_err(Failure::arguments)?);
         }
         let failed = |error: io::Error| {
             Failure::machine(format!(

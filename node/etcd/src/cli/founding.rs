@@ -49,6 +49,10 @@ pub struct Founding {
     /// The private key of that certificate
     #[arg(long, value_name = "FILE")]
     peer_client_key_file: Option<PathBuf>,
+    /// Without these files: use https with certificates that are not verified. As with http, any machine that
+    /// knows the flags can join while a member is missing
+    #[arg(long)]
+    peer_auto_tls: bool,
     /// The time between heartbeats [default: 25, or 100 with --election-timeout]
     #[arg(long, value_name = "MS", value_parser = clap::value_parser!(u64).range(1..=10_000))]
     heartbeat_interval: Option<u64>,
@@ -161,10 +165,11 @@ impl Founding {
             cert_file: self.peer_cert_file.clone(),
             key_file: self.peer_key_file.clone(),
             trusted_ca_file: self.peer_trusted_ca_file.clone(),
+            auto_tls: self.peer_auto_tls,
             ..of_clients.clone()
         };
-        if [&accepting.cert_file, &accepting.key_file, &accepting.trusted_ca_file].contains(&&None)
-        {
+        let files = [&accepting.cert_file, &accepting.key_file, &accepting.trusted_ca_file];
+        if files.contains(&&None) && !(self.peer_auto_tls && files == [&None; 3]) {
             return Err("https in --initial-cluster needs --peer-cert-file, --peer-key-file and --peer-trusted-ca-file".into());
         }
         let connecting = Tls {

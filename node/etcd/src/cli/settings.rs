@@ -73,13 +73,13 @@ pub fn complete(
             Kind::Refused(values) if !is_one_of(values) && !is_moot => {
                 refused.push(setting.as_written())
             }
-            Kind::OfPeers(values) if !is_one_of(values) => {
+            Kind::OfPeers if !setting.value.is_empty() => {
                 completed.restricts_peers = true;
                 if has_peers { &mut refused } else { &mut completed.ignored }
                     .push(setting.as_written());
             }
             Kind::Implied if !has_cluster_file && !is_one_of(table::OFF) => {}
-            Kind::Implied | Kind::Harmless | Kind::Refused(_) | Kind::OfPeers(_) => {
+            Kind::Implied | Kind::Harmless | Kind::Refused(_) | Kind::OfPeers => {
                 completed.ignored.push(setting.as_written())
             }
         }

@@ -15,31 +15,30 @@ pub enum Kind {
     Harmless,
     /// It cannot do what the setting requires, unless that has one of these values.
     Refused(&'static [&'static str]),
-    /// As `Refused`, in a cluster that the settings form. Otherwise harmless.
-    OfPeers(&'static [&'static str]),
+    /// Refused in a cluster that the settings form. Otherwise harmless.
+    OfPeers,
 }
 
 /// In Go's flags, and in YAML 1.1.
 pub const OFF: &[&str] = &["false", "f", "0", "no", "n", "off"];
 
 /// The names of the flags; the first match counts. One that ends with a hyphen stands for all that start so.
-const SETTINGS: [(Kind, &str); 10] = [
+const SETTINGS: [(Kind, &str); 9] = [
     (
         Kind::Applied,
         "name listen-client-urls listen-client-http-urls advertise-client-urls listen-metrics-urls cert-file \
          key-file trusted-ca-file client-cert-auth cipher-suites tls-min-version tls-max-version \
-         quota-backend-bytes max-txn-ops max-request-bytes log-level auth-token-ttl bcrypt-cost",
+         quota-backend-bytes max-txn-ops max-request-bytes auto-tls log-level auth-token-ttl bcrypt-cost",
     ),
     (
         Kind::Founding,
         "data-dir initial-cluster initial-cluster-state initial-cluster-token listen-peer-urls peer-cert-file \
          peer-key-file peer-trusted-ca-file peer-client-cert-file peer-client-key-file heartbeat-interval \
-         election-timeout initial-advertise-peer-urls",
+         election-timeout initial-advertise-peer-urls peer-auto-tls",
     ),
     (Kind::Implied, "peer-client-cert-auth"),
-    (Kind::OfPeers(&[]), "peer-cert-allowed-cn peer-cert-allowed-hostname peer-crl-file"),
-    (Kind::OfPeers(OFF), "peer-auto-tls"),
-    (Kind::Refused(OFF), "auto-tls force-new-cluster"),
+    (Kind::OfPeers, "peer-cert-allowed-cn peer-cert-allowed-hostname peer-crl-file"),
+    (Kind::Refused(OFF), "force-new-cluster"),
     (Kind::Refused(&["off"]), "proxy"),
     (Kind::Refused(&["*"]), "host-whitelist"),
     (

@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 use std::{fs, io};
 
 use tokio::net::TcpStream;
+use tokio_rustls::rustls::client::danger::ServerCertVerifier;
 use tokio_rustls::rustls::crypto::{CryptoProvider, ring};
 use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
@@ -22,7 +23,7 @@ use tokio_rustls::{TlsAcceptor, TlsConnector};
 use tracing::{info, warn};
 
 pub use remedies::{Peer, explained};
-use trust::Trust;
+use trust::{Trust, Unverified};
 
 use crate::cli;
 use crate::front::locked;
@@ -47,9 +48,9 @@ struct Loaded {
 type Contents = [Option<Result<Vec<u8>, String>>; 3];
 
 impl Tls {
-    /// Reads the files; none if there are none. An error is a line for the user.
+    /// Reads the files; none if there are none, unless a certificate is to be made. An error is a line for the user.
     pub fn load(files: &cli::Tls) -> Result<Option<Tls>, String> {
-        if files.cert_file.is_none() {
+        if files.cert_file.is_none() && !files.auto_tls {
             return Ok(None);
         }
         let contents = read(files);
@@ -116,9 +117,8 @@ fn acceptor(files: &cli::Tls, contents: &Contents) -> Result<TlsAcceptor, String
                     .map(|(file, text)| text.map(|text| (file, text)))
             },
         );
-    let ((chain_file, chain), (key_file, key)) =
-        (chain.expect("checked by load")?, key.expect("required by clap")?);
-    let (key, mut provider) = (private_key(key_file, &key)?, Arc::unwrap_or_clone(provider()));
+    let own = chain.transpose()?.zip(key.transpose()?);
+    let mut provider = Arc::unwrap_or_clone(provider());
     provider.cipher_suites.retain(|suite| is_allowed(*suite, &files.cipher_suites));
     let versions =
         [(&TLS12, files.tls_min_version == "TLS1.2"), (&TLS13, files.tls_max_version == "TLS1.3")];
@@ -132,9 +132,23 @@ fn acceptor(files: &cli::Tls, contents: &Contents) -> Result<TlsAcceptor, String
         None => builder.with_no_client_auth(),
         Some((file, text)) => builder.with_client_cert_verifier(trust(file, &text)?),
     };
-    let mut config = builder
-        .with_single_cert(certificates(chain_file, &chain)?, key)
-        .map_err(|error| mismatch(chain_file, key_file, &error))?;
+    let mut config = match own {
+        Some(((chain_file, chain), (key_file, key))) => {
+            let key = private_key(key_file, &key)?;
+            builder
+                .with_single_cert(certificates(chain_file, &chain)?, key)
+                .map_err(|error| mismatch(chain_file, key_file, &error))?
+        }
+        None => {
+            let failed = |error: &dyn Display| {
+                format!("cannot make a certificate: {error}; use --cert-file")
+            };
+            let made = rcgen::generate_simple_self_signed(["localhost".to_owned()])
+                .map_err(|it| failed(&it))?;
+            let key = PrivateKeyDer::Pkcs8(made.signing_key.serialize_der().into());
+            builder.with_single_cert(vec![made.cert.into()], key).map_err(|it| failed(&it))?
+        }
+    };
     if files.trusted_ca_file.is_some() {
         // A resumed session shows no certificate, so a client would keep its rights after the expiry.
         (config.session_storage, config.send_tls13_tickets) =
@@ -153,11 +167,23 @@ fn is_allowed(suite: SupportedCipherSuite, names: &[String]) -> bool {
 
 /// Connects to servers with a certificate from the authorities in `trusted`. `own`: a certificate and its key.
 pub fn connector(trusted: &Path, own: Option<(&Path, &Path)>) -> Result<TlsConnector, String> {
+    connector_with(trust(trusted, &read_file(trusted)?)?, own)
+}
+
+/// Connects to servers with any certificate, for `--peer-auto-tls`.
+pub fn unverified_connector() -> Result<TlsConnector, String> {
+    connector_with(Arc::new(Unverified::new()), None)
+}
+
+fn connector_with(
+    verifier: Arc<dyn ServerCertVerifier>,
+    own: Option<(&Path, &Path)>,
+) -> Result<TlsConnector, String> {
     let builder = ClientConfig::builder_with_provider(provider())
         .with_safe_default_protocol_versions()
         .expect("ring supports TLS 1.2 and 1.3")
         .dangerous()
-        .with_custom_certificate_verifier(trust(trusted, &read_file(trusted)?)?);
+        .with_custom_certificate_verifier(verifier);
     let mut config = match own {
         None => builder.with_no_client_auth(),
         Some((cert, key)) => builder

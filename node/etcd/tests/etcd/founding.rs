@@ -148,8 +148,30 @@ async fn only_a_holder_of_a_certificate_gets_the_secret() {
     fs::remove_dir_all(&dir).unwrap();
     let foreign = ["--peer-cert-file=stranger.crt", "--peer-key-file=stranger.key", flags[2]];
     logs(&founders.launch("a", &foreign), "waits for the secret").await;
+    logs(&founders.launch("a", &["--peer-auto-tls"]), "waits for the secret").await;
     assert!(!dir.join("cluster.secret").exists());
     logs(&founders.launch("a", &flags), "this node has no vote").await;
+}
+
+#[tokio::test]
+async fn automatic_certificates_form_a_cluster_whose_peer_ports_then_close() {
+    let founders = Founders::new("https");
+    let (code, said) = cluster::refused(
+        founders.dir.path(),
+        &[
+            &["--name=a", "--initial-cluster", &founders.members, "--peer-auto-tls"],
+            &["--peer-trusted-ca-file=ca", ANY_PORT[0], ANY_PORT[1]][..],
+        ]
+        .concat(),
+    );
+    assert!(code == 254 && said.contains("needs --peer-cert-file"), "{said}");
+    let nodes = founders.start_all(&["--peer-auto-tls"]).await;
+    nodes[0].ready().await.put("k", "v").await;
+    assert_eq!(nodes[2].ready().await.get("k").await.unwrap().value, "v");
+    for port in 2380..=2382 {
+        eventually("the port closes", async || TcpStream::connect((&*founders.ip, port)).err())
+            .await;
+    }
 }
 
 #[tokio::test]
@@ -164,7 +186,7 @@ async fn file_replaces_flags_and_the_node_reports_that_it_is_ready() {
     let dir = tempfile::tempdir().unwrap();
     let file = "\u{feff}name: cp1\r\ndata-dir: own\r\n\r\nsnapshot-count: 10000\r\nwal-dir:\r\n\
                 listen-client-urls: http://127.0.0.1:0\r\nclient-transport-security:\r\n  auto-tls: No\r\n\
-                log-level: INFO\r\n";
+                log-level: INFO\r\nforce-new-cluster: no\r\n";
     fs::write(dir.path().join("etcd.yml"), file).unwrap();
     let manager = UnixDatagram::bind(dir.path().join("notify")).unwrap();
     manager.set_read_timeout(Some(Duration::from_secs(120))).unwrap();
@@ -178,8 +200,7 @@ async fn file_replaces_flags_and_the_node_reports_that_it_is_ready() {
     let (node, mut message) = (Node::start(dir.path(), &flags).await, [0; 7]);
     manager.recv(&mut message).unwrap();
     assert_eq!(&message, b"READY=1");
-    let ignored =
-        "here: ETCD_DATA_DIR, auto-tls in --config-file, snapshot-count in --config-file\n";
+    let ignored = "here: ETCD_DATA_DIR, force-new-cluster in --config-file, snapshot-count in --config-file\n";
     assert!(node.log().contains(ignored) && dir.path().join("own/data").exists(), "{}", node.log());
     assert!(http(node.port, "GET /version", "", "").1.contains(r#""etcdcluster":"3.6.0""#));
 }

@@ -74,6 +74,7 @@ async fn variables_of_a_single_etcd_are_taken_or_named() {
         "ETCD_PROXY=off",
         "ETCD_VERSION=3",
         "ETCD_AUTO_TLS=False",
+        "ETCD_FORCE_NEW_CLUSTER=False",
         "--metrics=127.0.0.1:0",
         "--snapshot-count",
         "10000",
@@ -83,7 +84,7 @@ async fn variables_of_a_single_etcd_are_taken_or_named() {
     .await;
     assert!(dir.path().join("own/cluster.json").exists());
     assert_eq!(fs::metadata(dir.path().join("own")).unwrap().permissions().mode() & 0o777, 0o700);
-    let named = "here: --feature-gates, --snapshot-count, ETCD_AUTO_TLS, ETCD_PROXY\n";
+    let named = "here: --feature-gates, --snapshot-count, ETCD_FORCE_NEW_CLUSTER, ETCD_PROXY\n";
     assert!(node.log().contains(named), "{}", node.log());
 }
 
@@ -152,9 +153,14 @@ fn bad_start_gets_one_line_and_changes_no_file() {
         (&[listen, any, "ETCD_ROOT_PASSWORD=0"], 254, "not supported"),
         (&[listen, any, "ETCD_CERT_FILE=a.crt"], 254, "comes from ETCD_CERT_FILE"),
         (&["--config-file", "etcd.yml"], 254, "give a YAML file"),
-        (&["--auto-tls", "--proxy", "on", "--pre-vote"], 254, ": --auto-tls, --proxy;"),
         (
-            &["--initial-cluster=a=https://a:1,b=https://b:1", "--peer-auto-tls"],
+            &["--force-new-cluster", "--proxy", "on", "--pre-vote"],
+            254,
+            ": --force-new-cluster, --proxy;",
+        ),
+        (&["--auto-tls", "--trusted-ca-file=ca"], 254, "--cert-file"),
+        (
+            &["--initial-cluster=a=https://a:1,b=https://b:1", "--peer-crl-file=a"],
             254,
             "not supported",
         ),

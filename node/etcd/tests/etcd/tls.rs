@@ -40,8 +40,16 @@ async fn can_read(node: &Node, trusted: &Authority, issuer: Option<&Authority>) 
     client.try_get("k").await.is_ok()
 }
 
-#[allow(deprecated, reason = "the only provider is ring")]
 async fn connect(node: &Node, trusted: &Authority, own: Option<Issued>) -> Option<Client> {
+    Client::over(handshake(node, trusted, own).await.ok()?).await.ok()
+}
+
+#[allow(deprecated, reason = "the only provider is ring")]
+async fn handshake(
+    node: &Node,
+    trusted: &Authority,
+    own: Option<Issued>,
+) -> std::io::Result<tokio_rustls::client::TlsStream<TcpStream>> {
     let mut roots = RootCertStore::empty();
     roots.add(trusted.der().clone()).unwrap();
     let builder = ClientConfig::builder().with_root_certificates(roots);
@@ -52,8 +60,27 @@ async fn connect(node: &Node, trusted: &Authority, own: Option<Issued>) -> Optio
         None => builder.with_no_client_auth(),
     };
     let stream = TcpStream::connect(("127.0.0.1", node.port)).await.unwrap();
-    let stream = TlsConnector::from(Arc::new(config)).connect("test".try_into().unwrap(), stream);
-    Client::over(stream.await.ok()?).await.ok()
+    TlsConnector::from(Arc::new(config)).connect("test".try_into().unwrap(), stream).await
+}
+
+#[tokio::test]
+async fn automatic_certificate_is_offered_only_without_a_file() {
+    let (dir, authority) = (tempfile::tempdir().unwrap(), authority("ca"));
+    let (own, key) = issue(&authority);
+    fs::write(dir.path().join("crt"), own.pem()).unwrap();
+    fs::write(dir.path().join("key"), key.serialize_pem()).unwrap();
+    let flags = [
+        "--auto-tls",
+        "--listen-client-urls=https://127.0.0.1:0",
+        "--cert-file=crt",
+        "--key-file=key",
+    ];
+    let node = Node::start(dir.path(), &flags).await;
+    eventually("a read", async || can_read(&node, &authority, None).await.then_some(())).await;
+    drop(node);
+    let node = Node::start(dir.path(), &flags[..2]).await;
+    let refusal = handshake(&node, &authority, None).await.unwrap_err().to_string();
+    assert!(refusal.contains("UnknownIssuer"), "{refusal}");
 }
 
 #[tokio::test]

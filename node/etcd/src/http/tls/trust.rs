@@ -209,3 +209,30 @@ impl ServerCertVerifier for Trust {
 
     with_signatures!();
 }
+
+/// Accepts any server that has the key of its certificate.
+#[derive(Debug)]
+pub struct Unverified {
+    algorithms: WebPkiSupportedAlgorithms,
+}
+
+impl Unverified {
+    pub fn new() -> Unverified {
+        Unverified { algorithms: provider().signature_verification_algorithms }
+    }
+}
+
+impl ServerCertVerifier for Unverified {
+    fn verify_server_cert(
+        &self,
+        _: &CertificateDer<'_>,
+        _: &[CertificateDer<'_>],
+        _: &ServerName<'_>,
+        _: &[u8],
+        _: UnixTime,
+    ) -> Result<ServerCertVerified, Error> {
+        Ok(ServerCertVerified::assertion())
+    }
+
+    with_signatures!();
+}
