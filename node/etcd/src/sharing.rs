@@ -315,3 +315,39 @@ async fn receive(stream: &mut Box<dyn Stream>) -> io::Result<String> {
     let mut text = String::new();
     stream.take(MESSAGE_BYTES_MAX).read_to_string(&mut text).await.map(|_| text)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Members of different releases exchange these messages.
+    #[test]
+    fn requests_of_0_3_get_its_replies() {
+        let dir = tempfile::tempdir().unwrap();
+        let place = |id, url: &str| vec![(NodeId(id), vec![url.to_owned()])];
+        let offer = Offer {
+            cluster: "etcd-1".into(),
+            founders: [("a".into(), Url::parse("http://a:1").unwrap())].into(),
+            token: "t".into(),
+            secret: dir.path().join("secret"),
+            unfinished: dir.path().join("unfinished"),
+            formed: dir.path().join("formed"),
+            places: Places { awaited: place(3, "http://c:1"), listed: place(2, "http://b:1") }
+                .into(),
+        };
+        assert_eq!(offer.reply("etcd-1\nhttp://d:1\n").unwrap(), "none");
+        fs::write(&offer.secret, "s").unwrap();
+        let invitation = |id| {
+            format!(r#"{{"id":{id},"founders":{{"a":"http://a:1"}},"token":"t","secret":"s\n"}}"#)
+        };
+        for (request, reply) in [
+            ("etcd-1\nhttp://d:1\n", "s\n".into()),
+            ("etcd-2\nhttp://b:1\n", "other".into()),
+            ("etcd-2\nhttp://d:1\nexisting", "other".into()),
+            ("etcd-2\nhttp://b:1\nexisting", invitation(2)),
+            ("etcd-2\nhttp://c:1\nexisting", invitation(3)),
+        ] {
+            assert_eq!(offer.reply(request).unwrap(), reply, "{request}");
+        }
+    }
+}
