@@ -133,6 +133,23 @@ pub struct Plan {
 }
 
 impl Plan {
+    /// Leaves each URL of both flags once in `listen_client_urls`. Each URL with port 0 gets its own port.
+    fn merge_client_urls(&mut self) {
+        let mut urls = std::mem::take(&mut self.listen_client_urls);
+        urls.append(&mut self.listen_client_http_urls);
+        for url in urls {
+            if url.port == 0 || !self.listen_client_urls.contains(&url) {
+                self.listen_client_urls.push(url);
+            }
+        }
+    }
+
+    fn has_port_with_both_schemes(&self) -> bool {
+        let (urls, other) =
+            (&self.listen_client_urls, |url: &Url| Url { has_tls: !url.has_tls, ..url.clone() });
+        urls.iter().any(|url| url.port > 0 && urls.contains(&other(url)))
+    }
+
     pub fn sizes(&self) -> Sizes {
         Sizes { steps: self.max_txn_ops as usize, request_bytes: self.max_request_bytes as usize }
     }
@@ -263,18 +280,7 @@ pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, Stop
     if let Some(level) = plan.log_level.as_ref().filter(|_| plan.run.log == LevelFilter::INFO) {
         plan.run.log = level.parse().unwrap_or(LevelFilter::ERROR);
     }
-    let mut urls = std::mem::take(&mut plan.listen_client_urls);
-    urls.append(&mut plan.listen_client_http_urls);
-    for url in urls {
-        if url.port == 0 || !plan.listen_client_urls.contains(&url) {
-            plan.listen_client_urls.push(url);
-        }
-    }
-    let shares_port = |url: &Url| {
-        url.port > 0
-            && plan.listen_client_urls.contains(&Url { has_tls: !url.has_tls, ..url.clone() })
-    };
-    let mixes_schemes = plan.listen_client_urls.iter().any(shares_port);
+    plan.merge_client_urls();
     plan.listen_metrics_urls.extend(plan.metrics.map(|address| {
         let host = if address.is_ipv6() {
             format!("[{}]", address.ip())
@@ -292,7 +298,7 @@ pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, Stop
         _ if plan.tls.tls_min_version > plan.tls.tls_max_version => {
             "--tls-min-version is above --tls-max-version; exchange them"
         }
-        _ if mixes_schemes => {
+        _ if plan.has_port_with_both_schemes() => {
             "--listen-client-urls has http and https at one port; give each its own port"
         }
         (true, false) if !plan.tls.auto_tls => "an https URL needs --cert-file and --key-file",
