@@ -19,14 +19,19 @@ pub const REORDER: Kind = Kind(&row("reorder"));
 /// Datagrams are changed or truncated.
 pub const CORRUPT: Kind = Kind(&Row { needs: Needs::Checksums, ..row("corrupt") });
 /// TCP connections are reset.
-pub const RESET: Kind =
-    Kind(&Row { needs: Needs::Tcp, repeat: with_frequent_resets, ..row("reset") });
+pub const RESET: Kind = Kind(&Row {
+    needs: Needs::Tcp,
+    repeat: |fault| with_resets_of_at_least(fault, REPEATED_RESET_MIN),
+    ..row("reset")
+});
 
 /// The highest probability, per mille, with which a chosen fault loses or corrupts a packet. With
 /// more, TCP backs off until no operation succeeds.
 const DAMAGE_MAX: u16 = 50;
 
-/// The lowest probability, per mille, with which a repeated fault resets a connection.
+/// The lowest probabilities, per mille, with which a chosen and a repeated fault reset a connection. Under
+/// a light load, the drawn probability may hit no packet in all repetitions.
+const CHOSEN_RESET_MIN: u16 = 10;
 const REPEATED_RESET_MIN: u16 = 50;
 
 const fn row(name: &'static str) -> Row {
@@ -91,16 +96,16 @@ fn link_faults(kind: Kind, random: &mut Rng) -> LinkFaults {
 /// Limits the damage, and makes resets frequent enough to occur in a short time.
 fn moderate(fault: Fault, _: &Options) -> Fault {
     let mut links: FaultyLinks = fault.parameters().expect("the fault was drawn");
-    let LinkFaults { loss, burst_max, corrupt, reset, .. } = &mut links.link_faults;
+    let LinkFaults { loss, burst_max, corrupt, .. } = &mut links.link_faults;
     (*loss, *corrupt) = (DAMAGE_MAX.min(*loss), DAMAGE_MAX.min(*corrupt));
-    (*burst_max, *reset) = (2.min(*burst_max), if *reset > 0 { 10.max(*reset) } else { 0 });
-    fault.with(links)
+    *burst_max = 2.min(*burst_max);
+    with_resets_of_at_least(fault.with(links), CHOSEN_RESET_MIN)
 }
 
-/// Under a light load, the drawn probability may hit no packet in all repetitions.
-fn with_frequent_resets(fault: Fault) -> Fault {
-    let mut links: FaultyLinks = fault.parameters().expect("the fault has run");
+/// A fault without resets gets none.
+fn with_resets_of_at_least(fault: Fault, least: u16) -> Fault {
+    let mut links: FaultyLinks = fault.parameters().expect("the fault was drawn, or checked");
     let reset = &mut links.link_faults.reset;
-    *reset = if *reset > 0 { REPEATED_RESET_MIN.max(*reset) } else { 0 };
+    *reset = if *reset > 0 { least.max(*reset) } else { 0 };
     fault.with(links)
 }
