@@ -42,15 +42,19 @@ pub async fn status(Client { front, .. }: Client, _: Empty) -> Result<StatusResp
 
 /// The ids of the members that have an alarm.
 fn alarmed(front: &Front, state: &State) -> Vec<u64> {
-    let own = front.is_at_quota(state).then_some(front.member_id());
+    let own = alarmed_by_quota(front, state);
     Vec::from_iter(state.alarms().filter(|id| own != Some(*id)).chain(own))
+}
+
+/// The id of this member, while the store is at its quota.
+fn alarmed_by_quota(front: &Front, state: &State) -> Option<u64> {
+    front.is_at_quota(state).then_some(front.member_id())
 }
 
 /// The only alarm is NOSPACE. One that a client has raised lasts until it is disarmed. That of the quota follows
 /// the size of the store: while that is full it is back at once, as in etcd after the next write.
 pub async fn alarm(client: Client, request: AlarmRequest) -> Result<AlarmResponse> {
     let (front, alarm) = (&client.front, AlarmType::Nospace.into());
-    let own = |state: &State| front.is_at_quota(state).then_some(front.member_id());
     let (mut state, id) = (front.latest().await?, request.member_id);
     let mut ids = Vec::new();
     match (AlarmAction::try_from(request.action), AlarmType::try_from(request.alarm)) {
@@ -65,7 +69,7 @@ pub async fn alarm(client: Client, request: AlarmRequest) -> Result<AlarmRespons
             if raises != was_raised {
                 state = front.register(|_| Ok(vec![edit.clone()])).await?;
             }
-            ids.extend((raises || was_raised).then_some(id).or(own(&state)));
+            ids.extend((raises || was_raised).then_some(id).or(alarmed_by_quota(front, &state)));
         }
         (Ok(AlarmAction::Activate), Ok(AlarmType::Corrupt)) => {
             return Err(Error::Unsupported("the alarm CORRUPT".into()));
