@@ -14,6 +14,10 @@ use crate::cluster::{self, ANY_PORT, Node, eventually};
 use crate::proto::*;
 use crate::tls::authority;
 
+/// The files of [`Founders::certify`] for the name `peer`.
+pub const PEER_TLS: [&str; 3] =
+    ["--peer-cert-file=peer.crt", "--peer-key-file=peer.key", "--peer-trusted-ca-file=peer.ca"];
+
 /// The flags of three members, at an address that no other test has.
 pub struct Founders {
     pub dir: tempfile::TempDir,
@@ -138,19 +142,17 @@ fn first_start_is_refused_if_the_list_contradicts_the_member() {
 async fn only_a_holder_of_a_certificate_gets_the_secret() {
     let founders = Founders::new("https");
     ["peer", "stranger"].into_iter().for_each(|name| founders.certify(name));
-    let flags =
-        ["--peer-cert-file=peer.crt", "--peer-key-file=peer.key", "--peer-trusted-ca-file=peer.ca"];
-    let mut nodes = founders.start_all(&flags).await;
+    let mut nodes = founders.start_all(&PEER_TLS).await;
     nodes[2].ready().await.put("k", "v").await;
 
     drop(nodes.remove(0));
     let dir = founders.dir.path().join("a.quorate");
     fs::remove_dir_all(&dir).unwrap();
-    let foreign = ["--peer-cert-file=stranger.crt", "--peer-key-file=stranger.key", flags[2]];
+    let foreign = ["--peer-cert-file=stranger.crt", "--peer-key-file=stranger.key", PEER_TLS[2]];
     logs(&founders.launch("a", &foreign), "waits for the secret").await;
     logs(&founders.launch("a", &["--peer-auto-tls"]), "waits for the secret").await;
     assert!(!dir.join("cluster.secret").exists());
-    logs(&founders.launch("a", &flags), "this node has no vote").await;
+    logs(&founders.launch("a", &PEER_TLS), "this node has no vote").await;
 }
 
 #[tokio::test]

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use crate::client::{Client, Failure, put};
 use crate::cluster::{Cluster, Node, eventually, leader};
-use crate::founding::{Founders, logs};
+use crate::founding::{Founders, PEER_TLS, logs};
 use crate::proto::*;
 use crate::users::text;
 
@@ -50,11 +50,9 @@ impl Client {
 async fn one_member_grows_to_three_and_leaves() {
     let mut founders = Founders::new("https");
     founders.certify("peer");
-    let tls =
-        ["--peer-cert-file=peer.crt", "--peer-key-file=peer.key", "--peer-trusted-ca-file=peer.ca"];
     let [a, b, c] = [2380, 2381, 2382].map(|port| format!("https://{}:{port}", founders.ip));
     founders.members = format!("z={a}");
-    let first = founders.launch("z", &tls).serving().await;
+    let first = founders.launch("z", &PEER_TLS).serving().await;
     let client = first.ready().await;
     client.put("k", "v").await;
     assert_eq!(
@@ -65,7 +63,7 @@ async fn one_member_grows_to_three_and_leaves() {
     assert_eq!(text(client.add("10.0.0.1", false).await), "given member URLs are invalid");
 
     let (mut nodes, joining) =
-        (Vec::new(), [&tls[..], &["--initial-cluster-state=existing"]].concat());
+        (Vec::new(), [&PEER_TLS[..], &["--initial-cluster-state=existing"]].concat());
     for (name, url, is_learner) in [("b", &b, true), ("c", &c, false)] {
         let id = client.add(url, is_learner).await.unwrap();
         let unstarted =
@@ -114,14 +112,12 @@ fn kv(dir: &Path, command: &str) -> i32 {
 async fn added_member_with_a_lost_disk_gets_its_id_again_but_no_vote() {
     let mut founders = Founders::new("https");
     founders.certify("peer");
-    let tls =
-        ["--peer-cert-file=peer.crt", "--peer-key-file=peer.key", "--peer-trusted-ca-file=peer.ca"];
-    let nodes = founders.start_all(&tls).await;
+    let nodes = founders.start_all(&PEER_TLS).await;
     let (client, url) = (nodes[0].ready().await, format!("https://{}:2383", founders.ip));
     let mut id = eventually("it is added", async || client.add(&url, false).await.ok()).await;
     // By its name, it would be the first.
     founders.members += &format!(",0={url}");
-    let joining = [&tls[..], &["--initial-cluster-state=existing"]].concat();
+    let joining = [&PEER_TLS[..], &["--initial-cluster-state=existing"]].concat();
     let mut added = founders.launch("0", &joining).serving().await;
     for replaces in [true, false] {
         assert_eq!(added.ready().await.votes_as().await, id);
