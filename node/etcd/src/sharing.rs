@@ -107,7 +107,8 @@ pub struct Invitation {
 }
 
 impl Port {
-    /// Keeps the port open while a founder may lack the secret, or a member is awaited; with peer certificates for ever.
+    /// Keeps the port open while a founder may lack the secret, or a member is awaited. With peer
+    /// certificates, the port always stays open.
     pub async fn tend(self, mut sharing: Option<Sharing>, front: Arc<Front>) {
         let checks_peers = self.tls.as_ref().is_some_and(|[own, _]| own.trusted_ca_file.is_some());
         if self.tls.is_some() && !checks_peers {

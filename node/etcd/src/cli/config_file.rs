@@ -87,7 +87,7 @@ fn collect(
     let merged = map[MERGE].as_vec().map_or(std::slice::from_ref(&map[MERGE]), Vec::as_slice);
     merged.iter().rev().try_for_each(|merged| collect(merged, side, found))?;
     for (name, value) in entries.iter().filter(|(name, _)| name.as_str() != Some(MERGE)) {
-        let name = scalar(name).ok_or("a name is no text")?.to_lowercase();
+        let name = scalar(name).ok_or("a name is not text")?.to_lowercase();
         if let Some(side) = name.strip_suffix("-transport-security") {
             collect(value, Some(side), found)?;
             continue;

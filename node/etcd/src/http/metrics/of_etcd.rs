@@ -51,7 +51,7 @@ fn write_member(page: &mut Page, front: &Front, state: &State) {
             "etcd_cluster_version",
             "cluster_version",
             members.minor_version(),
-            "Its first two numbers.",
+            "The reported version of etcd, without its last number.",
         ),
         ("etcd_server_id", "server_id", &id, "The id of this member."),
     ] {
