@@ -53,6 +53,8 @@ pub enum NodeCommand {
     /// file and copy it to all of them: with cluster.secret to the nodes, with client.secret to the
     /// clients. Existing files are never overwritten.
     #[command(after_help = manual::INIT)]
+    // Otherwise the variant and its flattened field both create an argument group `Init`.
+    #[group(skip)]
     Init {
         /// The new cluster.
         #[command(flatten)]
