@@ -5,9 +5,11 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use crate::campaign::shrink_to;
 use crate::checking;
+use crate::error::Error;
+use crate::plan::DEFAULT_STORE;
 use crate::records::{self, Results, RunDir, Settings, copy};
-use crate::runner::{DEFAULT_STORE, Error, shrink_to};
 use crate::stdio::{self, located};
 use crate::verdict::Verdict;
 

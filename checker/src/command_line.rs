@@ -8,8 +8,8 @@ use clap::{Arg, ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcom
 
 use crate::checking::typed;
 use crate::described::Source;
-use crate::runner::deterministic;
-use crate::{benchmark, guard, runner, sandbox, serve};
+use crate::run::deterministic;
+use crate::{benchmark, guard, sandbox, serve};
 
 mod campaign;
 mod determinism;
@@ -112,7 +112,7 @@ pub enum Command {
     #[command(after_long_help = manual::SUMMARY)]
     Summary {
         /// The store, or a directory in the store
-        #[arg(value_name = "DIR", default_value = runner::DEFAULT_STORE)]
+        #[arg(value_name = "DIR", default_value = crate::plan::DEFAULT_STORE)]
         dir: PathBuf,
     },
 
@@ -214,7 +214,7 @@ pub(crate) mod tests {
     use super::*;
 
     /// Parses the options of `checker run`. Fails with the exit code.
-    pub fn campaign(options: &str) -> Result<runner::Campaign, u8> {
+    pub fn campaign(options: &str) -> Result<crate::campaign::Campaign, u8> {
         let words = ["checker", "run"].into_iter().chain(options.split_whitespace());
         match parse(words.map(OsString::from)).map_err(|stop| stop.code())? {
             (Command::Run(line), given) => {

@@ -23,8 +23,7 @@ pub fn doctor() -> Result<(), String> {
     let clocks = Library::find().map(drop).ok_or("install the package faketime".to_string());
     let node = program(None).map(drop).map_err(|error| error.to_string());
     // First, because this process cannot leave its sandbox. `probe_disks` does not need it.
-    let scheduler =
-        env::var_os(PROBING).map_or_else(crate::runner::deterministic::probe, |_| Ok(()));
+    let scheduler = env::var_os(PROBING).map_or_else(crate::run::deterministic::probe, |_| Ok(()));
     let others = start_host();
     let disks = others.clone().and_then(|()| mount_disk());
     let time = others.clone().and_then(|()| Ok(quorate_lab::internal::check_time()?));

@@ -31,14 +31,19 @@
 mod arguments;
 mod benchmark;
 mod bundle;
+mod campaign;
 mod checking;
 mod command_line;
 mod compat;
 mod doctor;
+mod error;
+mod interrupts;
+mod output;
+mod plan;
 mod program;
 mod records;
 pub mod report;
-mod runner;
+pub mod run;
 mod serve;
 pub mod summary;
 mod verdict;
@@ -46,7 +51,7 @@ mod verifier;
 
 #[allow(deprecated, reason = "only its users are to be warned")]
 pub use compat::say;
-pub use compat::{bench, cli, cluster, exit, run, store, systems, verify};
+pub use compat::{bench, cli, cluster, exit, store, systems, verify};
 #[doc(hidden)]
 pub use program::main;
 pub use quorate_consistency::{

@@ -4,12 +4,14 @@ use std::fmt::Display;
 use std::panic::{self, AssertUnwindSafe};
 use std::process::ExitCode;
 
+use crate::campaign::Campaign;
 use crate::command_line::{self, Command, MaelstromLine, Stop};
 use crate::described::{TrialError, try_description, write_new};
+use crate::error;
+use crate::run::deterministic;
 use crate::verdict::{BAD_ARGUMENTS, CHECKER_FAILED, Verdict};
 use crate::{
-    benchmark, bundle, doctor, guard, records, report, runner, sandbox, serve, stdio, summary,
-    verifier,
+    benchmark, bundle, doctor, guard, records, report, sandbox, serve, stdio, summary, verifier,
 };
 
 /// The exit code of `checker try` if the description, the client or the system does not work.
@@ -34,7 +36,7 @@ fn run(command: Command, given: Vec<String>) -> Result<u8, Stop> {
         Command::Serve(options) | Command::Maelstrom(MaelstromLine::Serve(options)) => {
             code(done(serve::serve(&options)), |_| BAD_ARGUMENTS)
         }
-        Command::Bench(plan) => code(benchmark::run(&plan), runner::Error::code),
+        Command::Bench(plan) => code(benchmark::run(&plan), error::Error::code),
         Command::Report { dir } => code(report::print(&dir), records::Error::code),
         Command::Summary { dir } => code(summary::print(&dir), records::Error::code),
         Command::New { name } => code(done(write_new(&name)), failed),
@@ -43,14 +45,14 @@ fn run(command: Command, given: Vec<String>) -> Result<u8, Stop> {
             TrialError::Machine(_) => CHECKER_FAILED,
         }),
         Command::Bundle { run, to, no_shrink } => {
-            code(done(bundle::write(&run, to, !no_shrink)), runner::Error::code)
+            code(done(bundle::write(&run, to, !no_shrink)), error::Error::code)
         }
         Command::Relay { words } => {
             quorate_systems::relay::relay(&words).unwrap_or_else(|error| code(Err(error), failed))
         }
         Command::Doctor => code(done(doctor::doctor()), failed),
-        Command::Schedule(line) => runner::deterministic::schedule(&line),
-        Command::Guest => code(done(runner::deterministic::guest()), failed),
+        Command::Schedule(line) => deterministic::schedule(&line),
+        Command::Guest => code(done(deterministic::guest()), failed),
         Command::Guard { parent, command } => {
             code(Err(guard::become_guarded(parent, &command[0], &command[1..])), failed)
         }
@@ -60,8 +62,8 @@ fn run(command: Command, given: Vec<String>) -> Result<u8, Stop> {
     })
 }
 
-fn perform(campaign: &runner::Campaign) -> u8 {
-    campaign.run().unwrap_or_else(|error| code(Err(error), runner::Error::code))
+fn perform(campaign: &Campaign) -> u8 {
+    campaign.run().unwrap_or_else(|error| code(Err(error), error::Error::code))
 }
 
 /// Returns the exit code for the result of a subcommand, and prints its error. `of_error`: returns

@@ -9,7 +9,7 @@ use clap::Args;
 use percent_encoding::percent_decode_str;
 use tiny_http::{Header, Request, Response, Server};
 
-use crate::{report, runner, stdio};
+use crate::{report, stdio};
 
 /// Show past runs and their reports in a browser
 #[derive(Args)]
@@ -23,7 +23,7 @@ pub struct Options {
     port: u16,
 
     /// The directory with the runs
-    #[arg(long, value_name = "DIR", default_value = runner::DEFAULT_STORE)]
+    #[arg(long, value_name = "DIR", default_value = crate::plan::DEFAULT_STORE)]
     store: PathBuf,
 }
 

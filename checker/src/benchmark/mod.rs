@@ -17,8 +17,10 @@ use std::time::{Duration, Instant};
 use quorate_client::client::{Failure, Outcome, Pipeline, Request, Traffic};
 use rustix::thread::set_current_timer_slack;
 
+use crate::error::Error;
+use crate::interrupts::Interrupts;
 use crate::nodes;
-use crate::runner::{Error, Interrupts, StatusLine};
+use crate::output::StatusLine;
 use crate::verdict::Verdict;
 
 mod baseline;

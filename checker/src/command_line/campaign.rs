@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use clap::Args;
 
 use super::unusable;
-use crate::runner::Campaign;
-use crate::runner::campaign::{Seeds, Shard};
+use crate::campaign::Campaign;
+use crate::campaign::{Seeds, Shard};
 
 const SEEDS_MAX: u32 = 100_000;
 

@@ -6,7 +6,7 @@ use std::time::{Duration, UNIX_EPOCH};
 use clap::Args;
 
 use crate::records::Determinism;
-use crate::runner::deterministic::DATE_S;
+use crate::run::deterministic::DATE_S;
 
 #[derive(Args, Clone)]
 #[command(next_help_heading = "Deterministic runs (docs/deterministic.md)")]

@@ -10,11 +10,11 @@ use quorate_terminal::quoted;
 
 use super::{Command, Stop, manual, typed, unusable};
 use crate::arguments::seconds;
+use crate::campaign::Campaign;
 use crate::checking::test_options::strongest;
 use crate::faults::Needs;
 use crate::faults::kinds::{ALL, kill};
 use crate::records::AsMaelstrom;
-use crate::runner::{self, Campaign};
 use crate::serve;
 use crate::workloads::maelstrom;
 
@@ -146,7 +146,7 @@ pub struct TestLine {
     final_wait: Option<String>,
 
     /// The directory for results
-    #[arg(long, value_name = "DIR", default_value = runner::DEFAULT_STORE, help_heading = OWN)]
+    #[arg(long, value_name = "DIR", default_value = crate::plan::DEFAULT_STORE, help_heading = OWN)]
     store: PathBuf,
 
     #[command(flatten)]

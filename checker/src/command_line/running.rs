@@ -13,10 +13,10 @@ use super::determinism::DeterminismLine;
 use super::faults::Selected;
 use super::{load, manual, unusable};
 use crate::arguments::seconds;
+use crate::campaign::Campaign;
 use crate::described::Source;
 use crate::faults::{Kind, kinds};
 use crate::records::Settings;
-use crate::runner::{self, Campaign};
 use crate::workloads::{self, Workload};
 
 /// Test a cluster under load and faults
@@ -115,7 +115,7 @@ pub struct RunLine {
     tries: u32,
 
     /// The directory for results
-    #[arg(long, value_name = "DIR", default_value = runner::DEFAULT_STORE)]
+    #[arg(long, value_name = "DIR", default_value = crate::plan::DEFAULT_STORE)]
     store: PathBuf,
 
     /// The program of a node [default: `quorate-node` beside this program, or on PATH]

@@ -14,10 +14,11 @@ use super::cluster::{self, clocks::Library};
 use super::exit::{BAD_ARGUMENTS, CRASHED, Finding};
 use super::store::{self, RunDir, Test};
 use super::{cli, verify};
+use crate::campaign::Campaign;
+use crate::error;
 use crate::history::ReadError;
+pub use crate::plan::DEFAULT_STORE;
 use crate::records::Settings;
-pub use crate::runner::DEFAULT_STORE;
-use crate::runner::{self, Campaign};
 use crate::workload::{self, Generator};
 use crate::{disk, nemesis};
 
@@ -96,18 +97,21 @@ pub enum Error {
 /// Runs a test, prints the results and returns the verdict. Call it only from the main thread,
 /// because nodes end with the thread that starts them.
 pub fn run(plan: &Plan) -> Result<Finding, Error> {
-    runner::run(&plan.current()).map_err(Error::of)
+    crate::campaign::run_once(&plan.current()).map_err(Error::of)
 }
 
 /// Repeats an earlier run. Prints and returns the same as [`run`], and also needs the main thread.
 pub fn replay(replay: &Replay) -> Result<Finding, Error> {
-    replay.current().and_then(|settings| runner::run(&settings)).map_err(Error::of)
+    replay.current().and_then(|settings| crate::campaign::run_once(&settings)).map_err(Error::of)
 }
 
 /// Searches for the smallest set of faults, prints the result and returns the verdict: vacuous if no try
 /// was invalid. Needs the main thread, like [`run`].
 pub fn shrink(Shrink { replay, tries }: &Shrink) -> Result<Finding, Error> {
-    replay.current().and_then(|settings| runner::shrink(settings, *tries)).map_err(Error::of)
+    replay
+        .current()
+        .and_then(|settings| crate::campaign::shrink(settings, *tries))
+        .map_err(Error::of)
 }
 
 /// `None` if no plan can express the campaign.
@@ -198,7 +202,7 @@ impl Plan {
 }
 
 impl Replay {
-    fn current(&self) -> Result<Settings, runner::Error> {
+    fn current(&self) -> Result<Settings, error::Error> {
         let Replay { dir, store, stop_at_first, node_bin, command } = self.clone();
         Settings { store, stop_at_first, node_bin, command, ..Settings::default() }.replaying(&dir)
     }
@@ -214,19 +218,20 @@ impl Error {
         }
     }
 
-    pub(super) fn of(error: runner::Error) -> Error {
+    pub(super) fn of(error: error::Error) -> Error {
         match error {
-            runner::Error::NoProgram(path) => Error::NoProgram(path),
-            runner::Error::Impossible(kind, ref why) => match Deserialize::deserialize(json!(kind))
-            {
-                Ok(kind) => Error::Impossible(kind, why.clone().leak()),
-                Err(_) => Error::Cluster(cluster::Error::InitFailed(error.to_string())),
-            },
-            runner::Error::Replay(error) => Error::Replay(error),
-            runner::Error::File(error) => Error::File(error),
-            runner::Error::Cluster(error) => Error::Cluster(error),
-            runner::Error::Io { what, error } => Error::Io { what, error },
-            runner::Error::History(error) => Error::History(error),
+            error::Error::NoProgram(path) => Error::NoProgram(path),
+            error::Error::Impossible(kind, ref why) => {
+                match Deserialize::deserialize(json!(kind)) {
+                    Ok(kind) => Error::Impossible(kind, why.clone().leak()),
+                    Err(_) => Error::Cluster(cluster::Error::InitFailed(error.to_string())),
+                }
+            }
+            error::Error::Replay(error) => Error::Replay(error),
+            error::Error::File(error) => Error::File(error),
+            error::Error::Cluster(error) => Error::Cluster(error),
+            error::Error::Io { what, error } => Error::Io { what, error },
+            error::Error::History(error) => Error::History(error),
             // A plan cannot ask for a deterministic run.
             other => Error::Cluster(cluster::Error::InitFailed(other.to_string())),
         }
@@ -242,12 +247,12 @@ impl From<cluster::Error> for Error {
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Error::NoProgram(path) => runner::Error::NoProgram(path.clone()).fmt(f),
+            Error::NoProgram(path) => error::Error::NoProgram(path.clone()).fmt(f),
             Error::Impossible(kind, why) => write!(f, "--nemesis {kind}: {why}; leave {kind} out"),
             Error::Replay(error) => write!(f, "--replay {error}"),
             Error::File(error) => error.fmt(f),
             Error::Cluster(error) => error.fmt(f),
-            Error::Io { what, error } => write!(f, "{what}: {}", runner::with_remedy(error)),
+            Error::Io { what, error } => write!(f, "{what}: {}", error::with_remedy(error)),
             Error::History(error) => write!(f, "cannot read the recorded history: {error}"),
         }
     }

@@ -1,0 +1,126 @@
+//! The result of one seed of a campaign.
+
+use std::time::Duration;
+
+use crate::records::Settings;
+use crate::run::execute::FinishedRun;
+use crate::verdict::Verdict;
+
+/// One run of a campaign.
+#[derive(Clone)]
+pub(super) struct Row {
+    pub seed: u64,
+    /// The command that runs this seed alone.
+    pub command: String,
+    pub took: Duration,
+    pub state: State,
+}
+
+#[derive(Clone)]
+pub(super) enum State {
+    /// The run has not started, or was interrupted before its load.
+    NotRun,
+    /// The run has no verdict, because of this error.
+    Failed(String),
+    Finished(Finished),
+}
+
+/// The parts of a finished run that the table and the JUnit file show.
+#[derive(Clone)]
+pub(super) struct Finished {
+    pub verdict: Verdict,
+    pub operations: u64,
+    /// Numbers of the faults with an effect, and of all.
+    pub faults: (usize, usize),
+    /// The main reason why the run is not valid.
+    pub reason: Option<String>,
+    pub replay: String,
+    /// All that a single run prints.
+    pub text: String,
+}
+
+impl Row {
+    /// Creates the row of a run of `settings` with this seed.
+    pub fn planned(settings: &Settings, seed: u64) -> Row {
+        let command = settings.with_seed(seed).command;
+        Row { seed, command, took: Duration::ZERO, state: State::NotRun }
+    }
+
+    pub fn finish(&mut self, run: &FinishedRun) {
+        let faults = &run.results.faults;
+        self.state = State::Finished(Finished {
+            verdict: run.outcome.verdict,
+            operations: run.results.totals.invoked,
+            faults: (faults.iter().filter(|fault| fault.affected > 0).count(), faults.len()),
+            reason: run.main_reason.clone(),
+            replay: run.results.replay.clone(),
+            text: format!("{}{}", run.headline, run.reasons),
+        });
+    }
+
+    pub fn verdict(&self) -> Option<Verdict> {
+        match &self.state {
+            State::Finished(finished) => Some(finished.verdict),
+            State::NotRun | State::Failed(_) => None,
+        }
+    }
+
+    pub fn has_failed(&self) -> bool {
+        matches!(self.state, State::Failed(_))
+    }
+
+    /// The verdict, or the reason why there is none.
+    pub fn word(&self) -> &'static str {
+        match &self.state {
+            State::NotRun => "not run",
+            State::Failed(_) => "failed",
+            State::Finished(finished) => finished.verdict.name(),
+        }
+    }
+
+    /// The reason why the run is not valid, in one line without control characters. Of the lines of
+    /// a log, only the last one remains, with the indented remarks that follow it.
+    pub fn reason(&self) -> Option<String> {
+        let reason = match &self.state {
+            State::NotRun => None,
+            State::Failed(error) => Some(error),
+            State::Finished(finished) => finished.reason.as_ref(),
+        };
+        let lines: Vec<&str> = reason?.lines().collect();
+        let (first, rest) = lines.split_first()?;
+        let last = rest.iter().rposition(|line| !line.starts_with("  ")).unwrap_or(0);
+        let end: Vec<&str> = rest[last..].iter().map(|line| line.trim_start()).collect();
+        Some(format!("{first} {}", end.join("; ")).trim_end().replace(char::is_control, " "))
+    }
+
+    /// The command that repeats the run as closely as possible.
+    pub fn replay(&self) -> &str {
+        match &self.state {
+            State::Finished(finished) => &finished.replay,
+            State::NotRun | State::Failed(_) => &self.command,
+        }
+    }
+}
+
+#[cfg(test)]
+impl Row {
+    /// Creates a row without a run, for tests.
+    pub fn made(seed: u64, state: State) -> Row {
+        Row { seed, command: format!("checker run --seed {seed}"), took: Duration::ZERO, state }
+    }
+}
+
+#[cfg(test)]
+impl From<Verdict> for State {
+    fn from(verdict: Verdict) -> State {
+        let (replay, text) = Default::default();
+        State::Finished(Finished {
+            verdict,
+            operations: 0,
+            faults: (0, 0),
+            reason: None,
+            replay,
+            text,
+        })
+    }
+}

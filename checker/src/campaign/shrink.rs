@@ -1,0 +1,307 @@
+//! Finds the faults that a violation needs.
+//!
+//! Repeats the run without half of its faults, then without ever smaller parts (delta debugging).
+//! Each plan is tried until it shows a violation or the number of tries is reached, because the
+//! same plan does not always give the same result. Any invalid verdict counts, since a plan with
+//! another violation is also useful. The load is also made shorter, before and after the search.
+//!
+//! A deterministic run repeats, so each try of a plan has another order of threads. The result then always shows
+//! its violation. Such a search also removes clients.
+
+use std::time::Duration;
+
+use quorate_consistency::internal::smallest::smallest;
+use quorate_terminal::counted;
+
+use crate::error::Error;
+use crate::faults::{Schedule, Step};
+use crate::interrupts::Interrupts;
+use crate::records::Settings;
+use crate::run::execute::{FinishedRun, execute};
+use crate::stdio;
+use crate::verdict::Verdict;
+
+/// How long the load continues after a violation, so that pending operations can complete.
+const MARGIN: Duration = Duration::from_secs(1);
+
+/// Searches for the smallest set of faults, prints the result and returns the verdict:
+/// vacuous if no try was invalid. Call it only from the main thread, like [`run`](super::run).
+/// `tries`: the number of runs after which a set counts as one without a violation.
+pub fn shrink(settings: Settings, tries: u32) -> Result<Verdict, Error> {
+    shrink_to(Verdict::Invalid, settings, tries)
+}
+
+/// As [`shrink`], for runs with the verdict `wanted`.
+pub fn shrink_to(wanted: Verdict, settings: Settings, tries: u32) -> Result<Verdict, Error> {
+    let interrupts = Interrupts::watch().map_err(Error::io("signals"))?;
+    let mut search = Search {
+        wanted,
+        clients: settings.concurrency,
+        settings,
+        interrupts: &interrupts,
+        tries,
+        count: 0,
+        smallest: None,
+    };
+    // An error, such as a full disk, must not discard earlier results.
+    let searched = search.search();
+    let Some(smallest) = search.smallest.take() else {
+        searched?;
+        let printed = stdio::print(format_args!(
+            "no violation in {}, so there is nothing to shrink\n  \
+             a rare violation may need more --tries\n",
+            counted(search.count.into(), "try")
+        ));
+        printed.map_err(Error::io("standard output"))?;
+        return Ok(Verdict::Vacuous);
+    };
+    if let Err(error) = searched {
+        stdio::print_error(format_args!("checker: {error}"));
+    }
+    search.print(&smallest)?;
+    Ok(wanted)
+}
+
+struct Search<'a> {
+    wanted: Verdict,
+    settings: Settings,
+    interrupts: &'a Interrupts,
+    tries: u32,
+    /// Number of runs so far.
+    count: u32,
+    /// Number of clients in the next run.
+    clients: usize,
+    /// The smallest plan that showed a violation so far.
+    smallest: Option<Reproduction>,
+}
+
+/// A plan that showed a violation in `times` of `tries` runs, and one of these runs.
+struct Reproduction {
+    steps: Vec<Step>,
+    time_limit: Duration,
+    clients: usize,
+    run: FinishedRun,
+    tries: u32,
+    times: u32,
+}
+
+impl Search<'_> {
+    fn search(&mut self) -> Result<(), Error> {
+        let all = self.all().to_vec();
+        if !self.shows(&all, self.settings.time_limit())? {
+            return Ok(());
+        }
+        self.shorten()?;
+        let steps = self.smallest.as_ref().map(|smallest| smallest.steps.clone());
+        smallest(steps.unwrap_or_default(), &mut |fewer| {
+            let time_limit = self.smallest.as_ref().map(|smallest| smallest.time_limit);
+            self.shows(fewer, time_limit.expect("the complete plan showed a violation"))
+        })?;
+        self.shorten()?;
+        if self.settings.deterministic.is_none() {
+            return self.count_again();
+        }
+        self.remove_clients()?;
+        self.shorten()
+    }
+
+    /// Halves the clients, and then removes one at a time, while a violation shows.
+    fn remove_clients(&mut self) -> Result<(), Error> {
+        for fewer in [|count: usize| count.div_ceil(2), |count: usize| count - 1] {
+            while let Some(Reproduction { steps, time_limit, clients: clients @ 2.., .. }) =
+                &self.smallest
+            {
+                self.clients = fewer(*clients);
+                if !self.shows(&steps.clone(), *time_limit)? {
+                    break;
+                }
+            }
+        }
+        self.clients = self.smallest.as_ref().map_or(self.clients, |smallest| smallest.clients);
+        Ok(())
+    }
+
+    fn all(&self) -> &[Step] {
+        &self.settings.schedule.steps
+    }
+
+    /// Whether a violation occurs with these faults. If so, they become the smallest plan. Returns
+    /// `false` after an interrupt.
+    fn shows(&mut self, steps: &[Step], time_limit: Duration) -> Result<bool, Error> {
+        for number in 1..=self.tries {
+            let Some(run) = self.attempt(steps, time_limit, number)? else { return Ok(false) };
+            if run.outcome.verdict != self.wanted {
+                discard(run)?;
+                continue;
+            }
+            let steps = steps.to_vec();
+            let reproduction = Reproduction {
+                steps,
+                time_limit,
+                clients: self.clients,
+                run,
+                tries: number,
+                times: 1,
+            };
+            if let Some(larger) = self.smallest.replace(reproduction) {
+                discard(larger.run)?;
+            }
+            return Ok(true);
+        }
+        Ok(false)
+    }
+
+    /// Runs the plan once. Returns `None` after an interrupt.
+    fn attempt(
+        &mut self,
+        steps: &[Step],
+        time_limit: Duration,
+        number: u32,
+    ) -> Result<Option<FinishedRun>, Error> {
+        if self.interrupts.received() {
+            return Ok(None);
+        }
+        self.count += 1;
+        let mut settings = self.with(steps, time_limit);
+        if let Some(own) = &mut settings.deterministic {
+            (own.order, own.repeats) = (own.order + u64::from(number - 1), None);
+            (settings.stop_at_first, settings.ends_at_violation, settings.is_replay) =
+                (false, true, true);
+        }
+        // Only the run itself is certain to show its violation.
+        let is_own = self.count == 1 && self.settings.deterministic.is_some();
+        let mut run =
+            execute(if is_own { self.settings.clone() } else { settings }, self.interrupts, false)?;
+        let clients = (self.clients < self.settings.concurrency)
+            .then(|| counted(self.clients as u64, "client") + ", ");
+        run.frozen = None;
+        stdio::print_error(format_args!(
+            "{} of {}, {}{:.1} s: try {number} of {}: {}",
+            steps.len(),
+            counted(self.all().len() as u64, "fault"),
+            clients.unwrap_or_default(),
+            time_limit.as_secs_f64(),
+            self.tries,
+            run.outcome.verdict.name()
+        ));
+        Ok(Some(run))
+    }
+
+    fn with(&self, steps: &[Step], time_limit: Duration) -> Settings {
+        let mut settings = self.settings.clone();
+        settings.is_shrinking = true;
+        settings.concurrency = self.clients;
+        settings.time_limit_ms = time_limit.as_millis() as u64;
+        // One violation is enough, and no user inspects the nodes.
+        settings.stop_at_first = true;
+        settings.nemesis = steps.iter().map(|step| step.fault.kind()).collect();
+        settings.nemesis.sort();
+        settings.nemesis.dedup();
+        // A fault must strike where it did, whichever others are left.
+        if let Some(smallest) = self.smallest.as_ref().filter(|it| !it.run.disks.strikes.is_empty())
+        {
+            settings.aiming.repeated = Some(smallest.run.disks.strikes.clone());
+        }
+        // Kills strike at calls only on simulated disks.
+        settings.disk = settings.disk.or(self.settings.has_disks().then(Default::default));
+        settings.schedule = Schedule { steps: steps.to_vec() };
+        settings
+    }
+
+    /// Ends the load soon after the violation, if the shorter run still shows one.
+    fn shorten(&mut self) -> Result<(), Error> {
+        let Some(Reproduction { steps, time_limit, run, .. }) = &self.smallest else {
+            return Ok(());
+        };
+        // Faults that wait for a recovery or for their call start later than planned.
+        let started = run
+            .results
+            .faults
+            .iter()
+            .filter(|it| run.shows_at_ns.is_none_or(|at| it.started <= at));
+        let next_ms = steps.get(started.count()).map(|step| step.at_ms);
+        let healed_ms = steps.iter().map(|step| step.heal_ms).max().unwrap_or(0);
+        let shorter = match run.shows_at_ns {
+            Some(shows_at_ns) => Duration::from_nanos(shows_at_ns) + MARGIN,
+            None => Duration::from_millis(healed_ms) + MARGIN,
+        };
+        let shorter =
+            next_ms.map_or(shorter, |next_ms| shorter.min(Duration::from_millis(next_ms)));
+        if shorter < *time_limit {
+            let steps = until(steps, shorter.as_millis() as u64);
+            self.shows(&steps, shorter)?;
+        }
+        Ok(())
+    }
+
+    /// Uses the remaining tries of the smallest plan to measure how often it shows a violation.
+    fn count_again(&mut self) -> Result<(), Error> {
+        let Some(mut smallest) = self.smallest.take() else { return Ok(()) };
+        let counted = self.count_times(&mut smallest);
+        self.smallest = Some(smallest);
+        counted
+    }
+
+    fn count_times(&mut self, smallest: &mut Reproduction) -> Result<(), Error> {
+        for number in smallest.tries + 1..=self.tries {
+            let Some(run) = self.attempt(&smallest.steps, smallest.time_limit, number)? else {
+                break;
+            };
+            smallest.tries = number;
+            smallest.times += u32::from(run.outcome.verdict == self.wanted);
+            discard(run)?;
+        }
+        Ok(())
+    }
+
+    fn print(&self, smallest: &Reproduction) -> Result<(), Error> {
+        let Reproduction { steps, time_limit, clients, run, tries, times } = smallest;
+        let shows = match self.settings.deterministic {
+            Some(_) => {
+                format!("{clients} of {}", counted(self.settings.concurrency as u64, "client"))
+            }
+            None => format!("shows in {times} of {}", counted((*tries).into(), "try")),
+        };
+        run.dir.make_latest(&self.settings.store).map_err(Error::io("the store"))?;
+        let mut text = format!(
+            "{} · {} of {} needed · {shows} · {:.1} of {:.1} s of load\n  replay: {}\n",
+            self.wanted.name(),
+            steps.len(),
+            counted(self.all().len() as u64, "fault"),
+            time_limit.as_secs_f64(),
+            self.settings.time_limit().as_secs_f64(),
+            self.settings.replay_command(&run.dir),
+        );
+        if self.interrupts.received() {
+            text += "  interrupted: a smaller set may exist\n";
+        }
+        for step in steps {
+            text += &format!("  needed: {}\n", step.to_string().trim_start());
+        }
+        stdio::print(text + &run.reasons).map_err(Error::io("standard output"))
+    }
+}
+
+fn discard(run: FinishedRun) -> Result<(), Error> {
+    run.dir.remove().map_err(Error::io("the store"))
+}
+
+/// Returns the steps that start before `end_ms`, each healed by then.
+fn until(steps: &[Step], end_ms: u64) -> Vec<Step> {
+    let before = steps.iter().filter(|step| step.at_ms < end_ms);
+    before.map(|step| Step { heal_ms: step.heal_ms.min(end_ms), ..step.clone() }).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn fault_beyond_the_end_is_shortened() {
+        let fault: crate::faults::Fault = serde_json::from_str("\"restart-all\"").expect("a fault");
+        let step =
+            |at_ms, heal_ms| Step { at_ms, heal_ms, fault: fault.clone(), order: Vec::new() };
+        let cut = until(&[step(0, 100), step(50, 300), step(200, 300)], 200);
+        assert_eq!(cut, vec![step(0, 100), step(50, 200)]);
+    }
+}

@@ -1,0 +1,219 @@
+//! Reads the files of an earlier run to repeat it.
+//!
+//! `test.json` has the configuration and the planned faults; `history.jsonl` has the start times of
+//! the operations. The operations are drawn from the seed again and must match the history: the
+//! same keys, kinds and values for each client. Only the expected value of a compare-and-set is
+//! new, although the seed again decides whether it is the latest value or the one before. After the
+//! first difference in timing, the key would rarely have the recorded value, and then all further
+//! compare-and-sets would fail.
+
+use std::fs::File;
+use std::io::{BufRead, BufReader};
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use quorate_client::wire::NodeId;
+use serde::Deserialize;
+use serde_json::Value as Json;
+
+use crate::described::VALUE_BYTES_MAX;
+use crate::error::Error;
+use crate::faults::{Clock, Needs, Step};
+use crate::load::BACKGROUND_PROCESSES;
+use crate::records::{self, Determinism, Disks, Settings};
+use crate::workloads::{Generator, Operation, Origin};
+
+/// The fields of an invocation that a replay needs.
+#[derive(Deserialize)]
+struct Invocation {
+    time: u64,
+    process: u64,
+    f: String,
+    value: Json,
+}
+
+impl Settings {
+    /// Reads the run in `dir`, and returns the settings that repeat it. Of `self`, only the options
+    /// count that `--replay` allows.
+    pub fn replaying(&self, dir: &Path) -> Result<Settings, Error> {
+        let Settings { command, stop_at_first, store, node_bin, deterministic, .. } = self.clone();
+        let mut stored = Settings::read(dir).map_err(Error::Replay)?;
+        let mut settings = match stored.deterministic.take() {
+            // An exact replay takes the very steps of its run, and so starts from the same settings.
+            Some(its) => {
+                let Determinism { stop_at, trace, .. } = deterministic.unwrap_or_default();
+                let repeats = Some(dir.to_path_buf());
+                let deterministic = Some(Determinism { repeats, stop_at, trace, ..its });
+                let (stop_at_first, node_bin) =
+                    (stop_at_first || stored.stop_at_first, node_bin.or(stored.node_bin.clone()));
+                Settings { stop_at_first, store, node_bin, deterministic, ..stored }
+            }
+            None if deterministic.as_ref().is_some_and(|it| it.stop_at.is_some()) => {
+                let why = "--stop-at needs a run with --deterministic; this one ran in real time";
+                return Err(Error::Replay(records::Error::malformed(
+                    &dir.join(records::TEST),
+                    why,
+                )));
+            }
+            None => Settings {
+                command,
+                stop_at_first,
+                store,
+                node_bin,
+                deterministic,
+                is_replay: true,
+                ..stored
+            },
+        };
+        let checked = settings.subject().check().and_then(|()| check(&settings));
+        let checked = checked.and_then(|()| settings.phases.check(settings.keys));
+        checked.map_err(|why| {
+            Error::Replay(records::Error::malformed(&dir.join(records::TEST), why))
+        })?;
+        if settings.deterministic.is_some() {
+            return Ok(settings);
+        }
+        let strikes = Disks::read(dir).strikes;
+        settings.aiming.repeated = (!strikes.is_empty()).then_some(strikes);
+        Ok(Settings {
+            starts: settings.read_starts(dir).map_err(Error::Replay)?.into(),
+            ..settings
+        })
+    }
+
+    /// Returns the start times of the operations of each client. Ignores an incomplete last line,
+    /// which a killed run may leave.
+    fn read_starts(&self, dir: &Path) -> Result<Vec<Vec<u64>>, records::Error> {
+        let Settings { seed, concurrency, .. } = *self;
+        let file = dir.join(records::HISTORY);
+        let failed = |error| records::Error::io(&file, error);
+        let invalid = |why: String| records::Error::malformed(&file, why);
+        let mut lines = BufReader::new(File::open(&file).map_err(failed)?);
+        let seen_values = self.seen_values();
+        let mut generators: Vec<Generator> =
+            (0..concurrency).map(|client| self.generator(client)).collect();
+        let mut starts = vec![Vec::new(); concurrency];
+        let (mut line, mut number) = (String::new(), 0);
+        loop {
+            line.clear();
+            number += 1;
+            let read = lines.read_line(&mut line).map_err(failed)?;
+            if read == 0 || !line.ends_with('\n') {
+                return Ok(starts);
+            }
+            if !line.contains(r#""type":"invoke""#) {
+                continue;
+            }
+            let invocation: Invocation = serde_json::from_str(&line)
+                .map_err(|error| invalid(format!("line {number} is not an invocation: {error}")))?;
+            let origin = self.workload.function(&invocation.f).map(|function| function.origin);
+            if invocation.process >= BACKGROUND_PROCESSES || origin == Some(Origin::FollowUp) {
+                continue;
+            }
+            let client = invocation.process as usize % concurrency;
+            // An operation is drawn before it is recorded, and so perhaps in an earlier phase.
+            let phases = &self.phases;
+            let mut times = phases.back_from(Duration::from_nanos(invocation.time));
+            let Some((time_ns, generator)) = times.find_map(|time| {
+                let (time_ns, generator) = (time.as_nanos() as u64, generators[client].clone());
+                let mut generator = generator.in_phases(phases, Instant::now(), &[time_ns]);
+                let due = generator.draw(&seen_values);
+                invocation.matches(&due).then_some((time_ns, generator))
+            }) else {
+                return Err(invalid(format!(
+                    "line {number} does not match seed {seed}: the history is from another run"
+                )));
+            };
+            generators[client] = generator;
+            starts[client].push(time_ns);
+        }
+    }
+}
+
+/// The latest accepted end of a fault. It is later than the end of any load.
+const STEP_MS_MAX: u64 = 1_000_000_000;
+
+impl Invocation {
+    /// Whether the invocation matches `due`, the operation that was drawn from the seed. Ignores
+    /// what does not depend on the seed alone.
+    fn matches(&self, due: &Operation) -> bool {
+        let mut requested = self.value.clone();
+        let mut drawn = due.invoked();
+        (due.workload.hooks.erase_unseeded)(&mut requested);
+        (due.workload.hooks.erase_unseeded)(&mut drawn);
+        self.f == due.function.name && requested == drawn
+    }
+}
+
+/// Fails with a reason if `test` contains a value that `checker run` would not write.
+fn check(test: &Settings) -> Result<(), String> {
+    let fields = [
+        ("nodes", u64::from(test.nodes), 32),
+        ("time_limit_ms", test.time_limit_ms, 86_400_000),
+        ("concurrency", test.concurrency as u64, 32_000),
+        ("keys", test.keys as u64, 100_000),
+        ("nemesis_interval_ms", test.nemesis_interval_ms, 3_600_000),
+        ("partitions", test.partitions.into(), 64),
+    ];
+    for (field, value, most) in fields {
+        if !(1..=most).contains(&value) {
+            return Err(format!("{field} is {value}; expected a number from 1 to {most}"));
+        }
+    }
+    if test.workload.is_of_maelstrom() != test.maelstrom().is_some()
+        || test.as_maelstrom.is_some_and(|it| it.rate < 0.0)
+    {
+        return Err(format!(
+            "the workload {} or its rate does not fit the system",
+            test.workload.name
+        ));
+    }
+    let sizes = test.value_bytes.iter().flat_map(|it| [*it.start(), *it.end()]);
+    let sizes = Vec::from_iter(
+        sizes.chain(test.background_bytes_max.filter(|_| test.value_bytes.is_none())),
+    );
+    if !sizes.is_sorted()
+        || sizes
+            .iter()
+            .chain(&test.background_bytes_max)
+            .any(|size| *size > VALUE_BYTES_MAX as usize)
+    {
+        return Err(format!("expected sizes of values up to {VALUE_BYTES_MAX}, the smaller first"));
+    }
+    let mut last_ms = 0;
+    for (number, step) in test.schedule.steps.iter().enumerate() {
+        check_step(test, step, last_ms)
+            .map_err(|why| format!("schedule.steps[{number}]: {why}"))?;
+        last_ms = step.at_ms;
+    }
+    Ok(())
+}
+
+fn check_step(test: &Settings, step: &Step, last_ms: u64) -> Result<(), String> {
+    let Step { at_ms, heal_ms, fault, order } = step;
+    let mut nodes = order.clone();
+    nodes.sort();
+    let ids = test.ids();
+    if let Some((NodeId(first), NodeId(last))) =
+        ids.first().zip(ids.last()).filter(|_| nodes != ids)
+    {
+        return Err(format!("order must name each node from {first} to {last} once"));
+    }
+    if heal_ms <= at_ms || *at_ms < last_ms {
+        return Err(String::from("heal_ms must be greater than at_ms, and steps sorted by at_ms"));
+    }
+    if *heal_ms > STEP_MS_MAX {
+        return Err(format!("heal_ms is {heal_ms}; expected a number up to {STEP_MS_MAX}"));
+    }
+    let kind = fault.kind();
+    if test.nodes == 1 && kind.nodes_min > 1 {
+        return Err(format!("a {kind} needs at least two nodes"));
+    }
+    // The list of kinds decides what a run prepares.
+    let needs_preparation = matches!(kind.needs, Needs::Disks | Needs::Members)
+        || fault.clock() == Some(Clock::Monotonic);
+    if needs_preparation && !test.nemesis.contains(&kind) {
+        return Err(format!("the fault needs \"{kind}\" in the field nemesis"));
+    }
+    fault.check()
+}

@@ -1,0 +1,227 @@
+//! The schedule of a run, which has a fault for every request, and what it must prove.
+
+use crate::faults::kinds::partition::PARTITION;
+use crate::faults::{self, Aim, FaultRequest, GAP_MS, Kind, Schedule, Script, Shape, Step, aim};
+use crate::records::Settings;
+use crate::verdict::coverage::Demands;
+
+/// Number of faults in the sweep of a cluster, and in that of a single node, which recovers faster.
+const SWEEP: usize = 8;
+const SWEEP_ALONE: usize = 24;
+
+impl Settings {
+    /// Adds chosen faults to the drawn schedule of a new run: an opening before it, or else the missing
+    /// faults after it. Raises the time limit if they need more time.
+    pub(crate) fn complete_schedule(&mut self) {
+        if self.is_replay {
+            return;
+        }
+        let mut script = self.script();
+        let requests: Vec<FaultRequest> = self.requests().collect();
+        let mut drawn = self.schedule.clone();
+        let mut chosen = Schedule::default();
+        // An opening can fill a whole run, and then a search would try the same faults with every seed.
+        let has_opening = self.has_opening && (self.deterministic.is_none() || self.seed % 2 == 1);
+        if has_opening {
+            chosen = script.opening(&requests);
+            let end_ms = chosen.end_ms();
+            script.options.time_limit_ms = self.time_limit_ms.saturating_sub(end_ms);
+            drawn = faults::draw(self.seed, &script.options);
+            for Step { at_ms, heal_ms, .. } in &mut drawn.steps {
+                (*at_ms, *heal_ms) = (*at_ms + end_ms, *heal_ms + end_ms);
+            }
+        }
+        if self.as_maelstrom.is_some() {
+            // A short run has only one partition, and many shapes leave a path around each cut.
+            let complete =
+                if self.nodes > 3 && self.seed % 2 == 1 { Shape::Halves } else { Shape::One };
+            let shapes = [Some(Aim::Links(complete)), None];
+            aim(&mut drawn, &shapes.map(|aim| FaultRequest { aim, ..PARTITION.into() }));
+        }
+        aim(&mut drawn, &requests);
+        if self.as_maelstrom.is_some() {
+            let is_met = |request: &&FaultRequest| {
+                drawn.steps.iter().any(|step| request.is_met_by(&step.fault))
+            };
+            chosen = script.missing(
+                &drawn,
+                &Vec::from_iter(requests.iter().filter(|it| !is_met(it)).copied()),
+            );
+        } else if !has_opening {
+            chosen = script.missing(&drawn, &requests);
+        }
+        if let Some(first) = chosen.steps.first() {
+            self.chosen_ms = first.at_ms..chosen.end_ms();
+            self.time_limit_ms = self.time_limit_ms.max(chosen.end_ms() + GAP_MS);
+        }
+        drawn.steps.extend(chosen.steps);
+        drawn.steps.sort_by_key(|step| step.at_ms);
+        if self.has_opening && self.has_disks() {
+            let count = if self.nodes == 1 { SWEEP_ALONE } else { SWEEP };
+            let sweep = script.sweep(&requests, count, self.time_limit_ms);
+            if let Some(first) = sweep.steps.first() {
+                (self.sweep_from_ms, self.time_limit_ms) =
+                    (Some(first.at_ms), sweep.end_ms() + GAP_MS);
+            }
+            drawn.steps.extend(sweep.steps);
+        }
+        self.schedule = drawn;
+    }
+
+    /// Whether a step waits until the system has recovered.
+    pub(crate) fn is_chosen(&self, step: &Step) -> bool {
+        self.chosen_ms.contains(&step.at_ms)
+            || self.sweep_from_ms.is_some_and(|from| step.at_ms >= from)
+    }
+
+    /// The source of the chosen faults of this run.
+    pub(crate) fn script(&self) -> Script {
+        let failover_ms = self.profile().failover.as_millis() as u64;
+        Script { options: self.options(&self.ids()), seed: self.seed, failover_ms }
+    }
+
+    /// What the load must cover. A replay is responsible only for the faults in its schedule.
+    pub(crate) fn demands(&self) -> Demands {
+        let (profile, script, steps) = (self.profile(), self.script(), &self.schedule.steps);
+        let mut kinds: Vec<Kind> = steps.iter().map(|step| step.fault.kind()).collect();
+        kinds.sort();
+        kinds.dedup();
+        let requests = kinds.into_iter().flat_map(|kind| self.requests_of(kind));
+        let is_planned =
+            |request: &FaultRequest| steps.iter().any(|step| request.is_met_by(&step.fault));
+        let allows =
+            |request| (request, script.allows_operations(request, profile.survives_minority));
+        let (mut unnamed, named) = (self.nemesis.clone(), self.named_kinds());
+        unnamed.retain(|kind| self.is_all && !named.contains(kind));
+        let mut functions = self.functions();
+        let is_exact = self.as_maelstrom.is_some();
+        // At a low rate, no compare-and-set may find its value.
+        functions.retain(|name| {
+            !is_exact || self.workload.function(name).is_some_and(|it| !it.may_be_refused)
+        });
+        Demands {
+            requests: requests.filter(is_planned).map(allows).collect(),
+            wants_faults: !self.nemesis.is_empty(),
+            needs_only_successes: is_exact,
+            may_need_no_peers: self.workload.is_of_maelstrom(),
+            functions,
+            failover: profile.failover,
+            finds_leader: profile.finds_leader,
+            unnamed,
+        }
+    }
+
+    /// The kinds that the user has named, unlike those that `all` stands for.
+    pub(crate) fn named_kinds(&self) -> Vec<Kind> {
+        self.requests.iter().map(|request| request.kind).collect()
+    }
+
+    /// The requests of one kind; never empty.
+    pub(crate) fn requests_of(&self, kind: Kind) -> Vec<FaultRequest> {
+        let mut requests = self.requests.clone();
+        requests.retain(|request| request.kind == kind);
+        if requests.is_empty() { vec![kind.into()] } else { requests }
+    }
+
+    fn requests(&self) -> impl Iterator<Item = FaultRequest> {
+        self.nemesis.iter().flat_map(|kind| self.requests_of(*kind))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_client::wire::NodeId;
+
+    use super::*;
+    use crate::command_line::tests::campaign;
+    use crate::faults::kinds::{clock::CLOCK, pause::PAUSE};
+
+    /// Returns the drawn schedule of a command line, and its complete settings.
+    fn planned(options: &str) -> (Schedule, Settings) {
+        let mut settings = campaign(options).expect(options).settings;
+        settings.complete(&[1, 2, 3].map(NodeId), || Ok(())).expect("the faults are possible");
+        let drawn = settings.schedule.clone();
+        settings.complete_schedule();
+        (drawn, settings)
+    }
+
+    fn faults(settings: &Settings) -> Vec<String> {
+        settings.schedule.steps.iter().map(|step| step.fault.to_string()).collect()
+    }
+
+    #[test]
+    fn short_run_keeps_its_drawn_faults_and_gets_the_missing_ones() {
+        let (drawn, settings) = planned("etcd --time-limit 12 --seed 1");
+        assert_eq!(settings.schedule.steps[..1], drawn.steps);
+        assert_eq!(drawn.steps[0].fault.kind(), PAUSE);
+        assert_eq!(faults(&settings)[1..], ["kill leader", "partition leader"]);
+        assert!(settings.time_limit_ms > settings.schedule.end_ms());
+        assert_eq!(settings.demands().requests.len(), 3);
+
+        let (drawn, settings) = planned("--time-limit 60 --seed 1");
+        assert_eq!((&settings.schedule, settings.time_limit_ms), (&drawn, 60_000));
+        assert!(settings.chosen_ms.is_empty());
+    }
+
+    #[test]
+    fn default_run_opens_with_the_most_revealing_faults_and_draws_the_rest() {
+        for seed in 0..20 {
+            let (_, settings) = planned(&format!("etcd --nemesis power-loss --seed {seed}"));
+            assert_eq!(faults(&settings)[0], "power-loss all");
+            let is_chosen = |step: &&Step| settings.chosen_ms.contains(&step.at_ms);
+            let steps = &settings.schedule.steps;
+            assert_eq!(steps.iter().take_while(is_chosen).count(), 3);
+            assert!(steps.len() > 3 && settings.schedule.end_ms() < settings.time_limit_ms);
+        }
+    }
+
+    #[test]
+    fn default_search_has_the_opening_and_also_rare_faults() {
+        let of_seed = |mode, seed| faults(&planned(&format!("--seed {seed}{mode}")).1);
+        assert_eq!(of_seed(" --deterministic", 1), of_seed("", 1));
+        let all: Vec<String> = (0..20).flat_map(|seed| of_seed(" --deterministic", seed)).collect();
+        assert!(all.iter().any(|fault| fault == "kill voters"), "{all:?}");
+    }
+
+    #[test]
+    fn all_faults_of_an_aimed_kind_have_the_aim() {
+        for limit in ["", " --time-limit 1", " --time-limit 100"] {
+            let (_, settings) =
+                planned(&format!("--nemesis kill:leader,pause:all --seed 1{limit}"));
+            let mut faults = faults(&settings);
+            faults.sort();
+            faults.dedup();
+            assert_eq!(faults, ["kill leader", "pause all"]);
+        }
+    }
+
+    #[test]
+    fn directory_of_a_run_has_a_short_name() {
+        for (options, name) in [
+            ("", "kill+pause+partition"),
+            ("--nemesis none", "calm"),
+            ("--nemesis kill,pause,loss,delay", "mixed"),
+            ("etcd --nemesis all,-clock", "etcd-all"),
+        ] {
+            assert_eq!(planned(options).1.name(), name);
+        }
+    }
+
+    #[test]
+    fn all_corrupts_other_systems_only_by_name_and_with_a_warning() {
+        for (options, corrupts, warns) in [
+            ("etcd --nemesis all,-clock", false, false),
+            ("etcd --nemesis all,-clock,corrupt", true, true),
+            ("etcd --nemesis corrupt", true, true),
+            ("--nemesis all,-clock", true, false),
+        ] {
+            let (_, settings) = planned(options);
+            assert_eq!(
+                faults(&settings).iter().any(|fault| fault.starts_with("corrupt")),
+                corrupts
+            );
+            assert_eq!(settings.unfairness().is_some(), warns, "{options}");
+            assert!(!settings.nemesis.contains(&CLOCK));
+        }
+    }
+}

@@ -1,0 +1,194 @@
+//! The properties of a run that follow from its settings.
+
+use crate::stdio;
+use quorate_lab::internal::lock::lock;
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::sync::Mutex;
+use std::time::Duration;
+
+use quorate_client::wire::NodeId;
+use quorate_consistency::internal::Weak;
+use quorate_systems::maelstrom;
+use quorate_systems::quorate::LocalCluster;
+
+use crate::checking;
+use crate::described::Source;
+use crate::error::Error;
+use crate::faults::{self, Kind, Needs};
+use crate::history::Keyed;
+use crate::nodes::clocks::Library;
+use crate::nodes::subject::{Profile, Subject};
+use crate::records::{RunDir, Settings};
+use crate::transactions::Level;
+use crate::workloads::{Generator, Phases, SeenValues};
+
+/// The default directory for results.
+pub const DEFAULT_STORE: &str = "store";
+
+/// The most kinds of faults that the name of a run lists.
+const NAMED_KINDS_MAX: usize = 3;
+
+impl Settings {
+    /// Duration of the load.
+    pub fn time_limit(&self) -> Duration {
+        Duration::from_millis(self.time_limit_ms)
+    }
+
+    /// Lets the load vary, in phases that depend on the seed.
+    pub fn draw_phases(&mut self) {
+        // A single program that takes one request after another has no races to provoke.
+        let is_serial = self.nodes == 1 && self.system.as_ref().is_some_and(Source::is_embedded);
+        let peak_rate = if is_serial { self.rate } else { self.workload.peak_rate };
+        self.phases = Phases::draw(self.seed, self.rate, peak_rate, self.keys);
+    }
+
+    /// Returns the settings of the same new test with another seed.
+    pub fn with_seed(&self, seed: u64) -> Settings {
+        let [from, to] = [self.seed, seed].map(|seed| format!(" --seed {seed}"));
+        let mut settings =
+            Settings { seed, command: self.command.replacen(&from, &to, 1), ..self.clone() };
+        if seed != self.seed && !self.phases.is_empty() {
+            settings.draw_phases();
+        }
+        settings
+    }
+
+    /// Selects the kinds of faults, and draws the schedule of a new run. `ids`: all nodes. `disks`: fails
+    /// with the reason if this machine cannot simulate disks. Returns the library that sets clocks, if
+    /// the run needs it.
+    pub fn complete(
+        &mut self,
+        ids: &[NodeId],
+        disks: impl FnOnce() -> Result<(), String>,
+    ) -> Result<Option<Library>, Error> {
+        let library = self.select_faults(disks)?;
+        if !self.is_replay {
+            self.schedule = faults::draw(self.seed, &self.options(ids));
+        }
+        let promise = self.profile().promises.remove(self.workload.name);
+        self.consistency = Level::all().find(|level| Some(level.name()) == promise);
+        Ok(library)
+    }
+
+    /// Prints a line about the test. The many runs of a deterministic search print each line only once.
+    pub(crate) fn remark(&self, line: String) {
+        static PRINTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+        if self.deterministic.is_none() || lock(&PRINTED).insert(line.clone()) {
+            stdio::print_error(line);
+        }
+    }
+
+    /// The system under test.
+    pub(crate) fn subject(&self) -> Box<dyn Subject> {
+        match &self.system {
+            Some(source) => Box::new(source.clone()),
+            None => Box::new(LocalCluster::under_test(self.node_bin.clone(), self.partitions)),
+        }
+    }
+
+    /// The properties of the system in this run.
+    pub(crate) fn profile(&self) -> Profile {
+        let profile = self.subject().profile();
+        // A single node has no leader to replace.
+        let failover = if self.nodes > 1 { profile.failover } else { Duration::ZERO };
+        Profile { failover, ..profile }
+    }
+
+    /// The ids of all nodes, ascending.
+    pub fn ids(&self) -> Vec<NodeId> {
+        let first = self.profile().first_id;
+        (0..self.nodes).map(|at| NodeId(first.saturating_add(at))).collect()
+    }
+
+    /// The settings of the nodes, if these were written for Maelstrom.
+    pub(crate) fn maelstrom(&self) -> Option<maelstrom::Options> {
+        self.system.as_ref()?.maelstrom()
+    }
+
+    /// Whether a fault needs the nodes to be in a sandbox.
+    pub(crate) fn needs_sandbox(&self) -> bool {
+        let needs_one = |kind: &Kind| match kind.needs {
+            Needs::Clocks => self.deterministic.is_none(),
+            needs => needs == Needs::Processes,
+        };
+        self.has_disks() || self.nemesis.iter().any(needs_one)
+    }
+
+    /// The state that the generators of all clients share, before the first operation.
+    pub(crate) fn seen_values(&self) -> SeenValues {
+        SeenValues::new(self.keys).shaped(self.maelstrom().map(|it| it.shape).unwrap_or_default())
+    }
+
+    /// Whether the nodes need disks that the checker simulates.
+    pub fn has_disks(&self) -> bool {
+        self.disk.is_some() || self.nemesis.iter().any(|kind| kind.needs == Needs::Disks)
+    }
+
+    /// The functions of the load that the system supports.
+    pub fn functions(&self) -> Vec<&'static str> {
+        let (mut names, supported) = (self.workload.of_load(), self.profile().operations);
+        names.retain(|name| !self.workload.is_basic || supported.contains(name));
+        names
+    }
+
+    /// Returns the options for checking the history.
+    pub fn checking(&self) -> checking::Settings {
+        let redelivers =
+            self.workload.name == "queue" && self.system.as_ref().is_some_and(Source::redelivers);
+        let model = redelivers.then_some(checking::Model::Weak(Weak::TotalQueue));
+        let mut settings =
+            checking::Settings { model, ..checking::Settings::of_own(self.consistency) };
+        if let Some(model @ checking::Model::Weak(_)) =
+            checking::Model::of_maelstrom(self.workload.name)
+        {
+            (settings.model, settings.pairing.keyed) = (Some(model), Keyed::No);
+            settings.final_phase = quorate_consistency::internal::FinalPhase::Marked;
+        }
+        settings
+    }
+
+    /// The name of the directory for runs of this test.
+    pub fn name(&self) -> String {
+        if self.as_maelstrom.is_some() {
+            return self.workload.name.to_string();
+        }
+        let faults = match self.nemesis.len() {
+            _ if self.is_all => String::from("all"),
+            0 => String::from("calm"),
+            1..=NAMED_KINDS_MAX => Kind::join(&self.nemesis, "+"),
+            _ => String::from("mixed"),
+        };
+        self.profile().name.map_or(faults.clone(), |name| format!("{name}-{faults}"))
+    }
+
+    /// Returns the command that replays the run whose results are in `dir`.
+    pub fn replay_command(&self, dir: &RunDir) -> String {
+        let path = |path: &Path| quorate_terminal::quoted(&path.to_string_lossy());
+        let store = (self.store != Path::new(DEFAULT_STORE)).then_some(("store", &self.store));
+        let program = self.node_bin.as_ref().map(|program| ("node-bin", program));
+        let flags = store.into_iter().chain(program);
+        let flags: String =
+            flags.map(|(flag, value)| format!(" --{flag} {}", path(value))).collect();
+        let stop = if self.stop_at_first { " --stop-at-first" } else { "" };
+        format!("checker run --replay {}{flags}{stop}", path(dir.path()))
+    }
+
+    /// The number of the background client. It follows those of the final readers.
+    pub(crate) fn background_client(&self) -> u32 {
+        (self.concurrency + usize::from(self.nodes)) as u32
+    }
+
+    /// Returns the generator of the operations of `client`.
+    pub fn generator(&self, client: usize) -> Generator {
+        let generator =
+            Generator::of(self.workload, self.seed, client, self.keys, is_pinned(client));
+        if self.functions().contains(&"cas") { generator } else { generator.without_cas() }
+    }
+}
+
+/// Whether a client uses only one node. Every second client does, and mostly only reads: if a replaced
+/// leader still answers reads, only a client that does not switch to another node notices.
+pub(crate) fn is_pinned(client: usize) -> bool {
+    client % 2 == 1
+}

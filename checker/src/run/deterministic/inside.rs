@@ -1,0 +1,168 @@
+//! The hidden subcommands of a deterministic run: the scheduler, and its guest.
+
+use std::fs::{self, File};
+use std::io::{self, Read};
+use std::path::{Path, PathBuf};
+use std::process::{self, Command, Stdio};
+
+use clap::Args;
+use quorate_scheduler::isolation::{self, DIR};
+use quorate_scheduler::{Options, Summary, guest};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use super::inputs;
+use crate::error::Error;
+use crate::interrupts::Interrupts;
+use crate::records::{CHECKPOINTS, HISTORY, LEADERS, RunDir, Settings, copy};
+use crate::run::execute::perform;
+use crate::stdio::{self, located};
+use crate::verdict::observation::Observation;
+use crate::verdict::outcome::Outcome;
+use crate::verdict::{CHECKER_FAILED, Verdict};
+
+pub const SCHEDULE: &str = "schedule";
+pub const GUEST: &str = "guest";
+
+/// The files in which the guest leaves its result and its messages.
+const SEEN: &str = "seen.json";
+const LOG: &str = "checker.log";
+
+#[derive(Args)]
+pub struct ScheduleLine {
+    #[arg(long, default_value_t = 0)]
+    turn: usize,
+    #[arg(long)]
+    repeats: Option<PathBuf>,
+    #[arg(long)]
+    trace: Option<PathBuf>,
+    #[arg(long)]
+    stop_at_ns: Option<u64>,
+    /// The directory of the run. Without one, only tests whether the machine allows such runs.
+    dir: Option<PathBuf>,
+}
+
+/// The line that the scheduler prints.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Ended {
+    pub summary: Summary,
+    /// The result of the guest, or its exit code and its message. `None` if it did not get that far.
+    pub seen: Option<Result<Seen, (u8, String)>>,
+    pub log: String,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct Seen {
+    pub observation: Observation,
+    /// The outcome of the run for each verdict that its history may have.
+    pub outcomes: Vec<(Verdict, Outcome)>,
+    pub system_version: Option<String>,
+}
+
+/// Fails with the cause and the remedy if this machine does not allow deterministic runs.
+pub fn probe() -> Result<(), String> {
+    let start = || {
+        let mut command = Command::new(std::env::current_exe()?);
+        let mut child =
+            command.arg(SCHEDULE).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
+        let _input = child.stdin.take();
+        child.wait_with_output()
+    };
+    let output = start().map_err(|error| format!("cannot run `checker {SCHEDULE}`: {error}"))?;
+    let ended: Result<Ended, String> =
+        serde_json::from_slice(&output.stdout).map_err(|error| error.to_string())?;
+    let Ended { summary, log, .. } = ended?;
+    if summary.exit_code == Some(0) {
+        Ok(())
+    } else {
+        Err(log.trim().trim_start_matches("checker: ").to_string())
+    }
+}
+
+/// Runs `checker schedule`: first outside the new namespaces, and then again as their process 1.
+pub fn schedule(line: &ScheduleLine) -> u8 {
+    let ended =
+        if process::id() == 1 { run(line).map(Some) } else { enter(line.turn).map(|()| None) };
+    let Some(ended) = ended.map_err(|error| error.to_string()).transpose() else { return 0 };
+    let is_frozen = ended.as_ref().is_ok_and(|ended| ended.summary.frozen.is_some());
+    if stdio::print(format_args!("{}\n", json!(ended))).is_ok() && is_frozen {
+        // The nodes end with this process.
+        let _ = io::stdin().read_to_end(&mut Vec::new());
+    }
+    if ended.is_ok() { 0 } else { CHECKER_FAILED }
+}
+
+fn enter(turn: usize) -> io::Result<()> {
+    isolation::enter(turn)
+        .map_err(|error| io::Error::other(crate::sandbox::Error::Namespaces(error).to_string()))?;
+    Command::new(std::env::current_exe()?).args(std::env::args_os().skip(1)).status().map(drop)
+}
+
+fn run(line: &ScheduleLine) -> io::Result<Ended> {
+    let (mut options, inside) = (Options::default(), Path::new(DIR));
+    let mut command = Command::new(std::env::current_exe()?);
+    options.expected = line.repeats.as_ref().and_then(|dir| fs::read(dir.join(CHECKPOINTS)).ok());
+    options.trace = line.trace.as_ref().map(File::create).transpose()?;
+    options.stop_at_ns = line.stop_at_ns;
+    let settings = line.dir.as_deref().map(Settings::read).transpose().map_err(io::Error::other)?;
+    isolation::prepare()
+        .map_err(|error| io::Error::other(crate::sandbox::Error::Namespaces(error).to_string()))?;
+    if let Some(settings) = settings {
+        let own = settings.deterministic.clone().unwrap_or_default();
+        (options.seed, options.date_s) = (settings.seed ^ own.order.rotate_right(16), own.date_s);
+        // A replay has other values here.
+        RunDir::at(inside).write_settings(&Settings {
+            command: String::new(),
+            system_version: None,
+            ..settings
+        })?;
+        fs::create_dir(RunDir::at(inside).nodes())?;
+    }
+    let log = File::create(inside.join(LOG))?;
+    command.arg(GUEST).env_clear().envs(inputs::environment());
+    command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
+    let summary = quorate_scheduler::run(command, options)?;
+    if let Some(dir) = &line.dir {
+        fs::write(dir.join(CHECKPOINTS), &summary.checkpoints).map_err(located(dir))?;
+        for name in
+            [HISTORY, LEADERS, "nodes"].into_iter().filter(|name| inside.join(name).exists())
+        {
+            copy(&inside.join(name), &dir.join(name)).map_err(located(dir))?;
+        }
+    }
+    let seen =
+        fs::read(inside.join(SEEN)).ok().and_then(|bytes| serde_json::from_slice(&bytes).ok());
+    Ok(Ended {
+        summary,
+        seen,
+        log: String::from_utf8_lossy(&fs::read(inside.join(LOG))?).into_owned(),
+    })
+}
+
+/// Runs `checker guest`. Without the settings of a run, only starts a process on a host.
+pub fn guest() -> Result<(), String> {
+    if !guest::connect() {
+        return Err(String::from(
+            "this subcommand is for the scheduler; use `checker run --deterministic`",
+        ));
+    }
+    let dir = RunDir::at(Path::new(DIR));
+    if !dir.nodes().exists() {
+        return crate::doctor::start_host();
+    }
+    let mut settings = Settings::read(dir.path()).map_err(|error| error.to_string())?;
+    let interrupts = Interrupts::watch().map_err(Error::io("signals"));
+    let run =
+        interrupts.and_then(|interrupts| perform(&mut settings, &dir, None, &interrupts, false));
+    guest::end_record();
+    let seen = run.as_ref().map_err(|error| (error.code(), error.to_string())).map(|run| Seen {
+        observation: run.observation(),
+        outcomes: Verdict::ALL.map(|verdict| (verdict, run.outcome(&settings, verdict))).into(),
+        system_version: settings.system_version.clone(),
+    });
+    fs::write(dir.path().join(SEEN), json!(seen).to_string()).map_err(|error| error.to_string())?;
+    if run.as_ref().is_ok_and(|run| run.nodes.is_frozen()) {
+        guest::freeze();
+    }
+    Ok(())
+}

@@ -1,0 +1,220 @@
+//! `checker run --deterministic`: the same run as in real time, but below a scheduler.
+//!
+//! ```text
+//!   checker run                  plans the run, and then checks its history
+//!     └─ checker schedule        new namespaces; the scheduler is their process 1
+//!          └─ checker guest      nodes, load, faults and final checks, in virtual time
+//! ```
+//! The guest has its files in memory, at the same path in each run. They are copied to the store at its end.
+
+use std::fs;
+use std::io::{self, BufRead, BufReader, Read, Write};
+use std::os::unix::process::CommandExt;
+use std::process::{Child, Command, Stdio};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::time::{Duration, Instant};
+
+use quorate_scheduler::Summary;
+use quorate_scheduler::isolation::DIR;
+
+use super::execute::{self, FinishedRun, judge, write_failed_start};
+use crate::error::Error;
+use crate::interrupts::Interrupts;
+use crate::records::{Calls, Determinism, RunDir, Settings};
+use crate::verdict::{BAD_ARGUMENTS, CHECKER_FAILED};
+
+mod frozen;
+mod inputs;
+mod inside;
+
+pub(crate) use frozen::Frozen;
+use inside::{Ended, Seen};
+pub use inside::{GUEST, SCHEDULE, ScheduleLine, guest, probe, schedule};
+
+/// The default time of day at the start: 15 January 2027.
+pub const DATE_S: u64 = 1_799_971_200;
+
+/// The process `checker schedule`. It ends, with all processes of its run, when its input is closed.
+struct Scheduler(Child);
+
+impl Drop for Scheduler {
+    fn drop(&mut self) {
+        // Waiting closes the input.
+        let _ = self.0.wait();
+    }
+}
+
+/// Performs a run whose settings are complete, in the new directory `dir`.
+pub(crate) fn execute(
+    mut settings: Settings,
+    dir: RunDir,
+    interrupts: &Interrupts,
+    is_latest: bool,
+) -> Result<FinishedRun, Error> {
+    let own = settings.deterministic.clone().unwrap_or_default();
+    let earlier = own.repeats.as_deref().and_then(Calls::read);
+    let changes = earlier.iter().flat_map(inputs::changed_programs);
+    changes.for_each(|change| settings.remark(change));
+    let stored = own.repeats.as_deref().and_then(|dir| Settings::read(dir).ok());
+    // The path of a program is one of its inputs.
+    let other_program = stored.filter(|stored| stored.node_bin != settings.node_bin).map(|_| {
+        String::from(
+            "--node-bin differs from that run; to repeat it, put the same build at the same path",
+        )
+    });
+    dir.write_settings(&settings).map_err(Error::io("the store"))?;
+    let started = Instant::now();
+    let (scheduler, Ended { summary, seen, log }) =
+        run(&own, &dir, interrupts).inspect_err(|_| {
+            // Nothing has run.
+            let _ = dir.clone().remove();
+        })?;
+    let real_s = started.elapsed().as_secs_f64();
+    // The verdict follows at once, so an early one says nothing new.
+    let lines = log.lines().filter(|line| !line.starts_with("checker: invalid"));
+    lines
+        .map(String::from)
+        .chain(summary.refusals.iter().cloned())
+        .for_each(|line| settings.remark(line));
+    let calls = calls(&summary, real_s, earlier.as_ref());
+    let cause = other_program.or_else(|| earlier.as_ref().and_then(inputs::likely_cause));
+    let cause = cause.or(calls.caveats.first().cloned());
+    let frozen = summary.frozen.as_ref().map(|it| Frozen::new(scheduler, it, &dir, own.stop_at));
+    let seen = match (seen, frozen, own.stop_at) {
+        (None, Some(frozen), Some(_)) => {
+            let remarks = calls.difference.iter().map(|call| difference(call, cause.as_deref()));
+            remarks.for_each(|line| settings.remark(line));
+            frozen.hold(interrupts).map_err(Error::io("standard error"))?;
+            return Err(Error::Stopped);
+        }
+        (Some(Ok(seen)), frozen, _) => Ok((seen, frozen)),
+        (Some(Err((code, message))), ..) => Err(Error::Scheduled(code, message)),
+        (None, ..) => Err(Error::Scheduled(
+            CHECKER_FAILED,
+            format!("the run ended without a result; see {}", dir.path().display()),
+        )),
+    };
+    if seen.as_ref().is_err_and(|error| error.code() == BAD_ARGUMENTS) {
+        let _ = dir.clone().remove();
+    } else if is_latest && calls.repeated != Some(false) {
+        // Otherwise the next replay of the latest run would compare with this one.
+        dir.make_latest(&settings.store).map_err(Error::io("the store"))?;
+    }
+    let (Seen { observation, outcomes, system_version }, frozen) = seen.inspect_err(|error| {
+        calls
+            .caveats
+            .iter()
+            .for_each(|caveat| settings.remark(format!("may not repeat: {caveat}")));
+        write_failed_start(&settings, &dir, error);
+    })?;
+    settings.system_version = system_version;
+    dir.write_settings(&settings).map_err(Error::io("the store"))?;
+    let outcome =
+        |verdict| outcomes.into_iter().find(|it| it.0 == verdict).expect("each verdict has one").1;
+    let mut run = judge(&settings, &dir, &observation, Some(&calls), outcome)?;
+    run.headline += &lines_of(&calls, cause.as_deref(), &own, &dir);
+    run.caveat = calls.caveats.first().cloned();
+    Ok(FinishedRun { frozen: frozen.map(execute::Frozen::Scheduled), ..run })
+}
+
+/// Runs the scheduler, and passes an interrupt on to it.
+fn run(
+    own: &Determinism,
+    dir: &RunDir,
+    interrupts: &Interrupts,
+) -> Result<(Scheduler, Ended), Error> {
+    let failed = Error::io("the scheduler");
+    let mut command = Command::new(std::env::current_exe().map_err(&failed)?);
+    command.arg(SCHEDULE).arg(format!("--turn={}", own.turn));
+    command.args(own.stop_at.map(|time| format!("--stop-at-ns={}", time.as_nanos())));
+    if let Some(earlier) = &own.repeats {
+        command.arg("--repeats").arg(earlier);
+    }
+    if let Some(file) = trace_file(own, dir) {
+        let unwritable = |error| {
+            format!("--trace-calls {}: {error}; give a file that can be written", file.display())
+        };
+        fs::File::create(&file)
+            .map_err(|error| Error::Scheduled(BAD_ARGUMENTS, unwritable(error)))?;
+        command.arg("--trace").arg(file);
+    }
+    // Ctrl-C must reach only the checker.
+    command.arg("--").arg(dir.path()).process_group(0).stdin(Stdio::piped()).stdout(Stdio::piped());
+    let mut scheduler = Scheduler(command.spawn().map_err(&failed)?);
+    let (mut output, (send, line)) =
+        (BufReader::new(scheduler.0.stdout.take().expect("it is piped")), mpsc::channel());
+    let read = move || send.send(output.by_ref().lines().next());
+    std::thread::Builder::new().spawn(read).map_err(&failed)?;
+    let mut is_told = false;
+    let line = loop {
+        match line.recv_timeout(Duration::from_millis(50)) {
+            Err(RecvTimeoutError::Timeout) if interrupts.received() && !is_told => {
+                is_told =
+                    scheduler.0.stdin.as_ref().is_some_and(|mut input| input.write(&[0]).is_ok());
+            }
+            Err(RecvTimeoutError::Timeout) => {}
+            line => break line.ok().flatten().and_then(Result::ok).unwrap_or_default(),
+        }
+    };
+    // Messages name files by their paths in the guest.
+    let path = serde_json::json!(dir.path().to_string_lossy()).to_string();
+    let ended: Result<Ended, String> =
+        serde_json::from_str(&line.replace(DIR, &path[1..path.len() - 1])).map_err(|_| {
+            failed(io::Error::other(
+                "it has ended without a result; please report the message above",
+            ))
+        })?;
+    Ok((scheduler, ended.map_err(Error::Unscheduled)?))
+}
+
+fn trace_file(own: &Determinism, dir: &RunDir) -> Option<std::path::PathBuf> {
+    own.trace
+        .clone()
+        .map(|file| if file.as_os_str().is_empty() { dir.path().join("calls.txt") } else { file })
+}
+
+fn calls(summary: &Summary, real_s: f64, earlier: Option<&Calls>) -> Calls {
+    let hash = format!("{:016x}", summary.hash);
+    Calls {
+        calls: summary.calls,
+        virtual_s: summary.virtual_ns as f64 / 1e9,
+        real_s,
+        caveats: summary.caveats.clone(),
+        repeated: earlier.map(|it| (it.calls, &it.hash) == (summary.calls, &hash)),
+        hash,
+        difference: summary.difference.clone(),
+        programs: inputs::programs(&summary.programs),
+        environment: inputs::environment_hashes(),
+    }
+}
+
+/// The lines about determinism in the output of a run.
+fn lines_of(calls: &Calls, cause: Option<&str>, own: &Determinism, dir: &RunDir) -> String {
+    let Calls { calls: count, hash, virtual_s, real_s, .. } = calls;
+    let mut lines = vec![format!(
+        "deterministic: {virtual_s:.1} virtual s in {real_s:.1} s · {count} calls · hash {hash}"
+    )];
+    lines.extend(own.repeats.as_ref().map(|_| match (calls.repeated, &calls.difference) {
+        (Some(true), _) => String::from("repeated exactly"),
+        (Some(false), Some(call)) => difference(call, cause),
+        (Some(false), None) => {
+            String::from("not repeated: the hash differs from that of the earlier run")
+        }
+        (None, _) => String::from("not compared: the earlier run has no record of its calls"),
+    }));
+    let original = own.repeats.as_ref().filter(|_| calls.repeated == Some(false));
+    lines.extend(original.map(|dir| format!("the original run: {}", dir.display())));
+    lines.extend(calls.caveats.iter().map(|caveat| format!("may not repeat: {caveat}")));
+    lines.extend(own.stop_at.map(|time| {
+        let time = time.as_secs_f64();
+        format!("not stopped: the run ended before {time:.3} s; take a time from its history")
+    }));
+    lines.extend(trace_file(own, dir).map(|file| format!("calls: {}", file.display())));
+    lines.iter().map(|line| format!("  {line}\n")).collect()
+}
+
+/// Names the first call that differs, with its likely cause.
+fn difference(call: &str, cause: Option<&str>) -> String {
+    let cause = cause.unwrap_or("a program has read something that differs, such as a file outside its node; --trace-calls shows the calls before this one");
+    format!("not repeated: the first difference is {call}\n    {cause}")
+}

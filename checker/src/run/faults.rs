@@ -1,0 +1,138 @@
+//! Records the events of the nemesis in the history.
+
+use std::collections::BTreeMap;
+
+use quorate_client::wire::NodeId;
+
+use crate::faults::{Blocked, Event, EventKind, Schedule};
+use crate::load::{FaultRecord, Recorder};
+use crate::proxy::{Link, Triggered};
+use crate::verdict::coverage::{Evidence, Injected};
+
+/// The faults of a run so far.
+pub(crate) struct Faults {
+    /// The members of each replication group.
+    groups: Vec<Vec<NodeId>>,
+    /// Whether a quorum is a majority, and not all members.
+    survives_minority: bool,
+    /// The number that the recorder gave to each fault, by step of the schedule.
+    numbers: BTreeMap<usize, usize>,
+    /// The nodes and links that each active fault blocks, by step of the schedule.
+    active: BTreeMap<usize, Blocked>,
+    /// The faults by their numbers, without their records.
+    injected: Vec<Injected>,
+    /// See [`Faults::take_outage`].
+    has_outage: bool,
+}
+
+impl Faults {
+    /// Creates the record of a run without faults so far. `groups`: the members of each replication
+    /// group. `survives_minority`: whether a majority of them suffices for writes.
+    pub fn new(groups: Vec<Vec<NodeId>>, survives_minority: bool) -> Faults {
+        let (numbers, active, injected, has_outage) = Default::default();
+        Faults { groups, survives_minority, numbers, active, injected, has_outage }
+    }
+
+    /// What has happened so far. `recorder`: the one that received the events.
+    pub fn evidence(&self, recorder: &Recorder, are_links_unused: bool) -> Evidence {
+        let faults = self.injected.iter().zip(recorder.fault_records());
+        let faults = faults.map(|(one, record)| Injected { record, ..one.clone() }).collect();
+        Evidence { ok: recorder.totals().ok, are_links_unused, faults }
+    }
+
+    /// Whether a fault has blocked a node or a link since the last call.
+    pub fn take_outage(&mut self) -> bool {
+        std::mem::take(&mut self.has_outage)
+    }
+
+    /// Records an event of `schedule` in the history that `to` writes.
+    pub fn take(&mut self, Event { step, kind, .. }: Event, schedule: &Schedule, to: &Recorder) {
+        let fault = &schedule.steps[step].fault;
+        match kind {
+            EventKind::Started { nodes, links, leader } => {
+                let mut text = format!("{fault}: {}", super::cuts::targets(fault, &nodes, &links));
+                if let Some(leader) = leader {
+                    text = format!("{text}, n{} leads", leader.0);
+                }
+                let blocked = fault.blocks(nodes, links);
+                self.has_outage |= !blocked.nodes.is_empty() || !blocked.links.is_empty();
+                self.active.insert(step, blocked);
+                let has_quorum = self.has_quorum();
+                let number = to.start_fault(fault.kind(), text.clone(), has_quorum);
+                self.numbers.insert(step, number);
+                self.injected.push(Injected {
+                    fault: fault.clone(),
+                    record: FaultRecord::new(fault.kind(), text, 0),
+                    found_leader: leader.is_some(),
+                    ok_at_start: to.totals().ok,
+                    ok_at_end: None,
+                });
+            }
+            EventKind::TookEffect => to.note(&format!("took effect: {fault}")),
+            EventKind::Triggered(Triggered::Accepted) => {
+                to.note("the voters accepted entries from the old leader, which is now cut off");
+            }
+            EventKind::Triggered(Triggered::Promised { candidate, voters }) => {
+                let voters: Vec<String> =
+                    voters.iter().map(|node| format!("n{}", node.0)).collect();
+                let (voters, candidate) = (voters.join(" and "), candidate.0);
+                to.note(&format!("killed {voters} after their promise to n{candidate}"));
+            }
+            EventKind::Healed { affected } => {
+                self.active.remove(&step);
+                let has_quorum = self.has_quorum();
+                let number = self.numbers[&step];
+                to.fault_healed(number, affected, has_quorum);
+                self.injected[number].ok_at_end = Some(to.totals().ok);
+            }
+        }
+    }
+
+    /// Whether each replication group has a member that reaches a quorum of the group.
+    fn has_quorum(&self) -> bool {
+        self.groups.iter().all(|members| {
+            let quorum = if self.survives_minority { members.len() / 2 + 1 } else { members.len() };
+            has_quorum(members, quorum, &self.active)
+        })
+    }
+}
+
+/// Whether some member reaches `quorum` members, itself included, in both directions. `active`: the
+/// nodes and links that each active fault blocks.
+fn has_quorum(members: &[NodeId], quorum: usize, active: &BTreeMap<usize, Blocked>) -> bool {
+    let works = |node: NodeId| !active.values().any(|blocked| blocked.nodes.contains(&node));
+    let passes =
+        |from, to| !active.values().any(|blocked| blocked.links.contains(&Link::between(from, to)));
+    members.iter().any(|&one| {
+        let reaches = |&&other: &&NodeId| works(other) && passes(one, other) && passes(other, one);
+        works(one) && members.iter().filter(reaches).count() >= quorum
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::faults::Fault;
+
+    #[test]
+    fn quorum_needs_working_nodes_and_links_in_both_directions() {
+        let all: Vec<NodeId> = (1..=3).map(NodeId).collect();
+        let link = |from, to| Link::between(NodeId(from), NodeId(to));
+        let [ring, kill]: [Fault; 2] =
+            serde_json::from_str(r#"[{"partition":"majorities-ring"},{"kill":"one"}]"#)
+                .expect("two faults");
+        let cut = |links: &[Link]| ring.blocks(all.clone(), links.to_vec());
+        let kill = |count: usize| kill.blocks(all[..count].to_vec(), vec![]);
+        let of =
+            |blocked: Vec<Blocked>| has_quorum(&all, 2, &blocked.into_iter().enumerate().collect());
+        assert!(of(vec![]));
+        assert!(of(vec![cut(&[link(1, 2), link(1, 3)])]), "2 and 3 are a quorum");
+        assert!(of(vec![cut(&[link(1, 2), link(2, 3)])]), "1 and 3 are a quorum");
+        assert!(!of(vec![cut(&[link(1, 2), link(2, 3), link(3, 1)])]), "a ring of one-way links");
+        assert!(of(vec![kill(1)]));
+        assert!(!of(vec![kill(2)]));
+        assert!(!of(vec![kill(1), cut(&[link(2, 3)])]), "each fault alone would leave a quorum");
+        let four: Vec<NodeId> = (1..=4).map(NodeId).collect();
+        assert!(!has_quorum(&four, 3, &BTreeMap::from([(0, kill(2))])), "half is not a quorum");
+    }
+}

@@ -1,0 +1,149 @@
+//! Records which nodes claim to lead: reads the status of every node ten times a second and writes
+//! changes.
+//!
+//! ```text
+//! {"time":52169000,"node":1,"group":0,"leads":true,"ballot":"b1.1p3"}    the new claim of the node
+//! {"time":1375526000,"node":2,"answers":false}                           the node does not reply
+//! ```
+//! Times are nanoseconds from the start of the run to the reply. Two nodes may claim to lead at the
+//! same time without a violation, because a leader may not yet know that it was replaced.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{self, Write};
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread::{self, JoinHandle};
+use std::time::{Duration, Instant};
+
+use quorate_client::wire::NodeId;
+use serde_json::json;
+
+use crate::nodes::{Nodes, Replica, StatusReader};
+
+/// Interval between two status requests to a node.
+const LOOK: Duration = Duration::from_millis(100);
+/// The same in virtual time. At a low rate, these requests would be half of the work of a run.
+const LOOK_SCHEDULED: Duration = Duration::from_millis(300);
+
+/// Observes the nodes until it is finished or dropped.
+pub(crate) struct Observer {
+    is_over: Arc<AtomicBool>,
+    /// One thread per node, because a paused node must not delay the others.
+    threads: Vec<JoinHandle<io::Result<()>>>,
+}
+
+impl Observer {
+    /// Starts to record the claims of `nodes` in `file`. `started`: the start of the run. Fails if
+    /// the file, a socket or a thread cannot be created.
+    pub fn start(nodes: &Nodes, started: Instant, file: &Path) -> io::Result<Observer> {
+        let file = Arc::new(File::create(file)?);
+        let mut observer = Observer { is_over: Arc::default(), threads: Vec::new() };
+        for id in nodes.ids() {
+            let (status, file) = (nodes.system().status_reader()?, file.clone());
+            let is_over = observer.is_over.clone();
+            let watch = move || watch(id, status, started, &file, &is_over);
+            observer.threads.push(thread::Builder::new().spawn(watch)?);
+        }
+        Ok(observer)
+    }
+
+    /// Stops the observation. Fails if a change could not be written to the file.
+    pub fn finish(mut self) -> io::Result<()> {
+        self.is_over.store(true, Ordering::Relaxed);
+        let join = |thread: JoinHandle<_>| thread.join().expect("observers do not panic");
+        self.threads.drain(..).try_for_each(join)
+    }
+}
+
+impl Drop for Observer {
+    fn drop(&mut self) {
+        self.is_over.store(true, Ordering::Relaxed);
+    }
+}
+
+fn watch(
+    id: NodeId,
+    mut status: StatusReader,
+    started: Instant,
+    file: &File,
+    is_over: &AtomicBool,
+) -> io::Result<()> {
+    let mut known = Known::default();
+    let look = if quorate_scheduler::guest::is_scheduled() { LOOK_SCHEDULED } else { LOOK };
+    while !is_over.load(Ordering::Relaxed) {
+        let requested = Instant::now();
+        let reply = status(id);
+        let time = started.elapsed().as_nanos() as u64;
+        let lines = known.update(id, time, reply);
+        if !lines.is_empty() {
+            // One write, so that lines of different threads do not mix.
+            (&*file).write_all(lines.as_bytes())?;
+        }
+        thread::sleep(look.saturating_sub(requested.elapsed()));
+    }
+    Ok(())
+}
+
+/// The last known state of a node.
+#[derive(Default)]
+struct Known {
+    /// Whether the node claims to lead, and its ballot, by group.
+    groups: BTreeMap<u64, (bool, String)>,
+    is_silent: bool,
+}
+
+impl Known {
+    /// Updates the state and returns a line for each change.
+    fn update(&mut self, id: NodeId, time: u64, reply: Option<Vec<Replica>>) -> String {
+        let (node, mut lines) = (id.0, String::new());
+        let Some(replicas) = reply else {
+            if !self.is_silent {
+                lines = format!(r#"{{"time":{time},"node":{node},"answers":false}}"#) + "\n";
+            }
+            // After a silence, the next reply is written completely.
+            *self = Known { is_silent: true, ..Known::default() };
+            return lines;
+        };
+        self.is_silent = false;
+        for Replica { group, leads, ballot, .. } in replicas {
+            let claim = (leads, ballot);
+            if self.groups.get(&group) == Some(&claim) {
+                continue;
+            }
+            let ballot = json!(claim.1);
+            lines += &format!(
+                r#"{{"time":{time},"node":{node},"group":{group},"leads":{leads},"ballot":{ballot}}}"#
+            );
+            lines.push('\n');
+            self.groups.insert(group, claim);
+        }
+        lines
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_changes_are_written_and_everything_after_a_silence() {
+        let mut known = Known::default();
+        let mut update = |time, claim: Option<(bool, &str)>| {
+            let replica = |(leads, ballot): (bool, &str)| {
+                let ballot = ballot.to_string();
+                vec![Replica { group: 0, leads, votes: true, ballot, applied: time, digest: None }]
+            };
+            known.update(NodeId(2), time, claim.map(replica))
+        };
+        let leads = "{\"time\":1,\"node\":2,\"group\":0,\"leads\":true,\"ballot\":\"b1.2\"}\n";
+        assert_eq!(update(1, Some((true, "b1.2"))), leads);
+        assert_eq!(update(2, Some((true, "b1.2"))), "");
+        assert!(update(3, Some((false, "b1.2"))).contains("\"leads\":false"));
+        assert!(update(4, Some((false, "b2.1"))).contains("\"ballot\":\"b2.1\""));
+        assert_eq!(update(5, None), "{\"time\":5,\"node\":2,\"answers\":false}\n");
+        assert_eq!(update(6, None), "");
+        assert!(update(7, Some((false, "b2.1"))).contains("\"time\":7"));
+    }
+}

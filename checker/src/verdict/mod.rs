@@ -1,0 +1,68 @@
+//! Verdicts and exit codes.
+
+use serde::{Deserialize, Serialize};
+
+pub(crate) mod client_mistakes;
+pub(crate) mod coverage;
+pub(crate) mod observation;
+pub(crate) mod outcome;
+
+pub use quorate_terminal::BAD_ARGUMENTS;
+
+/// The program or the machine failed.
+pub const CHECKER_FAILED: u8 = 255;
+
+/// The verdict on a file or a run, from the best to the worst. Several files or runs together have
+/// the worst of their verdicts.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Verdict {
+    /// Some legal order explains all results, or the transactions are possible at the requested
+    /// level.
+    Valid,
+    /// The file or run proves nothing: too few operations succeeded, or a fault had no effect.
+    Vacuous,
+    /// Some part was not decided within the bounds, and no part is invalid.
+    Unknown,
+    /// A file cannot be read or is not a history, or the file for the proofs cannot be created.
+    Unreadable,
+    /// A node ended unexpectedly, the system did not recover from faults, or the run did not end.
+    Crashed,
+    /// No legal order explains the results, or replicas differ.
+    Invalid,
+    /// The proof of a verdict is wrong, which is a bug of the checker.
+    Unproven,
+}
+
+impl Verdict {
+    pub(crate) const ALL: [Verdict; 7] = {
+        use Verdict::{Crashed, Invalid, Unknown, Unproven, Unreadable, Vacuous, Valid};
+        [Valid, Vacuous, Unknown, Unreadable, Crashed, Invalid, Unproven]
+    };
+
+    /// The exit code of this verdict.
+    pub fn code(self) -> u8 {
+        match self {
+            Verdict::Valid => 0,
+            Verdict::Invalid => 1,
+            Verdict::Unknown => 2,
+            Verdict::Vacuous => 3,
+            Verdict::Unreadable => BAD_ARGUMENTS,
+            Verdict::Crashed => 4,
+            Verdict::Unproven => CHECKER_FAILED,
+        }
+    }
+
+    /// The name of this verdict, which is also its form in JSON.
+    pub fn name(self) -> &'static str {
+        match self {
+            Verdict::Valid => "valid",
+            Verdict::Vacuous => "vacuous",
+            Verdict::Unknown => "unknown",
+            Verdict::Unreadable => "unreadable",
+            Verdict::Crashed => "crashed",
+            Verdict::Invalid => "invalid",
+            Verdict::Unproven => "unproven",
+        }
+    }
+}
