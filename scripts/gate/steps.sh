@@ -102,9 +102,6 @@ simulate_twice() { # simulate_twice SEEDS AGAIN: another process takes the same 
 
 side_by_side() { # side_by_side WAITING COMPUTING: after the build, runs the two functions at once
     [ ! -e "$logs/failed" ] || finish
-    # Some containers refuse namespaces.
-    "$programs/checker" doctor >/dev/null 2>&1 ||
-        echo "skipped: systems in a sandbox (checker doctor names the remedy)" >>"$logs/skipped"
     # Commands in the background would ignore SIGINT, which some tests send to their programs.
     trap 'exit 130' INT
     (

@@ -21,6 +21,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{env, fs, thread};
 
+#[path = "../shared/machine.rs"]
+mod machine;
 mod matching;
 mod needs;
 mod network;

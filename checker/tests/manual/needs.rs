@@ -1,9 +1,9 @@
 //! Finds out whether this machine can run a step. No test here uses our programs, so that a bug in
 //! them cannot switch a page off.
 
-use std::fs::File;
 use std::process::{Command, Stdio};
 
+use crate::machine::{self, Feature};
 use crate::network;
 use crate::page::{Action, Step};
 
@@ -13,15 +13,19 @@ const PROGRAMS: [&str; 3] = ["python3", "jq", "curl"];
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Need {
     Namespaces,
-    Device(&'static str),
+    Feature(Feature),
     Program(&'static str),
 }
 
 /// Names something that `step` needs and this machine lacks.
 pub fn lacked(step: &Step) -> Option<&'static str> {
     needs(&step.action).into_iter().find_map(|need| match need {
-        Need::Namespaces => (!network::is_available()).then_some("user and network namespaces"),
-        Need::Device(path) => File::options().read(true).write(true).open(path).err().map(|_| path),
+        Need::Namespaces => {
+            // The second call fails the test if a sandbox is required.
+            let is_available = network::is_available() || machine::has(Feature::Sandbox);
+            (!is_available).then_some("user and network namespaces")
+        }
+        Need::Feature(feature) => (!machine::has(feature)).then_some("a feature of Linux"),
         Need::Program(name) => {
             let status = Command::new(name).arg("--version").stdout(Stdio::null()).status();
             (!status.is_ok_and(|status| status.success())).then_some(name)
@@ -44,8 +48,9 @@ fn needs(action: &Action) -> Vec<Need> {
     let has_ports = has(&["&", "quorate-node", "kv", "curl"]);
     let needs = [
         (has_ports || has_hosts, Need::Namespaces),
-        (has_hosts, Need::Device("/dev/net/tun")),
-        (has_disks, Need::Device("/dev/fuse")),
+        (has_hosts, Need::Feature(Feature::Sandbox)),
+        (has_disks, Need::Feature(Feature::Disk)),
+        (has(&["--deterministic"]), Need::Feature(Feature::Scheduler)),
     ];
     let programs = PROGRAMS.map(|name| (words.contains(&name), Need::Program(name)));
     needs
@@ -61,7 +66,7 @@ mod tests {
     #[test]
     fn needs_follow_from_the_words_of_a_command() {
         let of = |command: &str| needs(&Action::Run { command: command.into(), expected: vec![] });
-        let (tun, fuse) = (Need::Device("/dev/net/tun"), Need::Device("/dev/fuse"));
+        let (tun, fuse) = (Need::Feature(Feature::Sandbox), Need::Feature(Feature::Disk));
         assert_eq!(of("checker run --nemesis kill 2>&1 && checker verify kv.jsonl"), []);
         assert_eq!(of("server --port 1 &"), [Need::Namespaces]);
         assert_eq!(of("echo $(kv get a) | jq ."), [Need::Namespaces, Need::Program("jq")]);

@@ -7,6 +7,7 @@ use std::process::{Command, Output};
 
 use tempfile::TempDir;
 
+use super::machine::{self, Feature};
 use super::{read_json, text, write_script};
 
 const SMALL: &str = "--nodes 2 --concurrency 2 --keys 2 --rate 50 --time-limit 2 --seed 1";
@@ -25,16 +26,7 @@ impl Project {
         let parent = tempfile::tempdir().expect("a directory");
         let dir = parent.path().join("Ada's project");
         fs::create_dir(&dir).expect("ours");
-        let python =
-            Command::new("python3").args(["-c", "import sys; print(sys.executable)"]).output();
-        let doctor = Command::new(env!("CARGO_BIN_EXE_checker")).arg("doctor").output();
-        let Some(python) = python.ok().filter(|_| doctor.expect("it was built").status.success())
-        else {
-            eprintln!("skipped: needs python3 and a sandbox");
-            return None;
-        };
-        // A wrapper in the place of Python would take longer than the run.
-        let python = PathBuf::from(text(&python).trim());
+        let python = PathBuf::from(super::systems::python(&dir)?);
         let path = format!("{}:/usr/bin:/bin", python.parent().expect("a file").display());
         fs::write(dir.join("toy.py"), include_str!("maelstrom_toy.py")).expect("ours");
         write_script(&dir.join("my node"), r#"exec python3 "${0%/*}/toy.py" "$@""#);
@@ -69,8 +61,7 @@ fn quorate_etcd_keeps_watches_and_locks_under_the_faults_of_quorate() {
         let mut command = Command::new(env!("CARGO_BIN_EXE_checker"));
         command.current_dir(dir.path()).args(line.split(' ')).output().expect("it was built")
     };
-    if !checker("doctor").status.success() {
-        eprintln!("skipped: a run of quorate-etcd, which needs a sandbox");
+    if !machine::has(Feature::Sandbox) {
         return;
     }
     let options = "--nemesis kill --time-limit 2 --rate 100 --keys 2 --seed 1";
@@ -78,11 +69,7 @@ fn quorate_etcd_keeps_watches_and_locks_under_the_faults_of_quorate() {
     assert_ends(&checker("verify store/latest"), 0, ", progress: ");
     let report = fs::read_to_string(dir.path().join("store/latest/report.html")).expect("a report");
     assert!(report.contains("<td>watch</td>"));
-    let has_clocks = checker::cluster::clocks::Library::find().is_some();
-    if !has_clocks {
-        eprintln!("skipped: the clocks of quorate-etcd, which need faketime");
-    }
-    let kinds = if has_clocks { "member,clock" } else { "member" };
+    let kinds = if super::clocks::has_faketime() { "member,clock" } else { "member" };
     let options = format!("--nemesis {kinds} --time-limit 2 --rate 100 --keys 2 --seed 1");
     assert_ends(&checker(&format!("run quorate-etcd --workload lock {options}")), 0, "valid · ");
 }

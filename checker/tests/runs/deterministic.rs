@@ -6,19 +6,14 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+use super::machine::{self, Feature};
 use super::{forgetful_node, node, pretender, read_json, run_with, text};
 
 const SHORT: &str = "--deterministic --seed 5 --rate 30 --keys 2 --time-limit 2 --nemesis kill --nemesis-interval 1";
 
 /// A store, if this machine allows deterministic runs.
 pub fn store() -> Option<tempfile::TempDir> {
-    let doctor =
-        text(&Command::new(env!("CARGO_BIN_EXE_checker")).arg("doctor").output().expect("it runs"));
-    let works = doctor.contains("works    runs that repeat exactly");
-    if !works {
-        eprintln!("left out: needs ptrace and a sandbox\n{doctor}");
-    }
-    works.then(|| tempfile::tempdir().expect("a directory"))
+    machine::has(Feature::Scheduler).then(|| tempfile::tempdir().expect("a directory"))
 }
 
 /// Asserts the exit code of a run. Returns its output and its directory.

@@ -8,6 +8,7 @@ use std::process::Command;
 use serde_json::{Value as Json, json};
 use tempfile::TempDir;
 
+use super::machine::{self, Feature};
 use super::{read_json, recorded_run, recorded_test, text};
 
 const CHECKER: &str = env!("CARGO_BIN_EXE_checker");
@@ -35,18 +36,11 @@ impl Toy {
     /// `fields`: more lines of the description. Returns `None` if this machine lacks something.
     fn new(fields: &str) -> Option<Toy> {
         super::turns::wait_for_turn();
-        let doctor = text(&Command::new(CHECKER).arg("doctor").output().expect("it was built"));
-        let has_all = ["power losses", "sync and syncfs", "their time of day"]
-            .iter()
-            .all(|feature| doctor.contains(&format!("works    {feature}")));
-        let path =
-            Command::new("python3").args(["-c", "import sys; print(sys.executable)"]).output();
-        let Some(python) = path.ok().filter(|_| has_all) else {
-            eprintln!("skipped: needs python3, disks, clocks and seccomp\n{doctor}");
+        if ![Feature::Disk, Feature::Seccomp, Feature::TimeOfDay].into_iter().all(machine::has) {
             return None;
-        };
-        let (dir, python) = (tempfile::tempdir().expect("a directory"), text(&python));
-        let python = python.trim().to_string();
+        }
+        let dir = tempfile::tempdir().expect("a directory");
+        let python = super::systems::python(dir.path())?;
         let description = format!(
             r#"run = "exec {python} -IS {{{{here | quote}}}}/store.py {{{{set.mode}}}}"
             client = ["{python}", "-IS", "store.py", "client"]

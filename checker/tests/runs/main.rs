@@ -18,7 +18,10 @@ mod coverage;
 mod descriptions;
 mod deterministic;
 mod disks;
+mod doctor;
 mod interrupts;
+#[path = "../shared/machine.rs"]
+mod machine;
 mod maelstrom;
 mod members;
 mod releases;

@@ -7,6 +7,7 @@ use std::process::{Command, Output};
 
 use serde_json::{Value as Json, json};
 
+use super::machine::{self, Feature};
 use super::{eventually, processes_of, read_json, recorded_run, text, write_script};
 
 /// A store on one node. It saves each value before it replies, in the data directory of the node.
@@ -163,13 +164,17 @@ fn checker(dir: &Path, line: &str) -> Output {
 /// The path of Python, or `None` if this machine lacks it or a sandbox. A wrapper in its place
 /// would start more slowly than faults are healed.
 pub fn python(dir: &Path) -> Option<String> {
-    let python = Command::new("python3").args(["-c", "import sys; print(sys.executable)"]).output();
-    let doctor = checker(dir, "doctor");
-    let python = python.ok().filter(|_| doctor.status.success());
-    if python.is_none() {
-        eprintln!("left out: needs python3 and a sandbox\n{}", text(&doctor));
+    super::turns::wait_for_turn();
+    if !machine::has(Feature::Sandbox) {
+        return None;
     }
-    python.map(|python| text(&python).trim().to_string())
+    let mut python = Command::new("python3");
+    python.current_dir(dir).args(["-c", "import sys; print(sys.executable)"]);
+    let Ok(output) = python.output() else {
+        eprintln!("left out: needs python3");
+        return None;
+    };
+    Some(text(&output).trim().to_string())
 }
 
 /// Writes the description of a new system with one node, and its program. `start`: its command.
@@ -322,14 +327,10 @@ fn killed_checker_leaves_only_its_store() {
     }
 }
 
-/// The output of `checker doctor` says whether nodes can lose power.
-pub fn has_disks(dir: &Path) -> bool {
-    let doctor = text(&checker(dir, "doctor"));
-    let has_disks = doctor.contains("works    power losses");
-    if !has_disks {
-        eprintln!("left out: needs /dev/fuse\n{doctor}");
-    }
-    has_disks
+/// Whether nodes can lose power.
+pub fn has_disks(_: &Path) -> bool {
+    super::turns::wait_for_turn();
+    machine::has(Feature::Disk)
 }
 
 #[test]
