@@ -4,8 +4,11 @@
 //! cargo build --release --example maelstrom-node
 //! checker maelstrom test -w broadcast --bin target/release/examples/maelstrom-node broadcast
 //! ```
-//! Its first argument is the workload. Further ones are the names of bugs, or `durable`, which keeps the
-//! gossip in a file.
+//! Its first argument is the workload. Further ones are the names of bugs, or of these correct variants:
+//! - `durable` keeps the gossip in a file.
+//! - `sessions` gives a repeated `msg_id` of a client its first reply again, as Raft's sessions do.
+//! - `prefetches` lets a poll return only the messages that existed at the client's previous poll.
+//! - `first-serves` leaves the clients of all nodes but the first without a reply.
 
 use std::io;
 use std::sync::mpsc::{self, RecvTimeoutError};
@@ -52,6 +55,9 @@ fn main() {
 }
 
 fn handle(node: &mut Node, eventual: &mut Eventual, single: &mut Single, message: &Json) {
+    if node.repeat_reply(message) {
+        return;
+    }
     let body = &message["body"];
     match (body["type"].as_str().unwrap_or_default(), node.workload()) {
         ("init", _) => {
@@ -60,6 +66,10 @@ fn handle(node: &mut Node, eventual: &mut Eventual, single: &mut Single, message
             node.reply(message, json!({}));
         }
         ("topology", _) => node.reply(message, json!({})),
+        _ if node.has("first-serves") && node.ids.first() != Some(&node.id) => {}
+        ("cas", _) if node.has("lacks-cas") => {
+            node.reply(message, json!({ "type": "error", "code": 10, "text": "not supported" }));
+        }
         ("echo", _) if node.has("shouts") => {
             node.reply(message, json!({ "echo": body["echo"].as_str().map(str::to_uppercase) }));
         }

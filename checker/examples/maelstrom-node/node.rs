@@ -1,9 +1,11 @@
 //! The identity of a node, and its output.
 
+use std::collections::HashMap;
 use std::io::{self, Write};
 
 use serde_json::{Value as Json, json};
 
+#[derive(Default)]
 pub struct Node {
     pub id: String,
     /// All nodes; none before `init`.
@@ -11,11 +13,13 @@ pub struct Node {
     arguments: Vec<String>,
     count: u64,
     output: String,
+    /// With `sessions`, the body of each reply, by the sender and the `msg_id` of its request.
+    replies: HashMap<(Json, Json), Json>,
 }
 
 impl Node {
     pub fn new(arguments: Vec<String>) -> Node {
-        Node { id: String::new(), ids: Vec::new(), arguments, count: 0, output: String::new() }
+        Node { arguments, ..Node::default() }
     }
 
     pub fn init(&mut self, body: &Json) {
@@ -50,6 +54,16 @@ impl Node {
         }
         body["in_reply_to"] = request["body"]["msg_id"].clone();
         self.send(request["src"].as_str().expect("a sender"), &body);
+        if self.has("sessions") {
+            self.replies.insert(identity(request), body);
+        }
+    }
+
+    /// Sends the stored reply to a request again. Returns whether there is one.
+    pub fn repeat_reply(&mut self, request: &Json) -> bool {
+        let Some(body) = self.replies.remove(&identity(request)) else { return false };
+        self.reply(request, body);
+        true
     }
 
     /// Prints the messages. Those that are left in a buffer never arrive.
@@ -57,4 +71,8 @@ impl Node {
         let (mut out, output) = (io::stdout(), std::mem::take(&mut self.output));
         out.write_all(output.as_bytes()).and_then(|()| out.flush()).expect("the checker reads");
     }
+}
+
+fn identity(request: &Json) -> (Json, Json) {
+    (request["src"].clone(), request["body"]["msg_id"].clone())
 }

@@ -11,6 +11,8 @@ pub struct Single {
     /// The logs of `kafka`, or the lists of transactions.
     lists: BTreeMap<String, Vec<Json>>,
     committed: BTreeMap<String, u64>,
+    /// With `prefetches`, the length of each log at the previous poll, by client and key.
+    fetched: BTreeMap<(String, String), usize>,
     /// The requests that were passed on, by the id of their copy.
     waiting: BTreeMap<u64, Json>,
 }
@@ -38,7 +40,12 @@ impl Single {
             }
             "poll" => {
                 let poll = |(key, from): (String, u64)| {
-                    let log = self.lists.get(&key).into_iter().flatten().enumerate();
+                    let mut log = self.lists.get(&key).map_or(&[][..], Vec::as_slice);
+                    if node.has("prefetches") {
+                        let reader = (message["src"].to_string(), key.clone());
+                        log = &log[..self.fetched.insert(reader, log.len()).unwrap_or(0)];
+                    }
+                    let log = log.iter().enumerate();
                     let log = log.skip(from as usize + usize::from(node.has("skips")));
                     (key, Json::from_iter(log.map(|entry| json!(entry))))
                 };
@@ -55,7 +62,10 @@ impl Single {
             }
             "list_committed_offsets" => {
                 let keys = body["keys"].as_array().into_iter().flatten().filter_map(Json::as_str);
-                json!({ "offsets": Json::from_iter(keys.filter_map(|key| Some((key, *self.committed.get(key)?)))) })
+                let surplus = if node.has("invents-commits") { 1_000_000 } else { 0 };
+                let offsets =
+                    keys.filter_map(|key| Some((key, self.committed.get(key)? + surplus)));
+                json!({ "offsets": Json::from_iter(offsets) })
             }
             _ => json!({ "txn": self.transact(body["txn"].clone()) }),
         };
