@@ -14,6 +14,7 @@ pub mod guard;
 #[doc(hidden)]
 pub mod internal;
 mod lock;
+mod processes;
 pub mod proxy;
 pub mod sandbox;
 mod scratch;

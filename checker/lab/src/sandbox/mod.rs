@@ -29,6 +29,7 @@ use rustix::thread::{LinkNameSpaceType, UnshareFlags, move_into_link_name_space}
 use quorate_scheduler::guest;
 
 use crate::disk::Disk;
+use crate::processes::{is_stopped, processes_of};
 
 pub(crate) mod clock;
 mod deadlines;
@@ -366,25 +367,6 @@ fn offset_time(pid: Pid, offset_ms: i64) -> io::Result<()> {
 /// whether there was such a process.
 pub fn kill_largest(init: &Child) -> bool {
     Host::largest(init).is_some_and(|pid| kill_process(pid, Signal::KILL).is_ok())
-}
-
-/// Returns all processes in the PID namespace of `init`, except `init`.
-fn processes_of(init: &Child) -> Vec<Pid> {
-    let namespace = |pid: i32| fs::read_link(format!("/proc/{pid}/ns/pid")).ok();
-    let init = init.id() as i32;
-    let Some(of_node) = namespace(init) else { return Vec::new() };
-    let entries = fs::read_dir("/proc").into_iter().flatten().filter_map(Result::ok);
-    let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
-    let ours = pids.filter(|pid| *pid != init && namespace(*pid).as_ref() == Some(&of_node));
-    ours.filter_map(Pid::from_raw).collect()
-}
-
-/// Whether a process is stopped or has ended.
-fn is_stopped(pid: Pid) -> bool {
-    let stat = fs::read_to_string(format!("/proc/{}/stat", pid.as_raw_nonzero()));
-    // The state follows the name, which may contain anything.
-    let state = stat.as_ref().ok().and_then(|stat| stat.rsplit_once(") ")?.1.chars().next());
-    matches!(state, None | Some('T' | 'Z' | 'X'))
 }
 
 #[cfg(test)]

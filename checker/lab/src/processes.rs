@@ -1,0 +1,69 @@
+//! The processes of a node and their states, as `/proc` shows them.
+
+use std::fs;
+use std::path::PathBuf;
+use std::process::Child;
+
+use rustix::process::{Pid, getpid};
+
+/// Returns all processes of a node except `init`, its process 1. That includes the processes in
+/// PID namespaces that the node has created, as a container runtime does.
+pub(crate) fn processes_of(init: &Child) -> Vec<Pid> {
+    let init = Pid::from_child(init);
+    let Some(of_node) = namespace(init) else { return Vec::new() };
+    let of_checker = namespace(getpid());
+
+    // The parent of a process is in the same namespace or in an outer one, even for an orphan.
+    let belongs_to_node = |pid: &Pid| {
+        std::iter::once(*pid)
+            .chain(ancestors(*pid))
+            .map_while(namespace)
+            .take_while(|namespace| Some(namespace) != of_checker.as_ref())
+            .any(|namespace| namespace == of_node)
+    };
+
+    let entries = fs::read_dir("/proc").into_iter().flatten().filter_map(Result::ok);
+    let pids = entries.filter_map(|entry| Pid::from_raw(entry.file_name().to_str()?.parse().ok()?));
+    pids.filter(|pid| *pid != init).filter(belongs_to_node).collect()
+}
+
+/// Whether a process is stopped or has ended.
+pub(crate) fn is_stopped(pid: Pid) -> bool {
+    Stat::of(pid).is_none_or(|stat| matches!(stat.state, 'T' | 'Z' | 'X'))
+}
+
+/// Whether a thread is in an uninterruptible wait, as for a lock of the kernel.
+pub(crate) fn is_blocked(thread: Pid) -> bool {
+    Stat::of(thread).is_none_or(|stat| stat.state == 'D')
+}
+
+/// The first fields of `/proc/PID/stat`.
+struct Stat {
+    state: char,
+    parent: Option<Pid>,
+}
+
+impl Stat {
+    /// `None` if the process has ended.
+    fn of(pid: Pid) -> Option<Stat> {
+        let bytes = fs::read(format!("/proc/{}/stat", pid.as_raw_nonzero())).ok()?;
+        let text = String::from_utf8_lossy(&bytes);
+        // The fields follow the name, which may contain anything.
+        let mut fields = text.rsplit_once(") ")?.1.split(' ');
+        let state = fields.next()?.chars().next()?;
+        let parent = Pid::from_raw(fields.next()?.parse().ok()?);
+        Some(Stat { state, parent })
+    }
+}
+
+/// The parent of a process, then its parent, and so on.
+fn ancestors(mut pid: Pid) -> impl Iterator<Item = Pid> {
+    std::iter::from_fn(move || {
+        pid = Stat::of(pid)?.parent?;
+        Some(pid)
+    })
+}
+
+fn namespace(pid: Pid) -> Option<PathBuf> {
+    fs::read_link(format!("/proc/{}/ns/pid", pid.as_raw_nonzero())).ok()
+}
