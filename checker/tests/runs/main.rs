@@ -19,6 +19,7 @@ mod descriptions;
 mod deterministic;
 mod disks;
 mod doctor;
+mod file_system;
 mod interrupts;
 #[path = "../shared/machine.rs"]
 mod machine;

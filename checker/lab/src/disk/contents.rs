@@ -348,7 +348,7 @@ impl Synced {
 }
 
 /// Returns the numbers of the pages that contain a part of `bytes`.
-fn pages_of(bytes: &Range<u64>) -> Range<u64> {
+pub(super) fn pages_of(bytes: &Range<u64>) -> Range<u64> {
     if bytes.is_empty() { 0..0 } else { bytes.start / PAGE..bytes.end.div_ceil(PAGE) }
 }
 

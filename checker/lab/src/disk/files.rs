@@ -16,6 +16,7 @@ use fastrand::Rng;
 use rustix::fs::FileType;
 use rustix::io::Errno;
 
+use super::cache::CachedPages;
 use super::contents::{Contents, Survivors};
 use super::journal::{Change, Journal, Name, Step};
 use super::loss::{Rules, Undone};
@@ -36,6 +37,7 @@ pub(super) struct Inode {
     /// Number of names of the file.
     pub links: u32,
     pub contents: Contents,
+    pub cached: CachedPages,
     /// The directory above a directory; `None` for the root and for files.
     parent: Option<u64>,
     /// The name that it got last.
@@ -291,6 +293,16 @@ impl Files {
         self.inodes.values_mut().for_each(|inode| inode.contents.sync());
         let durable = self.journal.take_all();
         self.forget(durable);
+    }
+
+    /// Records that Linux has no pages of these files. Returns the inodes of the regular files.
+    pub fn clear_cached(&mut self) -> Vec<u64> {
+        let mut cleared = Vec::new();
+        for inode in self.inodes.values_mut().filter(|inode| inode.kind().is_file()) {
+            inode.cached = CachedPages::default();
+            cleared.push(inode.number);
+        }
+        cleared
     }
 
     /// Whether a sync has failed, and Linux still has its data.

@@ -20,6 +20,7 @@ use super::contents::{PAGE, SECTOR};
 use super::files::{Entry, Files, Inode, now};
 use super::journal::Name;
 
+#[derive(Clone, Copy)]
 pub(super) struct Request<'a> {
     kind: u32,
     id: u64,
@@ -95,14 +96,38 @@ impl<'a> Request<'a> {
         matches!(self.kind, kind::FSYNC | kind::FSYNCDIR)
     }
 
+    /// Whether Linux writes pages that a program has changed through a mapping. The program can
+    /// already read these changes, so the disk must not refuse them.
+    fn is_write_back(&self) -> bool {
+        /// `FUSE_WRITE_CACHE`.
+        const FROM_CACHE: u32 = 1;
+        self.kind == kind::WRITE && u32_at(self.body, 20) & FROM_CACHE != 0
+    }
+
+    /// The positions of the bytes of a read or a write; `None` for other requests.
+    pub fn range(&self) -> Option<Range<u64>> {
+        if !matches!(self.kind, kind::READ | kind::WRITE) || self.is_write_back() {
+            return None;
+        }
+        let start = u64_at(self.body, 8);
+        Some(start..start + u64::from(u32_at(self.body, 16)))
+    }
+
+    /// The positions of the bytes of a write that `reply` refuses, which may be none.
+    pub fn refused(&self, reply: &Result<Vec<u8>, Errno>) -> Range<u64> {
+        match (self.kind, self.range(), reply) {
+            (kind::WRITE, Some(all), Ok(body)) => all.start + u64::from(u32_at(body, 0))..all.end,
+            (kind::WRITE, Some(all), Err(_)) => all,
+            _ => 0..0,
+        }
+    }
+
     /// The call of a program behind the request, if it changes the disk or syncs it.
     pub fn call(&self, files: &Files) -> Option<Call> {
-        /// `FUSE_WRITE_CACHE`: Linux writes the pages of a mapped file, at a time of its own.
-        const FROM_CACHE: u32 = 1;
         let Request { kind, inode, body, .. } = *self;
         let named = |at: usize| files.path_of(&(inode, text(body, at).to_vec()));
         let (verb, path) = match kind {
-            kind::WRITE if u32_at(body, 20) & FROM_CACHE == 0 => (Verb::Write, files.path(inode)),
+            kind::WRITE if !self.is_write_back() => (Verb::Write, files.path(inode)),
             kind::FSYNC | kind::FSYNCDIR => (Verb::Sync, files.path(inode)),
             kind::SETATTR if u32_at(body, 0) & SETS_SIZE != 0 => (Verb::Resize, files.path(inode)),
             kind::FALLOCATE => (Verb::Resize, files.path(inode)),
@@ -130,7 +155,7 @@ impl<'a> Request<'a> {
         Ok(u32s(&[size_bytes as u32, 0]))
     }
 
-    /// Returns a copy of a sync, which needs no body.
+    /// Returns a copy that suffices to reply, and to apply a sync.
     pub fn without_body(&self) -> Request<'static> {
         Request { kind: self.kind, id: self.id, inode: self.inode, body: &[] }
     }
@@ -143,7 +168,7 @@ impl<'a> Request<'a> {
             files.inode(inode).is_ok_and(|file| file.contents.needs_space(bytes))
         };
         match kind {
-            kind::WRITE => needs_space(u32_at(body, 16).into()),
+            kind::WRITE => !self.is_write_back() && needs_space(u32_at(body, 16).into()),
             kind::FALLOCATE => {
                 u32_at(body, 24) & FallocateFlags::PUNCH_HOLE.bits() == 0
                     && needs_space(u64_at(body, 16))
@@ -265,6 +290,17 @@ impl<'a> Request<'a> {
             _ => Err(Errno::NOSYS),
         }
     }
+}
+
+/// Removes pages of a file from the cache of Linux; `None`: all. Waits while a page is locked.
+pub(super) fn invalidate(device: &File, inode: u64, pages: Option<Range<u64>>) {
+    /// `FUSE_NOTIFY_INVAL_INODE`. A size of 0 stands for the rest of the file.
+    const INVALIDATE_INODE: u32 = 2;
+    let pages = pages.unwrap_or(0..0);
+    let body = u64s(&[inode, pages.start * PAGE, (pages.end - pages.start) * PAGE]);
+    let header = [u32s(&[16 + body.len() as u32, INVALIDATE_INODE]), u64s(&[0])].concat();
+    // An error means that Linux does not know the file, and so has none of its pages.
+    let _ = guest::write_freely(device.as_fd(), &[header, body].concat());
 }
 
 /// Applies a `struct fuse_setattr_in`.

@@ -2,10 +2,11 @@
 
 use std::fs::File;
 use std::io;
+use std::ops::Range;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, MutexGuard, PoisonError};
-use std::thread;
+use std::thread::{self, Scope};
 use std::time::Duration;
 
 use quorate_scheduler::guest;
@@ -15,7 +16,7 @@ use rustix::io::Errno;
 use super::calls::{Call, Verb};
 use super::protocol::{REQUEST_BYTES_MAX, Request};
 use super::trap::{Caught, Effect};
-use super::{DiskFault, Shared, State};
+use super::{DiskFault, Shared, State, cache};
 use crate::lock::lock;
 
 /// Additional time of each sync on a slow disk, such as a busy hard disk.
@@ -64,25 +65,66 @@ impl Mount {
     }
 
     /// Handles requests until the disk is unmounted everywhere.
-    pub(super) fn serve(&self, device: &File) {
+    pub(super) fn serve(&self, device: &Arc<File>) {
         let mut buffer = vec![0; REQUEST_BYTES_MAX];
         thread::scope(|scope| {
             while let Ok(request) = Request::receive(device, &mut buffer) {
-                if let Some(reply) = self.start(&request).transpose() {
-                    request.reply(device, reply);
-                    continue;
-                }
-                let sync = request.without_body();
-                // Other requests do not wait for a slow sync.
-                let delayed = thread::Builder::new().spawn_scoped(scope, move || {
-                    thread::sleep(SLOW_SYNC);
-                    sync.reply(device, self.state().and_then(|mut state| state.apply(&sync)));
-                });
-                if delayed.is_err() {
-                    request.reply(device, self.state().and_then(|mut state| state.apply(&request)));
+                match self.start(&request).transpose() {
+                    Some(reply) => self.reply(scope, device, &request, reply),
+                    None => self.sync_slowly(scope, device, request.without_body()),
                 }
             }
         });
+    }
+
+    /// Sends a reply. If it refuses bytes of a write, first removes them from the [`cache`].
+    fn reply<'scope>(
+        &self,
+        scope: &'scope Scope<'scope, '_>,
+        device: &'scope Arc<File>,
+        request: &Request<'_>,
+        reply: Reply,
+    ) {
+        let Some(stale) = self.update_cached(request, &reply) else {
+            return request.reply(device, reply);
+        };
+
+        let write = request.without_body();
+        let delayed_reply = reply.clone();
+        let delayed = thread::Builder::new().spawn_scoped(scope, move || {
+            cache::invalidate_during_write(device, write.inode, stale);
+            write.reply(device, delayed_reply);
+        });
+        if delayed.is_err() {
+            request.reply(device, reply);
+        }
+    }
+
+    /// Records the pages that a request brings into the cache. Returns those with refused bytes.
+    fn update_cached(&self, request: &Request<'_>, reply: &Reply) -> Option<Range<u64>> {
+        let bytes = request.range()?;
+        let mut state = self.state().ok()?;
+        let cached = &mut state.files.inode_mut(request.inode).ok()?.cached;
+        cached.add(bytes);
+        cached.take_stale(request.refused(reply))
+    }
+
+    /// Applies a sync after a delay, for which other requests do not wait.
+    fn sync_slowly<'scope>(
+        &'scope self,
+        scope: &'scope Scope<'scope, '_>,
+        device: &'scope File,
+        sync: Request<'static>,
+    ) {
+        let finish =
+            move || sync.reply(device, self.state().and_then(|mut state| state.apply(&sync)));
+        let delayed = thread::Builder::new().spawn_scoped(scope, move || {
+            thread::sleep(SLOW_SYNC);
+            finish();
+        });
+        if delayed.is_err() {
+            finish();
+        }
     }
 
     /// Returns the reply to a request, or `None` for a slow sync. In a deterministic run, the disk always

@@ -1,0 +1,71 @@
+//! The simulated disk against a real file system, and against the page cache of Linux.
+
+use super::descriptions::Project;
+use super::machine::{self, Feature};
+
+const LOAD: &str = "run db.toml --rate 40 --keys 1 --concurrency 2 --seed 1 --nemesis-interval 0.5";
+
+/// The seed of the calls of the Python programs.
+fn seed() -> String {
+    let seed = std::env::var("SEED").unwrap_or_else(|_| String::from("1"));
+    println!("SEED={seed}");
+    seed
+}
+
+/// `mode`: that of `cache_probe.py`.
+fn project(mode: &str, fields: &str) -> Option<Project> {
+    if !machine::has(Feature::Disk) {
+        return None;
+    }
+    let project = Project::new()?;
+    project.write("cache_probe.py", include_str!("descriptions/cache_probe.py"));
+    project.write("random_calls.py", include_str!("descriptions/random_calls.py"));
+    let store = format!("store = ['PYTHON', '-S', 'cache_probe.py', '{mode}', '{}']", seed());
+    project.describe(&[&store, "operations = ['read', 'write']", fields]);
+    Some(project)
+}
+
+/// Asserts that cache and disk never differ in a run, and that each of `events` has happened.
+fn assert_agreement(project: &Project, options: &str, events: &[&str]) {
+    let (_, output) = project.checker(&format!("{LOAD} {options}"));
+    let log = project.read("store/latest/nodes/1/node.log");
+    assert!(log.lines().all(|line| line.contains("agree after")), "{output}\n{log}");
+    for event in events {
+        assert!(log.contains(event), "no {event}: {output}\n{log}");
+    }
+}
+
+#[test]
+fn random_calls_have_the_results_of_a_real_file_system() {
+    let setup = format!("setup = 'PYTHON {{{{here | quote}}}}/random_calls.py {} 4000'", seed());
+    let Some(project) = project("idle", &setup) else { return };
+    let (_, output) = project.checker(&format!("{LOAD} --nemesis none --time-limit 1"));
+    assert!(output.contains("operations succeeded"), "{output}");
+}
+
+#[test]
+fn cache_and_disk_agree_after_each_error_in_real_time() {
+    let Some(project) = project("errors", "") else { return };
+    assert_agreement(&project, "--nemesis disk-full,disk-error --time-limit 3", &["write"]);
+}
+
+#[test]
+fn cache_and_disk_agree_after_each_error_in_virtual_time() {
+    if !machine::has(Feature::Scheduler) {
+        return;
+    }
+    let Some(project) = project("errors", "") else { return };
+    let options = "--deterministic --nemesis disk-error --time-limit 12";
+    assert_agreement(&project, options, &["short write", "write with EIO", "sync with EIO"]);
+
+    let options = "--deterministic --nemesis disk-full --time-limit 6";
+    assert_agreement(&project, options, &["short write", "write with ENOSPC"]);
+    let (_, output) = project.checker("run --replay store/latest");
+    assert!(output.contains("repeated exactly"), "{output}");
+}
+
+#[test]
+fn cache_and_disk_agree_after_a_kill_during_writes() {
+    let Some(project) = project("threads", "") else { return };
+    assert_agreement(&project, "--nemesis kill --time-limit 2", &["start"]);
+}
