@@ -8,14 +8,15 @@ pub use crate::explain::lost::LostCommits;
 pub use crate::explain::proof_of_data::last_proof;
 pub use crate::explain::timeline::{cells, prefix, row_ranks, shown, timeline};
 pub use crate::history::intake::Notes;
+pub use crate::history::nemesis::{NemesisEvent, Role};
 pub use crate::history::order::ranks;
 pub use crate::history::read::{Syntax, read_any};
 pub use crate::history::spelled::{Workload, total};
 pub use crate::history::time::Skew;
 pub use crate::linearizability::check::check_all_until;
 pub use crate::linearizability::verdict::observed;
-pub use crate::objects::causes::{Causes, cause};
-pub use crate::objects::check::check_with_causes;
+pub use crate::objects::causes::{Cause, Causes, cause};
+pub use crate::objects::check::{Classified, ClassifiedVerdict, check_with_causes};
 pub use crate::objects::weak::{FinalPhase, Finals, Tallied, Tally, Weak, final_reads};
 
 pub mod kafka {

@@ -117,7 +117,7 @@ fn loss(
     let names: BTreeSet<String> = examples.iter().map(|one| one.name()).collect();
     let names = Vec::from_iter(names).join(", ");
     let others = Some(format!("this loss explains {}: {names}", counted(count, "violation")));
-    let violation = in_words(explainer, explanation, &[lost.key()], Some(reader));
+    let violation = in_words(explainer, "lost-commit", explanation, &[lost.key()], Some(reader));
     verdicts::Violation { conflicting: Some(0), count, others, ..violation }
 }
 
@@ -129,13 +129,15 @@ fn explain(explainer: &Explainer<'_>, violation: &Violation) -> verdicts::Violat
     };
     let explanation = explainer.explain(violation);
     let cycles = explainer.cycles(violation, &explanation.transactions);
-    verdicts::Violation { cycles, ..in_words(explainer, explanation, &keys(violation), offending) }
+    let words = in_words(explainer, &violation.name(), explanation, &keys(violation), offending);
+    verdicts::Violation { cycles, ..words }
 }
 
 /// The transactions of the result are in the order of their names in the sentences: T1, T2. `keys`:
 /// those that matter.
 fn in_words(
     explainer: &Explainer<'_>,
+    kind: &str,
     explanation: Explanation,
     keys: &[Key],
     offending: Option<usize>,
@@ -157,6 +159,6 @@ fn in_words(
             result: String::from(result),
         }
     });
-    let violation = verdicts::Violation::new(sentence, rows.collect(), offending);
+    let violation = verdicts::Violation::new(kind, sentence, rows.collect(), offending);
     verdicts::Violation { reasons, text, ..violation }
 }

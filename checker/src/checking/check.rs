@@ -72,6 +72,12 @@ impl<'a> CheckedFile<'a> {
     pub fn first_violation(&self) -> Option<String> {
         self.violations().listed.next().map(|violation| violation.sentence)
     }
+
+    /// The stable name of the kind of the first violation, such as `stale-read`. `None` if nothing is
+    /// invalid.
+    pub fn first_violation_kind(&self) -> Option<String> {
+        self.violations().listed.next().map(|violation| violation.kind)
+    }
 }
 
 /// Reads and checks one file.

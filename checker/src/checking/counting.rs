@@ -5,9 +5,9 @@ use super::objects::{self, Object};
 use super::verdicts::Verdicts;
 use super::{Model, Settings};
 use crate::history::{History, Rank, ReadError, Value};
-use crate::objects::{Kind, Verdict as OfKey};
+use crate::objects::Kind;
 use crate::verdict::Verdict;
-use quorate_consistency::internal::{Tally, Weak, final_reads};
+use quorate_consistency::internal::{ClassifiedVerdict as OfKey, Tally, Weak, final_reads};
 
 /// Checks all objects. Fails if an operation does not fit `model`.
 pub(super) fn check(

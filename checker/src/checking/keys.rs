@@ -27,8 +27,8 @@ pub(super) trait KeyType {
     /// Whether no result of the history could contradict another one.
     fn is_vacuous(history: &History) -> bool;
 
-    /// A text that violations with the same cause share.
-    fn cause(violation: &Self::Violation) -> String;
+    /// The name of the kind of a violation.
+    fn cause(violation: &Self::Violation) -> &'static str;
 
     /// The rank of the event at which a violation becomes apparent.
     fn shows_at(violation: &Self::Violation) -> Rank;
@@ -204,7 +204,7 @@ impl<K: KeyType> Keys<K> {
 
     /// The violations of all keys by cause, the most important cause first.
     fn groups(&self) -> Vec<Group<'_, K::Violation>> {
-        let mut groups: BTreeMap<String, Group<'_, K::Violation>> = BTreeMap::new();
+        let mut groups: BTreeMap<&str, Group<'_, K::Violation>> = BTreeMap::new();
         for (at, verdict) in self.verdicts.iter().enumerate() {
             for (place, violation) in verdict.iter().flat_map(OfKey::violations).enumerate() {
                 let example = (violation, at);
@@ -220,7 +220,7 @@ impl<K: KeyType> Keys<K> {
         }
         for (at, omitted) in self.omitted.iter().enumerate() {
             for (cause, count) in omitted {
-                let Some(group) = groups.get_mut(cause) else { continue };
+                let Some(group) = groups.get_mut(cause.name()) else { continue };
                 group.count += count;
                 group.keys.insert(at);
             }

@@ -11,9 +11,10 @@ use super::{Model, Settings};
 use crate::history::objects::{Data, Function};
 use crate::history::{History, Rank, ReadError, Value};
 use crate::linearizability::{Bounds, Limit};
-use crate::objects::{Kind, Verdict as OfKey, Violation};
+use crate::objects::Kind;
 use quorate_consistency::internal::prefix;
 use quorate_consistency::internal::total;
+use quorate_consistency::internal::{Classified, ClassifiedVerdict as OfKey};
 
 /// The keys in [`History::objects`].
 pub(super) struct Object;
@@ -77,7 +78,7 @@ pub(super) fn initial(settings: &Settings, kind: Kind) -> Result<Option<i128>, R
 
 impl KeyType for Object {
     type Witness = Option<Vec<Rank>>;
-    type Violation = Violation;
+    type Violation = Classified;
 
     fn name(history: &History, at: usize) -> Option<&[u8]> {
         history.objects[at].key.as_deref()
@@ -97,20 +98,27 @@ impl KeyType for Object {
         })
     }
 
-    fn cause(violation: &Violation) -> String {
-        quorate_consistency::internal::cause(&violation.sentence)
+    fn cause(found: &Classified) -> &'static str {
+        found.cause.name()
     }
 
-    fn shows_at(violation: &Violation) -> Rank {
-        verdicts::shows_at(&violation.operations)
+    fn shows_at(found: &Classified) -> Rank {
+        verdicts::shows_at(&found.violation.operations)
     }
 
-    fn explain(history: &History, at: usize, violation: &Violation) -> verdicts::Violation {
+    fn explain(history: &History, at: usize, found: &Classified) -> verdicts::Violation {
+        let violation = &found.violation;
         let sentence = prefix(Object::name(history, at)) + &violation.sentence;
-        verdicts::Violation::new(sentence, violation.operations.clone(), Some(violation.offending))
+        verdicts::Violation::new(
+            found.cause.name(),
+            sentence,
+            violation.operations.clone(),
+            Some(violation.offending),
+        )
     }
 
-    fn violation_json(history: &History, _: usize, violation: &Violation) -> Json {
+    fn violation_json(history: &History, _: usize, found: &Classified) -> Json {
+        let violation = &found.violation;
         let operations = violation.operations.iter().map(|row| {
             let mut operation = json!({
                 "process": row.process,
@@ -124,7 +132,11 @@ impl KeyType for Object {
             }
             operation
         });
-        json!({ "sentence": violation.sentence, "operations": operations.collect::<Vec<Json>>() })
+        json!({
+            "cause": found.cause.name(),
+            "sentence": violation.sentence,
+            "operations": operations.collect::<Vec<Json>>(),
+        })
     }
 
     /// The witness consists of the lines of the invocations, in a legal order.

@@ -14,7 +14,7 @@ use super::{Settings, notes};
 use crate::history::History;
 use crate::objects::Row;
 use crate::verdict::Verdict;
-use quorate_consistency::internal::{faults_around, last_proof, timeline};
+use quorate_consistency::internal::{NemesisEvent, faults_around, last_proof, timeline};
 
 /// Maximum number of faults to print for a violation.
 const FAULTS_MAX: usize = 6;
@@ -164,25 +164,24 @@ fn write_timeline(
 
 /// Returns a line for each event of the last faults around a violation, with its time in seconds.
 pub fn faults_of(history: &History, violation: &Violation) -> Vec<String> {
-    let mut faults = faults_around(&history.faults, &violation.operations);
+    let mut faults = faults_around(history, &violation.operations);
     let offending = violation.offending.map(|at| &violation.operations[at]);
     let proof = offending.and_then(|row| Some((row, last_proof(history, row.invoke)?)));
     // It says something new only if a fault came before it.
-    let proof =
-        proof.filter(|(_, (at, _))| faults.iter().filter(|it| it.before <= *at).count() > 2);
+    let proof = proof
+        .filter(|(_, (at, _))| faults.iter().filter(|event| event.fault.before <= *at).count() > 2);
     let proof = proof.map(|(row, (at, process))| {
-        faults = faults_around(&history.faults, &[Row { invoke: at, ..row.clone() }]);
+        faults = faults_around(history, &[Row { invoke: at, ..row.clone() }]);
         let time = history.events.time(at).map_or(String::new(), |time| history.events.shown_time(time) + "  ");
         let (who, line) = (history.events.who(process), history.events.line(at).unwrap_or(0));
         (at, format!("{time}last sign of data that this read lacks: the operation of process {who} in line {line}"))
     });
-    let is_start = |what: &str| !what.starts_with("note ") && !what.contains("healed: ");
-    let starts = Vec::from_iter((0..faults.len()).filter(|at| is_start(&faults[*at].what)));
+    let starts = Vec::from_iter((0..faults.len()).filter(|at| faults[*at].is_start()));
     let earlier = starts.len().saturating_sub(FAULTS_MAX);
     let first = if earlier > 0 { starts[earlier] } else { 0 }
         .max(faults.len().saturating_sub(4 * FAULTS_MAX));
     let earlier = starts.partition_point(|at| *at < first);
-    let lines = faults[first..].iter().map(|fault| {
+    let lines = faults[first..].iter().map(|NemesisEvent { fault, .. }| {
         let time = fault.time.map_or(String::new(), |time| history.events.shown_time(time) + "  ");
         let what = fault.what.chars().take(FAULT_CHARS_MAX);
         let what: String = what.map(|c| if c.is_whitespace() { ' ' } else { c }).collect();
@@ -192,7 +191,7 @@ pub fn faults_of(history: &History, violation: &Violation) -> Vec<String> {
         .then(|| quorate_terminal::counted(earlier as u64, "earlier fault") + ", and then");
     let mut lines: Vec<String> = lines.collect();
     if let Some((at, line)) = proof {
-        lines.insert(faults[first..].partition_point(|fault| fault.before <= at), line);
+        lines.insert(faults[first..].partition_point(|event| event.fault.before <= at), line);
     }
     earlier.into_iter().chain(lines).collect()
 }

@@ -76,8 +76,8 @@ impl KeyType for Register {
         !history.keys.iter().flat_map(|key| &key.operations).any(has_result)
     }
 
-    fn cause(violation: &Violation) -> String {
-        violation.cause.name().to_string()
+    fn cause(violation: &Violation) -> &'static str {
+        violation.cause.name()
     }
 
     fn shows_at(violation: &Violation) -> Rank {
@@ -89,7 +89,12 @@ impl KeyType for Register {
         verdicts::Violation {
             conflicting: violation.conflicting,
             shows_at: violation.shows_at(),
-            ..verdicts::Violation::new(words.sentence, words.operations, Some(words.offending))
+            ..verdicts::Violation::new(
+                violation.cause.name(),
+                words.sentence,
+                words.operations,
+                Some(words.offending),
+            )
         }
     }
 

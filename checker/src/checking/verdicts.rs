@@ -78,6 +78,8 @@ impl Violations<'_> {
 
 /// A counterexample in words. [`History::events`] has the lines and times of its ranks.
 pub struct Violation {
+    /// The stable name of its kind, such as `stale-read` or `G1a`.
+    pub kind: String,
     /// The violation in one sentence: `key k3: stale read: process 4's …`.
     pub sentence: String,
     /// The operations that prove it; at least one.
@@ -113,10 +115,16 @@ pub struct Undecided {
 
 impl Violation {
     /// Creates a violation that becomes apparent when the last of `operations` completes.
-    pub fn new(sentence: String, operations: Vec<Row>, offending: Option<usize>) -> Self {
+    pub fn new(
+        kind: &str,
+        sentence: String,
+        operations: Vec<Row>,
+        offending: Option<usize>,
+    ) -> Self {
         let (conflicting, reasons, text, others) = (None, Vec::new(), None, None);
         let (shows_at, count) = (shows_at(&operations), 1);
         Violation {
+            kind: kind.to_string(),
             sentence,
             operations,
             offending,

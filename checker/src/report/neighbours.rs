@@ -88,8 +88,9 @@ fn faults<'a>(
     count: usize,
 ) -> Vec<&'a Fault> {
     let rows: Vec<Row> = entries.iter().map(|entry| entry.row.clone()).collect();
-    let mut faults: Vec<_> = quorate_consistency::internal::faults_around(&history.faults, &rows)
+    let mut faults: Vec<_> = quorate_consistency::internal::faults_around(history, &rows)
         .into_iter()
+        .map(|event| event.fault)
         .enumerate()
         .collect();
     faults.sort_by_key(|(_, fault)| distance(fault.before, marked));

@@ -1,51 +1,35 @@
 //! Selects the events of the nemesis that may have caused a violation.
 
 use super::row_ranks;
-use crate::history::{Fault, Rank};
+use crate::history::nemesis::{NemesisEvent, Role};
+use crate::history::{History, Rank};
 use crate::objects::Row;
 
 /// Returns the starts of the faults that were active at the first event of `operations`, the last
 /// event of the nemesis before it, and all events until their last completion.
-pub fn faults_around<'a>(faults: &'a [Fault], operations: &[Row]) -> Vec<&'a Fault> {
+pub fn faults_around<'a>(history: &'a History, operations: &[Row]) -> Vec<NemesisEvent<'a>> {
     let ranks = row_ranks(operations);
     let mut known = ranks.iter().filter(|rank| **rank != Rank::NEVER);
     let start = known.next().copied().unwrap_or(Rank(0));
     let end = known.next_back().copied().unwrap_or(start);
-    let is_repetition = |fault: &&Fault| fault.what.starts_with("note took effect: ");
-    let faults: Vec<&Fault> = faults.iter().filter(|fault| !is_repetition(fault)).collect();
-    let first = faults.partition_point(|fault| fault.before <= start);
-    let last = faults.partition_point(|fault| fault.before <= end);
+
+    let events = history.nemesis().enumerate().take_while(|(_, event)| event.fault.before <= end);
+    let mut events = Vec::from_iter(events.filter(|(_, event)| event.role != Role::Effect));
+
     // The last fault before the counterexample may still be active, even if its end is not known.
-    let first = first.saturating_sub(1);
-    active_at(&faults, first).into_iter().chain(first..last).map(|at| faults[at]).collect()
-}
-
-/// Returns the indexes of the faults that started before the event at `index`, and were healed
-/// after it, in ascending order.
-fn active_at(faults: &[&Fault], index: usize) -> Vec<usize> {
-    let (mut open, mut active) = (Vec::<usize>::new(), Vec::new());
-    for (at, fault) in faults.iter().enumerate() {
-        let Some(what) = healed(fault) else {
-            open.push(at);
-            continue;
-        };
-        let place = open.iter().rposition(|&start| faults[start].what.ends_with(what));
-        let start = place.map(|place| open.remove(place));
-        active.extend(start.filter(|&start| start < index && index < at));
-    }
-    active.sort_unstable();
-    active
-}
-
-/// The description of the fault that this event ends, in the format of `checker run`:
-/// `healed: kill one: n1, affected 1`. `None` for any other event.
-fn healed(event: &Fault) -> Option<&str> {
-    Some(event.what.split_once("healed: ")?.1.rsplit_once(", ")?.0)
+    let previous = events.iter().rfind(|(_, event)| event.fault.before <= start);
+    let first = previous.map_or(0, |(index, _)| *index);
+    events.retain(|(index, event)| {
+        let is_active = matches!(event.role, Role::Start { end: Some(healed) } if healed > first);
+        is_active || *index >= first
+    });
+    events.into_iter().map(|(_, event)| event).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::history::{Fault, nemesis};
 
     #[test]
     fn fault_that_is_still_active_is_shown_although_others_followed() {
@@ -64,6 +48,9 @@ mod tests {
             events.map(|(rank, what)| Fault { before: Rank(rank), time: None, what: what.into() });
         let (call, result) = Default::default();
         let row = Row { process: 0, invoke: Rank(5), complete: Rank(7), call, result };
-        assert_eq!(faults_around(&faults, &[row]), [&faults[2], &faults[4], &faults[6]]);
+        let mut history = History { faults: faults.to_vec(), ..History::default() };
+        nemesis::assign_roles(&mut history);
+        let around = faults_around(&history, &[row]).into_iter().map(|event| event.fault);
+        assert_eq!(Vec::from_iter(around), [&faults[2], &faults[4], &faults[6]]);
     }
 }

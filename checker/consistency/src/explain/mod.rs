@@ -356,8 +356,8 @@ mod tests {
                 call: String::new(),
                 result: String::new(),
             });
-        let faults = faults::faults_around(&history.faults, &rows.collect::<Vec<Row>>());
-        let faults: Vec<&str> = faults.iter().map(|fault| &*fault.what).collect();
+        let faults = faults::faults_around(&history, &rows.collect::<Vec<Row>>());
+        let faults: Vec<&str> = faults.iter().map(|event| &*event.fault.what).collect();
         assert_eq!(faults, ["cut 1", "heal"]);
     }
 

@@ -22,6 +22,7 @@ mod keys;
 mod lines;
 mod log;
 mod maps;
+pub(crate) mod nemesis;
 mod nodes;
 mod number;
 pub mod objects;
@@ -94,6 +95,8 @@ pub struct Events {
     /// of implied decimals.
     decimals: Option<u32>,
     notes: Notes,
+    /// The role of each event in [`History::faults`].
+    nemesis_roles: Vec<nemesis::Role>,
 }
 
 /// An event that is not an operation of a client: usually the start or the end of a fault.

@@ -76,7 +76,9 @@ fn read_contents(
         // The file is empty.
         None => Ok(()),
     };
-    intake.finish(taken)
+    let mut history = intake.finish(taken)?;
+    super::nemesis::assign_roles(&mut history);
+    Ok(history)
 }
 
 /// Parses a value in JSON or EDN. A plain word is a string. Returns the bytes that

@@ -3,6 +3,7 @@
 
 use std::collections::HashMap;
 
+use super::causes::Cause;
 use super::rules::{Calls, Contradiction, Decision, Object, unexpected};
 use crate::history::objects::{Data, Done, Function, ObjectHistory};
 use crate::history::{Operation, Value, Values};
@@ -139,17 +140,21 @@ impl Object for Bank {
             if let Some((account, balance)) = balances.iter().find(|one| one.1 < Some(0)) {
                 let (account, balance) = (account.name(calls.values), spelled(*balance));
                 let sentence = format!("{name} found {balance} in account {account}");
-                found.push(calls.contradiction(sentence, vec![at]));
+                found.push(calls.contradiction(Cause::NegativeBalance, sentence, vec![at]));
             } else if let Some(right) = right.filter(|right| *right != total) {
-                let what = if total < right { "money vanished" } else { "money appeared" };
+                let cause = if total < right { Cause::MoneyVanished } else { Cause::MoneyAppeared };
                 let other = reference.map(|(other, _)| other);
                 let source = other.map_or(String::from("but the initial total is"), |other| {
                     format!("and {}", calls.name(other, "read"))
                 });
                 let sentence = format!(
-                    "{what}: {name} found {total} in all accounts together, {source} {right}"
+                    "{cause}: {name} found {total} in all accounts together, {source} {right}"
                 );
-                found.push(calls.contradiction(sentence, other.into_iter().chain([at]).collect()));
+                found.push(calls.contradiction(
+                    cause,
+                    sentence,
+                    other.into_iter().chain([at]).collect(),
+                ));
             }
         }
         if found.is_empty() {

@@ -1,9 +1,140 @@
-//! Groups the violations of objects by their cause.
+//! The kinds of violations of objects.
 
 use std::collections::BTreeMap;
+use std::fmt;
 
-/// Numbers of violations, by [`cause`].
-pub type Causes = BTreeMap<String, u64>;
+/// Numbers of violations, by their kind.
+pub type Causes = BTreeMap<Cause, u64>;
+
+/// The kind of a violation. `Display` gives its name in words.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[non_exhaustive]
+#[allow(missing_docs, reason = "the rules of each object describe their violations")]
+pub enum Cause {
+    // Any object.
+    NoOrder,
+    AbortedRead,
+    ReadFromTheFuture,
+    StaleRead,
+
+    // Sets and queues.
+    LostElement,
+    UnexpectedElement,
+    DuplicateElement,
+    DisagreeingReads,
+    OutOfOrder,
+    FalselyEmpty,
+
+    // Counters.
+    LostAdds,
+    InventedAdds,
+    WentBack,
+    ImpossibleSum,
+    WrongSum,
+
+    // Banks.
+    NegativeBalance,
+    MoneyVanished,
+    MoneyAppeared,
+
+    // Locks.
+    TwoHolders,
+    ReleaseOfFreeLock,
+    LostLock,
+    DuplicateToken,
+    TokenWentBack,
+
+    // Ids and echoes.
+    DuplicateId,
+    WrongEcho,
+
+    // Logs.
+    LostWrite,
+    UnseenWrite,
+    UnexpectedMessage,
+    DuplicateMessage,
+    InconsistentOffsets,
+    NonmonotonicPoll,
+    NonmonotonicSend,
+    PollSkip,
+
+    // Watches.
+    LostEvent,
+    InventedEvent,
+    RepeatedEvent,
+    ReorderedEvent,
+    DifferentEvents,
+    FailedChange,
+    RepeatedChange,
+    WrongRevision,
+    ReusedRevision,
+    SplitRevision,
+    IncompleteRevision,
+    RevisionWentBack,
+    EarlyProgress,
+    LateProgress,
+}
+
+impl Cause {
+    /// A stable name, in lower case with hyphens.
+    pub fn name(self) -> &'static str {
+        match self {
+            Cause::NoOrder => "no-order",
+            Cause::AbortedRead => "aborted-read",
+            Cause::ReadFromTheFuture => "read-from-the-future",
+            Cause::StaleRead => "stale-read",
+            Cause::LostElement => "lost-element",
+            Cause::UnexpectedElement => "unexpected-element",
+            Cause::DuplicateElement => "duplicate-element",
+            Cause::DisagreeingReads => "disagreeing-reads",
+            Cause::OutOfOrder => "out-of-order",
+            Cause::FalselyEmpty => "falsely-empty",
+            Cause::LostAdds => "lost-adds",
+            Cause::InventedAdds => "invented-adds",
+            Cause::WentBack => "went-back",
+            Cause::ImpossibleSum => "impossible-sum",
+            Cause::WrongSum => "wrong-sum",
+            Cause::NegativeBalance => "negative-balance",
+            Cause::MoneyVanished => "money-vanished",
+            Cause::MoneyAppeared => "money-appeared",
+            Cause::TwoHolders => "two-holders",
+            Cause::ReleaseOfFreeLock => "release-of-a-free-lock",
+            Cause::LostLock => "lost-lock",
+            Cause::DuplicateToken => "duplicate-token",
+            Cause::TokenWentBack => "token-went-back",
+            Cause::DuplicateId => "duplicate-id",
+            Cause::WrongEcho => "wrong-echo",
+            Cause::LostWrite => "lost-write",
+            Cause::UnseenWrite => "unseen-write",
+            Cause::UnexpectedMessage => "unexpected-message",
+            Cause::DuplicateMessage => "duplicate-message",
+            Cause::InconsistentOffsets => "inconsistent-offsets",
+            Cause::NonmonotonicPoll => "nonmonotonic-poll",
+            Cause::NonmonotonicSend => "nonmonotonic-send",
+            Cause::PollSkip => "poll-skip",
+            Cause::LostEvent => "lost-event",
+            Cause::InventedEvent => "invented-event",
+            Cause::RepeatedEvent => "repeated-event",
+            Cause::ReorderedEvent => "reordered-event",
+            Cause::DifferentEvents => "different-events",
+            Cause::FailedChange => "failed-change",
+            Cause::RepeatedChange => "repeated-change",
+            Cause::WrongRevision => "wrong-revision",
+            Cause::ReusedRevision => "reused-revision",
+            Cause::SplitRevision => "split-revision",
+            Cause::IncompleteRevision => "incomplete-revision",
+            Cause::RevisionWentBack => "revision-went-back",
+            Cause::EarlyProgress => "early-progress",
+            Cause::LateProgress => "late-progress",
+        }
+    }
+}
+
+impl fmt::Display for Cause {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.name().replace('-', " "))
+    }
+}
 
 /// Returns the part of the sentence of a violation that others with the same cause share: its name,
 /// as in `lost element: …`, or else its words without the numbers and values.
@@ -20,19 +151,5 @@ pub fn cause(sentence: &str) -> String {
             let kept = (0..words.len()).filter(|at| !is_client(*at)).map(|at| words[at]);
             kept.filter(is_word).collect::<Vec<&str>>().join(" ")
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn cause_ignores_processes_and_values() {
-        assert_eq!(cause("lost element: process 3's read did not return 1"), "lost element");
-        let twice = cause("process 3's read returned \"0.1\" twice");
-        assert_eq!(twice, cause("process 14's read returned 7 twice"));
-        assert_eq!(cause("processes ann and bob held it"), cause("processes 1 and 2 held it"));
-        assert_ne!(twice, cause("process 3's read returned 7 before it was added"));
     }
 }

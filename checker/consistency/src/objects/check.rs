@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use super::causes::{Causes, cause};
+use super::causes::{Cause, Causes};
 use super::rules::{CallOf, Calls, Contradiction, Decision, Object, VIOLATIONS_MAX};
 use super::{bank, counter, fenced, mutex, queue, set};
 use crate::history::objects::{Done, Function, ObjectHistory};
@@ -59,6 +59,19 @@ pub struct Violation {
     pub offending: usize,
 }
 
+/// A violation with its kind. [`Violation`] is a released type, and cannot get further fields.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Classified {
+    /// The kind of the violation.
+    pub cause: Cause,
+    /// Its sentence and its operations.
+    pub violation: Violation,
+}
+
+/// A [`Verdict`] with the kind of each violation.
+pub type ClassifiedVerdict = linearizability::Verdict<Option<Vec<Rank>>, Classified>;
+
 /// An operation of a [`Violation`], described in words.
 #[derive(Clone, Debug)]
 pub struct Row {
@@ -83,7 +96,15 @@ pub fn check(
     values: &Values,
     bounds: &Bounds,
 ) -> Result<Result<Verdict, Unproven>, (Rank, String)> {
-    check_with_causes(kind, history, values, None, bounds, &mut Causes::new())
+    let checked = check_with_causes(kind, history, values, None, bounds, &mut Causes::new())?;
+    Ok(checked.map(|verdict| match verdict {
+        ClassifiedVerdict::Valid { witness } => Verdict::Valid { witness },
+        ClassifiedVerdict::Unknown(undecided) => Verdict::Unknown(undecided),
+        ClassifiedVerdict::Invalid { violations, omitted } => {
+            let violations = violations.into_iter().map(|found| found.violation).collect();
+            Verdict::Invalid { violations, omitted }
+        }
+    }))
 }
 
 /// As [`check`]. Adds the violations that the verdict omits to `omitted`.
@@ -95,7 +116,7 @@ pub fn check_with_causes(
     initial: Option<i128>,
     bounds: &Bounds,
     omitted: &mut Causes,
-) -> Result<Result<Verdict, Unproven>, (Rank, String)> {
+) -> Result<Result<ClassifiedVerdict, Unproven>, (Rank, String)> {
     macro_rules! check {
         ($initial:expr) => {
             check_by($initial, history, values, bounds, omitted, Object::decide)
@@ -133,7 +154,7 @@ pub(super) fn check_by<S: Object>(
     bounds: &Bounds,
     omitted: &mut Causes,
     rules: impl FnOnce(&Calls<'_, S>) -> Decision<S>,
-) -> Result<Result<Verdict, Unproven>, (Rank, String)> {
+) -> Result<Result<ClassifiedVerdict, Unproven>, (Rank, String)> {
     let deadline = bounds.time.and_then(|time| Instant::now().checked_add(time));
     let mut calls =
         Calls::<S> { all: Vec::new(), failed: Vec::new(), values, initial, bounds, deadline };
@@ -162,20 +183,20 @@ fn verify<S: Object>(
     calls: &Calls<'_, S>,
     decision: Decision<S>,
     omitted: &mut Causes,
-) -> Result<Verdict, Unproven> {
+) -> Result<ClassifiedVerdict, Unproven> {
     let invoked = |call: &CallOf<S>| rank(call.invoked);
     let initial = || calls.initial.clone();
     let is_by_rules = matches!(decision, Decision::Impossible(_));
     let contradictions = match decision {
         Decision::Impossible(contradictions) => contradictions,
         Decision::WithoutOrder(calls) => vec![Contradiction::without_order(calls)],
-        Decision::Unknown(undecided) => return Ok(Verdict::Unknown(undecided)),
-        Decision::Legal(None) => return Ok(Verdict::Valid { witness: None }),
+        Decision::Unknown(undecided) => return Ok(ClassifiedVerdict::Unknown(undecided)),
+        Decision::Legal(None) => return Ok(ClassifiedVerdict::Valid { witness: None }),
         Decision::Legal(Some(order))
             if object::check_order(initial(), &calls.all, &order).is_ok() =>
         {
             let order = order.iter().map(|&at| invoked(&calls.all[at as usize]));
-            return Ok(Verdict::Valid { witness: Some(order.collect()) });
+            return Ok(ClassifiedVerdict::Valid { witness: Some(order.collect()) });
         }
         Decision::Legal(_) | Decision::Open => {
             let time = calls.deadline.map(|end| end.saturating_duration_since(Instant::now()));
@@ -183,9 +204,11 @@ fn verify<S: Object>(
             match object::check(calls.all.iter().cloned(), initial(), &bounds)? {
                 object::Verdict::Valid(order) => {
                     let witness = Some(order.iter().map(invoked).collect());
-                    return Ok(Verdict::Valid { witness });
+                    return Ok(ClassifiedVerdict::Valid { witness });
                 }
-                object::Verdict::Unknown(undecided) => return Ok(Verdict::Unknown(undecided)),
+                object::Verdict::Unknown(undecided) => {
+                    return Ok(ClassifiedVerdict::Unknown(undecided));
+                }
                 object::Verdict::Invalid(calls) => vec![Contradiction::without_order(calls)],
             }
         }
@@ -197,7 +220,7 @@ fn verify<S: Object>(
     });
     let listed = listed.count();
     for one in &contradictions[listed..] {
-        *omitted.entry(cause(&one.sentence)).or_default() += 1;
+        *omitted.entry(one.cause).or_default() += 1;
     }
     let omitted = (contradictions.len() - listed) as u64;
     let violations = contradictions.into_iter().take(listed).map(|mut one| {
@@ -216,9 +239,10 @@ fn verify<S: Object>(
             one.calls.iter().map(|call| row::<S>(call, &one.calls, calls.values)).collect();
         let is_offending = |call: &CallOf<S>| Some((call.invoked, call.process)) == offending;
         let offending = one.calls.iter().rposition(is_offending).unwrap_or(0);
-        Ok(Violation { sentence: one.sentence, operations, offending })
+        let violation = Violation { sentence: one.sentence, operations, offending };
+        Ok(Classified { cause: one.cause, violation })
     });
-    Ok(Verdict::Invalid { violations: violations.collect::<Result<_, _>>()?, omitted })
+    Ok(ClassifiedVerdict::Invalid { violations: violations.collect::<Result<_, _>>()?, omitted })
 }
 
 /// Converts a time of a call back to a rank.

@@ -9,6 +9,7 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
+use super::causes::Cause;
 use super::rules::{Calls, Contradiction, Decision, Object, VIOLATIONS_MAX, unexpected};
 use crate::history::objects::{Data, Done, Function, ObjectHistory};
 use crate::history::{Operation, Values};
@@ -149,12 +150,12 @@ impl<'a> Search<'a> {
             if (least..=most).contains(&read.number) {
                 continue;
             }
-            let (what, bound, limit) = match read.number < least {
-                true => ("lost adds", "least", least),
-                false => ("invented adds", "most", most),
+            let (cause, bound, limit) = match read.number < least {
+                true => (Cause::LostAdds, "least", least),
+                false => (Cause::InventedAdds, "most", most),
             };
             let sentence = format!(
-                "{what}: {} returned {}, but the adds before it make at {bound} {}",
+                "{cause}: {} returned {}, but the adds before it make at {bound} {}",
                 self.calls.name(read.at, "read"),
                 self.returned(read),
                 limit + self.calls.initial.0
@@ -169,7 +170,7 @@ impl<'a> Search<'a> {
                 sum += if is_needed { add.number } else { 0 };
                 is_needed
             });
-            found.push(self.contradiction(sentence, adds.chain([read])));
+            found.push(self.contradiction(cause, sentence, adds.chain([read])));
         }
         found
     }
@@ -180,7 +181,11 @@ impl<'a> Search<'a> {
         if let Some(read) = self.reads.iter().find(|read| read.number % step != 0) {
             let (name, number) = (self.calls.name(read.at, "read"), self.returned(read));
             let sentence = format!("{name} returned {number}, but all adds are of {step}");
-            return Err(self.contradiction(sentence, self.adds.iter().chain([read])));
+            return Err(self.contradiction(
+                Cause::ImpossibleSum,
+                sentence,
+                self.adds.iter().chain([read]),
+            ));
         }
         if let Some((before, after)) = self.went_back() {
             let [one, two] = [before, after].map(|read| self.calls.name(read.at, "read"));
@@ -189,7 +194,7 @@ impl<'a> Search<'a> {
                 self.returned(after),
                 self.returned(before)
             );
-            return Err(self.contradiction(sentence, [before, after].into_iter()));
+            return Err(self.contradiction(Cause::WentBack, sentence, [before, after].into_iter()));
         }
         let spans = self.spans();
         let (from, to, count) = match self.fill(step, &spans) {
@@ -209,7 +214,8 @@ impl<'a> Search<'a> {
         );
         let adds = self.adds.iter().zip(&spans).filter(|(_, span)| is_counted(**span, from, to));
         let reads = self.reads.iter().filter(|read| (from..=to).contains(&read.number));
-        Err(self.contradiction(sentence, adds.map(|(add, _)| add).chain(reads)))
+        let cause = if count > needed { Cause::LostAdds } else { Cause::InventedAdds };
+        Err(self.contradiction(cause, sentence, adds.map(|(add, _)| add).chain(reads)))
     }
 
     /// Returns a read, and a later one that returned less. `None` if there are no such reads.
@@ -312,12 +318,11 @@ impl<'a> Search<'a> {
 
     fn contradiction<'e>(
         &self,
+        cause: Cause,
         sentence: String,
         events: impl Iterator<Item = &'e Event>,
     ) -> Contradiction<Counter> {
-        Contradiction {
-            sentence,
-            calls: events.map(|event| self.calls.all[event.at].clone()).collect(),
-        }
+        let calls = events.map(|event| self.calls.all[event.at].clone());
+        Contradiction::new(cause, sentence, calls.collect())
     }
 }

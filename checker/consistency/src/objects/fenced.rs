@@ -10,6 +10,7 @@
 
 use std::collections::HashMap;
 
+use super::causes::Cause;
 use super::rules::{CallOf, Calls, Contradiction, Decision, Object};
 use crate::history::objects::{Data, Done, Function, ObjectHistory};
 use crate::history::{Operation, Values};
@@ -148,7 +149,7 @@ fn losses(calls: &Calls<'_, Fenced>) -> Vec<Contradiction<Fenced>> {
         (call.op == Op::Lose).then(|| {
             let sentence =
                 format!("lost lock: process {process} lost it before its lease had ended");
-            calls.contradiction(sentence, before.into_iter().chain([at]).collect())
+            calls.contradiction(Cause::LostLock, sentence, before.into_iter().chain([at]).collect())
         })
     };
     calls.all.iter().enumerate().filter_map(loss).collect()
@@ -165,7 +166,11 @@ fn stray_release(calls: &Calls<'_, Fenced>) -> Option<Contradiction<Fenced>> {
                 "process {} released a lock that it did not hold",
                 calls.values.who(call.process)
             );
-            calls.contradiction(sentence, before.into_iter().chain([at]).collect())
+            calls.contradiction(
+                Cause::ReleaseOfFreeLock,
+                sentence,
+                before.into_iter().chain([at]).collect(),
+            )
         })
     })
 }
@@ -179,21 +184,25 @@ fn conflict(
     let [(process, token), (rival, higher)] =
         [one, other].map(|holding| (calls.who(holding.acquire), holding.token));
     let is_late = |at: &usize| calls.end(other.acquire) < calls.all[*at].invoked;
-    let (sentence, evidence) = if token == higher {
+    let (cause, sentence, evidence) = if token == higher {
         let sentence = format!("processes {process} and {rival} got the same token {token}");
-        (sentence, vec![one.acquire, other.acquire])
+        (Cause::DuplicateToken, sentence, vec![one.acquire, other.acquire])
     } else if is_late(&one.acquire) {
         let sentence = format!(
             "token went back: process {process} got {token}, although process {rival} had got \
              {higher} before"
         );
-        (sentence, vec![other.acquire, one.acquire])
+        (Cause::TokenWentBack, sentence, vec![other.acquire, one.acquire])
     } else {
         let sentence = format!(
             "processes {process} and {rival} held the lock at the same time: the token {token} was \
              still accepted after {higher} had been granted"
         );
-        (sentence, vec![one.acquire, other.acquire, one.release.filter(is_late)?])
+        (
+            Cause::TwoHolders,
+            sentence,
+            vec![one.acquire, other.acquire, one.release.filter(is_late)?],
+        )
     };
-    Some(calls.contradiction(sentence, evidence))
+    Some(calls.contradiction(cause, sentence, evidence))
 }

@@ -7,6 +7,7 @@
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};
 
+use super::causes::Cause;
 use super::rules::{Calls, Contradiction, Decision, Object};
 use crate::history::objects::{Done, Function, ObjectHistory};
 use crate::history::{Operation, Values};
@@ -68,7 +69,7 @@ impl Object for Mutex {
                 let sentence = format!("processes {one} and {two} held the lock at the same time");
                 let evidence = [other.acquire].into_iter().chain(other.release);
                 let evidence = evidence.chain([holding.acquire]);
-                found.push(calls.contradiction(sentence, evidence.collect()));
+                found.push(calls.contradiction(Cause::TwoHolders, sentence, evidence.collect()));
             }
             longest = longest.filter(|other| other.to > holding.to).or(Some(holding));
         }
@@ -115,7 +116,7 @@ fn surplus(calls: &Calls<'_, Mutex>, order: &[usize], due: usize) -> Contradicti
     let Some((&last, earlier)) = order.split_last() else {
         let sentence =
             format!("release of a free lock: process {two} released it before any acquire");
-        return calls.contradiction(sentence, vec![due]);
+        return calls.contradiction(Cause::ReleaseOfFreeLock, sentence, vec![due]);
     };
     let (one, start) = (calls.who(last), calls.all[last.min(due)].invoked);
     let is_open = |at: &&usize| calls.all[**at].op != *op && calls.end(**at) > start;
@@ -126,24 +127,26 @@ fn surplus(calls: &Calls<'_, Mutex>, order: &[usize], due: usize) -> Contradicti
         1 => format!("other {own} need the only {other} that could lie between theirs"),
         count => format!("other {own} need all {count} {other}s that could lie between theirs"),
     };
-    let (sentence, context) = match op {
+    let (cause, sentence, context) = match op {
         Op::Acquire => {
             let next = (last + 1..calls.all.len())
                 .find(|&at| calls.all[at].process == calls.all[last].process);
             let is_late = |at: &usize| calls.all[*at].invoked > calls.end(due);
             let release = next.filter(is_late).filter(|&at| calls.all[at].op == Op::Release);
             (
+                Cause::TwoHolders,
                 format!("two holders: processes {one} and {two} held the lock at the same time"),
                 release,
             )
         }
         Op::Release => (
+            Cause::ReleaseOfFreeLock,
             format!("release of a free lock: processes {one} and {two} both released it"),
             earlier.last().copied(),
         ),
     };
     let evidence = context.into_iter().chain([last, due]);
-    calls.contradiction(format!("{sentence}; {reason}"), evidence.collect())
+    calls.contradiction(cause, format!("{sentence}; {reason}"), evidence.collect())
 }
 
 /// Returns the times in which clients held the lock. `None` if a client released a lock that it did

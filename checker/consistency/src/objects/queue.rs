@@ -13,6 +13,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use super::causes::Cause;
 use super::rules::{CallOf, Calls, Contradiction, Decision, Object, VIOLATIONS_MAX, unexpected};
 use crate::history::objects::{Data, Done, Function, ObjectHistory};
 use crate::history::{Operation, Value, Values};
@@ -206,12 +207,12 @@ impl Search<'_> {
             let (dequeue, name) = (self.name(at), self.calls.values.shown(value));
             let Some(&place) = places.get(&value) else {
                 let was_refused = self.calls.failed.contains(&Op::Enqueue(value));
-                let why = if was_refused {
-                    "the enqueue of which failed"
+                let (cause, why) = if was_refused {
+                    (Cause::AbortedRead, "the enqueue of which failed")
                 } else {
-                    "which was never enqueued"
+                    (Cause::UnexpectedElement, "which was never enqueued")
                 };
-                self.add(format!("{dequeue} returned {name}, {why}"), vec![at]);
+                self.add(cause, format!("{dequeue} returned {name}, {why}"), vec![at]);
                 continue;
             };
             let element = &mut self.elements[place];
@@ -226,9 +227,10 @@ impl Search<'_> {
                     self.calls.who(other),
                     self.calls.values.who(call.process)
                 );
-                self.add(sentence, vec![enqueue, other, at]);
+                self.add(Cause::DuplicateElement, sentence, vec![enqueue, other, at]);
             } else if end < self.calls.all[enqueue].invoked {
                 self.add(
+                    Cause::ReadFromTheFuture,
                     format!("{dequeue} returned {name} before it was enqueued"),
                     vec![enqueue, at],
                 );
@@ -283,21 +285,26 @@ impl Search<'_> {
                 continue;
             }
             let element = &self.elements[place];
-            let sentence = self.overtaken(element, &limits[limit].2);
+            let (cause, sentence) = self.overtaken(element, &limits[limit].2);
             let mut evidence = vec![enqueue];
             if !was_dequeued && before > 0 && self.found.len() < VIOLATIONS_MAX {
                 evidence.extend(calls.iter().chain(&self.open[..before]));
             }
             evidence.extend(limits[limit].2.iter().copied().chain(element.dequeue));
-            self.add(sentence, evidence);
+            self.add(cause, sentence, evidence);
         }
     }
 
-    fn overtaken(&self, element: &Element, by: &[usize]) -> String {
+    fn overtaken(&self, element: &Element, by: &[usize]) -> (Cause, String) {
         let shown = |value| self.calls.values.shown(value);
         let (name, last) = (shown(element.value), by[by.len() - 1]);
         let other = self.calls.all[last].completed.map_or(Value::MISSING, |(_, value)| value);
-        match (element.dequeue, other) {
+        let cause = match (element.dequeue, other) {
+            (None, _) => Cause::LostElement,
+            (Some(_), Value::MISSING) => Cause::FalselyEmpty,
+            (Some(_), _) => Cause::OutOfOrder,
+        };
+        let sentence = match (element.dequeue, other) {
             (None, Value::MISSING) => format!(
                 "lost element: {} found the queue empty, although {name} had been enqueued before and \
                  was never dequeued",
@@ -316,7 +323,8 @@ impl Search<'_> {
                 "out of order: {name} was enqueued before {}, but dequeued after it",
                 shown(other)
             ),
-        }
+        };
+        (cause, sentence)
     }
 
     /// Applies rule 2 to the elements of one drain.
@@ -347,7 +355,11 @@ impl Search<'_> {
             let calls =
                 [element, other].into_iter().flat_map(|one| [Some(one.enqueue), one.dequeue]);
             let last = element.dequeue;
-            self.calls.contradiction(sentence, calls.chain([last]).flatten().collect())
+            self.calls.contradiction(
+                Cause::OutOfOrder,
+                sentence,
+                calls.chain([last]).flatten().collect(),
+            )
         });
         let contradictions: Vec<_> = contradictions.collect();
         self.found.extend(contradictions);
@@ -368,7 +380,7 @@ impl Search<'_> {
             let sentence =
                 format!("{name} found the queue empty, although there was always an element in it");
             evidence.extend(self.open.iter().chain([&at]));
-            self.add(sentence, evidence);
+            self.add(Cause::FalselyEmpty, sentence, evidence);
             if self.found.len() == VIOLATIONS_MAX {
                 break;
             }
@@ -422,8 +434,8 @@ impl Search<'_> {
         (now, evidence)
     }
 
-    fn add(&mut self, sentence: String, calls: Vec<usize>) {
-        self.found.push(Contradiction { sentence, calls: self.calls.at(calls) });
+    fn add(&mut self, cause: Cause, sentence: String, calls: Vec<usize>) {
+        self.found.push(self.calls.contradiction(cause, sentence, calls));
     }
 
     /// Names the call at the index `at` in a sentence.

@@ -2,6 +2,7 @@
 
 use std::time::Instant;
 
+use super::causes::Cause;
 use crate::history::objects::{Data, Done, Function, ObjectHistory};
 use crate::history::{Operation, Values};
 use crate::linearizability::{Bounds, Undecided};
@@ -38,6 +39,7 @@ impl<S: SequentialSpec> Decision<S> {
 
 /// Results that contradict each other.
 pub(super) struct Contradiction<S: SequentialSpec> {
+    pub cause: Cause,
     /// The violation in one sentence.
     pub sentence: String,
     /// The calls that prove it. The last one does not fit the others. Results may be reduced to the
@@ -46,12 +48,16 @@ pub(super) struct Contradiction<S: SequentialSpec> {
 }
 
 impl<S: SequentialSpec<Op: Clone, Ret: Clone>> Contradiction<S> {
+    pub fn new(cause: Cause, sentence: String, calls: Vec<CallOf<S>>) -> Contradiction<S> {
+        Contradiction { cause, sentence, calls }
+    }
+
     /// Creates a contradiction between `calls` that no rule names.
     pub fn without_order(mut calls: Vec<CallOf<S>>) -> Contradiction<S> {
         // Without the result of the call that completed last, there is an order.
         calls.sort_by_key(|call| call.completed.as_ref().map(|(at, _)| *at));
         let sentence = String::from("no order of these operations explains their results");
-        Contradiction { sentence, calls }
+        Contradiction::new(Cause::NoOrder, sentence, calls)
     }
 }
 
@@ -113,8 +119,13 @@ impl<S: Object> Calls<'_, S> {
 
     /// Creates a contradiction between the calls at the indexes `places`. The last call does not
     /// fit the others.
-    pub fn contradiction(&self, sentence: String, places: Vec<usize>) -> Contradiction<S> {
-        Contradiction { sentence, calls: self.at(places) }
+    pub fn contradiction(
+        &self,
+        cause: Cause,
+        sentence: String,
+        places: Vec<usize>,
+    ) -> Contradiction<S> {
+        Contradiction::new(cause, sentence, self.at(places))
     }
 
     /// Returns the calls at the indexes `places`, each once. The last call stays the last one.

@@ -12,6 +12,7 @@
 
 use std::collections::BTreeSet;
 
+use super::causes::Cause;
 use super::rules::{CallOf, Calls, Contradiction, Decision, Object, VIOLATIONS_MAX, unexpected};
 use crate::history::objects::{Data, Done, Function, ObjectHistory};
 use crate::history::{Operation, Value, Values};
@@ -155,23 +156,25 @@ impl<'a, const IS_ATOMIC: bool> Search<'a, IS_ATOMIC> {
                 let name = self.calls.values.shown(*value);
                 let Some(element) = self.elements.get_mut(value) else {
                     let was_refused = self.calls.failed.contains(&Op::Add(*value));
-                    let why = if was_refused {
-                        "the add of which failed"
+                    let (cause, why) = if was_refused {
+                        (Cause::AbortedRead, "the add of which failed")
                     } else {
-                        "which was never added"
+                        (Cause::UnexpectedElement, "which was never added")
                     };
-                    self.add(format!("{} returned {name}, {why}", self.name(at)), &[*value], &[at]);
+                    let sentence = format!("{} returned {name}, {why}", self.name(at));
+                    self.add(cause, sentence, &[*value], &[at]);
                     continue;
                 };
                 if element.seen.replace(place) == Some(place) {
-                    self.add(format!("{} returned {name} twice", self.name(at)), &[*value], &[at]);
+                    let sentence = format!("{} returned {name} twice", self.name(at));
+                    self.add(Cause::DuplicateElement, sentence, &[*value], &[at]);
                     continue;
                 }
                 element.known = element.known.min((end, at));
                 let add = element.add;
                 if end < self.calls.all[add].invoked {
                     let sentence = format!("{} returned {name} before it was added", self.name(at));
-                    self.add(sentence, &[*value], &[add, at]);
+                    self.add(Cause::ReadFromTheFuture, sentence, &[*value], &[add, at]);
                 }
             }
         }
@@ -211,15 +214,15 @@ impl<'a, const IS_ATOMIC: bool> Search<'a, IS_ATOMIC> {
                 Op::Read => ("read", vec![add, known, read]),
                 Op::Add(_) => ("added", vec![known, read]),
             };
-            let (what, rest) = match is_back {
-                true => ("stale read", "; a later read did"),
-                false => ("lost element", ""),
+            let (cause, rest) = match is_back {
+                true => (Cause::StaleRead, "; a later read did"),
+                false => (Cause::LostElement, ""),
             };
             let sentence = format!(
-                "{what}: {} did not return {name}, which had been {was} before it was invoked{rest}",
+                "{cause}: {} did not return {name}, which had been {was} before it was invoked{rest}",
                 self.name(read)
             );
-            self.add(sentence, &[value], &calls);
+            self.add(cause, sentence, &[value], &calls);
         }
     }
 
@@ -297,7 +300,12 @@ impl<'a, const IS_ATOMIC: bool> Search<'a, IS_ATOMIC> {
             shown(first),
         );
         let adds = [self.elements[&first].add, self.elements[&second].add];
-        self.add(sentence, &[first, second], &[adds[0], adds[1], one.0, other.0]);
+        self.add(
+            Cause::DisagreeingReads,
+            sentence,
+            &[first, second],
+            &[adds[0], adds[1], one.0, other.0],
+        );
     }
 
     /// Applies rule 4. `reads`: sorted by the number of elements.
@@ -335,18 +343,23 @@ impl<'a, const IS_ATOMIC: bool> Search<'a, IS_ATOMIC> {
                  {name} was invoked",
                 self.name(read)
             );
-            return self.add(sentence, &[value, missed], &[add, element.add, read]);
+            return self.add(
+                Cause::OutOfOrder,
+                sentence,
+                &[value, missed],
+                &[add, element.add, read],
+            );
         }
     }
 
     /// Adds a contradiction between `calls`. Only `elements` matter in their results.
-    fn add(&mut self, sentence: String, elements: &[Value], calls: &[usize]) {
+    fn add(&mut self, cause: Cause, sentence: String, elements: &[Value], calls: &[usize]) {
         let is_listed = self.contradictions.len() < VIOLATIONS_MAX;
         let mut calls = self.calls.at(if is_listed { calls.to_vec() } else { Vec::new() });
         for (_, returned) in calls.iter_mut().filter_map(|call| call.completed.as_mut()) {
             returned.retain(|value| elements.contains(value));
         }
-        self.contradictions.push(Contradiction { sentence, calls });
+        self.contradictions.push(Contradiction::new(cause, sentence, calls));
     }
 
     /// Names the read at the index `at` in a sentence.

@@ -4,8 +4,8 @@
 
 use std::collections::BTreeMap;
 
-use super::causes::{Causes, cause};
-use super::check::{Row, Verdict, Violation, check_by, check_function};
+use super::causes::{Cause, Causes};
+use super::check::{Classified, ClassifiedVerdict, Row, Violation, check_by, check_function};
 use super::counter::{self, Counter, settled};
 use super::rules::VIOLATIONS_MAX;
 use crate::history::objects::{Data, Done, Function, ObjectHistory};
@@ -55,7 +55,7 @@ pub type Tally = BTreeMap<&'static str, u64>;
 #[non_exhaustive]
 pub struct Tallied {
     /// The verdict, with the first violations.
-    pub verdict: Result<Verdict, Unproven>,
+    pub verdict: Result<ClassifiedVerdict, Unproven>,
     /// The violations that the verdict omits.
     pub omitted: Causes,
     /// The numbers that Jepsen reports.
@@ -118,8 +118,8 @@ impl Weak {
         };
         let Found { violations, omitted, tally, lags, .. } = found;
         let verdict = match violations.is_empty() {
-            true => Verdict::Valid { witness: None },
-            false => Verdict::Invalid { violations, omitted: omitted.values().sum() },
+            true => ClassifiedVerdict::Valid { witness: None },
+            false => ClassifiedVerdict::Invalid { violations, omitted: omitted.values().sum() },
         };
         Ok(Tallied { verdict: Ok(verdict), omitted, tally, is_vacuous, lags })
     }
@@ -158,7 +158,7 @@ struct Found<'a> {
     values: &'a Values,
     finals: &'a Finals,
     lags: Vec<Option<(Rank, Rank)>>,
-    violations: Vec<Violation>,
+    violations: Vec<Classified>,
     omitted: Causes,
     tally: Tally,
 }
@@ -169,10 +169,9 @@ impl Found<'_> {
     }
 
     /// Adds a violation. The last of `operations` contradicts the others.
-    fn violation(&mut self, sentence: String, mut operations: Vec<Row>) {
-        let cause = cause(&sentence);
+    fn violation(&mut self, cause: Cause, sentence: String, mut operations: Vec<Row>) {
         // Many violations with one cause must not hide another cause.
-        let is_listed = |one: &Violation| one.sentence.starts_with(&cause);
+        let is_listed = |listed: &Classified| listed.cause == cause;
         if self.violations.len() >= VIOLATIONS_MAX && self.violations.iter().any(is_listed) {
             *self.omitted.entry(cause).or_default() += 1;
             return;
@@ -181,7 +180,8 @@ impl Found<'_> {
         operations.sort_by_key(|row| row.invoke);
         operations.dedup_by_key(|row| row.invoke);
         let offending = operations.iter().position(|row| Some(row.invoke) == last).unwrap_or(0);
-        self.violations.push(Violation { sentence, operations, offending });
+        let violation = Violation { sentence, operations, offending };
+        self.violations.push(Classified { cause, violation });
     }
 }
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fastrand::Rng;
 use quorate_consistency::history::{self, Pairing};
-use quorate_consistency::internal::{Tallied, Weak};
+use quorate_consistency::internal::{ClassifiedVerdict, Tallied, Weak};
 use quorate_consistency::linearizability::Bounds;
 use quorate_consistency::objects::{Kind, Verdict};
 
@@ -71,7 +71,7 @@ fn agrees(
             &Bounds::default(),
         );
         let Tallied { verdict, tally, .. } = checked.expect("it fits");
-        let found = matches!(verdict.expect("the proof is right"), Verdict::Valid { .. });
+        let found = matches!(verdict.expect("the proof is right"), ClassifiedVerdict::Valid { .. });
         assert_eq!(found, is_valid, "SEED={seed}\n{text}");
         for (name, count) in counts {
             assert_eq!(*tally.get(name).unwrap_or(&0), count as u64, "SEED={seed} {name}\n{text}");

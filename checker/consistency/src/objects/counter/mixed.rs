@@ -8,7 +8,7 @@ use std::time::Instant;
 
 use super::order::{Budget, Order, Outcome, Weights};
 use super::ranges::{Jump, Ranges};
-use super::{Counter, Event, Search};
+use super::{Cause, Counter, Event, Search};
 use crate::history::Rank;
 use crate::linearizability::{Limit, Undecided};
 use crate::objects::rules::{Contradiction, Decision};
@@ -124,21 +124,21 @@ impl Search<'_> {
 
     fn jumped(&self, &Jump { reads: [first, second], limit }: &Jump) -> Contradiction<Counter> {
         let change = second.number - first.number;
-        let (what, bound) = match change < limit {
-            true if change < 0 && limit >= 0 => ("went back", "least"),
-            true => ("lost adds", "least"),
-            false => ("invented adds", "most"),
+        let (cause, bound) = match change < limit {
+            true if change < 0 && limit >= 0 => (Cause::WentBack, "least"),
+            true => (Cause::LostAdds, "least"),
+            false => (Cause::InventedAdds, "most"),
         };
         let [one, two] = [first, second].map(|read| self.calls.name(read.at, "read"));
         let sentence = format!(
-            "{what}: {two} returned {}, but {one} had returned {}, and the adds between them make \
+            "{cause}: {two} returned {}, but {one} had returned {}, and the adds between them make \
              at {bound} {limit}",
             self.returned(&second),
             self.returned(&first)
         );
         let between =
             self.adds.iter().filter(|add| add.end > first.start && add.start < second.end);
-        self.contradiction(sentence, between.chain([&first, &second]))
+        self.contradiction(cause, sentence, between.chain([&first, &second]))
     }
 
     fn without_sum(&self, mut reads: Vec<Event>) -> Contradiction<Counter> {
@@ -159,7 +159,11 @@ impl Search<'_> {
     /// `reads`: ordered by completion.
     fn with_adds(&self, sentence: String, reads: &[Event]) -> Contradiction<Counter> {
         let end = reads.last().map_or(0, |read| read.end);
-        self.contradiction(sentence, self.adds.iter().filter(|add| add.start < end).chain(reads))
+        self.contradiction(
+            Cause::ImpossibleSum,
+            sentence,
+            self.adds.iter().filter(|add| add.start < end).chain(reads),
+        )
     }
 }
 

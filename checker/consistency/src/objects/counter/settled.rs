@@ -3,7 +3,7 @@
 
 use std::time::Instant;
 
-use super::{Counter, Search};
+use super::{Cause, Counter, Search};
 use crate::history::Rank;
 use crate::linearizability::{Limit, Undecided};
 use crate::objects::rules::{Calls, Decision, VIOLATIONS_MAX};
@@ -55,7 +55,7 @@ pub(in crate::objects) fn decide(calls: &Calls<'_, Counter>, finals: &[u64]) -> 
             sum + calls.initial.0
         );
         let adds = search.adds.iter().take_while(|_| place < VIOLATIONS_MAX);
-        search.contradiction(sentence, adds.chain([read]))
+        search.contradiction(Cause::WrongSum, sentence, adds.chain([read]))
     });
     Decision::of(found.collect())
 }

@@ -1,6 +1,6 @@
 //! Nodes that return what they get, as in Maelstrom's workload `echo`.
 
-use super::{Found, completed, row};
+use super::{Cause, Found, completed, row};
 use crate::history::objects::{Function, ObjectHistory};
 use crate::history::spelled::{argument_and_result, is_echo};
 
@@ -15,7 +15,11 @@ pub(super) fn check(history: &ObjectHistory, found: &mut Found<'_>) -> bool {
             let [sent, got] = [sent, got].map(|value| found.values.shown(value).to_string());
             let process = found.values.who(echo.process);
             let sentence = format!("wrong echo: process {process} sent {sent}, but got {got}");
-            found.violation(sentence, vec![row(echo, format!("echo {sent}"), got)]);
+            found.violation(
+                Cause::WrongEcho,
+                sentence,
+                vec![row(echo, format!("echo {sent}"), got)],
+            );
         }
     }
     completed(history, Function::Read).next().is_none()

@@ -2,7 +2,7 @@
 
 use hashbrown::HashMap;
 
-use super::{Found, completed, row};
+use super::{Cause, Found, completed, row};
 use crate::history::Value;
 use crate::history::objects::{Data, Function, ObjectHistory};
 
@@ -19,6 +19,7 @@ pub(super) fn check(history: &ObjectHistory, found: &mut Found<'_>) -> bool {
                 (found.values.who(first.process), found.values.who(operation.process));
             let sentence = format!("duplicate id: process {other} got {id}, as did process {one}");
             found.violation(
+                Cause::DuplicateId,
                 sentence,
                 vec![row(first, "generate", &id), row(operation, "generate", &id)],
             );

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use hashbrown::HashMap;
 
-use super::{Found, Recorded, row};
+use super::{Cause, Found, Recorded, row};
 use crate::history::Rank;
 use crate::history::kafka::{Call, Offset};
 use crate::history::objects::ObjectHistory;
@@ -100,10 +100,12 @@ fn check_origins(calls: &Calls<'_>, failed: &Calls<'_>, found: &mut Found<'_>) {
         match sends.get(&(key, message)) {
             Some((_, false)) => {}
             Some((send, true)) => found.violation(
+                Cause::AbortedRead,
                 format!("aborted read: a poll of key {key} returned {message}, whose send had failed"),
                 vec![row(send, format!("send {message} to {key}"), "failed"), seen.row()],
             ),
             None => found.violation(
+                Cause::UnexpectedMessage,
                 format!("unexpected message: a poll of key {key} returned {message}, which no client sent there"),
                 vec![seen.row()],
             ),
@@ -123,7 +125,7 @@ fn logs<'a>(calls: &'a Calls<'_>, found: &mut Found<'_>) -> Logs<'a> {
             let sentence = format!(
                 "inconsistent offsets: offset {offset} of key {key} has both {other} and {message}"
             );
-            found.violation(sentence, vec![first.row(), seen.row()]);
+            found.violation(Cause::InconsistentOffsets, sentence, vec![first.row(), seen.row()]);
         }
         let first = *log.offsets.entry(message).or_insert(seen);
         if first.offset != offset {
@@ -131,7 +133,7 @@ fn logs<'a>(calls: &'a Calls<'_>, found: &mut Found<'_>) -> Logs<'a> {
             let sentence = format!(
                 "duplicate message: key {key} has {message} at the offsets {other} and {offset}"
             );
-            found.violation(sentence, vec![first.row(), seen.row()]);
+            found.violation(Cause::DuplicateMessage, sentence, vec![first.row(), seen.row()]);
         }
         if seen.is_poll {
             log.polled.entry(offset).or_insert(seen);
@@ -159,7 +161,7 @@ fn check_losses(calls: &Calls<'_>, logs: &Logs<'_>, found: &mut Found<'_>) {
                      key {key}, although one returned offset {}",
                     next.offset
                 );
-                found.violation(sentence, vec![sent.row(), next.row()]);
+                found.violation(Cause::LostWrite, sentence, vec![sent.row(), next.row()]);
             }
             (None, Some((poll, _))) => {
                 found.count("unseen", 1);
@@ -168,6 +170,7 @@ fn check_losses(calls: &Calls<'_>, logs: &Logs<'_>, found: &mut Found<'_>) {
                      offset {offset} of key {key}"
                 );
                 found.violation(
+                    Cause::UnseenWrite,
                     sentence,
                     vec![sent.row(), row(poll, "last poll", format!("no {message}"))],
                 );
@@ -192,16 +195,17 @@ fn check_orders(calls: &Calls<'_>, logs: &Logs<'_>, found: &mut Found<'_>) {
             let got =
                 format!("process {process} got offset {offset} of key {key} after offset {before}");
             if offset <= before {
-                let function = if is_poll { "poll" } else { "send" };
-                found.violation(
-                    format!("nonmonotonic {function}: {got}"),
-                    vec![last.row(), seen.row()],
-                );
+                let cause = if is_poll { Cause::NonmonotonicPoll } else { Cause::NonmonotonicSend };
+                found.violation(cause, format!("{cause}: {got}"), vec![last.row(), seen.row()]);
             } else if let Some((skipped, proof)) = logs[key].known.range(before + 1..offset).next()
                 && is_poll
             {
                 let sentence = format!("poll skip: {got}, although offset {skipped} exists");
-                found.violation(sentence, vec![proof.row(), last.row(), seen.row()]);
+                found.violation(
+                    Cause::PollSkip,
+                    sentence,
+                    vec![proof.row(), last.row(), seen.row()],
+                );
             }
         }
     }

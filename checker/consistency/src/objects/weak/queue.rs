@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Found, Recorded, completed, element, row};
+use super::{Cause, Found, Recorded, completed, element, row};
 use crate::history::objects::{Data, Function, ObjectHistory};
 use crate::history::{Rank, Value};
 use crate::objects::rules::unexpected;
@@ -62,7 +62,7 @@ pub(super) fn check(
                 "unexpected element: process {process}'s {function} returned {shown}, which was \
                  never enqueued"
             );
-            found.violation(sentence, removals.take(1).collect());
+            found.violation(Cause::UnexpectedElement, sentence, removals.take(1).collect());
             continue;
         }
         let sentence = match (enqueues.len(), dequeues.len()) {
@@ -77,7 +77,11 @@ pub(super) fn check(
             enqueues.iter().take(ROWS_MAX).map(|one| row(one, format!("enqueue {shown}"), "ok"));
         let lacking = drain.filter(|_| dequeues.is_empty());
         let lacking = lacking.map(|drain| row(drain, "drain", format!("[…] without {shown}")));
-        found.violation(sentence, rows.chain(removals).chain(lacking).collect());
+        found.violation(
+            Cause::LostElement,
+            sentence,
+            rows.chain(removals).chain(lacking).collect(),
+        );
     }
     Ok(found.violations.is_empty() && (!has_results || has_missing))
 }

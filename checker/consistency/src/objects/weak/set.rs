@@ -9,7 +9,7 @@ use std::cmp::Reverse;
 
 use hashbrown::{HashMap, HashSet};
 
-use super::{Found, Recorded, Weak, completed, element, row};
+use super::{Cause, Found, Recorded, Weak, completed, element, row};
 use crate::history::objects::{Data, Function, ObjectHistory};
 use crate::history::{Rank, Value};
 use crate::objects::rules::unexpected;
@@ -81,11 +81,19 @@ pub(super) fn check(
                 "unexpected element: process {process}'s read returned {shown}, which nobody tried \
                  to {add}"
             );
-            found.violation(sentence, vec![row(read, "read", format!("[{shown} …]"))]);
+            found.violation(
+                Cause::UnexpectedElement,
+                sentence,
+                vec![row(read, "read", format!("[{shown} …]"))],
+            );
         } else if model == Weak::SetFull {
             let sentence =
                 format!("duplicate element: process {process}'s read returned {shown} twice");
-            found.violation(sentence, vec![row(read, "read", format!("[{shown} {shown} …]"))]);
+            found.violation(
+                Cause::DuplicateElement,
+                sentence,
+                vec![row(read, "read", format!("[{shown} {shown} …]"))],
+            );
         }
     }
     Ok(!elements.iter().any(|element| element.is_stable))
@@ -141,7 +149,11 @@ impl<'a> Element<'a> {
              it was invoked",
             found.values.who(last.process)
         );
-        found.violation(sentence, vec![first, row(last, "read", format!("[…] without {shown}"))]);
+        found.violation(
+            Cause::LostElement,
+            sentence,
+            vec![first, row(last, "read", format!("[…] without {shown}"))],
+        );
     }
 }
 

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 
 use hashbrown::HashMap;
 
-use super::{Found, Recorded, row};
+use super::{Cause, Found, Recorded, row};
 use crate::history::objects::ObjectHistory;
 use crate::history::watches::{Call, Change, Message, Revision, ShownWrite, Text, Watch};
 use crate::history::watches::{Writes, shown};
@@ -58,8 +58,8 @@ struct Log<'a> {
     deletions: HashMap<&'a Text, Vec<&'a Writer<'a>>>,
 }
 
-/// A sentence, and the operations that prove it. The last one contradicts the others.
-type Contradiction = (String, Vec<Row>);
+/// A kind, a sentence, and the operations that prove it. The last one contradicts the others.
+type Contradiction = (Cause, String, Vec<Row>);
 
 /// Returns whether the history is vacuous. Fails with the rank of a malformed event, and the reason.
 pub(super) fn check(
@@ -74,7 +74,7 @@ pub(super) fn check(
     for (watcher, stream) in watchers.iter().zip(&streams) {
         let stream = stream.as_ref().map_err(|disorder| {
             let sentence = format!("{}: {} {}", disorder.cause, watcher.name(), disorder.what);
-            (sentence, vec![watcher.row(&disorder.result)])
+            (disorder.cause, sentence, vec![watcher.row(&disorder.result)])
         });
         match stream.and_then(|stream| log.add(watcher, stream).map(|()| stream)) {
             Ok(stream) => sound.push((watcher, stream)),
@@ -82,8 +82,8 @@ pub(super) fn check(
         }
     }
     contradictions.extend(sound.iter().filter_map(|(watcher, stream)| log.gap(watcher, stream)));
-    for (sentence, rows) in contradictions {
-        found.violation(sentence, rows);
+    for (cause, sentence, rows) in contradictions {
+        found.violation(cause, sentence, rows);
     }
     let mut events = 0;
     for message in watchers.iter().flat_map(|watcher| &watcher.watch.messages) {
@@ -165,7 +165,11 @@ impl<'a> Log<'a> {
             if let Some((_, Witness::Writer(twin))) = self.revisions.get(&revision) {
                 let [one, other] = [twin.name(), writer.name()];
                 let sentence = format!("reused revision: {one} and {other} both got {revision}");
-                contradictions.push((sentence, vec![twin.row(), writer.row()]));
+                contradictions.push((
+                    Cause::ReusedRevision,
+                    sentence,
+                    vec![twin.row(), writer.row()],
+                ));
                 continue;
             }
             self.revisions.insert(revision, (writes, Witness::Writer(writer)));
@@ -176,7 +180,11 @@ impl<'a> Log<'a> {
                         later.name(),
                         writer.name()
                     );
-                    contradictions.push((sentence, vec![writer.row(), later.row()]));
+                    contradictions.push((
+                        Cause::RevisionWentBack,
+                        sentence,
+                        vec![writer.row(), later.row()],
+                    ));
                 }
                 Some((_, later)) if writer.recorded.invoke < later.recorded.invoke => {}
                 _ => latest = Some((revision, writer)),
@@ -210,24 +218,24 @@ impl<'a> Log<'a> {
             let Some(new) = value else { continue };
             let write = ShownWrite(name, value);
             let Some(&writer) = self.puts.get(&(name, new)) else {
-                return Err(seen.blame("invented event", write, "which no client wrote", []));
+                return Err(seen.blame(Cause::InventedEvent, write, "which no client wrote", []));
             };
             if writer.has_failed {
                 let why = format!("although {} failed", writer.name());
-                return Err(seen.blame("failed change", write, &why, [writer.row()]));
+                return Err(seen.blame(Cause::FailedChange, write, &why, [writer.row()]));
             }
             seen.check_time(writer)?;
             let placed = self.placed.get(&writer.recorded.invoke);
             match placed.filter(|other| **other != seen.revision) {
                 Some(other) if writer.change.result.is_some() => {
                     let why = format!("but {} got revision {other}", writer.name());
-                    return Err(seen.blame("wrong revision", write, &why, [writer.row()]));
+                    return Err(seen.blame(Cause::WrongRevision, write, &why, [writer.row()]));
                 }
                 Some(other) => {
                     let (writes, witness) = self.revisions[other];
                     let why = format!("and {} has it at {other}", witness.name());
                     let rows = [writer.row(), witness.row(*other, writes)];
-                    return Err(seen.blame("repeated change", write, &why, rows));
+                    return Err(seen.blame(Cause::RepeatedChange, write, &why, rows));
                 }
                 None => first = first.or(Some(writer)),
             }
@@ -242,7 +250,7 @@ impl<'a> Log<'a> {
         let is_in_time = |it: &mut &Writer<'_>| it.recorded.invoke < seen.watcher.recorded.complete;
         self.deletions.get_mut(name).and_then(|left| left.pop_if(is_in_time)).ok_or_else(|| {
             let why = "but no deletion can have that revision";
-            seen.blame("invented event", ShownWrite(name, value), why, [])
+            seen.blame(Cause::InventedEvent, ShownWrite(name, value), why, [])
         })
     }
 
@@ -255,13 +263,13 @@ impl<'a> Log<'a> {
         let (&lost, &(writes, witness)) =
             known.find(|(revision, _)| received.next_if_eq(*revision).is_none())?;
         let (cause, got) = match received.next() {
-            Some(next) => ("lost event", format!("revision {next}")),
-            None => ("early progress", format!("progress {end}")),
+            Some(next) => (Cause::LostEvent, format!("revision {next}")),
+            None => (Cause::EarlyProgress, format!("progress {end}")),
         };
         let [watch, other] = [watcher.name(), witness.name()];
         let sentence = format!("{cause}: {watch} got {got} without revision {lost} of {other}");
         let result = format!("{got} without {lost}");
-        Some((sentence, vec![witness.row(lost, writes), watcher.row(&result)]))
+        Some((cause, sentence, vec![witness.row(lost, writes), watcher.row(&result)]))
     }
 }
 
@@ -282,7 +290,7 @@ impl Seen<'_> {
             };
         }
         let is_part = self.writes.iter().all(|(name, value)| known.get(name) == Some(value));
-        let cause = if is_part { "incomplete revision" } else { "different events" };
+        let cause = if is_part { Cause::IncompleteRevision } else { Cause::DifferentEvents };
         let why = format!("but {} has {} there", witness.name(), shown(known));
         Err(self.blame(cause, shown(self.writes), &why, [witness.row(self.revision, known)]))
     }
@@ -296,7 +304,7 @@ impl Seen<'_> {
         {
             let why = format!("together with {}, which lacks it", writer.name());
             return Err(self.blame(
-                "invented event",
+                Cause::InventedEvent,
                 ShownWrite(name, value),
                 &why,
                 [writer.row()],
@@ -307,7 +315,7 @@ impl Seen<'_> {
             return Ok(());
         };
         let why = format!("without {} of {}", ShownWrite(name, value), writer.name());
-        Err(self.blame("incomplete revision", shown(self.writes), &why, [writer.row()]))
+        Err(self.blame(Cause::IncompleteRevision, shown(self.writes), &why, [writer.row()]))
     }
 
     /// Fails if the watch ended before `writer` started.
@@ -316,13 +324,13 @@ impl Seen<'_> {
             return Ok(());
         }
         let why = format!("before {} was invoked", writer.name());
-        Err(self.blame("invented event", shown(self.writes), &why, [writer.row()]))
+        Err(self.blame(Cause::InventedEvent, shown(self.writes), &why, [writer.row()]))
     }
 
     /// Blames the watcher for the events `got`. `others`: the operations that contradict them.
     fn blame(
         &self,
-        cause: &str,
+        cause: Cause,
         got: impl std::fmt::Display,
         why: &str,
         others: impl IntoIterator<Item = Row>,
@@ -331,7 +339,7 @@ impl Seen<'_> {
         let sentence =
             format!("{cause}: {} got {got} at revision {revision}, {why}", watcher.name());
         let own = Witness::Watcher(watcher).row(revision, writes);
-        (sentence, others.into_iter().chain([own]).collect())
+        (cause, sentence, others.into_iter().chain([own]).collect())
     }
 }
 

@@ -1,6 +1,7 @@
 //! The order within one stream of a watcher: revisions grow from the requested one, each arrives in
 //! one message, and a progress notification lies between the events before and after it.
 
+use super::Cause;
 use crate::history::watches::{Event, Message, Revision, ShownWrite, Watch, Writes};
 
 /// The contents of a stream that is in order.
@@ -14,8 +15,7 @@ pub(super) struct Stream {
 
 /// The first message of a stream that is out of order.
 pub(super) struct Disorder {
-    /// The name of the violation.
-    pub cause: &'static str,
+    pub cause: Cause,
     /// The end of a sentence whose subject is the watch.
     pub what: String,
     /// The part of the stream that shows it.
@@ -50,28 +50,32 @@ impl Stream {
         let last = self.last();
         match place {
             _ if revision < from => {
-                return disorder("repeated event", ", which is before its start", String::new());
+                return disorder(
+                    Cause::RepeatedEvent,
+                    ", which is before its start",
+                    String::new(),
+                );
             }
             Ok(at) if self.revisions[at].1.contains_key(name) => {
                 let why = ", although it had an event of that name and revision already";
-                return disorder("repeated event", why, format!("{revision}, then "));
+                return disorder(Cause::RepeatedEvent, why, format!("{revision}, then "));
             }
             Ok(at) if at < earlier => {
                 let why = ", but other events of that revision in an earlier message";
-                return disorder("split revision", why, format!("{revision}, then "));
+                return disorder(Cause::SplitRevision, why, format!("{revision}, then "));
             }
             _ => {}
         }
         if let Some(last) = last.filter(|last| revision < *last) {
             return disorder(
-                "reordered event",
+                Cause::ReorderedEvent,
                 &format!(" after {last}"),
                 format!("{last}, then "),
             );
         }
         if let Some(progress) = self.progress.filter(|progress| revision <= *progress) {
             let why = format!(" after progress {progress}");
-            return disorder("early progress", &why, format!("progress {progress}, then "));
+            return disorder(Cause::EarlyProgress, &why, format!("progress {progress}, then "));
         }
         if last != Some(revision) {
             self.revisions.push((revision, Writes::new()));
@@ -86,7 +90,7 @@ impl Stream {
         if let Some(last) = self.last().filter(|last| progress < *last) {
             let what = format!("got progress {progress} after revision {last}");
             let result = format!("{last}, then progress {progress}");
-            return Err(Disorder { cause: "late progress", what, result });
+            return Err(Disorder { cause: Cause::LateProgress, what, result });
         }
         self.progress = self.progress.max(Some(progress));
         Ok(())
