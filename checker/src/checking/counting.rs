@@ -16,7 +16,7 @@ pub(super) fn check(
     history: &History,
 ) -> Result<Keys<Object>, ReadError> {
     let kind = match model {
-        Weak::TotalQueue => Kind::Queue,
+        Weak::TotalQueue | Weak::AtLeastOnce => Kind::Queue,
         Weak::CounterBounds | Weak::PnCounter => Kind::Counter,
         _ => Kind::Set,
     };

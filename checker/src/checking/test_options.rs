@@ -15,12 +15,18 @@ use crate::transactions::Level;
 const HEAD_BYTES: u64 = 256 << 10;
 
 /// Returns the settings for the test in `dir`, if it has a workload of Maelstrom and the user has chosen no
-/// model.
+/// other model.
 pub fn of_test(settings: &Settings, dir: &Path) -> Option<Settings> {
     let of_jepsen = in_log(dir).map(|test| (test, FinalPhase::Certain));
     let ((workload, level), final_phase) =
         of_jepsen.or_else(|| Some((in_run(dir)?, FinalPhase::Marked)))?;
-    let model = Model::of_maelstrom(&workload).filter(|_| settings.model.is_none())?;
+    let model = Model::of_maelstrom(&workload)?;
+    // The command that a run prints names its model, and must find the same final reads as the run.
+    let repeats_run = final_phase == FinalPhase::Marked && settings.model == Some(model);
+    if settings.model.is_some() && !repeats_run {
+        return None;
+    }
+
     let mut settings = Settings { model: Some(model), final_phase, ..settings.clone() };
     settings.notes.push(format!("workload {workload}, as in the test"));
     let has_transactions = matches!(model, Model::ListAppend | Model::RwRegister);

@@ -136,7 +136,7 @@ impl Settings {
     pub fn checking(&self) -> checking::Settings {
         let redelivers =
             self.workload.name == "queue" && self.system.as_ref().is_some_and(Source::redelivers);
-        let model = redelivers.then_some(checking::Model::Weak(Weak::TotalQueue));
+        let model = redelivers.then_some(checking::Model::Weak(Weak::AtLeastOnce));
         let mut settings =
             checking::Settings { model, ..checking::Settings::of_own(self.consistency) };
         if let Some(model @ checking::Model::Weak(_)) =

@@ -34,6 +34,8 @@ pub enum Weak {
     SetFinal,
     /// Each enqueued element is dequeued at least once, in any order.
     TotalQueue,
+    /// As [`Weak::TotalQueue`], but an element is lost only if no unknown outcome explains its absence.
+    AtLeastOnce,
     /// Each read is between the least and the most that the adds allow.
     CounterBounds,
     /// The final reads return the sum of the adds.
@@ -75,6 +77,7 @@ impl Weak {
             Weak::Broadcast => "broadcast",
             Weak::SetFinal => "set-final",
             Weak::TotalQueue => "total-queue",
+            Weak::AtLeastOnce => "at-least-once",
             Weak::CounterBounds => "counter-bounds",
             Weak::PnCounter => "pn-counter",
             Weak::UniqueIds => "unique-ids",
@@ -95,7 +98,9 @@ impl Weak {
         bounds: &Bounds,
     ) -> Result<Tallied, (Rank, String)> {
         let functions: &[Function] = match self {
-            Weak::TotalQueue => &[Function::Enqueue, Function::Dequeue, Function::Drain],
+            Weak::TotalQueue | Weak::AtLeastOnce => {
+                &[Function::Enqueue, Function::Dequeue, Function::Drain]
+            }
             Weak::UniqueIds | Weak::Echo => &[Function::Read],
             _ => &[Function::Add, Function::Read],
         };
@@ -107,7 +112,7 @@ impl Weak {
             Weak::SetFull | Weak::Broadcast | Weak::SetFinal => {
                 set::check(self, history, &mut found)?
             }
-            Weak::TotalQueue => queue::check(history, &mut found)?,
+            Weak::TotalQueue | Weak::AtLeastOnce => queue::check(self, history, &mut found)?,
             Weak::UniqueIds => ids::check(history, &mut found),
             Weak::Watch => watch::check(history, &mut found)?,
             Weak::Echo => echo::check(history, &mut found),

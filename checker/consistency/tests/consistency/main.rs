@@ -9,6 +9,7 @@ mod models;
 mod object;
 mod objects;
 mod oracle;
+mod promises;
 mod random;
 mod small;
 mod verify_awkward;

@@ -1,11 +1,17 @@
 //! A queue from which everything that goes in comes out, as in Jepsen's checker `total-queue`. The order
 //! does not matter, and an element may come out more than once.
+//!
+//! Jepsen's rule calls every missing element lost, and so rejects some linearizable queues. In the model
+//! `at-least-once`, a drain must follow the enqueue, and each indeterminate dequeue explains one element.
 
 use std::collections::BTreeMap;
 
-use super::{Cause, Found, Recorded, completed, element, row};
+use quorate_terminal::counted;
+
+use super::{Cause, Found, Recorded, Weak, completed, element, row};
 use crate::history::objects::{Data, Function, ObjectHistory};
 use crate::history::{Rank, Value};
+use crate::objects::Row;
 use crate::objects::rules::unexpected;
 
 /// Maximum number of enqueues and of dequeues of one element in a counterexample.
@@ -20,70 +26,129 @@ struct Element<'a> {
 
 /// Returns whether the history is vacuous.
 pub(super) fn check(
+    model: Weak,
     history: &ObjectHistory,
     found: &mut Found<'_>,
 ) -> Result<bool, (Rank, String)> {
     let elements = elements(history)?;
-    let open = |function| {
-        let all = history.operations.iter();
-        all.filter(|one| one.action.function == function && one.is_indeterminate()).count()
-    };
-    // A drain with an unknown outcome may have removed all that is missing.
-    let is_open = open(Function::Drain) > 0;
-    let drain = completed(history, Function::Drain).max_by_key(|drain| drain.complete);
-    let remark = match (drain, open(Function::Dequeue)) {
-        (None, _) => "; the queue was not drained",
-        (_, 0) => "",
-        _ => "; a dequeue with an unknown outcome may have taken it",
-    };
-    let (mut has_results, mut has_missing) = (false, false);
-    for (&value, Element { attempts, enqueues, dequeues }) in &elements {
-        let (ok, missing) =
-            (dequeues.len().min(*attempts), enqueues.len().saturating_sub(dequeues.len()));
-        let extra = dequeues.len() - ok;
-        found.count("ok", ok);
-        found.count(if is_open { "never-read" } else { "lost" }, missing);
-        found.count("recovered", ok.saturating_sub(enqueues.len()));
-        found.count("duplicated", if *attempts > 0 { extra } else { 0 });
-        found.count("unexpected", if *attempts > 0 { 0 } else { extra });
-        (has_results, has_missing) = (has_results || ok > 0, has_missing || missing > 0);
-        if *attempts > 0 && (missing == 0 || is_open) {
-            continue;
+    let drains = Vec::from_iter(completed(history, Function::Drain));
+    let has_unknown_drain = count_unknown(history, Function::Drain) > 0;
+    let unknown_dequeues = count_unknown(history, Function::Dequeue);
+    let remark = match (model, unknown_dequeues) {
+        _ if drains.is_empty() => String::from("; the queue was not drained"),
+        (_, 0) => String::new(),
+        (Weak::TotalQueue, _) => {
+            String::from("; a dequeue with an unknown outcome may have taken it")
         }
-        let shown = found.values.shown(value);
-        let removals = dequeues.iter().take(ROWS_MAX).map(|one| match one.action.function {
-            Function::Drain => row(one, "drain", format!("[{shown} …]")),
-            _ => row(one, "dequeue", shown.to_string()),
-        });
-        if *attempts == 0 {
-            let (process, function) =
-                (found.values.who(dequeues[0].process), dequeues[0].action.function.name());
-            let sentence = format!(
-                "unexpected element: process {process}'s {function} returned {shown}, which was \
-                 never enqueued"
-            );
-            found.violation(Cause::UnexpectedElement, sentence, removals.take(1).collect());
-            continue;
+        (_, count) => format!(
+            "; more elements are missing than {} with an unknown outcome can have taken",
+            counted(count as u64, "dequeue")
+        ),
+    };
+
+    let mut unused_dequeues = unknown_dequeues;
+    let mut has_results = false;
+    let mut has_unread = false;
+    for (&value, element) in &elements {
+        element.count_results(found);
+        if element.attempts == 0 {
+            element.report_unexpected(value, found);
+        } else {
+            has_results |= !element.dequeues.is_empty();
         }
-        let sentence = match (enqueues.len(), dequeues.len()) {
-            (_, 0) => format!("lost element: {shown} was enqueued, but never dequeued{remark}"),
-            (all, few) => {
-                format!(
-                    "lost element: {shown} was enqueued {all} times, but only {few} came out{remark}"
-                )
-            }
+
+        let missing = element.enqueues.len().saturating_sub(element.dequeues.len());
+        let mut lost = match model {
+            // That drain may have removed all that is missing.
+            _ if has_unknown_drain => 0,
+            Weak::TotalQueue => missing,
+            _ => drains.last().map_or(0, |drain| element.missed_by(drain)),
         };
-        let rows =
-            enqueues.iter().take(ROWS_MAX).map(|one| row(one, format!("enqueue {shown}"), "ok"));
-        let lacking = drain.filter(|_| dequeues.is_empty());
-        let lacking = lacking.map(|drain| row(drain, "drain", format!("[…] without {shown}")));
-        found.violation(
-            Cause::LostElement,
-            sentence,
-            rows.chain(removals).chain(lacking).collect(),
-        );
+        has_unread |= missing > lost;
+        if has_unknown_drain || missing > lost {
+            found.count("never-read", missing - lost);
+        }
+        if model == Weak::AtLeastOnce {
+            let explained = lost.min(unused_dequeues);
+            unused_dequeues -= explained;
+            lost -= explained;
+            found.count("maybe-dequeued", explained);
+        }
+        if !has_unknown_drain {
+            found.count("lost", lost);
+        }
+        if lost > 0 {
+            element.report_lost(value, &drains, &remark, found);
+        }
     }
-    Ok(found.violations.is_empty() && (!has_results || has_missing))
+    Ok(found.violations.is_empty() && (!has_results || has_unread))
+}
+
+impl Element<'_> {
+    /// Number of its copies that were acknowledged before `drain`, and never came out.
+    fn missed_by(&self, drain: &Recorded) -> usize {
+        let earlier = self.enqueues.iter().filter(|enqueue| enqueue.complete < drain.invoke);
+        earlier.count().saturating_sub(self.dequeues.len())
+    }
+
+    fn count_results(&self, found: &mut Found<'_>) {
+        let ok = self.dequeues.len().min(self.attempts);
+        let extra = self.dequeues.len() - ok;
+        found.count("ok", ok);
+        found.count("recovered", ok.saturating_sub(self.enqueues.len()));
+        found.count("duplicated", if self.attempts > 0 { extra } else { 0 });
+        found.count("unexpected", if self.attempts > 0 { 0 } else { extra });
+    }
+
+    fn report_unexpected(&self, value: Value, found: &mut Found<'_>) {
+        let shown = found.values.shown(value).to_string();
+        let removal = self.dequeues[0];
+        let sentence = format!(
+            "unexpected element: process {}'s {} returned {shown}, which was never enqueued",
+            found.values.who(removal.process),
+            removal.action.function.name()
+        );
+        found.violation(Cause::UnexpectedElement, sentence, vec![removal_row(removal, &shown)]);
+    }
+
+    /// `drains`: the completed ones, ordered by invocation.
+    fn report_lost(&self, value: Value, drains: &[&Recorded], remark: &str, found: &mut Found<'_>) {
+        let shown = found.values.shown(value).to_string();
+        let sentence = match (self.enqueues.len(), self.dequeues.len()) {
+            (_, 0) => format!("lost element: {shown} was enqueued, but never dequeued{remark}"),
+            (all, few) => format!(
+                "lost element: {shown} was enqueued {all} times, but only {few} came out{remark}"
+            ),
+        };
+
+        let mut rows = Vec::new();
+        for enqueue in self.enqueues.iter().take(ROWS_MAX) {
+            rows.push(row(enqueue, format!("enqueue {shown}"), "ok"));
+        }
+        for removal in self.dequeues.iter().take(ROWS_MAX) {
+            rows.push(removal_row(removal, &shown));
+        }
+        let next = drains.partition_point(|drain| drain.invoke < self.enqueues[0].complete);
+        if self.dequeues.is_empty()
+            && let Some(drain) = drains.get(next).or(drains.last())
+        {
+            rows.push(row(drain, "drain", format!("[…] without {shown}")));
+        }
+        found.violation(Cause::LostElement, sentence, rows);
+    }
+}
+
+fn removal_row(removal: &Recorded, element: &str) -> Row {
+    match removal.action.function {
+        Function::Drain => row(removal, "drain", format!("[{element} …]")),
+        _ => row(removal, "dequeue", element),
+    }
+}
+
+/// Number of the indeterminate calls of `function`.
+fn count_unknown(history: &ObjectHistory, function: Function) -> usize {
+    let calls = history.operations.iter().filter(|call| call.action.function == function);
+    calls.filter(|call| call.is_indeterminate()).count()
 }
 
 fn elements(history: &ObjectHistory) -> Result<BTreeMap<Value, Element<'_>>, (Rank, String)> {
