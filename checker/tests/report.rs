@@ -351,7 +351,7 @@ fn all_lost_elements_are_one_finding_with_their_total() {
     let page = page(run_dir(&sequential(&operations)).path());
     has_in_order(
         &page,
-        &["lost element", "[…] without 0", "40 violations of this kind in all, on 2 keys"],
+        &["lost element", "[…] without 38", "40 violations of this kind in all, on 2 keys"],
     );
     assert_eq!(page.matches(r#"<table class="core">"#).count(), 1);
     assert!(!page.contains("more violations"));

@@ -340,7 +340,7 @@ fn lost_commits_are_one_finding_with_their_number_and_their_faults() {
         let (code, text) = verify(&["--consistency", level], &serial(&steps));
         assert_eq!(code, Some(1), "{text}");
         for part in [
-            "\n  lost commit: T1 appended 2 to list x and committed, and T2 read it, but T3, ",
+            "\n  lost commit: T1 appended 3 to list x and committed, and T2 read it, but T3, ",
             "T3  line 12, process 0 on n1: r x [1 4], r y [2]\n",
             "Lost in all: 2 committed transactions, in 2 lists.\n    faults around it:\n      power-loss\n",
             "this loss explains ",

@@ -23,6 +23,8 @@ mod combinations;
 mod hostile;
 #[path = "verify/logs.rs"]
 mod logs;
+#[path = "verify/losses.rs"]
+mod losses;
 #[path = "verify/maelstrom.rs"]
 mod maelstrom;
 #[path = "verify/models.rs"]

@@ -3,7 +3,7 @@
 #![allow(missing_docs, reason = "its modules repeat documented ones")]
 
 pub use crate::explain::cycles::{CycleInWords, EdgeInWords, keys};
-pub use crate::explain::faults::faults_around;
+pub use crate::explain::faults::{faults_around, faults_between};
 pub use crate::explain::lost::LostCommits;
 pub use crate::explain::proof_of_data::last_proof;
 pub use crate::explain::timeline::{cells, prefix, row_ranks, shown, timeline};
@@ -14,6 +14,7 @@ pub use crate::history::read::{Syntax, read_any};
 pub use crate::history::spelled::{Workload, total};
 pub use crate::history::time::Skew;
 pub use crate::linearizability::check::check_all_until;
+pub use crate::linearizability::missed_write::narrow_to_missed_writes;
 pub use crate::linearizability::verdict::observed;
 pub use crate::objects::causes::{Cause, Causes, cause};
 pub use crate::objects::check::{Classified, ClassifiedVerdict, check_with_causes};

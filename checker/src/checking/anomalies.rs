@@ -106,7 +106,7 @@ fn by_kind(violations: Vec<&Violation>) -> Vec<Vec<&Violation>> {
 }
 
 /// Explains a loss, which stands for `count` violations. `examples`: those of them that are listed.
-fn loss(
+pub(super) fn loss(
     explainer: &Explainer<'_>,
     lost: &LostCommits,
     examples: &[&Violation],
@@ -118,7 +118,7 @@ fn loss(
     let names = Vec::from_iter(names).join(", ");
     let others = Some(format!("this loss explains {}: {names}", counted(count, "violation")));
     let violation = in_words(explainer, "lost-commit", explanation, &[lost.key()], Some(reader));
-    verdicts::Violation { conflicting: Some(0), count, others, ..violation }
+    verdicts::Violation { conflicting: Some(0), missed_write: Some(0), count, others, ..violation }
 }
 
 fn explain(explainer: &Explainer<'_>, violation: &Violation) -> verdicts::Violation {

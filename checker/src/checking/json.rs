@@ -2,11 +2,13 @@
 
 use std::io::{self, Write};
 
+use quorate_consistency::internal::faults_between;
 use serde_json::{Value as Json, json};
 
 use super::check::CheckedFile;
-use super::{Settings, notes};
+use super::{Settings, Violation, notes};
 use crate::history::{History, Rank, ReadError};
+use crate::objects::Row;
 
 /// The verdict on a file, with all violations and undecided keys.
 pub fn line(settings: &Settings, checked: &CheckedFile<'_>) -> Json {
@@ -47,6 +49,33 @@ pub fn write_open(out: &mut dyn Write, object: &Json) -> io::Result<()> {
 pub fn write_line(out: &mut impl Write, line: &Json) -> io::Result<()> {
     serde_json::to_writer(&mut *out, line)?;
     out.write_all(b"\n")
+}
+
+/// Adds the field `lost` to `json`, if `violation` is that a read lacks an acknowledged write.
+pub(super) fn add_loss(history: &History, violation: &Violation, json: &mut Json) {
+    let Some((write, read)) = violation.loss() else { return };
+    let faults = faults_between(history, write, read).into_iter();
+    let faults = faults.map(|event| json!({ "time": event.fault.time, "what": event.fault.what }));
+    json["lost"] = json!({
+        "write": operation(history, write),
+        "read": operation(history, read),
+        "faults": Json::from_iter(faults),
+    });
+}
+
+/// An operation of a counterexample.
+pub(super) fn operation(history: &History, row: &Row) -> Json {
+    let mut operation = json!({
+        "process": row.process,
+        "operation": row.call,
+        "result": row.result,
+        "invoked": event(history, row.invoke),
+        "completed": event(history, row.complete),
+    });
+    if let Some(node) = history.events.node(row.invoke, row.complete) {
+        operation["node"] = json!(node);
+    }
+    operation
 }
 
 /// The line and the time of the event with this rank. `None` for [`Rank::NEVER`].

@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use serde_json::{Value as Json, json};
 
 use super::Model;
-use super::json::write_open;
+use super::json::{add_loss, write_open};
 use super::verdicts::{Terms, Undecided, Verdicts, Violation, Violations};
 use crate::history::{History, Rank, Shown, Value};
 use crate::linearizability::{self, Limit, Unproven, Verdict as OfKey};
@@ -233,7 +233,11 @@ impl<K: KeyType> Keys<K> {
     /// The verdict on the key at the index `at`, without the witness.
     fn key_json(&self, history: &History, at: usize) -> Json {
         let key = K::name(history, at).map(|key| Shown(Some(key)).to_string());
-        let violation = |violation| K::violation_json(history, at, violation);
+        let violation = |violation| {
+            let mut json = K::violation_json(history, at, violation);
+            add_loss(history, &K::explain(history, at, violation), &mut json);
+            json
+        };
         match &self.verdicts[at] {
             Ok(OfKey::Valid { .. }) => json!({ "key": key, "verdict": "valid" }),
             Ok(OfKey::Invalid { violations, omitted }) => json!({

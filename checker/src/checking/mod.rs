@@ -3,6 +3,7 @@
 mod anomalies;
 mod check;
 mod counting;
+mod faults;
 pub mod json;
 mod keys;
 mod models;
@@ -21,8 +22,9 @@ mod transactions;
 mod verdicts;
 
 pub use check::{CheckedFile, check_file, check_history};
+pub use faults::faults_of;
 pub use models::Model;
-pub use output::{explain, faults_of};
+pub use output::explain;
 pub use settings::Settings;
 pub use terminal::typed;
 pub use verdicts::Violation;

@@ -4,7 +4,7 @@ use std::io::{self, Write};
 
 use serde_json::{Value as Json, json};
 
-use super::json::event;
+use super::json::operation;
 use super::keys::{KeyType, KeyVerdict, Keys, Remarks};
 use super::verdicts;
 use super::{Model, Settings};
@@ -109,29 +109,16 @@ impl KeyType for Object {
     fn explain(history: &History, at: usize, found: &Classified) -> verdicts::Violation {
         let violation = &found.violation;
         let sentence = prefix(Object::name(history, at)) + &violation.sentence;
-        verdicts::Violation::new(
-            found.cause.name(),
-            sentence,
-            violation.operations.clone(),
-            Some(violation.offending),
-        )
+        let rows = violation.operations.clone();
+        let missed_write = rows.iter().position(|row| Some(row.invoke) == found.missed_write);
+        let words =
+            verdicts::Violation::new(found.cause.name(), sentence, rows, Some(violation.offending));
+        verdicts::Violation { missed_write, conflicting: missed_write, ..words }
     }
 
     fn violation_json(history: &History, _: usize, found: &Classified) -> Json {
         let violation = &found.violation;
-        let operations = violation.operations.iter().map(|row| {
-            let mut operation = json!({
-                "process": row.process,
-                "operation": row.call,
-                "result": row.result,
-                "invoked": event(history, row.invoke),
-                "completed": event(history, row.complete),
-            });
-            if let Some(node) = history.events.node(row.invoke, row.complete) {
-                operation["node"] = json!(node);
-            }
-            operation
-        });
+        let operations = violation.operations.iter().map(|row| operation(history, row));
         json!({
             "cause": found.cause.name(),
             "sentence": violation.sentence,

@@ -10,17 +10,10 @@ use quorate_terminal::printable::printable;
 use super::check::CheckedFile;
 use super::terminal::typed;
 use super::verdicts::{Undecided, VIOLATIONS_MAX, Violation};
-use super::{Settings, notes};
+use super::{Settings, faults_of, notes};
 use crate::history::History;
-use crate::objects::Row;
 use crate::verdict::Verdict;
-use quorate_consistency::internal::{NemesisEvent, faults_around, last_proof, timeline};
-
-/// Maximum number of faults to print for a violation.
-const FAULTS_MAX: usize = 6;
-
-/// Maximum length of the description of a fault.
-const FAULT_CHARS_MAX: usize = 160;
+use quorate_consistency::internal::timeline;
 
 /// Width of the output if it is not a terminal.
 const COLUMNS: usize = 100;
@@ -160,38 +153,4 @@ fn write_timeline(
     writeln!(out, "  {sentence}\n")?;
     let rows = timeline(&history.events, operations, *offending, columns - 4);
     rows.lines().try_for_each(|row| writeln!(out, "    {row}"))
-}
-
-/// Returns a line for each event of the last faults around a violation, with its time in seconds.
-pub fn faults_of(history: &History, violation: &Violation) -> Vec<String> {
-    let mut faults = faults_around(history, &violation.operations);
-    let offending = violation.offending.map(|at| &violation.operations[at]);
-    let proof = offending.and_then(|row| Some((row, last_proof(history, row.invoke)?)));
-    // It says something new only if a fault came before it.
-    let proof = proof
-        .filter(|(_, (at, _))| faults.iter().filter(|event| event.fault.before <= *at).count() > 2);
-    let proof = proof.map(|(row, (at, process))| {
-        faults = faults_around(history, &[Row { invoke: at, ..row.clone() }]);
-        let time = history.events.time(at).map_or(String::new(), |time| history.events.shown_time(time) + "  ");
-        let (who, line) = (history.events.who(process), history.events.line(at).unwrap_or(0));
-        (at, format!("{time}last sign of data that this read lacks: the operation of process {who} in line {line}"))
-    });
-    let starts = Vec::from_iter((0..faults.len()).filter(|at| faults[*at].is_start()));
-    let earlier = starts.len().saturating_sub(FAULTS_MAX);
-    let first = if earlier > 0 { starts[earlier] } else { 0 }
-        .max(faults.len().saturating_sub(4 * FAULTS_MAX));
-    let earlier = starts.partition_point(|at| *at < first);
-    let lines = faults[first..].iter().map(|NemesisEvent { fault, .. }| {
-        let time = fault.time.map_or(String::new(), |time| history.events.shown_time(time) + "  ");
-        let what = fault.what.chars().take(FAULT_CHARS_MAX);
-        let what: String = what.map(|c| if c.is_whitespace() { ' ' } else { c }).collect();
-        time + &printable(&what).chars().take(FAULT_CHARS_MAX).collect::<String>()
-    });
-    let earlier = (earlier > 0)
-        .then(|| quorate_terminal::counted(earlier as u64, "earlier fault") + ", and then");
-    let mut lines: Vec<String> = lines.collect();
-    if let Some((at, line)) = proof {
-        lines.insert(faults[first..].partition_point(|event| event.fault.before <= at), line);
-    }
-    earlier.into_iter().chain(lines).collect()
 }

@@ -10,8 +10,8 @@ use super::verdicts;
 use super::{Model, Settings};
 use crate::explain::Explainer;
 use crate::history::{Action, History, Operation, Rank, ReadError, Seen, Value};
-use crate::linearizability::{self, Evidence, Violation};
-use quorate_consistency::internal::observed;
+use crate::linearizability::{self, Cause, Evidence, Verdict, Violation};
+use quorate_consistency::internal::{narrow_to_missed_writes, observed};
 
 /// The keys in [`History::keys`].
 pub(super) struct Register;
@@ -46,7 +46,7 @@ pub(super) fn check(
         (None, _) => None,
     };
     let initial = initial.map_or(Value::MISSING, |bytes| history.values.intern(bytes));
-    let verdicts = match settings.deadline {
+    let mut verdicts = match settings.deadline {
         Some(deadline) => quorate_consistency::internal::check_all_until(
             history,
             initial,
@@ -55,6 +55,11 @@ pub(super) fn check(
         ),
         None => linearizability::check_all(history, initial, &settings.bounds),
     };
+    for (key, verdict) in history.keys.iter().zip(&mut verdicts) {
+        if let Ok(Verdict::Invalid { violations, .. }) = verdict {
+            narrow_to_missed_writes(history, key, initial, violations);
+        }
+    }
     Ok(Keys { model, initial, verdicts, omitted: Vec::new(), remarks: Remarks::default() })
 }
 
@@ -88,6 +93,10 @@ impl KeyType for Register {
         let words = explainer(history, at).explain(violation);
         verdicts::Violation {
             conflicting: violation.conflicting,
+            missed_write: match violation.cause {
+                Cause::Stale | Cause::LostWrite => violation.conflicting,
+                _ => None,
+            },
             shows_at: violation.shows_at(),
             ..verdicts::Violation::new(
                 violation.cause.name(),

@@ -6,7 +6,7 @@ use serde_json::{Map, Value as Json, json};
 
 use super::Settings;
 use super::anomalies;
-use super::json::write_open;
+use super::json::{add_loss, write_open};
 use super::verdicts::{Terms, Undecided, Verdicts, Violations};
 use crate::explain::transactions::Explainer;
 use crate::history::{History, Nil, ReadError};
@@ -157,11 +157,11 @@ impl Found {
             "omitted": checked.omitted.values().sum::<u64>(),
         });
         if let Some(lost) = anomalies::lost_commits(&explainer, checked, self.level) {
-            json["lost"] = json!({
-                "sentence": lost.explain(&explainer).sentence,
-                "transactions": lost.transactions(),
-                "keys": lost.keys(),
-            });
+            let loss = anomalies::loss(&explainer, &lost, &[], 0);
+            add_loss(history, &loss, &mut json);
+            json["lost"]["sentence"] = json!(loss.sentence);
+            json["lost"]["transactions"] = json!(lost.transactions());
+            json["lost"]["keys"] = json!(lost.keys());
         }
         json
     }

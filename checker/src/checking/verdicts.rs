@@ -89,6 +89,8 @@ pub struct Violation {
     pub offending: Option<usize>,
     /// The index of the operation that the offending one contradicts, if there is a single one.
     pub conflicting: Option<usize>,
+    /// The index of the write that the offending operation lacks, if that is the violation.
+    pub missed_write: Option<usize>,
     /// The rank of the event at which the violation becomes apparent.
     pub shows_at: Rank,
     /// The steps from the operations to the contradiction, one sentence each. May be empty.
@@ -129,6 +131,7 @@ impl Violation {
             operations,
             offending,
             conflicting,
+            missed_write: None,
             shows_at,
             reasons,
             cycles: Vec::new(),
@@ -136,6 +139,13 @@ impl Violation {
             count,
             others,
         }
+    }
+
+    /// If a read lacks a write that was acknowledged before it completed: that write, and the read.
+    pub fn loss(&self) -> Option<(&Row, &Row)> {
+        let write = &self.operations[self.missed_write?];
+        let read = &self.operations[self.offending?];
+        (write.complete < read.complete).then_some((write, read))
     }
 
     /// Lets this violation stand for `count` of its kind. `keys`: on how many keys they are, if that

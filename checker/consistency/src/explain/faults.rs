@@ -26,6 +26,14 @@ pub fn faults_around<'a>(history: &'a History, operations: &[Row]) -> Vec<Nemesi
     events.into_iter().map(|(_, event)| event).collect()
 }
 
+/// Returns the starts of the faults that may have been active at `write`, and all events from then until the
+/// completion of `read`.
+pub fn faults_between<'a>(history: &'a History, write: &Row, read: &Row) -> Vec<NemesisEvent<'a>> {
+    let mut events = faults_around(history, &[write.clone(), read.clone()]);
+    events.retain(|event| event.is_start() || event.fault.before > write.invoke);
+    events
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -4,6 +4,7 @@
 //! contradicts an earlier one, and dependencies form cycles. All of these are violations, but none of
 //! them names the cause. This module changes no verdict: it only explains those violations.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use hashbrown::HashSet;
@@ -19,7 +20,7 @@ pub(super) mod registers;
 
 /// The committed transactions whose writes are missing from later reads, and are not merely late.
 pub struct LostCommits {
-    /// The loss whose transaction was invoked first.
+    /// The loss to explain; see [`example`].
     first: Loss,
     transactions: BTreeSet<u32>,
     keys: BTreeSet<Key>,
@@ -56,7 +57,7 @@ impl LostCommits {
                 .collect(),
         };
         Some(LostCommits {
-            first: *losses.iter().min()?,
+            first: example(transactions, &losses)?,
             transactions: losses.iter().map(|loss| loss.writer).collect(),
             keys: losses.iter().map(|loss| loss.key).collect(),
         })
@@ -120,10 +121,6 @@ impl LostCommits {
         let recorded = |at: u32| &explainer.transactions.all[at as usize];
         let reads = reads(explainer.transactions).swap_remove(key.0 as usize);
         let witness = reads.iter().rfind(|read| read.list.contains(&element));
-        // The first read after the loss is closer to its cause than the last one.
-        let since = witness.map_or(Rank(0), |read| recorded(read.by).complete);
-        let since = since.max(recorded(writer).complete);
-        let reader = reads.iter().find(|read| read.invoke > since).map_or(reader, |read| read.by);
         let witness = witness.map(|read| read.by).filter(|&by| by != writer);
         let transactions: Vec<u32> = [writer].into_iter().chain(witness).chain([reader]).collect();
 
@@ -142,6 +139,34 @@ impl LostCommits {
         );
         Explanation { sentence, transactions, reasons: vec![total] }
     }
+}
+
+/// Chooses the loss to explain: the first read that lacks a commit, with the last commit that it lacks. An
+/// earlier write to a register may have been properly overwritten.
+fn example(transactions: &Transactions, losses: &[Loss]) -> Option<Loss> {
+    let recorded = |at: u32| &transactions.all[at as usize];
+    let committed_at = |loss: &&Loss| recorded(loss.writer).complete;
+    if transactions.objects == Objects::Registers {
+        let last = *losses.iter().max_by_key(|loss| (Reverse(loss.reader), committed_at(loss)))?;
+        return Some(Loss { reader: registers::first_reader(transactions, last), ..last });
+    }
+
+    let oldest = *losses.iter().min()?;
+    let reads = reads(transactions).swap_remove(oldest.key.0 as usize);
+    let witness = reads.iter().rfind(|read| read.list.contains(&oldest.element));
+    let since = witness.map_or(Rank(0), |read| recorded(read.by).complete);
+    let since = since.max(recorded(oldest.writer).complete);
+    let later = &reads[reads.partition_point(|read| read.invoke <= since)..];
+    let Some(first) = later.first() else { return Some(oldest) };
+
+    let returned: HashSet<&Value> = later.iter().flat_map(|read| read.list).collect();
+    let lacked = losses.iter().filter(|loss| {
+        loss.key == oldest.key
+            && committed_at(loss) < first.invoke
+            && !returned.contains(&loss.element)
+    });
+    let last = lacked.max_by_key(|loss| (committed_at(loss), loss.element)).unwrap_or(&oldest);
+    Some(Loss { reader: first.by, ..*last })
 }
 
 /// Returns the reads of each list, ordered by invocation.

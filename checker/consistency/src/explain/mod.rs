@@ -138,9 +138,14 @@ impl<'a> Explainer<'a> {
     /// The end of a sentence that calls the value of `newer` lost. Empty if it may be merely late.
     fn loss(&self, offending: &Operation, newer: &Operation) -> String {
         let lost = lost::registers::lost_value(self.history, self.key, offending, newer);
-        lost.map_or(String::new(), |value| {
-            format!("; the write of {} was lost: no later operation found it", self.value(value))
-        })
+        match lost {
+            None => String::new(),
+            Some(Value::MISSING) => String::from("; the delete was lost: the key came back"),
+            Some(value) => format!(
+                "; the write of {} was lost: no later operation found it",
+                self.value(value)
+            ),
+        }
     }
 
     /// Describes `other`, which `offending` contradicts: ``it was invoked 210 ms after process 2's

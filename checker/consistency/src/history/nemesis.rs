@@ -8,7 +8,7 @@
 //! ```
 //! Each event in another format counts as the start of a fault whose end is not known.
 
-use super::{Fault, History};
+use super::{Fault, History, Rank};
 
 const NOTE: &str = "note ";
 const EFFECT: &str = "note took effect: ";
@@ -50,6 +50,12 @@ impl NemesisEvent<'_> {
 }
 
 impl History {
+    /// Whether the nemesis has an event between these two events of clients.
+    pub(crate) fn has_fault_between(&self, after: Rank, before: Rank) -> bool {
+        let next = self.faults.partition_point(|fault| fault.before <= after);
+        self.faults.get(next).is_some_and(|fault| fault.before <= before)
+    }
+
     /// The events of the nemesis, in order. Empty unless the history was read from a file.
     pub(crate) fn nemesis(&self) -> impl Iterator<Item = NemesisEvent<'_>> {
         let events = self.faults.iter().zip(&self.events.nemesis_roles);

@@ -67,6 +67,8 @@ pub struct Classified {
     pub cause: Cause,
     /// Its sentence and its operations.
     pub violation: Violation,
+    /// The invocation of the write that the offending operation lacks, if that is the violation.
+    pub missed_write: Option<Rank>,
 }
 
 /// A [`Verdict`] with the kind of each violation.
@@ -240,7 +242,7 @@ fn verify<S: Object>(
         let is_offending = |call: &CallOf<S>| Some((call.invoked, call.process)) == offending;
         let offending = one.calls.iter().rposition(is_offending).unwrap_or(0);
         let violation = Violation { sentence: one.sentence, operations, offending };
-        Ok(Classified { cause: one.cause, violation })
+        Ok(Classified { cause: one.cause, violation, missed_write: one.missed_write.map(rank) })
     });
     Ok(ClassifiedVerdict::Invalid { violations: violations.collect::<Result<_, _>>()?, omitted })
 }

@@ -161,18 +161,36 @@ impl<'a> Search<'a> {
                 limit + self.calls.initial.0
             );
             // If no add is negative, a few adds suffice to show that a read returned too little.
-            let is_few = read.number < least && ranges.started(u64::MAX)[1] == 0;
-            let mut sum = 0_i128;
-            let is_listed = found.len() < VIOLATIONS_MAX;
-            let adds = self.adds.iter().take_while(|add| is_listed && add.start < read.end);
-            let adds = adds.filter(|add| {
-                let is_needed = !is_few || (add.end < read.start && sum <= read.number);
-                sum += if is_needed { add.number } else { 0 };
-                is_needed
-            });
-            found.push(self.contradiction(cause, sentence, adds.chain([read])));
+            let is_loss = read.number < least && ranges.started(u64::MAX)[1] == 0;
+            if found.len() >= VIOLATIONS_MAX {
+                found.push(self.contradiction(cause, sentence, [read].into_iter()));
+            } else if is_loss {
+                found.push(self.loss(sentence, read));
+            } else {
+                let adds = self.adds.iter().take_while(|add| add.start < read.end);
+                found.push(self.contradiction(cause, sentence, adds.chain([read])));
+            }
         }
         found
+    }
+
+    /// Proves with the last acknowledged adds that `read` returned too little. No add may be negative.
+    fn loss(&self, sentence: String, read: &Event) -> Contradiction<Counter> {
+        let mut earlier =
+            Vec::from_iter(self.adds.iter().filter(|add| add.end < read.start && add.number > 0));
+        earlier.sort_unstable_by_key(|add| add.end);
+
+        let mut needed = Vec::new();
+        let mut sum = 0;
+        while sum <= read.number
+            && let Some(add) = earlier.pop()
+        {
+            sum += add.number;
+            needed.push(add);
+        }
+        let missed_write = needed.first().map(|add| add.start);
+        let events = needed.into_iter().chain([read]);
+        Contradiction { missed_write, ..self.contradiction(Cause::LostAdds, sentence, events) }
     }
 
     /// Returns a legal order, or the calls which show that there is none. All adds must be of the

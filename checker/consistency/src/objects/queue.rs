@@ -291,7 +291,11 @@ impl Search<'_> {
                 evidence.extend(calls.iter().chain(&self.open[..before]));
             }
             evidence.extend(limits[limit].2.iter().copied().chain(element.dequeue));
-            self.add(cause, sentence, evidence);
+            let mut contradiction = self.calls.contradiction(cause, sentence, evidence);
+            if cause == Cause::LostElement {
+                contradiction.missed_write = Some(self.calls.all[enqueue].invoked);
+            }
+            self.found.push(contradiction);
         }
     }
 

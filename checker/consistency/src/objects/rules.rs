@@ -45,11 +45,13 @@ pub(super) struct Contradiction<S: SequentialSpec> {
     /// The calls that prove it. The last one does not fit the others. Results may be reduced to the
     /// parts that matter.
     pub calls: Vec<CallOf<S>>,
+    /// The invocation of the write that the last call lacks, if that is the violation.
+    pub missed_write: Option<u64>,
 }
 
 impl<S: SequentialSpec<Op: Clone, Ret: Clone>> Contradiction<S> {
     pub fn new(cause: Cause, sentence: String, calls: Vec<CallOf<S>>) -> Contradiction<S> {
-        Contradiction { cause, sentence, calls }
+        Contradiction { cause, sentence, calls, missed_write: None }
     }
 
     /// Creates a contradiction between `calls` that no rule names.

@@ -10,6 +10,7 @@
 //! 4. If an element was added before the add of another one was invoked, a read that returns the
 //!    second element returns the first one, too.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use super::causes::Cause;
@@ -197,17 +198,23 @@ impl<'a, const IS_ATOMIC: bool> Search<'a, IS_ATOMIC> {
             }
         }
         let Some(last) = self.reads.len().checked_sub(1) else { return };
-        let mut missing: Vec<(bool, usize, Value)> = Vec::new();
+        let mut missing = Vec::new();
         for (value, element) in &self.elements {
+            let acknowledged =
+                Reverse(self.calls.all[element.add].completed.as_ref().map(|(end, _)| *end));
             if element.seen != Some(last) && invoked(last) > element.known.0 {
-                missing.push((false, last, *value));
+                let first_due = self
+                    .reads
+                    .partition_point(|&(at, _)| self.calls.all[at].invoked <= element.known.0);
+                let first_lacking = first_due.max(element.seen.map_or(0, |seen| seen + 1));
+                missing.push((false, first_lacking, acknowledged, *value));
             } else if let Some(gap) = element.gap {
-                missing.push((true, gap, *value));
+                missing.push((true, gap, acknowledged, *value));
             }
         }
-        // Lost elements first, and always in the same order.
+        // Lost elements come first: those of the earliest read, and of these the last acknowledged one.
         missing.sort_unstable();
-        for (is_back, place, value) in missing {
+        for (is_back, place, _, value) in missing {
             let Element { add, known: (_, known), .. } = self.elements[&value];
             let (read, name) = (self.reads[place].0, self.calls.values.shown(value));
             let (was, calls) = match self.calls.all[known].op {
@@ -223,6 +230,8 @@ impl<'a, const IS_ATOMIC: bool> Search<'a, IS_ATOMIC> {
                 self.name(read)
             );
             self.add(cause, sentence, &[value], &calls);
+            let added = self.contradictions.last_mut().expect("it was just added");
+            added.missed_write = Some(self.calls.all[calls[0]].invoked);
         }
     }
 

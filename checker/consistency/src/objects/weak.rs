@@ -173,7 +173,8 @@ impl Found<'_> {
         *self.tally.entry(name).or_default() += count as u64;
     }
 
-    /// Adds a violation. The last of `operations` contradicts the others.
+    /// Adds a violation. The last of `operations` contradicts the others. For a loss, the first one is the
+    /// lost write.
     fn violation(&mut self, cause: Cause, sentence: String, mut operations: Vec<Row>) {
         // Many violations with one cause must not hide another cause.
         let is_listed = |listed: &Classified| listed.cause == cause;
@@ -181,12 +182,14 @@ impl Found<'_> {
             *self.omitted.entry(cause).or_default() += 1;
             return;
         }
+        let is_loss = matches!(cause, Cause::LostElement | Cause::LostWrite | Cause::UnseenWrite);
+        let missed_write = is_loss.then(|| operations[0].invoke);
         let last = operations.last().map(|row| row.invoke);
         operations.sort_by_key(|row| row.invoke);
         operations.dedup_by_key(|row| row.invoke);
         let offending = operations.iter().position(|row| Some(row.invoke) == last).unwrap_or(0);
         let violation = Violation { sentence, operations, offending };
-        self.violations.push(Classified { cause, violation });
+        self.violations.push(Classified { cause, violation, missed_write });
     }
 }
 

@@ -4,7 +4,10 @@
 
 use std::collections::BTreeMap;
 
-use quorate_consistency::history::{Action, KeyHistory, Operation, Seen, Value, Values};
+use quorate_consistency::history::{
+    Action, Fault, History, KeyHistory, Operation, Rank, Seen, Value, Values,
+};
+use quorate_consistency::internal::narrow_to_missed_writes;
 use quorate_consistency::linearizability::{Bounds, Cause, Verdict, Violation, check};
 use random::Shape;
 
@@ -89,7 +92,13 @@ fn cause_of_a_violation_is_true() {
         let verdict = check(&history, &values, Value::MISSING, &bounds);
         let verdict = verdict.expect("the proof is correct");
         if let Verdict::Invalid { violations, .. } = verdict {
-            for violation in violations {
+            let before = Rank(random.u32(..2 * shape.operations as u32));
+            let faults = vec![Fault { before, time: None, what: String::from("kill") }];
+            let whole = History { values, faults, ..History::default() };
+            let mut narrowed = violations.clone();
+            narrow_to_missed_writes(&whole, &history, Value::MISSING, &mut narrowed);
+            assert!(!narrowed.is_empty());
+            for violation in violations.into_iter().chain(narrowed) {
                 *causes.entry(violation.cause.name()).or_default() += 1;
                 assert_true(&history, &violation);
             }

@@ -14,8 +14,8 @@ use crate::linearizability::spec::{observed, written};
 
 /// Returns the value of `newer` if it was lost. `offending`: an operation that found an older value.
 ///
-/// Another node may merely lag. So `offending` must have used the same node or replaced the older
-/// value, or no write may follow that could hide a return of the value.
+/// Another node may merely lag. So an operation that found the older value must have used the same node or
+/// replaced that value, or no write may follow that could hide a return of the newer value.
 pub fn lost_value(
     history: &History,
     key: &KeyHistory,
@@ -23,25 +23,56 @@ pub fn lost_value(
     newer: &Operation,
 ) -> Option<Value> {
     let value = written(&newer.action).or(observed(&newer.action))?;
-    let node = |one: &Operation| history.events.node(one.invoke, one.complete);
-    let (earlier, later): (Vec<&Operation>, Vec<&Operation>) =
-        key.operations.iter().partition(|one| one.invoke < offending.invoke);
-    let recent = earlier.iter().filter(|one| one.complete > newer.invoke);
-    let recent: HashSet<Value> =
-        recent.filter_map(|one| written(&one.action)).chain([value]).collect();
-    let mut found = later.iter().filter(|one| !one.is_indeterminate());
-    let has_returned =
-        found.any(|one| observed(&one.action).is_some_and(|one| recent.contains(&one)));
-    let is_final = node(offending) == node(newer)
-        || matches!(offending.action, Action::Cas { seen: Seen::Matched, .. })
-        || later.iter().all(|one| written(&one.action).is_none());
-    let has_fault = has_fault_between(history, newer.complete, offending.invoke);
-    (has_fault && is_final && !has_returned).then_some(value)
+    if !history.has_fault_between(newer.complete, offending.complete) {
+        return None;
+    }
+
+    let position = key.operations.partition_point(|other| other.invoke < offending.invoke);
+    let (earlier, later) = key.operations.split_at(position);
+    let mut recent: HashSet<Value> = HashSet::from([value]);
+    for other in earlier.iter().filter(|other| other.complete > newer.invoke) {
+        let Some(other_value) = written(&other.action) else { continue };
+        if newer.complete < other.invoke && other.complete < offending.invoke {
+            // The value was properly overwritten.
+            return None;
+        }
+        recent.insert(other_value);
+    }
+    let older = observed(&offending.action)?;
+    recent.remove(&older);
+
+    // After another write of the same value, reads show nothing about this write.
+    let found = later.iter().take_while(|other| written(&other.action) != Some(value));
+    let found = found.filter(|other| !other.is_indeterminate());
+    let mut values = found.clone().filter_map(|other| observed(&other.action));
+    if values.any(|value| recent.contains(&value)) {
+        return None;
+    }
+
+    let node = |operation: &Operation| history.events.node(operation.invoke, operation.complete);
+    let is_final = |read: &Operation| {
+        node(read) == node(newer) || matches!(read.action, Action::Cas { seen: Seen::Matched, .. })
+    };
+    let mut outdated = found.filter(|other| observed(&other.action) == Some(older));
+    let is_last_write = later.iter().all(|other| written(&other.action).is_none());
+    (is_last_write || outdated.any(is_final)).then_some(value)
 }
 
-fn has_fault_between(history: &History, after: Rank, before: Rank) -> bool {
-    let next = history.faults.partition_point(|fault| fault.before <= after);
-    history.faults.get(next).is_some_and(|fault| fault.before <= before)
+/// The first transaction that read the same older value as the reader of `loss`, after the last sign of the
+/// lost value.
+pub(super) fn first_reader(transactions: &Transactions, loss: Loss) -> u32 {
+    let value_read = |by: u32| {
+        transactions.steps_of(by).iter().find_map(|step| match step.access {
+            Access::Read(value) if step.key == loss.key => Some(value),
+            _ => None,
+        })
+    };
+    let committed = transactions.all[loss.writer as usize].complete;
+    let earlier = (0..loss.reader).rev().take_while(|&by| {
+        transactions.all[by as usize].invoke > committed && value_read(by) != Some(loss.element)
+    });
+    let older = value_read(loss.reader);
+    earlier.filter(|&by| value_read(by) == older).min().unwrap_or(loss.reader)
 }
 
 /// Returns the losses of transactions on registers.
@@ -103,7 +134,7 @@ fn losses_of(
         let first = writes.partition_point(|write| Some(recorded(write.0).invoke) < newest);
         let candidates = writes[..invoked].iter().enumerate().skip(first.max(judged));
         for (at, &(writer, element)) in candidates {
-            if has_fault_between(history, recorded(writer).complete, invoke) {
+            if history.has_fault_between(recorded(writer).complete, invoke) {
                 losses.push(Loss { writer, key, element, reader });
                 judged = at + 1;
             }

@@ -25,11 +25,13 @@ struct Element<'a> {
     add: Option<&'a Recorded>,
     /// Of the reads that return it, the one that completed first.
     seen: Option<&'a Recorded>,
+    /// The index of the read that was invoked last, of those that return it.
+    last_seen: Option<usize>,
     /// Number of reads, from the last one, that return it or completed before `invoked`.
     streak: usize,
     /// Whether one of these reads returns it.
     is_stable: bool,
-    /// A final read that lacks it, although it was known.
+    /// The first final read that lacks it, although it was known.
     missed_by: Option<&'a Recorded>,
 }
 
@@ -67,7 +69,9 @@ pub(super) fn check(
             // An element that is known only from a read may have arrived there just before.
             let is_due =
                 element.known().is_some_and(|known| known.complete < found.finals.reads[0]);
-            element.missed_by = element.missed_by.or(is_due.then_some(read));
+            if is_due {
+                element.missed_by = Some(read);
+            }
         }
     }
     let add = if model == Weak::Broadcast { "broadcast" } else { "add" };
@@ -106,6 +110,7 @@ impl<'a> Element<'a> {
         if read.complete < self.invoked {
             return;
         }
+        self.last_seen.get_or_insert(at);
         self.seen = self.seen.filter(|seen| seen.complete < read.complete).or(Some(read));
         while self.streak < at && reads[self.streak].0.complete < self.invoked {
             self.streak += 1;
@@ -149,11 +154,16 @@ impl<'a> Element<'a> {
              it was invoked",
             found.values.who(last.process)
         );
-        found.violation(
-            Cause::LostElement,
-            sentence,
-            vec![first, row(last, "read", format!("[…] without {shown}"))],
-        );
+
+        let later = &reads[..self.last_seen.unwrap_or(reads.len())];
+        let due = &later[..later.partition_point(|(read, _)| read.invoke > first.complete)];
+        let first_lacking =
+            due.last().map(|(read, _)| *read).filter(|read| read.invoke < last.invoke);
+        let mut rows = vec![first];
+        for read in first_lacking.into_iter().chain([last]) {
+            rows.push(row(read, "read", format!("[…] without {shown}")));
+        }
+        found.violation(Cause::LostElement, sentence, rows);
     }
 }
 
@@ -172,6 +182,7 @@ fn elements(history: &ObjectHistory) -> Result<Elements<'_>, (Rank, String)> {
                 invoked,
                 add: None,
                 seen: None,
+                last_seen: None,
                 streak: 0,
                 is_stable: false,
                 missed_by: None,

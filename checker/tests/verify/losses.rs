@@ -1,0 +1,110 @@
+//! A lost write is explained by the last acknowledged write, the first read that lacks it, and the faults
+//! between them.
+
+use serde_json::{Value as Json, json};
+
+use super::verify_input;
+
+/// A history without concurrency. Each step is `kill NODE`, or a function with the value of its completion,
+/// and takes two lines. The marks `W` and `R` are ignored; `?` makes the outcome unknown.
+fn history(steps: &str) -> String {
+    let mut text = String::new();
+    for (process, step) in steps.split("; ").enumerate() {
+        let outcome = if step.starts_with('?') { "info" } else { "ok" };
+        let (f, value) = step.trim_start_matches(['W', 'R', '?', ' ']).split_once(' ').expect(step);
+        if f == "kill" {
+            for what in
+                [format!("kill one: {value}"), format!("healed: kill one: {value}, affected 1")]
+            {
+                text += &format!("{{:process :nemesis :type :info :f :kill :value {what:?}}}\n");
+            }
+            continue;
+        }
+        let argument = if ["read", "dequeue", "drain"].contains(&f) { "nil" } else { value };
+        for (kind, value) in [("invoke", argument), (outcome, value)] {
+            text += &format!("{{:process {process} :type :{kind} :f :{f} :value {value}}}\n");
+        }
+    }
+    text
+}
+
+/// Asserts that text, JSON and report explain the loss by the steps `W` and `R`, and the kill of `n2`.
+/// Returns the text.
+#[track_caller]
+fn assert_explained(options: &str, steps: &str) -> String {
+    let steps = format!("kill n1; {steps}");
+    let verify = |more: &[&str]| {
+        let words = options.split_whitespace().chain(more.iter().copied()).chain(["-"]);
+        let output = verify_input(words, history(&steps).as_bytes());
+        assert_eq!(output.code, Some(1), "{steps}: {}{}", output.out, output.err);
+        output.out
+    };
+
+    let json: Json = serde_json::from_str(&verify(&["--json"])).expect("JSON");
+    let lost = &json.get("consistency").unwrap_or(&json["not_valid"][0]["violations"][0])["lost"];
+    for (mark, field) in [('W', "write"), ('R', "read")] {
+        let position = steps.split("; ").position(|step| step.starts_with(mark)).expect("a mark");
+        assert_eq!(lost[field]["invoked"]["line"], 2 * position + 1, "{steps}: {json}");
+    }
+    let faults = ["kill one: n2", "healed: kill one: n2, affected 1"];
+    assert_eq!(lost["faults"], json!(faults.map(|what| json!({ "time": null, "what": what }))));
+
+    let dir = tempfile::tempdir().expect("a directory");
+    let report = dir.path().join("report.html");
+    let text = verify(&["--report", report.to_str().expect("a plain path")]);
+    assert!(text.contains("faults around it:\n      kill one: n2\n"), "{text}");
+    let report = std::fs::read_to_string(report).expect("it was written");
+    assert!(report.contains("<ul class=\"reasons\"><li><code>kill one: n2<"), "{steps}");
+    text
+}
+
+#[test]
+fn overwritten_value_of_a_register_is_not_called_lost() {
+    for steps in [
+        "write 1; read 1; W write 2; read 2; kill n2; R read nil; kill n3; read nil",
+        "write 0; write 1; read 1; kill n3; W write 2; read 2; kill n2; R read 0; read 0",
+        "write 0; cas [0 1]; W cas [1 2]; kill n2; R read 0; cas [0 3]; read 3",
+        "? write 0; read 0; write 1; read 1; W write 2; ? write 3; kill n2; R read 0",
+        "write 0; write 1; write 0; write 1; W write 2; read 2; kill n2; R read 0; read 0",
+        "write 1; read nil; read 1; W write 2; read 2; kill n2; R read nil",
+    ] {
+        let text = assert_explained("", steps);
+        assert!(text.contains("the write of 2 was lost"), "{text}");
+        assert_eq!(text.matches("was lost").count(), 1, "{text}");
+    }
+    assert_explained("", "write 1; W write 2; kill n2; R read nil; read nil");
+    assert_explained("", "write 1; W delete nil; kill n2; R read 1; read 1");
+}
+
+#[test]
+fn losses_of_other_objects_are_explained_alike() {
+    for steps in [
+        "add 1; add 2; W add 3; read #{1 2 3}; kill n2; R read #{1}; kill n3; read #{1}",
+        "add 1; add 1; kill n3; W add 1; kill n2; R read 1; read 1",
+        "W enqueue 1; kill n2; R dequeue nil; kill n3; drain []",
+        "txn [[:w :x 1]]; W txn [[:w :x 2]]; kill n2; R txn [[:r :x nil]]; kill n3; txn [[:r :x nil]]",
+        "txn [[:append :x 1]]; W txn [[:append :x 2]]; kill n2; R txn [[:r :x []]]; txn [[:r :x []]]",
+    ] {
+        assert_explained("", steps);
+    }
+    assert_explained("--model at-least-once", "W enqueue 1; kill n2; R drain []; drain []");
+
+    let steps = "W add 1; read #{1}; kill n2; read #{}; read #{}; R read #{}";
+    let text = assert_explained("--model set-full", steps);
+    assert!(text.contains("line 9") && !text.contains("line 11"), "{text}");
+}
+
+#[test]
+fn each_unknown_dequeue_explains_one_missing_element() {
+    let start = "enqueue 1; enqueue 2; enqueue 3; ? dequeue nil";
+    for (model, end, code, words) in [
+        ("at-least-once", "drain [3 2 2]", 0, "maybe-dequeued: 1"),
+        ("at-least-once", "drain [3]", 1, "lost: 1, maybe-dequeued: 1"),
+        ("at-least-once", "dequeue 2", 3, "never-read: 2"),
+        ("total-queue", "drain [2 3]", 1, "may have taken it"),
+    ] {
+        let text = history(&format!("{start}; {end}"));
+        let output = verify_input(["--model", model, "-"], text.as_bytes());
+        assert!(output.code == Some(code) && output.out.contains(words), "{}", output.out);
+    }
+}
