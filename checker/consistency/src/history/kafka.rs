@@ -5,6 +5,10 @@
 //! poll [[poll]]             -> [[poll {KEY [[OFFSET MESSAGE] ...]}]]
 //! assign [KEY ...], crash                     the client starts to read at other offsets
 //! ```
+//! In a history of the checker, `assign` returns `{committed {KEY OFFSET}, processed {KEY OFFSET}}`; see
+//! [`Committed`].
+
+use std::collections::BTreeMap;
 
 use super::event::{Arena, Datum};
 use super::maps::fields_of;
@@ -29,7 +33,17 @@ pub enum Call {
     /// Returns the next messages of each key; none unless it succeeded.
     Poll(Vec<(String, Vec<(Offset, String)>)>),
     /// The client chooses other keys or offsets.
-    Assign,
+    Assign(Vec<Committed>),
+}
+
+/// A committed offset that a node has reported.
+pub struct Committed {
+    /// The name of the log.
+    pub key: String,
+    /// The offset in the reply.
+    pub offset: Offset,
+    /// The highest offset that any client had tried to commit when the reply arrived.
+    pub processed: Option<Offset>,
 }
 
 impl Call {
@@ -40,6 +54,7 @@ impl Call {
             [step] => list(arena, step),
             _ => None,
         };
+        let reported = || committed(arena, spelled::datum(arena, values, result?));
         let (argument, result) = (step(argument).unwrap_or_default(), result.map(step));
         if done.function == Function::Add {
             return send(arena, &argument, result).ok_or(
@@ -51,7 +66,7 @@ impl Call {
             (Some("poll"), Some(result)) => result
                 .and_then(|result| poll(arena, &result))
                 .ok_or("expected [[poll {KEY [[OFFSET MESSAGE] …]}]] as the result of poll"),
-            _ => Ok(Call::Assign),
+            _ => Ok(Call::Assign(reported().unwrap_or_default())),
         }
     }
 
@@ -66,7 +81,7 @@ impl Call {
                 let count = logs.iter().map(|(_, messages)| messages.len() as u64).sum();
                 [String::from("poll"), quorate_terminal::counted(count, "message")]
             }
-            Call::Assign => [String::from("assign"), String::from("ok")],
+            Call::Assign(_) => [String::from("assign"), String::from("ok")],
         }
     }
 }
@@ -94,6 +109,22 @@ fn poll<'a>(arena: &'a Arena, result: &[Datum<'a>]) -> Option<Call> {
         Some((shown(*key), entries.collect::<Option<_>>()?))
     };
     logs.iter().map(log).collect::<Option<_>>().map(Call::Poll)
+}
+
+/// The committed offsets in the result of an `assign`. `None` if it has another form.
+fn committed<'a>(arena: &'a Arena, result: Datum<'a>) -> Option<Vec<Committed>> {
+    let fields = fields_of(arena, result)?;
+    let offsets = |field: &str| {
+        let [_, map] = fields.iter().find(|[name, _]| name.name() == Some(field))?;
+        let offsets = fields_of(arena, *map)?.iter().map(|pair| match *pair {
+            [key, Datum::Int(offset)] => Some((shown(key), offset)),
+            _ => None,
+        });
+        offsets.collect::<Option<BTreeMap<String, Offset>>>()
+    };
+    let processed = offsets("processed")?;
+    let report = |(key, offset)| Committed { processed: processed.get(&key).copied(), key, offset };
+    Some(offsets("committed")?.into_iter().map(report).collect())
 }
 
 fn entry<'a>(arena: &'a Arena, pair: Datum<'a>) -> Option<(Offset, String)> {

@@ -57,6 +57,7 @@ pub enum Cause {
     NonmonotonicPoll,
     NonmonotonicSend,
     PollSkip,
+    InventedCommit,
 
     // Watches.
     LostEvent,
@@ -112,6 +113,7 @@ impl Cause {
             Cause::NonmonotonicPoll => "nonmonotonic-poll",
             Cause::NonmonotonicSend => "nonmonotonic-send",
             Cause::PollSkip => "poll-skip",
+            Cause::InventedCommit => "invented-commit",
             Cause::LostEvent => "lost-event",
             Cause::InventedEvent => "invented-event",
             Cause::RepeatedEvent => "repeated-event",

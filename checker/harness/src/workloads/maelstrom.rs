@@ -116,7 +116,7 @@ static KAFKA: Workload = Workload {
     functions: &[
         Function { writes: true, ..with_result("send") },
         with_result("poll"),
-        Function { writes: false, ..Function::write("assign") },
+        with_result("assign"),
     ],
     next: next_on_logs,
     final_write: |key, text| send(key, final_value(&text)),

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::sync::{Arc, Mutex};
 
 use quorate_client::wire::NodeId;
 use quorate_harness::internal::load::FINAL_READERS;
@@ -21,13 +22,28 @@ const KEY_DOES_NOT_EXIST: u64 = 20;
 /// A client whose name for the nodes is that of its process: `c3` for process 3.
 pub(super) struct NodeClient {
     network: Shared,
+    highest: SharedOffsets,
     ids: Vec<NodeId>,
     access: Access,
     process: u64,
     /// Number of its requests.
     count: u64,
     /// The offset from which it polls each of its keys.
-    offsets: BTreeMap<String, i64>,
+    offsets: Offsets,
+}
+
+/// An offset for each key of the workload `kafka`.
+type Offsets = BTreeMap<String, i64>;
+
+pub(super) type SharedOffsets = Arc<Mutex<HighestOffsets>>;
+
+/// The highest offsets over all clients of a run.
+#[derive(Default)]
+pub(super) struct HighestOffsets {
+    /// Those in replies to `send`.
+    acknowledged: Offsets,
+    /// Those in `commit_offsets` requests, whatever their outcome. The history lacks them if the reply is lost.
+    processed: Offsets,
 }
 
 /// The form that a field of a reply must have: its name, a test, and the form in words.
@@ -38,8 +54,13 @@ const fn any(name: &str) -> Option<Field<'_>> {
 }
 
 impl NodeClient {
-    pub fn new(network: Shared, ids: Vec<NodeId>, access: Access) -> NodeClient {
-        NodeClient { network, ids, access, process: 0, count: 0, offsets: BTreeMap::new() }
+    pub fn new(
+        network: Shared,
+        highest: SharedOffsets,
+        ids: Vec<NodeId>,
+        access: Access,
+    ) -> NodeClient {
+        NodeClient { network, highest, ids, access, process: 0, count: 0, offsets: BTreeMap::new() }
     }
 
     fn result(&mut self, operation: &Operation) -> Result<Json, Completion> {
@@ -98,6 +119,9 @@ impl NodeClient {
     fn send(&mut self, key: &Json, message: &Json) -> Result<Json, Completion> {
         let request = json!({ "type": "send", "key": key, "msg": message });
         let offset = self.call(request, Some(("offset", &is_offset, "an integer")))?;
+        if let (Some(key), Some(offset)) = (key.as_str(), offset.as_i64()) {
+            raise(&mut lock(&self.highest).acknowledged, key, offset);
+        }
         Ok(json!([["send", key, [offset, message]]]))
     }
 
@@ -121,6 +145,9 @@ impl NodeClient {
         let done = BTreeMap::from_iter(
             logs.iter().filter_map(|(key, log)| Some((key.clone(), highest(log)?))),
         );
+        for (key, offset) in &done {
+            raise(&mut lock(&self.highest).processed, key, *offset);
+        }
         if !done.is_empty() {
             self.call(json!({ "type": "commit_offsets", "offsets": done }), None)?;
         }
@@ -128,24 +155,31 @@ impl NodeClient {
         Ok(json!([["poll", logs]]))
     }
 
-    /// Continues each key where this client left it, or else at its committed offset. Final polls read all.
+    /// Continues each key where this client left it, or else at its committed offset. Final polls read all,
+    /// and get the offsets that they must reach.
     fn assign(&mut self, keys: &Json) -> Result<Json, Completion> {
-        let mut committed = Json::Null;
+        let keys = Vec::from_iter(keys.as_array().into_iter().flatten().filter_map(Json::as_str));
         if self.process >= FINAL_READERS {
-            self.offsets.clear();
-        } else {
-            let request = json!({ "type": "list_committed_offsets", "keys": keys });
-            let are_offsets = |offsets: &Json| is_map(offsets, &is_offset);
-            committed = self.call(
-                request,
-                Some(("offsets", &are_offsets, "an object with an integer for each key")),
-            )?;
+            self.offsets = offsets_of(&keys, |_| Some(0));
+            let highest = lock(&self.highest);
+            let acknowledged = offsets_of(&keys, |key| highest.acknowledged.get(key).copied());
+            return Ok(json!({ "acknowledged": acknowledged }));
         }
-        let keys = keys.as_array().into_iter().flatten().filter_map(Json::as_str);
-        let first =
-            |key: &str| self.offsets.get(key).copied().or(committed[key].as_i64()).unwrap_or(0);
-        self.offsets = keys.map(|key| (key.to_string(), first(key))).collect();
-        Ok(Json::Null)
+
+        let request = json!({ "type": "list_committed_offsets", "keys": keys });
+        let are_offsets = |offsets: &Json| is_map(offsets, &is_offset);
+        let form = "an object with an integer for each key";
+        let reply = self.call(request, Some(("offsets", &are_offsets, form)))?;
+        let committed = offsets_of(&keys, |key| reply[key].as_i64());
+
+        self.offsets = offsets_of(&keys, |key| {
+            // Some nodes report -1 if nothing is committed.
+            let start = committed.get(key).copied().unwrap_or(0).max(0);
+            Some(self.offsets.get(key).copied().unwrap_or(start))
+        });
+        let highest = lock(&self.highest);
+        let processed = offsets_of(&keys, |key| highest.processed.get(key).copied());
+        Ok(json!({ "committed": committed, "processed": processed }))
     }
 
     /// Sends a request, and returns the field of its reply; null if it has none.
@@ -202,6 +236,16 @@ impl NodeClient {
         lock(&self.network.0).refuse(by, kind, &reply, &why);
         Err(Completion::Indeterminate(in_words(&reply)))
     }
+}
+
+fn raise(offsets: &mut Offsets, key: &str, offset: i64) {
+    let highest = offsets.entry(key.to_string()).or_insert(offset);
+    *highest = offset.max(*highest);
+}
+
+/// Collects the offset of each key that has one.
+fn offsets_of(keys: &[&str], offset: impl Fn(&str) -> Option<i64>) -> Offsets {
+    keys.iter().filter_map(|key| Some((key.to_string(), offset(key)?))).collect()
 }
 
 fn is_list(value: &Json) -> bool {

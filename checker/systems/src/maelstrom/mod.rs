@@ -57,6 +57,7 @@ pub(crate) struct Maelstrom {
     dir: PathBuf,
     timeout: Duration,
     network: Shared,
+    log_offsets: client::SharedOffsets,
     /// The hosts of the nodes, and their network, which stays unused. Only some faults need them.
     sandbox: Option<(Vec<Host>, Proxy)>,
     /// Has the pipes. The store may be on a file system without them.
@@ -83,7 +84,19 @@ impl Maelstrom {
             _ => TIMEOUT,
         };
         let (dir, network) = (site.dir.clone(), shared.expect("the proxy has created it"));
-        Ok((Maelstrom { options, ids, dir, timeout, network, sandbox, _scratch: scratch }, proxy))
+        Ok((
+            Maelstrom {
+                options,
+                ids,
+                dir,
+                timeout,
+                network,
+                sandbox,
+                log_offsets: Default::default(),
+                _scratch: scratch,
+            },
+            proxy,
+        ))
     }
 }
 
@@ -160,7 +173,8 @@ impl System for Maelstrom {
 
     fn client(&self, access: &Access, _: &Proxy) -> io::Result<Box<dyn Client>> {
         let access = Access { timeout: access.timeout.min(self.timeout.max(TIMEOUT)), ..*access };
-        Ok(Box::new(client::NodeClient::new(self.network.clone(), self.ids(), access)))
+        let offsets = self.log_offsets.clone();
+        Ok(Box::new(client::NodeClient::new(self.network.clone(), offsets, self.ids(), access)))
     }
 
     fn operation_timeout(&self, _: bool) -> Option<Duration> {

@@ -11,7 +11,7 @@ use hashbrown::HashMap;
 
 use super::{Cause, Found, Recorded, row};
 use crate::history::Rank;
-use crate::history::kafka::{Call, Offset};
+use crate::history::kafka::{Call, Committed, Offset};
 use crate::history::objects::ObjectHistory;
 use crate::objects::Row;
 
@@ -50,11 +50,12 @@ pub(super) fn check<'a>(
     check_origins(&calls, &failed, found);
     // After a poll that failed, the offsets of its client are not known.
     let others = failed.into_iter().filter(|(_, call)| !matches!(call, Call::Send { .. }));
-    calls.extend(others.map(|(one, _)| (one, Call::Assign)));
+    calls.extend(others.map(|(one, _)| (one, Call::Assign(Vec::new()))));
     calls.sort_by_key(|(one, _)| one.invoke);
     let logs = logs(&calls, found);
     check_losses(&calls, &logs, found);
     check_orders(&calls, &logs, found);
+    check_commits(&calls, &logs, found);
     Ok(logs.values().all(|log| log.polled.is_empty()))
 }
 
@@ -180,12 +181,36 @@ fn check_losses(calls: &Calls<'_>, logs: &Logs<'_>, found: &mut Found<'_>) {
     }
 }
 
+/// A client that starts at a committed offset must skip no message that is still to be processed. So the
+/// offset may lag, and may also be that of the next message.
+fn check_commits(calls: &Calls<'_>, logs: &Logs<'_>, found: &mut Found<'_>) {
+    for (assign, call) in calls {
+        let Call::Assign(reported) = call else { continue };
+        for Committed { key, offset, processed } in reported {
+            let Some(log) = logs.get(key.as_str()) else { continue };
+            let first = processed.map_or(0, |last| last.saturating_add(1));
+            let Some((skipped, message)) = log.known.range(first..).next() else { continue };
+            if skipped >= offset {
+                continue;
+            }
+
+            let sentence = format!(
+                "invented commit: process {} got {offset} as the committed offset of key {key}, \
+                 although no client had committed offset {skipped} or a later one",
+                found.values.who(assign.process)
+            );
+            let reply = row(assign, format!("list_committed_offsets {key}"), offset.to_string());
+            found.violation(Cause::InventedCommit, sentence, vec![message.row(), reply]);
+        }
+    }
+}
+
 /// Compares each offset that a process gets with its previous one of the same key and function.
 fn check_orders(calls: &Calls<'_>, logs: &Logs<'_>, found: &mut Found<'_>) {
     let mut latest: HashMap<u64, HashMap<(&str, bool), Sighting<'_>>> = HashMap::new();
     for call in calls {
         let own = latest.entry(call.0.process).or_default();
-        if matches!(call.1, Call::Assign) {
+        if matches!(call.1, Call::Assign(_)) {
             own.retain(|(_, is_poll), _| !is_poll);
         }
         for seen in sightings(call) {
