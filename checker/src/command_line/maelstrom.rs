@@ -15,8 +15,8 @@ use crate::checking::test_options::strongest;
 use crate::faults::Needs;
 use crate::faults::kinds::{ALL, kill};
 use crate::records::AsMaelstrom;
-use crate::serve;
 use crate::workloads::maelstrom;
+use crate::{serve, stdio};
 
 #[derive(Subcommand)]
 pub enum MaelstromLine {
@@ -182,6 +182,7 @@ fn rate(text: &str) -> Result<f64, &'static str> {
 impl TestLine {
     /// Returns the runs to perform. `given`: the options that were given, as text.
     pub fn campaign(self, given: &[String]) -> Result<Campaign, Stop> {
+        self.warn_of_dashes();
         let words = self.words().map_err(unusable)?;
         let (Command::Run(line), _) = super::parse(words)? else {
             unreachable!("the subcommand is run")
@@ -205,6 +206,25 @@ impl TestLine {
         let interval_ms = self.nemesis_interval.as_millis() as u64 * 3 / 2;
         settings.nemesis_interval_ms = interval_ms.min(most_ms).max(1);
         Ok(campaign)
+    }
+
+    /// An option that was copied from a web page may start with a typographic dash. As in Maelstrom, it then
+    /// becomes an argument of the node.
+    fn warn_of_dashes(&self) {
+        let is_dash = |c| {
+            matches!(c, '\u{2010}'..='\u{2015}' | '\u{2212}' | '\u{fe58}' | '\u{fe63}' | '\u{ff0d}')
+        };
+        for word in self.arguments.iter().filter(|word| word.starts_with(is_dash)) {
+            let name = word.replace(is_dash, "-");
+            let name = name.trim_start_matches('-');
+            let hyphens = if name.len() == 1 { "-" } else { "--" };
+            stdio::print_error(format_args!(
+                "checker: warning: {} starts with a typographic dash, so it is passed to the node; \
+                 if you mean the option, type {hyphens}{}",
+                typed(word),
+                typed(name)
+            ));
+        }
     }
 
     /// The command line of `checker run`.
@@ -316,5 +336,44 @@ impl OfJepsen {
         given.map_or(Ok(()), |(_, name, remedy)| {
             Err(format!("the checker lacks Maelstrom's option {name}; {remedy}"))
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::command_line::{parse, tests};
+    use crate::transactions::Level;
+
+    #[test]
+    fn every_model_is_accepted_with_every_workload_that_can_check_it() {
+        for workload in maelstrom::ALL.iter().map(|workload| workload.name) {
+            for level in Level::all() {
+                let model = level.name();
+                let line = format!(
+                    "maelstrom test --bin /bin/sh -w {workload} --consistency-models {model}"
+                );
+                let Ok((Command::Maelstrom(MaelstromLine::Test(test)), given)) =
+                    parse(line.split(' ').map(OsString::from))
+                else {
+                    panic!("{line}")
+                };
+                let options =
+                    format!("--set program=/bin/sh --workload {workload} --set promise={model}");
+                let of_run = tests::campaign(&format!("maelstrom {options}"));
+
+                for campaign in [test.campaign(&given).ok(), of_run.ok()] {
+                    let is_refused = level.is_weak() && workload == "txn-list-append";
+                    assert_eq!(campaign.is_none(), is_refused, "{line}");
+                    let Some(campaign) = campaign else { continue };
+                    let promises = campaign.settings.profile().promises;
+                    assert_eq!(
+                        promises.get(workload),
+                        workload.starts_with("txn-").then_some(&model),
+                        "{line}"
+                    );
+                }
+            }
+        }
     }
 }

@@ -66,7 +66,19 @@ impl Source {
     /// Checks that the client supports a workload. A compare-and-set is not necessary.
     #[doc(hidden)]
     pub fn check_support(&self, workload: &Workload) -> Result<(), String> {
-        self.checked().refusal(workload).map_or(Ok(()), |why| Err(format!("{}: {why}", self.name)))
+        if let Some(why) = self.checked().refusal(workload) {
+            return Err(format!("{}: {why}", self.name));
+        }
+
+        let promise = self.promises().find(|(name, _)| *name == workload.name);
+        match promise {
+            Some(("append" | "txn-list-append", level)) if level.is_weak() => Err(format!(
+                "{}: {} is not checked for lists; use --workload rw-register, or another level",
+                self.name,
+                level.name()
+            )),
+            _ => Ok(()),
+        }
     }
 
     /// The workloads that the client supports; at least one. The first is the default.
@@ -163,8 +175,13 @@ impl Description {
         let Promises { register, append, rw_register, .. } = &self.promises;
         let named = |level: Level| (level.name(), Some(level));
         let of_registers = OF_REGISTERS.map(|(name, level)| (String::from(name), level)).to_vec();
-        // Weak levels apply only to registers, not to lists.
-        let of_lists = Level::all().filter(|level| !level.is_weak()).map(named).collect();
+        // Weak levels apply only to registers, not to lists. But one setting may choose the level of both
+        // workloads; `check_support` then refuses that on lists.
+        let is_fixed = append
+            .as_ref()
+            .is_some_and(|template| Level::all().any(|level| level.name() == *template.get_ref()));
+        let of_lists =
+            Level::all().filter(|level| !(is_fixed && level.is_weak())).map(named).collect();
         let mut promised = Vec::new();
         for (workload, template, levels) in [
             ("register", register.as_ref(), of_registers),
