@@ -132,6 +132,14 @@ impl Settings {
         names
     }
 
+    /// Whether clients delete keys. Promises below linearizability can be checked only with unique values.
+    fn has_deletes(&self) -> bool {
+        let Profile { operations, promises, .. } = self.profile();
+        self.workload.function("delete").is_some()
+            && operations.contains(&"delete")
+            && !promises.contains_key(self.workload.name)
+    }
+
     /// Returns the options for checking the history.
     pub fn checking(&self) -> checking::Settings {
         let redelivers =
@@ -181,8 +189,11 @@ impl Settings {
 
     /// Returns the generator of the operations of `client`.
     pub fn generator(&self, client: usize) -> Generator {
-        let generator =
+        let mut generator =
             Generator::of(self.workload, self.seed, client, self.keys, is_pinned(client));
+        if self.has_deletes() {
+            generator = generator.with_deletes();
+        }
         if self.functions().contains(&"cas") { generator } else { generator.without_cas() }
     }
 }

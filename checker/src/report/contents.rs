@@ -11,6 +11,7 @@ use super::selection::{self, Selection};
 use super::violations::{self, ViolationView};
 use crate::checking::CheckedFile;
 use crate::records::{self, Error, Label, Results, Settings};
+use crate::workloads::Origin;
 
 pub(super) struct Contents<'a> {
     pub checked: &'a CheckedFile<'a>,
@@ -40,7 +41,9 @@ impl Contents<'_> {
         let started_at = humantime::parse_rfc3339(&results.begun_at)
             .map_err(|error| Error::malformed(&dir.join(records::RESULTS), error))?;
         let history = dir.join(records::HISTORY);
-        let mut functions = Vec::from_iter(test.workload.functions.iter().map(|it| it.name.into()));
+        let usual =
+            test.workload.functions.iter().filter(|function| function.origin != Origin::Optional);
+        let mut functions = Vec::from_iter(usual.map(|function| function.name.into()));
         let spans = operations::read(&history, &mut functions)?;
         let healed = results.faults.iter().map(|fault| fault.healed.unwrap_or(fault.started));
         let ends = spans.iter().map(|span| span.ended).chain(healed);

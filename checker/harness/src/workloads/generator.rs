@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
+use super::deletes::Deletes;
 use super::maelstrom::{Numbers, Shape};
 use super::phases::{Phase, Phases};
 use super::rotation::Rotation;
@@ -89,6 +90,8 @@ pub struct Generator {
     phases: Option<(Phases, Instant)>,
     /// The times that decide the phases of the next operations, in nanoseconds since the start.
     starts: std::vec::IntoIter<u64>,
+    /// Present if the client also deletes keys.
+    deletes: Option<Deletes>,
 }
 
 /// The state from which a [`Workload`] draws the operations of one client.
@@ -124,7 +127,7 @@ impl Generator {
         let random = fastrand::Rng::with_seed(seed);
         let draws =
             Draws { random, client, keys, phase: None, is_pinned, lacks_cas: false, count: 0 };
-        Generator { workload, draws, phases: None, starts: Vec::new().into_iter() }
+        Generator { workload, draws, phases: None, starts: Vec::new().into_iter(), deletes: None }
     }
 
     /// Returns the same generator for a load with these phases, which began at `started`. `starts`:
@@ -134,11 +137,27 @@ impl Generator {
         Generator { phases: Some((phases.clone(), started)), starts, ..self }
     }
 
+    /// Returns the same generator of the workload `register`, with deletes between its operations.
+    pub fn with_deletes(mut self) -> Generator {
+        if !self.draws.is_pinned {
+            self.deletes = Deletes::of_client(self.draws.client);
+        }
+        self
+    }
+
     /// Returns the next operation. Each written value is unique among all clients.
     pub fn draw(&mut self, seen_values: &SeenValues) -> Operation {
         if let Some((phases, started)) = &self.phases {
             let recorded = self.starts.next().map(Duration::from_nanos);
             self.draws.phase = phases.at(recorded.unwrap_or_else(|| started.elapsed()));
+        }
+        // Races need all operations of a contended phase.
+        let is_contended =
+            self.draws.phase.is_some_and(|phase| phase.is_contended(self.draws.keys));
+        if let Some(deletes) = &mut self.deletes
+            && let Some(operation) = deletes.draw(is_contended)
+        {
+            return operation;
         }
         (self.workload.next)(&mut self.draws, seen_values)
     }

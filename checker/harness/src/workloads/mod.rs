@@ -9,6 +9,7 @@ use serde_json::Value as Json;
 
 pub mod bank;
 pub mod counter;
+mod deletes;
 mod generator;
 pub mod lock;
 pub mod maelstrom;
@@ -150,9 +151,12 @@ impl Workload {
         self.functions.iter().find(|function| function.name == name)
     }
 
-    /// The names of the functions that its load calls.
+    /// The names of the functions that its load calls, without the optional ones.
     pub fn of_load(&self) -> Vec<&'static str> {
-        let of_load = self.functions.iter().filter(|function| function.origin != Origin::Final);
+        let of_load = self
+            .functions
+            .iter()
+            .filter(|function| matches!(function.origin, Origin::Drawn | Origin::FollowUp));
         of_load.map(|function| function.name).collect()
     }
 

@@ -51,6 +51,8 @@ type Parse = fn(&Operation, &Json) -> Option<Json>;
 pub enum Origin {
     /// It was drawn from the seed.
     Drawn,
+    /// The same, but only for clients that declare the function. It is rare, so a fault may pass without it.
+    Optional,
     /// Another operation has succeeded.
     FollowUp,
     /// The load is over.

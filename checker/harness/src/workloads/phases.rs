@@ -109,6 +109,11 @@ impl Phase {
         self.rate
     }
 
+    /// Whether the clients use only some of the `keys` keys of the run.
+    pub(super) fn is_contended(self, keys: usize) -> bool {
+        self.keys < keys
+    }
+
     /// Returns how long before `time` an operation may start that is due then.
     pub(super) fn lead(self, time: Duration) -> Duration {
         let into_volley = Duration::from_nanos((time.as_nanos() % VOLLEY.as_nanos()) as u64);

@@ -1,9 +1,9 @@
-//! Reads, writes and compare-and-sets of single values.
+//! Reads, writes, deletes and compare-and-sets of single values.
 
 use serde_json::{Value as Json, json};
 
 use super::operation::text;
-use super::{Completion, Draws, Function, Hooks, Operation, SeenValues, Workload};
+use super::{Completion, Draws, Function, Hooks, Operation, Origin, SeenValues, Workload};
 
 /// A `cas` has the argument `[old, new]`. Its result is null, unless the store reports another new value.
 pub static REGISTER: Workload = Workload {
@@ -13,6 +13,7 @@ pub static REGISTER: Workload = Workload {
         Function::read("read", |_, value| text(value.get(1)?)),
         Function::write("write"),
         Function { may_be_refused: true, ..Function::write("cas") },
+        Function { origin: Origin::Optional, ..Function::write("delete") },
     ],
     is_basic: true,
     values: super::Values::Replaced,
@@ -40,6 +41,11 @@ pub fn write(key: usize, new: String) -> Operation {
     REGISTER.call("write", key, new)
 }
 
+/// Creates a delete.
+pub fn delete(key: usize) -> Operation {
+    REGISTER.call("delete", key, ())
+}
+
 /// Creates a compare-and-set. `old`: `None` for a missing key.
 pub fn cas(key: usize, old: Option<&str>, new: &str) -> Operation {
     REGISTER.call("cas", key, json!([old, new]))
@@ -65,6 +71,10 @@ fn next(draws: &mut Draws, seen_values: &SeenValues) -> Operation {
 }
 
 fn observe(operation: &Operation, completion: &Completion, seen: &SeenValues) {
+    // No compare-and-set uses the keys that are deleted.
+    if operation.key >= super::deletes::FIRST_KEY {
+        return;
+    }
     let value = match (completion, operation.function.name) {
         (Completion::Ok(_), "write") => Some(operation.text()),
         (Completion::Ok(_), "cas") => Some(swap(operation).1),

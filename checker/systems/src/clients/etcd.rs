@@ -97,6 +97,7 @@ impl Etcd {
         match operation.names() {
             ("register", "read") => ("/v3/kv/range", range(&name, self.is_serializable)),
             (_, "write") => ("/v3/kv/put", put(&name, new)),
+            (_, "delete") => ("/v3/kv/deleterange", json!({ "key": BASE64.encode(&name) })),
             (_, "cas") => {
                 let (key, (old, new)) = (BASE64.encode(&name), register::swap(operation));
                 let compare = match old {

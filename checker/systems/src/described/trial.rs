@@ -146,6 +146,10 @@ impl Trial {
                     perform(&mut *client, &register::cas(key, Some("1"), "2"), None)?;
                     perform(&mut *client, &register::read(key), Some("2".into()))?;
                 }
+                if source.functions().contains(&"delete") {
+                    perform(&mut *client, &register::delete(key), None)?;
+                    perform(&mut *client, &register::read(key), Some(Json::Null))?;
+                }
             }
         }
         let leader = self.nodes.leader(0);
@@ -223,7 +227,7 @@ fn perform(
 ) -> Result<(), String> {
     let key = operation.key_name();
     let what = match operation.names() {
-        ("register", "read") => format!("read {key}"),
+        ("register", name @ ("read" | "delete")) => format!("{name} {key}"),
         ("register", "write") => format!("write {key} {}", operation.argument),
         ("register", _) => format!("cas {key} to {}", operation.argument[1]),
         (_, function) => format!("{function} {}", operation.invoked()),

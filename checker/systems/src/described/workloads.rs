@@ -6,7 +6,7 @@ use toml::Spanned;
 use super::description::{ClientName, Description};
 use super::{Source, template};
 use crate::transactions::Level;
-use crate::workloads::{ALL, Workload, maelstrom};
+use crate::workloads::{ALL, Origin, Workload, maelstrom};
 
 /// The guarantees against which the system is tested, if they are weaker than the strictest.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -41,7 +41,7 @@ impl Promises {
     }
 }
 
-/// The functions that the field `operations` can name.
+/// The default of the field `operations`.
 pub(super) fn basic_functions() -> Vec<&'static str> {
     let mut names = Vec::new();
     for name in ALL.iter().filter(|workload| workload.is_basic).flat_map(|it| it.of_load()) {
@@ -54,7 +54,11 @@ pub(super) fn basic_functions() -> Vec<&'static str> {
 pub(super) fn functions<'de, D: Deserializer<'de>>(
     field: D,
 ) -> Result<Vec<&'static str>, D::Error> {
-    let known = basic_functions();
+    let mut known = basic_functions();
+    let all = ALL.iter().flat_map(|workload| workload.functions);
+    let optional = all.filter(|function| function.origin == Origin::Optional);
+    known.extend(optional.map(|function| function.name));
+
     let find = |name: String| {
         let unknown = || format!("operations contains {name:?}; use any of {}", known.join(", "));
         known.iter().copied().find(|it| *it == name).ok_or_else(|| de::Error::custom(unknown()))

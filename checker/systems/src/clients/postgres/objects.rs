@@ -80,6 +80,7 @@ pub(super) fn statement(operation: &Operation) -> Option<String> {
     Some(match operation.names() {
         ("register" | "counter", "read") => get(key),
         (_, "write") => put(key, new),
+        (_, "delete") => format!("DELETE FROM kv WHERE k = '{key}'"),
         // Both return a row only if they changed it.
         (_, "cas") => match register::swap(operation) {
             (Some(old), new) => {

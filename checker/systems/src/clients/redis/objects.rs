@@ -27,6 +27,7 @@ impl Redis {
         match operation.names() {
             ("register" | "counter", "read") => self.call(&["GET", key]),
             (_, "write") => self.call(&["SET", key, new]),
+            (_, "delete") => self.call(&["DEL", key]),
             (_, "cas") => {
                 let (old, new) = register::swap(operation);
                 self.call_with(&["EVAL", CAS, "1", key, new], old)
@@ -88,7 +89,9 @@ pub(super) fn completion(operation: &Operation, reply: Reply) -> Completion {
             operation.argument["from"]
         )),
         ((_, "write"), Reply::Status(_))
-        | ((_, "cas" | "add" | "enqueue" | "transfer"), Reply::Integer(_)) => Completion::DONE,
+        | ((_, "cas" | "delete" | "add" | "enqueue" | "transfer"), Reply::Integer(_)) => {
+            Completion::DONE
+        }
         ((_, name @ ("txn" | "drain")), Reply::Array(results)) if !results.iter().any(is_error) => {
             // Writes return a number or a status.
             let is_read = |result: &Reply| !matches!(result, Reply::Integer(_) | Reply::Status(_));

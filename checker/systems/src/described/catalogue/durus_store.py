@@ -16,7 +16,10 @@ commits = itertools.count(1)
 def put(changes: embedded.Changes) -> None:
     try:
         for key, value in changes.items():
-            root.setdefault(key, PersistentDict())["value"] = value
+            if value is None:
+                root.pop(key, None)
+            else:
+                root.setdefault(key, PersistentDict())["value"] = value
         connection.commit()
     except Exception:
         connection.abort()

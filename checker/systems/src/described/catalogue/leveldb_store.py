@@ -11,10 +11,13 @@ def get(key: str) -> str | None:
     return None if value is None else str(value, "utf-8", "replace")
 
 
-def put(changes: dict[str, str]) -> None:
+def put(changes: embedded.Changes) -> None:
     with db.write_batch(sync=True, transaction=True) as batch:
         for key, value in changes.items():
-            batch.put(key.encode(), value.encode())
+            if value is None:
+                batch.delete(key.encode())
+            else:
+                batch.put(key.encode(), value.encode())
 
 
 embedded.serve(get, put)

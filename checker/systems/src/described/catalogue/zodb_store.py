@@ -17,10 +17,13 @@ def get(key: str) -> str | None:
     return str(root[key]["value"]) if key in root else None
 
 
-def put(changes: dict[str, str]) -> None:
+def put(changes: embedded.Changes) -> None:
     try:
         for key, value in changes.items():
-            root.setdefault(key, PersistentMapping())["value"] = value
+            if value is None:
+                root.pop(key, None)
+            else:
+                root.setdefault(key, PersistentMapping())["value"] = value
         transaction.commit()
     except Exception:
         transaction.abort()
