@@ -70,7 +70,7 @@ build() { # build [VARIABLE=VALUE...]: builds everything, and lists the director
         sed -nE 's|.*"manifest_path":"([^"]*)/Cargo.toml".*"executable":"([^"]*)".*|\1\t\2|p' |
         sort >"$logs/tests"
     # The command above builds examples only as tests.
-    env "$@" cargo build --quiet --locked --workspace --profile "$profile" --example maelstrom-node
+    env "$@" cargo build --quiet --locked --workspace --profile "$profile" --example maelstrom-node --example reference-store
     [ -s "$logs/tests" ]
 }
 

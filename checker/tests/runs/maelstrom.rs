@@ -5,7 +5,6 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::sync::LazyLock;
 
 use super::{deterministic, read_json, shared, text, turns, write_script};
 
@@ -24,14 +23,6 @@ const SHELL_NODE: &str = r#"
         esac
     done"#;
 
-fn example() -> &'static Path {
-    static EXAMPLE: LazyLock<PathBuf> = LazyLock::new(|| {
-        shared::build(&["--example", "maelstrom-node"]);
-        Path::new(env!("CARGO_BIN_EXE_checker")).with_file_name("examples/maelstrom-node")
-    });
-    &EXAMPLE
-}
-
 /// A directory with the example as `node`, and the checker as `maelstrom`.
 struct Course(tempfile::TempDir);
 
@@ -40,7 +31,7 @@ impl Course {
         let dir = tempfile::Builder::new().prefix("Ada's course").tempdir().expect("a directory");
         let link =
             |to: &Path, name| std::os::unix::fs::symlink(to, dir.path().join(name)).expect("ours");
-        link(example(), "node");
+        link(&shared::example("maelstrom-node"), "node");
         link(Path::new(env!("CARGO_BIN_EXE_checker")), "maelstrom");
         turns::wait_for_turn();
         Course(dir)

@@ -6,7 +6,7 @@ use super::descriptions::Project;
 use super::{deterministic, pretender, read_json, run_with, systems, text};
 
 const STORE: &str = r#"
-store = ["PYTHON", "-S", "planted.py", "{{set.bug}}"]
+store = ["sh", "planted.sh", "{{set.bug}}"]
 operations = ["read", "write"]
 set.bug = "none"
 "#;
@@ -17,7 +17,8 @@ const RUN: &str = "run db.toml --deterministic --rate 60 --keys 3 --concurrency 
 fn project(fields: &str) -> Option<Project> {
     let project = Project::new().filter(|it| systems::has_disks(&it.dir))?;
     deterministic::store()?;
-    project.write("planted.py", include_str!("descriptions/planted.py"));
+    let store = super::shared::example("reference-store");
+    project.write("planted.sh", &format!(r#"exec '{}' appended "$@""#, store.display()));
     project.describe(&[STORE, fields]);
     Some(project)
 }
@@ -86,9 +87,9 @@ fn crash_is_shrunk_to_its_power_loss_and_bundled_for_another_machine() {
     );
     assert!(project.read("out/ISSUE.md").contains("the log is damaged"));
     assert!(!project.read("out/run/nodes/1/after-power-loss/log").ends_with('\n'));
-    assert_eq!(project.read("out/planted.py"), project.read("planted.py"));
+    assert_eq!(project.read("out/planted.sh"), project.read("planted.sh"));
     expect(&project, &format!("bundle {run} --to out"), 254, &["name a new directory"]);
-    project.write("planted.py", "raise SystemExit(9)");
+    project.write("planted.sh", "exit 9");
     let (_, said) = project.checker("run --replay out/run");
     assert!(said.contains("operations succeeded"), "the bundle has its own files: {said}");
 }
@@ -122,8 +123,9 @@ fn slow_recovery_after_a_failed_call_is_no_refusal_to_start() {
 #[test]
 fn stray_output_and_refused_values_get_a_line_and_no_verdict() {
     let Some(project) = project("value_size = 50_000") else { return };
+    project.write("planted.sh", &format!("echo 'opened \x1b[2J'\n{}", project.read("planted.sh")));
     let line =
-        "run db.toml --deterministic --seed 1 --set bug=chatty --nemesis none --time-limit 6";
+        "run db.toml --deterministic --seed 1 --set bug=small-values --nemesis none --time-limit 6";
     let said = expect(
         &project,
         line,
@@ -164,14 +166,7 @@ fn faults_of_a_description_run_and_their_failures_accuse_nobody() {
 #[test]
 fn system_whose_followers_refuse_clients_is_tested_if_its_description_says_so() {
     let Some(project) = project("") else { return };
-    let refuse = r#"
-import json, sys
-if sys.argv.pop() == "n1":
-    exec(open(sys.argv[0].replace("leader.py", "planted.py")).read())
-for line in sys.stdin:
-    print(json.dumps({"id": json.loads(line)["id"], "type": "fail", "error": "not the leader"}), flush=True)"#;
-    project.write("leader.py", refuse);
-    let store = STORE.replace("planted.py", "leader.py").replace(r#"}}"]"#, r#"}}", "{{node}}"]"#);
+    let store = STORE.replace("{{set.bug}}", r#"backups-refuse", "--replicated"#);
     let line = format!("{RUN} --nemesis none --time-limit 2");
     project.describe(&[&store, "nodes = 2\nstart_timeout = 5\n"]);
     expect(&project, &line, 255, &["add `only_leader_serves = true`"]);

@@ -28,6 +28,14 @@ pub fn program(name: &str) -> PathBuf {
     checker.with_file_name(name)
 }
 
+/// The path of an example of the checker. Builds all of them.
+#[allow(dead_code, reason = "not every test program runs an example")]
+pub fn example(name: &str) -> PathBuf {
+    static BUILT: Once = Once::new();
+    BUILT.call_once(|| build(&["--example", "maelstrom-node", "--example", "reference-store"]));
+    Path::new(env!("CARGO_BIN_EXE_checker")).with_file_name("examples").join(name)
+}
+
 /// Builds these targets. A test that was started without cargo uses the programs that are there.
 pub fn build(targets: &[&str]) {
     let Some(cargo) = env::var_os("CARGO") else { return };
