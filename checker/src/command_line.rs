@@ -145,6 +145,9 @@ pub enum Command {
     #[command(name = deterministic::SCHEDULE, hide = true)]
     Schedule(deterministic::ScheduleLine),
 
+    #[command(name = crate::campaign::WORKER, hide = true)]
+    Worker(crate::campaign::WorkerLine),
+
     #[command(name = deterministic::GUEST, hide = true)]
     Guest,
 

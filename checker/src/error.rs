@@ -12,7 +12,7 @@ use crate::history::ReadError;
 use crate::nodes;
 use crate::records;
 use crate::stdio::located;
-use crate::verdict::{BAD_ARGUMENTS, CHECKER_FAILED, Verdict};
+use crate::verdict::{BAD_ARGUMENTS, CHECKER_FAILED};
 
 /// An error that prevents a verdict.
 #[derive(Debug)]
@@ -29,8 +29,6 @@ pub enum Error {
     File(ClusterError),
     /// The cluster could not be started.
     Cluster(nodes::Error),
-    /// A node has not started, although the user's program is all that it consists of.
-    Crashed(nodes::Error),
     /// A file, a socket or a signal handler failed.
     Io {
         /// The resource or task that failed.
@@ -40,8 +38,8 @@ pub enum Error {
     },
     /// The checker cannot read the history that it recorded.
     History(ReadError),
-    /// A deterministic run failed, with this exit code and this message.
-    Scheduled(u8, String),
+    /// An error with this exit code and this message, such as that of another process.
+    WithCode(u8, String),
     /// The scheduler cannot run on this machine, or has failed.
     Unscheduled(String),
     /// The user has stopped a replay before its end, with `--stop-at`.
@@ -55,10 +53,14 @@ impl Error {
             Error::NoProgram(_) | Error::Impossible(..) | Error::File(_) => BAD_ARGUMENTS,
             Error::Replay(error) | Error::Bundle(error) => error.code(),
             Error::Stopped => 0,
-            Error::Crashed(_) => Verdict::Crashed.code(),
-            Error::Scheduled(code, _) => *code,
+            Error::WithCode(code, _) => *code,
             _ => CHECKER_FAILED,
         }
+    }
+
+    /// Whether the arguments were refused, so that nothing has run.
+    pub(crate) fn is_refusal(&self) -> bool {
+        self.code() == BAD_ARGUMENTS
     }
 
     /// Returns a function for `map_err` that converts an error of the history at `path`.
@@ -96,9 +98,9 @@ impl fmt::Display for Error {
             Error::Replay(error) => write!(f, "--replay {error}"),
             Error::Bundle(error) => error.fmt(f),
             Error::Stopped => f.write_str("the replay was stopped, and has no verdict"),
-            Error::Scheduled(_, message) | Error::Unscheduled(message) => f.write_str(message),
+            Error::WithCode(_, message) | Error::Unscheduled(message) => f.write_str(message),
             Error::File(error) => write!(f, "{error}"),
-            Error::Cluster(error) | Error::Crashed(error) => write!(f, "{error}"),
+            Error::Cluster(error) => write!(f, "{error}"),
             Error::Io { what, error } => write!(f, "{what}: {}", with_remedy(error)),
             Error::History(error) => write!(f, "cannot read the recorded history: {error}"),
         }

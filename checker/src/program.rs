@@ -4,7 +4,7 @@ use std::fmt::Display;
 use std::panic::{self, AssertUnwindSafe};
 use std::process::ExitCode;
 
-use crate::campaign::Campaign;
+use crate::campaign::{self, Campaign};
 use crate::command_line::{self, Command, MaelstromLine, Stop};
 use crate::described::{TrialError, try_description, write_new};
 use crate::error;
@@ -52,6 +52,7 @@ fn run(command: Command, given: Vec<String>) -> Result<u8, Stop> {
         }
         Command::Doctor => code(done(doctor::doctor()), failed),
         Command::Schedule(line) => deterministic::schedule(&line),
+        Command::Worker(line) => code(done(campaign::work(line)), failed),
         Command::Guest => code(done(deterministic::guest()), failed),
         Command::Guard { parent, command } => {
             code(Err(guard::become_guarded(parent, &command[0], &command[1..])), failed)

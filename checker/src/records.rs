@@ -4,6 +4,7 @@
 //!   store/NAME/TIMESTAMP/   test.json       configuration and faults, for `checker run --replay`
 //!                           history.jsonl   invocations and completions, for `checker verify`
 //!                           leaders.jsonl   which nodes claimed to lead, and when
+//!                           record.json     the facts from which the verdict was decided
 //!                           results.json    the verdict and its reasons
 //!                           calls.bin       of a deterministic run: checkpoints of its calls
 //!                           report.html     the report for users
@@ -36,12 +37,13 @@ pub(crate) use determinism::{CHECKPOINTS, Calls, Determinism};
 pub(crate) use disks::{Disks, PowerLoss};
 pub use error::Error;
 pub(crate) use label::Label;
-pub(crate) use results::{RESULTS, Results};
+pub(crate) use results::{RESULTS, Results, UsedWaiver};
 pub(crate) use settings::{AsMaelstrom, Settings, TEST};
 
 // Names of further files in the directory of a run.
 pub(crate) const HISTORY: &str = "history.jsonl";
 pub(crate) const LEADERS: &str = "leaders.jsonl";
+const RECORD: &str = "record.json";
 pub(crate) const REPORT: &str = "report.html";
 
 /// The directory of one run.
@@ -136,10 +138,37 @@ impl RunDir {
         self.write(RESULTS, results)
     }
 
+    /// Writes the facts of the run.
+    pub(crate) fn write_record(&self, record: &impl Serialize) -> io::Result<()> {
+        self.write(RECORD, record)
+    }
+
     fn write(&self, name: &str, contents: &impl Serialize) -> io::Result<()> {
         let file = self.0.join(name);
         let json = serde_json::to_string_pretty(contents).expect("all keys are text");
-        fs::write(&file, json + "\n").map_err(located(&file))
+        replace_file(&file, &(json + "\n"))
+    }
+}
+
+/// Writes a file so that neither a kill nor a full disk leaves half of it. Errors contain the path.
+pub(crate) fn replace_file(file: &Path, contents: &str) -> io::Result<()> {
+    let write_in_place = || fs::write(file, contents).map_err(located(file));
+    // A link or a device, such as /dev/stdout, must stay what it is.
+    if fs::symlink_metadata(file).is_ok_and(|metadata| !metadata.is_file()) {
+        return write_in_place();
+    }
+
+    let new = file.with_added_extension(format!("{}.new", std::process::id()));
+    let Err(error) = fs::write(&new, contents).and_then(|()| fs::rename(&new, file)) else {
+        return Ok(());
+    };
+    let _ = fs::remove_file(&new);
+    match error.kind() {
+        // Only the file itself may be writable, or be mounted into a container.
+        io::ErrorKind::PermissionDenied
+        | io::ErrorKind::ReadOnlyFilesystem
+        | io::ErrorKind::ResourceBusy => write_in_place(),
+        _ => Err(located(file)(error)),
     }
 }
 

@@ -210,6 +210,7 @@ mod tests {
             verdict,
             exit_code: verdict.code(),
             reasons: Vec::new(),
+            waivers: Vec::new(),
             ended_early: false,
             stopped_at_first: false,
             replay: String::new(),

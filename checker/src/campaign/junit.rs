@@ -2,6 +2,7 @@
 //! follows `junit-10.xsd` of the xUnit plugin of Jenkins.
 
 use std::path::Path;
+use std::time::Duration;
 use std::{fs, io};
 
 use minijinja::value::Serde;
@@ -10,7 +11,7 @@ use serde::Serialize;
 
 use super::row::{Row, State};
 use crate::faults::Kind;
-use crate::records::{Label, Settings};
+use crate::records::{Label, Settings, replace_file};
 use crate::stdio::located;
 use crate::verdict::Verdict;
 
@@ -44,14 +45,16 @@ impl<'a> Junit<'a> {
 
     /// Replaces the file, and creates its directory. Errors contain the path.
     pub fn write(&self, rows: &[Row]) -> io::Result<()> {
-        let written = self.file.parent().map_or(Ok(()), fs::create_dir_all);
-        written.and_then(|()| fs::write(self.file, self.xml(rows))).map_err(located(self.file))
+        if let Some(dir) = self.file.parent() {
+            fs::create_dir_all(dir).map_err(located(self.file))?;
+        }
+        replace_file(self.file, &self.xml(rows))
     }
 
     fn xml(&self, rows: &[Row]) -> String {
         let cases: Vec<Case<'_>> = rows.iter().map(Case::of).collect();
         let count = |name| cases.iter().filter(|case| case.element == Some(name)).count();
-        let seconds: f64 = rows.iter().map(|row| row.took.as_secs_f64()).sum();
+        let seconds = rows.iter().map(|row| row.took).sum::<Duration>().as_secs_f64();
         let variables = context! {
             name => self.name.as_str(),
             cases => Serde(&cases),
@@ -76,7 +79,9 @@ impl Case<'_> {
     fn of(row: &Row) -> Case<'_> {
         let (element, text) = match &row.state {
             State::NotRun => (Some("skipped"), String::new()),
-            State::Failed(error) => (Some("error"), format!("{error}\n  again: {}\n", row.command)),
+            State::Failed { error, .. } => {
+                (Some("error"), format!("{error}\n  again: {}\n", row.command))
+            }
             State::Finished(finished) => {
                 let element = match finished.verdict {
                     Verdict::Valid => None,
@@ -100,7 +105,7 @@ mod tests {
 
     #[test]
     fn each_verdict_has_its_element_and_text_stays_text() {
-        let error = State::Failed(String::from("a \"<b>\" & ]]>\x1b[0m\0\nlog"));
+        let error = State::failed(String::from("a \"<b>\" & ]]>\x1b[0m\0\nlog"));
         let states = [Verdict::Valid, Verdict::Invalid, Verdict::Crashed, Verdict::Vacuous];
         let states = states.map(State::from).into_iter().chain([error, State::NotRun]);
         let rows: Vec<Row> =

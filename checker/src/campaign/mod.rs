@@ -1,32 +1,33 @@
-//! `checker run` on the command line: one run or many seeds, with a table and a JUnit file.
-//!
-//! All runs share this process, as those of `--shrink` do: a process enters the sandbox once, and
-//! each run creates its own hosts in it.
+//! `checker run` on the command line: one run, many seeds, or the runs that shrink a finding.
+//! Start with `execute.rs`, which takes one run from its plan to its output.
 
-use std::panic::{self, AssertUnwindSafe};
 use std::path::PathBuf;
-use std::time::Instant;
 
 use crate::error::Error;
 use crate::interrupts::Interrupts;
 use crate::records::{Label, Results, Settings};
-use crate::run::execute::{FinishedRun, Frozen, execute};
-use crate::run::hold;
+use crate::run::Frozen;
 use crate::verdict::{BAD_ARGUMENTS, Verdict};
 use crate::{nodes, stdio};
 
+mod causes;
+mod execute;
+mod jobs;
 mod junit;
 mod row;
-mod search;
 mod seeds;
 mod shrink;
 mod table;
+mod worker;
 
+use execute::execute;
+use jobs::Jobs;
 use junit::Junit;
 use row::{Row, State};
 pub(crate) use seeds::{Seeds, Shard};
 pub(crate) use shrink::{shrink, shrink_to};
 use table::Table;
+pub(crate) use worker::{WORKER, WorkerLine, work};
 
 /// The runs of one command line, and what to do with their results.
 #[derive(Clone, Debug, Default)]
@@ -41,20 +42,19 @@ pub struct Campaign {
     pub seeds: Option<Seeds>,
     /// The time after which a deterministic search starts no further seed.
     pub budget: Option<std::time::Duration>,
+    /// Number of seeds that run at the same time; `None` for the usual number.
+    pub jobs: Option<usize>,
     /// The file for results in the format of JUnit.
     pub junit: Option<PathBuf>,
     /// Whether valid runs keep the data directories of their nodes.
     pub keeps_data: bool,
 }
 
-/// After this many consecutive runs without a verdict, further ones would probably fail, too.
-const FAILURES_MAX: usize = 3;
-
 impl Campaign {
     /// Performs all runs, prints their results, and returns the exit code. Fails if the arguments
-    /// are wrong, or if a single run has no verdict. Needs the main thread, like [`super::run`].
+    /// are wrong, or if a single run has no verdict. Needs the main thread, like [`run_once`].
     pub fn run(&self) -> Result<u8, Error> {
-        let mut settings = match &self.replay {
+        let settings = match &self.replay {
             Some(dir) => self.settings.replaying(dir)?,
             None => self.settings.clone(),
         };
@@ -64,135 +64,76 @@ impl Campaign {
             let wanted = if has_crashed { Verdict::Crashed } else { Verdict::Invalid };
             return shrink_to(wanted, settings, tries).map(Verdict::code);
         }
-        if let Some(seeds) = self.seeds.filter(|_| settings.deterministic.is_some()) {
-            return self.search(&settings, seeds);
-        }
-        let seeds = self.seeds.map_or(vec![settings.seed], |seeds| seeds.of_shard().collect());
-        let mut rows: Vec<Row> = seeds.iter().map(|seed| Row::planned(&settings, *seed)).collect();
+
         let label = Label::of(&settings);
         let junit = self.junit.as_deref().map(|file| Junit::new(file, &settings, &label));
-        // Written before the first run and after each, so that a killed job leaves no stale file.
-        let save = |rows: &[Row]| junit.as_ref().map_or(Ok(()), |junit| junit.write(rows));
-        if let Err(error) = save(&rows) {
-            return Ok(unwritable(&error));
-        }
         let interrupts = Interrupts::watch().map_err(Error::io("signals"))?;
-        if let Some(seeds) = self.seeds {
-            stdio::print_error(seeds);
+        let jobs = Jobs::new(self, &settings, junit, &interrupts);
+        if let Err(error) = jobs.save_plan() {
+            let message = format!("--junit {error}; give a file that can be written");
+            return Err(Error::WithCode(BAD_ARGUMENTS, message));
         }
-        for at in 0..rows.len() {
-            let ended = self.perform(&settings, &mut rows[at], |it| start(it, &interrupts));
-            save(&rows).map_err(Error::io("--junit"))?;
-            ended.iter().for_each(|run| settings.aiming.earlier.add(&run.disks.crash_points));
-            let goes_on = match ended {
-                Ok(mut run) if self.seeds.is_none() => {
-                    print(&run).and_then(|()| hold(&mut run, &interrupts))?;
-                    return Ok(run.outcome.verdict.code());
-                }
-                Ok(mut run) => {
-                    announce(&run, &rows, at).and_then(|()| hold(&mut run, &interrupts))?;
-                    let is_finding =
-                        [Verdict::Invalid, Verdict::Crashed].contains(&run.outcome.verdict);
-                    !(settings.stop_at_first && is_finding)
-                }
-                Err(error) if self.seeds.is_none() || (at == 0 && is_fatal(&error)) => {
-                    return Err(error);
-                }
-                Err(error) => {
-                    stdio::print_error(format_args!("checker: {error}"));
-                    let failures = rows[..=at].iter().rev().take_while(|row| row.has_failed());
-                    !is_fatal(&error) && failures.count() < FAILURES_MAX
-                }
-            };
-            if !goes_on || interrupts.received() {
-                break;
+        self.print_seeds();
+        let mut rows = jobs.run()?;
+
+        let is_single = self.seeds.is_none();
+        match &rows[0].state {
+            State::Finished(run) if is_single => return Ok(run.verdict.code()),
+            State::NotRun if is_single => return Err(nodes::Error::Cancelled.into()),
+            State::Failed { error, exit_code, is_fatal }
+                if is_single || (*is_fatal && rows.iter().all(|row| row.finished().is_none())) =>
+            {
+                return Err(Error::WithCode(*exit_code, error.clone()));
             }
+            _ => {}
+        }
+
+        if self.is_search() {
+            rows.retain(Row::has_run);
         }
         let table = Table { label: &label, rows: &rows, is_interrupted: interrupts.received() };
-        stdio::print(&table).map_err(Error::io("standard output"))?;
+        let text = if self.is_search() { causes::describe(&table) } else { table.to_string() };
+        stdio::print(text).map_err(Error::io("standard output"))?;
         Ok(table.code())
     }
 
-    /// Performs the run of `row`, and enters its result there.
-    fn perform(
-        &self,
-        first: &Settings,
-        row: &mut Row,
-        start: impl FnOnce(&Settings) -> Result<FinishedRun, Error>,
-    ) -> Result<FinishedRun, Error> {
-        let (settings, started) = (first.with_seed(row.seed), Instant::now());
-        // The message of a panic is already printed.
-        let panicked =
-            |_| Err(Error::io("the checker")(std::io::Error::other("it has a bug; see above")));
-        let ended = panic::catch_unwind(AssertUnwindSafe(|| start(&settings)));
-        let ended = ended.unwrap_or_else(panicked);
-        row.took = started.elapsed();
-        match &ended {
-            Ok(run) => row.finish(run),
-            Err(Error::Cluster(nodes::Error::Cancelled)) => {}
-            Err(error) => row.state = State::Failed(error.to_string()),
-        }
-        if let Ok(run) = &ended
-            && run.outcome.verdict == Verdict::Valid
-            && !self.keeps_data
-            && let Err(error) = run.dir.remove_data(&settings.ids())
-        {
-            stdio::print_error(format_args!("checker: the data of a node remains: {error}"));
-        }
-        ended
+    /// Whether the campaign has deterministic seeds. They are too many to print each one.
+    fn is_search(&self) -> bool {
+        self.seeds.is_some() && self.settings.deterministic.is_some()
     }
-}
 
-/// Prints the verdict on the run of the row `at`, and explains it if it is the first of its kind. The
-/// table has a line for the others.
-fn announce(run: &FinishedRun, rows: &[Row], at: usize) -> Result<(), Error> {
-    let verdict = run.outcome.verdict;
-    stdio::print_error(format_args!("{} · run {} of {}", verdict.name(), at + 1, rows.len()));
-    let is_first = rows[..at].iter().all(|row| row.verdict() != Some(verdict));
-    if verdict != Verdict::Valid && is_first { print(run) } else { Ok(()) }
-}
-
-/// Reports that the JUnit file cannot be written, and returns the exit code.
-fn unwritable(error: &std::io::Error) -> u8 {
-    stdio::print_error(format_args!("checker: --junit {error}; give a file that can be written"));
-    BAD_ARGUMENTS
-}
-
-/// Whether no other seed can succeed after this error. After a refusal of the sandbox, a further run
-/// must not even try, because the process may be half inside it.
-fn is_fatal(error: &Error) -> bool {
-    error.code() == BAD_ARGUMENTS || matches!(error, Error::Cluster(nodes::Error::Sandbox(_)))
+    fn print_seeds(&self) {
+        let Some(seeds) = self.seeds else { return };
+        let Some(time) = self.budget else { return stdio::print_error(seeds) };
+        let first = seeds.of_shard().next().expect("a shard has a seed");
+        stdio::print_error(format_args!(
+            "search from seed {first} for {}",
+            humantime::format_duration(time)
+        ));
+    }
 }
 
 /// Runs a test, prints the results and returns the verdict. Call it only from the main thread,
 /// because nodes end with the thread that starts them.
 pub fn run_once(settings: &Settings) -> Result<Verdict, Error> {
     let interrupts = Interrupts::watch().map_err(Error::io("signals"))?;
-    let mut run = start(settings, &interrupts)?;
-    print(&run)?;
-    hold(&mut run, &interrupts)?;
-    Ok(run.outcome.verdict)
+    print_start(settings);
+    let run = execute(settings.clone(), &interrupts, true)?;
+    stdio::print(run.headline + &run.details).map_err(Error::io("standard output"))?;
+    hold(run.frozen, &interrupts)?;
+    Ok(run.results.verdict)
 }
 
-/// Prints the seed and the caveats of a test, and runs it.
-fn start(settings: &Settings, interrupts: &Interrupts) -> Result<FinishedRun, Error> {
+/// Prints the seed and the caveats of a run.
+fn print_start(settings: &Settings) {
     stdio::print_error(format_args!("seed {}", settings.seed));
     for caveat in settings.caveats() {
         stdio::print_error(caveat);
     }
-    execute(settings.clone(), interrupts, true)
-}
-
-fn print(FinishedRun { headline, reasons, .. }: &FinishedRun) -> Result<(), Error> {
-    stdio::print(format_args!("{headline}{reasons}")).map_err(Error::io("standard output"))
 }
 
 /// Lets the user inspect the nodes if they are frozen, and then ends them.
-fn hold(run: &mut FinishedRun, interrupts: &Interrupts) -> Result<(), Error> {
-    let held = match run.frozen.take() {
-        None => return Ok(()),
-        Some(Frozen::Nodes(cluster)) => hold::hold(&cluster.0, interrupts),
-        Some(Frozen::Scheduled(frozen)) => frozen.hold(interrupts),
-    };
-    stdio::ignore_closed_pipe(held).map_err(Error::io("standard error"))
+fn hold(frozen: Option<Frozen>, interrupts: &Interrupts) -> Result<(), Error> {
+    let Some(frozen) = frozen else { return Ok(()) };
+    stdio::ignore_closed_pipe(frozen.hold(interrupts)).map_err(Error::io("standard error"))
 }

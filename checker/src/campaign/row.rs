@@ -2,8 +2,10 @@
 
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
+
+use super::execute::FinishedRun;
 use crate::records::Settings;
-use crate::run::execute::FinishedRun;
 use crate::verdict::Verdict;
 
 /// One run of a campaign.
@@ -16,17 +18,21 @@ pub(super) struct Row {
     pub state: State,
 }
 
-#[derive(Clone)]
+#[derive(Clone, Serialize, Deserialize)]
 pub(super) enum State {
     /// The run has not started, or was interrupted before its load.
     NotRun,
-    /// The run has no verdict, because of this error.
-    Failed(String),
+    /// The run has no verdict, because of this error. `is_fatal`: whether all seeds would have it.
+    Failed {
+        error: String,
+        exit_code: u8,
+        is_fatal: bool,
+    },
     Finished(Finished),
 }
 
 /// The parts of a finished run that the table and the JUnit file show.
-#[derive(Clone)]
+#[derive(Clone, Serialize, Deserialize)]
 pub(super) struct Finished {
     pub verdict: Verdict,
     pub operations: u64,
@@ -34,46 +40,62 @@ pub(super) struct Finished {
     pub faults: (usize, usize),
     /// The main reason why the run is not valid.
     pub reason: Option<String>,
+    /// A name that runs with the same kind of failure share.
+    pub cause: Option<String>,
+    /// A reason why a deterministic run may not repeat.
+    pub caveat: Option<String>,
     pub replay: String,
     /// All that a single run prints.
     pub text: String,
 }
 
-impl Row {
-    /// Creates the row of a run of `settings` with this seed.
-    pub fn planned(settings: &Settings, seed: u64) -> Row {
-        let command = settings.with_seed(seed).command;
-        Row { seed, command, took: Duration::ZERO, state: State::NotRun }
-    }
-
-    pub fn finish(&mut self, run: &FinishedRun) {
+impl Finished {
+    pub fn of(run: &FinishedRun) -> Finished {
         let faults = &run.results.faults;
-        self.state = State::Finished(Finished {
-            verdict: run.outcome.verdict,
+        Finished {
+            verdict: run.results.verdict,
             operations: run.results.totals.invoked,
             faults: (faults.iter().filter(|fault| fault.affected > 0).count(), faults.len()),
             reason: run.main_reason.clone(),
+            cause: run.cause.clone(),
+            caveat: run.caveat.clone(),
             replay: run.results.replay.clone(),
-            text: format!("{}{}", run.headline, run.reasons),
-        });
+            text: format!("{}{}", run.headline, run.details),
+        }
+    }
+}
+
+impl Row {
+    /// Creates the row of a run of `settings` with this seed.
+    pub fn planned(settings: &Settings, seed: u64) -> Row {
+        let command = settings.command_with_seed(seed);
+        Row { seed, command, took: Duration::ZERO, state: State::NotRun }
     }
 
-    pub fn verdict(&self) -> Option<Verdict> {
+    pub fn finished(&self) -> Option<&Finished> {
         match &self.state {
-            State::Finished(finished) => Some(finished.verdict),
-            State::NotRun | State::Failed(_) => None,
+            State::Finished(finished) => Some(finished),
+            State::NotRun | State::Failed { .. } => None,
         }
     }
 
+    pub fn verdict(&self) -> Option<Verdict> {
+        self.finished().map(|finished| finished.verdict)
+    }
+
+    pub fn has_run(&self) -> bool {
+        !matches!(self.state, State::NotRun)
+    }
+
     pub fn has_failed(&self) -> bool {
-        matches!(self.state, State::Failed(_))
+        matches!(self.state, State::Failed { .. })
     }
 
     /// The verdict, or the reason why there is none.
     pub fn word(&self) -> &'static str {
         match &self.state {
             State::NotRun => "not run",
-            State::Failed(_) => "failed",
+            State::Failed { .. } => "failed",
             State::Finished(finished) => finished.verdict.name(),
         }
     }
@@ -83,7 +105,7 @@ impl Row {
     pub fn reason(&self) -> Option<String> {
         let reason = match &self.state {
             State::NotRun => None,
-            State::Failed(error) => Some(error),
+            State::Failed { error, .. } => Some(error),
             State::Finished(finished) => finished.reason.as_ref(),
         };
         let lines: Vec<&str> = reason?.lines().collect();
@@ -97,7 +119,7 @@ impl Row {
     pub fn replay(&self) -> &str {
         match &self.state {
             State::Finished(finished) => &finished.replay,
-            State::NotRun | State::Failed(_) => &self.command,
+            State::NotRun | State::Failed { .. } => &self.command,
         }
     }
 }
@@ -119,8 +141,17 @@ impl From<Verdict> for State {
             operations: 0,
             faults: (0, 0),
             reason: None,
+            cause: None,
+            caveat: None,
             replay,
             text,
         })
+    }
+}
+
+#[cfg(test)]
+impl State {
+    pub fn failed(error: String) -> State {
+        State::Failed { error, exit_code: crate::verdict::CHECKER_FAILED, is_fatal: false }
     }
 }

@@ -13,11 +13,11 @@ use std::time::Duration;
 use quorate_consistency::internal::smallest::smallest;
 use quorate_terminal::counted;
 
+use super::execute::{FinishedRun, execute};
 use crate::error::Error;
 use crate::faults::{Schedule, Step};
 use crate::interrupts::Interrupts;
 use crate::records::Settings;
-use crate::run::execute::{FinishedRun, execute};
 use crate::stdio;
 use crate::verdict::Verdict;
 
@@ -25,7 +25,7 @@ use crate::verdict::Verdict;
 const MARGIN: Duration = Duration::from_secs(1);
 
 /// Searches for the smallest set of faults, prints the result and returns the verdict:
-/// vacuous if no try was invalid. Call it only from the main thread, like [`run`](super::run).
+/// vacuous if no try was invalid. Call it only from the main thread, like [`super::run_once`].
 /// `tries`: the number of runs after which a set counts as one without a violation.
 pub fn shrink(settings: Settings, tries: u32) -> Result<Verdict, Error> {
     shrink_to(Verdict::Invalid, settings, tries)
@@ -130,7 +130,7 @@ impl Search<'_> {
     fn shows(&mut self, steps: &[Step], time_limit: Duration) -> Result<bool, Error> {
         for number in 1..=self.tries {
             let Some(run) = self.attempt(steps, time_limit, number)? else { return Ok(false) };
-            if run.outcome.verdict != self.wanted {
+            if run.results.verdict != self.wanted {
                 discard(run)?;
                 continue;
             }
@@ -182,7 +182,7 @@ impl Search<'_> {
             clients.unwrap_or_default(),
             time_limit.as_secs_f64(),
             self.tries,
-            run.outcome.verdict.name()
+            run.results.verdict.name()
         ));
         Ok(Some(run))
     }
@@ -248,7 +248,7 @@ impl Search<'_> {
                 break;
             };
             smallest.tries = number;
-            smallest.times += u32::from(run.outcome.verdict == self.wanted);
+            smallest.times += u32::from(run.results.verdict == self.wanted);
             discard(run)?;
         }
         Ok(())
@@ -278,7 +278,7 @@ impl Search<'_> {
         for step in steps {
             text += &format!("  needed: {}\n", step.to_string().trim_start());
         }
-        stdio::print(text + &run.reasons).map_err(Error::io("standard output"))
+        stdio::print(text + &run.details).map_err(Error::io("standard output"))
     }
 }
 

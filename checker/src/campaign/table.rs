@@ -59,7 +59,7 @@ impl fmt::Display for Table<'_> {
         for row in self.rows {
             let (operations, effective) = match &row.state {
                 State::NotRun => continue,
-                State::Failed(_) => (String::from("-"), String::from("-")),
+                State::Failed { .. } => (String::from("-"), String::from("-")),
                 State::Finished(Finished { operations, faults: (effective, all), .. }) => {
                     (operations.to_string(), format!("{effective}/{all}"))
                 }
@@ -83,7 +83,7 @@ mod tests {
     #[test]
     fn exit_code_is_that_of_the_worst_run_and_never_zero_for_a_part() {
         use Verdict::{Crashed, Invalid, Unknown, Vacuous, Valid};
-        let failed = || State::Failed(String::new());
+        let failed = || State::failed(String::new());
         let label = Label::of(&Settings::default());
         for (states, is_interrupted, code) in [
             ([Valid.into(), Valid.into()], false, 0),

@@ -9,12 +9,13 @@ use crate::campaign::Campaign;
 use crate::campaign::{Seeds, Shard};
 
 const SEEDS_MAX: u32 = 100_000;
+const JOBS_MAX: i64 = 1_024;
 
 #[derive(Args, Clone)]
 #[command(next_help_heading = "Continuous integration")]
 pub(super) struct CampaignLine {
     /// Run N consecutive seeds from --seed on, print one table, and exit with the code of the worst
-    /// run. Deterministic runs use all cores
+    /// run
     #[arg(long, value_name = "N", conflicts_with = "replay",
           value_parser = clap::value_parser!(u32).range(1..=i64::from(SEEDS_MAX)))]
     seeds: Option<u32>,
@@ -29,6 +30,11 @@ pub(super) struct CampaignLine {
     #[arg(long, value_name = "I/N", requires = "seeds", conflicts_with = "replay")]
     shard: Option<Shard>,
 
+    /// Run this many seeds at the same time [default: 1; with --deterministic, one for each core]
+    #[arg(long, value_name = "N", conflicts_with = "replay",
+          value_parser = clap::value_parser!(u16).range(1..=JOBS_MAX))]
+    jobs: Option<u16>,
+
     /// Write the verdicts to this file as JUnit XML, with one test case for each seed
     #[arg(long, value_name = "FILE", conflicts_with = "shrink")]
     junit: Option<PathBuf>,
@@ -40,7 +46,7 @@ pub(super) struct CampaignLine {
 
 impl CampaignLine {
     /// Options that do not belong into the command of one run.
-    pub const OF_ALL_RUNS: [&str; 4] = ["--seeds ", "--for ", "--shard ", "--junit "];
+    pub const OF_ALL_RUNS: [&str; 5] = ["--jobs ", "--seeds ", "--for ", "--shard ", "--junit "];
 
     /// The first seed if none is given; `None` if it may be random. The jobs of a CI system share
     /// nothing but their command line.
@@ -50,11 +56,18 @@ impl CampaignLine {
 
     /// Adds these options to a campaign of one run.
     pub fn apply(self, one: Campaign) -> Result<Campaign, clap::Error> {
-        let CampaignLine { seeds, budget, shard, junit, keep_data } = self;
+        let CampaignLine { seeds, budget, shard, jobs, junit, keep_data } = self;
         let seeds = seeds.or(budget.map(|_| SEEDS_MAX));
         let seeds = seeds.map(|count| Seeds::new(one.settings.seed, count, shard));
         let seeds = seeds.transpose().map_err(unusable)?;
-        Ok(Campaign { seeds, budget, junit, keeps_data: keep_data, ..one })
+        Ok(Campaign {
+            seeds,
+            budget,
+            jobs: jobs.map(usize::from),
+            junit,
+            keeps_data: keep_data,
+            ..one
+        })
     }
 }
 
@@ -87,6 +100,7 @@ mod tests {
     fn invalid_options_are_refused() {
         for flags in [
             "--seeds 0",
+            "--seeds 2 --jobs 0",
             "--shard 1/2",
             "--seeds 4 --shard 0/2",
             "--seeds 4 --shard 3/2",

@@ -296,6 +296,7 @@ impl RunLine {
             partitions: self.partitions,
             requests: selected.requests,
             is_all: selected.is_all,
+            has_default_faults: self.nemesis.is_none(),
             disk: self.disk.or(system.as_ref().and_then(Source::disk)),
             has_opening: self.time_limit.is_none() && self.nemesis_interval.is_none(),
             ends_at_violation: self.time_limit.is_none(),

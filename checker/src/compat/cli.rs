@@ -64,9 +64,11 @@ pub fn checker(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, St
         Command::Verify(line) => verify::Plan::of(line.settings(given)?).map(Plan::Verify),
         Command::Try(line) => Some(Plan::Try(line.source()?)),
         Command::New { name } => Some(Plan::New(name)),
-        Command::Schedule(_) | Command::Guest | Command::Bundle { .. } | Command::Relay { .. } => {
-            None
-        }
+        Command::Schedule(_)
+        | Command::Guest
+        | Command::Worker(_)
+        | Command::Bundle { .. }
+        | Command::Relay { .. } => None,
         Command::Maelstrom(_) | Command::Serve(_) => None,
         Command::Doctor => Some(Plan::Doctor),
         Command::Bench(plan) => Some(Plan::Bench(plan)),

@@ -4,37 +4,18 @@
 use std::fs;
 use std::io;
 use std::os::unix::fs::symlink;
-use std::process::ExitStatus;
 
 use quorate_client::wire::NodeId;
 use serde_json::{Value as Json, json};
 
+use super::Output;
 use crate::load::Totals;
-use crate::nodes::{Messages, Nodes, Traffic};
-use crate::records::{Results, RunDir, Settings};
+use crate::nodes::{Messages, Traffic};
+use crate::records::Results;
 use crate::stdio::located;
 use crate::verdict::Verdict;
 
-/// A sentence if fewer operations succeeded than the run demands.
-pub(crate) fn unavailability(settings: &Settings, totals: &Totals) -> Option<String> {
-    let least = settings.maelstrom()?.availability.filter(|least| ok_fraction(totals) < *least)?;
-    Some(format!(
-        "not available: {} of {} operations did not succeed, but the availability must be {}",
-        totals.invoked - totals.ok.sum(),
-        totals.invoked,
-        if least == 1.0 { String::from("total") } else { least.to_string() }
-    ))
-}
-
-/// The end of the log of the first node that has ended, as lines.
-pub(crate) fn last_words(nodes: &Nodes, ended: &[(NodeId, ExitStatus)]) -> Vec<String> {
-    let Some((id, _)) = ended.first() else { return Vec::new() };
-    let tail = nodes.log_tail(*id);
-    let heading = (!tail.is_empty()).then(|| format!("the last lines of node-logs/n{}.log:", id.0));
-    heading.into_iter().chain(tail.lines().map(|line| format!("  {line}"))).collect()
-}
-
-pub(crate) fn messages_line(Messages { clients, servers }: Messages, totals: &Totals) -> String {
+pub(super) fn messages_line(Messages { clients, servers }: Messages, totals: &Totals) -> String {
     format!(
         "messages: {:.2} for each operation between servers · {} in all, {} of them not delivered · {} of clients",
         per_operation(servers, totals),
@@ -45,19 +26,19 @@ pub(crate) fn messages_line(Messages { clients, servers }: Messages, totals: &To
 }
 
 /// The field `messages` of `results.json`.
-pub(crate) fn messages_json(messages: Messages, totals: &Totals) -> Json {
+pub(super) fn messages_json(messages: Messages, totals: &Totals) -> Json {
     let mut json = json!(messages);
     json["servers"]["per_operation"] = per_operation(messages.servers, totals).into();
     json
 }
 
 /// Adds the files that scripts for Maelstrom read: the main figures of `results.edn`, and `node-logs`.
-pub(crate) fn write_files(
-    dir: &RunDir,
-    settings: &Settings,
+pub(super) fn write_files(
+    output: &Output<'_>,
     results: &Results,
     Messages { clients, servers }: Messages,
 ) -> io::Result<()> {
+    let Output { settings, dir, record, checked, .. } = output;
     let logs = dir.path().join("node-logs");
     fs::create_dir_all(&logs).map_err(located(&logs))?;
     for NodeId(id) in settings.ids() {
@@ -70,7 +51,8 @@ pub(crate) fn write_files(
         delivered: clients.delivered + servers.delivered,
     };
     let [all, clients, servers] = [all, clients, servers].map(|traffic| {
-        let (Traffic { sent, delivered }, each) = (traffic, per_operation(traffic, totals));
+        let Traffic { sent, delivered } = traffic;
+        let each = per_operation(traffic, totals);
         format!("{{:send-count {sent}, :recv-count {delivered}, :msg-count {sent}, :msgs-per-op {each:?}}}")
     });
     let latencies =
@@ -78,9 +60,9 @@ pub(crate) fn write_files(
             let all = Vec::from_iter(all.iter().map(|(quantile, ms)| format!("{quantile} {ms}")));
             format!(",\n            :stable-latencies {{{}}}", all.join(", "))
         });
-    let validity = |verdict: &str| match verdict {
-        _ if verdict == Verdict::Valid.name() => "true",
-        _ if verdict == Verdict::Invalid.name() || verdict == Verdict::Crashed.name() => "false",
+    let validity = |verdict: Option<Verdict>| match verdict {
+        Some(Verdict::Valid) => "true",
+        Some(verdict) if verdict.is_accusation() => "false",
         _ => ":unknown",
     };
     let Totals { invoked, ok, failed, indeterminate } = totals;
@@ -91,16 +73,12 @@ pub(crate) fn write_files(
          :workload {{:valid? {}{latencies}}},\n \
          :valid? {}}}\n",
         ok.sum(),
-        ok_fraction(totals),
-        validity(results.history["verdict"].as_str().unwrap_or_default()),
-        validity(results.verdict.name()),
+        record.ok_fraction(),
+        validity(checked.map(|checked| checked.verdict)),
+        validity(Some(results.verdict)),
     );
     let file = dir.path().join("results.edn");
     fs::write(&file, text).map_err(located(&file))
-}
-
-fn ok_fraction(totals: &Totals) -> f64 {
-    if totals.invoked == 0 { 1.0 } else { totals.ok.sum() as f64 / totals.invoked as f64 }
 }
 
 fn per_operation(traffic: Traffic, totals: &Totals) -> f64 {

@@ -1,7 +1,33 @@
-//! What a run prints and stores about its outcome.
+//! The output of a run: its text for the terminal, and its files. Nothing here changes a verdict.
 
-pub(crate) mod maelstrom;
-pub(crate) mod status_line;
-pub(crate) mod text;
+use crate::checking::CheckedFile;
+use crate::plan::Policy;
+use crate::records::{RunDir, Settings};
+use crate::verdict::Outcome;
+use crate::verdict::record::RunRecord;
 
-pub(crate) use status_line::StatusLine;
+mod disks;
+mod files;
+mod maelstrom;
+mod reasons;
+mod sentences;
+mod status_line;
+mod text;
+
+pub(crate) use status_line::{StatusLine, load_state};
+
+/// A run with its outcome.
+pub(crate) struct Output<'a> {
+    pub settings: &'a Settings,
+    pub policy: &'a Policy,
+    pub dir: &'a RunDir,
+    pub record: &'a RunRecord,
+    /// `None` if the run has no history that could be checked.
+    pub checked: Option<&'a CheckedFile<'a>>,
+    pub outcome: &'a Outcome,
+}
+
+/// A time of the history, or a duration, as in `1.5 s`.
+fn seconds(ns: u64) -> String {
+    format!("{:.1} s", ns as f64 / 1e9)
+}

@@ -43,7 +43,7 @@ impl StatusLine {
 }
 
 /// Returns the state of a run in one line. `first`: the first violation, if one was found.
-pub(crate) fn state(recorder: &Recorder, first: Option<&str>) -> String {
+pub(crate) fn load_state(recorder: &Recorder, first: Option<&str>) -> String {
     let counts = recorder.totals();
     let faults = recorder.active_faults();
     let ok = counts.ok.sum();

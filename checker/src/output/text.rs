@@ -1,134 +1,181 @@
-//! Output of a run: the verdict, then how to repeat it, the reasons, and where to find the results.
+//! The text of a run: the verdict, how to repeat it, the reasons, the counts, and its files.
 
+use std::collections::BTreeMap;
 use std::io::{self, Write};
 
-use quorate_terminal::counted;
 use quorate_terminal::printable::printable;
+use quorate_terminal::{counted, quoted};
 
+use super::{Output, disks, maelstrom, seconds};
 use crate::checking::{self, CheckedFile};
-use crate::load::{Tally, Totals};
-use crate::records::{Results, RunDir, Settings};
+use crate::faults::Kind;
+use crate::load::Tally;
+use crate::nodes::subject::Serving;
 use crate::verdict::Verdict;
-use crate::verdict::coverage::{Meanwhile, meanwhile};
-use crate::verdict::observation::Observation;
-use crate::verdict::outcome::Outcome;
+use crate::verdict::record::{Fact, InjectedFault};
 
-/// The results of a run, from which its output is written.
-pub(crate) struct Report<'a> {
-    pub settings: &'a Settings,
-    pub dir: &'a RunDir,
-    pub seen: &'a Observation,
-    pub outcome: &'a Outcome,
-    pub checked: &'a CheckedFile<'a>,
-}
+/// Shorter outages are not worth a line.
+const OUTAGE_NS_MIN: u64 = 1_000_000_000;
 
-impl Report<'_> {
-    /// The text with the verdict and the commands to repeat the run.
-    pub fn headline(&self) -> String {
-        let Report { settings, dir, outcome, .. } = self;
-        let mut lines = vec![self.verdict_line()];
-        if outcome.verdict != Verdict::Valid {
-            let replay = settings.replay_command(dir);
-            let same = if settings.deterministic.is_some() {
-                "run"
-            } else {
-                "operations at the same times"
-            };
-            lines.push(format!("  replay: {replay}  # the same {same}"));
-            // The seed alone does not reproduce a replay.
-            let again = || format!("  again: {}  # a new run of the same test", settings.command);
-            lines.extend((!settings.is_replay).then(again));
+impl Output<'_> {
+    /// The lines with the verdict and the commands to repeat the run.
+    pub fn headline(&self, checked: &CheckedFile<'_>) -> String {
+        let Output { settings, dir, record, outcome, .. } = self;
+        let mut text = format!(
+            "{} · {} of {} succeeded · {} · {} indeterminate · checked in {} ms\n",
+            outcome.verdict.name(),
+            record.ok.sum(),
+            counted(record.totals.invoked, "operation"),
+            counted(checked.keys() as u64, "key"),
+            record.totals.indeterminate,
+            checked.took.as_millis()
+        );
+        if outcome.verdict == Verdict::Valid {
+            return text;
         }
-        lines.join("\n") + "\n"
+
+        let same =
+            if settings.deterministic.is_some() { "run" } else { "operations at the same times" };
+        text += &format!("  replay: {}  # the same {same}\n", settings.replay_command(dir));
+        // The seed alone does not reproduce a replay.
+        if !settings.is_replay {
+            text += &format!("  again: {}  # a new run of the same test\n", settings.command);
+        }
+        text
     }
 
-    /// The text with the reasons for the verdict, the numbers of operations and the faults.
-    pub fn reasons(&self) -> String {
+    /// The lines that follow the headline.
+    pub fn details(&self, checked: &CheckedFile<'_>) -> String {
+        let write = |out: &mut Vec<u8>| {
+            self.write_reasons(out, checked)?;
+            self.write_operations(out, checked)?;
+            self.write_faults(out)?;
+            self.write_coverage(out)?;
+            self.write_paths(out)
+        };
         let mut text = Vec::new();
-        self.write_reasons(&mut text).expect("writing to memory cannot fail");
+        write(&mut text).expect("writing to memory cannot fail");
         String::from_utf8(text).expect("only text is written")
     }
 
-    fn write_reasons(&self, out: &mut Vec<u8>) -> io::Result<()> {
-        let Report { settings, dir, outcome, checked, .. } = self;
-        for reason in outcome.reasons.iter().chain(&outcome.overload) {
+    fn write_reasons(&self, out: &mut Vec<u8>, checked: &CheckedFile<'_>) -> io::Result<()> {
+        for reason in self.reasons().iter().map(String::as_str).chain(self.overload()) {
             let lines = Vec::from_iter(reason.lines().map(printable));
             writeln!(out, "  {}", lines.join("\n    "))?;
         }
-        if outcome.is_frozen {
+        if self.record.has(&Fact::NodesFrozen) {
             writeln!(out, "  stopped at the first violation")?;
-        } else if outcome.is_interrupted {
+        } else if self.record.has(&Fact::LoadInterrupted) {
             writeln!(out, "  interrupted: the load ended early")?;
         }
         checking::explain(out, checked)?;
         if let Some(sentence) = checked.tolerated() {
             writeln!(out, "  not linearizable, which the system does not promise: {sentence}")?;
         }
-        let kinds = |ok: &Tally| {
-            let of = |name: &&str| format!("{} {name}", ok.of(name));
-            settings.functions().iter().map(of).collect::<Vec<String>>().join(", ")
-        };
-        let counts = self.seen.totals();
-        writeln!(out, "  succeeded: {}", kinds(&counts.ok))?;
-        if let Some(messages) = self.seen.messages {
-            checked
-                .verdicts
-                .summary()
-                .into_iter()
-                .try_for_each(|line| writeln!(out, "  {line}"))?;
-            writeln!(out, "  {}", super::maelstrom::messages_line(messages, &counts))?;
+        Ok(())
+    }
+
+    fn write_operations(&self, out: &mut Vec<u8>, checked: &CheckedFile<'_>) -> io::Result<()> {
+        let totals = self.record.totals();
+        writeln!(out, "  succeeded: {}", self.by_function(&totals.ok))?;
+        if let Some(messages) = self.record.messages {
+            if let Some(line) = checked.verdicts.summary() {
+                writeln!(out, "  {line}")?;
+            }
+            writeln!(out, "  {}", maelstrom::messages_line(messages, &totals))?;
         }
-        if counts.ok.sum() < counts.invoked / 2
-            && let Some(error) = &self.seen.last_error
+        if totals.ok.sum() < totals.invoked {
+            let mismatches = self.mismatches();
+            let refusals = totals.failed.saturating_sub(mismatches);
+            let why = if self.policy.serving == Serving::OnlyLeader {
+                " (only the leader serves)"
+            } else {
+                ""
+            };
+            let mut parts = Vec::new();
+            if mismatches > 0 {
+                parts.push(format!("{mismatches} found another value than expected"));
+            }
+            if refusals > 0 {
+                parts.push(format!("{refusals} refused{why}"));
+            }
+            parts.push(format!("{} with an unknown outcome", totals.indeterminate));
+            writeln!(out, "  the others: {}", parts.join(", "))?;
+        }
+        if totals.ok.sum() < totals.invoked / 2
+            && let Some(error) = &self.record.last_error
         {
-            writeln!(out, "  last error of a client: {error}")?;
+            writeln!(out, "  last error of a client: {}", printable(error))?;
         }
-        let faults = self.seen.faults();
-        for (kind, Meanwhile { ok, .. }) in meanwhile(&faults, settings.profile().failover) {
-            let of = faults.iter().filter(|fault| fault.kind == kind);
-            let affected: u64 = of.clone().map(|fault| fault.affected).sum();
-            let (count, ok) = (counted(of.count() as u64, "fault"), kinds(&ok));
-            writeln!(out, "  {kind}: {count}, {affected} affected; meanwhile {ok}")?;
+        Ok(())
+    }
+
+    fn write_faults(&self, out: &mut Vec<u8>) -> io::Result<()> {
+        let mut by_kind: BTreeMap<Kind, Vec<&InjectedFault>> = BTreeMap::new();
+        for injected in &self.record.load.faults {
+            by_kind.entry(injected.record.kind).or_default().push(injected);
         }
-        write!(out, "{}", crate::run::disks::crash_points(&self.seen.disks))?;
+        for (kind, faults) in by_kind {
+            let affected: u64 = faults.iter().map(|fault| fault.record.affected).sum();
+            let mut ok = Tally::default();
+            ok.add(faults.iter().flat_map(|fault| fault.ok_during.iter()));
+            let count = counted(faults.len() as u64, "fault");
+            writeln!(
+                out,
+                "  {kind}: {count}, {affected} affected; meanwhile {}",
+                self.by_function(&ok)
+            )?;
+        }
+        write!(out, "{}", disks::crash_points(&self.record.disks))
+    }
+
+    /// Writes what limits the meaning of the verdict.
+    fn write_coverage(&self, out: &mut Vec<u8>) -> io::Result<()> {
+        let availability = &self.record.load.availability;
+        if self.settings.concurrency == 1 {
+            writeln!(out, "  overlap: none, because the run has one client")?;
+        } else if let Some(percent) =
+            (100 * availability.overlapping).checked_div(availability.answered)
+        {
+            writeln!(out, "  overlap: {percent} % of the answered operations ran beside another")?;
+        }
+
+        let mut outages = Vec::new();
+        for (&node, service) in &availability.nodes {
+            if self.policy.must_serve(node, availability) {
+                if service.calm_outage_max_ns >= OUTAGE_NS_MIN {
+                    outages.push(format!("n{node} {}", seconds(service.calm_outage_max_ns)));
+                }
+            } else if self.policy.serving == Serving::EveryNode && availability.nodes.len() > 1 {
+                writeln!(
+                    out,
+                    "  n{node} never served, even before the faults, so it counts as a backup"
+                )?;
+            }
+        }
+        if !outages.is_empty() {
+            writeln!(out, "  longest outage without a fault: {}", outages.join(", "))?;
+        }
+
+        for used in self.waivers() {
+            writeln!(out, "  waiver {}: {}", used.waiver, used.text)?;
+        }
+        Ok(())
+    }
+
+    fn write_paths(&self, out: &mut Vec<u8>) -> io::Result<()> {
+        let Output { settings, dir, .. } = self;
         let level = settings.consistency.map(|level| format!(" --consistency {}", level.name()));
-        let level =
-            level.or(settings.checking().model.map(|model| format!(" --model {}", model.name())));
-        let history = quorate_terminal::quoted(&dir.history().to_string_lossy());
-        writeln!(out, "  check again: checker verify{} {history}", level.unwrap_or_default())?;
+        let model = settings.checking().model.map(|model| format!(" --model {}", model.name()));
+        let option = level.or(model).unwrap_or_default();
+        let history = quoted(&dir.history().to_string_lossy());
+        writeln!(out, "  check again: checker verify{option} {history}")?;
         writeln!(out, "  history, results and logs: {}", dir.path().display())
     }
 
-    fn verdict_line(&self) -> String {
-        let Report { outcome, checked, .. } = self;
-        let Totals { invoked, ok, indeterminate, .. } = self.seen.totals();
-        format!(
-            "{} · {} of {} succeeded · {} · {indeterminate} indeterminate · checked in {} ms",
-            outcome.verdict.name(),
-            ok.sum(),
-            counted(invoked, "operation"),
-            counted(checked.keys() as u64, "key"),
-            checked.took.as_millis()
-        )
-    }
-
-    /// The contents of `results.json`.
-    pub fn results(&self, verifying: &checking::Settings) -> Results {
-        let Report { settings, outcome, checked, .. } = self;
-        Results {
-            verdict: outcome.verdict,
-            exit_code: outcome.verdict.code(),
-            reasons: outcome.reasons.clone(),
-            ended_early: outcome.is_interrupted,
-            stopped_at_first: outcome.is_frozen,
-            replay: settings.replay_command(self.dir),
-            seed: settings.seed,
-            begun_at: humantime::format_rfc3339_nanos(self.seen.started_at).to_string(),
-            totals: self.seen.totals(),
-            final_reads: self.seen.final_reads,
-            replicas_compared: self.seen.are_compared,
-            faults: self.seen.faults(),
-            history: checking::json::line(verifying, checked),
-        }
+    /// Lists counts, as in `7 read, 3 write`.
+    fn by_function(&self, ok: &Tally) -> String {
+        let functions = self.settings.functions();
+        Vec::from_iter(functions.iter().map(|name| format!("{} {name}", ok.of(name)))).join(", ")
     }
 }

@@ -1,8 +1,11 @@
 //! The plan of a run: its faults and their schedule, from the command line or from a stored run.
 
-pub(crate) mod replay;
-pub(crate) mod schedule;
-pub(crate) mod selection;
-pub(crate) mod settings;
+mod policy;
+mod replay;
+mod schedule;
+mod selection;
+mod settings;
 
+pub(crate) use policy::{FinalOperations, Policy};
 pub use settings::DEFAULT_STORE;
+pub(crate) use settings::is_pinned;

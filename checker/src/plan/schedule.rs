@@ -1,9 +1,9 @@
-//! The schedule of a run, which has a fault for every request, and what it must prove.
+//! The schedule of a run, which has a fault for every request.
 
+use crate::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
 use crate::faults::kinds::partition::PARTITION;
 use crate::faults::{self, Aim, FaultRequest, GAP_MS, Kind, Schedule, Script, Shape, Step, aim};
 use crate::records::Settings;
-use crate::verdict::coverage::Demands;
 
 /// Number of faults in the sweep of a cluster, and in that of a single node, which recovers faster.
 const SWEEP: usize = 8;
@@ -80,35 +80,9 @@ impl Settings {
         Script { options: self.options(&self.ids()), seed: self.seed, failover_ms }
     }
 
-    /// What the load must cover. A replay is responsible only for the faults in its schedule.
-    pub(crate) fn demands(&self) -> Demands {
-        let (profile, script, steps) = (self.profile(), self.script(), &self.schedule.steps);
-        let mut kinds: Vec<Kind> = steps.iter().map(|step| step.fault.kind()).collect();
-        kinds.sort();
-        kinds.dedup();
-        let requests = kinds.into_iter().flat_map(|kind| self.requests_of(kind));
-        let is_planned =
-            |request: &FaultRequest| steps.iter().any(|step| request.is_met_by(&step.fault));
-        let allows =
-            |request| (request, script.allows_operations(request, profile.survives_minority));
-        let (mut unnamed, named) = (self.nemesis.clone(), self.named_kinds());
-        unnamed.retain(|kind| self.is_all && !named.contains(kind));
-        let mut functions = self.functions();
-        let is_exact = self.as_maelstrom.is_some();
-        // At a low rate, no compare-and-set may find its value.
-        functions.retain(|name| {
-            !is_exact || self.workload.function(name).is_some_and(|it| !it.may_be_refused)
-        });
-        Demands {
-            requests: requests.filter(is_planned).map(allows).collect(),
-            wants_faults: !self.nemesis.is_empty(),
-            needs_only_successes: is_exact,
-            may_need_no_peers: self.workload.is_of_maelstrom(),
-            functions,
-            failover: profile.failover,
-            finds_leader: profile.finds_leader,
-            unnamed,
-        }
+    /// The harshest of the run's faults that restart nodes.
+    pub(crate) fn harshest_restart(&self) -> Option<Kind> {
+        [POWER_LOSS, RESTART_ALL, KILL].into_iter().find(|kind| self.nemesis.contains(kind))
     }
 
     /// The kinds that the user has named, unlike those that `all` stands for.
@@ -156,7 +130,7 @@ mod tests {
         assert_eq!(drawn.steps[0].fault.kind(), PAUSE);
         assert_eq!(faults(&settings)[1..], ["kill leader", "partition leader"]);
         assert!(settings.time_limit_ms > settings.schedule.end_ms());
-        assert_eq!(settings.demands().requests.len(), 3);
+        assert_eq!(crate::plan::Policy::of(&settings).load.requests.len(), 3);
 
         let (drawn, settings) = planned("--time-limit 60 --seed 1");
         assert_eq!((&settings.schedule, settings.time_limit_ms), (&drawn, 60_000));

@@ -5,7 +5,7 @@ use quorate_lab::internal::lock::lock;
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Mutex;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
 use quorate_consistency::internal::Weak;
@@ -21,7 +21,7 @@ use crate::nodes::clocks::Library;
 use crate::nodes::subject::{Profile, Subject};
 use crate::records::{RunDir, Settings};
 use crate::transactions::Level;
-use crate::workloads::{Generator, Phases, SeenValues};
+use crate::workloads::{Generator, Phases, RateLimit, SeenValues};
 
 /// The default directory for results.
 pub const DEFAULT_STORE: &str = "store";
@@ -45,13 +45,16 @@ impl Settings {
 
     /// Returns the settings of the same new test with another seed.
     pub fn with_seed(&self, seed: u64) -> Settings {
-        let [from, to] = [self.seed, seed].map(|seed| format!(" --seed {seed}"));
-        let mut settings =
-            Settings { seed, command: self.command.replacen(&from, &to, 1), ..self.clone() };
+        let mut settings = Settings { seed, command: self.command_with_seed(seed), ..self.clone() };
         if seed != self.seed && !self.phases.is_empty() {
             settings.draw_phases();
         }
         settings
+    }
+
+    /// The command line of the same new test with another seed.
+    pub fn command_with_seed(&self, seed: u64) -> String {
+        self.command.replacen(&format!(" --seed {}", self.seed), &format!(" --seed {seed}"), 1)
     }
 
     /// Selects the kinds of faults, and draws the schedule of a new run. `ids`: all nodes. `disks`: fails
@@ -118,6 +121,15 @@ impl Settings {
     /// The state that the generators of all clients share, before the first operation.
     pub(crate) fn seen_values(&self) -> SeenValues {
         SeenValues::new(self.keys).shaped(self.maelstrom().map(|it| it.shape).unwrap_or_default())
+    }
+
+    /// The limit on the rate of a load whose history began at `started`.
+    pub(crate) fn rate_limit(&self, started: Instant) -> RateLimit {
+        match self.as_maelstrom {
+            Some(test) => RateLimit::staggered(test.rate, self.seed),
+            None => RateLimit::in_bursts(self.rate, self.concurrency, self.seed)
+                .in_phases(&self.phases, started),
+        }
     }
 
     /// Whether the nodes need disks that the checker simulates.

@@ -20,6 +20,9 @@ pub struct Results {
     pub exit_code: u8,
     /// Reasons for the verdict that do not come from the history, the worst first.
     pub reasons: Vec<String>,
+    /// The waivers that were used.
+    #[serde(default)]
+    pub waivers: Vec<UsedWaiver>,
     /// Whether a signal ended the load early.
     pub ended_early: bool,
     /// Whether a violation ended the load, with the nodes frozen.
@@ -41,6 +44,15 @@ pub struct Results {
     pub faults: Vec<FaultRecord>,
     /// The verdict on the history, as `checker verify --json` prints it.
     pub history: Json,
+}
+
+/// A waiver, and the findings of one rule and node to which it was applied.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct UsedWaiver {
+    pub waiver: String,
+    pub rule: String,
+    pub times_ns: Vec<u64>,
+    pub text: String,
 }
 
 impl Results {

@@ -103,6 +103,9 @@ pub struct Settings {
     /// Whether `all` was requested, which leaves out kinds that the machine or the system lacks.
     #[serde(default)]
     pub is_all: bool,
+    /// Whether the user has named no faults, so that the run has the default kinds.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub has_default_faults: bool,
     /// Whether a new schedule starts with chosen faults, instead of ending with the missing ones.
     #[serde(default)]
     pub has_opening: bool,

@@ -118,6 +118,9 @@ fn headline(
         None if reasons.is_empty() => String::from("no operation succeeded"),
         None => reasons.remove(0),
     };
+    reasons.extend(
+        results.waivers.iter().map(|used| format!("waiver {}: {}", used.waiver, used.text)),
+    );
     (verdict, sentence, reasons)
 }
 

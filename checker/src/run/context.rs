@@ -4,23 +4,34 @@ use std::io;
 use std::ops::RangeInclusive;
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
+use quorate_client::wire::NodeId;
+
+use super::facts::Facts;
 use crate::client::{Access, Client};
 use crate::load::{Padded, Recorder, Sizes};
 use crate::nodes::Nodes;
 use crate::nodes::subject::Profile;
+use crate::plan::Policy;
 use crate::proxy::Proxy;
 use crate::records::Settings;
+use crate::verdict::record::Fact;
 
-pub(crate) struct RunContext<'a> {
+pub(super) struct RunContext<'a> {
     pub settings: &'a Settings,
     pub profile: &'a Profile,
+    pub policy: &'a Policy,
     pub nodes: &'a Nodes,
     pub proxy: &'a Proxy,
     pub recorder: &'a Recorder,
+    pub facts: &'a Facts,
     /// Path of the history that `recorder` writes.
     pub history: &'a Path,
     pub sizes: &'a Arc<Sizes>,
+    /// See [`RunContext::add_failure`].
+    pub has_failure: &'a AtomicBool,
 }
 
 impl RunContext<'_> {
@@ -31,25 +42,67 @@ impl RunContext<'_> {
         value_bytes: Option<RangeInclusive<usize>>,
     ) -> io::Result<Box<dyn Client>> {
         let client = self.nodes.system().client(access, self.proxy)?;
-        let pads =
-            self.settings.value_bytes.is_some() || self.settings.background_bytes_max > Some(0);
-        Ok(if pads {
-            Box::new(Padded::new(client, self.sizes.clone(), value_bytes))
-        } else {
-            client
-        })
+        if self.settings.value_bytes.is_none()
+            && self.settings.background_bytes_max.unwrap_or(0) == 0
+        {
+            return Ok(client);
+        }
+        Ok(Box::new(Padded::new(client, self.sizes.clone(), value_bytes)))
     }
 
-    /// The keys that need a successful write before the run proves anything. Maelstrom demands none.
-    pub fn keys_to_write(&self) -> Vec<usize> {
-        match self.settings.workload.is_of_maelstrom() {
-            true => Vec::new(),
-            false => self.recorder.keys_to_write(self.settings.keys),
+    /// Creates a client beside those of the load, which starts at `node`.
+    pub fn extra_client(
+        &self,
+        node: NodeId,
+        is_pinned: bool,
+        timeout: Duration,
+    ) -> io::Result<Box<dyn Client>> {
+        let client = self.settings.concurrency as u32 + u32::from(self.index_of(node));
+        self.client(&Access { client, node, is_pinned, timeout }, None)
+    }
+
+    /// The position of a node among all nodes.
+    pub fn index_of(&self, node: NodeId) -> u16 {
+        node.0 - self.profile.first_id
+    }
+
+    /// Records that the system has stopped working in some way. That ends the load, and no further
+    /// fault may blur its traces.
+    pub fn add_failure(&self, fact: Fact) {
+        // That may be the cause, so it must come first.
+        if !self.check_aborted() || matches!(fact, Fact::NodeExited { .. }) {
+            self.facts.add(fact);
+        }
+        self.has_failure.store(true, Ordering::Release);
+    }
+
+    pub fn has_failure(&self) -> bool {
+        self.has_failure.load(Ordering::Acquire)
+    }
+
+    /// Records the nodes that have exited, and that no supervisor restarts.
+    pub fn record_exits(&self) {
+        for (id, status) in self.nodes.ended() {
+            let log_tail = self.nodes.log_tail(id);
+            self.add_failure(Fact::NodeExited { node: id.0, status: status.to_string(), log_tail });
         }
     }
 
-    /// Writes what the nodes have to say about their faults to the history.
-    pub fn record_notes(&self) {
-        self.nodes.take_notes().iter().for_each(|note| self.recorder.note(note));
+    /// Whether the run must end at once, without its final checks. Records the reason.
+    pub fn check_aborted(&self) -> bool {
+        if let Some(error) = self.nodes.system().breach() {
+            self.facts.add_once(Fact::ProtocolError { error });
+        }
+        self.facts
+            .any(|fact| matches!(fact, Fact::ProtocolError { .. } | Fact::BudgetExceeded { .. }))
+    }
+
+    pub fn has_seen_violation(&self) -> bool {
+        self.facts.any(|fact| *fact == Fact::ViolationSeen)
+    }
+
+    /// Whether a client program may have recorded wrong results.
+    pub fn has_unreliable_client(&self) -> bool {
+        self.nodes.system().client_mistakes().iter().any(|mistake| mistake.spoils_history)
     }
 }

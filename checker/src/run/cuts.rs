@@ -12,7 +12,7 @@ type Cuts = BTreeSet<(NodeId, NodeId)>;
 
 /// Describes the targets of a fault that started with these nodes and links: `n1 n2`, or
 /// `n1 cut off from n2 n3`.
-pub(crate) fn targets(fault: &Fault, nodes: &[NodeId], links: &[Link]) -> String {
+pub(super) fn targets(fault: &Fault, nodes: &[NodeId], links: &[Link]) -> String {
     if fault.isolates() && !links.is_empty() { describe(nodes, links) } else { names(nodes) }
 }
 

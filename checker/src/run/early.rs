@@ -23,7 +23,7 @@ const PAUSE: Duration = Duration::from_millis(200);
 const SHARE: u32 = 20;
 
 /// Checks the history of a run while it is recorded.
-pub(crate) struct EarlyCheck {
+pub(super) struct EarlyCheck {
     file: PathBuf,
     settings: checking::Settings,
     created: Instant,
@@ -84,7 +84,7 @@ fn first_violation(settings: &checking::Settings, file: &Path, size_bytes: u64) 
 
 /// When the first violation of a whole history shows, and when the data that it lacks was last seen, if that
 /// is known.
-pub(crate) fn failure_ns(settings: &checking::Settings, file: &Path) -> Option<(u64, Option<u64>)> {
+pub(super) fn failure_ns(settings: &checking::Settings, file: &Path) -> Option<(u64, Option<u64>)> {
     let checked = check(settings, file, u64::MAX)?;
     let (history, first) = (&checked.history, checked.violations().listed.next()?);
     let proof = first.offending.and_then(|at| last_proof(history, first.operations[at].invoke));

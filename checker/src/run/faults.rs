@@ -4,13 +4,18 @@ use std::collections::BTreeMap;
 
 use quorate_client::wire::NodeId;
 
-use crate::faults::{Blocked, Event, EventKind, Schedule};
-use crate::load::{FaultRecord, Recorder};
+use crate::faults::{Blocked, Event, EventKind, Idle, Schedule, Script};
+use crate::load::{FaultRecord, Recorder, Tally, WritesDuringFault};
 use crate::proxy::{Link, Triggered};
-use crate::verdict::coverage::{Evidence, Injected};
+use crate::verdict::record::InjectedFault;
+
+const NS_PER_MS: u64 = 1_000_000;
+
+/// A power loss that undoes nothing reports no effect, but has killed its nodes after this time.
+const POWER_LOSS_NS: u64 = 300 * NS_PER_MS;
 
 /// The faults of a run so far.
-pub(crate) struct Faults {
+pub(super) struct Faults {
     /// The members of each replication group.
     groups: Vec<Vec<NodeId>>,
     /// Whether a quorum is a majority, and not all members.
@@ -20,7 +25,7 @@ pub(crate) struct Faults {
     /// The nodes and links that each active fault blocks, by step of the schedule.
     active: BTreeMap<usize, Blocked>,
     /// The faults by their numbers, without their records.
-    injected: Vec<Injected>,
+    injected: Vec<InjectedFault>,
     /// See [`Faults::take_outage`].
     has_outage: bool,
 }
@@ -29,15 +34,25 @@ impl Faults {
     /// Creates the record of a run without faults so far. `groups`: the members of each replication
     /// group. `survives_minority`: whether a majority of them suffices for writes.
     pub fn new(groups: Vec<Vec<NodeId>>, survives_minority: bool) -> Faults {
-        let (numbers, active, injected, has_outage) = Default::default();
-        Faults { groups, survives_minority, numbers, active, injected, has_outage }
+        Faults {
+            groups,
+            survives_minority,
+            numbers: BTreeMap::new(),
+            active: BTreeMap::new(),
+            injected: Vec::new(),
+            has_outage: false,
+        }
     }
 
-    /// What has happened so far. `recorder`: the one that received the events.
-    pub fn evidence(&self, recorder: &Recorder, are_links_unused: bool) -> Evidence {
-        let faults = self.injected.iter().zip(recorder.fault_records());
-        let faults = faults.map(|(one, record)| Injected { record, ..one.clone() }).collect();
-        Evidence { ok: recorder.totals().ok, are_links_unused, faults }
+    /// The faults so far. `recorder`: the one that received the events.
+    pub fn injected(&self, recorder: &Recorder) -> Vec<InjectedFault> {
+        let mut injected = self.injected.clone();
+        for (number, record) in recorder.fault_records().into_iter().enumerate() {
+            injected[number].ok_during = record.ok.clone();
+            injected[number].writes = recorder.writes_during(number);
+            injected[number].record = record;
+        }
+        injected
     }
 
     /// Whether a fault has blocked a node or a link since the last call.
@@ -46,7 +61,8 @@ impl Faults {
     }
 
     /// Records an event of `schedule` in the history that `to` writes.
-    pub fn take(&mut self, Event { step, kind, .. }: Event, schedule: &Schedule, to: &Recorder) {
+    pub fn record(&mut self, event: Event, schedule: &Schedule, script: &Script, to: &Recorder) {
+        let Event { step, kind, .. } = event;
         let fault = &schedule.steps[step].fault;
         match kind {
             EventKind::Started { nodes, links, leader } => {
@@ -54,21 +70,36 @@ impl Faults {
                 if let Some(leader) = leader {
                     text = format!("{text}, n{} leads", leader.0);
                 }
+                let minority = fault.blocked_minority(&nodes).iter().map(|node| node.0).collect();
                 let blocked = fault.blocks(nodes, links);
                 self.has_outage |= !blocked.nodes.is_empty() || !blocked.links.is_empty();
                 self.active.insert(step, blocked);
                 let has_quorum = self.has_quorum();
                 let number = to.start_fault(fault.kind(), text.clone(), has_quorum);
                 self.numbers.insert(step, number);
-                self.injected.push(Injected {
+
+                let now_ns = to.now_ns();
+                if fault.kind().idle == Idle::Lossless {
+                    to.fault_took_effect(number, now_ns + POWER_LOSS_NS);
+                }
+                self.injected.push(InjectedFault {
                     fault: fault.clone(),
                     record: FaultRecord::new(fault.kind(), text, 0),
                     found_leader: leader.is_some(),
                     ok_at_start: to.totals().ok,
+                    ok_during: Tally::default(),
                     ok_at_end: None,
+                    minority,
+                    writes: WritesDuringFault::default(),
+                    write_due_ns: now_ns + script.long_ms(fault) * NS_PER_MS,
+                    held_until_ns: now_ns
+                        .saturating_add(schedule.steps[step].holds_ms().saturating_mul(NS_PER_MS)),
                 });
             }
-            EventKind::TookEffect => to.note(&format!("took effect: {fault}")),
+            EventKind::TookEffect => {
+                to.note(&format!("took effect: {fault}"));
+                to.fault_took_effect(self.numbers[&step], to.now_ns());
+            }
             EventKind::Triggered(Triggered::Accepted) => {
                 to.note("the voters accepted entries from the old leader, which is now cut off");
             }

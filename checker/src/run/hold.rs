@@ -7,11 +7,28 @@ use std::{process, thread};
 
 use quorate_terminal::quoted;
 
+use super::deterministic;
+use super::local::Cluster;
 use crate::interrupts::Interrupts;
 use crate::nodes::Nodes;
 
-/// Prints how to inspect the stopped nodes. On a terminal, waits until the user presses Enter.
-pub(crate) fn hold(nodes: &Nodes, interrupts: &Interrupts) -> io::Result<()> {
+/// Stopped nodes. They end on drop.
+pub(crate) enum Frozen {
+    Local(Box<Cluster>),
+    Scheduled(deterministic::Frozen),
+}
+
+impl Frozen {
+    /// Prints how to inspect the nodes. On a terminal, waits until the user presses Enter.
+    pub fn hold(self, interrupts: &Interrupts) -> io::Result<()> {
+        match self {
+            Frozen::Local(cluster) => hold(&cluster.nodes, interrupts),
+            Frozen::Scheduled(frozen) => frozen.hold(interrupts),
+        }
+    }
+}
+
+fn hold(nodes: &Nodes, interrupts: &Interrupts) -> io::Result<()> {
     let mut out = io::stderr().lock();
     writeln!(out, "the nodes are stopped since the violation was found:")?;
     for process in nodes.processes() {
@@ -37,7 +54,7 @@ pub(crate) fn hold(nodes: &Nodes, interrupts: &Interrupts) -> io::Result<()> {
 }
 
 /// Waits until the user presses Enter or Ctrl-C. Without a terminal, waits only if `is_asked`.
-pub(crate) fn wait_for_user(interrupts: &Interrupts, is_asked: bool) -> io::Result<()> {
+pub(super) fn wait_for_user(interrupts: &Interrupts, is_asked: bool) -> io::Result<()> {
     let mut out = io::stderr().lock();
     if !is_asked && (!io::stdin().is_terminal() || !io::stderr().is_terminal()) {
         return writeln!(out, "not a terminal: stopping the nodes without waiting");

@@ -1,29 +1,22 @@
-//! The load phase: clients and nemesis run at the same time until the time limit.
+//! The load phase: clients and nemesis run at the same time, while a monitor watches them.
 
 use std::io;
-use std::process::ExitStatus;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::thread;
+use std::thread::{self, Scope, ScopedJoinHandle};
 use std::time::{Duration, Instant};
 
-use quorate_client::wire::NodeId;
-
+use super::alarms::Alarms;
 use super::context::RunContext;
-use super::early::EarlyCheck;
-use super::overload::Overload;
-use super::pacing::{Pacing, Progress};
+use super::monitor;
+use super::pacing::Pacing;
 use crate::client::{Access, Client};
 use crate::error::Error;
 use crate::interrupts::Interrupts;
 use crate::load::{self, Background, ClientLoad, Shared};
-use crate::output::StatusLine;
-use crate::output::status_line::state;
-use crate::plan::settings::is_pinned;
+use crate::plan::is_pinned;
 use crate::stdio;
-use crate::verdict::client_mistakes::spoil_history;
-use crate::verdict::coverage::Remedy;
-use crate::verdict::outcome::LoadResults;
-use crate::workloads::RateLimit;
+use crate::verdict::coverage;
+use crate::verdict::record::{CheckerPart, Fact, LoadRecord};
 
 /// Timeout of an operation: longer than some elections, but shorter than a fault, so that some
 /// client always continues.
@@ -35,216 +28,173 @@ const TIMEOUT_PINNED: Duration = Duration::from_millis(250);
 /// The least timeout of the background client, whose values are large.
 const TIMEOUT_BACKGROUND: Duration = Duration::from_secs(5);
 
-/// Interval at which the state of a run is printed if there is no terminal.
-const PRINT: Duration = Duration::from_secs(60);
-
-/// Interval at which the state of the run is checked.
-const LOOK: Duration = Duration::from_millis(50);
-
-/// Runs clients and faults until the time limit or longer, an interrupt, the unexpected
-/// end of a node, or an error of the history. The nemesis heals its faults, unless it fails.
-pub(crate) fn run(context: &RunContext<'_>, interrupts: &Interrupts) -> Result<LoadResults, Error> {
-    let RunContext { settings, recorder, .. } = context;
-    let clients = clients(context).map_err(Error::io("a client's socket"))?;
-    let background = background(context).transpose().map_err(Error::io("a client's socket"))?;
-    let (started, progress, demands) = (Instant::now(), Progress::default(), settings.demands());
-    let (is_over, phases) = (&progress.is_over, &settings.phases);
-    let rate_limit = match settings.as_maelstrom {
-        Some(own) => RateLimit::staggered(own.rate, settings.seed),
-        None => RateLimit::new(settings.rate).in_phases(phases, recorder.started()),
-    };
-    let seen_values = settings.seen_values();
+/// Runs clients and faults until the time limit or longer, an interrupt, a failure of the system, or
+/// an error of the history. The nemesis heals its faults, unless it fails.
+pub(super) fn run(
+    context: &RunContext<'_>,
+    interrupts: &Interrupts,
+    alarms: &mut Alarms,
+) -> Result<LoadRecord, Error> {
+    let RunContext { settings, recorder, facts, .. } = context;
+    let clients = Clients::connect(context).map_err(Error::io("a client's socket"))?;
+    let is_over = &AtomicBool::new(false);
     let shared = Shared {
         recorder,
-        rate_limit: &rate_limit,
-        seen_values: &seen_values,
+        seen_values: &settings.seen_values(),
+        rate_limit: &settings.rate_limit(recorder.started()),
         clients: settings.concurrency,
-        started,
+        started: Instant::now(),
         is_over,
     };
-    thread::scope(|scope| {
-        let until_dropped = UntilDropped(is_over);
-        let clients = clients.into_iter().enumerate().map(|(number, client)| {
-            let starts = settings.starts.get(number).map_or(&[][..], Vec::as_slice);
-            let generator =
-                settings.generator(number).in_phases(phases, recorder.started(), starts);
-            let load = ClientLoad { number, generator, starts };
-            let shared = &shared;
-            let run = move || load::run_client(load, client, shared);
-            thread::Builder::new().spawn_scoped(scope, run)
-        });
-        let background = background.map(|(load, client)| {
-            let shared = &shared;
-            thread::Builder::new().spawn_scoped(scope, move || load.run(client, shared))
-        });
-        let clients = clients.chain(background).collect::<io::Result<Vec<_>>>();
-        let clients = clients.map_err(Error::io("a client's thread"))?;
+
+    let record = thread::scope(|scope| {
+        let end_of_load = EndOnDrop(is_over);
+        let clients =
+            clients.spawn(scope, context, &shared).map_err(Error::io("a client's thread"))?;
         let monitor = thread::Builder::new().spawn_scoped(scope, || {
-            let _until_dropped = UntilDropped(is_over);
-            let mut overload = Overload::default();
-            let ended = watch(context, interrupts, started, &progress, &mut overload);
+            let _end_of_load = EndOnDrop(is_over);
+            monitor::watch(context, interrupts, is_over, alarms);
             context.nodes.stop_aiming();
-            (ended, overload)
         });
         let monitor = monitor.map_err(Error::io("a thread"))?;
-        let mut pacing = Pacing::new(context, &progress, &demands);
+
+        let mut pacing = Pacing::new(context, is_over);
         let injected = pacing.run();
-        drop(until_dropped);
-        let (ended, overload) = monitor.join().expect("the monitor does not panic");
-        let mut failures = Vec::from_iter(pacing.stall.take());
-        // If a node ended unexpectedly, the nemesis may have failed because of that. Report only
-        // the node.
-        if let Some(error) = injected.err().filter(|_| ended.is_empty()) {
-            let error = Error::io("the nemesis")(error);
-            let why =
-                context.nodes.failed_command().unwrap_or(format!("the checker failed: {error}"));
-            failures.push(format!("the load ended early, because {why}"));
+        drop(end_of_load);
+        monitor.join().expect("the monitor does not panic");
+
+        if let Err(error) = injected {
+            record_nemesis_error(context, error);
         }
-        let errors = clients.into_iter().filter_map(|client| match client.join() {
-            Ok(done) => Some(Error::io("a client's socket")(done.err()?).to_string()),
-            Err(_) => Some(String::from("it panicked; please report the message above")),
-        });
-        failures.extend(errors.last().map(|why| format!("a client of the checker failed: {why}")));
+        for client in clients {
+            join_client(context, client);
+        }
         recorder.load_ended();
-        let evidence = pacing.evidence();
-        for (kind, why) in demands.left_out(&evidence) {
-            stdio::print_error(format_args!("leaving out {kind} faults: {why}"));
-        }
-        if let Some((size_bytes, why)) = context.sizes.refusal() {
-            let remedy = if settings.value_bytes.is_some() {
-                "--value-size"
-            } else {
-                "`value_size` in the description"
-            };
-            stdio::print_error(format_args!(
-                "checker: no value of {size_bytes} bytes or more was written ({why}); lower {remedy}"
-            ));
-        }
-        let mut gaps = demands.gaps(&evidence);
-        if let Some((_, cause)) = context.nodes.given_up().first() {
-            // The run has shown what this kind does, but perhaps not what the others do.
-            gaps.retain(
-                |gap| matches!(gap.remedy, Remedy::Inject(request) if request.kind != *cause),
-            );
-        }
-        if context.nodes.system().breach().is_some() {
-            gaps.clear();
-        }
-        Ok(LoadResults {
-            gaps,
-            overload: overload.sentence(thread::available_parallelism().map_or(1, usize::from)),
-            is_violated: progress.is_violated.load(Ordering::Relaxed),
-            failures,
-            unwritten: context.keys_to_write(),
-            ended,
-            is_interrupted: interrupts.received(),
-            is_extended: pacing.is_extended,
-        })
-    })
+        Ok::<_, Error>(pacing.record())
+    })?;
+
+    if interrupts.received() {
+        facts.add(Fact::LoadInterrupted);
+    }
+    facts.add(Fact::LoadEnded);
+    print_omissions(context, &record);
+    Ok(record)
 }
 
 /// Ends the load on drop, so that waiting threads end even after an error or a panic.
-struct UntilDropped<'a>(&'a AtomicBool);
+struct EndOnDrop<'a>(&'a AtomicBool);
 
-impl Drop for UntilDropped<'_> {
+impl Drop for EndOnDrop<'_> {
     fn drop(&mut self) {
         self.0.store(true, Ordering::Release);
     }
 }
 
-/// Creates the clients of a run. Every second client uses only one node.
-fn clients(context: &RunContext<'_>) -> io::Result<Vec<Box<dyn Client>>> {
-    let RunContext { settings, nodes, .. } = context;
-    let ids = nodes.ids();
-    let client = |client: usize| {
-        // In Maelstrom, the clients go to the nodes in turn, and each stays at its node.
-        let (is_pinned, turn) = match settings.workload.is_of_maelstrom() {
-            true => (true, client),
-            false => (is_pinned(client), client / 2),
+struct Clients {
+    regular: Vec<Box<dyn Client>>,
+    background: Option<Box<dyn Client>>,
+}
+
+type ClientThread<'scope> = ScopedJoinHandle<'scope, io::Result<()>>;
+
+impl Clients {
+    fn connect(context: &RunContext<'_>) -> io::Result<Clients> {
+        let RunContext { settings, policy, nodes, .. } = context;
+        let ids = nodes.ids();
+
+        let mut regular = Vec::new();
+        for number in 0..settings.concurrency {
+            let is_pinned = policy.pins_all_clients || is_pinned(number);
+            let turn = if policy.pins_all_clients { number } else { number / 2 };
+            let usual_timeout = if is_pinned { TIMEOUT_PINNED } else { TIMEOUT };
+            let access = Access {
+                client: number as u32,
+                node: ids[turn % ids.len()],
+                is_pinned,
+                timeout: nodes.system().operation_timeout(is_pinned).unwrap_or(usual_timeout),
+            };
+            regular.push(context.client(&access, settings.value_bytes.clone())?);
+        }
+
+        let mut background = None;
+        if settings.background_bytes_max.is_some() {
+            let timeout = nodes.system().operation_timeout(false).unwrap_or_default();
+            let access = Access {
+                client: settings.background_client(),
+                node: ids[0],
+                is_pinned: false,
+                timeout: timeout.max(TIMEOUT_BACKGROUND),
+            };
+            background = Some(context.client(&access, None)?);
+        }
+        Ok(Clients { regular, background })
+    }
+
+    fn spawn<'scope>(
+        self,
+        scope: &'scope Scope<'scope, '_>,
+        context: &'scope RunContext<'_>,
+        shared: &'scope Shared<'_>,
+    ) -> io::Result<Vec<ClientThread<'scope>>> {
+        let RunContext { settings, recorder, sizes, .. } = context;
+        let mut threads = Vec::new();
+        for (number, client) in self.regular.into_iter().enumerate() {
+            let starts = settings.starts.get(number).map_or(&[][..], Vec::as_slice);
+            let generator =
+                settings.generator(number).in_phases(&settings.phases, recorder.started(), starts);
+            let load = ClientLoad { number, generator, starts };
+            let run = move || load::run_client(load, client, shared);
+            threads.push(thread::Builder::new().spawn_scoped(scope, run)?);
+        }
+
+        if let Some(client) = self.background {
+            let load = Background {
+                workload: settings.workload,
+                seed: settings.seed,
+                keys: settings.keys,
+                value_bytes_max: settings.background_bytes_max.unwrap_or(0),
+                sizes,
+            };
+            threads.push(
+                thread::Builder::new().spawn_scoped(scope, move || load.run(client, shared))?,
+            );
+        }
+        Ok(threads)
+    }
+}
+
+fn record_nemesis_error(context: &RunContext<'_>, error: io::Error) {
+    // A node that has exited makes the nemesis fail, too. A failed command has its own fact.
+    let is_recorded = context.has_failure()
+        || context.facts.any(|fact| matches!(fact, Fact::CommandFailed { .. }));
+    if !is_recorded {
+        let error = Error::io("the nemesis")(error).to_string();
+        context.facts.add(Fact::CheckerFailed { part: CheckerPart::Nemesis, error });
+    }
+}
+
+fn join_client(context: &RunContext<'_>, client: ClientThread<'_>) {
+    let error = match client.join() {
+        Ok(Ok(())) => return,
+        Ok(Err(error)) => Error::io("a client's socket")(error).to_string(),
+        Err(_) => String::from("it panicked; please report the message above"),
+    };
+    context.facts.add_once(Fact::CheckerFailed { part: CheckerPart::Client, error });
+}
+
+/// Prints the faults and the values that the load has left out.
+fn print_omissions(context: &RunContext<'_>, record: &LoadRecord) {
+    for (kind, why) in coverage::left_out(context.policy, record) {
+        stdio::print_error(format_args!("leaving out {kind} faults: {why}"));
+    }
+    if let Some((size_bytes, why)) = context.sizes.refusal() {
+        let setting = if context.settings.value_bytes.is_some() {
+            "--value-size"
+        } else {
+            "`value_size` in the description"
         };
-        let timeout = if is_pinned { TIMEOUT_PINNED } else { TIMEOUT };
-        let timeout = nodes.system().operation_timeout(is_pinned).unwrap_or(timeout);
-        let node = ids[turn % ids.len()];
-        let access = Access { client: client as u32, node, is_pinned, timeout };
-        context.client(&access, settings.value_bytes.clone())
-    };
-    (0..settings.concurrency).map(client).collect()
-}
-
-fn background<'a>(
-    context: &RunContext<'a>,
-) -> Option<io::Result<(Background<'a>, Box<dyn Client>)>> {
-    let RunContext { settings, nodes, sizes, .. } = *context;
-    let (workload, seed, keys) = (settings.workload, settings.seed, settings.keys);
-    let load =
-        Background { workload, seed, keys, value_bytes_max: settings.background_bytes_max?, sizes };
-    let timeout =
-        nodes.system().operation_timeout(false).unwrap_or_default().max(TIMEOUT_BACKGROUND);
-    let access = Access {
-        client: settings.background_client(),
-        node: nodes.ids()[0],
-        is_pinned: false,
-        timeout,
-    };
-    Some(context.client(&access, None).map(|client| (load, client)))
-}
-
-/// Monitors the load until its end. Returns nodes that ended unexpectedly. Reports the first
-/// violation, and freezes the nodes if the plan requests it.
-fn watch(
-    context: &RunContext<'_>,
-    interrupts: &Interrupts,
-    started: Instant,
-    progress: &Progress,
-    overload: &mut Overload,
-) -> Vec<(NodeId, ExitStatus)> {
-    let line = StatusLine::new(context.settings.time_limit());
-    let (mut first, mut printed) = (None, started);
-    let mut early = EarlyCheck::new(context.history.to_path_buf(), context.settings.checking());
-    loop {
-        // Read before `ended`, which must contain a node that has ended just before the load.
-        let is_over = progress.is_over.load(Ordering::Acquire);
-        let ended = context.nodes.ended();
-        let is_lost = context.recorder.has_failed();
-        // An active fault may still reveal more, such as the loss of the writes that a read missed.
-        let is_decided = first.is_some()
-            && context.settings.ends_at_violation
-            && context.recorder.active_faults().is_empty();
-        let has_lost_node = !ended.is_empty()
-            || !context.nodes.given_up().is_empty()
-            || context.nodes.system().breach().is_some();
-        if has_lost_node || interrupts.received() || is_over || is_lost || is_decided {
-            line.clear();
-            return ended;
-        }
-        line.show(started.elapsed(), || state(context.recorder, first.as_deref()));
-        if !line.is_seen() && context.settings.deterministic.is_none() && printed.elapsed() >= PRINT
-        {
-            printed = Instant::now();
-            let state = state(context.recorder, first.as_deref());
-            stdio::print_error(format_args!("{} s · {state}", started.elapsed().as_secs()));
-        }
-        overload.sample();
-        context.nodes.watch_starts();
-        thread::sleep(LOOK);
-        if first.is_some() {
-            continue;
-        }
-        let is_trusted = || !spoil_history(&context.nodes.system().client_mistakes());
-        first = early.poll(context.recorder).filter(|_| is_trusted());
-        let Some(first) = &first else { continue };
-        progress.is_violated.store(true, Ordering::Relaxed);
-        if context.settings.stop_at_first {
-            context.nodes.freeze();
-            context.recorder.note("all nodes are frozen");
-            line.clear();
-            stdio::print_error(format_args!("checker: invalid, nodes are frozen: {first}"));
-            return ended;
-        }
-        if !line.is_seen() {
-            let ends = context.settings.ends_at_violation;
-            let next = if ends { "the load ends" } else { "the run continues" };
-            stdio::print_error(format_args!("checker: invalid, {next}: {first}"));
-        }
+        stdio::print_error(format_args!(
+            "checker: no value of {size_bytes} bytes or more was written ({why}); lower {setting}"
+        ));
     }
 }

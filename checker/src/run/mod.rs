@@ -8,25 +8,60 @@
 //! sockets and disks. So the same seed gives the same test, but not the same run, unless that
 //! is deterministic.
 
-pub(crate) mod context;
-pub(crate) mod cuts;
+// The code below only records facts. It never names a verdict; `tests/runs/borders.rs` checks that.
+
+use crate::interrupts::Interrupts;
+use crate::nodes::clocks::Library;
+use crate::records::{RunDir, Settings};
+
+mod alarms;
+mod context;
+mod cuts;
 pub(crate) mod deterministic;
-pub(crate) mod disks;
-pub(crate) mod early;
-pub(crate) mod execute;
-pub(crate) mod faults;
-pub(crate) mod final_checks;
-pub(crate) mod final_restart;
-pub(crate) mod hold;
-pub(crate) mod load;
-pub(crate) mod observer;
-pub(crate) mod overload;
-pub(crate) mod pacing;
+mod disks;
+mod early;
+mod facts;
+mod faults;
+mod final_checks;
+mod hold;
+mod load;
+mod local;
+mod monitor;
+mod observer;
+mod overload;
+mod pacing;
+mod performed;
 #[cfg(test)]
-pub(crate) mod recorded;
-pub(crate) mod supervision;
+mod recorded;
+mod recovery;
+mod seccomp;
+
+pub(crate) use hold::Frozen;
+pub(crate) use performed::{FailedRun, PerformedRun};
 
 #[allow(deprecated, reason = "only its users are to be warned")]
 pub use crate::compat::run::{
     Counts, DEFAULT_STORE, Error, Plan, Recorder, Replay, Shrink, replay, run, shrink,
 };
+
+/// Performs a run whose settings are complete, in the new directory `dir`. `clocks`: sets the clocks
+/// of the nodes. `is_latest`: whether to link `latest` to `dir`.
+pub(crate) fn perform(
+    settings: &mut Settings,
+    dir: &RunDir,
+    clocks: Option<Library>,
+    interrupts: &Interrupts,
+    is_latest: bool,
+) -> Result<PerformedRun, FailedRun> {
+    if settings.deterministic.is_some() {
+        return deterministic::perform(settings, dir, interrupts, is_latest);
+    }
+    let (record, cluster) = local::perform(settings, dir, clocks, interrupts, is_latest)?;
+    Ok(PerformedRun {
+        record,
+        calls: None,
+        remarks: String::new(),
+        cluster: Some(cluster),
+        frozen: None,
+    })
+}

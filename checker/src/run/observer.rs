@@ -28,7 +28,7 @@ const LOOK: Duration = Duration::from_millis(100);
 const LOOK_SCHEDULED: Duration = Duration::from_millis(300);
 
 /// Observes the nodes until it is finished or dropped.
-pub(crate) struct Observer {
+pub(super) struct Observer {
     is_over: Arc<AtomicBool>,
     /// One thread per node, because a paused node must not delay the others.
     threads: Vec<JoinHandle<io::Result<()>>>,

@@ -7,7 +7,7 @@ const THREADS_MAX: f64 = 4.0;
 
 /// Samples of the number of threads that could run.
 #[derive(Default)]
-pub(crate) struct Overload {
+pub(super) struct Overload {
     sum: u64,
     count: u64,
 }

@@ -1,12 +1,21 @@
-//! Verdicts and exit codes.
+//! Verdicts and exit codes, and how the verdict of a run is decided.
+//!
+//! ```text
+//!   policy ──┐
+//!   record ──┼─► rules and coverage ─► findings ─► waivers ─► the worst verdict
+//!   history ─┘
+//! ```
+//! Nothing here reads a file, a clock or a node.
 
 use serde::{Deserialize, Serialize};
 
-pub(crate) mod client_mistakes;
 pub(crate) mod coverage;
-pub(crate) mod observation;
-pub(crate) mod outcome;
+mod decide;
+pub(crate) mod record;
+pub(crate) mod rules;
+mod waivers;
 
+pub(crate) use decide::{Evidence, Finding, HistoryVerdict, Outcome, decide};
 pub use quorate_terminal::BAD_ARGUMENTS;
 
 /// The program or the machine failed.
@@ -35,10 +44,10 @@ pub enum Verdict {
 }
 
 impl Verdict {
-    pub(crate) const ALL: [Verdict; 7] = {
-        use Verdict::{Crashed, Invalid, Unknown, Unproven, Unreadable, Vacuous, Valid};
-        [Valid, Vacuous, Unknown, Unreadable, Crashed, Invalid, Unproven]
-    };
+    /// Whether this verdict states that the system has a bug.
+    pub(crate) fn is_accusation(self) -> bool {
+        matches!(self, Verdict::Invalid | Verdict::Crashed)
+    }
 
     /// The exit code of this verdict.
     pub fn code(self) -> u8 {

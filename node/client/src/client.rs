@@ -138,6 +138,17 @@ impl Client {
         self.pipeline.served_by()
     }
 
+    /// Reads a key at one node only. Returns `None` if that node redirects the read.
+    #[doc(hidden)]
+    pub fn get_at(&mut self, node: NodeId, key: &[u8]) -> Option<Outcome<Arc<[u8]>>> {
+        self.pipeline.pin(Some(node));
+        let outcome = self.get(key);
+        self.pipeline.pin(None);
+        // No other read ends in this way.
+        let is_redirected = matches!(outcome, Outcome::Fail(Failure::NotSent(_)));
+        (!is_redirected).then_some(outcome)
+    }
+
     /// Runs any request, and waits for its outcome.
     pub fn run(&mut self, request: Request<'_>) -> Outcome<Done> {
         self.pipeline.submit(0, request);

@@ -3,19 +3,19 @@
 use std::fmt;
 
 use quorate_terminal::counted;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 /// All mistakes of one kind that the clients of a run made.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Mistake {
     /// The name of the kind, such as `crash`.
-    pub kind: &'static str,
+    pub kind: String,
     /// Number of mistakes.
     pub count: u64,
     /// A description of the first one, in one line.
     pub first: String,
     /// The correction that the client needs.
-    pub remedy: &'static str,
+    pub remedy: String,
     /// Whether the history may contain wrong completions, so that it permits no verdict.
     pub spoils_history: bool,
 }

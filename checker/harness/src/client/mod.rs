@@ -32,6 +32,20 @@ pub trait Client: Send {
     fn served_by(&self) -> Option<NodeId> {
         self.current_node()
     }
+
+    /// Why the latest operation was [`Completion::NotExecuted`], if a healthy node may do that.
+    fn refusal(&self) -> Option<Refusal> {
+        None
+    }
+}
+
+/// A reason for which a healthy node does not execute an operation.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Refusal {
+    /// The key does not have the expected value.
+    Mismatch,
+    /// The node does not lead, and the client may use no other.
+    NotLeader,
 }
 
 /// The nodes that a client uses, and how long it waits for them.

@@ -144,6 +144,20 @@ impl Fault {
         }
     }
 
+    /// Of the nodes with which the fault started, those that it takes down or isolates. Empty unless
+    /// it is aimed at a minority.
+    pub fn blocked_minority<'a>(&self, nodes: &'a [NodeId]) -> &'a [NodeId] {
+        if self.traits().blocks == Blocks::Nothing {
+            return &[];
+        }
+        match self.aim {
+            Some(Aim::Nodes(Target::Leader | Target::One | Target::Minority)) => nodes,
+            Some(Aim::Links(Shape::Leader | Shape::One)) => &nodes[..1],
+            Some(Aim::Links(Shape::Minority)) => &nodes[..Target::Minority.of(nodes.len())],
+            _ => &[],
+        }
+    }
+
     /// Reads the `body` of a stored fault as one of `kind`.
     fn read(kind: Kind, variant: &'static str, body: &Json) -> Result<Fault, String> {
         let mut parameters = body.as_object().cloned().unwrap_or_default();

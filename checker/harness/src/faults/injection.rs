@@ -126,6 +126,8 @@ pub(super) struct Traits {
     pub ends_nodes: bool,
     /// Whether its cut links describe the fault better than its nodes do.
     pub isolates: bool,
+    /// How long before its end the fault may release its nodes.
+    pub releases_early_ms: u64,
     pub clock: Option<Clock>,
 }
 

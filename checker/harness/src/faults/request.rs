@@ -32,6 +32,11 @@ impl FaultRequest {
         FaultRequest { kind, aim }
     }
 
+    /// Returns a request for each aim that a kind can have.
+    pub fn with_each_aim(kind: Kind) -> impl Iterator<Item = FaultRequest> {
+        allowed(kind).into_iter().map(move |aim| FaultRequest { kind, aim: Some(aim) })
+    }
+
     /// Whether `fault` has the requested kind and aim.
     pub fn is_met_by(self, fault: &Fault) -> bool {
         fault.kind() == self.kind && (self.aim.is_none() || self.aim == fault.aim)
@@ -131,8 +136,7 @@ mod tests {
     #[test]
     fn every_request_is_parsed_and_met_by_the_drawn_faults() {
         for &kind in ALL {
-            for request in allowed(kind).into_iter().map(|it| FaultRequest { kind, aim: Some(it) })
-            {
+            for request in FaultRequest::with_each_aim(kind) {
                 assert_eq!(request.to_string().parse(), Ok(request));
                 let mut schedule = draw(1, &options(5, &[kind, PARTITION]));
                 aim(&mut schedule, &[request]);

@@ -32,6 +32,16 @@ pub struct Step {
     pub order: Vec<NodeId>,
 }
 
+impl Step {
+    /// For how long after its reported start the fault certainly holds its nodes.
+    pub fn holds_ms(&self) -> u64 {
+        // The nemesis may report a start this late, because it first searches for the leader.
+        const LATE_START_MS: u64 = 100;
+        let early_ms = self.fault.traits().releases_early_ms + LATE_START_MS;
+        self.heal_ms.saturating_sub(self.at_ms).saturating_sub(early_ms)
+    }
+}
+
 impl Schedule {
     /// The time at which the last fault is healed; zero without faults.
     pub fn end_ms(&self) -> u64 {

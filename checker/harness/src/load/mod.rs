@@ -10,17 +10,22 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::client::Client;
+use crate::client::{Client, Refusal};
 use crate::workloads::{Completion, Generator, Operation, RateLimit, SeenValues};
 
+mod availability;
 mod background;
 mod recorder;
 mod values;
 
+pub use availability::{Availability, Failures, Outage, Service, WritesDuringFault};
 pub use background::{BACKGROUND_KEYS, BACKGROUND_PROCESSES, Background};
 pub use values::{Padded, Sizes};
 
 pub use recorder::{CONTRADICTION_READERS, FINAL_READERS, FaultRecord, Recorder, Tally, Totals};
+
+/// The pause of a client whose only node does not lead. Its refusals would use up the rate.
+const NOT_LEADER_PAUSE: Duration = Duration::from_millis(200);
 
 /// One sequential client.
 pub struct Process<'a> {
@@ -47,7 +52,7 @@ impl<'a> Process<'a> {
         if !matches!(completion, Completion::NotExecuted(_)) {
             self.recorder.uses_node(self.number, self.client.served_by());
         }
-        self.recorder.complete(self.number, operation, &completion);
+        self.recorder.complete_with(self.number, operation, &completion, self.client.refusal());
         completion
     }
 
@@ -110,6 +115,9 @@ pub fn run_client(
             // The end of the load cuts only the pause short: a lock must not stay held.
             wait_until(Instant::now() + pause, is_over);
             completion = process.run(&follow_up);
+        }
+        if process.client.refusal() == Some(Refusal::NotLeader) {
+            wait_until(Instant::now() + NOT_LEADER_PAUSE, is_over);
         }
         let node = process.client.current_node();
         match completion {

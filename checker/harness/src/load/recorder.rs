@@ -11,7 +11,9 @@ use quorate_client::wire::NodeId;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
-use super::BACKGROUND_KEYS;
+use super::availability::{Availability, Reply, Tracker};
+use super::{BACKGROUND_KEYS, BACKGROUND_PROCESSES};
+use crate::client::Refusal;
 use crate::faults::Kind;
 use crate::lock::lock;
 use crate::workloads::{Completion, Operation};
@@ -32,9 +34,6 @@ pub const FINAL_READERS: u64 = 1_000_000_000;
 /// others.
 pub const CONTRADICTION_READERS: u64 = 2_000_000_000;
 
-/// Fewer errors of a function do not show that it always fails.
-const ERRORS_MIN: u64 = 5;
-
 struct Records {
     out: BufWriter<File>,
     index: u64,
@@ -54,8 +53,7 @@ struct Records {
     written_keys: BTreeSet<usize>,
     /// See [`Recorder::last_error`].
     last_error: Option<String>,
-    /// For each function, the number of its errors and the last one; `None` once it has succeeded.
-    errors: BTreeMap<&'static str, Option<(u64, String)>>,
+    tracker: Tracker,
     /// The first error of writing the file. It makes the history unusable.
     failed: Option<io::Error>,
 }
@@ -181,7 +179,7 @@ impl Recorder {
             written: 0,
             written_keys: BTreeSet::new(),
             last_error: None,
-            errors: BTreeMap::new(),
+            tracker: Tracker::default(),
             failed: None,
         };
         let (started, started_at) = (Instant::now(), SystemTime::now());
@@ -216,6 +214,7 @@ impl Recorder {
         records.set_quorum(time, has_quorum);
         let fault = &mut records.faults[number];
         (fault.healed, fault.affected) = (Some(time), affected);
+        records.tracker.heal_fault(number, time);
     }
 
     fn write_fault(&self, records: &mut Records, kind: Kind, what: &str) -> u64 {
@@ -322,11 +321,25 @@ impl Recorder {
         records.totals.invoked += 1;
         let is_final = process >= FINAL_READERS && operation.workload.hooks.settling.is_some();
         let mark = is_final.then_some(("final?", &Json::Bool(true)));
-        self.write(&mut records, process.into(), "invoke", function, &value, mark);
+        let time = self.write(&mut records, process.into(), "invoke", function, &value, mark);
+        if process < BACKGROUND_PROCESSES {
+            records.tracker.invoke(process, time);
+        }
     }
 
     /// Records a completion.
     pub fn complete(&self, process: u64, operation: &Operation, completion: &Completion) {
+        self.complete_with(process, operation, completion, None);
+    }
+
+    /// Records a completion, with what the client knows about a refusal.
+    pub(super) fn complete_with(
+        &self,
+        process: u64,
+        operation: &Operation,
+        completion: &Completion,
+        refusal: Option<Refusal>,
+    ) {
         let (function, value) = (operation.function.name, operation.completed(completion));
         let (what, error) = match completion {
             Completion::Ok(_) => ("ok", None),
@@ -339,8 +352,13 @@ impl Recorder {
         records.count(function, completion);
         let error = error.as_ref().map(|error| ("error", error));
         let time = self.write(&mut records, process.into(), what, function, &value, error);
+        let node = records.nodes.get(&process).copied();
+        let is_write = !written_keys.is_empty();
+        let reply = Reply { function: operation.function, is_write, node, completion, refusal };
+        records.tracker.complete(process, time, &reply);
+
         let Completion::Ok(result) = completion else { return };
-        if !written_keys.is_empty() {
+        if is_write {
             records.write_succeeded(time);
             records.written_keys.extend(written_keys);
         }
@@ -358,6 +376,7 @@ impl Recorder {
         let mut records = self.records();
         let started = self.write_fault(&mut records, kind, &what);
         records.set_quorum(started, has_quorum);
+        records.tracker.start_fault(started);
         records.add_fault(FaultRecord::new(kind, what, started))
     }
 
@@ -390,12 +409,29 @@ impl Recorder {
         if has_enough { Vec::new() } else { self.keys_without_write(keys) }
     }
 
-    /// A sentence about the function with the most errors of those that never succeeded.
-    pub fn constant_failure(&self) -> Option<String> {
-        let records = self.records();
-        let errors = records.errors.iter().filter_map(|(name, of)| Some((of.as_ref()?, name)));
-        let ((count, last), name) = errors.max().filter(|((count, _), _)| *count >= ERRORS_MIN)?;
-        Some(format!("`{name}` failed {count} times and never succeeded, last with: {last}"))
+    /// The time since the start of the run.
+    pub fn now_ns(&self) -> u64 {
+        self.started.elapsed().as_nanos() as u64
+    }
+
+    /// Notes that the fault `number` has its effect from this time on.
+    pub fn fault_took_effect(&self, number: usize, time_ns: u64) {
+        self.records().tracker.confirm_fault(number, time_ns);
+    }
+
+    /// Notes that a node has served a request outside the load.
+    pub fn end_outage(&self, node: NodeId) {
+        self.records().tracker.end_outage(node);
+    }
+
+    /// How well the system has served so far.
+    pub fn availability(&self) -> Availability {
+        self.records().tracker.availability().clone()
+    }
+
+    /// The writes during the fault `number`.
+    pub fn writes_during(&self, number: usize) -> super::WritesDuringFault {
+        self.records().tracker.writes_during(number)
     }
 }
 
@@ -443,14 +479,11 @@ impl Records {
     }
 
     fn count(&mut self, function: &'static str, completion: &Completion) {
-        let errors = self.errors.entry(function).or_insert(Some(Default::default()));
         if let Completion::Indeterminate(why) | Completion::NotExecuted(why) = completion {
-            *errors = errors.take().map(|(count, _)| (count + 1, why.clone()));
             self.last_error = Some(why.clone());
         }
         match completion {
             Completion::Ok(_) => {
-                *errors = None;
                 self.totals.ok.add([(function, 1)]);
                 for fault in self.active() {
                     fault.ok.add([(function, 1)]);

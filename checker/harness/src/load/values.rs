@@ -10,7 +10,7 @@ use fastrand::Rng;
 use quorate_client::wire::NodeId;
 use serde_json::Value as Json;
 
-use crate::client::Client;
+use crate::client::{Client, Refusal};
 use crate::lock::lock;
 use crate::workloads::{Completion, Operation};
 
@@ -148,6 +148,10 @@ impl Client for Padded {
 
     fn current_node(&self) -> Option<NodeId> {
         self.client.current_node()
+    }
+
+    fn refusal(&self) -> Option<Refusal> {
+        self.client.refusal()
     }
 
     fn served_by(&self) -> Option<NodeId> {

@@ -1,12 +1,13 @@
 //! The faults of real nodes that concern their disks, their starts, and the commands of a description.
 
 use std::io;
+use std::time::Instant;
 
 use quorate_client::wire::NodeId;
 use quorate_lab::internal::disk::Effect;
 
-use super::wounds::Lasts;
-use super::{Nodes, System};
+use super::state::Until;
+use super::{NodeEvent, Nodes, System};
 use crate::faults::kinds::disk::{CORRUPT, ERROR};
 use crate::faults::{Command, Controls, Kind, Shot, Target};
 use crate::lock::lock;
@@ -26,28 +27,34 @@ impl<S: System + ?Sized> Controls for Nodes<S> {
     }
 
     fn fail_call(&self, nodes: &[NodeId], shot: Shot) -> u64 {
-        // The node may end before the checker sees that the call has failed.
-        nodes.iter().for_each(|id| self.wound(*id, ERROR, Lasts::Process));
+        for &id in nodes {
+            self.transition(id, |state| state.expect_failed_call(true));
+        }
         let failed = self.strike(nodes, shot, Effect::Fail);
-        for (id, caught) in &failed {
-            let drops_data = caught.class.starts_with("sync ");
-            self.wound(*id, ERROR, if drops_data { Lasts::Run } else { Lasts::Recovery });
+        for &(id, _) in &failed {
+            self.transition(id, |state| {
+                self.fail_disk(id, state, ERROR, Until::LaterProcessServes)
+            });
+        }
+        for &id in nodes {
+            self.transition(id, |state| state.expect_failed_call(false));
         }
         failed.len() as u64
     }
 
     fn may_damage(&self, node: NodeId) -> bool {
-        let damaged = lock(&self.damaged);
+        let mut damaged = self.ids();
+        damaged.retain(|id| self.state(*id).has_damaged_file());
         damaged.contains(&node) || damaged.len() < Target::Minority.of(self.ids().len())
     }
 
     fn damage(&self, node: NodeId) -> io::Result<bool> {
-        let disk = self.disk(node).filter(|_| self.may_damage(node) && !self.is_frozen());
-        let Some(what) = disk.map(|disk| disk.damage()).transpose()?.flatten() else {
+        if !self.may_damage(node) || self.is_frozen() {
             return Ok(false);
-        };
-        lock(&self.damaged).insert(node);
-        self.wound(node, CORRUPT, Lasts::Run);
+        }
+        let Some(disk) = self.disk(node) else { return Ok(false) };
+        let Some(what) = disk.damage()? else { return Ok(false) };
+        self.transition(node, |state| self.fail_disk(node, state, CORRUPT, Until::EndOfRun));
         self.note(format!("{CORRUPT} of n{}: {what}", node.0));
         Ok(true)
     }
@@ -60,10 +67,11 @@ impl<S: System + ?Sized> Controls for Nodes<S> {
         if self.is_frozen() {
             return Ok(false);
         }
+        let started = Instant::now();
         let Err(why) = self.system.run_fault(kind, command, node) else { return Ok(true) };
         self.note(why.clone());
         if command == Command::Heal || self.needs_restart(kind) {
-            lock(&self.failed_command).get_or_insert(why.clone());
+            self.report(NodeEvent::CommandFailed { started, error: why.clone() });
             return Err(io::Error::other(why));
         }
         if lock(&self.failed_kinds).insert(kind) {

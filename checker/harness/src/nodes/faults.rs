@@ -12,8 +12,8 @@ use rustix::process::Signal;
 use super::change::{Change, Means, Phase};
 use super::clocks::Clock;
 use super::crash_points::PATIENCE_MIN;
-use super::wounds::Lasts;
-use super::{Nodes, POLL_INTERVAL, System, files};
+use super::state::Until;
+use super::{Node, Nodes, POLL_INTERVAL, System, files};
 use crate::disk::{self, DiskFault};
 use crate::faults::kinds::disk::FULL;
 use crate::lock::lock;
@@ -56,12 +56,13 @@ impl<S: System + ?Sized> faults::Cluster for &Nodes<S> {
     }
 
     fn heal_disk_fault(&mut self, id: NodeId, fault: DiskFault) {
-        // Keeps `Nodes::ended` from seeing a node that has neither a full disk nor its wound.
-        let _running = self.running();
-        let affected = self.disk(id).map_or(0, |disk| disk.heal_counted(fault));
-        if fault == DiskFault::Full && affected > 0 {
-            self.wound(id, FULL, Lasts::Process);
-        }
+        // In one transition, or `Nodes::ended` could see neither the full disk nor the failure.
+        self.transition(id, |state| {
+            let affected = self.disk(id).map_or(0, |disk| disk.heal_counted(fault));
+            if fault == DiskFault::Full && affected > 0 {
+                self.fail_disk(id, state, FULL, Until::NextProcess);
+            }
+        });
     }
 
     fn restart(&mut self, id: NodeId) -> io::Result<()> {
@@ -69,18 +70,20 @@ impl<S: System + ?Sized> faults::Cluster for &Nodes<S> {
     }
 
     fn exhaust_memory(&mut self, id: NodeId) -> io::Result<()> {
-        let kill = || {
-            let mut running = self.running();
-            let node = running.get_mut(&id).filter(|_| !self.is_frozen())?;
+        let kill = |node: &mut Node| {
+            if self.is_frozen() {
+                return None;
+            }
             // A node that has ended is a crash, which this fault must not hide.
-            matches!(node.try_wait(), Ok(None)).then_some(())?;
-            let is_killed = sandbox::kill_largest(node);
-            lock(&self.exhausted).extend(is_killed.then_some(id));
+            let is_killed = sandbox::kill_largest(node.live_child()?);
+            if is_killed {
+                node.state.exhaust_memory();
+            }
             Some(is_killed)
         };
         let deadline = Instant::now() + FIRST_PROCESS_TIMEOUT;
         loop {
-            match kill() {
+            match self.with_node(id, kill) {
                 Some(false) if Instant::now() < deadline => std::thread::sleep(POLL_INTERVAL),
                 is_killed => return self.check(is_killed == Some(true), id),
             }
@@ -113,7 +116,7 @@ impl<S: System + ?Sized> faults::Cluster for &Nodes<S> {
     }
 
     fn pause(&mut self, id: NodeId) -> io::Result<()> {
-        self.check(self.signal(&mut self.running(), id, Signal::STOP), id)
+        self.check(self.with_node(id, |node| self.signal(id, node, Signal::STOP)), id)
     }
 
     fn resume(&mut self, id: NodeId) -> io::Result<()> {
@@ -132,29 +135,35 @@ impl<S: System + ?Sized> faults::Cluster for &Nodes<S> {
         // Only a reading from before the change can prove that the clock has changed. A node that
         // has just started has not reported its time yet.
         let deadline = Instant::now() + FIRST_READING_TIMEOUT;
-        let is_unread = || lock(&self.clocks).get(&id).is_some_and(Clock::is_unread);
+        let is_unread =
+            || self.with_node(id, |node| node.clock.as_ref().is_some_and(Clock::is_unread));
         // Do not wait for a node that does not run: no other thread starts it.
         let may_show = || self.process(id).is_some() && is_unread();
         while self.status(id).is_none() && may_show() && Instant::now() < deadline {
             std::thread::sleep(POLL_INTERVAL);
         }
-        let mut clocks = lock(&self.clocks);
-        let clock = clocks.get_mut(&id).expect("clocks can be set");
-        let set = clock.set(percent, Duration::from_millis(jump_ms.into()));
+        let set = self.with_node(id, |node| {
+            let clock = node.clock.as_mut().expect("clocks can be set");
+            clock.set(percent, Duration::from_millis(jump_ms.into()))
+        });
         set.map_err(located(&files::clock(&self.dir, id)))
     }
 
     fn set_time(&mut self, id: NodeId, offset_ms: i64) -> io::Result<u64> {
-        let running = self.running();
         if self.system.host(id).is_none() {
             return Err(io::Error::other("the time of day can be set only in a sandbox"));
         }
-        let node = running.get(&id).filter(|_| !self.is_frozen());
-        if guest::is_scheduled() && node.is_some() {
-            guest::set_time_of_day(self.host_number(id), offset_ms);
-            return Ok(1);
-        }
-        node.map_or(Ok(0), |node| sandbox::set_time(node, offset_ms))
+        self.with_node(id, |node| {
+            let Some(child) = &node.child else { return Ok(0) };
+            if self.is_frozen() {
+                return Ok(0);
+            }
+            if guest::is_scheduled() {
+                guest::set_time_of_day(self.host_number(id), offset_ms);
+                return Ok(1);
+            }
+            sandbox::set_time(child, offset_ms)
+        })
     }
 
     fn clock_is_off(&mut self, id: NodeId) -> bool {
@@ -162,7 +171,8 @@ impl<S: System + ?Sized> faults::Cluster for &Nodes<S> {
         if guest::is_scheduled() {
             return self.process(id).is_some();
         }
-        self.status(id).is_some() && lock(&self.clocks).get(&id).is_some_and(Clock::is_off)
+        self.status(id).is_some()
+            && self.with_node(id, |node| node.clock.as_ref().is_some_and(Clock::is_off))
     }
 
     fn leader(&mut self, step: usize) -> Option<NodeId> {
@@ -191,18 +201,17 @@ impl<S: System + ?Sized> Nodes<S> {
         }
         let cut = ids.iter().filter_map(|id| Some(self.cut_power(*id, self.disk(*id)?, is_aimed)));
         let are_lossy = cut.collect::<io::Result<Vec<bool>>>()?;
-        taken.into_iter().for_each(|node| self.end(node));
+        for child in taken {
+            self.end(child);
+        }
         Ok(are_lossy.into_iter().filter(|is_lossy| *is_lossy).count())
     }
 
     /// Fails if a fault did not affect the node `id`, unless the cluster is frozen.
     fn check(&self, is_affected: bool, id: NodeId) -> io::Result<()> {
-        match is_affected || self.is_frozen() {
-            true => Ok(()),
-            false => Err(io::Error::new(
-                io::ErrorKind::NotConnected,
-                format!("node {} does not run", id.0),
-            )),
+        if is_affected || self.is_frozen() {
+            return Ok(());
         }
+        Err(io::Error::new(io::ErrorKind::NotConnected, format!("node {} does not run", id.0)))
     }
 }

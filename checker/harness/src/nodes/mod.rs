@@ -11,12 +11,12 @@
 //! only for nodes that the main thread started, so no other thread may start one.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::{self, File};
+use std::fs::File;
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::{Child, Command, ExitStatus, Stdio};
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
@@ -32,14 +32,17 @@ mod change;
 mod controls;
 mod crash_points;
 mod error;
+mod event;
 mod faults;
 pub mod files;
 mod hosts;
+mod logs;
 mod starts;
+mod state;
 mod strikes;
 pub mod subject;
+mod supervisor;
 mod system;
-mod wounds;
 
 #[doc(hidden)]
 pub use change::MemberCalls;
@@ -48,12 +51,14 @@ use change::{Change, Phase};
 use clocks::{Clock, Library};
 pub use crash_points::{CrashPoint, CrashPoints};
 pub use error::Error;
+pub use event::{Listener, NodeEvent};
 pub use files::{data, log};
 pub use hosts::create_hosts;
 pub use quorate_lab::clocks;
+use state::NodeState;
 pub use strikes::{Aiming, PowerLoss, Strike};
+pub use supervisor::Health;
 pub use system::{Messages, NotReady, Replica, Status, StatusReader, System, Traffic};
-pub use wounds::Health;
 
 /// Interval between two checks of an expected condition.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
@@ -71,27 +76,44 @@ pub struct Nodes<S: System + ?Sized = dyn System> {
     dir: PathBuf,
     /// The library that sets the clocks of nodes, if faults need it.
     library: Option<Library>,
-    /// Nodes that were started and not killed since.
-    running: Mutex<BTreeMap<NodeId, Child>>,
-    /// Nodes that may have ended, because their largest process was killed.
-    exhausted: Mutex<BTreeSet<NodeId>>,
+    nodes: Mutex<BTreeMap<NodeId, Node>>,
     /// The latest change of members.
     change: Mutex<Option<Change>>,
-    /// Whether [`Nodes::freeze`] was called. Changes only while `running` is locked.
+    /// Whether [`Nodes::freeze`] was called. Changes only while `nodes` is locked.
     is_frozen: AtomicBool,
-    /// Clocks of the latest process of each node, if clocks can be set.
-    clocks: Mutex<BTreeMap<NodeId, Clock>>,
-    starts: Mutex<BTreeMap<NodeId, starts::Start>>,
     strikes: Mutex<strikes::Strikes>,
-    wounds: Mutex<BTreeMap<NodeId, wounds::Wound>>,
-    /// The nodes that have ever had a damaged file.
-    damaged: Mutex<BTreeSet<NodeId>>,
-    /// The failure of a fault's command that may have left the system broken.
-    failed_command: Mutex<Option<String>>,
     /// The kinds of faults whose harmless failure was printed.
     failed_kinds: Mutex<BTreeSet<Kind>>,
-    /// Sentences for the history that were not taken yet.
-    notes: Mutex<Vec<String>>,
+    listener: Mutex<Option<Listener>>,
+}
+
+/// One node. Invariant: it has a child exactly in the phases `Running` and `OutOfMemory`.
+#[derive(Default)]
+struct Node {
+    state: NodeState,
+    child: Option<Child>,
+    /// The clock of its latest process, if clocks can be set.
+    clock: Option<Clock>,
+}
+
+impl Node {
+    /// The process, unless it has exited. No other thread waits for it, so its id stays valid.
+    fn live_child(&mut self) -> Option<&mut Child> {
+        let child = self.child.as_mut()?;
+        matches!(child.try_wait(), Ok(None)).then_some(child)
+    }
+
+    /// The status with which the process has exited by itself.
+    fn exit_status(&mut self) -> Option<ExitStatus> {
+        self.child.as_mut()?.try_wait().ok()?
+    }
+
+    /// Marks the node as down. The caller must end the returned process.
+    fn stop(&mut self) -> Option<Child> {
+        let child = self.child.take()?;
+        self.state.stop();
+        Some(child)
+    }
 }
 
 /// The process and the files of a node.
@@ -114,42 +136,23 @@ impl<S: System + ?Sized> Nodes<S> {
         if library.is_some() {
             Clock::clean_up();
         }
-        let (running, exhausted, change, clocks, is_frozen) = Default::default();
-        let (starts, strikes, wounds, damaged, failed_command, failed_kinds, notes) =
-            Default::default();
         Nodes {
             system,
             dir,
             library,
-            running,
-            exhausted,
-            change,
-            is_frozen,
-            clocks,
-            starts,
-            strikes,
-            wounds,
-            damaged,
-            failed_command,
-            failed_kinds,
-            notes,
+            nodes: Mutex::default(),
+            change: Mutex::default(),
+            is_frozen: AtomicBool::new(false),
+            strikes: Mutex::default(),
+            failed_kinds: Mutex::default(),
+            listener: Mutex::default(),
         }
     }
 
-    fn note(&self, what: String) {
-        lock(&self.notes).push(what);
-    }
-
-    /// Removes and returns the sentences about the effects of faults.
+    /// Sets the receiver of all further events.
     #[doc(hidden)]
-    pub fn take_notes(&self) -> Vec<String> {
-        std::mem::take(&mut *lock(&self.notes))
-    }
-
-    /// The failure of a fault's command after which the system cannot be blamed for anything.
-    #[doc(hidden)]
-    pub fn failed_command(&self) -> Option<String> {
-        lock(&self.failed_command).clone()
+    pub fn set_listener(&self, listener: Listener) {
+        *lock(&self.listener) = Some(listener);
     }
 
     /// The system that the nodes belong to.
@@ -181,19 +184,32 @@ impl<S: System + ?Sized> Nodes<S> {
         id: NodeId,
         command: impl FnOnce() -> Result<Command, Error>,
     ) -> Result<(), Error> {
-        let is_given_up = self.is_given_up(id);
-        let mut running = self.running();
-        // On a busy machine, process 1 may not have noticed yet that it is the last one.
-        let has_ended = |child: &mut Child| {
-            matches!(child.try_wait(), Ok(Some(_))) || sandbox::Host::largest(child).is_none()
-        };
-        if lock(&self.exhausted).remove(&id) && running.get_mut(&id).is_some_and(has_ended) {
-            running.remove(&id).into_iter().for_each(|child| self.end(child));
-        }
-        if running.contains_key(&id) || self.is_frozen() || is_given_up {
-            return Ok(());
-        }
-        let (mut command, log) = (command()?, files::log(&self.dir, id));
+        self.with_node(id, |node| {
+            if node.state.phase() == state::Phase::OutOfMemory {
+                // On a busy machine, process 1 may not have noticed yet that it is the last one.
+                if node.live_child().and_then(|child| sandbox::Host::largest(child)).is_some() {
+                    node.state.restore_memory();
+                } else if let Some(child) = node.stop() {
+                    self.end(child);
+                }
+            }
+            if node.state.phase() != state::Phase::Down || self.is_frozen() {
+                return Ok(());
+            }
+
+            node.child = Some(self.spawn(id, command()?, &mut node.clock)?);
+            node.state.start(Instant::now(), self.is_disk_full(id));
+            Ok(())
+        })
+    }
+
+    /// Prepares the disk, the log and the clock of a node, and starts its process.
+    fn spawn(
+        &self,
+        id: NodeId,
+        mut command: Command,
+        clock: &mut Option<Clock>,
+    ) -> Result<Child, Error> {
         let failed = Error::io;
         if let Some(change) = lock(&self.change).as_ref().filter(|change| change.node == id)
             && *lock(&change.phase) == Phase::Discarded
@@ -204,16 +220,15 @@ impl<S: System + ?Sized> Nodes<S> {
         if let Some(disk) = self.disk(id) {
             disk.prepare_start().map_err(failed(&files::data(&self.dir, id)))?;
         }
-        self.renew(id);
-        lock(&self.starts).insert(id, starts::Start::now());
+
+        let log = files::log(&self.dir, id);
         let log_file =
             File::options().create(true).append(true).open(&log).map_err(failed(&log))?;
         if let Some(library) = &self.library {
             let file = files::clock(&self.dir, id);
-            let mut clocks = lock(&self.clocks);
-            let percent = clocks.get(&id).map_or(TRUE_PERCENT, Clock::percent);
-            let clock = Clock::of(&mut command, library, file.clone(), percent);
-            clocks.insert(id, clock.map_err(failed(&file))?);
+            let percent = clock.as_ref().map_or(TRUE_PERCENT, Clock::percent);
+            let new = Clock::of(&mut command, library, file.clone(), percent);
+            *clock = Some(new.map_err(failed(&file))?);
         }
         guest::set_time_of_day(self.host_number(id), 0);
         // Ctrl-C must reach only the checker, which then stops the nodes.
@@ -229,9 +244,7 @@ impl<S: System + ?Sized> Nodes<S> {
                 child
             }
         };
-        let child = child.map_err(failed(&program))?;
-        running.insert(id, child);
-        Ok(())
+        child.map_err(failed(&program))
     }
 
     /// Starts all nodes that do not run, resumes paused ones, and waits until all reply.
@@ -250,11 +263,11 @@ impl<S: System + ?Sized> Nodes<S> {
             self.resume(id);
         }
         let started = Instant::now();
-        let timeout = self.system.start_timeout().unwrap_or(START_TIMEOUT);
+        let timeout = self.start_timeout();
         let mut deadline = started + timeout;
         for id in self.ids() {
             while let Err(why) = self.check_ready(id) {
-                self.tend(None)?;
+                self.supervise(None)?;
                 if self.is_given_up(id) || !self.has_quorum_left() {
                     break;
                 }
@@ -269,7 +282,7 @@ impl<S: System + ?Sized> Nodes<S> {
                     return Err(Error::Cancelled);
                 }
                 if Instant::now() >= deadline {
-                    if !self.excuse(id)? {
+                    if !self.restart_after_disk_failure(id)? {
                         return Err(self.not_ready_error(id, why));
                     }
                     deadline = Instant::now() + timeout;
@@ -279,7 +292,7 @@ impl<S: System + ?Sized> Nodes<S> {
                 let pause = if is_virtual { started.elapsed() / 8 } else { Duration::ZERO };
                 std::thread::sleep(pause.clamp(POLL_INTERVAL, Duration::from_secs(2)));
             }
-            self.end_start(id);
+            self.finish_start(id);
         }
         Ok(())
     }
@@ -287,6 +300,13 @@ impl<S: System + ?Sized> Nodes<S> {
     /// Whether a node serves clients. May take some seconds.
     pub fn is_ready(&self, id: NodeId) -> bool {
         self.check_ready(id).is_ok()
+    }
+
+    /// The reason why a node does not serve clients; `None` if it does. May take some seconds.
+    #[doc(hidden)]
+    pub fn why_not_ready(&self, id: NodeId) -> Option<String> {
+        let (NotReady::Yet(why) | NotReady::Ever(why)) = self.check_ready(id).err()?;
+        Some(why)
     }
 
     /// Checks that a node serves clients.
@@ -298,13 +318,17 @@ impl<S: System + ?Sized> Nodes<S> {
     /// Kills a node with SIGKILL and waits for its end. Returns `false` without effect if the node
     /// does not run or the cluster is frozen.
     pub fn kill(&self, id: NodeId) -> bool {
-        let (node, disk) = (self.take(id), self.disk(id));
-        // A process that a trap has stopped dies only when its call returns.
-        if let Some((node, _)) = node.as_ref().zip(disk) {
-            sandbox::signal(node, Signal::KILL);
+        let child = self.take(id);
+        if let Some(disk) = self.disk(id) {
+            // A process that is stopped at a crash point dies only when its call returns.
+            if let Some(child) = &child {
+                sandbox::signal(child, Signal::KILL);
+            }
+            disk.release();
         }
-        disk.inspect(|disk| disk.release());
-        node.map(|node| self.end(node)).is_some()
+        let Some(child) = child else { return false };
+        self.end(child);
+        true
     }
 
     fn host_number(&self, id: NodeId) -> u16 {
@@ -312,26 +336,15 @@ impl<S: System + ?Sized> Nodes<S> {
     }
 
     fn is_alive(&self, id: NodeId) -> bool {
-        self.running().get_mut(&id).is_some_and(|node| matches!(node.try_wait(), Ok(None)))
+        self.with_node(id, |node| node.live_child().is_some())
     }
 
-    /// Whether a majority remains without the nodes that were given up.
-    #[doc(hidden)]
-    pub fn has_quorum_left(&self) -> bool {
-        let lost = self.given_up().len();
-        // A member that is being changed may not vote, and its change needs the others.
-        let changing = self.changing().filter(|id| lost > 0 && !self.is_given_up(*id));
-        2 * (lost + usize::from(changing.is_some())) < self.ids().len()
-    }
-
-    /// Removes a node from `running`; `None` if it does not run or the cluster is frozen. A node
-    /// that ended unexpectedly stays in `running` for [`Nodes::ended`]: a kill must not hide a
-    /// crash.
+    /// Takes the process of a node, to kill it; `None` if it does not run or the cluster is frozen.
+    /// A process that has exited stays for [`Nodes::ended`]: a kill must not hide a crash.
     fn take(&self, id: NodeId) -> Option<Child> {
-        let mut running = self.running();
-        let is_there = |child: &mut Child| matches!(child.try_wait(), Ok(None));
-        let is_taken = !self.is_frozen() && running.get_mut(&id).is_some_and(is_there);
-        is_taken.then(|| running.remove(&id))?
+        self.with_node(id, |node| {
+            if self.is_frozen() || node.live_child().is_none() { None } else { node.stop() }
+        })
     }
 
     /// The simulated disk of a node; `None` if it has none.
@@ -361,32 +374,32 @@ impl<S: System + ?Sized> Nodes<S> {
     /// Resumes a paused node with SIGCONT, unless the cluster is frozen. Returns whether the node
     /// runs.
     pub fn resume(&self, id: NodeId) -> bool {
-        let mut running = self.running();
-        match self.is_frozen() {
-            true => running.contains_key(&id),
-            false => self.signal(&mut running, id, Signal::CONT),
-        }
+        self.with_node(id, |node| {
+            if self.is_frozen() {
+                node.child.is_some()
+            } else {
+                self.signal(id, node, Signal::CONT)
+            }
+        })
     }
 
     /// Stops all nodes with SIGSTOP, so that a user can inspect them. From now on, no node is
     /// started, resumed or killed until `self` is dropped.
     pub fn freeze(&self) {
-        let mut running = self.running();
+        let mut nodes = lock(&self.nodes);
         self.is_frozen.store(true, Ordering::Relaxed);
-        for id in self.ids() {
-            self.signal(&mut running, id, Signal::STOP);
+        for (id, node) in nodes.iter_mut() {
+            self.signal(*id, node, Signal::STOP);
         }
     }
 
     /// Sends a signal to a node. Returns whether the node ran.
-    fn signal(&self, running: &mut BTreeMap<NodeId, Child>, id: NodeId, signal: Signal) -> bool {
-        let Some(child) = running.get_mut(&id) else { return false };
-        // No other thread waits for the process, so its id cannot have been reused.
-        matches!(child.try_wait(), Ok(None))
-            && match self.system.host(id) {
-                Some(_) => sandbox::signal(child, signal),
-                None => kill_process_group(Pid::from_child(child), signal).is_ok(),
-            }
+    fn signal(&self, id: NodeId, node: &mut Node, signal: Signal) -> bool {
+        let Some(child) = node.live_child() else { return false };
+        match self.system.host(id) {
+            Some(_) => sandbox::signal(child, signal),
+            None => kill_process_group(Pid::from_child(child), signal).is_ok(),
+        }
     }
 
     /// Whether [`Nodes::freeze`] was called.
@@ -396,17 +409,15 @@ impl<S: System + ?Sized> Nodes<S> {
 
     /// The process and the files of each node, ascending by id.
     pub fn processes(&self) -> Vec<NodeProcess> {
-        let (running, dir) = (self.running(), &self.dir);
+        let pid = |id, child: &Child| match self.system.host(id) {
+            Some(_) => sandbox::Host::largest(child).map(|pid| pid.as_raw_nonzero().get() as u32),
+            None => Some(child.id()),
+        };
         let process = |id| NodeProcess {
             id,
-            pid: running.get(&id).and_then(|child| match self.system.host(id) {
-                Some(_) => {
-                    sandbox::Host::largest(child).map(|pid| pid.as_raw_nonzero().get() as u32)
-                }
-                None => Some(child.id()),
-            }),
-            data: files::data(dir, id),
-            log: files::log(dir, id),
+            pid: self.with_node(id, |node| pid(id, node.child.as_ref()?)),
+            data: files::data(&self.dir, id),
+            log: files::log(&self.dir, id),
         };
         self.ids().into_iter().map(process).collect()
     }
@@ -419,38 +430,42 @@ impl<S: System + ?Sized> Nodes<S> {
 
     /// The process id of a node, if it runs.
     pub fn process(&self, id: NodeId) -> Option<u32> {
-        self.running().get(&id).map(Child::id)
+        self.with_node(id, |node| node.child.as_ref().map(Child::id))
     }
 
     /// Nodes that ended unexpectedly, with their exit status. Leaves out nodes whose disk has failed
-    /// or whose largest process was killed: these are allowed to end.
+    /// or whose largest process was killed: these are restarted.
     pub fn ended(&self) -> Vec<(NodeId, ExitStatus)> {
-        let mut running = self.running();
-        let (wounds, exhausted) = (lock(&self.wounds), lock(&self.exhausted));
-        let running = running.iter_mut();
-        let running = running.filter(|(id, _)| !wounds.contains_key(id) && !exhausted.contains(id));
-        let ended = running.map(|(&id, child)| Some((id, child.try_wait().ok()??)));
-        ended.flatten().filter(|(id, _)| !self.meets_full_disk(*id)).collect()
+        let mut ended = Vec::new();
+        for (&id, node) in lock(&self.nodes).iter_mut() {
+            if !node.state.is_supervised()
+                && let Some(status) = node.exit_status()
+                && !self.has_met_full_disk(id)
+            {
+                ended.push((id, status));
+            }
+        }
+        ended
     }
 
     /// Forgets nodes that ended unexpectedly, so that they can be started again.
     pub fn forget_ended(&self) {
         for (id, _) in self.ended() {
-            self.running().remove(&id);
+            self.with_node(id, Node::stop);
         }
     }
 
     /// The status of a node's replicas, or `None` if it does not reply in time.
     pub fn status(&self, id: NodeId) -> Option<Vec<Replica>> {
-        if !self.running().contains_key(&id) {
-            return None;
-        }
+        self.process(id)?;
         let requested = Instant::now();
         let Status { uptime, replicas } = self.system.status(id)?;
         let replied = Instant::now();
-        if let Some(clock) = lock(&self.clocks).get_mut(&id) {
-            clock.read(requested, replied, uptime);
-        }
+        self.with_node(id, |node| {
+            if let Some(clock) = &mut node.clock {
+                clock.read(requested, replied, uptime);
+            }
+        });
         Some(replicas)
     }
 
@@ -465,56 +480,34 @@ impl<S: System + ?Sized> Nodes<S> {
         claims.max().map(|(_, id)| id)
     }
 
-    /// The last lines of a node's log.
-    pub fn log_tail(&self, id: NodeId) -> String {
-        const LINES: usize = 5;
-        let log = fs::read(files::log(&self.dir, id)).unwrap_or_default();
-        let log = String::from_utf8_lossy(&log);
-        let lines: Vec<&str> = log.lines().collect();
-        let escape = |c: char| {
-            if c == '\t' || !quorate_terminal::printable::is_unprintable(c) {
-                c.into()
-            } else {
-                c.escape_default().to_string()
-            }
-        };
-        let last = lines[lines.len().saturating_sub(LINES)..].iter();
-        Vec::from_iter(last.map(|line| line.chars().map(escape).collect::<String>())).join("\n")
+    /// Locks the nodes, and lets `act` change one. Reports the end of its disk failure.
+    fn with_node<T>(&self, id: NodeId, act: impl FnOnce(&mut Node) -> T) -> T {
+        let mut nodes = lock(&self.nodes);
+        let node = nodes.entry(id).or_default();
+        let had_failure = node.state.disk_failure().is_some();
+        let result = act(node);
+        if had_failure && node.state.disk_failure().is_none() {
+            self.report(NodeEvent::DiskRecovered(id));
+        }
+        result
     }
 
-    /// The error for a node that has ended during its start.
-    #[doc(hidden)]
-    pub fn ended_error(&self, id: NodeId, status: ExitStatus) -> Error {
-        Error::Ended { id, status, log: self.log_excerpt(id, self.system.advice(status)) }
+    fn state(&self, id: NodeId) -> NodeState {
+        self.with_node(id, |node| node.state)
     }
 
-    /// The error for a node that has not become ready in time.
-    fn not_ready_error(&self, id: NodeId, why: String) -> Error {
-        let log = self.log_excerpt(id, None);
-        let Some(advice) = self.system.client_advice() else {
-            return Error::NotReady { id, why, log };
-        };
-        let log = match self.log_tail(id).is_empty() {
-            true => format!("its log is empty: {}", files::log(&self.dir, id).display()),
-            false => format!("its last log lines:\n{log}"),
-        };
-        let node = id.0;
-        Error::InitFailed(format!(
-            "{advice}. If the client is right, node {node} is not ready; {log}"
-        ))
+    fn transition(&self, id: NodeId, transition: impl FnOnce(&mut NodeState)) {
+        self.with_node(id, |node| transition(&mut node.state));
     }
 
-    /// The last lines of a node's log, followed by indented lines with `advice` and the path of the
-    /// log.
-    fn log_excerpt(&self, id: NodeId, advice: Option<String>) -> String {
-        let tail = self.log_tail(id);
-        let tail = if tail.is_empty() { "none" } else { &tail };
-        let advice = advice.map_or(String::new(), |advice| format!("\n  {advice}"));
-        format!("{tail}{advice}\n  whole log: {}", files::log(&self.dir, id).display())
+    fn report(&self, event: NodeEvent) {
+        if let Some(listener) = &*lock(&self.listener) {
+            listener(event);
+        }
     }
 
-    fn running(&self) -> MutexGuard<'_, BTreeMap<NodeId, Child>> {
-        lock(&self.running)
+    fn note(&self, sentence: String) {
+        self.report(NodeEvent::Note(sentence));
     }
 }
 
@@ -529,8 +522,9 @@ impl<S: System + ?Sized> Drop for Nodes<S> {
     fn drop(&mut self) {
         *lock(&self.change) = None;
         self.disks(&self.ids()).into_iter().for_each(Disk::release);
-        let running = std::mem::take(&mut *self.running());
-        running.into_values().for_each(|child| self.end(child));
+        for child in lock(&self.nodes).values_mut().filter_map(Node::stop) {
+            self.end(child);
+        }
     }
 }
 

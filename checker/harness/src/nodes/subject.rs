@@ -65,6 +65,24 @@ pub struct Profile {
     pub spared: Vec<Kind>,
     /// The id of its first node: 1, or 0.
     pub first_id: u16,
+    /// The nodes that clients may use; `None` for all.
+    pub client_nodes: Option<Vec<u16>>,
+    /// Which of these serve requests while the system is healthy.
+    pub serving: Serving,
+    /// How long its nodes may take to start; `None` for the usual time.
+    pub start_timeout: Option<Duration>,
+}
+
+/// The nodes of a healthy system that serve requests.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, serde::Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Serving {
+    /// Each node serves a request, or forwards it.
+    EveryNode,
+    /// The other nodes refuse requests, or ignore them.
+    OnlyLeader,
+    /// The system does not state it, so only a run can show it.
+    Unknown,
 }
 
 /// The place and the size of one installation.

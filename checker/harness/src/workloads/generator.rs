@@ -1,4 +1,4 @@
-//! Draws the operations of clients from a seed, and limits their rate.
+//! Draws the operations of clients from a seed.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard};
@@ -196,66 +196,10 @@ impl Draws {
     }
 }
 
-/// Limits the rate of operations over all clients.
-pub struct RateLimit {
-    /// The rate if the load does not vary.
-    rate: u32,
-    phases: Phases,
-    started: Instant,
-    next: Mutex<Instant>,
-    /// For random pauses between operations: the rate that replaces the others, and their source.
-    stagger: Option<(f64, Mutex<fastrand::Rng>)>,
-}
-
-impl RateLimit {
-    /// Creates a limit of `rate` operations per second; zero means no limit.
-    pub fn new(rate: u32) -> RateLimit {
-        let now = Instant::now();
-        RateLimit {
-            rate,
-            phases: Phases::default(),
-            started: now,
-            next: Mutex::new(now),
-            stagger: None,
-        }
-    }
-
-    /// Creates a limit with random pauses, so that some operations overlap even at a low rate. A rate of
-    /// zero allows no operation.
-    #[doc(hidden)]
-    pub fn staggered(per_second: f64, seed: u64) -> RateLimit {
-        let stagger = Some((per_second, Mutex::new(fastrand::Rng::with_seed(seed))));
-        RateLimit { stagger, ..RateLimit::new(0) }
-    }
-
-    /// Returns the limit for a load with these phases, which began at `started`.
-    #[doc(hidden)]
-    pub fn in_phases(self, phases: &Phases, started: Instant) -> RateLimit {
-        RateLimit { phases: phases.clone(), started, ..self }
-    }
-
-    /// Returns the time at which the next operation may start. Operations that no client started in
-    /// time are not made up for: a burst after each fault would hide what happens then.
-    pub fn next(&self) -> Instant {
-        let mut next = lock(&self.next);
-        let at = (*next).max(Instant::now());
-        if let Some((per_second, random)) = &self.stagger {
-            const NEVER: Duration = Duration::from_secs(100_000);
-            let pause = Duration::try_from_secs_f64(2.0 * lock(random).f64() / per_second);
-            *next = at + pause.unwrap_or(NEVER).min(NEVER);
-            return if *per_second > 0.0 { at } else { *next };
-        }
-        let time = at.saturating_duration_since(self.started);
-        let phase = self.phases.at(time);
-        let rate = phase.map_or(self.rate, Phase::rate);
-        *next = at + Duration::from_secs(1).checked_div(rate).unwrap_or_default();
-        at - phase.map_or(Duration::ZERO, |phase| phase.lead(time))
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::workloads::RateLimit;
     use crate::workloads::register::{REGISTER, swap};
     use crate::workloads::{set::SET, transactions::APPEND};
     use std::collections::{BTreeMap, BTreeSet};

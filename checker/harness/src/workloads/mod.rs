@@ -16,6 +16,7 @@ pub mod maelstrom;
 mod operation;
 mod phases;
 pub mod queue;
+mod rate;
 pub mod register;
 mod rotation;
 pub mod set;
@@ -23,9 +24,10 @@ pub mod transactions;
 pub mod watch;
 
 use generator::Draws;
-pub use generator::{Generator, RateLimit, SeenValues};
+pub use generator::{Generator, SeenValues};
 pub use operation::{Completion, Function, Operation, Origin, Step, key_name, number};
 pub use phases::Phases;
+pub use rate::RateLimit;
 
 /// All workloads, except those for [`maelstrom`].
 pub static ALL: &[&Workload] = &[

@@ -15,11 +15,10 @@ use super::inputs;
 use crate::error::Error;
 use crate::interrupts::Interrupts;
 use crate::records::{CHECKPOINTS, HISTORY, LEADERS, RunDir, Settings, copy};
-use crate::run::execute::perform;
+use crate::run::{FailedRun, local};
 use crate::stdio::{self, located};
-use crate::verdict::observation::Observation;
-use crate::verdict::outcome::Outcome;
-use crate::verdict::{CHECKER_FAILED, Verdict};
+use crate::verdict::CHECKER_FAILED;
+use crate::verdict::record::RunRecord;
 
 pub const SCHEDULE: &str = "schedule";
 pub const GUEST: &str = "guest";
@@ -46,16 +45,17 @@ pub struct ScheduleLine {
 #[derive(Serialize, Deserialize)]
 pub(super) struct Ended {
     pub summary: Summary,
-    /// The result of the guest, or its exit code and its message. `None` if it did not get that far.
-    pub seen: Option<Result<Seen, (u8, String)>>,
+    /// The result of the guest; `None` if it did not get that far.
+    pub seen: Option<Seen>,
     pub log: String,
 }
 
 #[derive(Serialize, Deserialize)]
 pub(super) struct Seen {
-    pub observation: Observation,
-    /// The outcome of the run for each verdict that its history may have.
-    pub outcomes: Vec<(Verdict, Outcome)>,
+    /// `None` only after an error.
+    pub record: Option<RunRecord>,
+    /// The exit code and the message of the error that has ended the run.
+    pub error: Option<(u8, String)>,
     pub system_version: Option<String>,
 }
 
@@ -151,17 +151,22 @@ pub fn guest() -> Result<(), String> {
         return crate::doctor::start_host();
     }
     let mut settings = Settings::read(dir.path()).map_err(|error| error.to_string())?;
-    let interrupts = Interrupts::watch().map_err(Error::io("signals"));
-    let run =
-        interrupts.and_then(|interrupts| perform(&mut settings, &dir, None, &interrupts, false));
+    let interrupts =
+        Interrupts::watch().map_err(|error| Error::io("signals")(error).to_string())?;
+    let run = local::perform(&mut settings, &dir, None, &interrupts, false);
     guest::end_record();
-    let seen = run.as_ref().map_err(|error| (error.code(), error.to_string())).map(|run| Seen {
-        observation: run.observation(),
-        outcomes: Verdict::ALL.map(|verdict| (verdict, run.outcome(&settings, verdict))).into(),
-        system_version: settings.system_version.clone(),
-    });
+
+    let system_version = settings.system_version;
+    let seen = match &run {
+        Ok((record, _)) => Seen { record: Some(record.clone()), error: None, system_version },
+        Err(FailedRun { error, record }) => Seen {
+            record: record.as_deref().cloned(),
+            error: Some((error.code(), error.to_string())),
+            system_version,
+        },
+    };
     fs::write(dir.path().join(SEEN), json!(seen).to_string()).map_err(|error| error.to_string())?;
-    if run.as_ref().is_ok_and(|run| run.nodes.is_frozen()) {
+    if run.as_ref().is_ok_and(|(_, cluster)| cluster.nodes.is_frozen()) {
         guest::freeze();
     }
     Ok(())

@@ -17,10 +17,11 @@ use std::time::{Duration, Instant};
 use quorate_scheduler::Summary;
 use quorate_scheduler::isolation::DIR;
 
-use super::execute::{self, FinishedRun, judge, write_failed_start};
+use super::{FailedRun, PerformedRun};
 use crate::error::Error;
 use crate::interrupts::Interrupts;
 use crate::records::{Calls, Determinism, RunDir, Settings};
+use crate::verdict::record::RunRecord;
 use crate::verdict::{BAD_ARGUMENTS, CHECKER_FAILED};
 
 mod frozen;
@@ -45,76 +46,100 @@ impl Drop for Scheduler {
 }
 
 /// Performs a run whose settings are complete, in the new directory `dir`.
-pub(crate) fn execute(
-    mut settings: Settings,
-    dir: RunDir,
+pub(super) fn perform(
+    settings: &mut Settings,
+    dir: &RunDir,
     interrupts: &Interrupts,
     is_latest: bool,
-) -> Result<FinishedRun, Error> {
+) -> Result<PerformedRun, FailedRun> {
     let own = settings.deterministic.clone().unwrap_or_default();
     let earlier = own.repeats.as_deref().and_then(Calls::read);
-    let changes = earlier.iter().flat_map(inputs::changed_programs);
-    changes.for_each(|change| settings.remark(change));
-    let stored = own.repeats.as_deref().and_then(|dir| Settings::read(dir).ok());
-    // The path of a program is one of its inputs.
-    let other_program = stored.filter(|stored| stored.node_bin != settings.node_bin).map(|_| {
-        String::from(
-            "--node-bin differs from that run; to repeat it, put the same build at the same path",
-        )
-    });
-    dir.write_settings(&settings).map_err(Error::io("the store"))?;
+    for change in earlier.iter().flat_map(inputs::changed_programs) {
+        settings.remark(change);
+    }
+    dir.write_settings(settings).map_err(Error::io("the store"))?;
+
     let started = Instant::now();
     let (scheduler, Ended { summary, seen, log }) =
-        run(&own, &dir, interrupts).inspect_err(|_| {
+        run(&own, dir, interrupts).map_err(|error| {
             // Nothing has run.
             let _ = dir.clone().remove();
+            FailedRun { error, record: None }
         })?;
-    let real_s = started.elapsed().as_secs_f64();
-    // The verdict follows at once, so an early one says nothing new.
-    let lines = log.lines().filter(|line| !line.starts_with("checker: invalid"));
-    lines
-        .map(String::from)
-        .chain(summary.refusals.iter().cloned())
-        .for_each(|line| settings.remark(line));
-    let calls = calls(&summary, real_s, earlier.as_ref());
-    let cause = other_program.or_else(|| earlier.as_ref().and_then(inputs::likely_cause));
-    let cause = cause.or(calls.caveats.first().cloned());
-    let frozen = summary.frozen.as_ref().map(|it| Frozen::new(scheduler, it, &dir, own.stop_at));
-    let seen = match (seen, frozen, own.stop_at) {
-        (None, Some(frozen), Some(_)) => {
-            let remarks = calls.difference.iter().map(|call| difference(call, cause.as_deref()));
-            remarks.for_each(|line| settings.remark(line));
-            frozen.hold(interrupts).map_err(Error::io("standard error"))?;
-            return Err(Error::Stopped);
+    let calls = calls(&summary, started.elapsed().as_secs_f64(), earlier.as_ref());
+    for line in log.lines().map(String::from).chain(summary.refusals.iter().cloned()) {
+        settings.remark(line);
+    }
+    let cause = other_node_program(settings, &own)
+        .or_else(|| earlier.as_ref().and_then(inputs::likely_cause))
+        .or(calls.caveats.first().cloned());
+
+    let mut frozen = summary
+        .frozen
+        .as_ref()
+        .map(|processes| Frozen::new(scheduler, processes, dir, own.stop_at));
+    if seen.is_none()
+        && own.stop_at.is_some()
+        && let Some(frozen) = frozen.take()
+    {
+        if let Some(call) = &calls.difference {
+            settings.remark(difference(call, cause.as_deref()));
         }
-        (Some(Ok(seen)), frozen, _) => Ok((seen, frozen)),
-        (Some(Err((code, message))), ..) => Err(Error::Scheduled(code, message)),
-        (None, ..) => Err(Error::Scheduled(
-            CHECKER_FAILED,
-            format!("the run ended without a result; see {}", dir.path().display()),
-        )),
-    };
-    if seen.as_ref().is_err_and(|error| error.code() == BAD_ARGUMENTS) {
+        frozen.hold(interrupts).map_err(Error::io("standard error"))?;
+        return Err(FailedRun { error: Error::Stopped, record: None });
+    }
+
+    let record = record_of(seen, settings, dir);
+    if record.as_ref().is_err_and(|failed| failed.error.is_refusal()) {
         let _ = dir.clone().remove();
     } else if is_latest && calls.repeated != Some(false) {
         // Otherwise the next replay of the latest run would compare with this one.
         dir.make_latest(&settings.store).map_err(Error::io("the store"))?;
     }
-    let (Seen { observation, outcomes, system_version }, frozen) = seen.inspect_err(|error| {
-        calls
-            .caveats
-            .iter()
-            .for_each(|caveat| settings.remark(format!("may not repeat: {caveat}")));
-        write_failed_start(&settings, &dir, error);
+    let record = record.inspect_err(|_| {
+        for caveat in &calls.caveats {
+            settings.remark(format!("may not repeat: {caveat}"));
+        }
     })?;
-    settings.system_version = system_version;
-    dir.write_settings(&settings).map_err(Error::io("the store"))?;
-    let outcome =
-        |verdict| outcomes.into_iter().find(|it| it.0 == verdict).expect("each verdict has one").1;
-    let mut run = judge(&settings, &dir, &observation, Some(&calls), outcome)?;
-    run.headline += &lines_of(&calls, cause.as_deref(), &own, &dir);
-    run.caveat = calls.caveats.first().cloned();
-    Ok(FinishedRun { frozen: frozen.map(execute::Frozen::Scheduled), ..run })
+    dir.write_settings(settings).map_err(Error::io("the store"))?;
+
+    Ok(PerformedRun {
+        record,
+        remarks: lines_of(&calls, cause.as_deref(), &own, dir),
+        calls: Some(calls),
+        cluster: None,
+        frozen: frozen.map(super::Frozen::Scheduled),
+    })
+}
+
+/// Unpacks the result of the guest, and adds the version of the system to `settings`.
+fn record_of(
+    seen: Option<Seen>,
+    settings: &mut Settings,
+    dir: &RunDir,
+) -> Result<RunRecord, FailedRun> {
+    match seen {
+        Some(Seen { record, error: Some((code, message)), .. }) => {
+            Err(FailedRun { error: Error::WithCode(code, message), record: record.map(Box::new) })
+        }
+        Some(Seen { record: Some(record), system_version, .. }) => {
+            settings.system_version = system_version;
+            Ok(record)
+        }
+        _ => {
+            let message = format!("the run ended without a result; see {}", dir.path().display());
+            Err(Error::WithCode(CHECKER_FAILED, message).into())
+        }
+    }
+}
+
+/// A sentence if a replay has another `--node-bin` than its run. The path of a program is one of its
+/// inputs.
+fn other_node_program(settings: &Settings, own: &Determinism) -> Option<String> {
+    let stored = Settings::read(own.repeats.as_deref()?).ok()?;
+    let sentence =
+        "--node-bin differs from that run; to repeat it, put the same build at the same path";
+    (stored.node_bin != settings.node_bin).then(|| sentence.to_string())
 }
 
 /// Runs the scheduler, and passes an interrupt on to it.
@@ -135,7 +160,7 @@ fn run(
             format!("--trace-calls {}: {error}; give a file that can be written", file.display())
         };
         fs::File::create(&file)
-            .map_err(|error| Error::Scheduled(BAD_ARGUMENTS, unwritable(error)))?;
+            .map_err(|error| Error::WithCode(BAD_ARGUMENTS, unwritable(error)))?;
         command.arg("--trace").arg(file);
     }
     // Ctrl-C must reach only the checker.

@@ -73,7 +73,7 @@ pub(super) struct Description {
     #[serde(default)]
     pub roles: Vec<String>,
     /// The nodes that serve clients, if not all do.
-    clients: Option<Vec<u16>>,
+    pub clients: Option<Vec<u16>>,
     /// Whether a client program can continue after it has replied `info`.
     #[serde(default)]
     pub client_reconnects: bool,

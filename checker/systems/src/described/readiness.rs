@@ -51,7 +51,7 @@ impl Readiness {
         let description = &config.description;
         self.client_advice = None;
         if let Some(init) = description.init.as_ref().filter(|_| !self.is_initialized) {
-            config.serving().into_iter().try_for_each(|id| check_port(config, id))?;
+            config.serving().into_iter().try_for_each(|id| check_port(config, id, false))?;
             config.run(Hook::Init, NodeId(1), init.get_ref()).map_err(|why| self.not_ready(why))?;
             self.is_initialized = true;
         }
@@ -60,7 +60,7 @@ impl Readiness {
             holds.map_err(|why| self.not_ready(why))?;
         }
         if description.serves(id.0) {
-            check_port(config, id)?;
+            check_port(config, id, self.has_served)?;
             match description.only_leader_serves {
                 true => self.read_at_leader(config, id)?,
                 false => self.read(config, id)?,
@@ -161,13 +161,21 @@ fn succeeded(completion: Completion) -> Result<(), String> {
     }
 }
 
-fn check_port(config: &Config, id: NodeId) -> Result<(), String> {
+/// `has_served`: whether the description is known to work, so that advice about it would mislead.
+fn check_port(config: &Config, id: NodeId, has_served: bool) -> Result<(), String> {
     let address = config.address(id);
     if address.port() == 0 {
         return Ok(());
     }
     TcpStream::connect_timeout(&address, FIRST_TIMEOUT).map(drop).map_err(|error| {
-        if matches!(config.description.client, ClientName::Store(_)) {
+        let is_store = matches!(config.description.client, ClientName::Store(_));
+        if has_served && is_store {
+            return String::from("the store has not replied to a read since its start");
+        }
+        if has_served {
+            return format!("port {} accepts no connection: {error}", address.port());
+        }
+        if is_store {
             return String::from(
                 "the store has not replied to a read; print only a line of JSON for each request and flush it, or raise `start_timeout`",
             );

@@ -7,7 +7,7 @@ use crate::maelstrom::Maelstrom;
 use crate::nodes::System;
 use crate::proxy::Proxy;
 use crate::quorate::member_refusal;
-use crate::subject::{Error, Profile, Site, Subject};
+use crate::subject::{Error, Profile, Serving, Site, Subject};
 use crate::workloads::Workload;
 
 impl Subject for Source {
@@ -17,7 +17,18 @@ impl Subject for Source {
 
     fn profile(&self) -> Profile {
         let (is_quorate, maelstrom) = (self.checked().quorate.is_some(), self.maelstrom());
+        let description = self.checked();
+        let serving = if description.only_leader_serves {
+            Serving::OnlyLeader
+        } else if maelstrom.is_some() {
+            Serving::Unknown
+        } else {
+            Serving::EveryNode
+        };
         Profile {
+            client_nodes: description.clients.clone(),
+            serving,
+            start_timeout: description.start_timeout(),
             name: Some(self.short_name().to_string()),
             workloads: self.workloads(),
             operations: self.functions(),

@@ -6,6 +6,7 @@ use std::io;
 use std::sync::{Arc, Mutex};
 
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::client::Refusal;
 use quorate_harness::internal::load::FINAL_READERS;
 use serde_json::{Value as Json, json};
 
@@ -18,6 +19,7 @@ use crate::workloads::{Completion, Operation};
 /// The codes of errors after which the operation has not happened. All others, also those of users, leave it open.
 const DEFINITE: [u64; 9] = [1, 10, 11, 12, 14, 20, 21, 22, 30];
 const KEY_DOES_NOT_EXIST: u64 = 20;
+const PRECONDITION_FAILED: u64 = 22;
 
 /// A client whose name for the nodes is that of its process: `c3` for process 3.
 pub(super) struct NodeClient {
@@ -26,6 +28,7 @@ pub(super) struct NodeClient {
     ids: Vec<NodeId>,
     access: Access,
     process: u64,
+    refusal: Option<Refusal>,
     /// Number of its requests.
     count: u64,
     /// The offset from which it polls each of its keys.
@@ -60,7 +63,16 @@ impl NodeClient {
         ids: Vec<NodeId>,
         access: Access,
     ) -> NodeClient {
-        NodeClient { network, highest, ids, access, process: 0, count: 0, offsets: BTreeMap::new() }
+        NodeClient {
+            network,
+            highest,
+            ids,
+            access,
+            process: 0,
+            refusal: None,
+            count: 0,
+            offsets: BTreeMap::new(),
+        }
     }
 
     fn result(&mut self, operation: &Operation) -> Result<Json, Completion> {
@@ -215,6 +227,9 @@ impl NodeClient {
                 return Ok(Json::Null);
             }
             (Some(code), _) if reply["type"] == "error" && DEFINITE.contains(&code) => {
+                if kind == "cas" && [KEY_DOES_NOT_EXIST, PRECONDITION_FAILED].contains(&code) {
+                    self.refusal = Some(Refusal::Mismatch);
+                }
                 return Err(Completion::NotExecuted(in_words(&reply)));
             }
             _ if reply["type"] == "error" && reply["code"].is_string() => {
@@ -263,6 +278,7 @@ fn is_map(map: &Json, is_value: &dyn Fn(&Json) -> bool) -> bool {
 impl Client for NodeClient {
     fn perform(&mut self, process: u64, operation: &Operation) -> Completion {
         self.process = process;
+        self.refusal = None;
         let completion = self.result(operation).map_or_else(|failure| failure, Completion::Ok);
         if !completion.is_ok() && !self.access.is_pinned {
             // Only the leader may serve.
@@ -275,6 +291,10 @@ impl Client for NodeClient {
     fn reconnect(&mut self) -> io::Result<()> {
         self.offsets.clear();
         Ok(())
+    }
+
+    fn refusal(&self) -> Option<Refusal> {
+        self.refusal
     }
 
     fn current_node(&self) -> Option<NodeId> {

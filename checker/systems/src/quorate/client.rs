@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use quorate_client::client::{Client as Connection, Cluster, Failure, Outcome, Secret};
 use quorate_client::wire::NodeId;
+use quorate_harness::internal::client::Refusal;
 
 use crate::clients::Client;
 use crate::workloads::{Completion, Operation, counter, register};
@@ -18,7 +19,8 @@ pub(crate) struct QuorateClient {
     timeout: Duration,
     connection: Connection,
     /// The only node that the client can reach, if it is pinned.
-    pub only: Option<NodeId>,
+    only: Option<NodeId>,
+    refusal: Option<Refusal>,
 }
 
 impl QuorateClient {
@@ -27,14 +29,23 @@ impl QuorateClient {
         cluster: Cluster,
         secret: Option<Secret>,
         timeout: Duration,
+        only: Option<NodeId>,
     ) -> io::Result<QuorateClient> {
         let connection = Connection::connect(&cluster, secret.as_ref(), timeout)?;
-        Ok(QuorateClient { cluster, secret, timeout, connection, only: None })
+        Ok(QuorateClient { cluster, secret, timeout, connection, only, refusal: None })
     }
 
     /// Returns the value of a key, or else the completion.
     fn get(&mut self, key: &[u8]) -> Result<Option<String>, Completion> {
-        match self.connection.get(key) {
+        let outcome = match self.only {
+            Some(node) => self.connection.get_at(node, key),
+            None => Some(self.connection.get(key)),
+        };
+        let Some(outcome) = outcome else {
+            self.refusal = Some(Refusal::NotLeader);
+            return Err(Completion::NotExecuted(String::from("the node is not the leader")));
+        };
+        match outcome {
             Outcome::Ok(value) => Ok(Some(text(&value))),
             Outcome::Fail(Failure::Missing) => Ok(None),
             failed => Err(completion(failed, |_| None)),
@@ -69,6 +80,7 @@ impl QuorateClient {
 
 impl Client for QuorateClient {
     fn perform(&mut self, _process: u64, operation: &Operation) -> Completion {
+        self.refusal = None;
         self.try_perform(operation).unwrap_or_else(|failed| failed)
     }
 
@@ -79,6 +91,10 @@ impl Client for QuorateClient {
 
     fn current_node(&self) -> Option<NodeId> {
         self.only
+    }
+
+    fn refusal(&self) -> Option<Refusal> {
+        self.refusal
     }
 
     fn served_by(&self) -> Option<NodeId> {

@@ -13,7 +13,7 @@ use crate::faults::{Clock, Kind, Needs};
 use crate::nodes::{self, System};
 use crate::proxy::{Endpoint, Proxy};
 use crate::sandbox;
-use crate::subject::{Error, Profile, Site, Subject};
+use crate::subject::{Error, Profile, Serving, Site, Subject};
 use crate::workloads::{Workload, counter::COUNTER, register::REGISTER};
 use quorate_lab::internal::Secrets;
 
@@ -80,6 +80,9 @@ impl Subject for LocalCluster {
         Profile {
             spared: Vec::new(),
             first_id: 1,
+            client_nodes: None,
+            serving: Serving::OnlyLeader,
+            start_timeout: None,
             name: None,
             // The others need transactions or leases.
             workloads: vec![&REGISTER, &COUNTER],

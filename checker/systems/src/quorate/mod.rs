@@ -164,9 +164,8 @@ impl System for Quorate {
                 false if !self.hosts.is_empty() => own,
                 false => proxy.address(Endpoint::Client(access.client), node),
             });
-        let mut client = QuorateClient::new(cluster, secret, access.timeout)?;
-        client.only = access.is_pinned.then_some(access.node);
-        Ok(Box::new(client))
+        let only = access.is_pinned.then_some(access.node);
+        Ok(Box::new(QuorateClient::new(cluster, secret, access.timeout, only)?))
     }
 }
 

@@ -117,6 +117,11 @@ impl Pipeline {
         self.requests.served_by
     }
 
+    /// Sends further requests, which must be reads, only to this node.
+    pub(super) fn pin(&mut self, node: Option<NodeId>) {
+        self.requests.pinned = node;
+    }
+
     fn wait(&mut self, timeout: Duration) -> Option<Completion> {
         let until = Instant::now() + timeout.min(TIMEOUT_MAX);
         loop {

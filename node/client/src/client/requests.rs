@@ -75,6 +75,8 @@ pub(super) struct Requests {
     repeated: Option<Instant>,
     /// The node whose response has ended a request last, since the latest submission.
     pub served_by: Option<NodeId>,
+    /// The only node that gets requests. Those that it redirects fail as [`Failure::NotSent`].
+    pub pinned: Option<NodeId>,
 }
 
 #[derive(Clone)]
@@ -142,6 +144,7 @@ impl Requests {
             responded: None,
             repeated: None,
             served_by: None,
+            pinned: None,
         }
     }
 
@@ -176,7 +179,7 @@ impl Requests {
         }
         let place = self.place(tag, kind, group, now);
         std::mem::swap(&mut self.pending[place].bytes, &mut self.spare);
-        match node {
+        match node.or(self.pinned) {
             Some(node) => self.search(place, [node].into(), node, Duration::ZERO, now),
             None => self.start(place, now),
         }
@@ -281,6 +284,11 @@ impl Requests {
         let Some(search) = &mut pending.search else { return };
         if pending.number == 0 || pending.number != response.number {
             return;
+        }
+        if self.pinned.is_some()
+            && matches!(response.body, ResponseBody::Redirect(_) | ResponseBody::Joined { .. })
+        {
+            return self.complete(place, Outcome::Fail(Failure::NotSent(Cause::NoReply)), now);
         }
         let step = search.handle(from, &response.body, pending.kind.is_route(), now);
         self.next_check = self.next_check.min(search.until());

@@ -41,7 +41,12 @@ struct Pause {
 
 impl Injection for Pause {
     fn traits(&self) -> Traits {
-        Traits { is_only_for_leader: self.suspends, isolates: self.suspends, ..Traits::default() }
+        Traits {
+            is_only_for_leader: self.suspends,
+            isolates: self.suspends,
+            releases_early_ms: if self.suspends { CUT_AFTER_RESUME_MS } else { 0 },
+            ..Traits::default()
+        }
     }
 
     fn detail(&self) -> String {

@@ -88,7 +88,13 @@ impl Mistakes {
         let mut found = lock(&self.found);
         let mistake = found.entry(kind).or_insert_with(|| {
             let (kind, remedy) = kind.texts();
-            Mistake { kind, count: 0, first: why(), remedy, spoils_history }
+            Mistake {
+                kind: kind.into(),
+                count: 0,
+                first: why(),
+                remedy: remedy.into(),
+                spoils_history,
+            }
         });
         mistake.count += 1;
         mistake.spoils_history |= spoils_history;

@@ -1,48 +1,58 @@
 //! Power losses and clock faults are fair to an unknown system only if the checker answers some of its
-//! system calls. This module arranges that, and withdraws accusations where the machine forbids it.
+//! system calls. This module arranges that, and records the faults for which the machine forbids it.
 
+use super::context::RunContext;
 use crate::faults::kinds::{ALL, clock::CLOCK};
 use crate::faults::{Clock, Kind, Needs};
-use crate::load::FaultRecord;
 use crate::nodes::Nodes;
 use crate::records::Settings;
-use crate::verdict::Verdict;
-use crate::verdict::outcome::Outcome;
-use crate::{sandbox, stdio};
+use crate::stdio;
+use crate::verdict::record::Fact;
 
 /// Prepares the hosts for the faults of `settings`, and prints the limits on this machine. Call it before
 /// the nodes start.
-pub(crate) fn prepare(settings: &Settings, nodes: &Nodes) {
+pub(super) fn prepare(settings: &Settings, nodes: &Nodes) {
     let is_planned = |kind| {
         settings.nemesis.contains(&kind)
             || settings.schedule.steps.iter().any(|step| step.fault.kind() == kind)
     };
     if depends_on_calls(settings, CLOCK) && is_planned(CLOCK) {
         let hosts = nodes.ids().into_iter().filter_map(|id| nodes.system().host(id));
-        hosts.for_each(sandbox::Host::prepare_set_time);
+        for host in hosts {
+            host.prepare_set_time();
+        }
     }
     if let Some(limits) = limits(settings, is_planned) {
         stdio::print_error(format_args!("no violation can be confirmed here, because {limits}"));
     }
 }
 
-/// Makes an accusation unknown if the limits of one of `faults` may be its cause.
-pub(crate) fn excuse(settings: &Settings, faults: &[FaultRecord], mut outcome: Outcome) -> Outcome {
-    if matches!(outcome.verdict, Verdict::Invalid | Verdict::Crashed)
-        && let Some(limits) = limits(settings, |kind| faults.iter().any(|fault| fault.kind == kind))
-    {
-        let found = std::mem::replace(&mut outcome.verdict, Verdict::Unknown).name();
-        outcome.reasons.insert(0, format!("the verdict would be {found}, but here {limits}"));
+/// Records the first fault of each kind that has a limit on this machine.
+pub(super) fn record_inexact_faults(context: &RunContext<'_>) {
+    let faults = context.recorder.fault_records();
+    for kind in ALL {
+        if let Some(first) = faults.iter().find(|fault| fault.kind == *kind) {
+            record_if_inexact(context, *kind, first.started);
+        }
     }
-    outcome
+}
+
+/// Records a fault at this time, if its kind has a limit on this machine.
+pub(super) fn record_if_inexact(context: &RunContext<'_>, kind: Kind, time_ns: u64) {
+    if let Some(limit) = limits(context.settings, |other| other == kind) {
+        context.facts.add_at(time_ns, Fact::InexactFault { limit });
+    }
 }
 
 /// Returns the limits of the kinds that `is_used` selects, with their cause and the remedy. `None` if
 /// there are none.
 fn limits(settings: &Settings, is_used: impl Fn(Kind) -> bool) -> Option<String> {
-    let used = ALL.iter().filter(|kind| depends_on_calls(settings, **kind) && is_used(**kind));
+    let used = ALL.iter().filter(|kind| is_used(**kind) && depends_on_calls(settings, **kind));
     let limits: Vec<&str> = used.filter_map(|kind| kind.limit_without_seccomp).collect();
-    let why = (!limits.is_empty()).then(quorate_lab::internal::check_seccomp)?.err()?;
+    if limits.is_empty() {
+        return None;
+    }
+    let why = quorate_lab::internal::check_seccomp().err()?;
     Some(format!("{}: {why}", limits.join(", and ")))
 }
 

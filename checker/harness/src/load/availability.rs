@@ -1,0 +1,323 @@
+//! Measures how well a system serves its load: at each node, during each fault, and with how much
+//! concurrency. Totals alone would hide a node that never works. Times are nanoseconds since the
+//! start of the run.
+
+use std::collections::BTreeMap;
+
+use quorate_client::wire::NodeId;
+use serde::{Deserialize, Serialize};
+
+use crate::client::Refusal;
+use crate::workloads::{Completion, Function};
+
+/// A node that takes this many turns with others, without a failure, is not just a new leader.
+const TURNS_MIN: u32 = 10;
+
+/// How well a system has served so far.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Availability {
+    /// The operations of the load at each node, by its id.
+    pub nodes: BTreeMap<u16, Service>,
+    /// The writes of the load at all nodes together.
+    pub writes: Service,
+    /// Number of operations of the load that have a definite outcome.
+    pub answered: u64,
+    /// Number of those that overlapped another one of them.
+    pub overlapping: u64,
+    /// The operations that did not succeed, by the name of their function.
+    pub failures: BTreeMap<String, Failures>,
+}
+
+/// The operations of one function that did not succeed.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Failures {
+    /// Number of those that found another value than they expected.
+    pub mismatches: u64,
+    /// Number of the others.
+    pub errors: u64,
+    /// The reason of the latest error.
+    pub last_error: String,
+}
+
+/// The successes and the outages of one class of operations.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Service {
+    /// Number of operations that were served.
+    pub served: u64,
+    /// When the latest of them was invoked.
+    pub served_ns: Option<u64>,
+    /// Whether an operation has failed that was invoked before the first fault.
+    pub failed_before_faults: bool,
+    /// Of a node: whether it has served while other nodes did.
+    pub served_beside_others: bool,
+    /// The failures since the latest success.
+    pub outage: Option<Outage>,
+    /// The longest time with only failures while no fault was active.
+    pub calm_outage_max_ns: u64,
+    /// Of a node: how often it has served just after another node, since its latest failure.
+    #[serde(skip)]
+    turns: u32,
+}
+
+/// Failures without a success between them.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Outage {
+    /// When the first one was invoked, or the latest success if that came later.
+    pub since_ns: u64,
+    /// Number of failures since the latest fault was healed.
+    pub calm_failures: u64,
+    /// The reason of the latest one.
+    pub last_error: String,
+}
+
+/// The writes that were invoked after a fault took effect, and completed before it was healed.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub struct WritesDuringFault {
+    /// When the first one succeeded.
+    pub first_ok_ns: Option<u64>,
+    /// Number of those that did not succeed.
+    pub failed: u64,
+}
+
+/// A completed operation.
+pub(super) struct Reply<'a> {
+    pub function: &'a Function,
+    pub is_write: bool,
+    pub node: Option<NodeId>,
+    pub completion: &'a Completion,
+    pub refusal: Option<Refusal>,
+}
+
+/// Computes the [`Availability`] from the events of a run, in their order.
+#[derive(Default)]
+pub(super) struct Tracker {
+    availability: Availability,
+    /// When the pending operation of each process of the load was invoked.
+    pending: BTreeMap<u64, u64>,
+    /// The time of the latest definite outcome, and whether its operation counts as overlapping.
+    latest_answer: Option<(u64, bool)>,
+    /// The node of the latest success.
+    latest_node: Option<NodeId>,
+    first_fault_ns: Option<u64>,
+    healed_ns: u64,
+    active_faults: usize,
+    /// When each active fault took effect, by its number.
+    effective_since: BTreeMap<usize, u64>,
+    writes_during: BTreeMap<usize, WritesDuringFault>,
+}
+
+impl Tracker {
+    pub fn availability(&self) -> &Availability {
+        &self.availability
+    }
+
+    pub fn writes_during(&self, fault: usize) -> WritesDuringFault {
+        self.writes_during.get(&fault).copied().unwrap_or_default()
+    }
+
+    pub fn start_fault(&mut self, now_ns: u64) {
+        self.first_fault_ns.get_or_insert(now_ns);
+        self.active_faults += 1;
+    }
+
+    pub fn confirm_fault(&mut self, fault: usize, now_ns: u64) {
+        self.effective_since.insert(fault, now_ns);
+    }
+
+    pub fn heal_fault(&mut self, fault: usize, now_ns: u64) {
+        self.effective_since.remove(&fault);
+        self.active_faults = self.active_faults.saturating_sub(1);
+        self.healed_ns = now_ns;
+
+        let Availability { nodes, writes, .. } = &mut self.availability;
+        for service in nodes.values_mut().chain([writes]) {
+            if let Some(outage) = &mut service.outage {
+                outage.calm_failures = 0;
+            }
+        }
+    }
+
+    pub fn end_outage(&mut self, node: NodeId) {
+        self.availability.nodes.entry(node.0).or_default().outage = None;
+    }
+
+    pub fn invoke(&mut self, process: u64, now_ns: u64) {
+        self.pending.insert(process, now_ns);
+    }
+
+    pub fn complete(&mut self, process: u64, now_ns: u64, reply: &Reply<'_>) {
+        let error = match reply.completion {
+            Completion::NotExecuted(_) if reply.refusal == Some(Refusal::Mismatch) => None,
+            Completion::NotExecuted(error) | Completion::Indeterminate(error) => {
+                Some(error.as_str())
+            }
+            Completion::Ok(_) | Completion::Mismatch(_) => None,
+        };
+        if !reply.completion.is_ok() {
+            self.count_failure(reply.function, error);
+        }
+
+        let Some(invoked_ns) = self.pending.remove(&process) else { return };
+        let is_answered = !matches!(reply.completion, Completion::Indeterminate(_));
+        if is_answered {
+            self.count_overlap(invoked_ns, now_ns);
+        }
+        if reply.is_write {
+            self.count_write_during_faults(invoked_ns, now_ns, reply.completion.is_ok());
+        }
+        match error {
+            None => self.count_served(invoked_ns, reply),
+            // The key may be the cause, as a lock that is taken.
+            Some(_) if is_answered && reply.function.may_be_refused => {}
+            Some(error) => self.count_unserved(invoked_ns, now_ns, reply, error),
+        }
+    }
+
+    fn count_failure(&mut self, function: &Function, error: Option<&str>) {
+        let failures = self.availability.failures.entry(function.name.to_string()).or_default();
+        if let Some(error) = error {
+            failures.errors += 1;
+            failures.last_error = error.to_string();
+        } else {
+            failures.mismatches += 1;
+        }
+    }
+
+    fn count_overlap(&mut self, invoked_ns: u64, now_ns: u64) {
+        let overlapped = self.latest_answer.filter(|(answered_ns, _)| *answered_ns > invoked_ns);
+        if let Some((_, is_counted)) = overlapped {
+            self.availability.overlapping += if is_counted { 1 } else { 2 };
+        }
+        self.availability.answered += 1;
+        self.latest_answer = Some((now_ns, overlapped.is_some()));
+    }
+
+    fn count_write_during_faults(&mut self, invoked_ns: u64, now_ns: u64, is_ok: bool) {
+        for (&fault, &since_ns) in &self.effective_since {
+            if invoked_ns < since_ns {
+                continue;
+            }
+            let writes = self.writes_during.entry(fault).or_default();
+            if is_ok {
+                writes.first_ok_ns.get_or_insert(now_ns);
+            } else {
+                writes.failed += 1;
+            }
+        }
+    }
+
+    fn count_served(&mut self, invoked_ns: u64, reply: &Reply<'_>) {
+        if reply.is_write && reply.completion.is_ok() {
+            self.availability.writes.serve(invoked_ns);
+        }
+        let Some(node) = reply.node else { return };
+        let service = self.availability.nodes.entry(node.0).or_default();
+        service.serve(invoked_ns);
+        if self.latest_node.replace(node) != Some(node) {
+            service.turns = service.turns.saturating_add(1);
+            service.served_beside_others |= service.turns >= TURNS_MIN;
+        }
+    }
+
+    fn count_unserved(&mut self, invoked_ns: u64, now_ns: u64, reply: &Reply<'_>, error: &str) {
+        let Availability { nodes, writes, .. } = &mut self.availability;
+        let of_node = reply.node.map(|node| nodes.entry(node.0).or_default());
+        for service in of_node.into_iter().chain(reply.is_write.then_some(writes)) {
+            service.turns = 0;
+            service.failed_before_faults |=
+                self.first_fault_ns.is_none_or(|first| invoked_ns < first);
+            let outage = service.outage.get_or_insert(Outage {
+                since_ns: invoked_ns.max(service.served_ns.unwrap_or(0)),
+                calm_failures: 0,
+                last_error: String::new(),
+            });
+            outage.last_error = error.to_string();
+            if self.active_faults == 0 {
+                outage.calm_failures += 1;
+                let lasted_ns = now_ns - outage.since_ns.max(self.healed_ns);
+                service.calm_outage_max_ns = service.calm_outage_max_ns.max(lasted_ns);
+            }
+        }
+    }
+}
+
+impl Service {
+    fn serve(&mut self, invoked_ns: u64) {
+        self.served += 1;
+        self.served_ns = self.served_ns.max(Some(invoked_ns));
+        self.outage = None;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::workloads::register;
+
+    const OK: Completion = Completion::DONE;
+    const TIMEOUT: Completion = Completion::Indeterminate(String::new());
+
+    /// Completes a write at a node.
+    fn write(
+        tracker: &mut Tracker,
+        node: u16,
+        times: std::ops::Range<u64>,
+        completion: &Completion,
+    ) {
+        let function = register::write(0, String::new()).function;
+        let node = Some(NodeId(node));
+        tracker.invoke(0, times.start);
+        tracker.complete(
+            0,
+            times.end,
+            &Reply { function, is_write: true, node, completion, refusal: None },
+        );
+    }
+
+    #[test]
+    fn operation_that_timed_out_overlaps_nothing() {
+        let mut tracker = Tracker::default();
+        write(&mut tracker, 1, 1..2, &OK);
+        write(&mut tracker, 2, 0..4, &TIMEOUT);
+        write(&mut tracker, 1, 3..5, &OK);
+        assert_eq!(tracker.availability.overlapping, 0);
+        write(&mut tracker, 1, 4..6, &OK);
+        write(&mut tracker, 1, 4..7, &OK);
+        assert_eq!((tracker.availability.overlapping, tracker.availability.answered), (3, 4));
+    }
+
+    #[test]
+    fn write_that_was_in_flight_does_not_count_for_a_fault() {
+        let mut tracker = Tracker::default();
+        tracker.start_fault(10);
+        tracker.confirm_fault(0, 12);
+        write(&mut tracker, 1, 11..13, &OK);
+        assert_eq!(tracker.writes_during(0).first_ok_ns, None);
+        write(&mut tracker, 1, 14..15, &OK);
+        assert_eq!(tracker.writes_during(0).first_ok_ns, Some(15));
+    }
+
+    #[test]
+    fn outage_counts_only_while_no_fault_is_active() {
+        let mut tracker = Tracker::default();
+        tracker.start_fault(10);
+        write(&mut tracker, 2, 11..90, &TIMEOUT);
+        tracker.heal_fault(0, 100);
+        write(&mut tracker, 1, 101..102, &OK);
+        write(&mut tracker, 2, 110..130, &TIMEOUT);
+        assert_eq!(tracker.availability.nodes[&2].calm_outage_max_ns, 30);
+        assert_eq!(tracker.availability.writes.calm_outage_max_ns, 20);
+    }
+
+    #[test]
+    fn leaders_that_replace_each_other_do_not_serve_side_by_side() {
+        for (of_follower, expected) in [(TIMEOUT, false), (OK, true)] {
+            let mut tracker = Tracker::default();
+            for [leader, follower] in [[1, 2], [2, 1]].repeat(20) {
+                write(&mut tracker, leader, 0..1, &OK);
+                write(&mut tracker, follower, 0..1, &of_follower);
+            }
+            assert_eq!(tracker.availability.nodes[&1].served_beside_others, expected);
+        }
+    }
+}

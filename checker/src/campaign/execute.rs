@@ -1,0 +1,135 @@
+//! The way of one run: plan, run, verdict, output.
+
+use crate::error::Error;
+use crate::interrupts::Interrupts;
+use crate::output::Output;
+use crate::plan::Policy;
+use crate::records::{Disks, Results, RunDir, Settings};
+use crate::run::{self, FailedRun, Frozen, PerformedRun};
+use crate::verdict::record::{CheckerPart, Fact, RunRecord};
+use crate::verdict::{HistoryVerdict, Verdict, decide};
+use crate::{checking, doctor, report, stdio};
+
+pub(super) struct FinishedRun {
+    pub dir: RunDir,
+    pub results: Results,
+    /// The most important reason why the run is not valid.
+    pub main_reason: Option<String>,
+    /// A name that runs with the same kind of failure share.
+    pub cause: Option<String>,
+    /// When the first violation becomes visible in the history, in nanoseconds from its start.
+    pub shows_at_ns: Option<u64>,
+    /// Text with the verdict and the command to repeat the run.
+    pub headline: String,
+    /// Text with the reasons and the location of the results.
+    pub details: String,
+    /// A reason why a deterministic run may not repeat.
+    pub caveat: Option<String>,
+    pub disks: Disks,
+    /// The nodes, if they were frozen after a violation for a debugger.
+    pub frozen: Option<Frozen>,
+}
+
+/// Runs a test and writes the results to the store. `is_latest`: whether to link `latest` to them.
+/// In real time, call it only from the main thread, because nodes end with the thread that starts them.
+pub(super) fn execute(
+    mut settings: Settings,
+    interrupts: &Interrupts,
+    is_latest: bool,
+) -> Result<FinishedRun, Error> {
+    let mut clocks = None;
+    let is_exact_replay =
+        settings.deterministic.as_ref().is_some_and(|mode| mode.repeats.is_some());
+    if !is_exact_replay {
+        clocks = settings.complete(&settings.ids(), doctor::probe_disks)?;
+        settings.complete_schedule();
+    }
+    let dir = RunDir::create(&settings.store, &settings.name()).map_err(Error::io("the store"))?;
+
+    let performed = run::perform(&mut settings, &dir, clocks, interrupts, is_latest);
+
+    match performed {
+        Ok(mut run) => conclude(&settings, &dir, &mut run).map_err(|error| {
+            run.record.add_at_end(Fact::CheckerFailed {
+                part: CheckerPart::Records,
+                error: error.to_string(),
+            });
+            conclude_failure(&settings, &dir, &run.record, error)
+        }),
+        Err(FailedRun { error, record: Some(record) }) => {
+            Err(conclude_failure(&settings, &dir, &record, error))
+        }
+        Err(FailedRun { error, record: None }) => Err(error),
+    }
+}
+
+/// Checks the history, decides the verdict, and writes the output.
+fn conclude(
+    settings: &Settings,
+    dir: &RunDir,
+    run: &mut PerformedRun,
+) -> Result<FinishedRun, Error> {
+    let history = dir.history();
+    let name = history.to_string_lossy();
+    let checked =
+        checking::check_file(&settings.checking(), &history, &name).map_err(Error::History)?;
+    if settings.stop_at_first && checked.verdict == Verdict::Invalid {
+        // The last replies or the final reads may have shown the violation.
+        run.freeze();
+    }
+    let frozen = run.end_unless_frozen();
+
+    let policy = &Policy::of(settings);
+    let record = &run.record;
+    let shows_at_ns = checked.shows_at_ns();
+    let outcome = &decide(
+        policy,
+        record,
+        HistoryVerdict { verdict: checked.verdict, violation_ns: shows_at_ns },
+    );
+
+    let output = Output { settings, policy, dir, record, checked: Some(&checked), outcome };
+    let results = output.results();
+    output.write_files(&results, run.calls.as_ref()).map_err(Error::io("the store"))?;
+    let mut details = output.details(&checked);
+    match report::write(dir.path(), &checked) {
+        Ok(file) => details += &format!("  report: {}\n", file.display()),
+        // The verdict stands without a report.
+        Err(error) => stdio::print_error(format_args!("checker: no report: {error}")),
+    }
+
+    Ok(FinishedRun {
+        dir: dir.clone(),
+        results,
+        main_reason: output.main_reason(),
+        cause: output.cause(),
+        shows_at_ns,
+        headline: output.headline(&checked) + &run.remarks,
+        details,
+        caveat: run.calls.as_ref().and_then(|calls| calls.caveats.first().cloned()),
+        disks: record.disks.clone(),
+        frozen,
+    })
+}
+
+/// Stores the results of a run that has no history to check, and returns its error.
+fn conclude_failure(
+    settings: &Settings,
+    dir: &RunDir,
+    record: &RunRecord,
+    mut error: Error,
+) -> Error {
+    let policy = &Policy::of(settings);
+    let outcome = &decide(policy, record, HistoryVerdict::NONE);
+    // Other verdicts say nothing about the system, so the run counts as one that has failed.
+    if matches!(outcome.verdict, Verdict::Crashed | Verdict::Unknown) {
+        error = Error::WithCode(outcome.verdict.code(), error.to_string());
+    }
+
+    let output = Output { settings, policy, dir, record, checked: None, outcome };
+    let results = Results { exit_code: error.code(), ..output.results() };
+    // The disk may be full. The first error matters more.
+    let _ = dir.write_settings(settings);
+    let _ = output.write_files(&results, None);
+    error
+}

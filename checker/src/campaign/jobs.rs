@@ -1,0 +1,246 @@
+//! The loop of a campaign. Each job takes the next seed, runs it, and saves the results so far.
+
+use std::sync::Mutex;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use quorate_lab::internal::lock::lock;
+use quorate_terminal::counted;
+
+use super::junit::Junit;
+use super::row::{Row, State};
+use super::{Campaign, hold, print_start, worker};
+use crate::error::Error;
+use crate::interrupts::Interrupts;
+use crate::nodes::CrashPoints;
+use crate::output::StatusLine;
+use crate::records::Settings;
+use crate::stdio;
+use crate::verdict::Verdict;
+
+/// After this many consecutive runs without a verdict, further ones would probably fail, too.
+const FAILURES_MAX: usize = 3;
+
+/// Interval at which the progress is printed if there is no terminal.
+const PRINT_INTERVAL: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// The jobs of a campaign, and all that they share.
+pub(super) struct Jobs<'a> {
+    campaign: &'a Campaign,
+    settings: &'a Settings,
+    junit: Option<Junit<'a>>,
+    interrupts: &'a Interrupts,
+    started: Instant,
+    /// Number of jobs.
+    count: usize,
+    progress: Mutex<Progress>,
+}
+
+#[derive(Default)]
+struct Progress {
+    /// One row for each seed, ascending.
+    rows: Vec<Row>,
+    /// The index of the next row to start.
+    next: usize,
+    /// The counts of all seeds so far.
+    crash_points: CrashPoints,
+    consecutive_failures: usize,
+    /// Whether no further seed may start.
+    is_over: bool,
+}
+
+impl<'a> Jobs<'a> {
+    pub fn new(
+        campaign: &'a Campaign,
+        settings: &'a Settings,
+        junit: Option<Junit<'a>>,
+        interrupts: &'a Interrupts,
+    ) -> Jobs<'a> {
+        let seeds = campaign.seeds.map_or(vec![settings.seed], |seeds| seeds.of_shard().collect());
+        // Runs in real time disturb each other.
+        let cores = thread::available_parallelism().map_or(1, usize::from);
+        let usual_count = if settings.deterministic.is_some() { cores } else { 1 };
+        let progress = Progress {
+            rows: seeds.iter().map(|seed| Row::planned(settings, *seed)).collect(),
+            crash_points: settings.aiming.earlier.clone(),
+            ..Progress::default()
+        };
+        Jobs {
+            campaign,
+            settings,
+            junit,
+            interrupts,
+            started: Instant::now(),
+            count: campaign.jobs.unwrap_or(usual_count).min(seeds.len()),
+            progress: Mutex::new(progress),
+        }
+    }
+
+    /// Writes the JUnit file before the first run, so that a killed job leaves no stale one.
+    pub fn save_plan(&self) -> std::io::Result<()> {
+        self.save(&lock(&self.progress))
+    }
+
+    /// Runs the seeds, and returns a row for each. Call it only from the main thread.
+    pub fn run(self) -> Result<Vec<Row>, Error> {
+        if self.is_in_foreground() {
+            self.work(0)?;
+        } else {
+            for caveat in self.settings.caveats() {
+                stdio::print_error(caveat);
+            }
+            self.work_in_threads()?;
+        }
+        Ok(std::mem::take(&mut lock(&self.progress).rows))
+    }
+
+    /// Whether the runs have the terminal for themselves, one after the other.
+    fn is_in_foreground(&self) -> bool {
+        self.count == 1 && !self.campaign.is_search()
+    }
+
+    fn work_in_threads(&self) -> Result<(), Error> {
+        thread::scope(|scope| {
+            let work = |job| self.work(job).inspect_err(|_| lock(&self.progress).is_over = true);
+            let threads: Vec<_> =
+                (0..self.count).map(|job| scope.spawn(move || work(job))).collect();
+            if self.campaign.is_search() {
+                self.show_progress(|| threads.iter().all(|thread| thread.is_finished()));
+            }
+            threads
+                .into_iter()
+                .try_for_each(|thread| thread.join().expect("runs catch their panics"))
+        })
+    }
+
+    fn work(&self, job: usize) -> Result<(), Error> {
+        while let Some((index, mut settings)) = self.take_seed() {
+            if let Some(mode) = &mut settings.deterministic {
+                mode.turn += job;
+            }
+            if self.is_in_foreground() {
+                print_start(&settings);
+            }
+
+            let started = Instant::now();
+            let result = if self.count > 1 && settings.deterministic.is_none() {
+                worker::run_in_process(&settings, self.campaign.keeps_data, self.interrupts)
+            } else {
+                worker::run_here(&settings, self.campaign.keeps_data, self.interrupts)
+            };
+
+            let mut progress = lock(&self.progress);
+            progress.crash_points.add(&result.crash_points);
+            progress.rows[index].took = started.elapsed();
+            self.finish_seed(&mut progress, index, result.state);
+            self.save(&progress).map_err(Error::io("--junit"))?;
+            self.announce(&progress.rows, index).map_err(Error::io("standard output"))?;
+            drop(progress);
+
+            if self.is_in_foreground() {
+                hold(result.frozen, self.interrupts)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The index and the settings of the next seed, if another one may start.
+    fn take_seed(&self) -> Option<(usize, Settings)> {
+        let mut progress = lock(&self.progress);
+        let index = progress.next;
+        let is_late = self.campaign.budget.is_some_and(|time| self.started.elapsed() >= time);
+        if index > 0 && (progress.is_over || is_late || self.interrupts.received()) {
+            return None;
+        }
+        let mut settings = self.settings.with_seed(progress.rows.get(index)?.seed);
+        settings.aiming.earlier.clone_from(&progress.crash_points);
+        progress.next += 1;
+        Some((index, settings))
+    }
+
+    fn finish_seed(&self, progress: &mut Progress, index: usize, state: State) {
+        let is_finding = matches!(&state, State::Finished(run) if run.verdict.is_accusation());
+        if self.campaign.is_search() && self.interrupts.received() && !is_finding {
+            // The interrupt has cut the run short, so it would only add a cause to the list.
+            return;
+        }
+        if let State::Failed { is_fatal, .. } = state {
+            progress.consecutive_failures += 1;
+            progress.is_over |= is_fatal || progress.consecutive_failures >= FAILURES_MAX;
+        } else {
+            progress.consecutive_failures = 0;
+            progress.is_over |= is_finding && self.settings.stop_at_first;
+        }
+        progress.rows[index].state = state;
+    }
+
+    fn save(&self, progress: &Progress) -> std::io::Result<()> {
+        let Some(junit) = &self.junit else { return Ok(()) };
+        // With a limit of time, it is not known which seeds will run.
+        let listed =
+            if self.campaign.budget.is_some() { progress.next } else { progress.rows.len() };
+        junit.write(&progress.rows[..listed])
+    }
+
+    /// Prints the result of the run of the row `index`. In a campaign, only the first run with each
+    /// verdict is explained; the table has a line for the others.
+    fn announce(&self, rows: &[Row], index: usize) -> std::io::Result<()> {
+        let is_single = self.campaign.seeds.is_none();
+        match &rows[index].state {
+            _ if self.campaign.is_search() => {}
+            State::Finished(run) if is_single => stdio::print(&run.text)?,
+            State::Finished(run) => {
+                stdio::print_error(format_args!(
+                    "{} · run {} of {}",
+                    run.verdict.name(),
+                    index + 1,
+                    rows.len()
+                ));
+                let alike = rows.iter().filter(|row| row.verdict() == Some(run.verdict));
+                if run.verdict != Verdict::Valid && alike.count() == 1 {
+                    stdio::print(&run.text)?;
+                }
+            }
+            State::Failed { error, is_fatal: false, .. } if !is_single => {
+                stdio::print_error(format_args!("checker: {error}"));
+            }
+            State::Failed { .. } | State::NotRun => {}
+        }
+        Ok(())
+    }
+
+    /// Shows a line on a terminal until `is_done`. Elsewhere, prints it from time to time.
+    fn show_progress(&self, is_done: impl Fn() -> bool) {
+        let seeds = lock(&self.progress).rows.len() as u64;
+        let line = StatusLine::new(self.campaign.budget.unwrap_or(Duration::from_millis(seeds)));
+        let mut printed = Instant::now();
+        while !is_done() {
+            let progress = lock(&self.progress);
+            let started = &progress.rows[..progress.next];
+            let done = started.iter().filter(|row| row.has_run()).count() as u64;
+            let valid =
+                started.iter().filter(|row| row.verdict() == Some(Verdict::Valid)).count() as u64;
+            drop(progress);
+
+            let elapsed = self.started.elapsed();
+            let text = || {
+                format!(
+                    "{} s · {} · {valid} valid · {} not",
+                    elapsed.as_secs(),
+                    counted(done, "seed"),
+                    done - valid
+                )
+            };
+            let position =
+                if self.campaign.budget.is_some() { elapsed.as_millis() as u64 } else { done };
+            line.show_at(position, text);
+            if !line.is_seen() && printed.elapsed() >= PRINT_INTERVAL {
+                stdio::print_error(text());
+                printed = Instant::now();
+            }
+            thread::sleep(POLL_INTERVAL);
+        }
+        line.clear();
+    }
+}

@@ -1,0 +1,150 @@
+//! Runs one seed of a campaign, in this process or in a new one. A process can have only one sandbox,
+//! so runs in real time need a process each to run side by side.
+
+use std::io::{self, Write};
+use std::os::unix::process::CommandExt;
+use std::panic::{self, AssertUnwindSafe};
+use std::path::PathBuf;
+use std::process::{Output, Stdio};
+use std::thread;
+use std::time::Duration;
+
+use clap::Args;
+use rustix::process::{Pid, Signal, kill_process};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use super::execute::execute;
+use super::row::{Finished, State};
+use crate::error::Error;
+use crate::interrupts::Interrupts;
+use crate::nodes::{self, CrashPoints};
+use crate::records::Settings;
+use crate::run::{Frozen, deterministic};
+use crate::verdict::Verdict;
+use crate::{guard, stdio};
+
+/// The hidden subcommand that reads settings from its input, and prints a [`SeedResult`].
+pub(crate) const WORKER: &str = "worker";
+
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+#[derive(Args)]
+pub struct WorkerLine {
+    #[arg(long)]
+    keep_data: bool,
+    store: PathBuf,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct SeedResult {
+    pub state: State,
+    pub crash_points: CrashPoints,
+    #[serde(skip)]
+    pub frozen: Option<Frozen>,
+}
+
+impl From<Error> for SeedResult {
+    fn from(error: Error) -> SeedResult {
+        let state = match error {
+            Error::Cluster(nodes::Error::Cancelled) => State::NotRun,
+            _ => State::Failed {
+                error: error.to_string(),
+                exit_code: error.code(),
+                is_fatal: is_fatal(&error),
+            },
+        };
+        SeedResult { state, crash_points: CrashPoints::default(), frozen: None }
+    }
+}
+
+/// `keeps_data`: whether a valid run keeps the data directories of its nodes.
+pub(super) fn run_here(
+    settings: &Settings,
+    keeps_data: bool,
+    interrupts: &Interrupts,
+) -> SeedResult {
+    let executed =
+        panic::catch_unwind(AssertUnwindSafe(|| execute(settings.clone(), interrupts, true)));
+    let run = match executed {
+        Ok(Ok(run)) => run,
+        Ok(Err(error)) => return error.into(),
+        // The message of the panic is already printed.
+        Err(_) => {
+            return Error::io("the checker")(io::Error::other("it has a bug; see above")).into();
+        }
+    };
+
+    if run.results.verdict == Verdict::Valid
+        && !keeps_data
+        && let Err(error) = run.dir.remove_data(&settings.ids())
+    {
+        stdio::print_error(format_args!("checker: the data of a node remains: {error}"));
+    }
+    SeedResult {
+        state: State::Finished(Finished::of(&run)),
+        crash_points: run.disks.crash_points,
+        frozen: run.frozen,
+    }
+}
+
+/// As [`run_here`], in a new process that ends with the calling thread.
+pub(super) fn run_in_process(
+    settings: &Settings,
+    keeps_data: bool,
+    interrupts: &Interrupts,
+) -> SeedResult {
+    let result = spawn_and_wait(settings, keeps_data, interrupts).and_then(|output| {
+        for line in String::from_utf8_lossy(&output.stderr).lines() {
+            stdio::print_error(format_args!("seed {}: {line}", settings.seed));
+        }
+        let no_result =
+            |_| io::Error::other(format!("it ended without a result: {}", output.status));
+        serde_json::from_slice(&output.stdout).map_err(no_result)
+    });
+    result.unwrap_or_else(|error| Error::io("the process of a seed")(error).into())
+}
+
+/// Runs `checker worker`.
+pub(crate) fn work(line: WorkerLine) -> io::Result<()> {
+    let interrupts = Interrupts::watch()?;
+    let mut settings: Settings = serde_json::from_value(serde_json::from_reader(io::stdin())?)?;
+    settings.store = line.store;
+    stdio::print(json!(run_here(&settings, line.keep_data, &interrupts)))
+}
+
+fn spawn_and_wait(
+    settings: &Settings,
+    keeps_data: bool,
+    interrupts: &Interrupts,
+) -> io::Result<Output> {
+    let mut command = guard::command(&std::env::current_exe()?)?;
+    command.arg(WORKER).args(keeps_data.then_some("--keep-data")).arg("--").arg(&settings.store);
+    // Ctrl-C must reach only this process, which passes it on once.
+    command.process_group(0).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let input = serde_json::to_vec(settings)?;
+    let mut child = command.spawn()?;
+    child.stdin.take().expect("it is piped").write_all(&input)?;
+
+    let pid = Pid::from_child(&child);
+    let waiter = thread::Builder::new().spawn(move || child.wait_with_output())?;
+    while !waiter.is_finished() {
+        if interrupts.received() {
+            // An error means that the process has just ended.
+            let _ = kill_process(pid, Signal::INT);
+            break;
+        }
+        thread::sleep(POLL_INTERVAL);
+    }
+    waiter.join().expect("waiting does not panic")
+}
+
+/// Whether no other seed can succeed after this error. After a refusal of the sandbox, a further run
+/// must not even try, because the process may be half inside it.
+fn is_fatal(error: &Error) -> bool {
+    // The scheduler may fail at one seed only.
+    let lacks_scheduler = matches!(error, Error::Unscheduled(_)) && deterministic::probe().is_err();
+    error.is_refusal()
+        || lacks_scheduler
+        || matches!(error, Error::Cluster(nodes::Error::Sandbox(_)))
+}

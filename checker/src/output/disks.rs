@@ -1,0 +1,61 @@
+//! The lines about the disks of a run: its crash points, and the power loss before a failure.
+
+use std::cmp::Reverse;
+use std::fmt::Write;
+
+use quorate_lab::internal::disk::Rules;
+use quorate_terminal::counted;
+
+use crate::records::{Disks, PowerLoss, Settings};
+
+/// The most lines of each list in the output. `results.json` has all.
+const LINES_MAX: usize = 8;
+
+/// Describes the power loss of each node that is the likeliest cause of the failure.
+pub(super) fn likely_causes(disks: &Disks, settings: &Settings) -> Vec<String> {
+    let is_strict = settings.disk.unwrap_or_default() == Rules::Strict;
+    let describe = |PowerLoss { time_ns, node, call, undone, disk }: &PowerLoss| {
+        let call = call.as_ref().map_or(String::new(), |call| format!(", interrupted: {call}"));
+        let mut lines = vec![format!(
+            "a possible cause: the power loss of n{node} at {:.3} s{call}",
+            *time_ns as f64 / 1e9
+        )];
+        lines.extend(first(&undone.changes));
+        lines.push(match undone.beyond_ext4.first() {
+            None if undone.changes.is_empty() => {
+                String::from("it has undone nothing, so a kill could do the same")
+            }
+            Some(why) if is_strict => {
+                format!("ext4 with its default options would not do this: {why}; try --disk ext4")
+            }
+            _ => String::from("ext4 with its default options could do the same"),
+        });
+        lines.push(format!("its files just afterwards: {}", disk.as_ref()?));
+        Some(lines.join("\n"))
+    };
+    disks.power_losses.iter().filter_map(describe).collect()
+}
+
+/// Lists the crash points, the rarest first. Empty if no fault was aimed at one.
+pub(super) fn crash_points(disks: &Disks) -> String {
+    let mut points = Vec::from_iter(&disks.crash_points.0);
+    let hit = points.iter().filter(|(_, point)| point.hits() > 0).count();
+    if hit == 0 {
+        return String::new();
+    }
+    points.sort_by_key(|(_, point)| (Reverse(point.hits() > 0), point.calls()));
+    let line = |(class, point): (&String, &crate::nodes::CrashPoint)| {
+        format!("{class}: {}, {}", counted(point.calls(), "call"), counted(point.hits(), "hit"))
+    };
+    let mut text = format!("  crash points: {hit} of {} hit\n", points.len());
+    for line in first(&Vec::from_iter(points.into_iter().map(line))) {
+        let _ = writeln!(text, "    {line}");
+    }
+    text
+}
+
+fn first(lines: &[String]) -> impl Iterator<Item = String> {
+    let more = lines.len().checked_sub(LINES_MAX).filter(|more| *more > 0);
+    let more = more.map(|more| format!("and {more} more; see results.json"));
+    lines.iter().take(LINES_MAX).cloned().chain(more)
+}

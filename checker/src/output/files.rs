@@ -1,0 +1,96 @@
+//! Writes `record.json` and `results.json`.
+
+use std::io;
+use std::time::SystemTime;
+
+use serde_json::{Value as Json, json};
+
+use super::{Output, maelstrom};
+use crate::checking::{self, CheckedFile};
+use crate::records::{Calls, Results};
+use crate::verdict::Finding;
+use crate::verdict::record::Fact;
+
+impl Output<'_> {
+    pub fn results(&self) -> Results {
+        let Output { settings, dir, record, checked, outcome, .. } = self;
+        let started_at = record.started_at.unwrap_or_else(SystemTime::now);
+        let replay = if record.started_at.is_some() {
+            settings.replay_command(dir)
+        } else {
+            settings.command.clone()
+        };
+        Results {
+            verdict: outcome.verdict,
+            exit_code: outcome.verdict.code(),
+            reasons: self.reasons(),
+            waivers: self.waivers(),
+            ended_early: checked.is_none() || record.has(&Fact::LoadInterrupted),
+            stopped_at_first: record.has(&Fact::NodesFrozen),
+            replay,
+            seed: settings.seed,
+            begun_at: humantime::format_rfc3339_nanos(started_at).to_string(),
+            totals: record.totals(),
+            final_reads: record.final_reads,
+            replicas_compared: record.has(&Fact::ReplicasCompared),
+            faults: record.fault_records(),
+            history: checked
+                .map_or(Json::Null, |checked| checking::json::line(&settings.checking(), checked)),
+        }
+    }
+
+    /// Writes all files but the report. `calls`: the record of a deterministic run.
+    pub fn write_files(&self, results: &Results, calls: Option<&Calls>) -> io::Result<()> {
+        let Output { settings, policy, dir, record, checked, .. } = self;
+        let mut json = results.json(&settings.functions());
+        json["findings"] = self
+            .explaining_findings()
+            .into_iter()
+            .map(|finding| self.finding_json(finding))
+            .collect();
+        json["overlapping"] = record.load.availability.overlapping.into();
+        json["mismatches"] = self.mismatches().into();
+        json["client_mistakes"] = json!(record.client_mistakes);
+        for (key, value) in json!(record.disks).as_object().into_iter().flatten() {
+            json[key] = value.clone();
+        }
+        if let Some(checked) = checked {
+            json["live"] = live(checked);
+        }
+        if let Some(calls) = calls {
+            json["deterministic"] = json!(calls);
+        }
+        if let Some(messages) = record.messages {
+            json["messages"] = maelstrom::messages_json(messages, &results.totals);
+        }
+
+        // First, because a disk that is nearly full may have space only for this file.
+        dir.write_results(&json)?;
+        if let Some(messages) = record.messages {
+            maelstrom::write_files(self, results, messages)?;
+        }
+        dir.write_record(&json!({ "policy": policy, "record": record }))
+    }
+
+    /// Number of the operations that correctly failed because their key had another value.
+    pub(super) fn mismatches(&self) -> u64 {
+        self.record.load.availability.failures.values().map(|failures| failures.mismatches).sum()
+    }
+
+    fn finding_json(&self, finding: &Finding) -> Json {
+        json!({
+            "rule": finding.rule.name,
+            "verdict": finding.verdict(),
+            "time_ns": finding.time_ns,
+            "text": self.sentence(finding),
+        })
+    }
+}
+
+/// The value of the key `live` in `results.json`. `impossible` has the first violation, if there is
+/// one. `kept` is always 0; scripts for release 0.1 may read it.
+fn live(checked: &CheckedFile<'_>) -> Json {
+    let first = checked.first_violation();
+    let first = first.map(|what| json!({ "time_ns": checked.shows_at_ns(), "what": what }));
+    json!({ "impossible": first.as_slice(), "kept": 0 })
+}

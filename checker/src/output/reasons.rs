@@ -1,0 +1,183 @@
+//! Selects the findings that explain a verdict, and adds the waivers and the likely causes.
+
+use quorate_consistency::internal::cause;
+use quorate_terminal::counted;
+
+use super::sentences::lacks_successes;
+use super::{Output, disks, seconds};
+use crate::records::UsedWaiver;
+use crate::verdict::record::Fact;
+use crate::verdict::rules::{self, FINAL_CHECK_MISSING};
+use crate::verdict::{Evidence, Finding, Verdict};
+
+impl Output<'_> {
+    /// The most important reason why the run is not valid.
+    pub fn main_reason(&self) -> Option<String> {
+        let mut findings = self.explaining_findings().into_iter();
+        findings.find_map(|finding| match finding.waiver {
+            Some(_) => doubt(finding),
+            None => Some(self.sentence(finding)),
+        })
+    }
+
+    /// A name that runs with the same kind of failure share.
+    pub fn cause(&self) -> Option<String> {
+        let finding = *self.explaining_findings().first()?;
+        let detail = match &finding.evidence {
+            Evidence::History => {
+                let sentence = self.sentence(finding);
+                let of_key = sentence.strip_prefix("key ").and_then(|rest| rest.split_once(": "));
+                cause(of_key.map_or(&sentence, |(_, rest)| rest)).to_string()
+            }
+            Evidence::Fact(Fact::NodeExited { status, .. }) => status.clone(),
+            _ => String::new(),
+        };
+        Some(format!("{} {detail}", finding.rule.name))
+    }
+
+    /// The findings without those that a waiver allows, and those that only follow from another.
+    pub(super) fn explaining_findings(&self) -> Vec<&Finding> {
+        let standing: Vec<&Finding> =
+            self.outcome.findings.iter().filter(|finding| finding.verdict().is_some()).collect();
+        let is_accused = standing.iter().any(|finding| finding.rule.verdict.is_accusation());
+        let is_over_budget = standing.iter().any(|finding| finding.rule == rules::BUDGET_EXCEEDED);
+        let was_cut_short = self.checked.is_none()
+            || self.record.has(&Fact::NodesFrozen)
+            || self.record.facts().any(|fact| matches!(fact, Fact::NodeGivenUp { .. }));
+        let has_final_failure = self.record.facts().any(|fact| {
+            matches!(
+                fact,
+                Fact::FinalReadFailed { .. }
+                    | Fact::FinalWriteFailed { .. }
+                    | Fact::FinalChecksInterrupted
+                    | Fact::CheckerFailed { .. }
+            )
+        });
+        let has_fact = standing.iter().any(|finding| matches!(finding.evidence, Evidence::Fact(_)));
+
+        let only_follows = |finding: &Finding| match &finding.evidence {
+            Evidence::Missing(gap)
+                if gap.rule == FINAL_CHECK_MISSING && has_final_failure && has_fact =>
+            {
+                true
+            }
+            Evidence::Missing(_) => is_accused || is_over_budget || was_cut_short,
+            Evidence::History => finding.rule == rules::FEW_SUCCESSES && standing.len() > 1,
+            Evidence::Fact(Fact::FinalReadFailed { .. } | Fact::FinalWriteFailed { .. }) => {
+                is_accused && finding.rule == rules::CLIENT_FAILED
+            }
+            _ => is_over_budget && finding.waiver.is_some(),
+        };
+        standing.iter().copied().filter(|finding| !only_follows(finding)).collect()
+    }
+
+    /// The reasons for the verdict that do not come from the history, the worst first.
+    pub(super) fn reasons(&self) -> Vec<String> {
+        let mut reasons: Vec<String> =
+            self.record.client_mistakes.iter().map(ToString::to_string).collect();
+        let findings = self.explaining_findings();
+        let weakened =
+            findings.iter().filter(|finding| finding.rule.verdict > self.outcome.verdict);
+        reasons.extend(weakened.filter_map(|finding| doubt(finding)).take(1));
+
+        // A node that has exited is started again for the final reads, and may exit again.
+        let mut exited = Vec::new();
+        for finding in findings {
+            match finding.evidence {
+                Evidence::History => continue,
+                Evidence::Fact(Fact::NodeExited { node, .. }) if exited.contains(&node) => {
+                    reasons.push(format!("node {node} also ended at its next start"));
+                    continue;
+                }
+                Evidence::Fact(Fact::NodeExited { node, .. }) => exited.push(node),
+                _ => {}
+            }
+            reasons.push(self.sentence(finding));
+        }
+
+        if self.outcome.verdict.is_accusation() {
+            reasons.extend(self.settings.unfairness().map(String::from));
+            reasons.extend(disks::likely_causes(&self.record.disks, self.settings));
+        }
+        reasons.extend(self.documented_weaknesses());
+        reasons
+    }
+
+    /// The waivers that were used, once for each rule and node. Those that allow something come first.
+    pub(super) fn waivers(&self) -> Vec<UsedWaiver> {
+        let key = |finding: &Finding| {
+            let name = finding.waiver.as_ref().map(|used| used.waiver.name);
+            (finding.verdict(), name, finding.node(), finding.rule.name)
+        };
+        let mut waived: Vec<&Finding> = self.outcome.findings.iter().collect();
+        waived.sort_by_key(|finding| key(finding));
+
+        let describe = |group: &[&Finding]| {
+            let first = group[0];
+            let used = first.waiver.as_ref()?;
+            let text = match used.basis.fact {
+                Fact::DiskFailed { node, cause } => format!(
+                    "n{node} {} {} after a failure of its disk, first after the {cause} at {}",
+                    if first.rule == rules::NODE_EXITED { "ended" } else { "did not serve" },
+                    counted(group.len() as u64, "time"),
+                    seconds(used.basis.time_ns)
+                ),
+                _ => format!(
+                    "the finding {} at {} may not be the fault of the system",
+                    first.rule.name,
+                    seconds(first.time_ns)
+                ),
+            };
+            Some(UsedWaiver {
+                waiver: used.waiver.name.to_string(),
+                rule: first.rule.name.to_string(),
+                times_ns: group.iter().map(|finding| finding.time_ns).collect(),
+                text,
+            })
+        };
+        waived.chunk_by(|one, other| key(one) == key(other)).filter_map(describe).collect()
+    }
+
+    /// A sentence if the machine was overloaded, and timeouts may explain the verdict.
+    pub(super) fn overload(&self) -> Option<&str> {
+        let may_be_timeout = |finding: &Finding| match &finding.evidence {
+            Evidence::Missing(gap) => lacks_successes(gap),
+            _ if finding.rule == rules::PROTOCOL_ERROR => false,
+            // A server may give up after a timeout of its own, unlike a node for Maelstrom.
+            _ if finding.rule == rules::NODE_EXITED && self.record.messages.is_some() => false,
+            _ => finding.verdict() == Some(Verdict::Crashed),
+        };
+        let is_doubtful = self.outcome.verdict != Verdict::Invalid
+            && self.explaining_findings().into_iter().any(may_be_timeout);
+        if !is_doubtful && !self.record.has_client_lost_most() {
+            return None;
+        }
+        self.record.facts().find_map(|fact| match fact {
+            Fact::MachineOverloaded { sentence } => Some(sentence.as_str()),
+            _ => None,
+        })
+    }
+
+    /// What the manual of the system allows, if its history has a violation.
+    fn documented_weaknesses(&self) -> Vec<String> {
+        let settings = self.settings;
+        let is_violation =
+            |finding: &Finding| finding.rule == rules::VIOLATION && finding.waiver.is_none();
+        match &settings.system {
+            Some(system) if self.outcome.findings.iter().any(is_violation) => Vec::from_iter(
+                system.documented(settings.workload.name, &settings.nemesis, settings.nodes),
+            ),
+            _ => Vec::new(),
+        }
+    }
+}
+
+/// Why a finding does not decide the verdict. The other waivers rest on a finding that says so.
+fn doubt(finding: &Finding) -> Option<String> {
+    let why = match &finding.waiver.as_ref()?.basis.fact {
+        Fact::InexactFault { limit } => format!("here {limit}"),
+        Fact::CommandFailed { error } => format!("the cause may be a command of a fault: {error}"),
+        _ => return None,
+    };
+    Some(format!("the verdict would be {}, but {why}", finding.rule.verdict.name()))
+}

@@ -1,0 +1,235 @@
+//! The sentence for each finding.
+
+use super::{Output, seconds};
+use crate::verdict::coverage::{Gap, Remedy};
+use crate::verdict::record::{CheckerPart, Fact, FinalFailure, InjectedFault};
+use crate::verdict::rules::{self, FEW_SUCCESSES, KIND_UNTESTED};
+use crate::verdict::{Evidence, Finding};
+
+/// Fewer errors of a function do not show that it always fails.
+const ERRORS_MIN: u64 = 5;
+
+impl Output<'_> {
+    /// Describes a finding. Further lines quote a log.
+    pub(super) fn sentence(&self, finding: &Finding) -> String {
+        match &finding.evidence {
+            Evidence::History => self.of_history().unwrap_or(finding.rule.condition.to_string()),
+            Evidence::Fact(fact) => self.of_fact(fact, finding),
+            Evidence::Fault(index) => of_missing_failover(&self.record.load.faults[*index]),
+            Evidence::Totals => self.of_unavailability(),
+            Evidence::Missing(gap) => self.of_gap(gap),
+        }
+    }
+
+    fn of_history(&self) -> Option<String> {
+        let checked = self.checked?;
+        let undecided = || checked.undecided().into_iter().next().map(|part| part.sentence);
+        checked.first_violation().or_else(undecided)
+    }
+
+    fn of_fact(&self, fact: &Fact, finding: &Finding) -> String {
+        let timeout_s = self.policy.recovery_timeout.as_secs();
+        match fact {
+            Fact::StartFailed { error, .. } => format!("the load did not start: {error}"),
+            Fact::NodeExited { node, status, log_tail } => {
+                let is_after_load = self
+                    .record
+                    .time_of(&Fact::LoadEnded)
+                    .is_some_and(|end_ns| end_ns < finding.time_ns);
+                let when = if is_after_load { "after" } else { "during" };
+                format!(
+                    "node {node} ended unexpectedly {when} the load: {status}{}",
+                    self.quote_log(*node, log_tail)
+                )
+            }
+            Fact::NodeUnresponsive { node } => format!("node {node} did not serve"),
+            Fact::NodeSilent { node, error, log_tail } => format!(
+                "{}, and served nothing for {timeout_s} s without a fault: {error}{}",
+                self.stopped_serving(*node),
+                self.quote_log(*node, log_tail)
+            ),
+            Fact::WritesStalled { error } => {
+                let since_ns = self.record.load.availability.writes.served_ns.unwrap_or(0);
+                format!(
+                    "writes stopped at {}{}, and none succeeded for {timeout_s} s without a fault: {error}",
+                    seconds(since_ns),
+                    self.after_fault(since_ns)
+                )
+            }
+            Fact::NodeGivenUp { node, cause } => format!(
+                "n{node} refuses to start after {cause}. That is allowed, but its data cannot be checked; \
+                 to test the other faults, leave {cause} out of --nemesis"
+            ),
+            Fact::Alarm { node, line } => {
+                format!("n{node} reported an error that must not happen: {line}")
+            }
+            Fact::CommandFailed { error } => format!("the load ended early, because {error}"),
+            Fact::MemberChangeUnfinished { node } => {
+                format!(
+                    "the change of member {node} has failed, although all is healed; see nodes/members.log"
+                )
+            }
+            Fact::FunctionStalled { function } => format!(
+                "no {function} operation succeeded within {timeout_s} s without faults, so no further \
+                 fault was injected"
+            ),
+            Fact::ClientUnreliable => String::from(
+                "the client may have recorded wrong results, so the history proves nothing about the \
+                 system, with or without violations: correct the client first",
+            ),
+            Fact::FinalReadFailed { node, failure } => match &failure.key {
+                Some(key) => {
+                    self.of_final_failure(&format!("final read of {key} at n{node}"), failure)
+                }
+                None => self.of_final_failure(&format!("a final read of n{node}"), failure),
+            },
+            Fact::FinalWriteFailed { failure } => {
+                let key = failure.key.as_deref().unwrap_or("a key");
+                self.of_final_failure(&format!("final write of {key}"), failure)
+            }
+            Fact::ReplicaDoesNotVote { node, group } => {
+                format!("node {node} does not vote in group {group}, although all is healed")
+            }
+            Fact::FinalChecksInterrupted => {
+                String::from("interrupted before the final checks were complete")
+            }
+            Fact::CheckerFailed { part, error } => {
+                let failure = match part {
+                    CheckerPart::Nemesis => "the load ended early, because the checker failed",
+                    CheckerPart::Client => "a client of the checker failed",
+                    CheckerPart::FinalChecks => {
+                        "the final checks ended early, because the checker failed"
+                    }
+                    CheckerPart::Records => "the checker failed",
+                };
+                format!("{failure}: {error}")
+            }
+            Fact::NodeNotReady { error: text, .. }
+            | Fact::ProtocolError { error: text }
+            | Fact::BudgetExceeded { what: text }
+            | Fact::ReplicasDiffer { detail: text }
+            | Fact::ReplicasLag { detail: text } => text.clone(),
+            _ => finding.rule.condition.to_string(),
+        }
+    }
+
+    fn of_final_failure(&self, operation: &str, failure: &FinalFailure) -> String {
+        let FinalFailure { function, error, .. } = failure;
+        let mut sentence = format!("{operation} failed: {error}");
+        if rules::may_be_unsupported(failure, self.policy, self.record) {
+            sentence += &format!(
+                "; no {function} succeeded in the whole run: check that the client supports `{function}`"
+            );
+        }
+        sentence
+    }
+
+    fn of_unavailability(&self) -> String {
+        let invoked = self.record.totals.invoked;
+        let least = match self.policy.availability_min {
+            Some(share) if share < 1.0 => share.to_string(),
+            _ => String::from("total"),
+        };
+        format!(
+            "not available: {} of {invoked} operations did not succeed, but the availability must be {least}",
+            invoked - self.record.ok.sum()
+        )
+    }
+
+    /// The reason of a gap, with its likely cause if successes are missing.
+    fn of_gap(&self, gap: &Gap) -> String {
+        let reason = &gap.reason;
+        if !lacks_successes(gap) {
+            return reason.clone();
+        }
+        let is_client_at_fault = self.record.has_client_lost_most();
+        if gap.remedy == Remedy::Wait
+            && !is_client_at_fault
+            && let Some(failure) = self.constant_failure()
+        {
+            return format!("{reason}: {failure}; check that the client and the system support it");
+        }
+        if !self.record.has(&Fact::LoadExtended) || self.record.has(&Fact::LoadInterrupted) {
+            return reason.clone();
+        }
+
+        let failover_s = self.policy.failover.as_secs_f64();
+        let cause = if is_client_at_fault {
+            String::from("correct the mistakes of the client")
+        } else if gap.remedy != Remedy::Wait && failover_s > 0.0 {
+            format!(
+                "the system needs more than its `failover` of {failover_s} s, or this machine is too slow"
+            )
+        } else {
+            String::from("the system or this machine is too slow")
+        };
+        format!("{reason}, although the run lasted longer for them: {cause}")
+    }
+
+    /// Describes the function with the most failures of those that never succeeded.
+    fn constant_failure(&self) -> Option<String> {
+        let all = self.record.load.availability.failures.iter();
+        let hopeless = all.filter(|(function, _)| self.record.ok.of(function) == 0);
+        let (function, failures) =
+            hopeless.max_by_key(|(_, failures)| failures.errors + failures.mismatches)?;
+        let count = failures.errors + failures.mismatches;
+        let last =
+            if failures.errors > 0 { &failures.last_error } else { "another value than expected" };
+        (count >= ERRORS_MIN).then(|| {
+            format!("`{function}` failed {count} times and never succeeded, last with: {last}")
+        })
+    }
+
+    fn stopped_serving(&self, node: u16) -> String {
+        let service = self.record.load.availability.nodes.get(&node);
+        let outage = service.and_then(|service| service.outage.as_ref());
+        match outage {
+            Some(outage) => format!(
+                "n{node} stopped answering at {}{}",
+                seconds(outage.since_ns),
+                self.after_fault(outage.since_ns)
+            ),
+            None => format!("n{node} did not recover{}", self.after_fault(self.record.ended_ns)),
+        }
+    }
+
+    /// Names the latest fault at a time; empty if there was none.
+    fn after_fault(&self, time_ns: u64) -> String {
+        // An operation may be invoked this long before the fault that makes it fail.
+        const IN_FLIGHT_NS: u64 = 500_000_000;
+        let mut faults = self.record.load.faults.iter().map(|injected| &injected.record);
+        match faults.rfind(|fault| fault.started <= time_ns + IN_FLIGHT_NS) {
+            Some(fault) => format!(", after the {} at {}", fault.kind, seconds(fault.started)),
+            None => String::new(),
+        }
+    }
+
+    fn quote_log(&self, node: u16, tail: &str) -> String {
+        if tail.is_empty() {
+            String::new()
+        } else if self.record.messages.is_some() {
+            format!("; the last lines of node-logs/n{node}.log:\n{tail}")
+        } else {
+            format!("; the last lines of nodes/{node}/node.log:\n{tail}")
+        }
+    }
+}
+
+/// Whether a faster system or machine would have closed a gap.
+pub(super) fn lacks_successes(gap: &Gap) -> bool {
+    match gap.remedy {
+        Remedy::Wait => [FEW_SUCCESSES, KIND_UNTESTED].contains(&gap.rule),
+        Remedy::InjectLong(_) | Remedy::TestAim(..) => true,
+        Remedy::Inject(_) | Remedy::Repeat(_) | Remedy::None => false,
+    }
+}
+
+fn of_missing_failover(fault: &InjectedFault) -> String {
+    format!(
+        "no failover: no write succeeded for {} during the fault at {} ({}); if the system need not \
+         accept writes without a minority of its nodes, add `survives = \"nothing\"` to its description",
+        seconds(fault.record.quorum_ns),
+        seconds(fault.record.started),
+        fault.record.what
+    )
+}

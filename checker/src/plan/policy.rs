@@ -1,0 +1,219 @@
+//! The policy of a run: what the system claims, and what the run must do and show. The differences
+//! between Quorate, described systems and Maelstrom's nodes end here.
+
+use std::time::Duration;
+
+use serde::Serialize;
+
+use crate::faults::kinds::disk::FULL;
+use crate::faults::kinds::kill::{KILL, POWER_LOSS};
+use crate::faults::{FaultRequest, Kind};
+use crate::load::Availability;
+use crate::nodes::subject::{Profile, Serving};
+use crate::records::Settings;
+
+/// How long a healed system may take to serve clients again, in addition to its failover.
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// All that a run and its verdict need to know about the test.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct Policy {
+    /// The nodes that clients may use, ascending.
+    pub client_nodes: Vec<u16>,
+    pub serving: Serving,
+    /// How long the system may take to replace a leader.
+    pub failover: Duration,
+    /// How long the system, or one node, may serve nothing while no fault is active.
+    pub recovery_timeout: Duration,
+    /// The least share of operations that must succeed.
+    pub availability_min: Option<f64>,
+    /// Whether the load ends at its time limit, whatever it has covered.
+    pub has_fixed_length: bool,
+    /// Whether the first fault waits for a successful write, before which it could lose nothing.
+    pub awaits_first_write: bool,
+    /// Whether each client stays at its node. Otherwise only every second one does.
+    pub pins_all_clients: bool,
+    /// Whether some client reaches the leader, whichever node that is.
+    pub reaches_any_leader: bool,
+    /// Whether nodes can report who leads.
+    pub observes_leaders: bool,
+    /// Whether a node that has exited is restarted, to read its data.
+    pub restarts_exited_nodes: bool,
+    /// Whether the user's program is the only possible cause of a failed start.
+    pub must_start: bool,
+    /// Whether the client may lack a function of the workload, or fail single operations.
+    pub has_foreign_client: bool,
+    pub final_operations: FinalOperations,
+    pub compares_replicas: bool,
+    pub load: LoadRequirements,
+}
+
+/// The operations after the load.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum FinalOperations {
+    None,
+    /// The workload has no read.
+    Writes,
+    ReadsAndWrites,
+    /// Reads, after the nodes have had this time to agree.
+    ReadsAfter(Duration),
+}
+
+/// What the faults and the operations of the load must cover.
+#[derive(Clone, Debug, Serialize)]
+pub(crate) struct LoadRequirements {
+    /// The functions of the load.
+    pub functions: Vec<&'static str>,
+    /// Those that a healthy node may refuse, because of the value of their key.
+    pub conditional_functions: Vec<&'static str>,
+    /// The requested faults, and for each, whether a sound system can serve clients during it.
+    pub requests: Vec<(FaultRequest, bool)>,
+    /// The kinds and aims during which the system claims to accept writes.
+    pub survivable: Vec<FaultRequest>,
+    /// Whether any kind of fault was requested, even if the schedule has none.
+    pub wants_faults: bool,
+    /// The kinds that the user has not named: the default ones, or those of `all`.
+    pub unnamed: Vec<Kind>,
+    /// Whether sound nodes may never send a message to each other.
+    pub may_need_no_peers: bool,
+    /// Whether faults can be aimed at the leader.
+    pub finds_leader: bool,
+    pub needs_overlap: bool,
+    pub needs_all_keys: bool,
+    /// Whether the load continues for unwritten keys: phases with few keys may have taken their time.
+    pub awaits_all_keys: bool,
+}
+
+impl Policy {
+    /// The policy of a run whose schedule is complete.
+    pub fn of(settings: &Settings) -> Policy {
+        let profile = settings.profile();
+        let workload = settings.workload;
+        let has_maelstrom_nodes = workload.is_of_maelstrom();
+        let is_maelstrom_test = settings.as_maelstrom.is_some();
+
+        let mut client_nodes: Vec<u16> = settings.ids().iter().map(|id| id.0).collect();
+        if let Some(listed) = &profile.client_nodes {
+            client_nodes.retain(|node| listed.contains(node));
+        }
+        let serving = if settings.nodes == 1 { Serving::EveryNode } else { profile.serving };
+        let start_timeout = profile.start_timeout.unwrap_or_default();
+
+        Policy {
+            client_nodes,
+            serving,
+            failover: profile.failover,
+            recovery_timeout: RECOVERY_TIMEOUT.max(start_timeout) + profile.failover,
+            availability_min: settings.maelstrom().and_then(|options| options.availability),
+            has_fixed_length: is_maelstrom_test,
+            awaits_first_write: !is_maelstrom_test
+                && (workload.final_read.is_some() || !has_maelstrom_nodes),
+            pins_all_clients: has_maelstrom_nodes,
+            reaches_any_leader: !has_maelstrom_nodes
+                || settings.concurrency >= settings.nodes.into(),
+            observes_leaders: !has_maelstrom_nodes,
+            restarts_exited_nodes: !has_maelstrom_nodes,
+            must_start: is_maelstrom_test,
+            has_foreign_client: settings.system.is_some(),
+            final_operations: FinalOperations::of(settings),
+            compares_replicas: profile.reports_digests,
+            load: LoadRequirements::of(settings, &profile),
+        }
+    }
+
+    /// Whether a node must serve clients while no fault is active. A node that did not serve even
+    /// before the first fault, and never since, is taken for a backup.
+    pub fn must_serve(&self, node: u16, availability: &Availability) -> bool {
+        let service = availability.nodes.get(&node).cloned().unwrap_or_default();
+        let is_expected = match self.serving {
+            Serving::EveryNode => service.served > 0 || !service.failed_before_faults,
+            Serving::OnlyLeader => false,
+            Serving::Unknown => service.served_beside_others,
+        };
+        is_expected && self.client_nodes.contains(&node)
+    }
+}
+
+impl FinalOperations {
+    pub fn has_reads(self) -> bool {
+        matches!(self, FinalOperations::ReadsAndWrites | FinalOperations::ReadsAfter(_))
+    }
+
+    pub fn has_writes(self) -> bool {
+        matches!(self, FinalOperations::ReadsAndWrites | FinalOperations::Writes)
+    }
+
+    fn of(settings: &Settings) -> FinalOperations {
+        let workload = settings.workload;
+        if workload.hooks.settling.is_some() {
+            let wait = settings.maelstrom().map(|options| options.final_wait);
+            return FinalOperations::ReadsAfter(wait.unwrap_or_default());
+        }
+        // Maelstrom has none in its other workloads. After a restart, they show what was lost.
+        if settings.as_maelstrom.is_some() && settings.harshest_restart().is_none() {
+            return FinalOperations::None;
+        }
+        match workload.final_read {
+            Some(_) => FinalOperations::ReadsAndWrites,
+            None if workload.is_of_maelstrom() => FinalOperations::None,
+            None => FinalOperations::Writes,
+        }
+    }
+}
+
+impl LoadRequirements {
+    /// A replay is responsible only for the faults in its schedule.
+    fn of(settings: &Settings, profile: &Profile) -> LoadRequirements {
+        let workload = settings.workload;
+        let script = settings.script();
+        let allows_operations =
+            |request| script.allows_operations(request, profile.survives_minority);
+
+        let steps = &settings.schedule.steps;
+        let mut kinds: Vec<Kind> = steps.iter().map(|step| step.fault.kind()).collect();
+        kinds.sort();
+        kinds.dedup();
+        let requests = kinds
+            .iter()
+            .flat_map(|kind| settings.requests_of(*kind))
+            .filter(|request| steps.iter().any(|step| request.is_met_by(&step.fault)))
+            .map(|request| (request, allows_operations(request)));
+
+        let is_survivable = |request: &FaultRequest| {
+            if request.kind == POWER_LOSS && !kinds.contains(&KILL) {
+                // Power losses are short, because kills usually test the failover.
+                return allows_operations(FaultRequest { kind: KILL, ..*request });
+            }
+            // A leader with a full disk may keep leading, and refuse writes.
+            request.kind != FULL && allows_operations(*request)
+        };
+        let aimed = kinds.iter().flat_map(|kind| FaultRequest::with_each_aim(*kind));
+
+        let mut unnamed = settings.nemesis.clone();
+        if !settings.has_default_faults {
+            let named = settings.named_kinds();
+            unnamed.retain(|kind| settings.is_all && !named.contains(kind));
+        }
+
+        let mut conditional_functions = settings.functions();
+        conditional_functions
+            .retain(|name| workload.function(name).is_some_and(|function| function.may_be_refused));
+
+        LoadRequirements {
+            functions: settings.functions(),
+            conditional_functions,
+            requests: requests.collect(),
+            survivable: aimed.filter(is_survivable).collect(),
+            wants_faults: !settings.nemesis.is_empty(),
+            unnamed,
+            may_need_no_peers: workload.is_of_maelstrom(),
+            finds_leader: profile.finds_leader,
+            // `maelstrom test` cannot wait for an overlap. Only its stores promise isolation.
+            needs_overlap: settings.concurrency > 1
+                && (settings.as_maelstrom.is_none() || workload.final_read.is_some()),
+            needs_all_keys: !workload.is_of_maelstrom(),
+            awaits_all_keys: !settings.phases.is_empty(),
+        }
+    }
+}

@@ -1,0 +1,75 @@
+//! Collects the facts of a run from all its threads.
+
+use std::sync::{Arc, Mutex};
+
+use quorate_lab::internal::lock::lock;
+
+use crate::load::Recorder;
+use crate::nodes::NodeEvent;
+use crate::verdict::record::{Event, Fact};
+
+/// The facts so far. Clones share them.
+#[derive(Clone)]
+pub(super) struct Facts {
+    /// Has the clock of the run.
+    recorder: Arc<Recorder>,
+    events: Arc<Mutex<Vec<Event>>>,
+}
+
+impl Facts {
+    pub fn new(recorder: Arc<Recorder>) -> Facts {
+        Facts { recorder, events: Arc::default() }
+    }
+
+    /// Records a fact with the present time.
+    pub fn add(&self, fact: Fact) {
+        self.add_at(self.recorder.now_ns(), fact);
+    }
+
+    pub fn add_at(&self, time_ns: u64, fact: Fact) {
+        lock(&self.events).push(Event { time_ns, fact });
+    }
+
+    /// Records a fact, unless it is known.
+    pub fn add_once(&self, fact: Fact) {
+        let mut events = lock(&self.events);
+        if events.iter().all(|event| event.fact != fact) {
+            events.push(Event { time_ns: self.recorder.now_ns(), fact });
+        }
+    }
+
+    pub fn any(&self, is_wanted: impl Fn(&Fact) -> bool) -> bool {
+        self.latest_ns(is_wanted).is_some()
+    }
+
+    /// The time of the latest fact that `is_wanted`.
+    pub fn latest_ns(&self, is_wanted: impl Fn(&Fact) -> bool) -> Option<u64> {
+        lock(&self.events).iter().rfind(|event| is_wanted(&event.fact)).map(|event| event.time_ns)
+    }
+
+    pub fn events(&self) -> Vec<Event> {
+        lock(&self.events).clone()
+    }
+
+    /// Records an event of the nodes: a note in the history, and any other as a fact.
+    pub fn add_node_event(&self, event: NodeEvent) {
+        match event {
+            NodeEvent::Note(sentence) => self.recorder.note(&sentence),
+            NodeEvent::DiskFailed(id, cause) => self.add(Fact::DiskFailed { node: id.0, cause }),
+            NodeEvent::DiskRecovered(id) => self.add(Fact::DiskRecovered { node: id.0 }),
+            NodeEvent::Exited(id, status) => {
+                self.add(Fact::NodeExited {
+                    node: id.0,
+                    status: status.to_string(),
+                    log_tail: String::new(),
+                });
+            }
+            NodeEvent::Unresponsive(id) => self.add(Fact::NodeUnresponsive { node: id.0 }),
+            NodeEvent::GivenUp(id, cause) => self.add(Fact::NodeGivenUp { node: id.0, cause }),
+            NodeEvent::CommandFailed { started, error } => {
+                let time = started.saturating_duration_since(self.recorder.started());
+                self.add_at(time.as_nanos() as u64, Fact::CommandFailed { error });
+            }
+        }
+    }
+}

@@ -1,0 +1,187 @@
+//! The final checks of a run: heal everything, restart the nodes, read every key at every node, write,
+//! and compare the replicas.
+
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use quorate_client::wire::NodeId;
+
+use super::context::RunContext;
+use crate::error::Error;
+use crate::interrupts::Interrupts;
+use crate::nodes;
+use crate::plan::FinalOperations;
+use crate::verdict::record::{CheckerPart, Fact};
+
+mod client;
+mod operations;
+mod replicas;
+mod restart;
+mod settled;
+
+/// How long a ready cluster may take to reply to an operation, or to bring all replicas up to date.
+const TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Extra time per group for a change of members, because groups are changed one after another.
+const CHANGE_TIME_PER_GROUP: Duration = Duration::from_millis(500);
+
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// The state that the final checks share.
+struct FinalChecks<'a> {
+    context: &'a RunContext<'a>,
+    interrupts: &'a Interrupts,
+    /// Whether the interrupt has only ended the load. The next one then ends the program.
+    ignores_interrupt: bool,
+    /// Number of successful final reads.
+    reads: Cell<u64>,
+    /// Number of the final processes that have started at each node.
+    processes: RefCell<BTreeMap<NodeId, u64>>,
+}
+
+/// Heals the cluster, checks it, and records the facts. Returns the number of successful final reads.
+pub(super) fn run(context: &RunContext<'_>, interrupts: &Interrupts) -> u64 {
+    // A user who has interrupted a run does not want to sit through a wait before its final reads.
+    let has_wait = matches!(context.policy.final_operations, FinalOperations::ReadsAfter(_));
+    let checks = FinalChecks {
+        context,
+        interrupts,
+        ignores_interrupt: interrupts.received() && !has_wait,
+        reads: Cell::new(0),
+        processes: RefCell::default(),
+    };
+
+    if let Err(error) = checks.run()
+        && !context.check_aborted()
+    {
+        context
+            .facts
+            .add(Fact::CheckerFailed { part: CheckerPart::FinalChecks, error: error.to_string() });
+    }
+    if checks.is_interrupted() {
+        context.facts.add(Fact::FinalChecksInterrupted);
+    }
+    checks.reads.get()
+}
+
+impl FinalChecks<'_> {
+    fn run(&self) -> Result<(), Error> {
+        let RunContext { policy, nodes, .. } = self.context;
+        if !self.heal()? {
+            return Ok(());
+        }
+        // Before the reads, so that they depend on the new disk.
+        self.await_member_change();
+
+        let is_intact = !self.context.has_failure()
+            && !self.context.has_seen_violation()
+            && nodes.given_up().is_empty();
+        if is_intact && !self.ignores_interrupt && !restart::run(self)? {
+            return Ok(());
+        }
+
+        match policy.final_operations {
+            FinalOperations::None => {}
+            FinalOperations::Writes => operations::write(self)?,
+            FinalOperations::ReadsAndWrites => operations::read_and_write(self)?,
+            FinalOperations::ReadsAfter(wait) => settled::read(self, wait)?,
+        }
+        if policy.compares_replicas && nodes.given_up().is_empty() {
+            replicas::compare(self);
+        }
+        self.context.record_exits();
+        Ok(())
+    }
+
+    /// Heals the network, and starts the nodes that have exited, to read their data. Returns whether
+    /// the checks can continue.
+    fn heal(&self) -> Result<bool, Error> {
+        let RunContext { policy, nodes, proxy, recorder, .. } = self.context;
+        if self.context.check_aborted() {
+            return Ok(false);
+        }
+        proxy.heal();
+        // Otherwise a node has exited only just now, and the start below must record that.
+        if self.context.has_failure() {
+            if !policy.restarts_exited_nodes && !nodes.ended().is_empty() {
+                return Ok(false);
+            }
+            nodes.forget_ended();
+        }
+
+        let can_continue = self.start_all()?;
+        if can_continue {
+            recorder.note("all is healed");
+        }
+        Ok(can_continue)
+    }
+
+    /// Starts all nodes, and waits until they are ready. Returns whether the checks can continue.
+    fn start_all(&self) -> Result<bool, Error> {
+        // A node that was silent for the recovery timeout gets no second one.
+        let is_hopeless = |id, _: &str| self.is_cancelled() || self.was_silent(id);
+        match self.context.nodes.start_all_or_cancel(&is_hopeless) {
+            Ok(()) => return Ok(self.has_enough_nodes()),
+            Err(nodes::Error::Ended { .. }) => self.context.record_exits(),
+            Err(error @ nodes::Error::NotReady { id, .. }) => {
+                self.context
+                    .add_failure(Fact::NodeNotReady { node: id.0, error: error.to_string() });
+            }
+            Err(nodes::Error::Cancelled) => {}
+            Err(error) => return Err(error.into()),
+        }
+        Ok(false)
+    }
+
+    fn await_member_change(&self) {
+        let nodes = self.context.nodes;
+        let groups = nodes.system().groups().len() as u32;
+        let deadline = Instant::now() + TIMEOUT + CHANGE_TIME_PER_GROUP * groups;
+        while let Some(id) = nodes.changing()
+            && !self.is_cancelled()
+            && nodes.given_up().is_empty()
+        {
+            if Instant::now() >= deadline {
+                return self.context.add_failure(Fact::MemberChangeUnfinished { node: id.0 });
+            }
+            thread::sleep(POLL_INTERVAL);
+        }
+    }
+
+    /// Whether the system must work without the nodes that were given up.
+    fn has_enough_nodes(&self) -> bool {
+        let RunContext { profile, policy, nodes, .. } = self.context;
+        let given_up = nodes.given_up();
+        let has_client_node =
+            policy.client_nodes.iter().any(|node| !given_up.contains(&NodeId(*node)));
+        given_up.is_empty()
+            || (profile.survives_minority && nodes.has_quorum_left() && has_client_node)
+    }
+
+    fn was_silent(&self, id: NodeId) -> bool {
+        self.context
+            .facts
+            .any(|fact| matches!(fact, Fact::NodeSilent { node, .. } if *node == id.0))
+    }
+
+    /// Records the failure of a final operation, unless its tries were cut short.
+    fn add_failure(&self, fact: Fact) {
+        if !self.is_cancelled() {
+            self.context.add_failure(fact);
+        }
+    }
+
+    fn count_read(&self) {
+        self.reads.set(self.reads.get() + 1);
+    }
+
+    fn is_interrupted(&self) -> bool {
+        self.interrupts.received() && !self.ignores_interrupt
+    }
+
+    fn is_cancelled(&self) -> bool {
+        self.is_interrupted() || self.context.check_aborted() || !self.has_enough_nodes()
+    }
+}

@@ -1,0 +1,174 @@
+//! Performs a run in this process, from the start of the nodes to its record.
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
+
+use super::alarms::Alarms;
+use super::context::RunContext;
+use super::facts::Facts;
+use super::observer::Observer;
+use super::{FailedRun, disks, final_checks, load, seccomp};
+use crate::error::Error;
+use crate::interrupts::Interrupts;
+use crate::load::Recorder;
+use crate::nodes::Nodes;
+use crate::nodes::clocks::Library;
+use crate::nodes::subject::Site;
+use crate::plan::Policy;
+use crate::proxy::Proxy;
+use crate::records::{RunDir, Settings};
+use crate::stdio;
+use crate::verdict::record::{CheckerPart, Fact, RunRecord};
+
+/// How long a fault waits at most for a rare call to a disk.
+const CALL_TIMEOUT_MAX: Duration = Duration::from_secs(8);
+
+/// The same for a single node without a time limit, where the disk is all that there is to test.
+const CALL_TIMEOUT_ALONE: Duration = Duration::from_secs(20);
+
+/// Running nodes with their network. They end on drop.
+pub(crate) struct Cluster {
+    pub nodes: Nodes,
+    proxy: Proxy,
+}
+
+/// Starts the nodes, and runs the load and the final checks. `clocks`: sets the clocks of the nodes.
+/// `is_latest`: whether to link `latest` to `dir`.
+pub(super) fn perform(
+    settings: &mut Settings,
+    dir: &RunDir,
+    clocks: Option<Library>,
+    interrupts: &Interrupts,
+    is_latest: bool,
+) -> Result<(RunRecord, Cluster), FailedRun> {
+    let cluster = install(settings, dir, clocks, is_latest)?;
+    let nodes = &cluster.nodes;
+    let profile = settings.profile();
+    let policy = Policy::of(settings);
+    nodes.start_all_or_cancel(&|_, _| interrupts.received()).map_err(Error::Cluster)?;
+
+    let history = dir.history();
+    let recorder = Arc::new(Recorder::create(&history).map_err(Error::file(&history))?);
+    quorate_scheduler::guest::mark_origin();
+    let facts = Facts::new(recorder.clone());
+    let listener = facts.clone();
+    nodes.set_listener(Box::new(move |event| listener.add_node_event(event)));
+    let context = RunContext {
+        settings,
+        profile: &profile,
+        policy: &policy,
+        nodes,
+        proxy: &cluster.proxy,
+        recorder: &recorder,
+        facts: &facts,
+        history: &history,
+        sizes: &Arc::default(),
+        has_failure: &AtomicBool::new(false),
+    };
+
+    let mut record = RunRecord::default();
+    let tested = test(&context, dir, interrupts, &mut record);
+    complete_record(&context, &mut record);
+    if let Err(error) = tested {
+        record.add_at_end(Fact::CheckerFailed {
+            part: CheckerPart::Records,
+            error: error.to_string(),
+        });
+        return Err(FailedRun { error, record: Some(Box::new(record)) });
+    }
+    record.disks = disks::record(&context, dir);
+    Ok((record, cluster))
+}
+
+/// Creates the hosts, the disks and the files of the nodes, and stores the settings.
+fn install(
+    settings: &mut Settings,
+    dir: &RunDir,
+    clocks: Option<Library>,
+    is_latest: bool,
+) -> Result<Cluster, Error> {
+    let site = Site {
+        dir: dir.nodes(),
+        nodes: settings.nodes,
+        clients: settings.background_client() + 1,
+        has_disks: settings.has_disks(),
+        needs_sandbox: settings.needs_sandbox(),
+        seed: settings.seed,
+        workload: settings.workload.name.to_string(),
+    };
+    let installed = settings.subject().install(&site).map_err(Error::from);
+    if installed.as_ref().is_err_and(Error::is_refusal) {
+        // A refused run has left nothing to look at. If this fails, only an empty run remains.
+        let _ = dir.clone().remove();
+    } else if is_latest {
+        dir.make_latest(&settings.store).map_err(Error::io("the store"))?;
+    }
+    let (system, proxy) = installed?;
+
+    let nodes = <Nodes>::new(system, site.dir, clocks);
+    settings.system_version = nodes.system().version().map(String::from);
+    dir.write_settings(settings).map_err(Error::io("the store"))?;
+
+    seccomp::prepare(settings, &nodes);
+    for disk in nodes.ids().into_iter().filter_map(|id| nodes.disk(id)) {
+        disk.set_rules(settings.disk.unwrap_or_default());
+    }
+    let call_timeout = if settings.nodes == 1 && settings.ends_at_violation {
+        CALL_TIMEOUT_ALONE
+    } else {
+        Duration::from_millis(settings.nemesis_interval_ms).min(CALL_TIMEOUT_MAX)
+    };
+    nodes.aim(settings.aiming.clone(), call_timeout, settings.seed);
+    Ok(Cluster { nodes, proxy })
+}
+
+/// Runs the load and the final checks. Fails if the load cannot start, or its history is incomplete.
+/// Other failures of the checker are facts of the run.
+fn test(
+    context: &RunContext<'_>,
+    dir: &RunDir,
+    interrupts: &Interrupts,
+    record: &mut RunRecord,
+) -> Result<(), Error> {
+    let RunContext { policy, nodes, recorder, history, .. } = context;
+    let leaders_failed = Error::io("the record of leaders");
+    let observer = if policy.observes_leaders {
+        Some(Observer::start(nodes, recorder.started(), &dir.leaders()).map_err(&leaders_failed)?)
+    } else {
+        None
+    };
+
+    let mut alarms = Alarms::new(context);
+    record.load = load::run(context, interrupts, &mut alarms)?;
+    if !nodes.is_frozen() && !recorder.has_failed() {
+        record.final_reads = final_checks::run(context, interrupts);
+    }
+    context.check_aborted();
+    alarms.search(context);
+
+    if let Some(Err(error)) = observer.map(Observer::finish) {
+        // Only the report needs this record.
+        stdio::print_error(format_args!("checker: {}", leaders_failed(error)));
+    }
+    recorder.finish().map_err(Error::file(history))
+}
+
+/// Adds the facts and the totals at the end of a run.
+fn complete_record(context: &RunContext<'_>, record: &mut RunRecord) {
+    let RunContext { nodes, recorder, facts, .. } = context;
+    seccomp::record_inexact_faults(context);
+    if context.has_unreliable_client() {
+        facts.add_at(0, Fact::ClientUnreliable);
+    }
+
+    record.started_at = Some(recorder.started_at());
+    record.ended_ns = recorder.now_ns();
+    record.events = facts.events();
+    record.totals = recorder.totals();
+    record.ok = recorder.totals().ok;
+    record.last_error = recorder.last_error();
+    record.client_mistakes = nodes.system().client_mistakes();
+    record.lost_by_clients = nodes.system().operations_lost_by_clients();
+    record.messages = nodes.system().messages();
+}

@@ -1,0 +1,110 @@
+//! Watches the load: shows its progress, and notices exits of nodes, alarms and violations.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use super::alarms::Alarms;
+use super::context::RunContext;
+use super::early::EarlyCheck;
+use super::overload::Overload;
+use crate::interrupts::Interrupts;
+use crate::output::{StatusLine, load_state};
+use crate::stdio;
+use crate::verdict::record::Fact;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+const ALARM_INTERVAL: Duration = Duration::from_millis(500);
+
+/// Interval at which the state of a run is printed if there is no terminal.
+const PRINT_INTERVAL: Duration = Duration::from_secs(60);
+
+/// Returns when the load is over, or must end.
+pub(super) fn watch(
+    context: &RunContext<'_>,
+    interrupts: &Interrupts,
+    is_over: &AtomicBool,
+    alarms: &mut Alarms,
+) {
+    let RunContext { settings, nodes, recorder, facts, .. } = context;
+    let line = StatusLine::new(settings.time_limit());
+    let mut early_check = EarlyCheck::new(context.history.to_path_buf(), settings.checking());
+    let mut overload = Overload::default();
+    let mut violation: Option<String> = None;
+    let started = Instant::now();
+    let mut printed = started;
+    let mut searched = started;
+
+    while !is_over.load(Ordering::Acquire) && !interrupts.received() && !must_end(context) {
+        let state = || load_state(recorder, violation.as_deref());
+        line.show(started.elapsed(), state);
+        if !line.is_seen()
+            && settings.deterministic.is_none()
+            && printed.elapsed() >= PRINT_INTERVAL
+        {
+            printed = Instant::now();
+            stdio::print_error(format_args!("{} s · {}", started.elapsed().as_secs(), state()));
+        }
+
+        overload.sample();
+        nodes.watch_starts();
+        if searched.elapsed() >= ALARM_INTERVAL {
+            searched = Instant::now();
+            alarms.search(context);
+        }
+        thread::sleep(POLL_INTERVAL);
+
+        if violation.is_none()
+            && let Some(sentence) = early_check.poll(recorder)
+            && !context.has_unreliable_client()
+        {
+            report_violation(context, &line, &sentence);
+            violation = Some(sentence);
+        }
+    }
+
+    line.clear();
+    context.record_exits();
+    let processors = thread::available_parallelism().map_or(1, usize::from);
+    if let Some(sentence) = overload.sentence(processors) {
+        facts.add(Fact::MachineOverloaded { sentence });
+    }
+}
+
+fn must_end(context: &RunContext<'_>) -> bool {
+    let RunContext { settings, nodes, recorder, .. } = context;
+    // An active fault may still reveal more, such as the loss of the writes that a read missed.
+    let has_shown_enough = settings.ends_at_violation
+        && context.has_seen_violation()
+        && recorder.active_faults().is_empty();
+    has_shown_enough
+        || context.check_aborted()
+        || context.has_failure()
+        || nodes.is_frozen()
+        || !nodes.ended().is_empty()
+        || !nodes.given_up().is_empty()
+        || recorder.has_failed()
+}
+
+/// Reports the first violation, and freezes the nodes if the user wants to inspect them.
+fn report_violation(context: &RunContext<'_>, line: &StatusLine, sentence: &str) {
+    context.facts.add(Fact::ViolationSeen);
+    if context.settings.stop_at_first {
+        context.nodes.freeze();
+        context.facts.add(Fact::NodesFrozen);
+        context.recorder.note("all nodes are frozen");
+        line.clear();
+    }
+
+    // The verdict of a deterministic run follows at once.
+    if context.settings.deterministic.is_some() {
+        return;
+    }
+    if context.settings.stop_at_first {
+        stdio::print_error(format_args!("checker: invalid, nodes are frozen: {sentence}"));
+    } else if !line.is_seen() {
+        let next =
+            if context.settings.ends_at_violation { "the load ends" } else { "the run continues" };
+        stdio::print_error(format_args!("checker: invalid, {next}: {sentence}"));
+    }
+}

@@ -1,0 +1,290 @@
+//! The waits of the main thread during the load. While it waits, it supervises the nodes, and records
+//! outages that last although no fault is active. A later fault could cure these, and so hide them.
+
+use std::cell::{Cell, OnceCell};
+use std::io;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+use quorate_client::wire::NodeId;
+
+use super::context::RunContext;
+use crate::load::{self, Outage};
+use crate::nodes::{self, Health};
+use crate::verdict::coverage::absent_function;
+use crate::verdict::record::Fact;
+use crate::workloads::Origin;
+
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// The intervals of supervision in a run with simulated disks, and in one without.
+const SUPERVISION_WITH_DISKS: Duration = Duration::from_millis(200);
+const SUPERVISION: Duration = Duration::from_secs(1);
+
+/// The time that a node gets to serve after a failure of its disk, in addition to the failover.
+const DISK_GRACE: Duration = Duration::from_secs(2);
+
+const PROBE_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Much longer than the timeouts of the load, so that a slow node does not count as a silent one.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// Fewer failures do not show an outage, and fewer successes do not show that writes work.
+const OPERATIONS_MIN: u64 = 3;
+
+pub(super) struct Recovery<'a> {
+    context: &'a RunContext<'a>,
+    is_over: &'a AtomicBool,
+    /// False once a node has served although its test of readiness kept failing.
+    trusts_readiness: Cell<bool>,
+    /// The failure of a restart. It ends the load.
+    error: OnceCell<String>,
+}
+
+/// A part of the system that must work while no fault is active.
+#[derive(Clone, Copy)]
+enum Part {
+    Node(NodeId),
+    Writes,
+}
+
+impl<'a> Recovery<'a> {
+    pub fn new(context: &'a RunContext<'a>, is_over: &'a AtomicBool) -> Recovery<'a> {
+        Recovery { context, is_over, trusts_readiness: Cell::new(true), error: OnceCell::new() }
+    }
+
+    /// Fails if a node could not be restarted.
+    pub fn result(&self) -> io::Result<()> {
+        self.error.get().map_or(Ok(()), |error| Err(io::Error::other(error.clone())))
+    }
+
+    /// Waits until `time`. Returns `false` if the load ends first.
+    pub fn sleep_until(&self, time: Instant) -> bool {
+        let interval =
+            if self.context.settings.has_disks() { SUPERVISION_WITH_DISKS } else { SUPERVISION };
+        loop {
+            self.supervise();
+            let next = time.min(Instant::now() + interval);
+            if self.is_over() || !load::wait_until(next, self.is_over) {
+                return false;
+            }
+            if next == time {
+                return true;
+            }
+        }
+    }
+
+    /// Checks a condition at each `interval`. Returns whether it held within `timeout` and the load.
+    pub fn wait_for(
+        &self,
+        timeout: Duration,
+        interval: Duration,
+        mut holds: impl FnMut() -> bool,
+    ) -> bool {
+        let deadline = Instant::now() + timeout;
+        while !holds() {
+            if Instant::now() >= deadline || !self.sleep_until(Instant::now() + interval) {
+                return false;
+            }
+        }
+        !self.is_over()
+    }
+
+    /// Waits until the system has recovered from all faults so far. Returns whether the next fault may
+    /// start. `were_nodes_blocked`: whether a fault has blocked a node or a link since the last call.
+    pub fn await_recovery(&self, were_nodes_blocked: bool) -> bool {
+        let RunContext { policy, nodes, .. } = self.context;
+        // A change may need all other nodes, so further faults could block it forever. The final
+        // checks report a change that does not end.
+        if !self.wait_for(policy.recovery_timeout, POLL_INTERVAL, || nodes.changing().is_none()) {
+            return false;
+        }
+        if were_nodes_blocked && self.trusts_readiness.get() {
+            self.await_readiness();
+        }
+        self.await_end_of_outages();
+        let has_recovered = self.await_each_function();
+        // A node that has served must not take its disk failure into the next fault.
+        self.supervise();
+        has_recovered
+    }
+
+    /// Waits until each present outage has ended, or is recorded as a failure.
+    pub fn await_end_of_outages(&self) {
+        let started_ns = self.context.recorder.now_ns();
+        let mut probed = Instant::now();
+        loop {
+            let mut outages = self.outages();
+            outages.retain(|(_, outage)| outage.since_ns <= started_ns);
+            if outages.is_empty() {
+                return;
+            }
+
+            // The clients of the load may have left a node, so they would not see it recover.
+            let is_late = self.is_overdue(started_ns);
+            if is_late || probed.elapsed() >= PROBE_INTERVAL {
+                outages.retain(|(part, outage)| self.is_confirmed(*part, outage));
+                probed = Instant::now();
+            }
+            if is_late {
+                let Some((part, outage)) = outages.into_iter().next() else { return };
+                self.report(part, outage.last_error);
+            }
+            if !self.sleep_until(Instant::now() + POLL_INTERVAL) {
+                return;
+            }
+        }
+    }
+
+    fn await_readiness(&self) {
+        let RunContext { nodes, recorder, .. } = self.context;
+        let started_ns = recorder.now_ns();
+        for id in nodes.ids() {
+            while let Some(error) = nodes.why_not_ready(id) {
+                if self.is_overdue(started_ns) {
+                    let service = recorder.availability().nodes.remove(&id.0).unwrap_or_default();
+                    if service.served_ns > Some(started_ns) {
+                        self.trusts_readiness.set(false);
+                        return;
+                    }
+                    self.report(Part::Node(id), error);
+                }
+                if !self.sleep_until(Instant::now() + POLL_INTERVAL) {
+                    return;
+                }
+            }
+        }
+    }
+
+    fn await_each_function(&self) -> bool {
+        let RunContext { policy, recorder, facts, .. } = self.context;
+        let before = recorder.totals().ok;
+        let absent = || absent_function(policy, &before, &recorder.totals().ok);
+        self.wait_for(policy.recovery_timeout, POLL_INTERVAL, || absent().is_none());
+        if self.is_over() {
+            return false;
+        }
+        let Some(function) = absent() else { return true };
+        facts.add(Fact::FunctionStalled { function: function.to_string() });
+        false
+    }
+
+    fn supervise(&self) {
+        let RunContext { settings, nodes, recorder, .. } = self.context;
+        if settings.has_disks() {
+            self.end_load_on_error(nodes.supervise(Some(&self.health())));
+        }
+
+        let (_, Some(calm_since)) = recorder.latest() else { return };
+        let calm_ns = (calm_since - recorder.started()).as_nanos() as u64;
+        if self.is_over() || !self.is_overdue(calm_ns) {
+            return;
+        }
+        for (part, outage) in self.outages() {
+            if self.is_overdue(outage.since_ns) && self.is_confirmed(part, &outage) {
+                return self.report(part, outage.last_error);
+            }
+        }
+    }
+
+    fn health(&self) -> Health {
+        let RunContext { policy, recorder, .. } = self.context;
+        let (written, calm_since) = recorder.latest();
+        let served = recorder.availability().nodes.into_iter().filter_map(|(node, service)| {
+            Some((NodeId(node), recorder.started() + Duration::from_nanos(service.served_ns?)))
+        });
+        Health {
+            calm_since,
+            written,
+            served: served.collect(),
+            grace: DISK_GRACE + policy.failover,
+        }
+    }
+
+    /// The parts that should work, but whose latest operation has failed.
+    fn outages(&self) -> Vec<(Part, Outage)> {
+        let RunContext { policy, nodes, recorder, .. } = self.context;
+        let availability = recorder.availability();
+        let mut outages = Vec::new();
+        for (&node, service) in &availability.nodes {
+            if let Some(outage) = &service.outage
+                && policy.must_serve(node, &availability)
+                && nodes.changing() != Some(NodeId(node))
+            {
+                outages.push((Part::Node(NodeId(node)), outage.clone()));
+            }
+        }
+        if let Some(outage) = availability.writes.outage
+            && availability.writes.served >= OPERATIONS_MIN
+            && policy.reaches_any_leader
+        {
+            outages.push((Part::Writes, outage));
+        }
+        outages
+    }
+
+    /// Whether the recovery timeout has passed since `since_ns`, and since the supervisor last
+    /// restarted a node.
+    fn is_overdue(&self, since_ns: u64) -> bool {
+        let RunContext { policy, recorder, facts, .. } = self.context;
+        let restarted_ns = facts.latest_ns(|fact| {
+            matches!(fact, Fact::NodeExited { .. } | Fact::NodeUnresponsive { .. })
+        });
+        let waited_ns = recorder.now_ns() - since_ns.max(restarted_ns.unwrap_or(0));
+        Duration::from_nanos(waited_ns) >= policy.recovery_timeout
+    }
+
+    /// Whether an outage still lasts. Ends that of a node which answers a probe.
+    fn is_confirmed(&self, part: Part, outage: &Outage) -> bool {
+        match part {
+            Part::Node(id) if !self.context.policy.pins_all_clients => {
+                let serves = self.probe(id);
+                if serves {
+                    self.context.recorder.end_outage(id);
+                }
+                !serves
+            }
+            Part::Node(_) | Part::Writes => outage.calm_failures >= OPERATIONS_MIN,
+        }
+    }
+
+    /// Whether a node answers a read of a key of the load. The read is not recorded.
+    fn probe(&self, id: NodeId) -> bool {
+        let read = self.context.settings.workload.final_read.map(|read| read(0));
+        // The final read of a queue would empty it.
+        let Some(read) = read.filter(|read| read.function.origin != Origin::Final) else {
+            return self.context.nodes.is_ready(id);
+        };
+        match self.context.extra_client(id, true, PROBE_TIMEOUT) {
+            Ok(mut client) => client.perform(0, &read).is_ok(),
+            Err(_) => self.context.nodes.is_ready(id),
+        }
+    }
+
+    /// Records an overdue outage. But a process that has met a disk failure may stop serving, and
+    /// other nodes may depend on it, so such processes are restarted first.
+    fn report(&self, part: Part, error: String) {
+        let nodes = self.context.nodes;
+        if self.is_over() || nodes.is_frozen() {
+            return;
+        }
+        if let Some(id) = nodes.ids().into_iter().find(|id| nodes.has_met_disk_failure(*id)) {
+            return self.end_load_on_error(nodes.restart_after_disk_failure(id).map(drop));
+        }
+        self.context.add_failure(match part {
+            Part::Node(id) => Fact::NodeSilent { node: id.0, error, log_tail: nodes.log_tail(id) },
+            Part::Writes => Fact::WritesStalled { error },
+        });
+    }
+
+    fn end_load_on_error(&self, restarted: Result<(), nodes::Error>) {
+        if let Err(error) = restarted {
+            self.error.get_or_init(|| error.to_string());
+            self.is_over.store(true, Ordering::Release);
+        }
+    }
+
+    fn is_over(&self) -> bool {
+        self.is_over.load(Ordering::Relaxed) || self.context.has_failure()
+    }
+}

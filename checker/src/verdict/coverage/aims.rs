@@ -1,0 +1,100 @@
+//! A system must accept a write during each aim of a fault that it claims to survive. In a sum over
+//! a kind, the kill of a follower would make up for that of a leader which is never replaced.
+
+use super::{Gap, OK_MIN, QUORUM_NS_MIN, Remedy};
+use crate::faults::kinds::kill::{KILL, POWER_LOSS};
+use crate::faults::kinds::{partition::PARTITION, pause::PAUSE};
+use crate::faults::{FaultRequest, Idle, Kind};
+use crate::plan::Policy;
+use crate::verdict::record::{InjectedFault, LoadRecord};
+use crate::verdict::rules::AIM_UNTESTED;
+
+/// Whether faults of this kind take their nodes away completely, so that others must take over.
+pub(crate) fn needs_failover(kind: Kind) -> bool {
+    [KILL, PAUSE, PARTITION, POWER_LOSS].contains(&kind)
+}
+
+pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
+    // The workload has no writes, or another rule reports that none succeeds.
+    if load.availability.writes.served == 0 {
+        return Vec::new();
+    }
+    let claimed: Vec<&InjectedFault> =
+        load.faults.iter().filter(|fault| is_claimed(fault, policy)).collect();
+    let survived: Vec<&InjectedFault> =
+        claimed.iter().copied().filter(|fault| is_survived(fault)).collect();
+
+    let mut gaps: Vec<Gap> = Vec::new();
+    for fault in claimed {
+        let request = request_of(fault);
+        let node = suspected_node(fault, policy);
+        let is_made_up_for = survived.iter().any(|other| match node {
+            Some(node) => other.fault.kind() == request.kind && other.minority.contains(&node),
+            None => request_of(other) == request,
+        });
+        let remedy = Remedy::TestAim(request, node);
+        if is_made_up_for || gaps.iter().any(|gap| gap.remedy == remedy) {
+            continue;
+        }
+        let reason = match node {
+            Some(node) => {
+                format!("no write succeeded in time during {} faults of n{node}", request.kind)
+            }
+            None => format!("no write succeeded in time during {request} faults"),
+        };
+        gaps.push(Gap { rule: AIM_UNTESTED, reason, remedy });
+    }
+    gaps
+}
+
+/// The index of a fault that left a quorum for the whole recovery timeout, but let no write succeed.
+pub(crate) fn fault_without_failover(policy: &Policy, load: &LoadRecord) -> Option<usize> {
+    // An overlapping fault, such as heavy packet loss, may be the cause.
+    let is_alone = |fault: &InjectedFault| {
+        let overlapping = load.faults.iter().filter(|other| {
+            other.record.started < fault.held_until_ns
+                && other.record.healed.is_none_or(|healed| healed > fault.record.started)
+        });
+        overlapping.count() == 1
+    };
+    load.faults.iter().position(|fault| {
+        needs_failover(fault.fault.kind())
+            && is_claimed(fault, policy)
+            && u128::from(fault.record.quorum_ns) >= policy.recovery_timeout.as_nanos()
+            && fault.writes.first_ok_ns.is_none_or(|time_ns| time_ns > fault.held_until_ns)
+            && fault.writes.failed >= OK_MIN
+            && load.availability.writes.served >= OK_MIN
+            && is_alone(fault)
+    })
+}
+
+fn request_of(fault: &InjectedFault) -> FaultRequest {
+    FaultRequest { kind: fault.fault.kind(), aim: fault.fault.aim() }
+}
+
+/// Whether a fault has hit its aim, and the system claims to accept writes during it.
+fn is_claimed(fault: &InjectedFault, policy: &Policy) -> bool {
+    let request = request_of(fault);
+    let has_effect = fault.record.affected > 0 || request.kind.idle == Idle::Lossless;
+    let has_hit_aim = fault.found_leader || !request.names_leader();
+    let leaves_client_node = policy.client_nodes.iter().any(|node| !fault.minority.contains(node));
+    policy.load.survivable.contains(&request) && has_effect && has_hit_aim && leaves_client_node
+}
+
+fn is_survived(fault: &InjectedFault) -> bool {
+    let due_ns = fault.write_due_ns.min(fault.held_until_ns);
+    fault.writes.first_ok_ns.is_some_and(|time_ns| time_ns <= due_ns)
+}
+
+/// The node that a fault of a random node has hit, if the system may depend on that very node: it may
+/// be an unknown leader, or the fault has lasted long enough for a write.
+fn suspected_node(fault: &InjectedFault, policy: &Policy) -> Option<u16> {
+    let kind = fault.fault.kind();
+    let is_random = FaultRequest::of_one_node(kind, false).is_met_by(&fault.fault);
+    let is_suspect = !policy.load.finds_leader || fault.record.quorum_ns >= QUORUM_NS_MIN;
+    if needs_failover(kind) && is_random && is_suspect {
+        fault.minority.first().copied()
+    } else {
+        None
+    }
+}

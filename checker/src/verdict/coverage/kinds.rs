@@ -1,0 +1,199 @@
+//! Each requested kind of fault must have an effect, with successes before, during and after it.
+
+use std::collections::BTreeSet;
+
+use super::{Gap, OK_MIN, QUORUM_NS_MIN, Remedy, shortage};
+use crate::faults::kinds::{links, partition::PARTITION};
+use crate::faults::{FaultRequest, Idle, Kind};
+use crate::load::Tally;
+use crate::plan::Policy;
+use crate::verdict::record::{InjectedFault, LoadRecord};
+use crate::verdict::rules::{FAULT_MISSING, KIND_UNTESTED};
+
+/// After this many faults without an effect, a run repeats none of an unnamed kind that may be
+/// [`Idle::Unused`]. If no fault of that kind had an effect, it is left out.
+const IDLE_MAX: usize = 3;
+
+/// The kinds that affect only messages.
+const OF_LINKS: [Kind; 5] =
+    [PARTITION, links::LOSS, links::DELAY, links::DUPLICATE, links::REORDER];
+
+/// `has_successes`: whether the whole load has enough successes of each function.
+pub(super) fn gaps(policy: &Policy, load: &LoadRecord, has_successes: bool) -> Vec<Gap> {
+    let mut gaps = Vec::new();
+    if policy.load.wants_faults && policy.load.requests.is_empty() {
+        let reason = String::from("no fault was injected: the schedule is empty");
+        gaps.push(Gap { rule: FAULT_MISSING, reason, remedy: Remedy::None });
+    }
+
+    let left_out = left_out(policy, load);
+    let is_required = |kind: Kind| left_out.iter().all(|(other, _)| *other != kind);
+    let mut idle = idle_faults(policy, load);
+    idle.retain(|injected| is_required(injected.fault.kind()));
+
+    for &(request, allows_operations) in &policy.load.requests {
+        let meets_request = |injected: &InjectedFault| request.is_met_by(&injected.fault);
+        let is_idle = idle.iter().any(|injected| meets_request(injected));
+        let had_effect =
+            load.faults.iter().any(|injected| meets_request(injected) && has_effect(injected));
+        if !is_required(request.kind) || (is_idle && !had_effect) {
+            continue;
+        }
+        if effective_faults(request, load).next().is_none() {
+            let reason = format!("no {request} fault was injected");
+            gaps.push(Gap { rule: FAULT_MISSING, reason, remedy: Remedy::Inject(request) });
+        } else if has_successes {
+            let around = no_success_around(request, policy, load);
+            gaps.extend(
+                around.or_else(|| few_successes_during(request, allows_operations, policy, load)),
+            );
+        }
+    }
+
+    for injected in idle {
+        let reason = format!("a fault had no effect: {}", injected.record.what);
+        gaps.push(Gap {
+            rule: FAULT_MISSING,
+            reason,
+            remedy: Remedy::Repeat(injected.fault.repetition()),
+        });
+    }
+    if gaps.is_empty() {
+        gaps.extend(missed_leader(policy, load));
+    }
+    gaps
+}
+
+/// Returns the kinds that are left out because they cannot affect the system, with the reasons.
+pub(crate) fn left_out(policy: &Policy, load: &LoadRecord) -> Vec<(Kind, &'static str)> {
+    let mut left_out = Vec::new();
+    for &kind in &policy.load.unnamed {
+        if let Idle::Unused(why) = kind.idle
+            && of_kind(kind, load).count() >= IDLE_MAX
+            && !of_kind(kind, load).any(has_effect)
+        {
+            left_out.push((kind, why));
+        }
+    }
+
+    if policy.load.may_need_no_peers && load.are_links_unused {
+        let kinds: BTreeSet<Kind> =
+            load.faults.iter().map(|injected| injected.fault.kind()).collect();
+        for kind in kinds.into_iter().filter(|kind| OF_LINKS.contains(kind)) {
+            left_out
+                .push((kind, "no node has sent a message to another node, so they have no effect"));
+        }
+    }
+    left_out
+}
+
+/// Names a function that did not succeed between two counts.
+pub(crate) fn absent_function(policy: &Policy, from: &Tally, to: &Tally) -> Option<&'static str> {
+    policy.load.functions.iter().copied().find(|function| to.of(function) == from.of(function))
+}
+
+/// Returns a gap unless each function succeeded before and after one fault of `request`.
+fn no_success_around(request: FaultRequest, policy: &Policy, load: &LoadRecord) -> Option<Gap> {
+    let absent_before = |injected: &InjectedFault| {
+        absent_function(policy, &Tally::default(), &injected.ok_at_start)
+    };
+    let Some(first) =
+        effective_faults(request, load).find(|injected| absent_before(injected).is_none())
+    else {
+        let function = absent_before(effective_faults(request, load).last()?)?;
+        let reason = format!("no {function} operation succeeded before the {request} faults");
+        return Some(Gap { rule: KIND_UNTESTED, reason, remedy: Remedy::Inject(request) });
+    };
+
+    let function = absent_function(policy, first.ok_at_end.as_ref().unwrap_or(&load.ok), &load.ok)?;
+    let reason = format!("no {function} operation succeeded after the {request} faults");
+    Some(Gap { rule: KIND_UNTESTED, reason, remedy: Remedy::Wait })
+}
+
+/// Returns a gap if too few operations succeeded during all faults of the kind of `request`.
+fn few_successes_during(
+    request: FaultRequest,
+    allows_operations: bool,
+    policy: &Policy,
+    load: &LoadRecord,
+) -> Option<Gap> {
+    let mut ok = Tally::default();
+    let mut quorum_ns = 0;
+    for injected in of_kind(request.kind, load) {
+        ok.add(injected.ok_during.iter());
+        // Until there is a new leader, a quorum does not help.
+        quorum_ns += injected.record.quorum_ns.saturating_sub(policy.failover.as_nanos() as u64);
+    }
+
+    // Of several requests of one kind, those that leave a quorum are responsible.
+    let is_other_responsible =
+        policy.load.requests.iter().any(|(other, allows)| other.kind == request.kind && *allows);
+    let had_time = quorum_ns >= QUORUM_NS_MIN && !is_other_responsible;
+    if !allows_operations && !had_time {
+        return None;
+    }
+    let shortage = shortage(&policy.load.functions, &ok, OK_MIN)?;
+    let reason = format!("{shortage} during {} faults", request.kind);
+    Some(Gap { rule: KIND_UNTESTED, reason, remedy: Remedy::InjectLong(request) })
+}
+
+/// Returns the faults without an effect, except those that were made up for. Of equal faults, only
+/// the last one is returned.
+fn idle_faults<'a>(policy: &Policy, load: &'a LoadRecord) -> Vec<&'a InjectedFault> {
+    let mut idle = Vec::new();
+    for (index, injected) in load.faults.iter().enumerate() {
+        if has_effect(injected) {
+            continue;
+        }
+        let kind = injected.fault.kind();
+        let may_be_idle = match kind.idle {
+            Idle::Skipped | Idle::Lossless => true,
+            Idle::Unused(_) if policy.load.unnamed.contains(&kind) => {
+                of_kind(kind, load).filter(|other| !has_effect(other)).count() >= IDLE_MAX
+            }
+            _ => false,
+        };
+        let is_made_up_for = may_be_idle && of_kind(kind, load).any(has_effect);
+        let repetition = injected.fault.repetition();
+        let is_repeated =
+            load.faults[index + 1..].iter().any(|later| later.fault.repetition() == repetition);
+        if !is_made_up_for && !is_repeated {
+            idle.push(injected);
+        }
+    }
+    idle
+}
+
+/// Returns a gap if faults were aimed at the leader, but none affected it. A slow machine may have
+/// had no leader at that time, and a change of members is skipped during another one.
+fn missed_leader(policy: &Policy, load: &LoadRecord) -> Option<Gap> {
+    let has_hit_leader = |injected: &InjectedFault| {
+        injected.found_leader
+            && (has_effect(injected) || injected.fault.kind().idle == Idle::Lossless)
+    };
+    if !policy.load.finds_leader || load.faults.iter().any(has_hit_leader) {
+        return None;
+    }
+    let aimed = load.faults.iter().rfind(|injected| injected.fault.wants_leader())?;
+    let reason = String::from("no fault affected a leader, although some were aimed at it");
+    Some(Gap { rule: FAULT_MISSING, reason, remedy: Remedy::Repeat(aimed.fault.repetition()) })
+}
+
+/// The faults that met `request` and had an effect.
+fn effective_faults(
+    request: FaultRequest,
+    load: &LoadRecord,
+) -> impl Iterator<Item = &InjectedFault> {
+    load.faults.iter().filter(move |injected| {
+        let has_hit_aim = injected.found_leader || !request.names_leader();
+        request.is_met_by(&injected.fault) && has_hit_aim && has_effect(injected)
+    })
+}
+
+fn of_kind(kind: Kind, load: &LoadRecord) -> impl Iterator<Item = &InjectedFault> {
+    load.faults.iter().filter(move |injected| injected.fault.kind() == kind)
+}
+
+fn has_effect(injected: &InjectedFault) -> bool {
+    injected.record.affected > 0
+}

@@ -1,0 +1,156 @@
+//! The minimum coverage of a valid run, and what a run still lacks of it. The load continues until
+//! it lacks nothing; a gap that remains makes the run vacuous.
+
+use quorate_terminal::counted;
+
+use super::record::{Fact, LoadRecord, RunRecord};
+use super::rules::{FEW_SUCCESSES, FINAL_CHECK_MISSING, NO_OVERLAP, Rule, UNWRITTEN_KEY};
+use crate::faults::{Fault, FaultRequest};
+use crate::load::Tally;
+use crate::plan::Policy;
+use crate::workloads::key_name;
+
+mod aims;
+mod kinds;
+
+pub(super) use aims::fault_without_failover;
+pub(crate) use aims::needs_failover;
+pub(crate) use kinds::{absent_function, left_out};
+
+/// The least number of successes of each function, and of operations that overlap.
+const OK_MIN: u64 = 5;
+
+/// A load of fixed length may have this many mismatches of a function without a success. In
+/// Maelstrom's `lin-kv`, one compare-and-set in five finds its value, so 40 fail in 1 of 7,500 runs.
+const MISMATCHES_MAX: u64 = 40;
+
+/// A load of fixed length with fewer answered operations may have had no burst.
+const ANSWERED_FOR_OVERLAP: u64 = 50;
+
+/// The time with a quorum that suffices for some elections and some operations.
+const QUORUM_NS_MIN: u64 = 1_000_000_000;
+
+/// Something that a run lacks.
+#[derive(Clone, Debug)]
+pub(crate) struct Gap {
+    pub rule: Rule,
+    pub reason: String,
+    pub remedy: Remedy,
+}
+
+/// What a load must do to close a [`Gap`].
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Remedy {
+    /// Continue without faults.
+    Wait,
+    /// Inject a fault for this request.
+    Inject(FaultRequest),
+    /// Inject a fault for this request that leaves a quorum, and time for operations.
+    InjectLong(FaultRequest),
+    /// As `InjectLong`, with exactly this aim, and at this node if there is one.
+    TestAim(FaultRequest, Option<u16>),
+    /// Inject this fault again.
+    Repeat(Fault),
+    /// Only another run helps.
+    None,
+}
+
+/// Returns all that a finished run lacks.
+pub(super) fn gaps(policy: &Policy, record: &RunRecord) -> Vec<Gap> {
+    let mut gaps = load_gaps(policy, &record.load);
+    gaps.extend(missing_final_checks(policy, record));
+    gaps
+}
+
+/// Returns what a load lacks, in the order in which the gaps are best closed.
+pub(crate) fn load_gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
+    let mut gaps = Vec::from_iter(few_successes(policy, load));
+    // If too few operations succeed at all, that explains every other shortage.
+    let has_successes = gaps.is_empty();
+    if !policy.has_fixed_length {
+        if has_successes {
+            gaps.extend(aims::gaps(policy, load));
+        }
+        gaps.extend(kinds::gaps(policy, load, has_successes));
+    }
+    if has_successes {
+        gaps.extend(no_overlap(policy, load));
+    }
+    gaps.extend(unwritten_keys(policy, load));
+    gaps
+}
+
+fn few_successes(policy: &Policy, load: &LoadRecord) -> Option<Gap> {
+    let mut functions = policy.load.functions.clone();
+    let mut least = OK_MIN;
+    if policy.has_fixed_length {
+        functions.retain(|function| !was_only_unlucky(function, policy, load));
+        least = 1;
+    }
+    let reason = shortage(&functions, &load.ok, least)?;
+    Some(Gap { rule: FEW_SUCCESSES, reason, remedy: Remedy::Wait })
+}
+
+/// Whether a conditional function was tried too seldom to find its value.
+fn was_only_unlucky(function: &'static str, policy: &Policy, load: &LoadRecord) -> bool {
+    let failures = load.availability.failures.get(function);
+    policy.load.conditional_functions.contains(&function)
+        && failures.is_none_or(|failures| (1..=MISMATCHES_MAX).contains(&failures.mismatches))
+}
+
+/// Names a function that has succeeded fewer than `least` times.
+fn shortage(functions: &[&str], ok: &Tally, least: u64) -> Option<String> {
+    let function = functions.iter().find(|function| ok.of(function) < least)?;
+    Some(format!("only {} succeeded", counted(ok.of(function), &format!("{function} operation"))))
+}
+
+fn no_overlap(policy: &Policy, load: &LoadRecord) -> Option<Gap> {
+    let overlapping = load.availability.overlapping;
+    let answered = load.availability.answered;
+    let is_enough = if policy.has_fixed_length {
+        overlapping > 0 || answered < ANSWERED_FOR_OVERLAP
+    } else {
+        overlapping >= OK_MIN
+    };
+    if is_enough || !policy.load.needs_overlap {
+        return None;
+    }
+    let reason = format!(
+        "only {overlapping} of {} overlapped another, so no race could show: raise --rate or --concurrency",
+        counted(answered, "operation")
+    );
+    Some(Gap { rule: NO_OVERLAP, reason, remedy: Remedy::Wait })
+}
+
+/// No read could show a lost write at a key that was never written.
+fn unwritten_keys(policy: &Policy, load: &LoadRecord) -> Option<Gap> {
+    if !policy.load.needs_all_keys {
+        return None;
+    }
+    let name = key_name(*load.unwritten_keys.first()?);
+    let keys = counted(load.unwritten_keys.len() as u64, "key");
+    let reason =
+        format!("no write succeeded on {keys}, such as {name}: allow more time, or fewer --keys");
+    let remedy = if policy.load.awaits_all_keys { Remedy::Wait } else { Remedy::None };
+    Some(Gap { rule: UNWRITTEN_KEY, reason, remedy })
+}
+
+fn missing_final_checks(policy: &Policy, record: &RunRecord) -> Option<Gap> {
+    let unread: Vec<String> = (policy.client_nodes.iter())
+        .filter(|&&node| !record.has(&Fact::FinalReadsDone { node }))
+        .map(|node| format!("n{node}"))
+        .collect();
+    let reason = if policy.final_operations.has_reads() && !unread.is_empty() {
+        format!(
+            "the final reads of {} are missing, so a lost write would not show",
+            unread.join(" ")
+        )
+    } else if policy.final_operations.has_writes() && !record.has(&Fact::FinalWritesDone) {
+        String::from("the final writes are missing")
+    } else if policy.compares_replicas && !record.has(&Fact::ReplicasCompared) {
+        String::from("replicas were not compared: a node reports no digest of its state")
+    } else {
+        return None;
+    };
+    Some(Gap { rule: FINAL_CHECK_MISSING, reason, remedy: Remedy::None })
+}

@@ -1,0 +1,123 @@
+//! The one function that decides the verdict of a run.
+
+use std::cmp::Reverse;
+
+use super::Verdict;
+use super::coverage::{self, Gap};
+use super::record::{Fact, RunRecord};
+use super::rules::{self, Rule};
+use super::waivers::{self, UsedWaiver};
+use crate::plan::Policy;
+
+/// The result of checking the history of a run.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct HistoryVerdict {
+    pub verdict: Verdict,
+    /// When its first violation shows, if that is known.
+    pub violation_ns: Option<u64>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct Outcome {
+    /// The worst verdict of the findings; valid if none has one.
+    pub verdict: Verdict,
+    /// The worst first.
+    pub findings: Vec<Finding>,
+}
+
+/// A rule that a run has broken.
+#[derive(Clone, Debug)]
+pub(crate) struct Finding {
+    pub rule: Rule,
+    pub time_ns: u64,
+    pub evidence: Evidence,
+    pub waiver: Option<UsedWaiver>,
+}
+
+/// The part of a run that breaks a rule.
+#[derive(Clone, Debug)]
+pub(crate) enum Evidence {
+    History,
+    Fact(Fact),
+    /// The fault with this index in the record of the load.
+    Fault(usize),
+    /// The numbers of all operations.
+    Totals,
+    Missing(Gap),
+}
+
+/// Decides the verdict of a run. It depends on nothing but the arguments.
+pub(crate) fn decide(policy: &Policy, record: &RunRecord, history: HistoryVerdict) -> Outcome {
+    let finding = |rule, time_ns, evidence| {
+        let mut finding = Finding { rule, time_ns, evidence, waiver: None };
+        finding.waiver = waivers::find(&finding, record);
+        finding
+    };
+    let mut findings = Vec::new();
+
+    if let Some(rule) = rules::of_history(history.verdict, record) {
+        let times = [history.violation_ns, record.time_of(&Fact::ViolationSeen)];
+        let time_ns = times.into_iter().flatten().min().unwrap_or(record.ended_ns);
+        findings.push(finding(rule, time_ns, Evidence::History));
+    }
+
+    for event in &record.events {
+        if let Some(rule) = rules::of_fact(&event.fact, policy, record) {
+            findings.push(finding(rule, event.time_ns, Evidence::Fact(event.fact.clone())));
+        }
+    }
+
+    // The operations that a crashed node has failed are not a second finding.
+    let has_crashed = findings.iter().any(|finding| {
+        [rules::NODE_EXITED, rules::PROTOCOL_ERROR].contains(&finding.rule)
+            && finding.waiver.is_none()
+    });
+    if !has_crashed && policy.availability_min.is_some_and(|least| record.ok_fraction() < least) {
+        findings.push(finding(rules::UNAVAILABLE, record.ended_ns, Evidence::Totals));
+    }
+
+    if let Some(index) = coverage::fault_without_failover(policy, &record.load) {
+        let rule =
+            if record.has_client_lost_most() { rules::CLIENT_FAILED } else { rules::NO_FAILOVER };
+        let time_ns = record.load.faults[index].record.healed.unwrap_or(record.ended_ns);
+        findings.push(finding(rule, time_ns, Evidence::Fault(index)));
+    }
+
+    for gap in coverage::gaps(policy, record) {
+        findings.push(finding(gap.rule, record.ended_ns, Evidence::Missing(gap)));
+    }
+
+    findings.sort_by_key(|finding| Reverse(finding.verdict()));
+    let verdict = findings.first().and_then(Finding::verdict).unwrap_or(Verdict::Valid);
+    Outcome { verdict, findings }
+}
+
+impl HistoryVerdict {
+    /// For a run that has no history to check.
+    pub const NONE: HistoryVerdict =
+        HistoryVerdict { verdict: Verdict::Vacuous, violation_ns: None };
+}
+
+impl Finding {
+    /// Its verdict after its waiver; `None` if that allows it.
+    pub fn verdict(&self) -> Option<Verdict> {
+        match &self.waiver {
+            Some(used) => used.waiver.verdict,
+            None => Some(self.rule.verdict),
+        }
+    }
+
+    /// The node that has stopped working, if the finding is about one.
+    pub fn node(&self) -> Option<u16> {
+        match self.evidence {
+            Evidence::Fact(
+                Fact::NodeExited { node, .. }
+                | Fact::NodeUnresponsive { node }
+                | Fact::NodeSilent { node, .. }
+                | Fact::NodeNotReady { node, .. }
+                | Fact::FinalReadFailed { node, .. },
+            ) => Some(node),
+            _ => None,
+        }
+    }
+}

@@ -1,0 +1,274 @@
+//! The record of a run: all that the run has seen beside its history, without any judgement. It
+//! outlives the nodes, and can be passed to another process. Times are those of the history.
+
+use std::time::SystemTime;
+
+use serde::{Deserialize, Serialize};
+
+use crate::client::Mistake;
+use crate::faults::{Fault, Kind};
+use crate::load::{Availability, FaultRecord, Tally, Totals, WritesDuringFault};
+use crate::nodes::Messages;
+use crate::records::Disks;
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct RunRecord {
+    /// The zero of all times, by the system clock; `None` if the load did not start.
+    pub started_at: Option<SystemTime>,
+    pub ended_ns: u64,
+    /// In the order in which they were recorded.
+    pub events: Vec<Event>,
+    pub load: LoadRecord,
+    /// The operations of the whole run. The stored form of `totals` lacks `ok`.
+    pub totals: Totals,
+    pub ok: Tally,
+    /// Number of successful final reads.
+    pub final_reads: u64,
+    pub last_error: Option<String>,
+    pub client_mistakes: Vec<Mistake>,
+    /// Number of operations that are indeterminate because of these mistakes.
+    pub lost_by_clients: u64,
+    pub disks: Disks,
+    pub messages: Option<Messages>,
+}
+
+/// A fact with its time.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Event {
+    pub time_ns: u64,
+    #[serde(flatten)]
+    pub fact: Fact,
+}
+
+/// Something that has happened in a run. Its texts are only for the user: no code reads them.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+#[serde(tag = "fact", rename_all = "kebab-case")]
+pub(crate) enum Fact {
+    // The nodes.
+    /// The load did not start. `is_of_node`: whether a node exited or did not become ready.
+    StartFailed {
+        error: String,
+        is_of_node: bool,
+    },
+    NodeExited {
+        node: u16,
+        status: String,
+        log_tail: String,
+    },
+    /// A node did not serve after a failure of its disk, and was restarted.
+    NodeUnresponsive {
+        node: u16,
+    },
+    /// A node served nothing for the recovery timeout, while no fault was active.
+    NodeSilent {
+        node: u16,
+        error: String,
+        log_tail: String,
+    },
+    /// No write succeeded for the recovery timeout, while no fault was active.
+    WritesStalled {
+        error: String,
+    },
+    /// A node did not become ready after the load.
+    NodeNotReady {
+        node: u16,
+        error: String,
+    },
+    NodeGivenUp {
+        node: u16,
+        cause: Kind,
+    },
+    /// A node printed something that its protocol with the checker does not allow.
+    ProtocolError {
+        error: String,
+    },
+    /// The log of a node has a line with an alarm word.
+    Alarm {
+        node: u16,
+        line: String,
+    },
+    /// A node has used more of a resource than the run allows. `what`: a sentence with the remedy.
+    BudgetExceeded {
+        what: String,
+    },
+
+    // The faults.
+    DiskFailed {
+        node: u16,
+        cause: Kind,
+    },
+    DiskRecovered {
+        node: u16,
+    },
+    /// A command of a fault failed. The time is that of its start.
+    CommandFailed {
+        error: String,
+    },
+    /// A fault started that this machine cannot simulate faithfully.
+    InexactFault {
+        limit: String,
+    },
+    MemberChangeUnfinished {
+        node: u16,
+    },
+
+    // The load.
+    /// The check of the history so far found a violation.
+    ViolationSeen,
+    NodesFrozen,
+    /// The next fault waited in vain for a success of this function, so the faults stopped.
+    FunctionStalled {
+        function: String,
+    },
+    LoadExtended,
+    LoadInterrupted,
+    LoadEnded,
+    MachineOverloaded {
+        sentence: String,
+    },
+    /// A client program was caught recording wrong results. The time is that of the program's
+    /// start, because a wrong result is noticed only by chance, and after its effects.
+    ClientUnreliable,
+
+    // The final checks.
+    /// The final reader of this node has read every key.
+    FinalReadsDone {
+        node: u16,
+    },
+    FinalReadFailed {
+        node: u16,
+        failure: FinalFailure,
+    },
+    FinalWritesDone,
+    FinalWriteFailed {
+        failure: FinalFailure,
+    },
+    /// The states of all replicas were compared at the same number of applied entries.
+    ReplicasCompared,
+    ReplicasDiffer {
+        detail: String,
+    },
+    ReplicasLag {
+        detail: String,
+    },
+    ReplicaDoesNotVote {
+        node: u16,
+        group: u64,
+    },
+    FinalChecksInterrupted,
+
+    // The checker.
+    CheckerFailed {
+        part: CheckerPart,
+        error: String,
+    },
+}
+
+/// A final operation that failed in all its tries.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub(crate) struct FinalFailure {
+    pub function: String,
+    /// `None` in a workload without keys.
+    pub key: Option<String>,
+    pub error: String,
+    /// Whether a mistake of the client program caused the last failure.
+    pub is_client_mistake: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum CheckerPart {
+    Nemesis,
+    Client,
+    FinalChecks,
+    /// The history or the results could not be written or read.
+    Records,
+}
+
+/// The faults and the operations of a load.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct LoadRecord {
+    /// Successful operations.
+    pub ok: Tally,
+    pub availability: Availability,
+    /// Keys without a successful write.
+    pub unwritten_keys: Vec<usize>,
+    /// Whether no node has sent anything to another.
+    pub are_links_unused: bool,
+    /// In the order of their starts.
+    pub faults: Vec<InjectedFault>,
+}
+
+/// A fault that has started.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct InjectedFault {
+    pub fault: Fault,
+    pub record: FaultRecord,
+    /// The nodes that it took down or isolated, if these are a minority.
+    pub minority: Vec<u16>,
+    /// Whether it was aimed at the leader, and there was one.
+    pub found_leader: bool,
+    /// Successful operations until its start, during it, and until it was healed.
+    pub ok_at_start: Tally,
+    pub ok_during: Tally,
+    pub ok_at_end: Option<Tally>,
+    pub writes: WritesDuringFault,
+    /// The time by which a system that survives the fault has accepted a write.
+    pub write_due_ns: u64,
+    /// The time until which it held its nodes. They may work again before it counts as healed.
+    pub held_until_ns: u64,
+}
+
+impl RunRecord {
+    /// The record of a run whose load did not start.
+    pub fn of_failed_start(error: String, is_of_node: bool) -> RunRecord {
+        let mut record = RunRecord::default();
+        record.add_at_end(Fact::StartFailed { error, is_of_node });
+        record
+    }
+
+    pub fn add_at_end(&mut self, fact: Fact) {
+        self.events.push(Event { time_ns: self.ended_ns, fact });
+    }
+
+    pub fn facts(&self) -> impl Iterator<Item = &Fact> {
+        self.events.iter().map(|event| &event.fact)
+    }
+
+    pub fn has(&self, fact: &Fact) -> bool {
+        self.time_of(fact).is_some()
+    }
+
+    /// The time at which a fact was first recorded.
+    pub fn time_of(&self, fact: &Fact) -> Option<u64> {
+        self.events.iter().find(|event| event.fact == *fact).map(|event| event.time_ns)
+    }
+
+    pub fn totals(&self) -> Totals {
+        Totals { ok: self.ok.clone(), ..self.totals.clone() }
+    }
+
+    pub fn fault_records(&self) -> Vec<FaultRecord> {
+        let with_successes = |injected: &InjectedFault| {
+            let mut record = injected.record.clone();
+            record.ok = injected.ok_during.clone();
+            record
+        };
+        self.load.faults.iter().map(with_successes).collect()
+    }
+
+    /// The share of operations that succeeded.
+    pub fn ok_fraction(&self) -> f64 {
+        if self.totals.invoked == 0 {
+            1.0
+        } else {
+            self.ok.sum() as f64 / self.totals.invoked as f64
+        }
+    }
+
+    /// Whether mistakes of the client caused most of the indeterminate operations.
+    pub fn has_client_lost_most(&self) -> bool {
+        const LOST_MIN: u64 = 5;
+        self.lost_by_clients >= LOST_MIN && 2 * self.lost_by_clients > self.totals.indeterminate
+    }
+}

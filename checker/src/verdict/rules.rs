@@ -1,0 +1,169 @@
+//! The table of rules. Each rule turns what a run has seen, or lacks, into a finding with a verdict.
+//! The manual has the same table, with the condition of each rule in words.
+
+use super::Verdict;
+use super::record::{CheckerPart, Fact, FinalFailure, RunRecord};
+use crate::plan::{FinalOperations, Policy};
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Rule {
+    /// Its name in the manual and in `results.json`.
+    pub name: &'static str,
+    pub verdict: Verdict,
+    pub condition: &'static str,
+}
+
+/// Defines a constant for each rule, and the list of all.
+macro_rules! rules {
+    ($($constant:ident, $name:literal, $verdict:ident, $condition:literal;)*) => {
+        $(pub(crate) const $constant: Rule =
+            Rule { name: $name, verdict: Verdict::$verdict, condition: $condition };)*
+
+        #[cfg(test)]
+        pub(super) const ALL: &[Rule] = &[$($constant),*];
+    };
+}
+
+rules! {
+    UNPROVEN, "unproven", Unproven,
+        "the checker cannot write or read its own records, or its checks contradict each other";
+    VIOLATION, "violation", Invalid,
+        "no correct system could have given the replies in the history";
+    REPLICAS_DIFFER, "replicas-differ", Invalid,
+        "two replicas have applied the same number of entries, but their data differs";
+    ALARM, "alarm", Invalid,
+        "the log of a node contains a word of the description's `alarms`";
+    UNAVAILABLE, "unavailable", Invalid,
+        "fewer operations succeeded than Maelstrom's `--availability` demands";
+    NODE_EXITED, "node-exited", Crashed,
+        "a node ended, although no fault killed it";
+    NODE_SILENT, "node-silent", Crashed,
+        "a node did not serve, or was not ready, for the recovery time without a fault";
+    WRITES_STALLED, "writes-stalled", Crashed,
+        "writes had worked, but none succeeded for the recovery time without a fault";
+    NO_FAILOVER, "no-failover", Crashed,
+        "no write succeeded for the recovery time while a minority was down, which the system \
+         claims to survive";
+    FINAL_READ_FAILED, "final-read-failed", Crashed,
+        "a final read kept failing";
+    FINAL_WRITE_FAILED, "final-write-failed", Crashed,
+        "a final write kept failing";
+    REPLICA_BEHIND, "replica-behind", Crashed,
+        "after the load, a replica did not catch up, vote or finish its change of membership";
+    PROTOCOL_ERROR, "protocol-error", Crashed,
+        "a node broke Maelstrom's protocol, or did not start in `maelstrom test`";
+    UNDECIDED, "undecided", Unknown,
+        "the check of the history reached its limit on time or memory";
+    BUDGET_EXCEEDED, "budget-exceeded", Unknown,
+        "a node exceeded a budget of the run";
+    INCOMPLETE, "incomplete", Vacuous,
+        "the nodes did not start, a node stayed down, the faults stopped early, or the final \
+         checks were cut short";
+    CLIENT_FAILED, "client-failed", Vacuous,
+        "the client recorded wrong results, lacks a final operation, or caused the failures \
+         itself";
+
+    // The minimum coverage.
+    FEW_SUCCESSES, "few-successes", Vacuous,
+        "fewer than five operations of some function succeeded";
+    NO_OVERLAP, "no-overlap", Vacuous,
+        "the run has several clients, but fewer than five operations overlapped another";
+    UNWRITTEN_KEY, "unwritten-key", Vacuous,
+        "a key has no successful write";
+    FAULT_MISSING, "fault-missing", Vacuous,
+        "a requested kind or aim of fault had no effect, or all faults that were aimed at the \
+         leader missed it";
+    KIND_UNTESTED, "kind-untested", Vacuous,
+        "some function did not succeed before and after a kind of fault, or five times while \
+         that kind left a majority";
+    AIM_UNTESTED, "aim-untested", Vacuous,
+        "no write succeeded in time during an aim of a fault that the system claims to survive";
+    FINAL_CHECK_MISSING, "final-check-missing", Vacuous,
+        "the final reads of a node, the final writes or the comparison of replicas did not take \
+         place";
+}
+
+/// The rule for the verdict on the history.
+pub(super) fn of_history(verdict: Verdict, record: &RunRecord) -> Option<Rule> {
+    match verdict {
+        // Nodes are frozen after a violation, which stays one whatever follows.
+        Verdict::Valid if record.has(&Fact::NodesFrozen) => Some(UNPROVEN),
+        Verdict::Valid => None,
+        Verdict::Vacuous => Some(FEW_SUCCESSES),
+        Verdict::Unknown => Some(UNDECIDED),
+        Verdict::Invalid => Some(VIOLATION),
+        Verdict::Unreadable | Verdict::Crashed | Verdict::Unproven => Some(UNPROVEN),
+    }
+}
+
+/// The rule that a fact breaks, if any.
+pub(super) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Option<Rule> {
+    let rule = match fact {
+        Fact::CheckerFailed { part: CheckerPart::Records, .. } => UNPROVEN,
+        Fact::ReplicasDiffer { .. } => REPLICAS_DIFFER,
+        Fact::Alarm { .. } => ALARM,
+        Fact::NodeExited { .. } => NODE_EXITED,
+
+        Fact::ClientUnreliable => CLIENT_FAILED,
+        Fact::NodeSilent { .. } | Fact::WritesStalled { .. } if record.has_client_lost_most() => {
+            CLIENT_FAILED
+        }
+        Fact::FinalReadFailed { failure, .. } | Fact::FinalWriteFailed { failure }
+            if failure.is_client_mistake || may_be_unsupported(failure, policy, record) =>
+        {
+            CLIENT_FAILED
+        }
+        // Transactions that only read have the same function as those that write.
+        Fact::FinalWriteFailed { .. }
+            if policy.has_foreign_client && record.load.availability.writes.served == 0 =>
+        {
+            CLIENT_FAILED
+        }
+
+        Fact::NodeSilent { .. } | Fact::NodeUnresponsive { .. } | Fact::NodeNotReady { .. } => {
+            NODE_SILENT
+        }
+        Fact::WritesStalled { .. } => WRITES_STALLED,
+        Fact::FinalReadFailed { .. } => FINAL_READ_FAILED,
+        Fact::FinalWriteFailed { .. } => FINAL_WRITE_FAILED,
+        Fact::ReplicasLag { .. }
+        | Fact::ReplicaDoesNotVote { .. }
+        | Fact::MemberChangeUnfinished { .. } => REPLICA_BEHIND,
+        Fact::ProtocolError { .. } => PROTOCOL_ERROR,
+        Fact::StartFailed { is_of_node: true, .. } if policy.must_start => PROTOCOL_ERROR,
+        Fact::BudgetExceeded { .. } => BUDGET_EXCEEDED,
+
+        Fact::StartFailed { .. }
+        | Fact::NodeGivenUp { .. }
+        | Fact::CommandFailed { .. }
+        | Fact::FunctionStalled { .. }
+        | Fact::FinalChecksInterrupted
+        | Fact::CheckerFailed { .. } => INCOMPLETE,
+
+        Fact::DiskFailed { .. }
+        | Fact::DiskRecovered { .. }
+        | Fact::InexactFault { .. }
+        | Fact::ViolationSeen
+        | Fact::NodesFrozen
+        | Fact::LoadExtended
+        | Fact::LoadInterrupted
+        | Fact::LoadEnded
+        | Fact::MachineOverloaded { .. }
+        | Fact::FinalReadsDone { .. }
+        | Fact::FinalWritesDone
+        | Fact::ReplicasCompared => return None,
+    };
+    Some(rule)
+}
+
+/// Whether the client may lack the function of a final operation. No recovery can be expected of a
+/// function that never worked.
+pub(crate) fn may_be_unsupported(
+    failure: &FinalFailure,
+    policy: &Policy,
+    record: &RunRecord,
+) -> bool {
+    // Only the built-in client of Maelstrom's nodes has such reads.
+    let is_built_in = matches!(policy.final_operations, FinalOperations::ReadsAfter(_));
+    policy.has_foreign_client && !is_built_in && record.ok.of(&failure.function) == 0
+}

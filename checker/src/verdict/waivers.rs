@@ -1,0 +1,99 @@
+//! The table of waivers. A waiver weakens an accusation whose cause may not be the system. It rests
+//! on a fact, and applies only from the time of that fact. No waiver applies to missing evidence.
+
+use super::Verdict;
+use super::decide::Finding;
+use super::record::{Event, Fact, RunRecord};
+use super::rules::{FINAL_READ_FAILED, NODE_EXITED, NODE_SILENT, Rule, VIOLATION};
+
+#[derive(Debug)]
+pub(crate) struct Waiver {
+    /// Its name in the manual and in `results.json`.
+    pub name: &'static str,
+    /// The rules whose findings it weakens; `None` for all that accuse the system.
+    pub rules: Option<&'static [Rule]>,
+    /// The verdict of such a finding; `None` if the system is allowed to behave so.
+    pub verdict: Option<Verdict>,
+    /// Whether a fact starts the waiver for a finding, and whether one ends it.
+    starts: fn(&Fact, &Finding) -> bool,
+    ends: fn(&Fact, &Finding) -> bool,
+}
+
+/// The first one that applies to a finding is used.
+pub(super) static ALL: [Waiver; 5] = [
+    Waiver {
+        name: "disk-failure",
+        rules: Some(&[NODE_EXITED, NODE_SILENT, FINAL_READ_FAILED]),
+        verdict: None,
+        starts: |fact, finding| matches!(fact, Fact::DiskFailed { node, .. } if finding.node() == Some(*node)),
+        ends: |fact, finding| matches!(fact, Fact::DiskRecovered { node } if finding.node() == Some(*node)),
+    },
+    Waiver {
+        name: "unreliable-client",
+        rules: Some(&[VIOLATION]),
+        verdict: Some(Verdict::Vacuous),
+        starts: |fact, _| matches!(fact, Fact::ClientUnreliable),
+        ends: never,
+    },
+    Waiver {
+        name: "over-budget",
+        rules: None,
+        verdict: Some(Verdict::Unknown),
+        starts: |fact, _| matches!(fact, Fact::BudgetExceeded { .. }),
+        ends: never,
+    },
+    Waiver {
+        name: "inexact-fault",
+        rules: None,
+        verdict: Some(Verdict::Unknown),
+        starts: |fact, _| matches!(fact, Fact::InexactFault { .. }),
+        ends: never,
+    },
+    Waiver {
+        name: "failed-command",
+        rules: None,
+        verdict: Some(Verdict::Vacuous),
+        starts: |fact, _| matches!(fact, Fact::CommandFailed { .. }),
+        ends: never,
+    },
+];
+
+/// A waiver that was used, with the event on which it rests.
+#[derive(Clone, Debug)]
+pub(crate) struct UsedWaiver {
+    pub waiver: &'static Waiver,
+    pub basis: Event,
+}
+
+/// Returns the waiver that applies to a finding, if any.
+pub(super) fn find(finding: &Finding, record: &RunRecord) -> Option<UsedWaiver> {
+    if !finding.rule.verdict.is_accusation() {
+        return None;
+    }
+    ALL.iter().find_map(|waiver| {
+        let basis = waiver.basis(finding, record)?.clone();
+        Some(UsedWaiver { waiver, basis })
+    })
+}
+
+impl Waiver {
+    /// The latest event that starts this waiver before a finding, unless the waiver has ended since.
+    fn basis<'a>(&self, finding: &Finding, record: &'a RunRecord) -> Option<&'a Event> {
+        if self.rules.is_some_and(|rules| !rules.contains(&finding.rule)) {
+            return None;
+        }
+        let earlier = record.events.iter().filter(|event| event.time_ns <= finding.time_ns);
+        let starts = earlier.filter(|event| (self.starts)(&event.fact, finding));
+        let start = starts.max_by_key(|event| event.time_ns)?;
+
+        let has_ended = record.events.iter().any(|event| {
+            let is_between = start.time_ns < event.time_ns && event.time_ns < finding.time_ns;
+            is_between && (self.ends)(&event.fact, finding)
+        });
+        (!has_ended).then_some(start)
+    }
+}
+
+fn never(_: &Fact, _: &Finding) -> bool {
+    false
+}
