@@ -42,7 +42,7 @@ impl Output<'_> {
     /// Writes all files but the report. `calls`: the record of a deterministic run.
     pub fn write_files(&self, results: &Results, calls: Option<&Calls>) -> io::Result<()> {
         let Output { settings, policy, dir, record, checked, .. } = self;
-        let mut json = results.json(&settings.functions());
+        let mut json = results.json(&settings.all_functions());
         json["findings"] = self
             .explaining_findings()
             .into_iter()

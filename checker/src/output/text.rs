@@ -175,7 +175,7 @@ impl Output<'_> {
 
     /// Lists counts, as in `7 read, 3 write`.
     fn by_function(&self, ok: &Tally) -> String {
-        let functions = self.settings.functions();
+        let functions = self.settings.all_functions();
         Vec::from_iter(functions.iter().map(|name| format!("{} {name}", ok.of(name)))).join(", ")
     }
 }

@@ -144,6 +144,15 @@ impl Settings {
         names
     }
 
+    /// The functions of the load, and also the rare ones that a fault may pass without.
+    pub fn all_functions(&self) -> Vec<&'static str> {
+        let mut names = self.functions();
+        if self.has_deletes() {
+            names.push("delete");
+        }
+        names
+    }
+
     /// Whether clients delete keys. Promises below linearizability can be checked only with unique values.
     fn has_deletes(&self) -> bool {
         let Profile { operations, promises, .. } = self.profile();

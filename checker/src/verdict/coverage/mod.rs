@@ -87,7 +87,15 @@ fn few_successes(policy: &Policy, load: &LoadRecord) -> Option<Gap> {
         functions.retain(|function| !was_only_unlucky(function, policy, load));
         least = 1;
     }
-    let reason = shortage(&functions, &load.ok, least)?;
+    // A rare function needs a success only if it was tried often enough.
+    let failures = load.availability.failures.iter();
+    let often_failed = failures.filter(|(_, failures)| failures.errors >= OK_MIN);
+    let rare: Vec<&str> = often_failed
+        .map(|(name, _)| name.as_str())
+        .filter(|name| !policy.load.functions.contains(name))
+        .collect();
+
+    let reason = shortage(&functions, &load.ok, least).or_else(|| shortage(&rare, &load.ok, 1))?;
     Some(Gap { rule: FEW_SUCCESSES, reason, remedy: Remedy::Wait })
 }
 
