@@ -2,6 +2,7 @@
 # The gate, the same locally and in CI. Lists what it proved and what it skipped.
 #   check.sh          everything but the slow checks of slow.sh
 #   check.sh --quick  format, linters, and the tests of the crates that differ from HEAD
+# All seeds are fixed; SEED=$RANDOM check.sh runs the random tests with a fresh one.
 # Needs git and cargo, with rustfmt and clippy (rustup component add rustfmt clippy).
 set -euo pipefail
 case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
@@ -96,7 +97,7 @@ fi
 
 real_run() { # runs three real nodes under faults, and checks the results of their clients
     echo "the history and logs of this run are in $logs/store"
-    "$programs/checker" run --time-limit 10 --nemesis-interval 3 --seed 1 --store "$logs/store"
+    "$programs/checker" run --time-limit 10 --nemesis-interval 3 --store "$logs/store"
 }
 
 waiting_lane() {

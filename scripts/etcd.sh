@@ -6,8 +6,8 @@
 #   python, node, rust   the libraries aetcd, etcd3 and etcd-client
 #   recipes      the recipes of docs/etcd.md
 #   switch       etcd's keys and users move here by a snapshot, into a cluster that etcd's flags form, and back again
-#   random       seeded random requests get the same replies as from etcd. SEED=N runs one seed instead of
-#                four, and REQUESTS=N sets the number for each (6000)
+#   random       seeded random requests get the same replies as from etcd. SEED="N..." replaces the seeds 1, 2, 3
+#                and a random one; REQUESTS=N sets the number for each (6000)
 #   rights       the same for users with random rights
 # Libraries and Patroni are installed below target/etcd. Other programs are taken from PATH, and a missing
 # one is named. BIN=DIR names a build of this checkout. Exit code: 0 passed, 1 failed, 254 could not run.
@@ -99,7 +99,7 @@ prepare() { # prepare CASE
 for name; do
     [[ $name != *' '* && " ${cases[*]} " == *" $name "* ]] || refuse "unexpected '$name'; the cases are: ${cases[*]}"
 done
-[[ ${SEED:-1} =~ ^[0-9]+$ && ${REQUESTS:-1} =~ ^[1-9][0-9]*$ ]] || refuse "SEED and REQUESTS must be positive integers"
+[[ ${SEED:-1} =~ ^[0-9]+(\ [0-9]+)*$ && ${REQUESTS:-1} =~ ^[1-9][0-9]*$ ]] || refuse "SEED and REQUESTS must be positive integers"
 need python3 'apt-get install python3'
 need curl 'apt-get install curl'
 [ -n "${BIN-}" ] || cargo build --quiet --manifest-path "$root/Cargo.toml" --workspace \

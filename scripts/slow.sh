@@ -15,7 +15,7 @@ source scripts/gate/steps.sh
 waiting_lane() {
     tests waiting $((2 * $(nproc))) slow
     optional etcd 'apt-get install etcd-server' "random requests get the same replies as from etcd" \
-        env BIN="$programs" scripts/etcd.sh random rights
+        env BIN="$programs" SEED="${SEED:-1 2 3 4}" scripts/etcd.sh random rights
     optional etcdctl 'apt-get install etcd-client etcd-server' "snapshots move keys from etcd and back" \
         env BIN="$programs" scripts/etcd.sh switch
     if command -v chromium >/dev/null && python3 -c 'import playwright' 2>/dev/null; then

@@ -13,6 +13,13 @@ git rev-parse --verify --quiet HEAD >/dev/null || {
 }
 # With these, tests would rewrite what they expect, or check only one page of the manual.
 unset REWRITE PAGE
+[[ ${SEED-1} =~ ^[0-9]{1,18}$ ]] || {
+    echo "${0##*/}: SEED is '$SEED'; expected a number of up to 18 digits" >&2
+    exit 254
+}
+[ -z "${SEED-}" ] || echo "SEED=$SEED"
+# Otherwise, a test or a page of the manual that omits --seed would draw one.
+export CHECKER_SEED=${SEED-1}
 # Each gate has its own directory, so that another one cannot erase its failures.
 mkdir -p "$CARGO_TARGET_DIR/gate"
 logs=$(mktemp -d "$CARGO_TARGET_DIR/gate/XXXXXX")
@@ -91,7 +98,7 @@ tests() { # tests KIND THREADS SPEED: runs the test programs that are waiting, o
 }
 
 simulate() { # debug builds check every invariant after every step
-    "$programs/models" simulate "$@"
+    "$programs/models" simulate ${SEED:+--seed "$SEED"} "$@"
 }
 
 simulate_twice() { # simulate_twice SEEDS AGAIN: another process takes the same steps for the first seeds

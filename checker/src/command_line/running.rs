@@ -224,7 +224,7 @@ impl RunLine {
             self.determinism.check_without_replay().map_err(unusable)?;
             // 32 bits are easier to type, and every JSON parser keeps them.
             let seed = self.seed.or(self.campaign.default_seed());
-            let seed = seed.unwrap_or_else(|| fastrand::u32(..).into());
+            let seed = seed.map_or_else(default_seed, Ok)?;
             let system = self.system.as_ref().map(|name| format!(" {}", super::typed(name)));
             let (system, options) = (system.unwrap_or_default(), without(&["--seed"]));
             settings.command = format!("checker run{system} --seed {seed}{options}");
@@ -308,6 +308,19 @@ impl RunLine {
         load::choose_values(&mut settings, self.value_size.clone()).map_err(unusable)?;
         Ok(settings)
     }
+}
+
+/// The seed of a run without `--seed`: that of the variable `CHECKER_SEED`, or a random one.
+fn default_seed() -> Result<u64, clap::Error> {
+    let text = std::env::var_os("CHECKER_SEED").unwrap_or_default();
+    if text.is_empty() {
+        return Ok(fastrand::u32(..).into());
+    }
+    text.to_string_lossy().parse().map_err(|_| {
+        super::unusable(format!(
+            "CHECKER_SEED: expected an integer from 0, found {text:?}; correct or unset it"
+        ))
+    })
 }
 
 #[cfg(test)]

@@ -236,6 +236,19 @@ fn doctor_finds_the_node_on_path_or_reports_that_it_is_missing() {
 }
 
 #[test]
+fn variable_sets_the_seed_unless_the_flag_is_given() {
+    let store = tempfile::tempdir().expect("a directory");
+    let program = super::pretender(store.path(), "exit 1");
+    let printed = |variable: &str, flags: &[&str]| {
+        let mut command = super::run_with(store.path(), &program);
+        text(&command.env("CHECKER_SEED", variable).args(flags).output().expect("it runs"))
+    };
+    assert!(printed("4711", &[]).contains("seed 4711"));
+    assert!(printed("4711", &["--seed", "815"]).contains("seed 815"));
+    assert!(printed("x", &[]).starts_with("CHECKER_SEED: expected an integer"));
+}
+
+#[test]
 fn run_that_cannot_start_prints_one_line() {
     let store = tempfile::tempdir().expect("a directory");
     let said = |flags: &[&str]| {

@@ -102,8 +102,7 @@ fn history(random: &mut Rng) -> String {
 
 #[test]
 fn no_field_of_any_format_controls_or_floods_the_terminal() {
-    let seed =
-        std::env::var("SEED").map_or(fastrand::u64(..), |seed| seed.parse().expect("a number"));
+    let seed = std::env::var("SEED").map_or(7, |seed| seed.parse().expect("a number"));
     println!("SEED={seed}");
     let random = &mut Rng::with_seed(seed);
     let dir = tempfile::tempdir().expect("a directory");

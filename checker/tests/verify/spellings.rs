@@ -179,8 +179,7 @@ fn spellings(all: &[Operation], random: &mut Rng) -> Vec<String> {
 
 #[test]
 fn verdict_does_not_depend_on_format_or_spelling() {
-    let seed = std::env::var("SEED")
-        .map_or_else(|_| fastrand::u64(..), |seed| seed.parse().expect("SEED is a number"));
+    let seed = std::env::var("SEED").map_or(7, |seed| seed.parse().expect("SEED is a number"));
     println!("SEED={seed}");
     let mut random = Rng::with_seed(seed);
     let dir = tempfile::tempdir().expect("a directory");

@@ -316,8 +316,7 @@ mod tests {
 
     /// Returns many copies of `lines`, each with up to two random changes.
     fn changed(lines: [&'static str; 3]) -> impl Iterator<Item = String> {
-        let seed = std::env::var("SEED")
-            .map_or_else(|_| fastrand::u64(..), |seed| seed.parse().expect("SEED is a number"));
+        let seed = std::env::var("SEED").map_or(7, |seed| seed.parse().expect("SEED is a number"));
         println!("SEED={seed}");
         let mut random = fastrand::Rng::with_seed(seed);
         let pieces = "\"|\\|{|}|[|]|,|:|null|nil|0|17|-|.|e1|N|/|#|;| |\n|é|\0|\u{1}|\u{a0}|ok|info|nemesis|\

@@ -177,8 +177,7 @@ mod tests {
 
     #[test]
     fn trying_every_order_agrees_with_stateright() {
-        let seed = std::env::var("SEED")
-            .map_or_else(|_| fastrand::u64(..), |seed| seed.parse().expect("SEED is a number"));
+        let seed = std::env::var("SEED").map_or(7, |seed| seed.parse().expect("SEED is a number"));
         println!("SEED={seed}");
         let mut random = fastrand::Rng::with_seed(seed);
         let values = Values::new();

@@ -28,7 +28,7 @@ fn verdicts(checked: &Checked) -> Vec<Option<bool>> {
 /// Aborted transactions make a history large, and change no verdict.
 #[test]
 fn large_histories_get_the_verdicts_of_small_ones() {
-    let mut random = Rng::with_seed(random::seed(fastrand::u64(..)));
+    let mut random = Rng::with_seed(random::seed(7));
     let bounds = Bounds { time: None, ..Bounds::default() };
     for _ in 0..random::count(150) {
         let text = Small::draw(Objects::Registers, &mut random).text();

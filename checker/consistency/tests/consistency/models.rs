@@ -50,7 +50,7 @@ fn agrees(
     draw: impl Fn(usize, &mut Rng) -> (&'static str, Vec<i64>, bool),
     expected: impl Fn(&[Call]) -> (bool, Vec<(&'static str, usize)>),
 ) {
-    let (seed, mut verdicts) = (random::seed(fastrand::u64(..)), BTreeSet::new());
+    let (seed, mut verdicts) = (random::seed(7), BTreeSet::new());
     for seed in (0..random::count(4_000)).map(|round| seed.wrapping_add(round)) {
         let random = &mut Rng::with_seed(seed);
         let calls = (0..random.usize(2..9)).map(|at| {
@@ -224,7 +224,7 @@ fn counters_with_mixed_adds_and_timeouts_are_decided() {
 
 #[test]
 fn counterexample_of_a_long_history_of_a_lock_is_small() {
-    let seed = random::seed(fastrand::u64(..));
+    let seed = random::seed(7);
     let mut calls = concurrent(5_000, &mut Rng::with_seed(seed));
     for (at, call) in calls.iter_mut().enumerate() {
         call.f = ["acquire", "release"][at % 2];

@@ -302,7 +302,7 @@ fn queues_agree_with_all_orders() {
 /// In each round, all processes have an operation, which take effect in a random order.
 #[test]
 fn long_history_of_repeated_elements_is_decided() {
-    let seed = random::seed(fastrand::u64(..));
+    let seed = random::seed(7);
     let (mut random, mut queue) = (Rng::with_seed(seed), VecDeque::new());
     let event = |kind: &str, &(process, is_enqueue, element): &(usize, bool, Option<u8>)| {
         let f = if is_enqueue { "enqueue" } else { "dequeue" };

@@ -310,7 +310,7 @@ fn is_valid(text: &str, format: Option<Format>, case: &Case) -> Result<bool, Rea
 
 #[test]
 fn every_format_has_the_verdict_of_exhaustive_search() {
-    let seed = random::seed(fastrand::u64(..));
+    let seed = random::seed(7);
     let mut counts = [0; 2];
     for round in 0..2_000 {
         let random = &mut Rng::with_seed(seed.wrapping_add(round));
@@ -337,7 +337,7 @@ fn every_format_has_the_verdict_of_exhaustive_search() {
 
 #[test]
 fn invalid_line_is_an_error() {
-    let seed = random::seed(fastrand::u64(..));
+    let seed = random::seed(7);
     let random = &mut Rng::with_seed(seed);
     let mut refused = BTreeMap::new();
     for _ in 0..random::count(3_000) {

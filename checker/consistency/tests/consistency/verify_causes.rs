@@ -76,7 +76,7 @@ fn assert_true(history: &KeyHistory, violation: &Violation) {
 
 #[test]
 fn cause_of_a_violation_is_true() {
-    let mut random = fastrand::Rng::with_seed(random::seed(fastrand::u64(..)));
+    let mut random = fastrand::Rng::with_seed(random::seed(7));
     let mut causes: BTreeMap<&str, u32> = BTreeMap::new();
     for _ in 0..random::count(4_000) {
         let shape = Shape {

@@ -12,7 +12,7 @@ use crate::random;
 const FORMATS: [Format; 4] = [Format::Edn, Format::Jsonl, Format::Log, Format::Text];
 
 fn seeded() -> Rng {
-    Rng::with_seed(random::seed(fastrand::u64(..)))
+    Rng::with_seed(random::seed(7))
 }
 
 #[derive(Clone, PartialEq, Debug)]

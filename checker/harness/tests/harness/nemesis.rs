@@ -314,8 +314,7 @@ fn step(at_ms: u64, heal_ms: u64, fault: Fault, order: &[u16]) -> Step {
 
 #[test]
 fn everything_is_healed_after_success_interrupt_and_failure() {
-    let seed =
-        std::env::var("SEED").map_or(fastrand::u64(..), |seed| seed.parse().expect("a number"));
+    let seed = std::env::var("SEED").map_or(7, |seed| seed.parse().expect("a number"));
     println!("SEED={seed}");
     let mut random = Rng::with_seed(seed);
     let mut started = 0;

@@ -56,11 +56,11 @@ pub fn count(thorough: u64) -> u64 {
     std::env::var("HISTORIES").map_or(default, |count| count.parse().expect("HISTORIES: a number"))
 }
 
-/// Calls `check` with one seed after another, from a random one on. It returns whether the history of that
+/// Calls `check` with one seed after another, from [`seed`] on. It returns whether the history of that
 /// seed is valid, or `None` to skip it. After [`count`] seeds, continues until each verdict has more than a
 /// twentieth of that number, because a sample of fixed size has too few by chance.
 pub fn with_both_verdicts(thorough: u64, mut check: impl FnMut(u64) -> Option<bool>) {
-    let (first, count, mut counts) = (seed(fastrand::u64(..)), count(thorough), [0; 2]);
+    let (first, count, mut counts) = (seed(7), count(thorough), [0; 2]);
     for round in 0..3 * count.max(100) {
         if let Some(is_valid) = check(first.wrapping_add(round)) {
             counts[usize::from(is_valid)] += 1;
