@@ -8,6 +8,8 @@ root=$(cd "$(dirname "$0")/.." && pwd)
 work=$(mktemp -d -t install-XXXXXX)
 trap 'rm -rf "$work"' EXIT
 cd "$work"
+# Packages lack the profiles of the workspace. A debug build that is used once needs neither of these.
+export CARGO_PROFILE_DEV_DEBUG=false CARGO_INCREMENTAL=0
 
 cargo package --quiet --manifest-path "$root/Cargo.toml" --workspace --no-verify --allow-dirty --target-dir packaged
 # The packages name each other by version, as in a registry.
@@ -30,8 +32,8 @@ checker run --time-limit 10 --nemesis-interval 3 --seed 1
 # A key passes from kv through a node of quorate-etcd, and through gRPC into a backup.
 quorate-etcd --listen-client-urls http://127.0.0.1:0 2>etcd.log &
 node=$!
-trap 'kill "$node"; wait; rm -rf "$work"' EXIT
-until url=$(grep -om 1 'http://[0-9.:]*' etcd.log); do
+trap 'kill "$node" || true; wait; rm -rf "$work"' EXIT
+until url=$(grep -som 1 'http://[0-9.:]*' etcd.log); do
     kill -0 "$node" || { cat etcd.log && exit 1; }
     sleep 0.1
 done

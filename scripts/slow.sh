@@ -32,7 +32,6 @@ computing_lane() {
     step "documentation builds without a warning" \
         env RUSTDOCFLAGS="-D warnings" cargo doc --quiet --workspace --no-deps --document-private-items
     step "the examples in the documentation pass" cargo test --quiet --workspace --profile slow --doc
-    step "all crates can be packaged" cargo package --quiet --offline --workspace --no-verify --allow-dirty
     optional cargo-deny 'cargo install --locked cargo-deny' \
         "licences, sources and versions of dependencies are as in deny.toml" \
         cargo deny --log-level error check licenses bans sources
@@ -49,4 +48,6 @@ computing_lane() {
 
 step "all programs and tests build" build
 side_by_side waiting_lane computing_lane
+# After the lanes, because its nodes are not optimised and run in real time.
+step "all crates can be packaged, and the programs from these packages work" scripts/install.sh --debug
 finish

@@ -257,3 +257,15 @@ impl Simulate {
         passed == count
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use clap::CommandFactory;
+
+    use super::*;
+
+    #[test]
+    fn command_line_is_defined_consistently() {
+        Cli::command().debug_assert();
+    }
+}

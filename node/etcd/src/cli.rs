@@ -253,8 +253,8 @@ impl fmt::Display for Url {
     }
 }
 
-/// Parses the command line, including the program's name.
-pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, Stop> {
+/// The flags of [`Plan`], with the rules that its attributes cannot express.
+fn grammar() -> clap::Command {
     const OF_MEMBER: [&str; 3] = ["id", "cluster", "data"];
     let all_or_none = |grammar: clap::Command, name| {
         grammar.mut_arg(name, |flag| {
@@ -262,7 +262,12 @@ pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, Stop
         })
     };
     let grammar = OF_MEMBER.into_iter().fold(Plan::command(), all_or_none);
-    let mut grammar = SWITCHES.into_iter().fold(grammar, |it, name| it.mut_arg(name, with_value));
+    SWITCHES.into_iter().fold(grammar, |grammar, name| grammar.mut_arg(name, with_value))
+}
+
+/// Parses the command line, including the program's name.
+pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, Stop> {
+    let mut grammar = grammar();
     let arguments = Vec::from_iter(arguments);
     let is_etcd = arguments.first().is_some_and(|program| Path::new(program).ends_with("etcd"));
     if is_etcd {
@@ -339,5 +344,15 @@ fn name_variable(error: clap::Error, added: &[(String, String)]) -> clap::Error 
             clap::Error::raw(error.kind(), format!("{mistake}; {flag} comes from {variable}"))
         }
         None => error,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn command_line_is_defined_consistently() {
+        grammar().debug_assert();
     }
 }

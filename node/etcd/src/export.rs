@@ -210,3 +210,15 @@ fn unwritten(error: io::Error) -> Failure {
     let is_closed = error.kind() == io::ErrorKind::BrokenPipe;
     Failure::machine(if is_closed { String::new() } else { error.to_string() })
 }
+
+#[cfg(test)]
+mod tests {
+    use clap::CommandFactory;
+
+    use super::*;
+
+    #[test]
+    fn command_line_is_defined_consistently() {
+        Plan::command().debug_assert();
+    }
+}

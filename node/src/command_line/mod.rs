@@ -213,6 +213,14 @@ mod tests {
         kv::KvLine::command().debug_assert();
     }
 
+    /// If a profile turns off the debug assertions of clap, its `debug_assert` accepts any definition.
+    #[test]
+    #[cfg(debug_assertions)]
+    #[should_panic(expected = "must be unique")]
+    fn inconsistent_command_line_is_detected() {
+        NodeLine::command().arg(clap::Arg::new("again").long("metrics")).debug_assert();
+    }
+
     #[test]
     fn only_one_is_counted_in_the_singular() {
         assert_eq!([0, 1, 2].map(|count| counted(count, "key")), ["0 keys", "1 key", "2 keys"]);

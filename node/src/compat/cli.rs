@@ -163,3 +163,16 @@ fn only_in_program(program: &str, what: &str) -> Stop {
     let why = format!("only the program {program} has {what}");
     clap::Error::raw(ErrorKind::UnknownArgument, why).into()
 }
+
+#[cfg(test)]
+mod tests {
+    use clap::CommandFactory;
+
+    use super::*;
+
+    #[test]
+    fn command_line_is_defined_consistently() {
+        KvPlan::command().debug_assert();
+        NodePlan::augment_subcommands(clap::Command::new("quorate-node")).debug_assert();
+    }
+}
