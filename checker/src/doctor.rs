@@ -11,19 +11,21 @@ use crate::nodes::clocks::Library;
 use crate::sandbox::{self, Host};
 use crate::stdio;
 
-/// The feature that all disk faults need.
-const DISKS: &str = "power losses: --nemesis power-loss";
-
-/// A variable in the environment of the process that [`probe_disks`] starts.
+/// With this variable, [`doctor`] only tries a disk, and prints the result as JSON for [`probe_disks`].
 const PROBING: &str = "CHECKER_PROBING";
 
 /// Prints a line for each feature, with the remedy if it does not work. Fails if no system can be
 /// tested except Quorate.
 pub fn doctor() -> Result<(), String> {
+    if env::var_os(PROBING).is_some() {
+        let result = serde_json::json!(start_host().and_then(|()| mount_disk()));
+        return stdio::print(format_args!("{result}\n")).map_err(|error| error.to_string());
+    }
+
     let clocks = Library::find().map(drop).ok_or("install the package faketime".to_string());
     let node = program(None).map(drop).map_err(|error| error.to_string());
-    // First, because this process cannot leave its sandbox. `probe_disks` does not need it.
-    let scheduler = env::var_os(PROBING).map_or_else(crate::run::deterministic::probe, |_| Ok(()));
+    // First, because this process cannot leave its sandbox.
+    let scheduler = crate::run::deterministic::probe();
     let others = start_host();
     let disks = others.clone().and_then(|()| mount_disk());
     let time = others.clone().and_then(|()| Ok(quorate_lab::internal::check_time()?));
@@ -33,7 +35,7 @@ pub fn doctor() -> Result<(), String> {
         ("faults of its clocks: --nemesis clock", clocks),
         ("other systems: checker run etcd", others.clone()),
         ("their time of day: checker run etcd --nemesis clock", time),
-        (DISKS, disks),
+        ("power losses: --nemesis power-loss", disks),
         ("sync and syncfs before power losses, and timed waits during clock faults", calls),
         ("runs that repeat exactly: checker run --deterministic", scheduler),
     ];
@@ -65,11 +67,9 @@ fn ask_doctor() -> Result<(), String> {
         .and_then(|checker| Command::new(checker).arg("doctor").env(PROBING, "1").output());
     let output = output.map_err(|error| format!("cannot run `checker doctor`: {error}"))?;
     let report = String::from_utf8_lossy(&output.stdout);
-    let mut lines = report.lines().skip_while(|line| !line.ends_with(DISKS));
-    match lines.next() {
-        Some(line) if line.starts_with("works") => Ok(()),
-        _ => Err(lines.next().map_or_else(no_report, |why| why.trim().to_string())),
-    }
+    // A program that embeds the checker may print lines of its own.
+    let result = report.lines().find_map(|line| serde_json::from_str(line).ok());
+    result.unwrap_or_else(|| Err(no_report()))
 }
 
 /// Starts a process on a host of its own, as a run does.

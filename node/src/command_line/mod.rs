@@ -8,6 +8,7 @@ use std::path::PathBuf;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand, ValueEnum};
+use quorate_client::internal::AddressError;
 use quorate_terminal::Stop;
 use tracing::level_filters::LevelFilter;
 
@@ -194,11 +195,7 @@ pub(crate) fn node_name(name: &str) -> Result<NodeId, String> {
 /// not start a node with bad arguments again, so a failure of the name service must not count as such.
 pub fn refuse_start(stop: &Stop) -> std::process::ExitCode {
     let code = stop.report();
-    if stop.to_string().contains(quorate_client::internal::NO_NAME_SERVICE) {
-        1.into()
-    } else {
-        code
-    }
+    if stop.parser_error() == Some(&AddressError::NoNameService) { 1.into() } else { code }
 }
 
 #[cfg(test)]
@@ -219,6 +216,20 @@ mod tests {
     #[should_panic(expected = "must be unique")]
     fn inconsistent_command_line_is_detected() {
         NodeLine::command().arg(clap::Arg::new("again").long("metrics")).debug_assert();
+    }
+
+    #[test]
+    fn only_a_failed_name_service_lets_a_service_manager_try_again() {
+        let exit_code = |error: fn() -> AddressError| {
+            let address =
+                clap::Arg::new("address").value_parser(move |_: &str| Err::<u8, _>(error()));
+            // The message quotes this value.
+            let words = ["node", &AddressError::NoNameService.to_string()];
+            let parsed = clap::Command::new("node").arg(address).try_get_matches_from(words);
+            refuse_start(&parsed.expect_err("the parser fails").into())
+        };
+        assert_eq!(exit_code(|| AddressError::NoNameService), 1.into());
+        assert_eq!(exit_code(|| AddressError::Unresolved), 254.into());
     }
 
     #[test]

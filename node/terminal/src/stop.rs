@@ -18,6 +18,12 @@ impl Stop {
         if self.0.use_stderr() { BAD_ARGUMENTS } else { 0 }
     }
 
+    /// Returns the error of the parser that refused a value, if it has the type `E`.
+    #[doc(hidden)]
+    pub fn parser_error<E: std::error::Error + 'static>(&self) -> Option<&E> {
+        std::error::Error::source(&self.0)?.downcast_ref()
+    }
+
     /// Prints help to standard output or an error to standard error, and returns the exit code.
     pub fn report(&self) -> ExitCode {
         // Nothing can be done if the stream is closed.

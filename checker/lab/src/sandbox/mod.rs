@@ -245,6 +245,17 @@ impl Host {
         dir: &Path,
         timeout: Duration,
     ) -> Option<Result<String, String>> {
+        Some(self.run_with_code(text, dir, timeout)?.map_err(|(_, why)| why))
+    }
+
+    /// As [`Host::run_within`], but an error also has the exit code of the command, if it has exited.
+    #[doc(hidden)]
+    pub fn run_with_code(
+        &self,
+        text: &str,
+        dir: &Path,
+        timeout: Duration,
+    ) -> Option<Result<String, (Option<i32>, String)>> {
         let run = || {
             let mut command = self.command([("", text)].into_iter())?;
             let mut child = self.spawn(command.current_dir(dir).stderr(Stdio::piped()))?;
@@ -261,7 +272,7 @@ impl Host {
         };
         let output = match run() {
             Ok(output) => output?,
-            Err(error) => return Some(Err(error.to_string())),
+            Err(error) => return Some(Err((None, error.to_string()))),
         };
         let lines = String::from_utf8_lossy(&output.stderr);
         // Remove the time at the start of each line.
@@ -269,8 +280,8 @@ impl Host {
         let text = lines.collect::<Vec<&str>>().join("; ");
         Some(match output.status {
             status if status.success() => Ok(text),
-            status if text.is_empty() => Err(status.to_string()),
-            status => Err(format!("{status}: {text}")),
+            status if text.is_empty() => Err((status.code(), status.to_string())),
+            status => Err((status.code(), format!("{status}: {text}"))),
         })
     }
 }

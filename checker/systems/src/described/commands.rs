@@ -124,11 +124,11 @@ impl Config {
                     }
                 });
             }
-            self.host(id).run_within(&command, &self.data(id), timeout)
+            self.host(id).run_with_code(&command, &self.data(id), timeout)
         });
-        let why = match ran {
+        let (code, why) = match ran {
             Some(Ok(output)) => return Ok(printable(output)),
-            Some(Err(why)) => printable(why),
+            Some(Err((code, why))) => (code, printable(why)),
             None => {
                 return Err(Failure::TimedOut(format!(
                     "{name}: {hook} did not end on n{node} within {seconds} s; correct the \
@@ -136,7 +136,7 @@ impl Config {
                 )));
             }
         };
-        let is_missing = why.starts_with(&format!("exit status: {NOT_FOUND}"));
+        let is_missing = code == Some(NOT_FOUND);
         let why = format!("{hook} fails on n{node}: {why}");
         let advice = self.names.quoting_advice(template);
         let advice = advice.or_else(|| is_missing.then(|| self.missing_program()));

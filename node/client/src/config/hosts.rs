@@ -110,13 +110,36 @@ impl fmt::Display for Host {
 }
 
 /// Parses an address on a command line, and resolves its host name if it has one.
-pub fn address_argument(written: &str) -> Result<SocketAddr, &'static str> {
-    let found = Host::parse(written)?.look_up().map_err(|_| NO_NAME_SERVICE)?.first().copied();
-    found.ok_or("the host name does not resolve; check its spelling, or write an IP address")
+pub fn address_argument(written: &str) -> Result<SocketAddr, AddressError> {
+    let host = Host::parse(written).map_err(AddressError::Malformed)?;
+    let found = host.look_up().map_err(|_| AddressError::NoNameService)?;
+    found.first().copied().ok_or(AddressError::Unresolved)
 }
 
-/// The error of [`address_argument`] that is not a mistake of the user.
-pub const NO_NAME_SERVICE: &str = "the name service fails for now; try again";
+/// The error of [`address_argument`].
+#[derive(Debug, PartialEq, Eq)]
+pub enum AddressError {
+    /// The text is not an address, for this reason.
+    Malformed(&'static str),
+    /// The host name has no address.
+    Unresolved,
+    /// The lookup failed, which is not a mistake of the user.
+    NoNameService,
+}
+
+impl std::fmt::Display for AddressError {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(match self {
+            AddressError::Malformed(why) => why,
+            AddressError::Unresolved => {
+                "the host name does not resolve; check its spelling, or write an IP address"
+            }
+            AddressError::NoNameService => "the name service fails for now; try again",
+        })
+    }
+}
+
+impl std::error::Error for AddressError {}
 
 /// Whether a failed lookup may succeed later, without a change of the name. The standard library has only the
 /// text of `getaddrinfo`; these are the final answers of glibc and of musl.

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 
 use node::internal::status::{Datagrams, Status};
-use node::wire::{Mismatch, NodeId};
+use node::wire::NodeId;
 
-use super::status::Statuses;
+use super::status::{NoStatus, Statuses};
 
 /// Returns what an operator must know about the encryption at a node; empty if it has one secret, requires
 /// encryption, and receives nothing else.
@@ -60,14 +60,14 @@ pub fn lines(node: NodeId, status: &Status) -> String {
 /// Returns a line with the secrets of each node if they differ, or if only some nodes lack that of this client;
 /// otherwise nothing.
 pub fn differences(statuses: &Statuses) -> String {
-    let of_node = |(node, status): (&NodeId, &Result<Status, String>)| {
+    let of_node = |(node, status): (&NodeId, &Result<Status, NoStatus>)| {
         let secrets = &status.as_ref().ok()?.encryption.as_ref()?.secrets;
         Some((*node, secrets.iter().map(|name| word(name)).collect::<BTreeSet<String>>()))
     };
     let known: Vec<(NodeId, BTreeSet<String>)> = statuses.iter().filter_map(of_node).collect();
-    let refusal = Mismatch::Secret.to_string();
-    let refusing =
-        statuses.iter().filter(|(_, it)| it.as_ref().is_err_and(|why| why.contains(&refusal)));
+    let refusing = statuses
+        .iter()
+        .filter(|(_, status)| status.as_ref().is_err_and(NoStatus::has_other_secret));
     let others: Vec<String> = refusing.map(|(node, _)| format!("{node} has another")).collect();
     let are_same = known.windows(2).all(|two| two[0].1 == two[1].1);
     if known.is_empty() || are_same && others.is_empty() {

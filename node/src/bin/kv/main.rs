@@ -28,6 +28,7 @@ use node::wire::{GroupId, NodeId};
 use serde_json::{Value, json};
 
 use node::internal::{KvCommand as Command, is_stream, parse_kv};
+use status::NoStatus;
 
 /// Exit codes of commands; `--help` lists them.
 const OK: u8 = 0;
@@ -229,12 +230,11 @@ impl Kv {
         while pipeline.in_flight() > 0 {
             let Some(Completion { tag, outcome, .. }) = pipeline.poll(timeout) else { continue };
             let status = match outcome {
-                Outcome::Ok(Done::Status(json)) => {
-                    serde_json::from_str(&json).map_err(|error| error.to_string())
-                }
+                Outcome::Ok(Done::Status(json)) => serde_json::from_str(&json)
+                    .map_err(|error| NoStatus::NotJson(error.to_string())),
                 Outcome::Ok(_) => unreachable!("only status requests were submitted"),
-                Outcome::Fail(failure) => Err(failure.to_string()),
-                Outcome::Indeterminate(why) => Err(why.to_string()),
+                Outcome::Fail(failure) => Err(NoStatus::Failed(failure)),
+                Outcome::Indeterminate(why) => Err(NoStatus::Unanswered(why)),
             };
             statuses.insert(NodeId(tag as u16), status);
         }

@@ -271,6 +271,21 @@ impl Operator<'_> {
 
     /// As [`Operator::led`], but waits only until this time.
     fn led_until(&mut self, group: GroupId, until: Instant) -> Result<(Views, NodeId, View), Stop> {
+        self.await_leader(group, until, Stop::unknown)
+    }
+
+    /// As [`Operator::led`], for a command that has sent no change: without a leader, it has failed.
+    fn led_before_changes(&mut self, group: GroupId) -> Result<(Views, NodeId, View), Stop> {
+        self.await_leader(group, Instant::now() + self.timeout, Stop::failed)
+    }
+
+    /// `timed_out`: makes the error from the reason why no leader was found.
+    fn await_leader(
+        &mut self,
+        group: GroupId,
+        until: Instant,
+        timed_out: fn(String) -> Stop,
+    ) -> Result<(Views, NodeId, View), Stop> {
         loop {
             let views = self.ask(group)?;
             if let Some((leader, view)) = leading(&views) {
@@ -287,7 +302,7 @@ impl Operator<'_> {
                     }
                     (false, _) => "no node leads; see: kv status".to_owned(),
                 };
-                return Err(Stop::unknown(format!("group {}: {why}", group.0)));
+                return Err(timed_out(format!("group {}: {why}", group.0)));
             }
             thread::sleep(PAUSE);
         }

@@ -1,34 +1,70 @@
 //! The output of `kv status`: a table, or JSON.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Write;
+use std::fmt::{self, Write};
 
+use node::client::{Cause, Failure};
 use node::internal::status::Status;
-use node::wire::NodeId;
+use node::wire::{Mismatch, NodeId};
 use serde_json::{Value, json};
 
 /// The status of each node as it sent it, or why it is unknown.
-pub type Replies = BTreeMap<NodeId, Result<Value, String>>;
+pub type Replies = BTreeMap<NodeId, Result<Value, NoStatus>>;
 
 /// The same, as far as this release understands it.
-pub type Statuses = BTreeMap<NodeId, Result<Status, String>>;
+pub type Statuses = BTreeMap<NodeId, Result<Status, NoStatus>>;
+
+/// The reason why the status of a node is unknown.
+#[derive(Clone)]
+pub enum NoStatus {
+    Failed(Failure),
+    Unanswered(Cause),
+    NotJson(String),
+    OtherVersion,
+}
+
+impl NoStatus {
+    /// Whether the node refuses the secret of this client.
+    pub fn has_other_secret(&self) -> bool {
+        match self {
+            NoStatus::Unanswered(cause) | NoStatus::Failed(Failure::NotSent(cause)) => {
+                cause.mismatch() == Some(Mismatch::Secret)
+            }
+            _ => false,
+        }
+    }
+}
+
+impl fmt::Display for NoStatus {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            NoStatus::Failed(failure) => failure.fmt(f),
+            NoStatus::Unanswered(cause) => cause.fmt(f),
+            NoStatus::NotJson(error) => error.fmt(f),
+            NoStatus::OtherVersion => f.write_str("runs another version"),
+        }
+    }
+}
 
 /// The largest number of groups that are all listed. If there are more, only those in trouble are.
 const GROUPS_MAX: usize = 16;
 
 /// Returns one JSON object per line for each node, as the node sent it.
 pub fn lines(statuses: &Replies) -> String {
-    let line = |(node, status): (&NodeId, &Result<Value, String>)| match status {
+    let line = |(node, status): (&NodeId, &Result<Value, NoStatus>)| match status {
         Ok(status) => format!("{status}\n"),
         Err(why) => {
-            format!("{}\n", json!({"node": node.0, "outcome": "indeterminate", "why": why}))
+            format!(
+                "{}\n",
+                json!({"node": node.0, "outcome": "indeterminate", "why": why.to_string()})
+            )
         }
     };
     statuses.iter().map(line).collect()
 }
 
 fn parsed(replies: &Replies) -> Statuses {
-    let parse = |json: Value| Status::parse(&json.to_string()).ok_or("runs another version".into());
+    let parse = |json: Value| Status::parse(&json.to_string()).ok_or(NoStatus::OtherVersion);
     replies.iter().map(|(node, reply)| (*node, reply.clone().and_then(parse))).collect()
 }
 
@@ -40,7 +76,7 @@ pub fn table(replies: &Replies) -> String {
     for (node, status) in statuses {
         rows.push(match status {
             Ok(status) => of_node(*node, status),
-            Err(why) => vec![node.to_string(), why.clone()],
+            Err(why) => vec![node.to_string(), why.to_string()],
         });
     }
     let groups = groups(statuses);
@@ -296,7 +332,7 @@ mod tests {
 
     fn statuses(groups: u64) -> Replies {
         let reply = |node| (NodeId(node), Ok(status(node.into(), groups)));
-        let silent = (NodeId(3), Err("no reply in time".to_owned()));
+        let silent = (NodeId(3), Err(NoStatus::Unanswered(Cause::NoReply)));
         [reply(1), reply(2), silent].into()
     }
 
@@ -308,7 +344,7 @@ mod tests {
         let alone: Replies = [(NodeId(2), Ok(follower))].into();
         assert_eq!(leader(&alone), Some(NodeId(1)));
         // A leader without a reply is not reported.
-        let silent = (NodeId(1), Err("no reply in time".to_owned()));
+        let silent = (NodeId(1), Err(NoStatus::Unanswered(Cause::NoReply)));
         assert_eq!(leader(&alone.into_iter().chain([silent]).collect()), None);
     }
 

@@ -11,7 +11,7 @@ impl Kv {
     /// Fails unless each member of the only group, even a learner, replies and supports this level.
     pub fn check_members_for_level(&self, level: u8) -> Result<(), Stop> {
         let mut operator = Operator::new(self);
-        let (views, _, view) = operator.led(GroupId(0)).map_err(unchanged)?;
+        let (views, _, view) = operator.led_before_changes(GroupId(0))?;
         let obstacles = |views: &Views| -> Vec<String> {
             view.members().iter().filter_map(|member| obstacle(views, member, level)).collect()
         };
@@ -28,7 +28,7 @@ impl Kv {
 
     /// Returns the revision that the leader of the only group reports; none at level 1.
     pub fn revision_of_leader(&self) -> Result<Option<Revision>, Stop> {
-        Ok(Operator::new(self).led(GroupId(0)).map_err(unchanged)?.2.revision)
+        Ok(Operator::new(self).led_before_changes(GroupId(0))?.2.revision)
     }
 }
 
@@ -59,13 +59,5 @@ fn obstacle(views: &Views, member: &Member, level: u8) -> Option<String> {
             Some(format!("{node} runs on another disk: run `kv member replace {id}`"))
         }
         None => Some(format!("{node} does not reply: start it, or run `kv member remove {id}`")),
-    }
-}
-
-/// Turns the unknown outcome of a search for the leader into a failure, because nothing was sent.
-fn unchanged(stop: Stop) -> Stop {
-    match stop.why.as_deref().and_then(|why| why.strip_prefix("outcome unknown: ")) {
-        Some(why) => Stop::failed(why),
-        None => stop,
     }
 }
