@@ -2,16 +2,19 @@
 
 use std::fmt::Write;
 use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
 
 use crate::campaign::shrink_to;
 use crate::checking;
 use crate::error::Error;
 use crate::plan::DEFAULT_STORE;
-use crate::records::{self, Results, RunDir, Settings, copy};
-use crate::stdio::{self, located};
+use crate::records::{self, Results, RunDir, Settings};
+use crate::stdio;
 use crate::verdict::Verdict;
+
+mod contents;
+
+use contents::{Contents, ISSUE};
 
 /// The tries of each plan while the run is shrunk.
 const TRIES: u32 = 3;
@@ -19,8 +22,13 @@ const TRIES: u32 = 3;
 /// The most lines of an explanation in the text.
 const LINES_MAX: usize = 40;
 
-/// Writes the bundle of the run in `dir` to a new directory.
-pub fn write(dir: &Path, to: Option<PathBuf>, shrinks: bool) -> Result<(), Error> {
+/// Writes the bundle of the run in `dir` to a new directory. `included`: the paths of `--include`.
+pub fn write(
+    dir: &Path,
+    to: Option<PathBuf>,
+    shrinks: bool,
+    included: &[PathBuf],
+) -> Result<(), Error> {
     let refused = |path: &Path, why: String| Error::Bundle(records::Error::malformed(path, why));
     let (first, verdict) = (
         Settings::read(dir).map_err(Error::Bundle)?,
@@ -33,6 +41,9 @@ pub fn write(dir: &Path, to: Option<PathBuf>, shrinks: bool) -> Result<(), Error
             format!("the run is {}; name one that is invalid or crashed", verdict.name()),
         ));
     }
+    // A wrong path must not show only after the run was shrunk.
+    Contents::select(dir, &first, included).map_err(Error::Bundle)?;
+
     let name = first.system.as_ref().map_or("quorate", |system| system.short_name());
     let to = to.unwrap_or_else(|| format!("{name}-{}", first.seed).into());
     fs::create_dir(&to)
@@ -51,31 +62,19 @@ pub fn write(dir: &Path, to: Option<PathBuf>, shrinks: bool) -> Result<(), Error
             }
         }
     }
-    let own = RunDir::at(&to.join("run"));
-    run.canonicalize().and_then(|run| copy(&run, own.path())).map_err(Error::file(&to))?;
-    let (settings, results) = (
-        Settings::read(own.path()).map_err(Error::Bundle)?,
-        Results::read(own.path()).map_err(Error::Bundle)?,
-    );
-    let text = issue(&settings, &results, &own);
-    complete(&to, &own, settings, &text).map_err(Error::io("the bundle"))?;
-    stdio::print(format_args!("wrote {0}; read {0}/ISSUE.md before you send it\n", to.display()))
-        .map_err(Error::io("standard output"))
-}
 
-/// Adds the description and the text, and lets the run be replayed without the original files.
-fn complete(to: &Path, run: &RunDir, settings: Settings, text: &str) -> io::Result<()> {
-    let files = settings.system.iter().flat_map(|system| system.files());
-    for (name, text) in files.chain([("ISSUE.md".into(), text.into())]) {
-        let file = to.join(name);
-        file.parent()
-            .map_or(Ok(()), fs::create_dir_all)
-            .and_then(|()| fs::write(&file, text))
-            .map_err(located(&file))?;
-    }
-    run.remove_data(&settings.ids())?;
-    let system = settings.system.as_ref().map(|system| system.portable());
-    run.write_settings(&Settings { system, ..settings })
+    let run = run.canonicalize().map_err(Error::file(&run))?;
+    let settings = Settings::read(&run).map_err(Error::Bundle)?;
+    let results = Results::read(&run).map_err(Error::Bundle)?;
+    let contents = Contents::select(&run, &settings, included).map_err(Error::Bundle)?;
+    let listing = contents.listing();
+    let text = issue(&settings, &results, &RunDir::at(&run)) + "\n## Files\n\n" + &listing;
+    contents.write(&to, settings).map_err(Error::io("the bundle"))?;
+    fs::write(to.join(ISSUE), text).map_err(Error::file(&to))?;
+
+    let to = to.display();
+    stdio::print(format_args!("{listing}\nwrote {to}; read {to}/{ISSUE} before you send it\n"))
+        .map_err(Error::io("standard output"))
 }
 
 /// The text for a bug tracker.

@@ -121,7 +121,7 @@ pub enum Command {
     /// Write all that a maintainer needs to see a finding
     ///
     /// Shrinks the run, and writes a directory with its description and client, its history, logs and report,
-    /// and a text for the bug tracker. Sends nothing anywhere.
+    /// and a text for the bug tracker. Lists the files, and leaves out hidden and private ones. Sends nothing anywhere.
     Bundle {
         /// The directory of an invalid or crashed run, such as store/latest
         #[arg(value_name = "RUN")]
@@ -134,6 +134,12 @@ pub enum Command {
         /// Take the run as it is
         #[arg(long)]
         no_shrink: bool,
+
+        /// Also take this file, even if it is hidden or private; may be repeated
+        ///
+        /// PATH is relative to the directory of the description, or starts with run/ for a part of the run.
+        #[arg(long, value_name = "PATH")]
+        include: Vec<PathBuf>,
     },
 
     #[command(name = quorate_systems::relay::SUBCOMMAND, hide = true)]

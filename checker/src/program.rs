@@ -44,8 +44,8 @@ fn run(command: Command, given: Vec<String>) -> Result<u8, Stop> {
             TrialError::Step(_) => STEP_FAILED,
             TrialError::Machine(_) => CHECKER_FAILED,
         }),
-        Command::Bundle { run, to, no_shrink } => {
-            code(done(bundle::write(&run, to, !no_shrink)), error::Error::code)
+        Command::Bundle { run, to, no_shrink, include } => {
+            code(done(bundle::write(&run, to, !no_shrink, &include)), error::Error::code)
         }
         Command::Relay { words } => {
             quorate_systems::relay::relay(&words).unwrap_or_else(|error| code(Err(error), failed))

@@ -9,7 +9,7 @@ use super::Source;
 use crate::nodes::Error;
 
 /// The directory with the files beside a built-in description, in that of the nodes.
-const UNPACKED: &str = "description";
+pub const UNPACKED: &str = "description";
 
 /// A description that is part of this program.
 pub(super) struct Entry {

@@ -42,6 +42,8 @@ mod template;
 mod trial;
 mod workloads;
 
+#[doc(hidden)]
+pub use catalogue::UNPACKED;
 pub(crate) use clients::PROBED_KEY;
 use commands::{Failure, Hook, NOT_FOUND};
 pub use description::Source;
@@ -49,6 +51,8 @@ pub use description::Source;
 pub use description::VALUE_BYTES_MAX;
 use description::{ClientName, Description};
 pub use new::write_new;
+#[doc(hidden)]
+pub use portable::{Omission, READABLE_BY_ALL, Selection};
 use readiness::Readiness;
 use template::Names;
 pub use trial::try_system;

@@ -1,4 +1,4 @@
-//! Finds the files that a description needs, so that it can be sent to another machine.
+//! Selects the files that a description needs, so that it can be published and run on another machine.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -6,41 +6,131 @@ use std::path::{Component, Path, PathBuf};
 
 use super::{Source, catalogue};
 
+mod privacy;
+mod references;
+#[cfg(test)]
+mod tests;
+
+pub use privacy::{Omission, READABLE_BY_ALL};
+
 const FILE_BYTES_MAX: u64 = 1 << 20;
+
+/// The files of a description. Their names are relative to its directory.
+#[derive(Debug, Default)]
+pub struct Selection {
+    /// The text of each selected file, the description among them.
+    pub files: BTreeMap<String, String>,
+    /// The other files that these mention.
+    pub omitted: BTreeMap<String, Omission>,
+}
 
 #[doc(hidden)]
 impl Source {
-    /// The description, and each text file below its directory that it names, itself or through such a file.
-    pub fn files(&self) -> BTreeMap<String, String> {
-        let mut files = self.companions.clone();
-        let is_own = catalogue::find(&self.name).is_none() && files.is_empty();
-        let mut texts = Vec::from_iter(is_own.then(|| self.text.clone()));
-        while let Some(text) = texts.pop() {
-            let words = text.split(|c: char| !c.is_alphanumeric() && !"._-/".contains(c));
-            let words = words.map(|word| word.trim_start_matches("./").trim_start_matches('/'));
-            // A script may import another by its name without the extension.
-            for name in words.flat_map(|word| [word.to_string(), format!("{word}.py")]) {
-                let file = self.here.join(&name);
-                let is_small =
-                    || file.metadata().is_ok_and(|it| it.is_file() && it.len() < FILE_BYTES_MAX);
-                if is_below(&name)
-                    && !files.contains_key(&name)
-                    && is_small()
-                    && let Ok(text) = fs::read_to_string(&file)
-                {
-                    files.insert(name, text.clone());
-                    texts.push(text);
-                }
-            }
+    /// Selects the description, the files that it names, and the source files that these import, except
+    /// for private ones. `included`: further files, which may be private. Fails with one that is not a small
+    /// text file in or below the directory of the description.
+    pub fn select_files<'a>(&self, included: &[&'a Path]) -> Result<Selection, &'a Path> {
+        let mut requested = Vec::new();
+        for &path in included {
+            let name = normalized(path.strip_prefix(&self.here).unwrap_or(path));
+            requested.push(name.filter(|name| self.text_of(name).is_some()).ok_or(path)?);
         }
-        files.retain(|name, _| is_below(name));
-        files.insert(format!("{}.toml", self.short_name()), self.text.clone());
-        files
+        if catalogue::find(&self.name).is_some() {
+            requested.extend(self.companions.keys().cloned());
+        }
+
+        let mut selection = Selection::default();
+        selection.files.insert(format!("{}.toml", self.short_name()), self.text.clone());
+        let mut pending = [self.declared_files(), requested.clone()].concat();
+        while let Some(name) = pending.pop() {
+            if selection.files.contains_key(&name) || !self.has_file(&name) {
+                continue;
+            }
+            let Some(text) = self.text_of(&name) else {
+                selection.omitted.insert(name, Omission::NotText);
+                continue;
+            };
+            if !requested.contains(&name)
+                && let Some(omission) = self.privacy(&name, &text)
+            {
+                selection.omitted.insert(name, omission);
+                continue;
+            }
+            pending.extend(resolved(&name, references::imported(&name, &text)));
+            selection.files.insert(name, text);
+        }
+
+        self.list_mentioned_files(&mut selection);
+        Ok(selection)
     }
 
-    /// Returns the same system with its [`Source::files`] inside it.
-    pub fn portable(&self) -> Source {
-        Source { companions: self.files(), here: PathBuf::from("/"), ..self.clone() }
+    /// Returns the same system with the selected files inside it, and no others.
+    pub fn portable(&self, selection: &Selection) -> Source {
+        Source { companions: selection.files.clone(), here: PathBuf::from("/"), ..self.clone() }
+    }
+
+    fn declared_files(&self) -> Vec<String> {
+        let text = self.text.trim_start_matches('\u{feff}');
+        let description = toml::from_str(text).expect("it was checked");
+        let mut names = references::declared(&toml::Value::Table(description));
+        names.extend(self.set.values().flat_map(|value| references::in_command(value)));
+        resolved("", names)
+    }
+
+    /// A replay may need these files, but only the user knows whether they are public.
+    fn list_mentioned_files(&self, selection: &mut Selection) {
+        let mut names = Vec::from_iter(self.companions.keys().cloned());
+        for (name, text) in &selection.files {
+            names.extend(resolved(name, references::mentioned(text)));
+        }
+        names.sort();
+        names.dedup();
+
+        for name in names {
+            if !selection.files.contains_key(&name)
+                && let Some(text) = self.text_of(&name)
+            {
+                let omission = self.privacy(&name, &text).unwrap_or(Omission::Undeclared);
+                selection.omitted.insert(name, omission);
+            }
+        }
+    }
+
+    /// Whether the files are in `companions`, as for a built-in description and in a bundle.
+    fn has_files_inside(&self) -> bool {
+        !self.companions.is_empty() || catalogue::find(&self.name).is_some()
+    }
+
+    fn has_file(&self, name: &str) -> bool {
+        if self.has_files_inside() {
+            is_below(name) && self.companions.contains_key(name)
+        } else {
+            self.here.join(name).is_file()
+        }
+    }
+
+    /// `None` unless `name` is a small text file.
+    fn text_of(&self, name: &str) -> Option<String> {
+        if !self.has_file(name) {
+            return None;
+        }
+        if self.has_files_inside() {
+            return self.companions.get(name).cloned();
+        }
+        let file = self.here.join(name);
+        if file.metadata().ok()?.len() >= FILE_BYTES_MAX {
+            return None;
+        }
+        fs::read_to_string(file).ok()
+    }
+
+    fn privacy(&self, name: &str, text: &str) -> Option<Omission> {
+        let omission = if self.has_files_inside() {
+            Omission::of_name(Path::new(name))
+        } else {
+            Omission::of_file(&self.here, Path::new(name), READABLE_BY_ALL)
+        };
+        omission.or_else(|| Omission::of_text(text))
     }
 }
 
@@ -50,33 +140,23 @@ pub(super) fn is_below(path: &str) -> bool {
         && Path::new(path).components().all(|part| matches!(part, Component::Normal(_)))
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
+/// Reads `names` in the file `origin` both as relative to that file and as relative to the description.
+fn resolved(origin: &str, names: Vec<String>) -> Vec<String> {
+    let dir = Path::new(origin).parent().unwrap_or(Path::new(""));
+    let paths = names.into_iter().flat_map(|name| [dir.join(&name), name.into()]);
+    paths.filter_map(|path| normalized(&path)).collect()
+}
 
-    #[test]
-    fn named_and_imported_files_are_found_and_no_others() {
-        let dir = tempfile::tempdir().expect("a directory");
-        fs::create_dir_all(dir.path().join("db/src")).expect("ours");
-        for (name, text) in [
-            (
-                "db/db.toml",
-                "store = ['python3', 'main.py']\nfaults.wipe.run = 'sh {{here}}/src/wipe.sh ../secret'",
-            ),
-            ("db/main.py", "import engine"),
-            ("db/engine.py", ""),
-            ("db/src/wipe.sh", ""),
-            ("db/notes.txt", ""),
-            ("secret", ""),
-        ] {
-            fs::write(dir.path().join(name), text).expect("ours");
+/// Removes `.` and `..` from a path. `None` if it leaves the directory at which it starts.
+fn normalized(path: &Path) -> Option<String> {
+    let mut parts = Vec::new();
+    for part in path.components() {
+        match part {
+            Component::Normal(name) => parts.push(name.to_str()?),
+            Component::CurDir => {}
+            Component::ParentDir => _ = parts.pop()?,
+            Component::RootDir | Component::Prefix(_) => return None,
         }
-        let source =
-            Source::read(&dir.path().join("db/db.toml").to_string_lossy(), &[]).expect("valid");
-        assert_eq!(
-            Vec::from_iter(source.files().into_keys()),
-            ["db.toml", "engine.py", "main.py", "src/wipe.sh"]
-        );
-        assert_eq!(source.portable().files(), source.files());
     }
+    Some(parts.join("/"))
 }

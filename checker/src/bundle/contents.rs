@@ -1,0 +1,157 @@
+//! Selects, copies and lists the files of a bundle.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::io;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+
+use quorate_systems::described::{Omission, READABLE_BY_ALL, Selection, UNPACKED};
+use quorate_terminal::printable::printable;
+
+use crate::checking::typed;
+use crate::records::{self, RunDir, Settings, TEST, copy};
+use crate::stdio::located;
+
+/// The directory of the run in a bundle.
+pub const RUN: &str = "run";
+
+/// The text for the bug tracker.
+pub const ISSUE: &str = "ISSUE.md";
+
+/// The largest number of files in a directory of a node that are listed one by one.
+const LISTED_MAX: usize = 20;
+
+/// The files of a bundle, by their paths in it.
+pub struct Contents {
+    run: RunDir,
+    description: Selection,
+    /// The files that are copied from the run.
+    copied: Vec<PathBuf>,
+    omitted: BTreeMap<PathBuf, Omission>,
+}
+
+impl Contents {
+    /// Selects the files for the run in `dir`. `included`: the paths of `--include`.
+    pub fn select(
+        dir: &Path,
+        settings: &Settings,
+        included: &[PathBuf],
+    ) -> Result<Contents, records::Error> {
+        let is_of_run =
+            |path: &&Path| path.strip_prefix(RUN).is_ok_and(|name| dir.join(name).exists());
+        let (of_run, of_description): (Vec<&Path>, Vec<&Path>) =
+            included.iter().map(PathBuf::as_path).partition(is_of_run);
+        let description = match (&settings.system, of_description.first()) {
+            (Some(system), _) => system.select_files(&of_description),
+            (None, Some(path)) => Err(*path),
+            (None, None) => Ok(Selection::default()),
+        };
+        let description = description.map_err(|path| {
+            let why = "--include needs a text file below 1 MiB, relative to the directory of the \
+                       description and inside it, or a part of the run, as in run/nodes/1/NAME";
+            records::Error::malformed(path, why.to_string())
+        })?;
+
+        let omitted = description.omitted.iter().map(|(name, why)| (name.into(), *why)).collect();
+        let mut contents =
+            Contents { run: RunDir::at(dir), description, copied: Vec::new(), omitted };
+        contents
+            .select_from_run(settings, &of_run)
+            .map_err(|error| records::Error::malformed(dir, error.to_string()))?;
+        Ok(contents)
+    }
+
+    fn select_from_run(&mut self, settings: &Settings, included: &[&Path]) -> io::Result<()> {
+        let root = self.run.path();
+        let nodes = self.run.nodes();
+        // The first two may have all files of an earlier bundle.
+        let mut unwanted = vec![root.join(TEST), nodes.join(UNPACKED)];
+        unwanted.extend(settings.ids().into_iter().map(|id| crate::nodes::data(&nodes, id)));
+        // Under a strict umask, no file of a run is readable by all.
+        let public_mode = root.join(TEST).metadata()?.permissions().mode() & READABLE_BY_ALL;
+
+        let mut dirs = vec![root.to_path_buf()];
+        while let Some(dir) = dirs.pop() {
+            for entry in fs::read_dir(&dir).map_err(located(&dir))? {
+                let path = entry?.path();
+                let name = path.strip_prefix(root).expect("the search has started there");
+                let in_bundle = Path::new(RUN).join(name);
+                if unwanted.contains(&path) {
+                    continue;
+                }
+                if path.symlink_metadata()?.is_dir() {
+                    dirs.push(path);
+                } else if !included.iter().any(|wanted| in_bundle.starts_with(wanted))
+                    && let Some(omission) = Omission::of_file(root, name, public_mode)
+                {
+                    self.omitted.insert(in_bundle, omission);
+                } else if path.is_file() || path.is_symlink() {
+                    self.copied.push(in_bundle);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes all files except [`ISSUE`] into `to`. The run can then be replayed without the original files.
+    pub fn write(&self, to: &Path, settings: Settings) -> io::Result<()> {
+        let prepare = |name: &Path| {
+            let file = to.join(name);
+            fs::create_dir_all(file.parent().unwrap_or(to)).map_err(located(&file))?;
+            io::Result::Ok(file)
+        };
+        for name in &self.copied {
+            let original = self.run.path().join(name.strip_prefix(RUN).expect("it is of the run"));
+            copy(&original, &prepare(name)?).map_err(located(&original))?;
+        }
+        for (name, text) in &self.description.files {
+            let name = Path::new(name);
+            // Such a file would collide with the run. A replay finds it in `test.json`.
+            if !name.starts_with(RUN) {
+                fs::write(prepare(name)?, text).map_err(located(name))?;
+            }
+        }
+        let system = settings.system.as_ref().map(|system| system.portable(&self.description));
+        RunDir::at(&to.join(RUN)).write_settings(&Settings { system, ..settings })
+    }
+
+    /// Returns the files of the bundle and those that it leaves out, as indented lists of Markdown.
+    pub fn listing(&self) -> String {
+        let mut files = BTreeSet::from([ISSUE.into(), Path::new(RUN).join(TEST)]);
+        files.extend(self.description.files.keys().map(PathBuf::from));
+        files.extend(self.copied.iter().cloned());
+
+        let mut text = String::from("The bundle has these files:\n\n");
+        for (name, _) in entries(files.iter()) {
+            text += &format!("    {name}\n");
+        }
+        if !self.description.files.is_empty() {
+            text += "\nrun/test.json has a second copy of the description and its files.\n";
+        }
+        if !self.omitted.is_empty() {
+            text += "\nThese files are left out. To add one, repeat `checker bundle` with `--include PATH`:\n\n";
+        }
+        for (name, file) in entries(self.omitted.keys()) {
+            text += &format!("    {name}: {}\n", self.omitted[file]);
+        }
+        text
+    }
+}
+
+/// Returns the entries of a list of sorted `files`, each with its first file. A large directory of a node, such
+/// as `run/nodes/1/after-power-loss`, is one entry.
+fn entries<'a>(files: impl Iterator<Item = &'a PathBuf>) -> Vec<(String, &'a PathBuf)> {
+    let shown = |path: &Path| printable(&typed(&path.to_string_lossy())).to_string();
+    let directory = |file: &Path| PathBuf::from_iter(file.iter().take(4));
+    let mut entries = Vec::new();
+    for group in Vec::from_iter(files).chunk_by(|one, next| directory(one) == directory(next)) {
+        let first = group[0];
+        if group.len() > LISTED_MAX && first.starts_with(RUN) {
+            entries.push((format!("{} ({} files)", shown(&directory(first)), group.len()), first));
+        } else {
+            entries.extend(group.iter().map(|file| (shown(file), *file)));
+        }
+    }
+    entries
+}
