@@ -301,7 +301,8 @@ class Program:
         if "SequentialSpec" in str(trait["bounds"]):
             print(SPECIFICATION % crate.own)
         blocks = [crate.item(number)["inner"]["impl"] for number in trait["implementations"]]
-        if not any("generic" in block["for"] for block in blocks):
+        # A blanket implementation covers this type, unless it is only for wrappers of another one.
+        if not any("generic" in block["for"] and "AsRef" not in str(block["generics"]) for block in blocks):
             print(f"impl{angled(declared)} {path} for {crate.own} {{{required}\n}}")
         for item in items:
             self.member(f"<{crate.own} as {path}>::{item['name']}", item, trait["generics"])

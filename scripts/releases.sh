@@ -6,8 +6,8 @@
 #   encrypt   the same, and then requires encryption and changes the secret
 #   level     raises such a cluster to level 2, and then starts nodes of e7f1d74 in it; they must never pass
 #             the upgrade, nor disturb the others
-#   minor     upgrades clusters of 7925483 at both levels node by node under load, with clients of both
-#             releases. No write may fail, and the history must be valid
+#   minor     upgrades clusters of 7925483 and 6e8fbaa at levels 1 and 2 node by node under load, with old
+#             and new clients. No write may fail, and the history must be valid
 #   convert   starts new nodes on directories that d4d5065 wrote
 # The releases are built from git history into RELEASES/COMMIT/, unless their programs are there already;
 # RELEASES is target/releases by default. BIN=DIR names a build of this checkout. Needs cargo and git.
@@ -23,7 +23,7 @@ done
 root=$(cd "$(dirname "$0")/.." && pwd)
 target=$(realpath -m "${CARGO_TARGET_DIR:-$root/target}")
 releases=$(realpath -m "${RELEASES:-$target/releases}")
-first=$releases/d4d5065 second=$releases/e7f1d74 third=$releases/7925483
+first=$releases/d4d5065 second=$releases/e7f1d74 third=$releases/7925483 fourth=$releases/6e8fbaa
 
 build() { # build COMMIT SERVER: provides the server and kv of a release
     local dir=$releases/$1
@@ -43,6 +43,7 @@ build() { # build COMMIT SERVER: provides the server and kv of a release
 [[ $* != *convert* ]] || build d4d5065 node
 [[ ! $* =~ clients|rolling|encrypt|level ]] || build e7f1d74 quorate-node
 [[ $* != *minor* ]] || build 7925483 quorate-node
+[[ $* != *minor* ]] || build 6e8fbaa quorate-node
 [ -n "${BIN-}" ] || cargo build --quiet --manifest-path "$root/Cargo.toml" --workspace \
     --bin quorate-node --bin kv --bin checker
 new=$(realpath "${BIN:-$target/debug}")
@@ -243,6 +244,8 @@ case_rolling() {
 case_minor() {
     roll "$third" 4 1
     roll "$third" 1 2
+    roll "$fourth" 4 1
+    roll "$fourth" 1 2
 }
 
 await_status() { # await_status COUNT PATTERN: waits until this number of lines of the status match

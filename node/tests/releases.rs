@@ -2,6 +2,9 @@
 //! and programs that use its libraries. `releases/README.md` describes the samples.
 
 #[rustfmt::skip]
+#[path = "releases/6e8fbaa/quorate_client.rs"]
+mod client_of_6e8fbaa;
+#[rustfmt::skip]
 #[path = "releases/7925483/quorate_client.rs"]
 mod client_of_7925483;
 #[rustfmt::skip]
@@ -22,6 +25,9 @@ mod node_of_e7f1d74;
 #[path = "releases/sample.rs"]
 mod sample;
 #[rustfmt::skip]
+#[path = "releases/6e8fbaa/quorate_terminal.rs"]
+mod terminal_of_6e8fbaa;
+#[rustfmt::skip]
 #[path = "releases/7925483/quorate_terminal.rs"]
 mod terminal_of_7925483;
 
@@ -31,7 +37,7 @@ use std::collections::BTreeSet;
 use std::process::Command;
 
 /// The samples that have a backup beside their directories.
-const WITH_BACKUPS: [&str; 3] = ["e7f1d74", "7925483", "7925483/level-2"];
+const WITH_BACKUPS: [&str; 4] = ["e7f1d74", "7925483", "7925483/level-2", "6e8fbaa"];
 
 /// Returns the paths of all keys in `json`. The elements of an array have the path of the array.
 fn keys(json: &Value, path: &str) -> BTreeSet<String> {
@@ -83,6 +89,12 @@ fn flags_of_each_release_are_accepted() {
     assert_flags_are_accepted("d4d5065");
     assert_flags_are_accepted("e7f1d74");
     assert_flags_are_accepted("7925483");
+    assert_flags_are_accepted("6e8fbaa");
+}
+
+#[test]
+fn kv_has_the_exit_codes_and_json_keys_of_6e8fbaa() {
+    assert_kv_prints_its_keys("6e8fbaa");
 }
 
 #[test]

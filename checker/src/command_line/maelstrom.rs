@@ -128,7 +128,7 @@ pub struct TestLine {
     #[arg(value_name = "ARGUMENT")]
     arguments: Vec<String>,
 
-    /// Seed of the operations and the faults [default: random, and printed]
+    /// Seed of the operations and the faults [default: $CHECKER_SEED, or random; it is printed]
     #[arg(long, help_heading = OWN)]
     seed: Option<u64>,
 

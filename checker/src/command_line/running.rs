@@ -97,7 +97,7 @@ pub struct RunLine {
           value_parser = clap::value_parser!(u32).range(1..=64))]
     partitions: u32,
 
-    /// Seed of the operations and the faults [default: random, and printed]
+    /// Seed of the operations and the faults [default: $CHECKER_SEED, or random; it is printed]
     #[arg(long, value_name = "SEED")]
     seed: Option<u64>,
 

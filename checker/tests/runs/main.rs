@@ -10,6 +10,7 @@ use serde_json::{Value as Json, json};
 
 mod bench;
 mod borders;
+mod bundles;
 mod campaigns;
 mod catalogue;
 mod clocks;

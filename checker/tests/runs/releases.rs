@@ -2,6 +2,9 @@
 //! JSON, and programs that use its library. `node/tests/releases/README.md` describes the samples.
 
 #[rustfmt::skip]
+#[path = "../releases/6e8fbaa/checker.rs"]
+mod checker_of_6e8fbaa;
+#[rustfmt::skip]
 #[path = "../releases/7925483/checker.rs"]
 mod checker_of_7925483;
 #[path = "../releases/d4d5065/checker.rs"]
@@ -10,14 +13,23 @@ mod checker_of_d4d5065;
 #[path = "../releases/e7f1d74/checker.rs"]
 mod checker_of_e7f1d74;
 #[rustfmt::skip]
+#[path = "../releases/6e8fbaa/quorate_consistency.rs"]
+mod consistency_of_6e8fbaa;
+#[rustfmt::skip]
 #[path = "../releases/7925483/quorate_consistency.rs"]
 mod consistency_of_7925483;
+#[rustfmt::skip]
+#[path = "../releases/6e8fbaa/quorate_harness.rs"]
+mod harness_of_6e8fbaa;
 #[rustfmt::skip]
 #[path = "../releases/7925483/quorate_harness.rs"]
 mod harness_of_7925483;
 #[rustfmt::skip]
 #[path = "../releases/7925483/quorate_lab.rs"]
 mod lab_of_7925483;
+#[rustfmt::skip]
+#[path = "../releases/6e8fbaa/quorate_systems.rs"]
+mod systems_of_6e8fbaa;
 #[rustfmt::skip]
 #[path = "../releases/7925483/quorate_systems.rs"]
 mod systems_of_7925483;
@@ -30,17 +42,21 @@ use std::process::{Command, Output};
 use serde_json::Value as Json;
 use tempfile::TempDir;
 
+use crate::machine::{self, Feature};
 use crate::{node, read_json, run, text};
 
 /// The releases with pins of their command lines.
-const RELEASES: [&str; 2] = ["e7f1d74", "7925483"];
-const RUNS: [&str; 6] = [
+const RELEASES: [&str; 3] = ["e7f1d74", "7925483", "6e8fbaa"];
+const RUNS: [&str; 9] = [
     "d4d5065/run",
     "e7f1d74/run",
     "7925483/run",
     "7925483/described",
     "0.3/deterministic",
     "0.3/maelstrom",
+    "6e8fbaa/run",
+    "6e8fbaa/disks",
+    "6e8fbaa/maelstrom",
 ];
 
 fn pinned(release: &str, name: &str) -> PathBuf {
@@ -149,10 +165,29 @@ fn messages_of_0_3_are_drawn() {
     assert!(report.contains("read_ok"), "only nodes/messages.jsonl has this type");
 }
 
+/// Returns the keys in a file of a run, without the names of crash points, which depend on the system.
+fn keys_of_file(file: &Path) -> BTreeSet<String> {
+    let mut json = values(&fs::read(file).expect("it is there"));
+    if let Some(points) = json.pointer_mut("/0/crash_points") {
+        *points = points.as_object().expect("a map").values().cloned().collect();
+    }
+    keys(&json, "")
+}
+
 fn assert_replay_writes_the_same_keys(sample: &str) {
     let store = store_of(sample);
     let then = store.path().join("run");
-    let output = run(store.path()).arg("--replay").arg(&then).output().expect("it runs");
+    let mut test = read_json(&then.join("test.json"));
+    let mut command = run(store.path());
+    if test["system"].is_object() {
+        // The program of the nodes is beside the sample.
+        let dir = pinned(sample, "..").canonicalize().expect("it is there");
+        test["system"]["cwd"] = dir.to_str().into();
+        fs::write(then.join("test.json"), test.to_string()).expect("it is ours");
+        command = checker("run --store");
+        command.arg(store.path());
+    }
+    let output = command.arg("--replay").arg(&then).output().expect("it runs");
     // On a busy machine, so few operations may prove nothing.
     assert!(matches!(output.status.code(), Some(0 | 3)), "{}", text(&output));
     // After a deterministic replay, `latest` is still the original.
@@ -162,8 +197,10 @@ fn assert_replay_writes_the_same_keys(sample: &str) {
     let schedule = |dir: &Path| read_json(&dir.join("test.json"))["schedule"].clone();
     assert_eq!(schedule(&now), schedule(&then));
     for name in ["test.json", "results.json", "history.jsonl", "leaders.jsonl"] {
-        let keys = |dir: &Path| keys(&values(&fs::read(dir.join(name)).expect("it is there")), "");
-        let mut gone = &keys(&then) - &keys(&now);
+        if !then.join(name).exists() {
+            continue;
+        }
+        let mut gone = &keys_of_file(&then.join(name)) - &keys_of_file(&now.join(name));
         // Only operations that did not succeed have it.
         gone.remove("/error");
         // These keys name the programs and the variables of one machine.
@@ -192,5 +229,24 @@ fn run_of_7925483_is_replayed_with_the_same_json_keys() {
 fn deterministic_run_of_0_3_is_replayed_with_the_same_json_keys() {
     if crate::deterministic::store().is_some() {
         assert_replay_writes_the_same_keys("0.3/deterministic");
+    }
+}
+
+#[test]
+fn run_of_6e8fbaa_is_replayed_with_the_same_json_keys() {
+    assert_replay_writes_the_same_keys("6e8fbaa/run");
+}
+
+#[test]
+fn run_with_disks_of_6e8fbaa_is_replayed_with_the_same_json_keys() {
+    if machine::has(Feature::Scheduler) && machine::has(Feature::Disk) {
+        assert_replay_writes_the_same_keys("6e8fbaa/disks");
+    }
+}
+
+#[test]
+fn maelstrom_run_of_6e8fbaa_is_replayed_with_the_same_json_keys() {
+    if crate::systems::python(Path::new(".")).is_some() {
+        assert_replay_writes_the_same_keys("6e8fbaa/maelstrom");
     }
 }

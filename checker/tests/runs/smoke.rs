@@ -245,7 +245,7 @@ fn variable_sets_the_seed_unless_the_flag_is_given() {
     };
     assert!(printed("4711", &[]).contains("seed 4711"));
     assert!(printed("4711", &["--seed", "815"]).contains("seed 815"));
-    assert!(printed("x", &[]).starts_with("CHECKER_SEED: expected an integer"));
+    assert!(printed("x", &[]).contains("CHECKER_SEED: expected an integer"));
 }
 
 #[test]

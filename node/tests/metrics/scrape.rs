@@ -9,10 +9,16 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 const MANUAL: &str = include_str!("../../../docs/metrics.md");
-/// The names and types of the metrics of a release: of `quorate-node`, and of `quorate-etcd`.
+/// The names and types of the metrics of the releases: of `quorate-node`, and of `quorate-etcd`.
 const RELEASED: [&str; 2] = [
-    include_str!("../releases/7925483/metrics.txt"),
-    include_str!("../releases/7925483/level-2/metrics.txt"),
+    concat!(
+        include_str!("../releases/7925483/metrics.txt"),
+        include_str!("../releases/6e8fbaa/metrics.txt")
+    ),
+    concat!(
+        include_str!("../releases/7925483/level-2/metrics.txt"),
+        include_str!("../releases/6e8fbaa/metrics-etcd.txt")
+    ),
 ];
 const RULES: &str = include_str!("../../../scripts/alerts.yml");
 const DEADLINE: Duration = Duration::from_secs(120);

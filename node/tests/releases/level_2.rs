@@ -166,6 +166,22 @@ fn commands_of_level_3_and_images_4_to_6_equal_their_golden_files() {
 }
 
 #[test]
+fn images_4_to_6_of_6e8fbaa_are_read() {
+    for (version, entries, revision) in [(4, 18, 54), (6, 19, 54), (5, 20, 55)] {
+        let image = fs::read(format!("tests/releases/6e8fbaa/images/state-{version}.image"));
+        let store = Store::decode(&image.expect("it is there"), Index(entries)).expect("an image");
+        let view = store.view().expect("it is above level 1");
+        assert_eq!(view.revision(), revision, "image {version}");
+        assert_eq!(
+            view.get(b"loaded").map(|pair| pair.stamp()),
+            Some(stamp(20, 52, 4, LeaseId::NONE))
+        );
+        assert!(view.get(b"large").is_none() && view.lease(LEASE).is_some());
+        assert_eq!(view.registry().is_guarded(), version > 4);
+    }
+}
+
+#[test]
 fn backup_of_format_2_equals_its_golden_file() {
     let pairs: [(&[u8], Stamp, &[u8]); 4] = [
         (b"a", stamp(2, 9, 3, LeaseId::NONE), b""),

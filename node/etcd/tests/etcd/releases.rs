@@ -53,8 +53,8 @@ fn sample() -> TempDir {
 }
 
 #[test]
-fn flags_of_7925483_are_accepted() {
-    for line in pinned("flags-etcd.txt").lines() {
+fn flags_of_each_release_are_accepted() {
+    for line in ["flags-etcd.txt", "../6e8fbaa/flags-etcd.txt"].map(pinned).concat().lines() {
         // An unknown flag or value before `--help` is still an error.
         let mut command = program(Path::new("."));
         let output = command.args(line.split(' ').skip(1)).arg("--help").output().unwrap();
@@ -126,11 +126,43 @@ async fn directory_of_0_3_keeps_users_tokens_members_and_the_history() {
 }
 
 #[tokio::test]
-async fn backup_of_0_3_has_its_users() {
-    let (dir, (_node, client, own)) = (sample_of_0_3(), Node::single(&[]).await);
-    let backup = dir.path().join("users.backup");
-    let words = ["--cluster", "default.quorate/cluster.json", "restore", backup.to_str().unwrap()];
-    let (code, said) = kv(own.path(), &words);
-    assert_eq!(code, 0, "{said}");
-    assert_keys_and_rights_of_0_3(&client, &client.login("a", "pw").await.unwrap()).await;
+async fn backups_of_0_3_have_their_users() {
+    for sample in ["0.3", "6e8fbaa/level-3"] {
+        let (_node, client, dir) = Node::single(&[]).await;
+        let backup = format!("{SAMPLES}/../{sample}/users.backup");
+        let (code, said) =
+            kv(dir.path(), &["--cluster", "default.quorate/cluster.json", "restore", &backup]);
+        assert_eq!(code, 0, "{sample}: {said}");
+        assert_keys_and_rights_of_0_3(&client, &client.login("a", "pw").await.unwrap()).await;
+    }
+}
+
+#[tokio::test]
+async fn members_of_6e8fbaa_start_again_with_the_flags_of_etcd() {
+    let free = node::internal::free_addresses(3).unwrap();
+    let members = format!("a=http://{},b=http://{},c=http://{}", free[0], free[1], free[2]);
+    let mut dirs = Vec::new();
+    let mut nodes = Vec::new();
+    for name in ["a", "b", "c"] {
+        let dir =
+            copy_of(&format!("../6e8fbaa/level-3/{name}"), ".", &["data/wal-0000000000000001.log"]);
+        for path in ["cluster.json", "members.json"].map(|file| dir.path().join(file)) {
+            let mut text = fs::read_to_string(&path).unwrap();
+            for (id, address) in (1..).zip(&free) {
+                text = text.replace(&format!("127.0.0.11:2710{id}"), &address.to_string());
+            }
+            fs::write(path, text).unwrap();
+        }
+        let flags = ["--name", name, "--data-dir", ".", "--initial-cluster", &members];
+        nodes.push(Node::launch(dir.path(), &[&ANY_PORT[..], &flags].concat()).serving());
+        dirs.push(dir);
+    }
+
+    for node in &futures_util::future::join_all(nodes).await {
+        let anonymous = Client::connect(node.port).await;
+        let a =
+            crate::cluster::eventually("a login", async || anonymous.login("a", "pw").await.ok())
+                .await;
+        assert_keys_and_rights_of_0_3(&anonymous, &a).await;
+    }
 }
