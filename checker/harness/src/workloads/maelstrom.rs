@@ -9,8 +9,10 @@ use super::{
     Workload,
 };
 
+mod final_polls;
 mod numbers;
 
+pub use final_polls::{FinalPolls, Progress};
 pub(super) use numbers::Numbers;
 pub use numbers::Shape;
 
@@ -80,7 +82,7 @@ macro_rules! eventual {
             hooks: Hooks {
                 settling: Some(Settling {
                     first: |_| vec![$item.call("read", 0, ())],
-                    next: |_, _| None,
+                    polls: |_| None,
                 }),
                 ..HOOKS
             },
@@ -123,10 +125,7 @@ static KAFKA: Workload = Workload {
     hooks: Hooks {
         settling: Some(Settling {
             first: |keys| Vec::from_iter(0..keys).chunks(POLLED_KEYS).map(assign).collect(),
-            next: |last, result| {
-                let mut logs = result[0][1].as_object().into_iter().flat_map(|logs| logs.values());
-                (last.function.name == "assign" || logs.any(|log| log.get(0).is_some())).then(poll)
-            },
+            polls: |assigned| Some(FinalPolls::after(assigned)),
         }),
         ..HOOKS
     },

@@ -112,8 +112,8 @@ pub struct Hooks {
 pub struct Settling {
     /// Creates the first operation of each series. Gets the number of keys that the run has used.
     pub first: fn(usize) -> Vec<Operation>,
-    /// Creates the operation that follows one with this result.
-    pub next: fn(&Operation, &Json) -> Option<Operation>,
+    /// Creates the polls that follow a first operation with this result, if the workload has any.
+    pub polls: fn(&Json) -> Option<maelstrom::FinalPolls>,
 }
 
 impl Hooks {

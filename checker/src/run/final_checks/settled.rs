@@ -8,6 +8,7 @@ use super::client::FinalClient;
 use crate::error::Error;
 use crate::run::context::RunContext;
 use crate::verdict::record::{Fact, FinalFailure};
+use crate::workloads::maelstrom::{FinalPolls, Progress};
 use crate::workloads::{Completion, Operation, Settling};
 
 /// How often a series starts again because its process has retired, and has forgotten its position.
@@ -15,6 +16,26 @@ const TRIES: usize = 3;
 
 /// The most operations of one series.
 const OPERATIONS_MAX: usize = 100_000;
+
+/// How long polls may return nothing new while they lack an acknowledged message.
+const LAG_MAX: Duration = Duration::from_secs(10);
+
+/// The same for the further series of a node that has exceeded that time. It may have lost messages of
+/// hundreds of keys.
+const FURTHER_LAG_MAX: Duration = Duration::from_millis(500);
+
+/// The pause after a poll that lags.
+const POLL_PAUSE: Duration = Duration::from_millis(50);
+
+/// The way in which a series of operations has ended.
+enum End {
+    Complete,
+    /// The polls still lack a message. The check of the history decides whether it is lost.
+    Lagging,
+    /// The process has retired, and its successor lacks its position.
+    Retired,
+    Failed(Completion),
+}
 
 pub(super) fn read(checks: &FinalChecks<'_>, wait: Duration) -> Result<(), Error> {
     let RunContext { settings, nodes, recorder, facts, .. } = checks.context;
@@ -30,49 +51,77 @@ pub(super) fn read(checks: &FinalChecks<'_>, wait: Duration) -> Result<(), Error
 
     for id in nodes.ids() {
         let mut client = FinalClient::new(checks, id, true)?;
+        let mut lag_max = LAG_MAX;
         for first in (settling.first)(recorder.keys(settings.keys)) {
             if is_over() {
                 return Ok(());
             }
-            if let Some(completion) = perform_series(&mut client, &first, settling, checks)? {
-                let failure = FinalFailure { key: None, ..client.failure(&first, &completion) };
-                checks.add_failure(Fact::FinalReadFailed { node: id.0, failure });
-                return Ok(());
-            }
+            let completion = match perform_series(&mut client, &first, settling, lag_max, checks)? {
+                End::Complete => continue,
+                End::Lagging => {
+                    lag_max = FURTHER_LAG_MAX;
+                    continue;
+                }
+                End::Retired => Completion::Indeterminate("it timed out again and again".into()),
+                End::Failed(completion) => completion,
+            };
+            let failure = FinalFailure { key: None, ..client.failure(&first, &completion) };
+            checks.add_failure(Fact::FinalReadFailed { node: id.0, failure });
+            return Ok(());
         }
         facts.add(Fact::FinalReadsDone { node: id.0 });
     }
     Ok(())
 }
 
-/// Returns the completion with which the series has failed, if it has.
+/// Performs `first`, and the polls that follow it.
 fn perform_series(
     client: &mut FinalClient<'_>,
     first: &Operation,
     settling: &Settling,
+    lag_max: Duration,
     checks: &FinalChecks<'_>,
-) -> Result<Option<Completion>, Error> {
-    let (mut operation, mut last, mut tries) = (first.clone(), None, 1);
-    for _ in 0..OPERATIONS_MAX {
-        let retired = client.retired;
-        let result = match client.perform(|_| operation.clone())? {
+) -> Result<End, Error> {
+    for _ in 0..TRIES {
+        let result = match client.perform(|_| first.clone())? {
             Completion::Ok(result) => result,
-            failure => return Ok(Some(failure)),
+            failure => return Ok(End::Failed(failure)),
         };
         checks.count_read();
-        if client.retired > retired && last.is_some() {
-            if tries == TRIES {
-                return Ok(Some(Completion::Indeterminate(String::from(
-                    "it timed out again and again",
-                ))));
-            }
-            (operation, last, tries) = (first.clone(), None, tries + 1);
-            continue;
+
+        let Some(polls) = (settling.polls)(&result) else { return Ok(End::Complete) };
+        match poll_to_the_end(client, polls, lag_max, checks)? {
+            End::Retired => {}
+            end => return Ok(end),
         }
-        // A node that repeats its reply would never come to an end.
-        let next = (settling.next)(&operation, &result).filter(|_| last.as_ref() != Some(&result));
-        let Some(next) = next else { break };
-        (operation, last) = (next, Some(result));
     }
-    Ok(None)
+    Ok(End::Retired)
+}
+
+fn poll_to_the_end(
+    client: &mut FinalClient<'_>,
+    mut polls: FinalPolls,
+    lag_max: Duration,
+    checks: &FinalChecks<'_>,
+) -> Result<End, Error> {
+    let retired = client.retired;
+    let mut advanced = Instant::now();
+    for _ in 0..OPERATIONS_MAX {
+        let result = match client.perform(|_| polls.poll())? {
+            Completion::Ok(result) => result,
+            failure => return Ok(End::Failed(failure)),
+        };
+        checks.count_read();
+        if client.retired > retired {
+            return Ok(End::Retired);
+        }
+
+        match polls.observe(&result) {
+            Progress::Complete => return Ok(End::Complete),
+            Progress::Advanced => advanced = Instant::now(),
+            Progress::Lagging if advanced.elapsed() >= lag_max => break,
+            Progress::Lagging => thread::sleep(POLL_PAUSE),
+        }
+    }
+    Ok(End::Lagging)
 }
