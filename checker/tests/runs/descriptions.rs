@@ -36,7 +36,7 @@ const TIMEOUTS: &str = "timeout = 3\nreader_timeout = 2.5";
 pub struct Project {
     _parent: TempDir,
     pub dir: PathBuf,
-    python: String,
+    pub python: String,
 }
 
 impl Project {

@@ -24,7 +24,7 @@ fn project(fields: &str) -> Option<Project> {
 }
 
 /// Runs the checker, and asserts its exit code and parts of its output.
-fn expect(project: &Project, line: &str, code: i32, parts: &[&str]) -> String {
+pub fn expect(project: &Project, line: &str, code: i32, parts: &[&str]) -> String {
     let (found, said) = project.checker(line);
     assert!(
         found == code && parts.iter().all(|part| said.contains(part)),
