@@ -1,10 +1,9 @@
 //! Parses the command line into valid settings. Opens no files, except descriptions of systems.
 
-use std::ffi::{OsStr, OsString};
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
-use clap::parser::ValueSource;
-use clap::{Arg, ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcommand};
+use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use crate::checking::typed;
 use crate::described::Source;
@@ -14,6 +13,7 @@ use crate::{benchmark, guard, sandbox, serve};
 mod campaign;
 mod determinism;
 mod faults;
+mod given;
 mod load;
 mod maelstrom;
 mod manual;
@@ -21,6 +21,7 @@ mod running;
 mod stop;
 mod verifying;
 
+pub use given::Given;
 pub use maelstrom::{MaelstromLine, lacking_command};
 use running::RunLine;
 pub use stop::Stop;
@@ -29,10 +30,8 @@ pub(crate) use stop::usage;
 use verifying::VerifyLine;
 
 /// Parses a command line, which starts with the name of the program. Returns the subcommand, and the
-/// options that it was [`given`]. Fails if the line is wrong, or requests only help or the version.
-pub fn parse(
-    arguments: impl IntoIterator<Item = OsString>,
-) -> Result<(Command, Vec<String>), Stop> {
+/// options that it was given. Fails if the line is wrong, or requests only help or the version.
+pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<(Command, Given), Stop> {
     let mut arguments = Vec::from_iter(arguments);
     if arguments.first().is_some_and(|program| Path::new(program).ends_with("maelstrom")) {
         arguments.splice(..1, ["checker".into(), "maelstrom".into()]);
@@ -42,7 +41,7 @@ pub fn parse(
     if let Command::Bench(plan) = &command {
         plan.check().map_err(usage)?;
     }
-    Ok((command, given(&Line::command(), &matches)))
+    Ok((command, Given::of(&Line::command(), &matches)))
 }
 
 /// Injects faults into distributed stores, and checks the results of their clients
@@ -192,30 +191,6 @@ impl TryLine {
         let source = Source::read(&self.name, &self.set).map_err(unusable)?;
         source.check_needs().map(|()| source).map_err(unusable)
     }
-}
-
-/// Returns the options that were given to the subcommand, quoted for a shell, in the order of
-/// `--help`.
-fn given(command: &clap::Command, matches: &ArgMatches) -> Vec<String> {
-    if let Some((name, matches)) = matches.subcommand() {
-        return given(command.find_subcommand(name).expect("it was parsed"), matches);
-    }
-    let options = command.get_arguments();
-    let texts = |option: &Arg| -> Vec<String> {
-        let id = option.get_id().as_str();
-        let (Some(long), Some(ValueSource::CommandLine)) =
-            (option.get_long(), matches.value_source(id))
-        else {
-            return Vec::new();
-        };
-        if !option.get_action().takes_values() {
-            return vec![format!("--{long}")];
-        }
-        let values = matches.get_raw(id).into_iter().flatten();
-        let text = |value: &OsStr| format!("--{long} {}", typed(&value.to_string_lossy()));
-        values.map(text).collect()
-    };
-    options.flat_map(texts).collect()
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use std::panic::{self, AssertUnwindSafe};
 use std::process::ExitCode;
 
 use crate::campaign::{self, Campaign};
-use crate::command_line::{self, Command, MaelstromLine, Stop};
+use crate::command_line::{self, Command, Given, MaelstromLine, Stop};
 use crate::described::{TrialError, try_description, write_new};
 use crate::error;
 use crate::run::deterministic;
@@ -27,9 +27,9 @@ pub fn main() -> ExitCode {
 }
 
 /// Runs a subcommand, and returns its exit code. `given`: the options that it was given.
-fn run(command: Command, given: Vec<String>) -> Result<u8, Stop> {
+fn run(command: Command, given: Given) -> Result<u8, Stop> {
     Ok(match command {
-        Command::Verify(line) => code(verifier::verify(&line.settings(given)?), failed),
+        Command::Verify(line) => code(verifier::verify(&line.settings(&given)?), failed),
         Command::Run(line) => perform(&line.campaign(&given)?),
         Command::Maelstrom(MaelstromLine::Test(line)) => perform(&line.campaign(&given)?),
         Command::Maelstrom(MaelstromLine::Demo) => return Err(command_line::lacking_command()),

@@ -133,9 +133,9 @@ mod tests {
     use super::*;
     use crate::history;
 
-    /// The time of the violation in a history with one event per nanosecond, from 1.
+    /// Checks a history with one event per nanosecond, from 1.
     /// `operations`: the function, and the values of the invocation and of the completion.
-    fn shows_at_ns(operations: &[[&str; 3]]) -> Option<u64> {
+    fn checked(operations: &[[&str; 3]]) -> CheckedFile<'static> {
         let events = operations
             .iter()
             .flat_map(|[f, invoked, completed]| [("invoke", f, invoked), ("ok", f, completed)]);
@@ -145,7 +145,22 @@ mod tests {
         let settings = Settings::of_own(None);
         let text: String = lines.collect();
         let history = history::read(text.as_bytes(), None, &settings.pairing).expect("a history");
-        check_history(&settings, history, "").expect("it fits").shows_at_ns()
+        check_history(&settings, history, "").expect("it fits")
+    }
+
+    #[test]
+    fn kind_of_a_violation_does_not_depend_on_its_values() {
+        let add = ["add", "[:k 1]", "[:k 1]"];
+        for (change, result, kind) in [
+            (add, "[:k [1]]", None),
+            (add, "[:k []]", Some("lost-element")),
+            (add, r#"[:k [1 "milk"]]"#, Some("unexpected-element")),
+            (add, r#"[:k [1 "tea"]]"#, Some("unexpected-element")),
+            (["write", "[:k 1]", "[:k 1]"], "[:k nil]", Some("stale-read")),
+        ] {
+            let found = checked(&[change, ["read", "[:k nil]", result]]).first_violation_kind();
+            assert_eq!(found.as_deref(), kind, "{result}");
+        }
     }
 
     /// `--shrink` ends the load soon after this time.
@@ -160,8 +175,8 @@ mod tests {
             (append, "txn", "[[:r :k nil]]", "[[:r :k [1]]]", "[[:r :k []]]"),
         ] {
             let (right, wrong) = ([f, invoked, right], [f, invoked, wrong]);
-            assert_eq!(shows_at_ns(&[change, right, right]), None, "{change:?}");
-            assert_eq!(shows_at_ns(&[change, wrong, right]), Some(4), "{change:?}");
+            assert_eq!(checked(&[change, right, right]).shows_at_ns(), None, "{change:?}");
+            assert_eq!(checked(&[change, wrong, right]).shows_at_ns(), Some(4), "{change:?}");
         }
     }
 }

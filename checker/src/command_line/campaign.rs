@@ -46,7 +46,7 @@ pub(super) struct CampaignLine {
 
 impl CampaignLine {
     /// Options that do not belong into the command of one run.
-    pub const OF_ALL_RUNS: [&str; 5] = ["--jobs ", "--seeds ", "--for ", "--shard ", "--junit "];
+    pub const OF_ALL_RUNS: [&str; 5] = ["jobs", "seeds", "for", "shard", "junit"];
 
     /// The first seed if none is given; `None` if it may be random. The jobs of a CI system share
     /// nothing but their command line.

@@ -8,7 +8,7 @@ use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
 use quorate_terminal::quoted;
 
-use super::{Command, Stop, manual, typed, unusable};
+use super::{Command, Given, Stop, manual, typed, unusable};
 use crate::arguments::seconds;
 use crate::campaign::Campaign;
 use crate::checking::test_options::strongest;
@@ -180,19 +180,16 @@ fn rate(text: &str) -> Result<f64, &'static str> {
 }
 
 impl TestLine {
-    /// Returns the runs to perform. `given`: the options that were given, as text.
-    pub fn campaign(self, given: &[String]) -> Result<Campaign, Stop> {
+    /// Returns the runs to perform.
+    pub fn campaign(self, given: &Given) -> Result<Campaign, Stop> {
         self.warn_of_dashes();
         let words = self.words().map_err(unusable)?;
         let (Command::Run(line), _) = super::parse(words)? else {
             unreachable!("the subcommand is run")
         };
-        let mut campaign = line.campaign(&[])?;
+        let mut campaign = line.campaign(&Given::default())?;
         let settings = &mut campaign.settings;
-        let is_of_one_run = |it: &&String| {
-            !["--seed ", "--test-count ", "--for "].iter().any(|name| it.starts_with(name))
-        };
-        let options = given.iter().filter(is_of_one_run).cloned();
+        let options = given.without(&["seed", "test-count", "for"]).into_iter();
         let arguments = self.arguments.first().map(|_| String::from("--")).into_iter();
         let words = Vec::from_iter(
             options.chain(arguments).chain(self.arguments.iter().map(|it| typed(it))),

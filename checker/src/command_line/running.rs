@@ -11,7 +11,7 @@ use quorate_lab::internal::disk::Rules;
 use super::campaign::CampaignLine;
 use super::determinism::DeterminismLine;
 use super::faults::Selected;
-use super::{load, manual, unusable};
+use super::{Given, load, manual, unusable};
 use crate::arguments::seconds;
 use crate::campaign::Campaign;
 use crate::described::Source;
@@ -204,12 +204,11 @@ fn workload(name: Option<&str>, settings: &Settings) -> Result<&'static Workload
 }
 
 impl RunLine {
-    /// Returns the runs to perform. `given`: the options that were given, as text.
-    pub fn campaign(self, given: &[String]) -> Result<Campaign, clap::Error> {
+    /// Returns the runs to perform.
+    pub fn campaign(self, given: &Given) -> Result<Campaign, clap::Error> {
         let without = |names: &[&str]| -> String {
             let names = [names, &CampaignLine::OF_ALL_RUNS].concat();
-            let is_kept = |option: &&String| !names.iter().any(|name| option.starts_with(name));
-            given.iter().filter(is_kept).map(|option| format!(" {option}")).collect()
+            given.without(&names).iter().map(|option| format!(" {option}")).collect()
         };
         let mut settings = Settings {
             store: self.store.clone(),
@@ -219,14 +218,14 @@ impl RunLine {
             ..Settings::default()
         };
         if self.replay.is_some() {
-            settings.command = format!("checker run{}", without(&["--shrink", "--tries"]));
+            settings.command = format!("checker run{}", without(&["shrink", "tries"]));
         } else {
             self.determinism.check_without_replay().map_err(unusable)?;
             // 32 bits are easier to type, and every JSON parser keeps them.
             let seed = self.seed.or(self.campaign.default_seed());
             let seed = seed.map_or_else(default_seed, Ok)?;
             let system = self.system.as_ref().map(|name| format!(" {}", super::typed(name)));
-            let (system, options) = (system.unwrap_or_default(), without(&["--seed"]));
+            let (system, options) = (system.unwrap_or_default(), without(&["seed"]));
             settings.command = format!("checker run{system} --seed {seed}{options}");
             let system = self.system.as_ref().map(|name| Source::read(name, &self.set));
             settings.system = system.transpose().map_err(unusable)?;

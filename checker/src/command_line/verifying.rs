@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::Args;
 
-use super::{manual, usage};
+use super::{Given, manual, usage};
 use crate::checking::{Model, Settings};
 use crate::history::{self, FailedCas, Keyed, Nil, Pairing};
 use crate::linearizability::Bounds;
@@ -102,8 +102,8 @@ const VERDICTS: &str = "Interpretation of histories";
 const BOUNDS: &str = "Bounds (if one is exceeded, the verdict is unknown)";
 
 impl VerifyLine {
-    /// Converts the options to settings. `given`: see [`given`](super::given).
-    pub fn settings(self, mut given: Vec<String>) -> Result<Settings, clap::Error> {
+    /// Converts the options to settings.
+    pub fn settings(self, given: &Given) -> Result<Settings, clap::Error> {
         let twice = self.files.iter().filter(|file| file.as_os_str() == "-").count() > 1;
         if twice {
             return Err(usage("standard input can be read only once: give - only once"));
@@ -113,8 +113,6 @@ impl VerifyLine {
         }
         let initial = self.initial.as_deref().map(history::value).transpose();
         let initial = initial.map_err(|why| usage(&format!("--initial: {why}")))?;
-        given.retain(|option| !option.starts_with("--report "));
-        given.retain(|option| option != "--json" && !option.starts_with("--proof "));
         if let Some(Model::Lacking(name)) = self.model {
             return Err(usage(&format!(
                 "--model {name}: this check of elle-cli is not implemented; record the operations as \
@@ -123,7 +121,7 @@ impl VerifyLine {
         }
         let file_time = self.max_time_s.filter(|&seconds| seconds > 0).map(Duration::from_secs);
         Ok(Settings {
-            switches: given,
+            switches: given.without(&["report", "json", "proof"]),
             model: self.model,
             format: self.format,
             initial,

@@ -61,7 +61,7 @@ pub fn checker(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, St
     let (command, given) = parse(arguments)?;
     let plan = match command {
         Command::Run(line) => run::plan_of(line.campaign(&given)?),
-        Command::Verify(line) => verify::Plan::of(line.settings(given)?).map(Plan::Verify),
+        Command::Verify(line) => verify::Plan::of(line.settings(&given)?).map(Plan::Verify),
         Command::Try(line) => Some(Plan::Try(line.source()?)),
         Command::New { name } => Some(Plan::New(name)),
         Command::Schedule(_)

@@ -1,6 +1,5 @@
 //! Selects the findings that explain a verdict, and adds the waivers and the likely causes.
 
-use quorate_consistency::internal::cause;
 use quorate_terminal::counted;
 
 use super::sentences::lacks_successes;
@@ -25,9 +24,7 @@ impl Output<'_> {
         let finding = *self.explaining_findings().first()?;
         let detail = match &finding.evidence {
             Evidence::History => {
-                let sentence = self.sentence(finding);
-                let of_key = sentence.strip_prefix("key ").and_then(|rest| rest.split_once(": "));
-                cause(of_key.map_or(&sentence, |(_, rest)| rest)).to_string()
+                self.checked.and_then(|checked| checked.first_violation_kind()).unwrap_or_default()
             }
             Evidence::Fact(Fact::NodeExited { status, .. }) => status.clone(),
             _ => String::new(),

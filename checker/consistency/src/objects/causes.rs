@@ -137,21 +137,3 @@ impl fmt::Display for Cause {
         f.write_str(&self.name().replace('-', " "))
     }
 }
-
-/// Returns the part of the sentence of a violation that others with the same cause share: its name,
-/// as in `lost element: …`, or else its words without the numbers and values.
-pub fn cause(sentence: &str) -> String {
-    let is_word = |word: &&str| word.chars().all(|c| c.is_ascii_alphabetic() || c == ',');
-    match sentence.split_once(": ") {
-        Some((name, _)) if name.split(' ').all(|word| is_word(&word)) => name.to_string(),
-        _ => {
-            let words: Vec<&str> = sentence.split(' ').collect();
-            // The name of a client may look like any word.
-            let is_client = |at: usize| {
-                matches!(words[..at], [.., "process" | "processes"] | [.., "processes", _, "and"])
-            };
-            let kept = (0..words.len()).filter(|at| !is_client(*at)).map(|at| words[at]);
-            kept.filter(is_word).collect::<Vec<&str>>().join(" ")
-        }
-    }
-}
