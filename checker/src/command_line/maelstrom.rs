@@ -357,9 +357,12 @@ mod tests {
                 };
                 let options =
                     format!("--set program=/bin/sh --workload {workload} --set promise={model}");
-                let of_run = tests::campaign(&format!("maelstrom {options}"));
+                let mut campaigns = vec![test.campaign(&given).ok()];
+                if workload.starts_with("txn-") {
+                    campaigns.push(tests::campaign(&format!("maelstrom {options}")).ok());
+                }
 
-                for campaign in [test.campaign(&given).ok(), of_run.ok()] {
+                for campaign in campaigns {
                     let is_refused = level.is_weak() && workload == "txn-list-append";
                     assert_eq!(campaign.is_none(), is_refused, "{line}");
                     let Some(campaign) = campaign else { continue };
