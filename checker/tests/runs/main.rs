@@ -28,6 +28,7 @@ mod kafka;
 mod machine;
 mod maelstrom;
 mod members;
+mod nested;
 mod promises;
 mod releases;
 mod replay;
