@@ -143,6 +143,8 @@ pub enum Command {
 
     #[command(name = quorate_systems::relay::SUBCOMMAND, hide = true)]
     Relay {
+        line_bytes: u64,
+        long_line: PathBuf,
         #[arg(last = true, required = true)]
         words: Vec<String>,
     },

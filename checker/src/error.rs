@@ -5,6 +5,7 @@ use std::{fmt, io};
 
 use crate::nodes::subject;
 use quorate_client::client::ClusterError;
+use quorate_lab::internal::budget::Exceeded;
 use rustix::io::Errno;
 
 use crate::faults;
@@ -29,6 +30,8 @@ pub enum Error {
     File(ClusterError),
     /// The cluster could not be started.
     Cluster(nodes::Error),
+    /// A budget was exceeded before the load started.
+    Budget(Box<Exceeded>),
     /// A file, a socket or a signal handler failed.
     Io {
         /// The resource or task that failed.
@@ -96,6 +99,7 @@ impl fmt::Display for Error {
             Error::NoProgram(path) => subject::Error::NoProgram(path.clone()).fmt(f),
             Error::Impossible(kind, why) => write!(f, "--nemesis {kind}: {why}; leave {kind} out"),
             Error::Replay(error) => write!(f, "--replay {error}"),
+            Error::Budget(exceeded) => exceeded.fmt(f),
             Error::Bundle(error) => error.fmt(f),
             Error::Stopped => f.write_str("the replay was stopped, and has no verdict"),
             Error::WithCode(_, message) | Error::Unscheduled(message) => f.write_str(message),

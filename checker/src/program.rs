@@ -19,6 +19,7 @@ const STEP_FAILED: u8 = 1;
 
 /// Runs the command line of this process.
 pub fn main() -> ExitCode {
+    quorate_lab::internal::budget::limit_arenas();
     let ended = panic::catch_unwind(AssertUnwindSafe(|| {
         command_line::parse(std::env::args_os()).and_then(|(command, given)| run(command, given))
     }));
@@ -47,8 +48,9 @@ fn run(command: Command, given: Given) -> Result<u8, Stop> {
         Command::Bundle { run, to, no_shrink, include } => {
             code(done(bundle::write(&run, to, !no_shrink, &include)), error::Error::code)
         }
-        Command::Relay { words } => {
-            quorate_systems::relay::relay(&words).unwrap_or_else(|error| code(Err(error), failed))
+        Command::Relay { line_bytes, long_line, words } => {
+            quorate_systems::relay::relay(&words, line_bytes, long_line)
+                .unwrap_or_else(|error| code(Err(error), failed))
         }
         Command::Doctor => code(done(doctor::doctor()), failed),
         Command::Schedule(line) => deterministic::schedule(&line),

@@ -7,6 +7,10 @@ pub use crate::proxy::observer::Secrets;
 pub use crate::sandbox::clock::check_time;
 pub use crate::sandbox::supervisor::check_seccomp;
 
+pub mod budget {
+    pub use crate::budget::*;
+}
+
 pub mod disk {
     pub use crate::disk::calls::{IN_PLACE, Seen};
     pub use crate::disk::loss::{Image, Rules, Undone};

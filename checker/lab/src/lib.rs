@@ -7,6 +7,7 @@
 //! - [`clocks`]: the rate of a node's monotonic clock;
 //! - [`guard`]: processes that end with the checker.
 
+mod budget;
 pub mod clocks;
 mod compat;
 pub mod disk;

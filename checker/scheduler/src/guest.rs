@@ -11,6 +11,15 @@ pub(crate) const MAGIC: u32 = 0x5155_4f52;
 
 static IS_SCHEDULED: AtomicBool = AtomicBool::new(false);
 
+/// The reason why the scheduler has killed all processes but the guest.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Halt {
+    /// A virtual second took longer than [`Options::stall_max`](crate::Options::stall_max).
+    Stalled = 1,
+    /// The run did not end soon after an interrupt.
+    Interrupted,
+}
+
 macro_rules! requests {
     ($($name:ident),*) => {
         #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -24,7 +33,7 @@ macro_rules! requests {
 
 requests!(
     Connect, SetGroup, SetRate, SetOffset, Attach, SetBell, Divert, Restore, TakePacket, PutPacket,
-    FreeNext, AwaitFree, Suspend, MarkOrigin, EndRecord, Freeze
+    FreeNext, AwaitFree, Suspend, MarkOrigin, EndRecord, Freeze, GetHalt, TakeCount
 );
 
 fn ask(request: Request, arguments: [u64; 3], buffer: &mut [u8]) -> i64 {
@@ -135,6 +144,17 @@ pub fn suspend_caller(time: Option<Duration>) {
 /// Makes this moment time zero of messages, traces and [`Options::stop_at_ns`](crate::Options::stop_at_ns).
 pub fn mark_origin() {
     tell(Request::MarkOrigin, [0; 3]);
+}
+
+/// Whether the run has taken too much real time. The guest should then end.
+pub fn halt() -> Option<Halt> {
+    let reply = ask(Request::GetHalt, [0; 3], &mut []);
+    [Halt::Stalled, Halt::Interrupted].into_iter().find(|halt| *halt as i64 == reply)
+}
+
+/// Returns the number of UDP packets between hosts since the previous call.
+pub fn take_datagram_count() -> u64 {
+    ask(Request::TakeCount, [0; 3], &mut []).try_into().unwrap_or(0)
 }
 
 /// Leaves all later calls out of the record.

@@ -1,12 +1,14 @@
 //! Gives a run its own process ids, network and `/tmp`, so that it sees no other run, and the same paths
 //! each time.
 
-use std::ffi::OsStr;
+use std::ffi::{CString, OsStr};
 use std::fs::{self, File};
 use std::io;
 use std::os::fd::AsRawFd;
 use std::path::Path;
+use std::sync::Mutex;
 
+use rustix::fs::{AtFlags, CWD, Statx, StatxFlags, statx};
 use rustix::mount::{MountFlags, MountPropagationFlags, mount, mount_bind_recursive, mount_change};
 use rustix::process::{getegid, geteuid};
 use rustix::thread::{CpuSet, UnshareFlags, sched_getaffinity, sched_setaffinity};
@@ -16,6 +18,12 @@ pub const DIR: &str = "/tmp/checker-run";
 
 /// The file that every program maps, for its clock.
 pub(crate) const CLOCK_FILE: &str = "/tmp/.checker-clock";
+
+/// The major and the minor number of a file system.
+pub(crate) type Device = (u32, u32);
+
+/// The file systems in [`DIR`].
+static MEMORY_DEVICES: Mutex<Vec<Device>> = Mutex::new(Vec::new());
 
 /// Moves this process into new namespaces. Its next child becomes process 1 there, and must call [`prepare`].
 /// `turn`: selects the processor of the run, among those that this process may use.
@@ -47,13 +55,35 @@ pub fn prepare() -> io::Result<()> {
     let old = format!("/proc/self/fd/{}", old.as_raw_fd());
     let entries: Vec<fs::DirEntry> = fs::read_dir(&old)?.flatten().collect();
     mount("tmpfs", "/tmp", "tmpfs", flags, None)?;
-    fs::create_dir(DIR)?;
     // Its own file system, so that the numbers of its inodes do not depend on the entries below.
-    mount("tmpfs", DIR, "tmpfs", flags, None)?;
+    create_in_memory(Path::new(DIR), "")?;
     for entry in entries {
         // Another program may have removed it.
         let _ = show(&entry.path(), &entry.file_name());
     }
+    Ok(())
+}
+
+/// Creates a directory in memory that has room for `size_bytes` in at most `files` files. Call it after
+/// [`prepare`].
+pub fn create_limited(dir: &Path, size_bytes: u64, files: u64) -> io::Result<()> {
+    create_in_memory(dir, &format!("size={size_bytes},nr_inodes={files},mode=755"))
+}
+
+pub(crate) fn device(file: Statx) -> Device {
+    (file.stx_dev_major, file.stx_dev_minor)
+}
+
+/// Whether this is the file system of [`DIR`], or one of [`create_limited`].
+pub(crate) fn is_in_memory(device: Device) -> bool {
+    MEMORY_DEVICES.lock().expect("the scheduler has one thread").contains(&device)
+}
+
+fn create_in_memory(dir: &Path, options: &str) -> io::Result<()> {
+    fs::create_dir(dir)?;
+    mount("tmpfs", dir, "tmpfs", MountFlags::NOSUID | MountFlags::NODEV, &*CString::new(options)?)?;
+    let root = statx(CWD, dir, AtFlags::empty(), StatxFlags::TYPE)?;
+    MEMORY_DEVICES.lock().expect("the scheduler has one thread").push(device(root));
     Ok(())
 }
 

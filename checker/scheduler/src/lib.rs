@@ -13,6 +13,7 @@
 use std::fs::File;
 use std::io;
 use std::process::Command;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
@@ -52,6 +53,8 @@ pub struct Options {
     pub trace: Option<File>,
     /// Freezes the run at this time after [`guest::mark_origin`], in nanoseconds.
     pub stop_at_ns: Option<u64>,
+    /// The real time that one virtual second may take. See [`guest::halt`].
+    pub stall_max: Option<Duration>,
 }
 
 /// What happened in a run.

@@ -15,6 +15,8 @@ pub struct Network {
     /// The packets for the guest, and the eventfd that tells it so.
     pub packets: VecDeque<Vec<u8>>,
     pub bell: Option<OwnedFd>,
+    /// See [`take_datagram_count`](crate::guest::take_datagram_count).
+    pub datagrams: i64,
     /// The sequence number of the last SYN, by addresses and ports.
     syns: HashMap<[u8; 12], [u8; 4]>,
     buffer: Vec<u8>,
@@ -43,6 +45,7 @@ impl Network {
         if packet[0] >> 4 != 4 || self.is_repeated_syn(packet) == Some(true) {
             return None;
         }
+        self.datagrams += i64::from(i32::from(packet[9]) == libc::IPPROTO_UDP);
         if !self.diverted.contains(&(from, to)) {
             return self.deliver(packet);
         }

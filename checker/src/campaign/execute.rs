@@ -44,6 +44,7 @@ pub(super) fn execute(
         clocks = settings.complete(&settings.ids(), doctor::probe_disks)?;
         settings.complete_schedule();
     }
+    settings.complete_budgets();
     let dir = RunDir::create(&settings.store, &settings.name()).map_err(Error::io("the store"))?;
 
     let performed = run::perform(&mut settings, &dir, clocks, interrupts, is_latest);

@@ -4,6 +4,7 @@ use std::ops::RangeInclusive;
 
 use quorate_lab::internal::disk::Rules;
 
+use crate::arguments::size_bytes;
 use crate::described::VALUE_BYTES_MAX;
 use crate::records::Settings;
 use crate::workloads::Values;
@@ -11,16 +12,8 @@ use crate::workloads::Values;
 /// Parses a size such as `4096` or `64k`, or two of them as in `100..1m`.
 pub(super) fn value_size(text: &str) -> Result<RangeInclusive<usize>, &'static str> {
     let size = |text: &str| {
-        let text = text.to_lowercase();
-        let digits = text.trim_end_matches(char::is_alphabetic);
-        let shift = match &text[digits.len()..] {
-            "" | "b" => 0,
-            "k" | "kb" | "kib" => 10,
-            "m" | "mb" | "mib" => 20,
-            _ => return None,
-        };
-        Some(digits.parse::<usize>().ok()?.saturating_mul(1 << shift))
-            .filter(|it| *it <= VALUE_BYTES_MAX as usize)
+        let size = usize::try_from(size_bytes(text)?).ok()?;
+        (size <= VALUE_BYTES_MAX as usize).then_some(size)
     };
     let (least, most) = text.split_once("..").unwrap_or((text, text));
     let sizes = size(least).zip(size(most)).map(|(least, most)| least..=most);

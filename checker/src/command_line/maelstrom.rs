@@ -14,6 +14,7 @@ use crate::campaign::Campaign;
 use crate::checking::test_options::strongest;
 use crate::faults::Needs;
 use crate::faults::kinds::{ALL, kill};
+use crate::plan::BudgetOption;
 use crate::records::AsMaelstrom;
 use crate::workloads::maelstrom;
 use crate::{serve, stdio};
@@ -145,6 +146,11 @@ pub struct TestLine {
     #[arg(long, value_name = "S", help_heading = OWN)]
     final_wait: Option<String>,
 
+    /// Change a limit at which the run ends as unknown, as in disk=8g: disk, log, line and queue in bytes,
+    /// messages, or stall in seconds; may be repeated
+    #[arg(long = "budget", value_name = "NAME=VALUE", value_delimiter = ',', help_heading = OWN)]
+    budgets: Vec<BudgetOption>,
+
     /// The directory for results
     #[arg(long, value_name = "DIR", default_value = crate::plan::DEFAULT_STORE, help_heading = OWN)]
     store: PathBuf,
@@ -196,6 +202,7 @@ impl TestLine {
         );
         settings.command =
             format!("checker maelstrom test --seed {} {}", settings.seed, words.join(" "));
+        settings.budget_options.clone_from(&self.budgets);
         settings.as_maelstrom = Some(AsMaelstrom { rate: self.rate });
         // The checker's interval is from start to start. Each kind must have its turn within the time limit.
         let most_ms =

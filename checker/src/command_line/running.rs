@@ -16,6 +16,7 @@ use crate::arguments::seconds;
 use crate::campaign::Campaign;
 use crate::described::Source;
 use crate::faults::{Kind, kinds};
+use crate::plan::BudgetOption;
 use crate::records::Settings;
 use crate::workloads::{self, Workload};
 
@@ -113,6 +114,11 @@ pub struct RunLine {
     #[arg(long, value_name = "K", requires = "shrink", default_value_t = 3,
           value_parser = clap::value_parser!(u32).range(1..=1_000))]
     tries: u32,
+
+    /// Change a limit at which the run ends as unknown, as in disk=8g: disk, log, line and queue in bytes,
+    /// messages, or stall in seconds; may be repeated
+    #[arg(long = "budget", value_name = "NAME=VALUE", value_delimiter = ',')]
+    budgets: Vec<BudgetOption>,
 
     /// The directory for results
     #[arg(long, value_name = "DIR", default_value = crate::plan::DEFAULT_STORE)]
@@ -215,6 +221,7 @@ impl RunLine {
             node_bin: self.node_bin.clone(),
             deterministic: self.determinism.settings(),
             stop_at_first: self.stop_at_first,
+            budget_options: self.budgets.clone(),
             ..Settings::default()
         };
         if self.replay.is_some() {

@@ -63,7 +63,7 @@ impl Output<'_> {
             Evidence::Fact(Fact::FinalReadFailed { .. } | Fact::FinalWriteFailed { .. }) => {
                 is_accused && finding.rule == rules::CLIENT_FAILED
             }
-            _ => is_over_budget && finding.waiver.is_some(),
+            _ => is_over_budget && (finding.waiver.is_some() || finding.rule == rules::INCOMPLETE),
         };
         standing.iter().copied().filter(|finding| !only_follows(finding)).collect()
     }

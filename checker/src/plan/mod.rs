@@ -1,11 +1,13 @@
 //! The plan of a run: its faults and their schedule, from the command line or from a stored run.
 
+mod budgets;
 mod policy;
 mod replay;
 mod schedule;
 mod selection;
 mod settings;
 
+pub(crate) use budgets::BudgetOption;
 pub(crate) use policy::{FinalOperations, Policy};
 pub use settings::DEFAULT_STORE;
 pub(crate) use settings::is_pinned;

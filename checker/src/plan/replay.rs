@@ -65,6 +65,7 @@ impl Settings {
                 ..stored
             },
         };
+        settings.budget_options.clone_from(&self.budget_options);
         let checked = settings.subject().check().and_then(|()| check(&settings));
         let checked = checked.and_then(|()| settings.phases.check(settings.keys));
         checked.map_err(|why| {

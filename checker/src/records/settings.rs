@@ -4,6 +4,7 @@ use std::ops::{Range, RangeInclusive};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use quorate_lab::internal::budget::Budgets;
 use quorate_lab::internal::disk::Rules;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
@@ -13,6 +14,7 @@ use super::error::{Error, read};
 use crate::described::Source;
 use crate::faults::{FaultRequest, Kind, Schedule};
 use crate::nodes::Aiming;
+use crate::plan::BudgetOption;
 use crate::transactions::Level;
 use crate::workloads::{Phases, Workload};
 
@@ -79,6 +81,12 @@ pub struct Settings {
     /// The rules of the disks, if these are simulated whatever the faults are.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk: Option<Rules>,
+    /// The limits on what the nodes may use, which are set when the run starts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub budgets: Option<Budgets>,
+    /// The values of `--budget`.
+    #[serde(skip)]
+    pub budget_options: Vec<BudgetOption>,
     /// What decides the crash points at which faults strike.
     #[serde(default, skip_serializing_if = "is_default")]
     pub aiming: Aiming,

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use quorate_client::wire::NodeId;
+use quorate_lab::internal::budget::Meter;
 
 use super::facts::Facts;
 use crate::client::{Access, Client};
@@ -27,6 +28,7 @@ pub(super) struct RunContext<'a> {
     pub proxy: &'a Proxy,
     pub recorder: &'a Recorder,
     pub facts: &'a Facts,
+    pub meter: &'a Meter,
     /// Path of the history that `recorder` writes.
     pub history: &'a Path,
     pub sizes: &'a Arc<Sizes>,
@@ -70,6 +72,7 @@ impl RunContext<'_> {
     /// fault may blur its traces.
     pub fn add_failure(&self, fact: Fact) {
         // That may be the cause, so it must come first.
+        self.meter.measure();
         if !self.check_aborted() || matches!(fact, Fact::NodeExited { .. }) {
             self.facts.add(fact);
         }
@@ -90,6 +93,11 @@ impl RunContext<'_> {
 
     /// Whether the run must end at once, without its final checks. Records the reason.
     pub fn check_aborted(&self) -> bool {
+        if let Some(exceeded) = self.meter.exceeded() {
+            let time = exceeded.since.saturating_duration_since(self.recorder.started());
+            let fact = Fact::BudgetExceeded { what: exceeded.to_string() };
+            self.facts.add_once_at(time.as_nanos() as u64, fact);
+        }
         if let Some(error) = self.nodes.system().breach() {
             self.facts.add_once(Fact::ProtocolError { error });
         }

@@ -32,9 +32,13 @@ impl Facts {
 
     /// Records a fact, unless it is known.
     pub fn add_once(&self, fact: Fact) {
+        self.add_once_at(self.recorder.now_ns(), fact);
+    }
+
+    pub fn add_once_at(&self, time_ns: u64, fact: Fact) {
         let mut events = lock(&self.events);
         if events.iter().all(|event| event.fact != fact) {
-            events.push(Event { time_ns: self.recorder.now_ns(), fact });
+            events.push(Event { time_ns, fact });
         }
     }
 

@@ -4,11 +4,13 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
+use quorate_lab::internal::budget::Meter;
+
 use super::alarms::Alarms;
 use super::context::RunContext;
 use super::facts::Facts;
 use super::observer::Observer;
-use super::{FailedRun, disks, final_checks, load, seccomp};
+use super::{FailedRun, budgets, disks, final_checks, load, seccomp};
 use crate::error::Error;
 use crate::interrupts::Interrupts;
 use crate::load::Recorder;
@@ -42,11 +44,14 @@ pub(super) fn perform(
     interrupts: &Interrupts,
     is_latest: bool,
 ) -> Result<(RunRecord, Cluster), FailedRun> {
-    let cluster = install(settings, dir, clocks, is_latest)?;
+    let meter = &budgets::meter(settings, dir);
+    let cluster = budgets::check_start(meter, install(settings, dir, meter, clocks, is_latest))?;
     let nodes = &cluster.nodes;
     let profile = settings.profile();
     let policy = Policy::of(settings);
-    nodes.start_all_or_cancel(&|_, _| interrupts.received()).map_err(Error::Cluster)?;
+    let is_cancelled = |_, _: &str| interrupts.received() || meter.exceeded().is_some();
+    let start = || nodes.start_all_or_cancel(&is_cancelled).map_err(Error::Cluster);
+    budgets::check_start(meter, budgets::enforce(meter, nodes, start))?;
 
     let history = dir.history();
     let recorder = Arc::new(Recorder::create(&history).map_err(Error::file(&history))?);
@@ -62,13 +67,15 @@ pub(super) fn perform(
         proxy: &cluster.proxy,
         recorder: &recorder,
         facts: &facts,
+        meter,
         history: &history,
         sizes: &Arc::default(),
         has_failure: &AtomicBool::new(false),
     };
 
     let mut record = RunRecord::default();
-    let tested = test(&context, dir, interrupts, &mut record);
+    let tested = budgets::enforce(meter, nodes, || test(&context, dir, interrupts, &mut record));
+    context.check_aborted();
     complete_record(&context, &mut record);
     if let Err(error) = tested {
         record.add_at_end(Fact::CheckerFailed {
@@ -85,6 +92,7 @@ pub(super) fn perform(
 fn install(
     settings: &mut Settings,
     dir: &RunDir,
+    meter: &Meter,
     clocks: Option<Library>,
     is_latest: bool,
 ) -> Result<Cluster, Error> {
@@ -96,6 +104,7 @@ fn install(
         needs_sandbox: settings.needs_sandbox(),
         seed: settings.seed,
         workload: settings.workload.name.to_string(),
+        meter: meter.clone(),
     };
     let installed = settings.subject().install(&site).map_err(Error::from);
     if installed.as_ref().is_err_and(Error::is_refusal) {
@@ -105,6 +114,7 @@ fn install(
         dir.make_latest(&settings.store).map_err(Error::io("the store"))?;
     }
     let (system, proxy) = installed?;
+    proxy.set_meter(meter.clone());
 
     let nodes = <Nodes>::new(system, site.dir, clocks);
     settings.system_version = nodes.system().version().map(String::from);

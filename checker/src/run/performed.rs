@@ -53,6 +53,11 @@ impl From<Error> for FailedRun {
         if error.is_refusal() {
             return FailedRun { error, record: None };
         }
+        if let Error::Budget(exceeded) = &error {
+            let mut record = RunRecord::default();
+            record.add_at_end(Fact::BudgetExceeded { what: exceeded.to_string() });
+            return FailedRun { error, record: Some(Box::new(record)) };
+        }
         let is_of_node =
             matches!(error, Error::Cluster(Ended { .. } | NotReady { .. } | InitFailed(_)));
         let record = RunRecord::of_failed_start(error.to_string(), is_of_node);

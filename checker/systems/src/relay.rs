@@ -2,13 +2,14 @@
 //! that program and its clients.
 
 use std::collections::VecDeque;
-use std::io::{self, BufRead, BufReader, Write};
+use std::io::{self, BufRead, BufReader, BufWriter, Read, Write};
 use std::net::{Ipv4Addr, TcpListener};
 use std::os::unix::process::ExitStatusExt;
-use std::process::{ChildStdin, Command, Stdio};
+use std::path::PathBuf;
+use std::process::{ChildStdin, ChildStdout, Command, Stdio};
 use std::sync::mpsc::{self, Receiver, Sender};
 use std::sync::{Arc, Mutex};
-use std::thread;
+use std::{fs, thread};
 
 use serde_json::{Value as Json, json};
 
@@ -22,6 +23,9 @@ pub const SUBCOMMAND: &str = "relay";
 /// The port of the relay.
 pub(crate) const PORT: u16 = 7070;
 
+/// The bytes that are kept of a line that is too long.
+const EXCERPT_BYTES: usize = 1_000;
+
 /// The requests without a reply, oldest first, each with its `id` and the way to its client.
 type Pending = Mutex<VecDeque<(u64, Sender<Vec<u8>>)>>;
 
@@ -32,7 +36,8 @@ struct Store {
 }
 
 /// Runs the program, and serves clients as soon as it has replied to a read. Returns its exit code.
-pub fn relay(words: &[String]) -> io::Result<u8> {
+/// A line of more than `line_bytes` ends the replies, and its start is written to the file `long_line`.
+pub fn relay(words: &[String], line_bytes: u64, long_line: PathBuf) -> io::Result<u8> {
     let mut command = Command::new(&words[0]);
     command.args(&words[1..]).stdin(Stdio::piped()).stdout(Stdio::piped());
     let missing = |error: io::Error| {
@@ -47,7 +52,13 @@ pub fn relay(words: &[String]) -> io::Result<u8> {
     let input = Mutex::new((child.stdin.take().expect("it is piped"), 0));
     let store = Arc::new(Store { input, pending: Pending::default() });
     let (output, reader) = (child.stdout.take().expect("it is piped"), store.clone());
-    thread::spawn(move || reader.pass_replies(BufReader::new(output)));
+    thread::spawn(move || {
+        let mut output = BufReader::new(output);
+        match reader.pass_replies(&mut output, line_bytes) {
+            Some(line) => fs::write(long_line, &line[..line.len().min(EXCERPT_BYTES)]),
+            None => Ok(()),
+        }
+    });
     thread::spawn(move || {
         store.listen().inspect_err(|error| eprintln!("checker: the relay: {error}"))
     });
@@ -92,13 +103,27 @@ impl Store {
     }
 
     /// A reply with an `id` may overtake others. One without belongs to the oldest request.
-    fn pass_replies(&self, output: impl BufRead) {
+    /// Returns at the end of the output, or with the first line that has more than `line_bytes`.
+    fn pass_replies(
+        &self,
+        output: &mut BufReader<ChildStdout>,
+        line_bytes: u64,
+    ) -> Option<Vec<u8>> {
         let mut stray = Vec::new();
-        for mut line in output.split(b'\n').map_while(Result::ok) {
+        let mut log = BufWriter::new(io::stderr());
+        loop {
+            // The next read may wait.
+            if !output.buffer().contains(&b'\n') {
+                let _ = log.flush();
+            }
+            let mut line = output.take(line_bytes.saturating_add(1)).split(b'\n').next()?.ok()?;
+            if line.len() as u64 > line_bytes {
+                return Some(line);
+            }
             let reply = Reply::parse(&line);
             line.push(b'\n');
             let Some(reply) = reply else {
-                let _ = io::stderr().write_all(&line);
+                let _ = log.write_all(&line);
                 stray = line;
                 continue;
             };

@@ -72,6 +72,7 @@ impl Cluster {
             needs_sandbox: false,
             seed: 1,
             workload: String::new(),
+            meter: Default::default(),
         };
         let (quorate, proxy) = local.with_proxy(&site).expect("a new cluster");
         let (config, secret) = quorate.view(|_, own| own);

@@ -10,6 +10,7 @@ use serde_json::{Value as Json, json};
 
 mod bench;
 mod borders;
+mod budgets;
 mod bundles;
 mod campaigns;
 mod catalogue;

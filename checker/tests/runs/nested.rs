@@ -25,7 +25,7 @@ while True:
 "#;
 
 const DESCRIPTION: &str = r#"
-store = ["sh", "-c", 'PYTHON -S "$0" >&2 & exec PYTHON -S "$1" none', "witness.py", "planted.py"]
+store = ["sh", "-c", 'PYTHON -S "$0" >&2 & exec PYTHON -S "$1" idle 1', "witness.py", "store.py"]
 operations = ["read", "write"]
 "#;
 
@@ -35,7 +35,7 @@ fn assert_noticed(feature: Feature, cases: &[(&str, &str)]) {
         return;
     }
     let Some(project) = Project::new() else { return };
-    project.write("planted.py", include_str!("descriptions/planted.py"));
+    project.write("store.py", include_str!("descriptions/cache_probe.py"));
     project.write("witness.py", WITNESS);
     project.describe(&[DESCRIPTION]);
 

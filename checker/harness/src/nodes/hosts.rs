@@ -1,26 +1,20 @@
 //! The hosts of nodes that run in a sandbox.
 
 use std::fs;
-use std::path::Path;
 
 use quorate_client::wire::NodeId;
 
+use super::subject::Site;
 use super::{Error, files};
 use crate::disk::Disk;
 use crate::proxy::{Device, Endpoint, Proxy};
 use crate::sandbox::{self, Host};
 use quorate_lab::internal::Secrets;
 
-/// Creates a host for each node, in the order of `nodes`, and the network of all hosts. `dir`: the
-/// directory of the nodes' files. `has_disks`: whether each node gets a [`Disk`] in its data
-/// directory. `seed`: decides which packets the link faults affect, and which writes survive a power
-/// loss. Call it only from the main thread; see [`sandbox::enter`].
-pub fn create_hosts(
-    nodes: &[NodeId],
-    dir: &Path,
-    has_disks: bool,
-    seed: u64,
-) -> Result<(Vec<Host>, Proxy), Error> {
+/// Creates a host for each node, in the order of `nodes`, and the network of all hosts. Call it only
+/// from the main thread; see [`sandbox::enter`].
+pub fn create_hosts(nodes: &[NodeId], site: &Site) -> Result<(Vec<Host>, Proxy), Error> {
+    let Site { ref dir, ref meter, has_disks, seed, .. } = *site;
     sandbox::enter().map_err(Error::Sandbox)?;
     let (mut hosts, mut devices) = (Vec::new(), Vec::new());
     for &id in nodes {
@@ -34,8 +28,11 @@ pub fn create_hosts(
         fs::create_dir_all(&data).map_err(Error::io(&data))?;
         if has_disks {
             let disk = Disk::mount_seeded(&data, seed.rotate_left(8) ^ u64::from(id.0));
-            host.disk = Some(disk.map_err(sandbox::Error::Disk).map_err(Error::Sandbox)?);
+            let disk = disk.map_err(sandbox::Error::Disk).map_err(Error::Sandbox)?;
+            disk.set_meter(meter.clone(), id);
+            host.disk = Some(disk);
         }
+        host.set_meter(meter.clone());
         hosts.push(host);
     }
     let tun = sandbox::clients_device().map_err(Error::Sandbox)?;

@@ -5,6 +5,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 use std::{fmt, io};
 
+use quorate_lab::internal::budget::Meter;
+
 use super::System;
 use crate::faults::{Clock, Kind};
 use crate::proxy::Proxy;
@@ -102,6 +104,8 @@ pub struct Site {
     pub seed: u64,
     /// The name of the workload, for client programs.
     pub workload: String,
+    /// The budgets of the run.
+    pub meter: Meter,
 }
 
 /// The reason why a system was not installed.

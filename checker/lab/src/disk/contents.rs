@@ -84,6 +84,24 @@ impl Contents {
         self.pages.len() as u64 + self.reserved.count()
     }
 
+    /// The memory of the contents, with the old pages that a power loss could restore.
+    pub fn memory_bytes(&self) -> u64 {
+        /// The memory of one entry of a map.
+        const ENTRY_BYTES: u64 = 32;
+        let old = self.synced.iter().flat_map(|synced| synced.pages.values());
+        let old = old.chain(self.dropped.values());
+        let old_bytes: u64 = old.map(|page| if page.is_some() { PAGE } else { ENTRY_BYTES }).sum();
+        self.pages.len() as u64 * PAGE + old_bytes + self.reserved.ranges() as u64 * ENTRY_BYTES
+    }
+
+    /// The memory of the pages that a copy still shares.
+    pub fn shared_bytes(&self, copy: &Contents) -> u64 {
+        let is_shared = |(number, page): &(&u64, &Page)| {
+            copy.pages.get(number).is_some_and(|other| Arc::ptr_eq(page, other))
+        };
+        self.pages.iter().filter(is_shared).count() as u64 * PAGE
+    }
+
     /// Whether a power loss could change the contents.
     pub fn is_unsynced(&self) -> bool {
         self.synced.is_some()

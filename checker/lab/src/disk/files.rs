@@ -20,6 +20,7 @@ use super::cache::CachedPages;
 use super::contents::{Contents, Survivors};
 use super::journal::{Change, Journal, Name, Step};
 use super::loss::{Rules, Undone};
+use crate::budget::FILE_BYTES;
 
 /// The inode number of the root directory.
 pub(super) const ROOT: u64 = 1;
@@ -172,6 +173,22 @@ impl Files {
         (pages, self.inodes.len() as u64)
     }
 
+    /// The memory of all files, including deleted ones that are open or that a power loss could restore.
+    pub fn memory_bytes(&self) -> u64 {
+        let of = |inode: &Inode| {
+            FILE_BYTES * u64::from(inode.links.max(1)) + inode.contents.memory_bytes()
+        };
+        self.inodes.values().map(of).sum()
+    }
+
+    /// The memory of the pages that a copy still shares.
+    pub fn shared_bytes(&self, copy: &Files) -> u64 {
+        let of = |inode: &Inode| {
+            Some(inode.contents.shared_bytes(&copy.inodes.get(&inode.number)?.contents))
+        };
+        self.inodes.values().filter_map(of).sum()
+    }
+
     /// Creates a file, directory or symbolic link without a name, and returns its inode number.
     /// `contents`: the target of a symbolic link, otherwise empty; as durable as the name.
     pub fn create(&mut self, mode: u32, contents: &[u8]) -> u64 {
@@ -250,6 +267,17 @@ impl Files {
                 self.inodes.remove(&inode);
             }
         }
+    }
+
+    /// Removes all references of the kernel, which has unmounted the disk.
+    pub fn release_all(&mut self) {
+        for inode in self.inodes.values_mut() {
+            inode.held = 0;
+        }
+        for replaced in self.journal.replaced() {
+            self.inodes.entry(replaced).and_modify(|inode| inode.held += 1);
+        }
+        self.inodes.retain(|_, inode| inode.links > 0 || inode.held > 0);
     }
 
     /// Whether the contents of a file, or the entries of a directory, are not durable.

@@ -52,6 +52,11 @@ impl Journal {
         self.steps.iter().flat_map(|step| &step.changes).any(|change| change.name.0 == directory)
     }
 
+    /// The inode of each name that the steps have removed or replaced.
+    pub fn replaced(&self) -> impl Iterator<Item = u64> {
+        self.steps.iter().flat_map(|step| &step.changes).filter_map(|change| change.old)
+    }
+
     /// Appends a step. Returns the step that this makes durable, if any.
     pub fn push(&mut self, step: Step) -> Option<Step> {
         self.steps.push_back(step);

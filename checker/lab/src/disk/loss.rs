@@ -2,11 +2,13 @@
 
 use std::io;
 use std::path::Path;
+use std::sync::{Arc, Mutex};
 
 use serde::{Deserialize, Serialize};
 
 use super::contents::Contents;
 use super::files::Files;
+use crate::lock::lock;
 
 /// The rules by which a disk loses unsynced changes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -71,13 +73,21 @@ impl Undone {
     }
 }
 
-/// The files of a disk at one moment. They share their memory with the disk.
-pub struct Image(pub(super) Files);
+/// The files of a disk at one moment. They share their memory with the disk, which drops them if
+/// its budget requires that.
+pub struct Image(pub(super) Arc<Mutex<Option<Files>>>);
 
 impl Image {
+    pub(super) fn of(files: &Files) -> Image {
+        Image(Arc::new(Mutex::new(Some(files.clone()))))
+    }
+
     /// Copies the files to a new directory.
     pub fn copy_to(&self, dir: &Path) -> io::Result<()> {
+        let Some(files) = &*lock(&self.0) else {
+            return Err(io::Error::other("these files were not kept; raise --budget disk=SIZE"));
+        };
         std::fs::create_dir_all(dir)?;
-        self.0.copy_to(dir)
+        files.copy_to(dir)
     }
 }

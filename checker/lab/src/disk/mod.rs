@@ -15,10 +15,12 @@ use std::thread;
 use std::time::Duration;
 
 use fastrand::Rng;
+use quorate_client::wire::NodeId;
 use quorate_scheduler::guest;
 use rustix::mount::{MountFlags, UnmountFlags, mount, unmount};
 use serde::{Deserialize, Serialize};
 
+use crate::budget::Meter;
 use crate::lock::lock;
 
 mod cache;
@@ -29,6 +31,7 @@ mod files;
 mod journal;
 pub(crate) mod loss;
 mod protocol;
+mod quota;
 mod ranges;
 mod server;
 pub(crate) mod trap;
@@ -37,6 +40,7 @@ use calls::{Classes, Seen};
 use damage::Damage;
 use files::Files;
 use loss::{Image, Rules, Undone};
+use quota::Quota;
 pub(crate) use server::Mount;
 use trap::{Caught, Effect, Trap, Wanted};
 
@@ -66,6 +70,8 @@ struct Shared {
 
 struct State {
     files: Files,
+    /// `None` if the disk has no budget.
+    quota: Option<Quota>,
     /// Draws the unsynced changes that survive a power loss, and the effects of other faults.
     random: Rng,
     /// Number of mounts before the current one. Processes that use an earlier one get errors.
@@ -96,6 +102,7 @@ impl Disk {
     pub fn mount_seeded(dir: &Path, seed: u64) -> io::Result<Disk> {
         let state = Mutex::new(State {
             files: Files::new(),
+            quota: None,
             random: Rng::with_seed(seed),
             mounts: 0,
             device: Weak::new(),
@@ -200,6 +207,7 @@ impl Disk {
         state.mounts += 1;
         (state.trap, state.is_stopped) = (None, false);
         state.files.clear_cached();
+        state.files.release_all();
         let changed = change(&mut state);
         drop(state);
         self.shared.released.notify_all();
@@ -213,6 +221,11 @@ impl Disk {
 /// What the checker's own faults need.
 #[doc(hidden)]
 impl Disk {
+    /// Limits the memory of the disk of `node` to its budget.
+    pub fn set_meter(&self, meter: Meter, node: NodeId) {
+        self.state().quota = Some(Quota::new(meter, node));
+    }
+
     /// Sets the rules by which unsynced changes are lost.
     pub fn set_rules(&self, rules: Rules) {
         self.state().files.rules = rules;
@@ -259,7 +272,12 @@ impl Disk {
     /// As [`Disk::lose_power`]. Returns what was undone, and the files that remain.
     pub fn cut_power(&self) -> io::Result<(Undone, Image)> {
         self.remount(|state| {
-            (state.files.lose_power(&mut state.random), Image(state.files.clone()))
+            let undone = state.files.lose_power(&mut state.random);
+            let image = Image::of(&state.files);
+            if let Some(quota) = &mut state.quota {
+                quota.retain(&image, &state.files);
+            }
+            (undone, image)
         })
     }
 
@@ -290,13 +308,17 @@ pub fn stop_before_sync<'a>(disks: impl Iterator<Item = &'a Disk>, timeout: Dura
     trap::catch(&Vec::from_iter(disks), (&Wanted::Sync, Effect::Stop), timeout, || (), || true);
 }
 
-/// Unmounts the disk. A copy of its files stays in the directory.
+/// Unmounts the disk. A copy of its files stays in the directory, unless it is too large for the run.
 impl Drop for Disk {
     fn drop(&mut self) {
         // Processes that still use the disk keep it until they end.
-        if unmount(&self.dir, UnmountFlags::DETACH).is_ok() {
+        if unmount(&self.dir, UnmountFlags::DETACH).is_err() {
+            return;
+        }
+        let state = self.state();
+        if !state.quota.as_ref().is_some_and(Quota::is_exceeded) {
             // The results of a run are complete without the copy.
-            let _ = self.state().files.copy_to(&self.dir);
+            let _ = state.files.copy_to(&self.dir);
         }
     }
 }

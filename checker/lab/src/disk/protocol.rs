@@ -19,6 +19,7 @@ use super::calls::{Call, Verb};
 use super::contents::{PAGE, SECTOR};
 use super::files::{Entry, Files, Inode, now};
 use super::journal::Name;
+use crate::budget::FILE_BYTES;
 
 #[derive(Clone, Copy)]
 pub(super) struct Request<'a> {
@@ -158,6 +159,18 @@ impl<'a> Request<'a> {
     /// Returns a copy that suffices to reply, and to apply a sync.
     pub fn without_body(&self) -> Request<'static> {
         Request { kind: self.kind, id: self.id, inode: self.inode, body: &[] }
+    }
+
+    /// About the most memory that the request adds to the disk.
+    pub fn growth_bytes(&self) -> u64 {
+        match self.kind {
+            kind::WRITE => self.written().len() as u64 + 2 * PAGE,
+            kind::MKNOD | kind::MKDIR | kind::SYMLINK | kind::TMPFILE | kind::LINK => {
+                FILE_BYTES + PAGE
+            }
+            kind::FALLOCATE => PAGE,
+            _ => 0,
+        }
     }
 
     /// Whether a full disk gives the request another result.

@@ -16,6 +16,11 @@ impl Ranges {
         self.count
     }
 
+    /// How many ranges store the set.
+    pub fn ranges(&self) -> usize {
+        self.ends.len()
+    }
+
     pub fn contains(&self, number: u64) -> bool {
         self.ends.range(..=number).next_back().is_some_and(|(_, end)| number < *end)
     }

@@ -182,6 +182,11 @@ impl State {
     }
 
     fn apply(&mut self, request: &Request<'_>) -> Reply {
+        if let Some(quota) = &mut self.quota
+            && !quota.allows(&mut self.files, request.growth_bytes())
+        {
+            return Err(Errno::NOSPC);
+        }
         let is_full = self.faults.contains_key(&DiskFault::Full);
         if is_full && request.depends_on_space(&self.files) && self.affects(DiskFault::Full) {
             return request.without_space(&mut self.files);

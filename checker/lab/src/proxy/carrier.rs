@@ -47,6 +47,11 @@ impl<C: Carrier> Adapter for Carried<C> {
         }
     }
 
+    /// The carrier counts its messages, of which only some pass a link.
+    fn is_counted(&self, _: &[u8]) -> bool {
+        false
+    }
+
     fn send(&self, route: Route, message: &[u8]) -> bool {
         self.0.deliver(NodeId(route.by.0 as u16), message)
     }

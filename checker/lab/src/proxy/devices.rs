@@ -29,6 +29,9 @@ pub struct Device {
 /// How soon the connections of a healed link continue.
 const WAKE: Duration = Duration::from_millis(20);
 
+/// The most connections that continue so soon. Further ones wait for the timers of TCP.
+const DROPPED_MAX: usize = 1 << 14;
+
 pub(super) struct Devices {
     /// The devices, each with a flag that packets may be waiting. The kernel reports this only
     /// once.
@@ -100,7 +103,9 @@ impl Adapter for Devices {
                 };
                 let packet = &buffer[..size_bytes];
                 let Some((link, route)) = self.route(token, packet) else { continue };
-                if let Some(ports) = tcp_ports(packet).filter(|_| links.link_faults(link).cut) {
+                if let Some(ports) = tcp_ports(packet).filter(|_| links.link_faults(link).cut)
+                    && self.dropped.len() < DROPPED_MAX
+                {
                     self.dropped.insert((link, ports), (route, packet.to_vec()));
                 }
                 switch.forward(links, self, (link, route), packet);
@@ -111,6 +116,11 @@ impl Adapter for Devices {
 
     fn payload<'a>(&self, packet: &'a [u8]) -> &'a [u8] {
         packet::udp_payload(packet)
+    }
+
+    /// TCP sends no faster than its receiver reads.
+    fn is_counted(&self, packet: &[u8]) -> bool {
+        !packet::udp_payload(packet).is_empty()
     }
 
     fn send(&self, route: Route, bytes: &[u8]) -> bool {

@@ -123,11 +123,20 @@ impl Adapter for Diverted {
         self.transmit(links, switch);
         let connections = self.connections.get_mut();
         connections.retain(|_, segments| !segments.is_empty());
+        let queued_bytes = connections.values().flatten().map(|segment| segment.sent.len()).sum();
+        if !links.meter.allows_queue(queued_bytes) {
+            connections.clear();
+        }
         links.restore(|link| connections.keys().all(|(other, _)| *other != link));
     }
 
     fn payload<'a>(&self, packet: &'a [u8]) -> &'a [u8] {
         packet::udp_payload(packet)
+    }
+
+    /// The scheduler counts the datagrams of all links.
+    fn is_counted(&self, _: &[u8]) -> bool {
+        false
     }
 
     fn send(&self, route: Route, bytes: &[u8]) -> bool {

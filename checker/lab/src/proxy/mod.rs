@@ -40,6 +40,7 @@ use std::thread::{self, JoinHandle};
 use mio::{Poll, Registry, Waker};
 use quorate_client::wire::NodeId;
 
+use crate::budget::Meter;
 pub use crate::compat::proxy::*;
 use carrier::{Carried, Carrier};
 pub use devices::Device;
@@ -107,6 +108,11 @@ impl Proxy {
         let ends = Vec::from_iter(nodes.iter().copied().map(Endpoint::Node));
         let links = Links::new(&ends, seed, Edits { corrupt: |_, _| false, reset: |_| false });
         Proxy::run(poll, links, carrier, BTreeMap::new(), Secrets::default())
+    }
+
+    /// Counts the datagrams and the queues of the proxy against the budgets of a run.
+    pub fn set_meter(&self, meter: Meter) {
+        self.lock_links().meter = meter;
     }
 
     /// The secrets with which the vote trigger reads datagrams.

@@ -19,6 +19,7 @@ use super::link::{Endpoint, Link};
 use super::link_faults::{Counts, Datagram, Delivery, Edits, HELD_MAX, LinkFaults, LinkState};
 use super::observer::Observer;
 use super::vote_trigger::VoteTrigger;
+use crate::budget::Meter;
 
 /// The event that wakes the thread, so that it can stop.
 pub(super) const WAKER: Token = Token(0);
@@ -52,6 +53,10 @@ pub(super) trait Adapter {
     fn payload<'a>(&self, bytes: &'a [u8]) -> &'a [u8] {
         bytes
     }
+    /// Whether the switch counts a datagram against the budget of messages.
+    fn is_counted(&self, _bytes: &[u8]) -> bool {
+        true
+    }
     /// Sends a datagram. Returns whether the system accepted it.
     fn send(&self, route: Route, bytes: &[u8]) -> bool;
 }
@@ -62,6 +67,7 @@ pub(super) struct Links {
     states: Vec<LinkState<Route>>,
     pub vote_trigger: Option<VoteTrigger>,
     pub observer: Observer,
+    pub meter: Meter,
     /// In a deterministic run: the address of each endpoint, and the links that pass through the switch.
     pub scheduled: BTreeMap<Endpoint, Ipv4Addr>,
     diverted: BTreeSet<Link>,
@@ -84,6 +90,7 @@ impl Links {
             states,
             vote_trigger: None,
             observer: Observer::default(),
+            meter: Meter::default(),
             scheduled: BTreeMap::new(),
             diverted: BTreeSet::new(),
             is_stopped: false,
@@ -165,6 +172,8 @@ enum Waiting {
 pub(super) struct Switch {
     /// The waiting datagrams, ordered by due time, then by arrival.
     waiting: BTreeMap<(Instant, u64), (LinkId, Waiting)>,
+    /// The size of the delayed datagrams.
+    waiting_bytes: usize,
     /// Number of datagrams that have waited so far.
     count: u64,
 }
@@ -204,6 +213,9 @@ impl Switch {
         (link, route): (Link, Route),
         bytes: &[u8],
     ) {
+        if adapter.is_counted(bytes) {
+            links.meter.count_messages(1);
+        }
         let id = links.numbers[&link];
         if links.is_awaited(link, adapter.payload(bytes)) {
             links.states[id].counts.received += 1;
@@ -222,11 +234,15 @@ impl Switch {
                     let Datagram { route, bytes } = datagram;
                     send(adapter, &mut links.states[id], route, &bytes, is_copy);
                 }
-                Delivery::Send { datagram, is_copy, .. } if self.waiting.len() >= WAITING_MAX => {
+                Delivery::Send { datagram, is_copy, .. }
+                    if self.waiting.len() >= WAITING_MAX
+                        || !links.meter.allows_queue(self.waiting_bytes) =>
+                {
                     drop(datagram);
                     links.states[id].counts.crowded += u64::from(!is_copy);
                 }
                 Delivery::Send { datagram, after, is_copy } => {
+                    self.waiting_bytes += datagram.bytes.len();
                     self.wait(id, Instant::now() + after, Waiting::Datagram { datagram, is_copy });
                 }
                 Delivery::Hold { number } => {
@@ -251,6 +267,7 @@ impl Switch {
             let link = &mut links.states[id];
             match waiting {
                 Waiting::Datagram { datagram, is_copy } => {
+                    self.waiting_bytes -= datagram.bytes.len();
                     send(adapter, link, datagram.route, &datagram.bytes, is_copy);
                 }
                 Waiting::Held { number } => {

@@ -25,6 +25,12 @@ pub const SUBCOMMAND: &str = "host";
 /// names its shared memory by the process id: all nodes would share it.
 pub(super) const PRELOAD: &str = "CHECKER_PRELOAD";
 
+/// The variable with the most bytes of output that process 1 copies for each command.
+pub(super) const OUTPUT_BYTES: &str = "CHECKER_OUTPUT_BYTES";
+
+/// A longer line of output becomes several lines of the log.
+const LINE_BYTES_MAX: u64 = 64 << 10;
+
 /// The user id of a node if the checker runs as root: some programs refuse to run as root, or as a
 /// user without a name. This user has one on every system.
 const USER: u32 = 1;
@@ -42,6 +48,7 @@ pub fn become_init(name: &str, commands: &[String]) -> io::Result<u8> {
         let _ = io::stdin().read(&mut [0]);
         process::exit(0);
     });
+    let limit_bytes = std::env::var(OUTPUT_BYTES).ok().and_then(|text| text.parse().ok());
     let (is_open, all_closed) = mpsc::channel();
     let mut started = BTreeSet::new();
     for pair in commands.chunks_exact(2) {
@@ -49,11 +56,12 @@ pub fn become_init(name: &str, commands: &[String]) -> io::Result<u8> {
         let mut shell = Command::new("sh");
         shell.args(["-c", &pair[1]]).stdin(Stdio::null()).stdout(write.try_clone()?).stderr(write);
         shell.envs(std::env::var_os(PRELOAD).map(|library| ("LD_PRELOAD", library)));
+        shell.env_remove(OUTPUT_BYTES);
         started.insert(shell.spawn()?.id());
         let name = if commands.len() > 2 { format!("{}: ", pair[0]) } else { String::new() };
         let is_open: Sender<()> = is_open.clone();
         thread::spawn(move || {
-            copy_output(output, &name);
+            copy_output(output, &name, limit_bytes.unwrap_or(u64::MAX));
             drop(is_open);
         });
     }
@@ -91,20 +99,43 @@ fn isolate(name: &str) -> io::Result<()> {
     enter_user_namespace(user)
 }
 
-/// Copies the output of a command to standard error, each line with the time and a prefix.
-fn copy_output(output: PipeReader, prefix: &str) {
+/// Copies the output of a command to standard error, each line with the time and a prefix. After
+/// `limit_bytes`, lets the command wait until the checker ends the run.
+fn copy_output(output: PipeReader, prefix: &str, limit_bytes: u64) {
     let mut output = BufReader::new(output);
-    let mut line = Vec::new();
-    while output.read_until(b'\n', &mut line).is_ok_and(|size_bytes| size_bytes > 0) {
-        let now = humantime::format_rfc3339_micros(SystemTime::now());
-        let text = String::from_utf8_lossy(&line);
-        // The lines of Quorate already start with the time, in the same format.
-        let first = text.split(' ').next().filter(|_| prefix.is_empty());
-        let is_dated = first.is_some_and(|first| humantime::parse_rfc3339(first).is_ok());
-        let start = if is_dated { String::new() } else { format!("{now} {prefix}") };
+    let mut copied_bytes = 0;
+    while copied_bytes <= limit_bytes {
+        let Some(lines) = next_lines(&mut output) else { return };
+        let start = format!("{} {prefix}", humantime::format_rfc3339_micros(SystemTime::now()));
+        let mut text = String::new();
+        for line in String::from_utf8_lossy(&lines).lines() {
+            // The lines of Quorate already start with the time, in the same format.
+            if !prefix.is_empty() || !starts_with_time(line) {
+                text += &start;
+            }
+            text += line.trim_end();
+            text.push('\n');
+        }
         // One write, so that lines of different commands do not mix.
-        let text = format!("{start}{}\n", text.trim_end());
         let _ = io::Write::write_all(&mut io::stderr(), text.as_bytes());
-        line.clear();
+        copied_bytes += text.len() as u64;
     }
+    loop {
+        thread::park();
+    }
+}
+
+/// Waits for a line, and returns it with all whole lines that have arrived. `None` at the end.
+fn next_lines(output: &mut BufReader<PipeReader>) -> Option<Vec<u8>> {
+    let mut lines = Vec::new();
+    output.by_ref().take(LINE_BYTES_MAX).read_until(b'\n', &mut lines).ok()?;
+    if let Some(last_end) = output.buffer().iter().rposition(|byte| *byte == b'\n') {
+        lines.extend_from_slice(&output.buffer()[..=last_end]);
+        output.consume(last_end + 1);
+    }
+    (!lines.is_empty()).then_some(lines)
+}
+
+fn starts_with_time(line: &str) -> bool {
+    line.split_once(' ').is_some_and(|(first, _)| humantime::parse_rfc3339(first).is_ok())
 }

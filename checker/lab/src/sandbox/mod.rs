@@ -12,11 +12,11 @@
 //! input is closed, and Linux then kills all other processes of its namespace.
 
 use std::fs::{self, File};
-use std::io::{self, Write};
+use std::io::{self, Read, Write};
 use std::net::Ipv4Addr;
 use std::os::fd::AsFd;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
@@ -26,8 +26,10 @@ use rustix::mount::{MountPropagationFlags, mount_bind, mount_change};
 use rustix::process::{Pid, Signal, kill_process};
 use rustix::thread::{LinkNameSpaceType, UnshareFlags, move_into_link_name_space};
 
+use quorate_client::wire::NodeId;
 use quorate_scheduler::guest;
 
+use crate::budget::{Excess, Meter};
 use crate::disk::Disk;
 use crate::processes::{is_stopped, processes_of};
 
@@ -61,6 +63,7 @@ pub struct Host {
     pub disk: Option<Disk>,
     /// Whether [`Host::prepare_set_time`] was called.
     sets_time: AtomicBool,
+    meter: Meter,
 }
 
 /// Returns the IP address of a node. Nodes are numbered from 1.
@@ -156,7 +159,16 @@ impl Host {
             // Nodes may use ports below 1024, unless a container protects this file.
             let _ = fs::write("/proc/sys/net/ipv4/ip_unprivileged_port_start", "0");
             let network = File::open("/proc/thread-self/ns/net").map_err(Error::Namespaces)?;
-            Ok((Host { node, network, disk: None, sets_time: AtomicBool::new(false) }, tun))
+            Ok((
+                Host {
+                    node,
+                    network,
+                    disk: None,
+                    sets_time: AtomicBool::new(false),
+                    meter: Meter::default(),
+                },
+                tun,
+            ))
         };
         in_thread(create).map_err(Error::Namespaces)?
     }
@@ -191,6 +203,8 @@ impl Host {
     /// of the returned child is closed.
     pub fn spawn(&self, command: &mut Command) -> io::Result<Child> {
         command.stdin(Stdio::piped());
+        let budgets = self.meter.budgets();
+        command.env(init::OUTPUT_BYTES, budgets.log_bytes.max(budgets.line_bytes).to_string());
         let preload = command.get_envs().find(|(name, _)| *name == "LD_PRELOAD");
         if let Some(library) = preload.and_then(|(_, library)| Some(library?.to_owned())) {
             command.env_remove("LD_PRELOAD").env(init::PRELOAD, library);
@@ -215,6 +229,11 @@ impl Host {
 
 #[doc(hidden)]
 impl Host {
+    /// Counts the output of commands against the budgets of a run, and ends them at any excess.
+    pub fn set_meter(&mut self, meter: Meter) {
+        self.meter = meter;
+    }
+
     /// Returns the process of a node that uses the most memory, except `init`, its process 1.
     pub fn largest(init: &Child) -> Option<Pid> {
         let pages = |pid: &Pid| {
@@ -256,34 +275,71 @@ impl Host {
         dir: &Path,
         timeout: Duration,
     ) -> Option<Result<String, (Option<i32>, String)>> {
-        let run = || {
-            let mut command = self.command([("", text)].into_iter())?;
-            let mut child = self.spawn(command.current_dir(dir).stderr(Stdio::piped()))?;
-            // The command ends when its standard input is closed.
-            let input = child.stdin.take();
-            let (is_running, ended) = mpsc::channel::<()>();
-            let timer = thread::Builder::new().spawn(move || {
-                let _input = input;
-                ended.recv_timeout(timeout) == Err(RecvTimeoutError::Timeout)
-            })?;
-            let output = child.wait_with_output()?;
-            drop(is_running);
-            io::Result::Ok((!timer.join().expect("the thread does not panic")).then_some(output))
-        };
-        let output = match run() {
+        let (status, output) = match self.capture(text, dir, timeout) {
             Ok(output) => output?,
             Err(error) => return Some(Err((None, error.to_string()))),
         };
-        let lines = String::from_utf8_lossy(&output.stderr);
+        let lines = String::from_utf8_lossy(&output);
         // Remove the time at the start of each line.
         let lines = lines.lines().filter_map(|line| Some(line.split_once(' ')?.1));
         let text = lines.collect::<Vec<&str>>().join("; ");
-        Some(match output.status {
+        Some(match status {
             status if status.success() => Ok(text),
             status if text.is_empty() => Err((status.code(), status.to_string())),
             status => Err((status.code(), format!("{status}: {text}"))),
         })
     }
+
+    /// Runs a shell command, and returns its status and its output; `None` after `timeout`.
+    fn capture(
+        &self,
+        text: &str,
+        dir: &Path,
+        timeout: Duration,
+    ) -> io::Result<Option<(ExitStatus, Vec<u8>)>> {
+        let mut command = self.command([("", text)].into_iter())?;
+        let mut child = self.spawn(command.current_dir(dir).stderr(Stdio::piped()))?;
+
+        // The command ends when its standard input is closed.
+        let input = child.stdin.take();
+        let (is_running, ended) = mpsc::channel::<()>();
+        let meter = self.meter.clone();
+        let timer = thread::Builder::new().spawn(move || {
+            let _input = input;
+            times_out(&ended, timeout, &meter)
+        })?;
+
+        let limit_bytes = self.meter.budgets().line_bytes;
+        let mut output = Vec::new();
+        let stderr = child.stderr.take().expect("it is piped");
+        stderr.take(limit_bytes).read_to_end(&mut output)?;
+        if output.len() as u64 == limit_bytes {
+            self.meter.report(Excess::CommandOutput(NodeId(self.node)));
+        }
+        let status = child.wait()?;
+        drop(is_running);
+
+        let has_timed_out = timer.join().expect("the thread does not panic");
+        match self.meter.exceeded() {
+            Some(exceeded) => Err(io::Error::other(exceeded.to_string())),
+            None if has_timed_out => Ok(None),
+            None => Ok(Some((status, output))),
+        }
+    }
+}
+
+/// Waits until `ended` is closed or a budget is exceeded. Returns whether `timeout` came first.
+fn times_out(ended: &mpsc::Receiver<()>, timeout: Duration, meter: &Meter) -> bool {
+    const POLL_INTERVAL: Duration = Duration::from_millis(200);
+    let started = Instant::now();
+    while let Some(left) = timeout.checked_sub(started.elapsed()) {
+        let is_running =
+            ended.recv_timeout(left.min(POLL_INTERVAL)) == Err(RecvTimeoutError::Timeout);
+        if !is_running || meter.poll().is_some() {
+            return false;
+        }
+    }
+    true
 }
 
 fn in_thread<T: Send>(run: impl FnOnce() -> T + Send) -> io::Result<T> {

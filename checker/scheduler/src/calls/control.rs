@@ -67,6 +67,12 @@ impl World {
             Request::AwaitFree => self.await_free_threads(),
             Request::MarkOrigin => self.origin = Some(self.now),
             Request::EndRecord => self.record.end(),
+            Request::GetHalt => {
+                return Action::Reply(self.progress.halt.map_or(0, |halt| halt as i64));
+            }
+            Request::TakeCount => {
+                return Action::Reply(std::mem::take(&mut self.network.datagrams));
+            }
             Request::Freeze => {
                 self.is_frozen = true;
                 return Action::Done;

@@ -9,10 +9,10 @@ use std::rc::Rc;
 use std::sync::OnceLock;
 
 use rustix::event::{EventfdFlags, eventfd};
-use rustix::fs::{AtFlags, CWD, FileType, Statx, StatxFlags, statx};
+use rustix::fs::{AtFlags, CWD, FileType, StatxFlags, statx};
 use rustix::process::{Pid, PidfdFlags, PidfdGetfdFlags, pidfd_getfd, pidfd_open};
 
-use crate::isolation::DIR;
+use crate::isolation::{self, Device, device};
 use crate::sys::Tid;
 
 /// A copy of a file on which a call could wait: a socket, a pipe, an epoll.
@@ -21,7 +21,7 @@ pub type Stream = Rc<OwnedFd>;
 #[derive(Clone)]
 pub enum Descriptor {
     Stream(Stream),
-    /// A file or a directory in [`DIR`], which is in memory.
+    /// A file or a directory in [`isolation::DIR`], which is in memory.
     Memory,
     /// Any other file that never waits. Even to close a copy of it could be a request to its file system.
     Disk,
@@ -69,7 +69,7 @@ impl Descriptors {
     fn look(&self, fd: u32) -> Option<Descriptor> {
         let link = format!("/proc/{}/fd/{fd}", self.pid);
         let file = statx(CWD, &link, AtFlags::STATX_DONT_SYNC, StatxFlags::TYPE).ok()?;
-        let [memory, anonymous] = *devices();
+        let anonymous = anonymous_device();
         // The files of `/proc` and `/sys` take no space.
         let of_kernel = || {
             let path = (file.stx_blocks == 0).then(|| std::fs::read_link(&link))?.ok()?;
@@ -81,7 +81,9 @@ impl Descriptors {
                 8 | 9 => Descriptor::Random,
                 _ => Descriptor::Disk,
             },
-            FileType::RegularFile | FileType::Directory if Some(device(file)) == memory => {
+            FileType::RegularFile | FileType::Directory
+                if isolation::is_in_memory(device(file)) =>
+            {
                 Descriptor::Memory
             }
             // Kernels differ in the type that they give an eventfd or an epoll.
@@ -93,19 +95,11 @@ impl Descriptors {
     }
 }
 
-type Device = (u32, u32);
-
-fn device(file: Statx) -> Device {
-    (file.stx_dev_major, file.stx_dev_minor)
-}
-
-/// The device of [`DIR`], and that of files without a name.
-fn devices() -> &'static [Option<Device>; 2] {
-    static DEVICES: OnceLock<[Option<Device>; 2]> = OnceLock::new();
-    DEVICES.get_or_init(|| {
-        let anonymous = eventfd(0, EventfdFlags::CLOEXEC)
-            .and_then(|sample| statx(sample, "", AtFlags::EMPTY_PATH, StatxFlags::TYPE));
-        [statx(CWD, DIR, AtFlags::empty(), StatxFlags::TYPE), anonymous]
-            .map(|file| file.ok().map(device))
+/// The device of files without a name.
+fn anonymous_device() -> Option<Device> {
+    static DEVICE: OnceLock<Option<Device>> = OnceLock::new();
+    *DEVICE.get_or_init(|| {
+        let sample = eventfd(0, EventfdFlags::CLOEXEC).ok()?;
+        statx(sample, "", AtFlags::EMPTY_PATH, StatxFlags::TYPE).ok().map(device)
     })
 }

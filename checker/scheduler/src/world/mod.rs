@@ -18,12 +18,14 @@ use crate::{Frozen, Options, Summary, filter, procfs};
 
 mod descriptors;
 mod ends;
+mod progress;
 mod stalls;
 mod tasks;
 mod tracer;
 mod watchdog;
 
 pub use descriptors::{Descriptor, Stream};
+use progress::Progress;
 use stalls::Stalls;
 pub use tasks::{Process, State, Thread};
 pub use tracer::Stop;
@@ -52,6 +54,7 @@ pub struct World {
     pub entropy: Rng,
     pub choices: Rng,
     pub stalls: Stalls,
+    pub progress: Progress,
     /// The thread that must have the next turn.
     pub next: Option<Tid>,
     /// Counts waits, ports and timers, to order or name them.
@@ -73,7 +76,7 @@ pub struct World {
 
 impl World {
     pub fn start(command: Command, options: Options) -> io::Result<World> {
-        let Options { seed, date_s, expected, trace, stop_at_ns } = options;
+        let Options { seed, date_s, expected, trace, stop_at_ns, stall_max } = options;
         let mut choices = Rng::with_seed(seed);
         let page = Page::create(choices.u64(..))?;
         let forbidden = |error: io::Error| {
@@ -100,6 +103,7 @@ impl World {
             entropy: choices.fork(),
             stalls: Stalls::new(choices.fork()),
             choices,
+            progress: Progress::new(stall_max),
             next: None,
             tickets: 0,
             ports: 0,
@@ -127,6 +131,9 @@ impl World {
         sys::trap_instructions(true);
         while self.exit.is_none() && !self.is_frozen {
             self.watch_input();
+            if std::mem::take(&mut self.progress.is_kill_due) {
+                self.halt();
+            }
             if let Some(tid) = self.choose().inspect_err(|_| sys::trap_instructions(false))? {
                 self.take_turn(tid);
             }

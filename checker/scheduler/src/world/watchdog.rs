@@ -35,6 +35,9 @@ impl World {
     /// so that the run must continue without it.
     pub(super) fn gives_up(&mut self, tid: Tid, watch: &mut Watch) -> bool {
         self.watch_input();
+        if self.progress.is_kill_due {
+            self.suspend_running(MILLISECOND);
+        }
         watch.ticks += 1;
         let Some((state, ticks)) = Some(tid).filter(|_| watch.ticks > 1).and_then(procfs::activity)
         else {
@@ -79,12 +82,24 @@ impl World {
         }
     }
 
-    /// After a tick, looks at standard input: see [`run`](crate::run).
+    /// Kills all processes but the guest: see [`progress`](super::progress).
+    pub(super) fn halt(&mut self) {
+        let why = "its programs were killed at a limit of real time";
+        self.caveats.insert("halt", String::from(why));
+        while let Some(pid) = self.processes.keys().copied().find(|pid| *pid != self.guest) {
+            self.kill(pid);
+        }
+    }
+
+    /// After a tick, counts it, and looks at standard input: see [`run`](crate::run).
     pub(super) fn watch_input(&mut self) {
+        if !sys::has_ticked() {
+            return;
+        }
+        self.progress.tick(self.now, self.origin.is_none());
+
         let input = std::io::stdin();
-        if !sys::has_ticked()
-            || poll(&mut [PollFd::new(&input, PollFlags::IN)], Some(&Timespec::default())) != Ok(1)
-        {
+        if poll(&mut [PollFd::new(&input, PollFlags::IN)], Some(&Timespec::default())) != Ok(1) {
             return;
         }
         if rustix::io::read(&input, &mut [0]) == Ok(0) {
@@ -93,6 +108,7 @@ impl World {
         self.caveats
             .entry("interrupt")
             .or_insert_with(|| String::from("it was interrupted; run it to its end"));
+        self.progress.start_ending();
         sys::kill(self.guest, libc::SIGINT);
         self.signalled(self.guest, None);
     }

@@ -4,6 +4,7 @@ use std::fs::{self, File};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::process::{self, Command, Stdio};
+use std::time::Duration;
 
 use clap::Args;
 use quorate_scheduler::isolation::{self, DIR};
@@ -15,7 +16,7 @@ use super::inputs;
 use crate::error::Error;
 use crate::interrupts::Interrupts;
 use crate::records::{CHECKPOINTS, HISTORY, LEADERS, RunDir, Settings, copy};
-use crate::run::{FailedRun, local};
+use crate::run::{FailedRun, budgets, local};
 use crate::stdio::{self, located};
 use crate::verdict::CHECKER_FAILED;
 use crate::verdict::record::RunRecord;
@@ -110,13 +111,14 @@ fn run(line: &ScheduleLine) -> io::Result<Ended> {
     if let Some(settings) = settings {
         let own = settings.deterministic.clone().unwrap_or_default();
         (options.seed, options.date_s) = (settings.seed ^ own.order.rotate_right(16), own.date_s);
+        options.stall_max = settings.budgets.map(|budgets| Duration::from_secs(budgets.stall_s));
+        budgets::create_limited_dirs(&settings, &RunDir::at(inside))?;
         // A replay has other values here.
         RunDir::at(inside).write_settings(&Settings {
             command: String::new(),
             system_version: None,
             ..settings
         })?;
-        fs::create_dir(RunDir::at(inside).nodes())?;
     }
     let log = File::create(inside.join(LOG))?;
     command.arg(GUEST).env_clear().envs(inputs::environment());

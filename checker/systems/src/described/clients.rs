@@ -9,12 +9,16 @@ use quorate_client::wire::NodeId;
 
 use super::Config;
 use super::description::ClientName;
+use crate::budget::Watched;
 use crate::clients::program::{Launch, Mistakes, Pool, Program, Remote};
 use crate::clients::{Access, Client, Connect, Roaming};
 use crate::workloads::{Completion, Operation, register};
 
 /// The file in the directory of the nodes with the standard error of all client programs.
 const CLIENTS_LOG: &str = "clients.log";
+
+/// The file beside the log of a node with the start of a line that has exceeded its budget.
+const LONG_LINE: &str = "long-line.txt";
 
 /// The register that is read to test whether a node is ready. The load uses lower numbers.
 pub(crate) const PROBED_KEY: usize = 1_000_000_000;
@@ -33,6 +37,14 @@ impl Config {
         match self.description.client {
             ClientName::BuiltIn(_) | ClientName::Store(_) => Box::new(roaming),
             ClientName::Program(_) => Box::new(Started::new(roaming)),
+        }
+    }
+
+    /// Counts the output of the client programs or the embedded store against its budget.
+    pub(super) fn watch_output(&self) {
+        self.meter.watch(Watched::ClientLog(self.dir.join(CLIENTS_LOG)));
+        for id in self.serving() {
+            self.meter.watch(Watched::LongLine(id, self.data(id).with_file_name(LONG_LINE)));
         }
     }
 
@@ -75,6 +87,7 @@ impl Config {
                 ("OPERATION_TIMEOUT", timeout.as_secs_f64().to_string()),
             ],
             log: self.dir.join(CLIENTS_LOG),
+            meter: self.meter.clone(),
         })
     }
 
@@ -87,7 +100,10 @@ impl Config {
         let located =
             |word: String| Some(dir.join(&word)).filter(|it| it.is_file()).unwrap_or(word.into());
         let variables = variables.iter().map(|(name, value)| format!("{name}={value}"));
-        let start = [checker, crate::relay::SUBCOMMAND.into(), "--".into()];
+        let line_bytes = self.meter.budgets().line_bytes.to_string();
+        let long_line = Path::new("..").join(LONG_LINE);
+        let start =
+            [checker, crate::relay::SUBCOMMAND.into(), line_bytes.into(), long_line, "--".into()];
         let words = start.into_iter().chain(words.into_iter().map(located));
         let words = variables.chain(words.map(|it| it.to_string_lossy().into_owned()));
         let words = Vec::from_iter(words.map(|word| super::template::quote_text(&word)));

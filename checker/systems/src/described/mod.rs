@@ -11,6 +11,7 @@ use std::time::Duration;
 use quorate_client::wire::NodeId;
 use quorate_harness::internal::client::Mistake;
 
+use crate::budget::Meter;
 use crate::clients::program::Mistakes;
 use crate::clients::{Access, Client};
 use crate::disk::Disk;
@@ -88,6 +89,7 @@ struct Config {
     hosts: Arc<[Host]>,
     /// The directory for the files of all nodes.
     dir: PathBuf,
+    meter: Meter,
     /// Reports the first timeout of `leader`.
     leader_warning: Arc<Once>,
 }
@@ -106,15 +108,24 @@ impl Described {
         let workload = String::from("register");
         Described::at(
             source,
-            &Site { dir, nodes, clients: 0, has_disks, needs_sandbox: true, seed, workload },
+            &Site {
+                dir,
+                nodes,
+                clients: 0,
+                has_disks,
+                needs_sandbox: true,
+                seed,
+                workload,
+                meter: Meter::default(),
+            },
         )
     }
 
     /// As [`Described::prepare`].
     fn at(source: &Source, site: &Site) -> Result<(Described, Proxy), nodes::Error> {
-        let Site { dir, nodes, has_disks, seed, workload, .. } = site.clone();
+        let Site { dir, nodes, workload, meter, .. } = site.clone();
         let ids: Vec<NodeId> = (1..=nodes).map(NodeId).collect();
-        let (hosts, proxy) = nodes::create_hosts(&ids, &dir, has_disks, seed)?;
+        let (hosts, proxy) = nodes::create_hosts(&ids, site)?;
         let description = source.checked();
         let names = Names {
             nodes,
@@ -128,7 +139,9 @@ impl Described {
         let mistakes = Arc::default();
         let name = source.name.clone();
         let (hosts, leader_warning) = (hosts.into(), Arc::new(Once::new()));
-        let config = Config { name, description, names, workload, hosts, dir, leader_warning };
+        let config =
+            Config { name, description, names, workload, hosts, dir, meter, leader_warning };
+        config.watch_output();
         config.check_client().map_err(nodes::Error::InitFailed)?;
         ids.iter().try_for_each(|id| config.set_up(*id))?;
         // The machine was installed long before its first power loss.

@@ -16,13 +16,19 @@ use quorate_terminal::printable::printable;
 use quorate_terminal::stdio;
 
 use super::Options;
+use crate::budget::{Meter, Size};
 use crate::nodes::{Messages, Traffic};
 
 /// The name of the file, in the directory of the nodes.
 pub const FILE: &str = "messages.jsonl";
 
+/// Against the budget, a message counts once for each started piece of this size.
+const MESSAGE_BYTES: usize = 1 << 10;
+
 pub(super) struct Journal {
-    /// `None` after an error.
+    meter: Meter,
+    written_bytes: u64,
+    /// `None` after an error, or after the budget of a log.
     out: Option<BufWriter<File>>,
     counts: Messages,
     /// For each message, whether a client is one of its ends.
@@ -32,8 +38,10 @@ pub(super) struct Journal {
 }
 
 impl Journal {
-    pub fn create(dir: &Path, options: &Options) -> io::Result<Journal> {
+    pub fn create(dir: &Path, options: &Options, meter: Meter) -> io::Result<Journal> {
         Ok(Journal {
+            meter,
+            written_bytes: 0,
             out: Some(BufWriter::with_capacity(1 << 18, File::create(dir.join(FILE))?)),
             counts: Messages::default(),
             are_of_clients: Vec::new(),
@@ -48,6 +56,7 @@ impl Journal {
         self.are_of_clients.push(src.starts_with('c') || dest.starts_with('c'));
         self.traffic(id).sent += 1;
         let line = super::message::line(id as u64, src, dest, body);
+        self.meter.count_messages(line.len().div_ceil(MESSAGE_BYTES) as u64);
         let text = String::from_utf8_lossy(&line);
         self.write(format_args!(r#""by":"{by}","sent":{text}"#));
         if self.prints_sent {
@@ -79,9 +88,18 @@ impl Journal {
     }
 
     fn write(&mut self, fields: std::fmt::Arguments<'_>) {
+        let Some(out) = &mut self.out else { return };
         let us = UNIX_EPOCH.elapsed().unwrap_or_default().as_micros();
-        let written =
-            self.out.as_mut().map_or(Ok(()), |out| writeln!(out, r#"{{"us":{us},{fields}}}"#));
+        let line = format!("{{\"us\":{us},{fields}}}\n");
+
+        self.written_bytes += line.len() as u64;
+        let limit_bytes = self.meter.budgets().log_bytes;
+        let written = if self.written_bytes <= limit_bytes {
+            out.write_all(line.as_bytes())
+        } else {
+            let limit = Size(limit_bytes);
+            Err(io::Error::other(format!("it has {limit}; for more, raise --budget log=SIZE")))
+        };
         self.check(written);
     }
 

@@ -68,7 +68,7 @@ impl Maelstrom {
     /// Creates the directories and the network. Starts no node.
     pub fn install(options: Options, site: &Site) -> Result<(Maelstrom, Proxy), Error> {
         let ids = Vec::from_iter((0..site.nodes).map(|at| NodeId(options.first_id + at)));
-        let create = || nodes::create_hosts(&ids, &site.dir, site.has_disks, site.seed);
+        let create = || nodes::create_hosts(&ids, site);
         let sandbox = site.needs_sandbox.then(create).transpose()?;
         create_files(&site.dir, &ids).map_err(|error| Error::Io("the store", error))?;
         let scratch = Scratch::create("checker-pipes-");

@@ -21,13 +21,11 @@ use super::message::{Message, excerpt, node_name, number};
 use super::pipes::{self, CHUNK_BYTES, Pipes, Stream};
 use super::services::{self, Services};
 use super::setup::{self, Stage};
+use crate::budget::{Meter, Size};
 use crate::lock::lock;
 use crate::nodes::{self, NotReady};
 use crate::stdio;
 use crate::subject::Site;
-
-/// The longest line of a node.
-const LINE_BYTES_MAX: usize = 16 << 20;
 
 /// The most reads of one pipe before it is the turn of the others.
 const READS_MAX: usize = 16;
@@ -52,7 +50,9 @@ pub(super) struct Network {
     requests: BTreeMap<u64, Request>,
     /// The messages that are on their way, by the time of their arrival and then in the order of sending.
     travelling: BTreeMap<(Instant, u64), (Route, Vec<u8>)>,
+    travelling_bytes: usize,
     travelled: u64,
+    meter: Meter,
     services: Services,
     random: Rng,
     buffer: Vec<u8>,
@@ -120,11 +120,13 @@ impl Network {
             registry,
             requests: BTreeMap::new(),
             travelling: BTreeMap::new(),
+            travelling_bytes: 0,
             travelled: 0,
+            meter: site.meter.clone(),
             services: Services::default(),
             random: Rng::with_seed(site.seed.rotate_left(16)),
             buffer: vec![0; CHUNK_BYTES],
-            journal: Journal::create(&site.dir, options)?,
+            journal: Journal::create(&site.dir, options, site.meter.clone())?,
             breach: None,
         };
         ids.iter().try_for_each(|id| network.renew(*id)).map(|()| network)
@@ -174,6 +176,9 @@ impl Network {
         body: &Json,
     ) -> Option<Receiver<(NodeId, Json)>> {
         (self.nodes[&to].stage == Stage::Ready && self.breach.is_none()).then_some(())?;
+        if self.meter.exceeded().is_some() {
+            return None;
+        }
         let (replies, receiver) = mpsc::channel();
         let (kind, id) = (body["type"].as_str()?.to_string(), body["msg_id"].as_u64()?);
         self.requests.insert(client, Request { kind, id, replies, stray: None });
@@ -239,26 +244,39 @@ impl Network {
         }
     }
 
+    fn is_within_budgets(&self) -> bool {
+        let backlog_bytes: usize = self.pipes.values().map(Pipes::backlog_bytes).sum();
+        self.meter.exceeded().is_none()
+            && self.meter.allows_queue(self.travelling_bytes + backlog_bytes)
+    }
+
     fn read(&mut self, token: Token) {
         let (number, stream) = pipes::of_token(token);
+        if !self.is_within_budgets() {
+            // The run is over. The nodes now wait at their full pipes.
+            self.requests.clear();
+            return;
+        }
+        let line_bytes = self.meter.budgets().line_bytes;
         let mut has_more = true;
         for _ in 0..READS_MAX {
             let Some(pipes) = self.pipes.get_mut(&number).filter(|_| has_more) else { break };
             let (id, lines);
             (id, (lines, has_more)) = (pipes.node, pipes.read(stream, &mut self.buffer));
-            let is_too_long = pipes.unfinished().len() > LINE_BYTES_MAX;
+            let is_too_long = pipes.unfinished().len() as u64 > line_bytes;
             let lines =
                 lines.split(|byte| *byte == b'\n').filter(|line| !line.trim_ascii().is_empty());
             if stream == Stream::Error {
                 self.log(id, lines);
             } else if is_too_long {
-                let start = self.pipes.remove(&number).expect("it was found").unfinished()[..1_000]
-                    .to_vec();
-                self.complain(
-                    id,
-                    &start,
-                    "a line may have at most 16 MiB; end each message with a line end",
+                let pipes = self.pipes.remove(&number).expect("it was found");
+                let why = format!(
+                    "a line may have at most {}; end each message with a line end, or raise \
+                     --budget line=SIZE",
+                    Size(line_bytes)
                 );
+                let line = pipes.unfinished();
+                self.complain(id, &line[..line.len().min(1_000)], &why);
             } else {
                 lines.for_each(|line| self.take_line(id, number, line));
             }
@@ -350,6 +368,10 @@ impl Network {
 
     fn travel(&mut self, route: Route, line: Vec<u8>) {
         let arrival = Instant::now() + self.options.draw_latency(&mut self.random);
+        if !self.meter.allows_queue(self.travelling_bytes) {
+            return;
+        }
+        self.travelling_bytes += line.len();
         self.travelled += 1;
         self.travelling.insert((arrival, self.travelled), (route, line));
     }
@@ -450,10 +472,12 @@ impl Carrier for Shared {
         while let Some(first) =
             network.travelling.first_entry().filter(|it| it.key().0 <= Instant::now())
         {
-            match first.remove() {
-                (Route::Link(from, to), line) => due.push((from, to, line)),
-                (Route::Direct(to), line) => _ = network.deliver(to, &line),
-                (Route::Service(service), line) => network.call_service(service, &line),
+            let (route, line) = first.remove();
+            network.travelling_bytes -= line.len();
+            match route {
+                Route::Link(from, to) => due.push((from, to, line)),
+                Route::Direct(to) => _ = network.deliver(to, &line),
+                Route::Service(service) => network.call_service(service, &line),
             }
         }
         due

@@ -138,6 +138,11 @@ impl Pipes {
         (lines, size_bytes == buffer.len())
     }
 
+    /// The size of the lines that wait for the node.
+    pub fn backlog_bytes(&self) -> usize {
+        self.backlog.len()
+    }
+
     /// What the node has printed after its last line end.
     pub fn unfinished(&self) -> &[u8] {
         &self.partial[Stream::Output as usize]

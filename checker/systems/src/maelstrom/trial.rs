@@ -4,6 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::{Maelstrom, Options};
+use crate::budget::Meter;
 use crate::clients::Access;
 use crate::nodes::Nodes;
 use crate::stdio;
@@ -43,6 +44,7 @@ fn try_workload(
         needs_sandbox: false,
         seed: 0,
         workload: name,
+        meter: Meter::default(),
     };
     let (system, proxy) =
         Maelstrom::install(options.clone(), &site).map_err(|error| error.to_string())?;

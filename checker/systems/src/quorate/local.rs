@@ -57,7 +57,7 @@ impl LocalCluster {
             let address = |id: NodeId| SocketAddr::from((sandbox::address(id.0), PORT));
             let nodes = ids.iter().map(|id| (*id, address(*id))).collect();
             let config = self.config(&site.dir, nodes)?;
-            let (hosts, proxy) = nodes::create_hosts(&ids, &site.dir, site.has_disks, site.seed)?;
+            let (hosts, proxy) = nodes::create_hosts(&ids, site)?;
             let quorate = Quorate::install(config, hosts, |_, to| address(to), &proxy.secrets())?;
             return Ok((quorate, proxy));
         }

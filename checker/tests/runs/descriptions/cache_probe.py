@@ -29,13 +29,16 @@ def report(event, agrees):
 
 def open_and_compare(name):
     file = os.open(name, os.O_RDWR | os.O_CREAT)
+    # Linux caches a large file in units of several pages, which keep the bytes of a failed write.
+    if os.fstat(file).st_size == 0:
+        os.ftruncate(file, SIZE)
     report("start", os.pread(file, SIZE, 0) == on_disk(name))
     return file
 
 
 def overwrite_for_ever(file):
     while True:
-        os.pwrite(file, os.urandom(4096), 0)
+        os.pwrite(file, os.urandom(100), SIZE // 2)
 
 
 def number():
@@ -47,7 +50,7 @@ def change(file):
     os.ftruncate(file, RANDOM.randrange(MAPPED))
     os.ftruncate(file, MAPPED + number())
     expected, errors = bytearray(on_disk("file")), []
-    os.pread(file, number(), 0)
+    os.pread(file, RANDOM.choice([number(), SIZE]), 0)
     if RANDOM.randrange(4) == 0:
         os.posix_fadvise(file, number(), 0, os.POSIX_FADV_DONTNEED)
 
@@ -77,8 +80,8 @@ def probe(file, mapped):
 
 
 if MODE == "threads":
-    for name in "abcd":
-        threading.Thread(target=overwrite_for_ever, args=[open_and_compare(name)], daemon=True).start()
+    for opened in [open_and_compare(name) for name in "abcdefgh"]:
+        threading.Thread(target=overwrite_for_ever, args=[opened], daemon=True).start()
 else:
     probed = open_and_compare("file")
     os.ftruncate(probed, MAPPED)

@@ -111,7 +111,7 @@ impl Program {
     fn exchange(&mut self, request: &Json) -> Result<Reply, String> {
         // A program that never stops printing must not hold up the request.
         let until = Instant::now() + self.timeout;
-        while let Some(output) = self.process.next(Instant::now()) {
+        while let Some(output) = self.process.next(Instant::now())? {
             if let Line::Reply(reply) = self.line_in(output)? {
                 return Err(self.unrequested(&reply));
             }
@@ -134,7 +134,7 @@ impl Program {
         let timeout = self.timeout + if self.requests == 1 { START } else { Duration::ZERO };
         let (mut deadline, mut is_overdue, mut stray) = (sent + timeout, false, None);
         loop {
-            match self.process.next(deadline) {
+            match self.process.next(deadline)? {
                 Some(output) => {
                     match self.line_in(output)? {
                         Line::Reply(reply) => return Ok(reply),
@@ -182,9 +182,8 @@ impl Program {
     fn line_in(&mut self, output: Output) -> Result<Line, String> {
         let line = match output {
             Output::Line(line) => line,
-            Output::HugeLine => {
-                let limit = process::LINE_BYTES_MAX >> 20;
-                let why = format!("the client printed a line of more than {limit} MiB");
+            Output::HugeLine(limit) => {
+                let why = format!("the client printed a line of more than {limit}");
                 return Err(self.broken(Kind::HugeLine, why, false));
             }
             Output::End => {

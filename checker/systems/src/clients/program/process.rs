@@ -5,6 +5,7 @@ use std::io::{self, BufRead, BufReader, Read, Write};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, ChildStdout, Stdio};
+use std::sync::Arc;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, SyncSender};
 use std::thread;
 use std::time::{Duration, Instant};
@@ -13,11 +14,12 @@ use rustix::io::ioctl_fionread;
 use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process_group, waitid};
 use serde_json::Value as Json;
 
+use crate::budget::{Meter, Size, Watched};
 use crate::guard;
 use crate::text::printable;
 
-/// The longest line of a program. The largest sets and transactions need a small part of it.
-pub(super) const LINE_BYTES_MAX: u64 = 16 << 20;
+/// The most standard error that is copied to the log after one operation.
+const COPIED_BYTES_MAX: u64 = 4 << 20;
 
 /// How long a program that has closed its output may take to end.
 const END: Duration = Duration::from_secs(1);
@@ -32,13 +34,14 @@ pub(crate) struct Launch {
     pub variables: Vec<(&'static str, String)>,
     /// The file to which the standard error of all client programs is appended.
     pub log: PathBuf,
+    pub meter: Meter,
 }
 
 /// A piece of the standard output.
 pub(super) enum Output {
     Line(Vec<u8>),
-    /// A line of more than [`LINE_BYTES_MAX`].
-    HugeLine,
+    /// A line of more than this budget.
+    HugeLine(Size),
     End,
 }
 
@@ -50,14 +53,15 @@ pub(super) struct Process {
     request_bytes: u64,
     output: Receiver<Output>,
     /// The standard error of this program alone, at the position up to which it is in `log`.
-    errors: File,
+    errors: Arc<File>,
     log: File,
     /// The last line of the standard error.
     last_error: Option<String>,
+    meter: Meter,
 }
 
 impl Process {
-    pub fn start(Launch { words, dir, variables, log }: &Launch) -> io::Result<Process> {
+    pub fn start(Launch { words, dir, variables, log, meter }: &Launch) -> io::Result<Process> {
         let mut command = guard::command(Path::new(&words[0]))?;
         command.args(&words[1..]).current_dir(dir).envs(variables.iter().cloned());
         // Ctrl-C must reach only the checker.
@@ -65,7 +69,8 @@ impl Process {
         // A file, because a pipe could block the program. Programs may use its directory.
         let own = log.with_extension(format!("{:x}.log", fastrand::u64(..)));
         let stderr = File::options().create_new(true).append(true).open(&own)?;
-        let errors = File::open(&own)?;
+        let errors = Arc::new(File::open(&own)?);
+        meter.watch(Watched::ClientErrors(Arc::downgrade(&errors)));
         fs::remove_file(&own)?;
         let log = File::options().create(true).append(true).open(log)?;
         let mut child =
@@ -73,10 +78,19 @@ impl Process {
         let input = child.stdin.take().expect("it is piped");
         let stdout = child.stdout.take().expect("it is piped");
         let (send, output) = mpsc::sync_channel(4);
-        let process =
-            Process { child, input, request_bytes: 0, output, errors, log, last_error: None };
+        let process = Process {
+            child,
+            input,
+            request_bytes: 0,
+            output,
+            errors,
+            log,
+            last_error: None,
+            meter: meter.clone(),
+        };
+        let line_bytes = meter.budgets().line_bytes;
         // The thread ends with the program.
-        thread::Builder::new().spawn(move || read_lines(stdout, &send))?;
+        thread::Builder::new().spawn(move || read_lines(stdout, line_bytes, &send))?;
         Ok(process)
     }
 
@@ -93,12 +107,22 @@ impl Process {
         !ioctl_fionread(&self.input).is_ok_and(|unread_bytes| unread_bytes >= self.request_bytes)
     }
 
-    /// Returns the next output; `None` if there is none by `deadline`.
-    pub fn next(&self, deadline: Instant) -> Option<Output> {
-        match self.output.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
-            Ok(output) => Some(output),
-            Err(RecvTimeoutError::Timeout) => None,
-            Err(RecvTimeoutError::Disconnected) => Some(Output::End),
+    /// Returns the next output; `None` if there is none by `deadline`. Kills the program and fails
+    /// as soon as the run has exceeded a budget.
+    pub fn next(&self, deadline: Instant) -> Result<Option<Output>, String> {
+        const POLL_INTERVAL: Duration = Duration::from_millis(250);
+        loop {
+            if let Some(exceeded) = self.meter.exceeded() {
+                let _ = kill_process_group(Pid::from_child(&self.child), Signal::KILL);
+                return Err(exceeded.to_string());
+            }
+            let left = deadline.saturating_duration_since(Instant::now());
+            match self.output.recv_timeout(left.min(POLL_INTERVAL)) {
+                Ok(output) => return Ok(Some(output)),
+                Err(RecvTimeoutError::Timeout) if left > POLL_INTERVAL => {}
+                Err(RecvTimeoutError::Timeout) => return Ok(None),
+                Err(RecvTimeoutError::Disconnected) => return Ok(Some(Output::End)),
+            }
         }
     }
 
@@ -128,7 +152,7 @@ impl Process {
     pub fn traceback(&mut self) -> Option<String> {
         let mut bytes = Vec::new();
         // The log is only for people, so the run continues without it.
-        let _ = (&self.errors).take(LINE_BYTES_MAX).read_to_end(&mut bytes);
+        let _ = (&*self.errors).take(COPIED_BYTES_MAX).read_to_end(&mut bytes);
         let _ = self.log.write_all(&bytes);
         let text = String::from_utf8_lossy(&bytes);
         let last = text.lines().map(str::trim).rfind(|line| !line.is_empty())?;
@@ -147,13 +171,13 @@ impl Drop for Process {
     }
 }
 
-fn read_lines(stdout: ChildStdout, send: &SyncSender<Output>) {
+fn read_lines(stdout: ChildStdout, line_bytes: u64, send: &SyncSender<Output>) {
     let mut stdout = BufReader::new(stdout);
     loop {
         let mut line = Vec::new();
-        let output = match (&mut stdout).take(LINE_BYTES_MAX).read_until(b'\n', &mut line) {
+        let output = match (&mut stdout).take(line_bytes).read_until(b'\n', &mut line) {
             Ok(0) | Err(_) => return,
-            Ok(size_bytes) if size_bytes as u64 == LINE_BYTES_MAX => Output::HugeLine,
+            Ok(size_bytes) if size_bytes as u64 == line_bytes => Output::HugeLine(Size(line_bytes)),
             Ok(_) => Output::Line(line),
         };
         if send.send(output).is_err() {

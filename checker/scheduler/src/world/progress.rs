@@ -1,0 +1,66 @@
+//! Limits the real time in which a run makes too little progress in virtual time.
+//!
+//! At the limit, the scheduler kills all processes but the guest. The guest then runs at full
+//! speed, learns the reason from [`halt`](crate::guest::halt), and writes its results.
+
+use std::time::Duration;
+
+use super::watchdog::TICK;
+use crate::clock::SECOND;
+use crate::guest::Halt;
+
+/// Programs compute most while they start. The limit is then this many times as long.
+const START_FACTOR: u32 = 3;
+
+/// After an interrupt or a halt: the real time for one virtual second, and for the rest of the run.
+const ENDING_SECOND_MAX: Duration = Duration::from_secs(2);
+const ENDING_MAX: Duration = Duration::from_secs(10);
+
+/// Real time is counted in ticks, so that the time in which the scheduler is stopped does not count.
+#[derive(Default)]
+pub struct Progress {
+    /// See [`Options::stall_max`](crate::Options::stall_max).
+    stall_max: Option<Duration>,
+    /// The current virtual second, and the real time that it has taken.
+    second: u64,
+    spent: Duration,
+    /// The real time since an interrupt or the latest halt.
+    ending: Option<Duration>,
+    pub halt: Option<Halt>,
+    /// Whether the processes are still to be killed.
+    pub is_kill_due: bool,
+}
+
+impl Progress {
+    pub fn new(stall_max: Option<Duration>) -> Progress {
+        Progress { stall_max, ..Progress::default() }
+    }
+
+    /// Records that the run is to end soon.
+    pub fn start_ending(&mut self) {
+        self.spent = Duration::ZERO;
+        self.ending = Some(Duration::ZERO);
+    }
+
+    /// Counts one tick of real time. `now`: the virtual time in nanoseconds.
+    pub fn tick(&mut self, now: u64, is_starting: bool) {
+        if now / SECOND != self.second {
+            self.second = now / SECOND;
+            self.spent = Duration::ZERO;
+        }
+        self.spent += TICK;
+        self.ending = self.ending.map(|ending| ending + TICK);
+
+        let factor = if is_starting { START_FACTOR } else { 1 };
+        let halt = match (self.ending, self.stall_max) {
+            (Some(ending), _) if ending > ENDING_MAX || self.spent > ENDING_SECOND_MAX => {
+                Halt::Interrupted
+            }
+            (None, Some(limit)) if self.spent > limit.saturating_mul(factor) => Halt::Stalled,
+            _ => return,
+        };
+        self.halt.get_or_insert(halt);
+        self.is_kill_due = true;
+        self.start_ending();
+    }
+}

@@ -1,0 +1,129 @@
+//! The budgets of a run: their defaults, and the values of `--budget`.
+
+use std::str::FromStr;
+
+use quorate_lab::internal::budget::{Budgets, usable_memory_bytes};
+
+use crate::arguments::size_bytes;
+use crate::records::Settings;
+
+/// A log gets its budget once for each started period of this many seconds of load.
+const LOG_PERIOD_S: u64 = 600;
+
+/// The messages that any run may send.
+const MESSAGES_MIN: u64 = 500_000;
+
+/// The operations per second that are assumed for a load without a limit.
+const UNLIMITED_RATE: u32 = 50_000;
+
+/// The largest value of a budget. Sums of several do not overflow, and JSON keeps all digits.
+const VALUE_MAX: u64 = 1 << 50;
+
+/// One value of `--budget`, in the unit of its field in [`Budgets`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum BudgetOption {
+    Disk(u64),
+    Log(u64),
+    Line(u64),
+    Messages(u64),
+    Queue(u64),
+    Stall(u64),
+}
+
+impl FromStr for BudgetOption {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<BudgetOption, &'static str> {
+        let (name, value) = text.split_once('=').unwrap_or((text, ""));
+        let size = size_bytes(value).filter(|size| (1 << 10..=VALUE_MAX).contains(size));
+        let size = size.ok_or("expected a size from 1k to 1024t after =, such as 500m or 8g");
+        let number = value.parse().ok().filter(|number| (1..=VALUE_MAX).contains(number));
+        let number = number.ok_or("expected a positive integer of up to 15 digits after =");
+        match name {
+            "disk" => size.map(BudgetOption::Disk),
+            "log" => size.map(BudgetOption::Log),
+            "line" => size.map(BudgetOption::Line),
+            "messages" => number.map(BudgetOption::Messages),
+            "queue" => size.map(BudgetOption::Queue),
+            "stall" => number.map(BudgetOption::Stall),
+            _ => Err("expected disk, log, line, messages, queue or stall, as in disk=8g"),
+        }
+    }
+}
+
+impl Settings {
+    /// Sets the budgets of a run whose faults are selected. A replay keeps those of its run, except
+    /// for the values of `--budget`.
+    pub(crate) fn complete_budgets(&mut self) {
+        let mut budgets =
+            self.budgets.unwrap_or_else(|| self.default_budgets(usable_memory_bytes()));
+        for option in &self.budget_options {
+            match *option {
+                BudgetOption::Disk(size) => budgets.disk_bytes = size,
+                BudgetOption::Log(size) => budgets.log_bytes = size,
+                BudgetOption::Line(size) => budgets.line_bytes = size,
+                BudgetOption::Messages(count) => budgets.messages = count,
+                BudgetOption::Queue(size) => budgets.queue_bytes = size,
+                BudgetOption::Stall(seconds) => budgets.stall_s = seconds,
+            }
+        }
+        self.budgets = Some(budgets);
+    }
+
+    /// `memory_bytes`: the memory for the disks of all nodes.
+    fn default_budgets(&self, memory_bytes: u64) -> Budgets {
+        const MIB: u64 = 1 << 20;
+        let share = |parts: u64| (memory_bytes / parts.max(1) / MIB).max(1) * MIB;
+        let nodes = u64::from(self.nodes);
+        let periods = self.time_limit().as_secs().div_ceil(LOG_PERIOD_S).max(1);
+
+        let mut budgets = Budgets { messages: self.default_messages(), ..Budgets::default() };
+        budgets.log_bytes = budgets.log_bytes.saturating_mul(periods);
+        budgets.queue_bytes = budgets.queue_bytes.min(share(3));
+        if self.has_disks() || self.deterministic.is_some() {
+            budgets.disk_bytes = budgets.disk_bytes.min(share(nodes));
+        }
+        if self.deterministic.is_some() {
+            // The clients and the journal of messages have the other three parts.
+            budgets.log_bytes = budgets.log_bytes.min(share(nodes + 3));
+        }
+        budgets
+    }
+
+    /// Several times the messages of a design in which each node passes everything on to all others.
+    fn default_messages(&self) -> u64 {
+        let rate = match self.rate {
+            0 => UNLIMITED_RATE,
+            rate if self.phases.is_empty() => rate,
+            rate => rate.max(self.workload.peak_rate),
+        };
+        let pairs = f64::from(self.nodes).powi(2);
+        let value_kib = self.value_bytes.as_ref().map_or(0, |sizes| sizes.end() >> 10) as f64;
+
+        let per_operation = (100.0 + 10.0 * pairs) * (1.0 + value_kib);
+        let idle_per_second = 500.0 * pairs * f64::from(self.partitions);
+        let per_second = idle_per_second + f64::from(rate) * per_operation;
+        MESSAGES_MIN + ((per_second * self.time_limit().as_secs_f64()) as u64).min(VALUE_MAX)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::command_line::tests::campaign;
+
+    #[test]
+    fn defaults_grow_with_the_load_and_shrink_with_the_memory() {
+        let budgets = |options| campaign(options).expect(options).settings.default_budgets(3 << 30);
+        assert_eq!(budgets("").disk_bytes, 4 << 30);
+        assert_eq!(budgets("--nemesis power-loss").disk_bytes, 1 << 30);
+        assert_eq!(budgets("--time-limit 3600").log_bytes, 6 * (256 << 20));
+        assert_eq!(budgets("--nodes 5 --rate 10 --time-limit 20").messages, 820_000);
+    }
+
+    #[test]
+    fn malformed_budgets_are_refused() {
+        for value in ["disk", "disk=2", "disk=9999999999t", "dsk=1g", "messages=1g", "stall=0"] {
+            assert!(matches!(campaign(&format!("--budget {value}")), Err(254)), "{value}");
+        }
+    }
+}
