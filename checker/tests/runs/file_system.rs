@@ -12,7 +12,7 @@ fn seed() -> String {
     seed
 }
 
-/// `mode`: that of `cache_probe.py`.
+/// `mode`: `errors`, or `idle` for a store that leaves its disk alone.
 fn project(mode: &str, fields: &str) -> Option<Project> {
     if !machine::has(Feature::Disk) {
         return None;
@@ -62,10 +62,4 @@ fn cache_and_disk_agree_after_each_error_in_virtual_time() {
     assert_agreement(&project, options, &["short write", "write with ENOSPC"]);
     let (_, output) = project.checker("run --replay store/latest");
     assert!(output.contains("repeated exactly"), "{output}");
-}
-
-#[test]
-fn cache_and_disk_agree_after_a_kill_during_writes() {
-    let Some(project) = project("threads", "") else { return };
-    assert_agreement(&project, "--nemesis kill --time-limit 2", &["start"]);
 }

@@ -57,9 +57,9 @@ pub(super) fn invalidate_during_write(device: &Arc<File>, inode: u64, pages: Ran
     let (sender, receiver) = mpsc::channel();
     let invalidation = thread::Builder::new().spawn(move || {
         let _ = sender.send(rustix::thread::gettid());
-        protocol::invalidate(&device, inode, Some(pages));
+        protocol::invalidate(&device, inode, pages);
     });
-    // Without a thread, the pages stay until the next start of the node.
+    // Without a thread, the pages stay: to invalidate them here could block for ever.
     let Ok(invalidation) = invalidation else { return };
     let thread_id = receiver.recv().expect("the thread sends its id first");
 

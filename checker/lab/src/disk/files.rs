@@ -269,10 +269,11 @@ impl Files {
         }
     }
 
-    /// Removes all references of the kernel, which has unmounted the disk.
+    /// Forgets the references and the cache of the kernel, which has unmounted the disk.
     pub fn release_all(&mut self) {
         for inode in self.inodes.values_mut() {
             inode.held = 0;
+            inode.cached = CachedPages::default();
         }
         for replaced in self.journal.replaced() {
             self.inodes.entry(replaced).and_modify(|inode| inode.held += 1);
@@ -321,16 +322,6 @@ impl Files {
         self.inodes.values_mut().for_each(|inode| inode.contents.sync());
         let durable = self.journal.take_all();
         self.forget(durable);
-    }
-
-    /// Records that Linux has no pages of these files. Returns the inodes of the regular files.
-    pub fn clear_cached(&mut self) -> Vec<u64> {
-        let mut cleared = Vec::new();
-        for inode in self.inodes.values_mut().filter(|inode| inode.kind().is_file()) {
-            inode.cached = CachedPages::default();
-            cleared.push(inode.number);
-        }
-        cleared
     }
 
     /// Whether a sync has failed, and Linux still has its data.

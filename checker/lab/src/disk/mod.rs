@@ -10,7 +10,7 @@ use std::fs::File;
 use std::io;
 use std::os::fd::AsRawFd;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, Weak};
+use std::sync::{Arc, Condvar, Mutex, MutexGuard};
 use std::thread;
 use std::time::Duration;
 
@@ -76,8 +76,6 @@ struct State {
     random: Rng,
     /// Number of mounts before the current one. Processes that use an earlier one get errors.
     mounts: u64,
-    /// The connection to Linux of the current mount. It closes when its server ends.
-    device: Weak<File>,
     /// The active faults, each with the number of requests that it affected.
     faults: BTreeMap<DiskFault, u64>,
     classes: Classes,
@@ -105,7 +103,6 @@ impl Disk {
             quota: None,
             random: Rng::with_seed(seed),
             mounts: 0,
-            device: Weak::new(),
             faults: BTreeMap::new(),
             classes: Classes::default(),
             trap: None,
@@ -132,7 +129,6 @@ impl Disk {
         );
         let options = CString::new(options)?;
         mount("disk", &self.dir, "fuse", MountFlags::NODEV, &*options)?;
-        self.state().device = Arc::downgrade(&device);
         let mount = self.current_mount();
         guest::free_next_thread();
         thread::Builder::new().name("disk".to_owned()).spawn(move || mount.serve(&device))?;
@@ -184,29 +180,11 @@ impl Disk {
         self.remount(|state| (state.files, state.damage) = (state.files.emptied(), None))
     }
 
-    /// Removes all pages from the cache of Linux. A process that is killed during a write may leave
-    /// bytes there that Linux never sends to the disk.
-    fn clear_cache(&self) {
-        let mut state = self.state();
-        let Some(device) = state.device.upgrade() else { return };
-        // The call that has stopped a disk may have locked a page.
-        if state.is_stopped {
-            return;
-        }
-        let inodes = state.files.clear_cached();
-        drop(state);
-
-        for inode in inodes {
-            protocol::invalidate(&device, inode, None);
-        }
-    }
-
     /// Switches the disk off, changes its files, and mounts it again.
     fn remount<T>(&self, change: impl FnOnce(&mut State) -> T) -> io::Result<T> {
         let mut state = self.state();
         state.mounts += 1;
         (state.trap, state.is_stopped) = (None, false);
-        state.files.clear_cached();
         state.files.release_all();
         let changed = change(&mut state);
         drop(state);
@@ -236,8 +214,6 @@ impl Disk {
         let mut state = self.state();
         state.classes.start();
         if !state.files.has_dropped_data() {
-            drop(state);
-            self.clear_cache();
             return Ok(());
         }
         let trap = state.trap.take();

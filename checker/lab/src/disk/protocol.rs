@@ -305,11 +305,10 @@ impl<'a> Request<'a> {
     }
 }
 
-/// Removes pages of a file from the cache of Linux; `None`: all. Waits while a page is locked.
-pub(super) fn invalidate(device: &File, inode: u64, pages: Option<Range<u64>>) {
-    /// `FUSE_NOTIFY_INVAL_INODE`. A size of 0 stands for the rest of the file.
+/// Removes pages of a file from the cache of Linux. Waits while a page is locked.
+pub(super) fn invalidate(device: &File, inode: u64, pages: Range<u64>) {
+    /// `FUSE_NOTIFY_INVAL_INODE`.
     const INVALIDATE_INODE: u32 = 2;
-    let pages = pages.unwrap_or(0..0);
     let body = u64s(&[inode, pages.start * PAGE, (pages.end - pages.start) * PAGE]);
     let header = [u32s(&[16 + body.len() as u32, INVALIDATE_INODE]), u64s(&[0])].concat();
     // An error means that Linux does not know the file, and so has none of its pages.

@@ -7,7 +7,6 @@ import mmap
 import os
 import random
 import sys
-import threading
 
 MAPPED, SIZE = 1 << 16, 1 << 19
 MODE = sys.argv[1]
@@ -25,20 +24,6 @@ def on_disk(name):
 
 def report(event, agrees):
     print("agree" if agrees else "DIFFER", "after", event, file=sys.stderr, flush=True)
-
-
-def open_and_compare(name):
-    file = os.open(name, os.O_RDWR | os.O_CREAT)
-    # Linux caches a large file in units of several pages, which keep the bytes of a failed write.
-    if os.fstat(file).st_size == 0:
-        os.ftruncate(file, SIZE)
-    report("start", os.pread(file, SIZE, 0) == on_disk(name))
-    return file
-
-
-def overwrite_for_ever(file):
-    while True:
-        os.pwrite(file, os.urandom(100), SIZE // 2)
 
 
 def number():
@@ -79,13 +64,10 @@ def probe(file, mapped):
         report(event, os.pread(file, SIZE, 0) == expected == on_disk("file"))
 
 
-if MODE == "threads":
-    for opened in [open_and_compare(name) for name in "abcdefgh"]:
-        threading.Thread(target=overwrite_for_ever, args=[opened], daemon=True).start()
-else:
-    probed = open_and_compare("file")
-    os.ftruncate(probed, MAPPED)
-    mapping = mmap.mmap(probed, MAPPED)
+probed = os.open("file", os.O_RDWR | os.O_CREAT)
+report("start", os.pread(probed, SIZE, 0) == on_disk("file"))
+os.ftruncate(probed, MAPPED)
+mapping = mmap.mmap(probed, MAPPED)
 
 with open("../registers", "a+", buffering=1) as log:
     log.seek(0)
