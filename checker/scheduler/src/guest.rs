@@ -16,7 +16,7 @@ static IS_SCHEDULED: AtomicBool = AtomicBool::new(false);
 pub enum Halt {
     /// A virtual second took longer than [`Options::stall_max`](crate::Options::stall_max).
     Stalled = 1,
-    /// The run did not end soon after an interrupt.
+    /// The run did not end soon after an interrupt or [`end_soon`].
     Interrupted,
 }
 
@@ -33,7 +33,7 @@ macro_rules! requests {
 
 requests!(
     Connect, SetGroup, SetRate, SetOffset, Attach, SetBell, Divert, Restore, TakePacket, PutPacket,
-    FreeNext, AwaitFree, Suspend, MarkOrigin, EndRecord, Freeze, GetHalt, TakeCount
+    FreeNext, AwaitFree, Suspend, MarkOrigin, EndRecord, Freeze, GetHalt, TakeCount, EndSoon
 );
 
 fn ask(request: Request, arguments: [u64; 3], buffer: &mut [u8]) -> i64 {
@@ -150,6 +150,11 @@ pub fn mark_origin() {
 pub fn halt() -> Option<Halt> {
     let reply = ask(Request::GetHalt, [0; 3], &mut []);
     [Halt::Stalled, Halt::Interrupted].into_iter().find(|halt| *halt as i64 == reply)
+}
+
+/// Leaves the run as little real time as an interrupt does. A free thread may call it too.
+pub fn end_soon() {
+    tell(Request::EndSoon, [0; 3]);
 }
 
 /// Returns the number of UDP packets between hosts since the previous call.

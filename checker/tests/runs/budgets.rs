@@ -8,8 +8,7 @@ use super::{eventually, interrupt, read_json, text};
 
 const CHECKER: &str = env!("CARGO_BIN_EXE_checker");
 
-/// The load is so long that only a budget ends it.
-const RUN: &str = "run db.toml --nemesis none --time-limit 600 --rate 20 --concurrency 2 --seed 1";
+const RUN: &str = "run db.toml --nemesis none --time-limit 60 --rate 20 --concurrency 2 --seed 1";
 const SMALL: &str = "--budget disk=2m,log=2m,line=1m,messages=500";
 const MODES: [&str; 2] = ["", " --deterministic"];
 

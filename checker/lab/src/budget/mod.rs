@@ -166,7 +166,10 @@ impl Meter {
     }
 
     fn report_since(&self, excess: Excess, since: Instant) {
-        self.0.exceeded.get_or_init(|| Exceeded { excess, since, budgets: self.0.budgets });
+        if self.0.exceeded.set(Exceeded { excess, since, budgets: self.0.budgets }).is_ok() {
+            // A node that ignores its errors could keep the virtual time from passing.
+            guest::end_soon();
+        }
     }
 }
 

@@ -73,6 +73,7 @@ impl World {
             Request::TakeCount => {
                 return Action::Reply(std::mem::take(&mut self.network.datagrams));
             }
+            Request::EndSoon => self.progress.start_ending(),
             Request::Freeze => {
                 self.is_frozen = true;
                 return Action::Done;
@@ -86,6 +87,8 @@ impl World {
         let is_wake = call.arguments[1] as i32 & libc::FUTEX_CMD_MASK == libc::FUTEX_WAKE;
         if request(call) == Some(Request::Suspend) {
             self.suspend_running(call.arguments[2]);
+        } else if request(call) == Some(Request::EndSoon) {
+            self.progress.start_ending();
         } else if call.number == libc::SYS_futex && is_wake && self.threads.contains_key(&tid) {
             self.wake_futex(call, call.arguments[0], u32::MAX);
         } else if self.threads.contains_key(&tid) {

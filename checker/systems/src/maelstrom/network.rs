@@ -21,7 +21,7 @@ use super::message::{Message, excerpt, node_name, number};
 use super::pipes::{self, CHUNK_BYTES, Pipes, Stream};
 use super::services::{self, Services};
 use super::setup::{self, Stage};
-use crate::budget::{Meter, Size};
+use crate::budget::{Excess, Meter, Size};
 use crate::lock::lock;
 use crate::nodes::{self, NotReady};
 use crate::stdio;
@@ -68,6 +68,7 @@ struct Node {
     stage: Stage,
     was_initialized: bool,
     log: File,
+    log_bytes: u64,
 }
 
 struct Request {
@@ -105,6 +106,7 @@ impl Network {
                     stage: Stage::Down,
                     was_initialized: false,
                     log,
+                    log_bytes: 0,
                 },
             ))
         };
@@ -309,6 +311,12 @@ impl Network {
         }
         // The verdict does not depend on the log.
         let _ = self.node(id).log.write_all(text.as_bytes());
+
+        // In virtual time, a node can print any amount before the next measurement.
+        self.node(id).log_bytes += text.len() as u64;
+        if self.nodes[&id].log_bytes > self.meter.budgets().log_bytes {
+            self.meter.report(Excess::Log(id));
+        }
     }
 
     fn complain(&mut self, by: NodeId, line: &[u8], why: &str) {

@@ -121,6 +121,8 @@ impl Process {
                 Ok(output) => return Ok(Some(output)),
                 Err(RecvTimeoutError::Timeout) if left > POLL_INTERVAL => {}
                 Err(RecvTimeoutError::Timeout) => return Ok(None),
+                // The program may have ended because its standard error has filled the directory.
+                Err(RecvTimeoutError::Disconnected) if self.meter.measure().is_some() => {}
                 Err(RecvTimeoutError::Disconnected) => return Ok(Some(Output::End)),
             }
         }
