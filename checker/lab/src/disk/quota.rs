@@ -105,7 +105,7 @@ mod tests {
     use crate::disk::files::ROOT;
 
     const BUDGET_BYTES: u64 = 1 << 20;
-    const FILE: [u8; 200 << 10] = [1; 200 << 10];
+    static FILE: [u8; 200 << 10] = [1; 200 << 10];
 
     fn quota() -> Quota {
         Quota::new(
