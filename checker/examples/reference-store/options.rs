@@ -62,6 +62,8 @@ pub enum Switch {
     UnsyncedManifest,
     /// Bug: an update reads the old value before it takes the lock
     LocksLate,
+    /// Bug: deletes are not logged
+    ForgetsDeletes,
     /// Bug, unless the promise is at-least-once: dequeues are not logged
     Redelivers,
     /// Bug: backups serve reads from their copies

@@ -22,6 +22,7 @@ pub enum Function {
     Read,
     Write,
     Cas,
+    Delete,
     Add,
     Enqueue,
     Dequeue,

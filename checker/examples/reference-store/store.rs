@@ -67,7 +67,12 @@ impl Store {
         };
 
         let changes = Values::from([(key.clone(), new)]);
-        if request.function == Function::Dequeue && self.options.has(Switch::Redelivers) {
+        let skips_log = match request.function {
+            Function::Delete => self.options.has(Switch::ForgetsDeletes),
+            Function::Dequeue => self.options.has(Switch::Redelivers),
+            _ => false,
+        };
+        if skips_log {
             lock(&self.values).extend(changes);
         } else if let Err(error) = self.commit(log.as_mut(), changes) {
             self.handle_disk_error(&error);
@@ -109,6 +114,7 @@ fn apply(function: Function, argument: &Json, old: Json) -> Option<(Json, Json)>
         Function::Write => (argument.clone(), argument.clone()),
         Function::Cas if old == argument[0] => (argument[1].clone(), argument.clone()),
         Function::Cas => return None,
+        Function::Delete => (Json::Null, Json::Null),
         Function::Add | Function::Enqueue => {
             elements.push(argument.clone());
             (elements.into(), argument.clone())

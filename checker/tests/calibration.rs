@@ -1,0 +1,72 @@
+//! One seed of each row of the calibration table, and the ways in which `scripts/calibrate.sh` fails.
+
+use std::path::Path;
+use std::process::Command;
+use std::{env, fs};
+
+#[path = "shared/machine.rs"]
+mod machine;
+#[expect(dead_code, reason = "these tests only build programs")]
+mod shared;
+
+use machine::Feature;
+
+/// Runs the script with one deterministic seed, and asserts its exit code and a part of its output.
+/// `own_row` replaces the table.
+fn assert_calibration(pattern: &str, own_row: Option<&str>, code: i32, part: &str) {
+    if ![Feature::Disk, Feature::Seccomp, Feature::Scheduler].into_iter().all(machine::has) {
+        return;
+    }
+    shared::example("reference-store");
+    let node = shared::program("quorate-node");
+    let dir = tempfile::tempdir().expect("a directory");
+
+    let mut script =
+        Command::new(Path::new(env!("CARGO_MANIFEST_DIR")).join("../scripts/calibrate.sh"));
+    script.arg(pattern).env("BIN", node.parent().expect("a directory")).env("STORE", dir.path());
+    script.env("SEED", env::var_os("SEED").unwrap_or("1".into()));
+    script.env("SEEDS", "1").env("REAL_SEEDS", "0").env_remove("TABLE");
+    if let Some(row) = own_row {
+        let table = dir.path().join("table.tsv");
+        fs::write(&table, row).expect("ours");
+        script.env("TABLE", table);
+    }
+
+    let output = script.output().expect("bash runs");
+    let text = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
+    let is_expected = output.status.code() == Some(code) && text.contains(part);
+    assert!(is_expected, "{text}\nthe runs are in {}", dir.keep().display());
+}
+
+#[test]
+fn gate_rows_get_their_verdicts() {
+    assert_calibration("^gate", None, 0, "accused: 0; vacuous: 0");
+}
+
+#[test]
+fn slow_rows_get_their_verdicts() {
+    assert_calibration("^slow", None, 0, "accused: 0; vacuous: 0");
+}
+
+#[test]
+fn each_kind_of_disagreement_fails_the_calibration() {
+    for (form, switches, rate, expected, part) in [
+        ("correct", "echo,shouts", "20", "valid\t-\t-", "accused: 1"),
+        ("correct", "echo", "0", "valid\t-\t-", "vacuous: 1"),
+        ("correct", "echo", "fast", "valid\t-\t-", "1 failed"),
+        ("correct", "echo", "20", "vacuous\t-\t-", "1 valid"),
+        ("broken", "echo", "20", "invalid\t-\t-", "found: 0"),
+        ("broken", "echo,shouts", "20", "invalid\t-\tother words", "1 invalid for another cause"),
+        ("broken", "echo,shouts", "20", "invalid\tother-rule\t-", "1 invalid for another cause"),
+    ] {
+        let options = format!("-w echo --node-count 1 --time-limit 1 --rate {rate}");
+        let row = format!("gate\t{form}\tmaelstrom-test\t{switches}\t{options}\t{expected}\n");
+        assert_calibration(".", Some(&row), 1, part);
+    }
+}
+
+#[test]
+fn calibration_without_a_complete_row_is_refused() {
+    assert_calibration("no such system", None, 254, "no row of ");
+    assert_calibration(".", Some("gate\tcorrect\tqueue\n"), 254, "six more columns");
+}
