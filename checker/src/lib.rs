@@ -9,7 +9,10 @@
 //!              history ▶ linearizability ▶ explain, report        checker verify
 //! ```
 //!
-//! Read the modules in this order:
+//! The code of `checker run` is private. To read it, start at `campaign/execute.rs`, and follow a
+//! run through the directories `plan`, `run`, `verdict` and `output`.
+//!
+//! Read the public modules in this order:
 //!
 //! 1. [`history`]: reads recorded operations in one of seven formats, by key;
 //! 2. [`linearizability`]: searches for a legal order of all operations that respects real time;

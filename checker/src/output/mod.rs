@@ -12,6 +12,8 @@ mod maelstrom;
 mod reasons;
 mod sentences;
 mod status_line;
+#[cfg(test)]
+mod tests;
 mod text;
 
 pub(crate) use status_line::{StatusLine, load_state};

@@ -5,7 +5,7 @@ use quorate_terminal::counted;
 use super::sentences::lacks_successes;
 use super::{Output, disks, seconds};
 use crate::records::UsedWaiver;
-use crate::verdict::record::Fact;
+use crate::verdict::record::{CheckerPart, Fact};
 use crate::verdict::rules::{self, FINAL_CHECK_MISSING};
 use crate::verdict::{Evidence, Finding, Verdict};
 
@@ -38,9 +38,15 @@ impl Output<'_> {
             self.outcome.findings.iter().filter(|finding| finding.verdict().is_some()).collect();
         let is_accused = standing.iter().any(|finding| finding.rule.verdict.is_accusation());
         let is_over_budget = standing.iter().any(|finding| finding.rule == rules::BUDGET_EXCEEDED);
-        let was_cut_short = self.checked.is_none()
-            || self.record.has(&Fact::NodesFrozen)
-            || self.record.facts().any(|fact| matches!(fact, Fact::NodeGivenUp { .. }));
+        let was_cut_short = self.record.facts().any(|fact| {
+            matches!(
+                fact,
+                Fact::StartFailed { .. }
+                    | Fact::NodesFrozen
+                    | Fact::NodeGivenUp { .. }
+                    | Fact::CheckerFailed { part: CheckerPart::Records, .. }
+            )
+        });
         let has_final_failure = self.record.facts().any(|fact| {
             matches!(
                 fact,

@@ -13,6 +13,8 @@ pub(crate) mod coverage;
 mod decide;
 pub(crate) mod record;
 pub(crate) mod rules;
+#[cfg(test)]
+pub(crate) mod tests;
 mod waivers;
 
 pub(crate) use decide::{Evidence, Finding, HistoryVerdict, Outcome, decide};

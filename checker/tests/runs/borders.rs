@@ -76,6 +76,40 @@ fn only_exports_name_the_compatible_modules() {
     assert_eq!(found, [""; 0]);
 }
 
+/// `checker::run` has the code of a run, and also exports released items.
+#[test]
+fn released_items_of_run_are_not_used() {
+    let read = |path: &Path| statements(&fs::read_to_string(path).expect("a source"));
+    let module = read(Path::new("src/run/mod.rs"));
+    let list =
+        module.iter().find_map(|statement| statement.strip_prefix("pub use crate::compat::run::"));
+    let names =
+        list.expect("the exports").split(['{', '}', ',', ' ']).filter(|name| !name.is_empty());
+    let names: Vec<&str> = names.collect();
+    for statement in sources(Path::new("src")).iter().flat_map(|file| read(file)) {
+        assert!(!names.iter().any(|name| uses(&statement, "run", name)), "{statement}");
+    }
+}
+
+#[test]
+fn code_that_collects_facts_names_no_verdict_and_the_verdict_reads_only_facts() {
+    for (dir, forbidden) in [
+        ("src/run", &["Verdict", "Outcome", "rules::", "waivers::", "decide("][..]),
+        (
+            "src/verdict",
+            &["std::fs", "std::env", "Instant", "now()", "Recorder", "stdio", "crate::run"],
+        ),
+    ] {
+        for file in
+            sources(Path::new(dir)).iter().filter(|file| !file.starts_with("src/verdict/tests"))
+        {
+            let code = statements(&fs::read_to_string(file).expect("a source")).concat();
+            let found = forbidden.iter().find(|word| code.contains(**word));
+            assert_eq!(found, None, "{}", file.display());
+        }
+    }
+}
+
 #[test]
 fn use_is_found_in_paths_and_lists() {
     for statement in

@@ -1,0 +1,70 @@
+//! Tests of the reasons that a run prints.
+
+use std::path::Path;
+use std::time::Duration;
+
+use super::*;
+use crate::verdict::record::Fact;
+use crate::verdict::tests::{changed, disk_failed, exited, fault, history, policy, record, tally};
+use crate::verdict::{Verdict, decide};
+
+/// The reasons, the remark on overload and the waivers of a run whose history is valid.
+fn lines(record: &RunRecord) -> Vec<String> {
+    let policy = &Policy { failover: Duration::from_secs(5), ..policy("kill") };
+    let outcome = &decide(policy, record, history(Verdict::Valid));
+    let dir = &RunDir::at(Path::new("run"));
+    let output =
+        Output { settings: &Settings::default(), policy, dir, record, checked: None, outcome };
+    let mut lines = output.reasons();
+    lines.extend(output.overload().map(String::from));
+    lines.extend(output.waivers().into_iter().map(|used| used.text));
+    lines
+}
+
+#[track_caller]
+fn assert_one_line(record: &RunRecord, words: &str) {
+    let lines = lines(record);
+    assert!(lines.len() == 1 && lines[0].contains(words), "{lines:?}");
+}
+
+#[test]
+fn vacuous_run_has_one_reason_with_its_likely_cause() {
+    let mut slow = record(&[(9, Fact::LoadExtended)]);
+    slow.load.faults = vec![changed(fault("kill", "one"), |kill| kill.ok_during = tally([1; 3]))];
+    assert_one_line(&slow, "more than its `failover` of 5 s");
+    slow.lost_by_clients = 9;
+    assert_one_line(&slow, ": correct the mistakes of the client");
+
+    let mut short = record(&[]);
+    short.load.unwritten_keys = vec![3, 7];
+    assert_one_line(&short, "no write succeeded on 2 keys, such as k3");
+}
+
+#[test]
+fn crash_explains_the_missing_coverage() {
+    let mut crashed = record(&[(5, exited(2)), (6, Fact::LoadEnded)]);
+    crashed.load.faults.clear();
+    assert_one_line(&crashed, "node 2 ended unexpectedly during the load");
+    assert_one_line(
+        &record(&[(6, Fact::LoadEnded), (7, exited(2))]),
+        "unexpectedly after the load",
+    );
+}
+
+#[test]
+fn overload_is_named_only_if_it_can_explain_the_verdict() {
+    let mut record =
+        record(&[(9, Fact::MachineOverloaded { sentence: String::from("overloaded") })]);
+    assert_eq!(lines(&record), [""; 0]);
+    record.load.ok = tally([20, 20, 1]);
+    assert_eq!(lines(&record)[1], "overloaded");
+}
+
+#[test]
+fn waiver_of_a_valid_run_is_listed() {
+    let record = record(&[(2, disk_failed(1)), (3, exited(1)), (4, exited(1))]);
+    assert_one_line(
+        &record,
+        "n1 ended 2 times after a failure of its disk, first after the disk-error at 2.0 s",
+    );
+}

@@ -1,0 +1,164 @@
+//! The coverage of each kind of fault.
+
+use super::*;
+use crate::faults::Kind;
+use crate::faults::kinds::disk;
+use crate::verdict::coverage::{Remedy, load_gaps};
+
+const IDLE_MAX: usize = 3;
+
+fn idle(fault: Fault) -> InjectedFault {
+    changed(fault, |injected| injected.record.affected = 0)
+}
+
+/// The policy of a run that has this kind only through `all`.
+fn unnamed(kind: Kind) -> Policy {
+    let mut policy = policy(kind.name);
+    policy.load.unnamed = vec![kind];
+    policy
+}
+
+fn gaps(policy: &Policy, faults: &[InjectedFault]) -> Vec<(String, Remedy)> {
+    load_gaps(policy, &load(faults)).into_iter().map(|gap| (gap.reason, gap.remedy)).collect()
+}
+
+#[track_caller]
+fn assert_gap(requests: &str, faults: &[InjectedFault], reason: &str, remedy: Remedy) {
+    assert_eq!(gaps(&policy(requests), faults), [(reason.to_string(), remedy)]);
+}
+
+#[test]
+fn every_requested_kind_and_aim_must_happen() {
+    assert_eq!(
+        gaps(
+            &policy("kill,pause:one"),
+            &[good(fault("kill", "leader")), good(fault("pause", "one"))]
+        ),
+        []
+    );
+    let inject = |text| Remedy::Inject(request(text));
+    assert_gap(
+        "kill,pause",
+        &[good(fault("pause", "one"))],
+        "no kill fault was injected",
+        inject("kill"),
+    );
+    let reason = "no power-loss:all fault was injected";
+    assert_gap(
+        "power-loss:all",
+        &[good(fault("power-loss", "one"))],
+        reason,
+        inject("power-loss:all"),
+    );
+    let blind = changed(fault("kill", "leader"), |one| one.found_leader = false);
+    assert_gap("kill:leader", &[blind], "no kill:leader fault was injected", inject("kill:leader"));
+    let mut empty = policy("kill");
+    empty.load.requests.clear();
+    assert_eq!(gaps(&empty, &[])[0].1, Remedy::None);
+}
+
+#[test]
+fn operations_must_succeed_before_during_and_after_a_fault() {
+    let early = changed(fault("kill", "one"), |one| one.ok_at_start = tally([1, 1, 0]));
+    let reason = "no cas operation succeeded before the kill faults";
+    assert_gap("kill", &[early], reason, Remedy::Inject(request("kill")));
+    let late = changed(fault("kill", "one"), |one| one.ok_at_end = Some(tally([10, 20, 10])));
+    assert_gap("kill", &[late], "no write operation succeeded after the kill faults", Remedy::Wait);
+    let stalls =
+        |one: &mut InjectedFault| (one.ok_during, one.record.quorum_ns) = (tally([9, 1, 9]), 0);
+    let ring = changed(fault("partition", "majorities-ring"), stalls);
+    let reason = "only 1 write operation succeeded during partition faults";
+    assert_gap("partition", &[ring], reason, Remedy::InjectLong(request("partition")));
+    assert_eq!(gaps(&policy("power-loss"), &[changed(fault("power-loss", "all"), stalls)]), []);
+    let with_quorum = changed(fault("power-loss", "one"), |one| one.ok_during = tally([9, 0, 9]));
+    let reason = "only 0 write operations succeeded during power-loss faults";
+    assert_gap("power-loss", &[with_quorum], reason, Remedy::InjectLong(request("power-loss")));
+}
+
+#[test]
+fn shortage_of_the_whole_run_explains_the_others() {
+    let faults = vec![changed(fault("kill", "one"), |one| one.ok_during = Tally::default())];
+    let gaps = load_gaps(&policy("kill"), &LoadRecord { ok: tally([20, 20, 4]), ..load(&faults) });
+    let reasons: Vec<&str> = gaps.iter().map(|gap| gap.reason.as_str()).collect();
+    assert_eq!(reasons, ["only 4 cas operations succeeded"]);
+}
+
+#[test]
+fn fault_without_effect_must_be_repeated_with_one() {
+    let (reason, repeat) =
+        ("a fault had no effect: kill one", Remedy::Repeat(fault("kill", "one")));
+    assert_gap(
+        "kill",
+        &[good(fault("kill", "leader")), idle(fault("kill", "one"))],
+        reason,
+        repeat.clone(),
+    );
+    assert_gap("kill", &[idle(fault("kill", "one")), idle(fault("kill", "one"))], reason, repeat);
+    assert_eq!(
+        gaps(&policy("kill"), &[idle(fault("kill", "one")), good(fault("kill", "one"))]),
+        []
+    );
+    assert_eq!(
+        gaps(
+            &policy("power-loss"),
+            &[good(fault("power-loss", "all")), idle(fault("power-loss", "one"))]
+        ),
+        []
+    );
+    assert_eq!(gaps(&policy("power-loss"), &[idle(fault("power-loss", "one"))]).len(), 1);
+}
+
+#[test]
+fn leader_is_hit_only_by_a_fault_that_has_an_effect() {
+    let reason = "no fault affected a leader, although some were aimed at it";
+    let skipped = [good(fault("replace", "one")), idle(fault("replace", "leader"))];
+    assert_gap("member", &skipped, reason, Remedy::Repeat(fault("replace", "leader")));
+    assert_eq!(
+        gaps(
+            &policy("power-loss"),
+            &[good(fault("power-loss", "one")), idle(fault("power-loss", "leader"))]
+        ),
+        []
+    );
+}
+
+#[test]
+fn only_all_leaves_out_slow_disks_that_no_node_syncs() {
+    let slow = serde_json::from_str(r#"{"disk":{"fault":"slow","target":"all"}}"#);
+    let slow = vec![idle(slow.expect("a fault")); IDLE_MAX];
+    let all = unnamed(disk::SLOW);
+    assert_eq!(gaps(&all, &slow), []);
+    assert_eq!(gaps(&all, &slow[1..]).len(), 1);
+    assert_eq!(gaps(&policy("disk-slow"), &slow).len(), 1);
+}
+
+#[test]
+fn all_is_content_with_a_full_disk_that_nodes_seldom_meet() {
+    let full = |target| {
+        let fault = serde_json::json!({"disk": {"fault": "full", "target": target}});
+        serde_json::from_value(fault).expect("a fault")
+    };
+    let faults = [vec![good(full("leader"))], vec![idle(full("all")); IDLE_MAX]].concat();
+    let all = unnamed(disk::FULL);
+    assert_eq!(gaps(&all, &faults), []);
+    assert_eq!(gaps(&all, &faults[..IDLE_MAX]).len(), 1);
+    assert_eq!(gaps(&policy("disk-full"), &faults).len(), 1);
+}
+
+#[test]
+fn rare_reset_is_repeated_as_a_frequent_one() {
+    let reset = |reset: u16| -> Fault {
+        let links =
+            serde_json::json!({"kind": "reset", "target": "all", "weather": {"reset": reset}});
+        serde_json::from_value(serde_json::json!({"weather": links})).expect("a fault")
+    };
+    let remedies = |faults: &[InjectedFault]| {
+        Vec::from_iter(gaps(&policy("reset"), faults).into_iter().map(|(_, remedy)| remedy))
+    };
+    let frequent = reset(2).repetition();
+    assert_eq!(serde_json::json!(frequent)["weather"]["weather"]["reset"], 50);
+    let repeat = [Remedy::Repeat(frequent.clone())];
+    assert_eq!(remedies(&[idle(reset(2))]), repeat);
+    assert_eq!(remedies(&[idle(reset(2)), idle(frequent.clone())]), repeat);
+    assert_eq!(remedies(&[idle(reset(2)), good(frequent)]), []);
+}
