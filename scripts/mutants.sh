@@ -18,13 +18,16 @@
 #     simulate    models simulate                   models  models check --small
 #     run         checker run, with real processes  nodes   checker/tests/cluster, the tests in `Nodes:`
 #     releases    scripts/releases.sh, beside the programs of earlier releases
+#     calibrate   scripts/calibrate.sh              checker the tests of the checker in `Tests:`
+#   Rows:      the pattern for scripts/calibrate.sh
+#   Tests:     arguments of `cargo test -p checker`
 #   Simulate:  the number of seeds; by default 2000
 #   Models:    the models to check; with --all, all of them
 #   Releases:  the cases of scripts/releases.sh
 #   Run:       arguments of `checker run`, first the system if it is quorate-etcd
 #   Seeds:     the number of seeds to try with `checker run`, from 1 on; by default 4
 #
-# Unit tests do not count: they were written with the code and depend on it. The checks above only know
+# Unit tests do not count, except the properties of the verdict: they were written with the code and depend on it. The checks above only know
 # what must hold. A check detects a mutant by reporting a violation. A timeout, a crash, a vacuous result
 # or a changed number of states does not count.
 set -euo pipefail
@@ -185,6 +188,31 @@ check_releases() {
     finding=$(sed -n '/^releases.sh: failed; see /d; s/^releases.sh: //p' "$place/log" | head -n 1)
 }
 
+checker_cargo() { # checker_cargo COMMAND ARGUMENTS...: runs cargo on the mutated checker, without optimisation
+    limited 900 env -C "$tree" CARGO_TARGET_DIR="$place/target" CARGO_TERM_COLOR=never \
+        cargo "$1" -p checker "${@:2}"
+}
+
+check_calibrate() {
+    progress "$name: calibrate.sh"
+    checker_cargo build --bins --examples || { unbuilt=1 && return 0; }
+    local code=0
+    rm -rf "$place/run"
+    limited 600 env BIN="$place/target/debug" STORE="$place/run" SEED=1 SEEDS=1 REAL_SEEDS=0 \
+        "$root/scripts/calibrate.sh" "$(field Rows)" || code=$?
+    [ "$code" = 1 ] || return 0
+    # A run that has failed has no verdict.
+    finding=$(sed -n '/, but failed: /d; s/^\(expected [^:]*\): .*/\1/p' "$place/log" | head -n 1)
+}
+
+check_checker() {
+    progress "$name: tests of the checker"
+    local arguments
+    read -ra arguments <<<"$(field Tests)"
+    checker_cargo test --no-run "${arguments[@]}" || { unbuilt=1 && return 0; }
+    checker_cargo test "${arguments[@]}" || failed_test
+}
+
 check_simulate() {
     build "$name" --test counts || return 0
     local seeds code=0
@@ -308,8 +336,8 @@ while [ $# -gt 0 ]; do
         --checks)
             checks=${2-}
             shift $(($# > 1))
-            [[ $checks =~ ^((scenarios|disk|nodes|simulate|models|run|releases)(,|$))+$ ]] ||
-                stop 254 "--checks needs a list of scenarios, disk, nodes, simulate, models, run, releases"
+            [[ $checks =~ ^((scenarios|disk|nodes|simulate|models|run|releases|calibrate|checker)(,|$))+$ ]] ||
+                stop 254 "--checks needs a list of scenarios, disk, nodes, simulate, models, run, releases, calibrate, checker"
             ;;
         -h | --help) sed -n '2,/^set /{/^set /d; s/^# \{0,1\}//; p}' "$0" && exit 0 ;;
         -*) stop 254 "unknown option $1; use --all, --checks, --control or --canary" ;;
@@ -322,7 +350,7 @@ for name in "${names[@]}"; do
         stop 254 "unknown mutant $name; use one of:$(printf ' %s' "$bank"/*.patch |
             sed "s,$bank/,,g; s/\.patch//g")"
 done
-[[ ${checks:-run} =~ ^((scenarios|disk|nodes)(,|$))+$ ]] || command -v jq >/dev/null ||
+[[ ${checks:-run} =~ ^((scenarios|disk|nodes|calibrate|checker)(,|$))+$ ]] || command -v jq >/dev/null ||
     stop 254 'jq is missing; install it: apt-get install jq'
 if [ -z "$control" ] && [ "${#names[@]}" = 0 ]; then
     for patch in "$bank"/*.patch; do

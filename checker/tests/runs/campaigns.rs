@@ -135,3 +135,20 @@ fn all_has_the_same_faults_in_every_run_of_a_campaign() {
     // A machine without simulated disks leaves them out of both runs.
     assert_ne!(said.matches("leaving out power-loss").count(), 1, "{said}");
 }
+
+#[test]
+fn killed_campaign_with_jobs_keeps_its_finished_seeds_and_leaves_no_process() {
+    let store = tempfile::tempdir().expect("a directory");
+    let flags = "--time-limit 1 --seeds 500 --seed 1 --jobs 2";
+    let mut command = short(run(store.path()), store.path(), flags);
+    let mut checker = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("it runs");
+    let workers =
+        || processes_of(store.path()).iter().filter(|line| line.contains(" worker ")).count();
+    eventually("two seeds run side by side", || workers() >= 2);
+    let finished = || 500 - junit(store.path()).matches("<skipped").count();
+    eventually("two seeds are saved", || finished() >= 2);
+
+    checker.kill().and_then(|()| checker.wait()).expect("it ends");
+    eventually("nothing runs", || processes_of(store.path()).is_empty());
+    assert!(finished() >= 2 && junit(store.path()).contains(r#"failures="0" errors="0""#));
+}

@@ -154,3 +154,15 @@ fn options_that_cannot_work_get_one_line() {
         assert!(said.contains(part), "{said}");
     }
 }
+
+#[test]
+fn healthy_cluster_has_overlapping_operations_and_none_with_an_unknown_outcome() {
+    let Some(store) = store() else { return };
+    let options = "--deterministic --nemesis none --rate 30 --time-limit 5 --keys 2 --seed 1";
+    let output = super::run(store.path()).args(options.split(' ')).output().expect("it runs");
+    let said = super::text(&output);
+    assert!(output.status.success() && said.contains("refused (only the leader serves)"), "{said}");
+    let results = super::read_json(&store.path().join("latest/results.json"));
+    assert_eq!(results["indeterminate"], 0, "{said}");
+    assert!(results["overlapping"].as_u64() > Some(50), "{said}");
+}

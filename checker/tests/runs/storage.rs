@@ -98,7 +98,12 @@ fn crash_is_shrunk_to_its_power_loss_and_bundled_for_another_machine() {
 fn store_may_refuse_to_start_after_a_failed_call_but_not_after_a_full_disk() {
     let Some(project) = project("") else { return };
     let run = format!("{RUN} --set bug=trusts-its-tail --value-size 3000 --nemesis");
-    expect(&project, &format!("{run} disk-error"), 0, &["refuses to start after disk-error"]);
+    expect(
+        &project,
+        &format!("{run} disk-error"),
+        3,
+        &["refuses to start after disk-error", "waiver disk-failure: "],
+    );
     expect(&project, &format!("{run} disk-full"), 4, &["the log is damaged"]);
 }
 

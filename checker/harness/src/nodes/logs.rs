@@ -17,8 +17,10 @@ const LINE_CHARS_MAX: usize = 2_000;
 /// its threads.
 const SEARCHED_BYTES: u64 = 1 << 20;
 
-/// The beginnings of the lines that Go, Rust and Java print above a stack trace.
-const TRACE_HEADINGS: [&str; 4] = ["panic: ", "fatal error: ", "thread '", "Exception in thread "];
+/// Words of the lines that Go, Rust and Java print above a stack trace. In a log, each line may start
+/// with its time and the name of its process.
+const TRACE_HEADINGS: [&str; 4] =
+    ["panic: ", "fatal error: ", " panicked at ", "Exception in thread "];
 
 impl<S: System + ?Sized> Nodes<S> {
     /// The last lines of a node's log. If they belong to a stack trace, its heading comes first.
@@ -75,8 +77,8 @@ fn tail(log: &str) -> String {
     let last_lines = &lines[first..];
 
     let mut shown = Vec::new();
-    let is_trace = last_lines.iter().any(|line| line.starts_with(['\t', ' ']));
-    let is_heading = |line: &&str| TRACE_HEADINGS.iter().any(|heading| line.starts_with(heading));
+    let is_trace = last_lines.iter().any(|line| line.contains('\t') || line.contains("   "));
+    let is_heading = |line: &&str| TRACE_HEADINGS.iter().any(|heading| line.contains(heading));
     if is_trace
         && let Some(heading) = lines.iter().rposition(is_heading)
         && heading < first
@@ -112,6 +114,8 @@ mod tests {
         let frames = "main.f()\n\tmain.go:7\n".repeat(9);
         let log = format!("started\npanic: nil map\n\ngoroutine 1:\n{frames}");
         assert!(tail(&log).starts_with("panic: nil map\n...\n    main.go:7\n"), "{}", tail(&log));
+        let with_times = log.replace('\n', "\n2027-01-15T00:00:01Z db: ");
+        assert!(tail(&with_times).starts_with("2027-01-15T00:00:01Z db: panic: nil map\n"));
         assert_eq!(tail(&format!("{log}1\n2\n3\n4\n\x1b\n")), "1\n2\n3\n4\n\\u{1b}");
     }
 }

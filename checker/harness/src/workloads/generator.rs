@@ -199,7 +199,6 @@ impl Draws {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::workloads::RateLimit;
     use crate::workloads::register::{REGISTER, swap};
     use crate::workloads::{set::SET, transactions::APPEND};
     use std::collections::{BTreeMap, BTreeSet};
@@ -277,23 +276,5 @@ mod tests {
         let keys: BTreeSet<usize> =
             (0..100).map(|_| generator.draw(&SeenValues::new(10)).key).collect();
         assert!(matches!(keys.len(), 2 | 3), "{keys:?}");
-
-        let started = Instant::now() + Duration::from_secs(3_600);
-        let rate_limit = RateLimit::new(200).in_phases(&phases, started);
-        *rate_limit.next.lock().expect("no thread panicked") = started + time;
-        let starts: Vec<Instant> = (0..201).map(|_| rate_limit.next()).collect();
-        assert_eq!(starts[..200], [started + time; 200]);
-        assert_eq!(starts[200], started + time + Duration::from_millis(100));
-    }
-
-    #[test]
-    fn missed_operations_are_not_made_up_for() {
-        let rate_limit = RateLimit::new(10);
-        let first = rate_limit.next();
-        assert_eq!(rate_limit.next(), first + Duration::from_millis(100));
-        *rate_limit.next.lock().expect("no thread panicked") = first - Duration::from_secs(60);
-        let late = rate_limit.next();
-        assert!(late >= first);
-        assert_eq!(rate_limit.next(), late + Duration::from_millis(100));
     }
 }

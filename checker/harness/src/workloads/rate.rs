@@ -136,4 +136,30 @@ mod tests {
             assert!((100..1_200).contains(&alone), "{alone}");
         }
     }
+
+    #[test]
+    fn contended_phase_starts_its_operations_in_volleys() {
+        let phases = Phases::draw(7, 200, 2_000, 10);
+        let is_contended = |time: &Duration| phases.at(*time).is_some_and(|at| at.rate() == 2_000);
+        let time =
+            (0..).map(Duration::from_secs).find(is_contended).expect("there is such a phase");
+
+        let started = Instant::now() + Duration::from_secs(3_600);
+        let rate_limit = RateLimit::new(200).in_phases(&phases, started);
+        lock(&rate_limit.state).due = started + time;
+        let starts: Vec<Instant> = (0..201).map(|_| rate_limit.next()).collect();
+        assert_eq!(starts[..200], [started + time; 200]);
+        assert_eq!(starts[200], started + time + Duration::from_millis(100));
+    }
+
+    #[test]
+    fn missed_operations_are_not_made_up_for() {
+        let rate_limit = RateLimit::new(10);
+        let first = rate_limit.next();
+        assert_eq!(rate_limit.next(), first + Duration::from_millis(100));
+        lock(&rate_limit.state).due = first - Duration::from_secs(60);
+        let late = rate_limit.next();
+        assert!(late >= first);
+        assert_eq!(rate_limit.next(), late + Duration::from_millis(100));
+    }
 }

@@ -216,7 +216,7 @@ impl Network {
         let node = self.node(id);
         (node.pipes, node.is_connected, node.stage) = (number, false, Stage::AwaitsInit);
         let ids = Vec::from_iter(self.nodes.keys().copied());
-        self.send_as_client(setup::client(id), id, &setup::init(id, &ids));
+        self.send_as_client(setup::client(number), id, &setup::init(id, &ids));
         Ok(())
     }
 
@@ -339,7 +339,7 @@ impl Network {
                     "the body is nested too deeply, or has a number that is too large",
                 );
             };
-            return match client == setup::client(by) {
+            return match client == setup::client(pipes) {
                 true if self.nodes[&by].pipes == pipes => self.take_setup_reply(by, &body),
                 true => {}
                 false => self.take_reply(by, client, body),
@@ -451,7 +451,7 @@ impl Network {
                 if self.nodes[&id].stage == Stage::Initialized {
                     self.node(id).stage = Stage::AwaitsTopology;
                     self.send_as_client(
-                        setup::client(id),
+                        setup::client(self.nodes[&id].pipes),
                         id,
                         &setup::topology(self.options.topology, &ids),
                     );

@@ -21,9 +21,10 @@ pub(super) enum Stage {
     Ready,
 }
 
-/// The number of the client that sets a node up.
-pub(super) fn client(id: NodeId) -> u64 {
-    CLIENTS + u64::from(id.0)
+/// The number of the client that sets up the process with these pipes. A node may store its replies
+/// by client and `msg_id`, so each of its processes gets another client.
+pub(super) fn client(pipes: usize) -> u64 {
+    CLIENTS + pipes as u64
 }
 
 pub(super) fn init(id: NodeId, all: &[NodeId]) -> Json {

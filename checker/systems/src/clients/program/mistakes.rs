@@ -186,7 +186,8 @@ mod tests {
                 let mistakes = Mistakes::default();
                 events.iter().for_each(|(operation, result)| mistakes.observe(operation, result));
                 let found = mistakes.all();
-                let found: Vec<_> = found.iter().map(|one| (one.kind, one.count)).collect();
+                let found: Vec<_> =
+                    found.iter().map(|one| (one.kind.as_str(), one.count)).collect();
                 assert_eq!(found, Vec::from_iter(is_wrong.then_some(("wrong-fail", 1))), "{error}");
             }
         }
