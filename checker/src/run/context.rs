@@ -98,7 +98,7 @@ impl RunContext<'_> {
             let fact = Fact::BudgetExceeded { what: exceeded.to_string() };
             self.facts.add_once_at(time.as_nanos() as u64, fact);
         }
-        if let Some(error) = self.nodes.system().breach() {
+        if let Some(error) = self.nodes.system().protocol_error() {
             self.facts.add_once(Fact::ProtocolError { error });
         }
         self.facts

@@ -8,7 +8,7 @@ use std::io;
 use quorate_client::wire::NodeId;
 
 use super::cluster::{Cluster, EventKind};
-use super::controls::{Controls, Shot};
+use super::controls::{Controls, CrashRequest};
 use super::injection::{Hold, Injection};
 use super::kind::Kind;
 use crate::proxy::{Counts, Link, LinkFaults, Proxy};
@@ -126,8 +126,8 @@ impl Scene<'_> {
     }
 
     /// This fault, as one that is aimed at a call to a disk.
-    pub fn shot(&self, kind: Kind) -> Shot {
-        Shot { kind, at_ms: self.own.at_ms, is_alone: self.others.iter().next().is_none() }
+    pub fn crash_request(&self, kind: Kind) -> CrashRequest {
+        CrashRequest { kind, at_ms: self.own.at_ms, is_alone: self.others.iter().next().is_none() }
     }
 
     /// The nodes of the fault that no other fault keeps down.

@@ -8,7 +8,7 @@ use super::Kind;
 
 /// A fault of the schedule that is aimed at a call to a disk.
 #[derive(Clone, Copy, Debug)]
-pub struct Shot {
+pub struct CrashRequest {
     /// Its kind.
     pub kind: Kind,
     /// Its planned start, by which a replay knows it.
@@ -32,11 +32,11 @@ pub trait Controls {
     fn is_starting(&self) -> bool;
     /// Waits until one of these nodes reaches the crash point that was hit least, and stops it there. The
     /// nodes must then be killed. Returns at once if they have no simulated disks.
-    fn stop_at_call(&self, nodes: &[NodeId], shot: Shot);
+    fn stop_at_call(&self, nodes: &[NodeId], request: CrashRequest);
     /// May start these nodes, and stop one at a crash point of its recovery. Returns whether it has stopped one.
-    fn stop_in_recovery(&self, nodes: &[NodeId], shot: Shot) -> io::Result<bool>;
+    fn stop_in_recovery(&self, nodes: &[NodeId], request: CrashRequest) -> io::Result<bool>;
     /// Lets one write or sync of these nodes fail. Returns the number of failed calls.
-    fn fail_call(&self, nodes: &[NodeId], shot: Shot) -> u64;
+    fn fail_call(&self, nodes: &[NodeId], request: CrashRequest) -> u64;
     /// Whether a file of this node may be damaged without exceeding a minority of the nodes.
     fn may_damage(&self, node: NodeId) -> bool;
     /// Damages a file of a node that is down. Returns whether it has one.

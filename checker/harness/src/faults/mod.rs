@@ -22,7 +22,7 @@ mod shapes;
 
 pub use aim::{Aim, Shape, Target};
 pub use cluster::{Cluster, Event, EventKind, RunClock};
-pub use controls::{Command, Controls, Shot};
+pub use controls::{Command, Controls, CrashRequest};
 pub use draw::{Options, draw};
 pub use execute::execute;
 pub use fault::{Blocked, Fault};

@@ -9,7 +9,7 @@ use quorate_lab::internal::disk::Effect;
 use super::state::Until;
 use super::{NodeEvent, Nodes, System};
 use crate::faults::kinds::disk::{CORRUPT, ERROR};
-use crate::faults::{Command, Controls, Kind, Shot, Target};
+use crate::faults::{Command, Controls, CrashRequest, Kind, Target};
 use crate::lock::lock;
 use crate::stdio;
 
@@ -18,19 +18,19 @@ impl<S: System + ?Sized> Controls for Nodes<S> {
         self.has_slow_start()
     }
 
-    fn stop_at_call(&self, nodes: &[NodeId], shot: Shot) {
-        self.strike(nodes, shot, Effect::Stop);
+    fn stop_at_call(&self, nodes: &[NodeId], request: CrashRequest) {
+        self.strike(nodes, request, Effect::Stop);
     }
 
-    fn stop_in_recovery(&self, nodes: &[NodeId], shot: Shot) -> io::Result<bool> {
-        self.strike_recovery(nodes, shot)
+    fn stop_in_recovery(&self, nodes: &[NodeId], request: CrashRequest) -> io::Result<bool> {
+        self.strike_recovery(nodes, request)
     }
 
-    fn fail_call(&self, nodes: &[NodeId], shot: Shot) -> u64 {
+    fn fail_call(&self, nodes: &[NodeId], request: CrashRequest) -> u64 {
         for &id in nodes {
             self.transition(id, |state| state.expect_failed_call(true));
         }
-        let failed = self.strike(nodes, shot, Effect::Fail);
+        let failed = self.strike(nodes, request, Effect::Fail);
         for &(id, _) in &failed {
             self.transition(id, |state| {
                 self.fail_disk(id, state, ERROR, Until::LaterProcessServes)

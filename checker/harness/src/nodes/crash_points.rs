@@ -11,7 +11,7 @@ use crate::faults::Kind;
 use crate::faults::kinds::{disk::ERROR, kill::POWER_LOSS};
 
 /// How long a fault waits at least for its call.
-pub(super) const PATIENCE_MIN: Duration = Duration::from_millis(1_500);
+pub(super) const CALL_TIMEOUT_MIN: Duration = Duration::from_millis(1_500);
 
 /// The counts of one class of calls.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]

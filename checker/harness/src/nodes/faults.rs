@@ -11,7 +11,7 @@ use rustix::process::Signal;
 
 use super::change::{Change, Means, Phase};
 use super::clocks::Clock;
-use super::crash_points::PATIENCE_MIN;
+use super::crash_points::CALL_TIMEOUT_MIN;
 use super::state::Until;
 use super::{Node, Nodes, POLL_INTERVAL, System, files};
 use crate::disk::{self, DiskFault};
@@ -32,7 +32,7 @@ impl<S: System + ?Sized> faults::Cluster for &Nodes<S> {
     }
 
     fn arm_power_loss(&mut self, ids: &[NodeId]) {
-        disk::stop_before_sync(self.disks(ids).into_iter(), PATIENCE_MIN);
+        disk::stop_before_sync(self.disks(ids).into_iter(), CALL_TIMEOUT_MIN);
         lock(&self.strikes).is_aimed = true;
     }
 

@@ -9,10 +9,10 @@ use quorate_client::wire::NodeId;
 use quorate_lab::internal::disk::{Caught, Effect, Image, Undone, Wanted, catch};
 use serde::{Deserialize, Serialize};
 
-use super::crash_points::{CrashPoints, PATIENCE_MIN};
+use super::crash_points::{CALL_TIMEOUT_MIN, CrashPoints};
 use super::{Nodes, System};
 use crate::disk::Disk;
-use crate::faults::Shot;
+use crate::faults::CrashRequest;
 use crate::faults::kinds::kill::POWER_LOSS;
 use crate::lock::lock;
 
@@ -67,7 +67,7 @@ pub(super) struct Strikes {
     done: Vec<Strike>,
     losses: VecDeque<PowerLoss>,
     /// How long a fault may wait for its call.
-    patience: Duration,
+    call_timeout: Duration,
     random: Rng,
     /// Whether the moment of the next power loss was chosen.
     pub is_aimed: bool,
@@ -85,7 +85,7 @@ impl Default for Strikes {
             losses,
             is_aimed,
             is_over: false,
-            patience: PATIENCE_MIN,
+            call_timeout: CALL_TIMEOUT_MIN,
             random: Rng::with_seed(0),
         }
     }
@@ -94,10 +94,10 @@ impl Default for Strikes {
 /// The checker's own part of the interface.
 #[doc(hidden)]
 impl<S: System + ?Sized> Nodes<S> {
-    /// Sets how faults are aimed. `patience`: how long one may wait for a rare call.
-    pub fn aim(&self, aiming: Aiming, patience: Duration, seed: u64) {
-        let (patience, random) = (patience.max(PATIENCE_MIN), Rng::with_seed(seed));
-        *lock(&self.strikes) = Strikes { aiming, patience, random, ..Strikes::default() };
+    /// Sets how faults are aimed. `call_timeout`: how long one may wait for a rare call.
+    pub fn aim(&self, aiming: Aiming, call_timeout: Duration, seed: u64) {
+        let (call_timeout, random) = (call_timeout.max(CALL_TIMEOUT_MIN), Rng::with_seed(seed));
+        *lock(&self.strikes) = Strikes { aiming, call_timeout, random, ..Strikes::default() };
     }
 
     /// Ends all waits for calls.
@@ -129,74 +129,84 @@ impl<S: System + ?Sized> Nodes<S> {
     pub(super) fn strike(
         &self,
         ids: &[NodeId],
-        shot: Shot,
+        request: CrashRequest,
         effect: Effect,
     ) -> Vec<(NodeId, Caught)> {
         let disks = self.disks(ids);
-        let Some((wanted, classes)) = self.wanted(shot, false).filter(|_| !disks.is_empty()) else {
+        let Some((wanted, classes)) = self.wanted(request, false).filter(|_| !disks.is_empty())
+        else {
             return Vec::new();
         };
-        let patience = if shot.is_alone { self.patience(&classes) } else { PATIENCE_MIN };
+        let call_timeout =
+            if request.is_alone { self.call_timeout(&classes) } else { CALL_TIMEOUT_MIN };
         let is_useful = || {
             !self.is_frozen()
                 && !lock(&self.strikes).is_over
                 && ids.iter().any(|id| self.is_alive(*id))
         };
-        let patience = if matches!(wanted, Wanted::Sync) { PATIENCE_MIN } else { patience };
-        catch(&disks, (&wanted, effect), patience, || (), is_useful);
+        let call_timeout =
+            if matches!(wanted, Wanted::Sync) { CALL_TIMEOUT_MIN } else { call_timeout };
+        catch(&disks, (&wanted, effect), call_timeout, || (), is_useful);
         if !matches!(wanted, Wanted::Sync) && disks.iter().all(|disk| disk.caught().is_none()) {
             classes
                 .iter()
-                .for_each(|class| lock(&self.strikes).tries.count(class, shot.kind, false));
+                .for_each(|class| lock(&self.strikes).tries.count(class, request.kind, false));
             let any = Wanted::Except { classes: [].into(), skipped: 0 };
-            catch(&disks, (&any, effect), PATIENCE_MIN / 3, || (), is_useful);
+            catch(&disks, (&any, effect), CALL_TIMEOUT_MIN / 3, || (), is_useful);
         }
-        lock(&self.strikes).is_aimed = shot.kind == POWER_LOSS;
-        self.count_strikes(ids, shot, false)
+        lock(&self.strikes).is_aimed = request.kind == POWER_LOSS;
+        self.count_strikes(ids, request, false)
     }
 
     /// How long to wait for a call of these classes. One that was seen only once may never come again.
-    fn patience(&self, classes: &[String]) -> Duration {
+    fn call_timeout(&self, classes: &[String]) -> Duration {
         let (mut points, _) = self.crash_points();
         let strikes = lock(&self.strikes);
         points.add(&strikes.aiming.earlier);
         let recurs = |class: &String| points.0.get(class).is_some_and(|it| it.seen.running > 1);
         match classes.is_empty() || classes.iter().any(recurs) {
-            true => strikes.patience,
-            false => PATIENCE_MIN.max(strikes.patience / 4),
+            true => strikes.call_timeout,
+            false => CALL_TIMEOUT_MIN.max(strikes.call_timeout / 4),
         }
     }
 
     /// Starts nodes, every other time with a trap. Returns whether that has stopped one.
-    pub(super) fn strike_recovery(&self, ids: &[NodeId], shot: Shot) -> io::Result<bool> {
+    pub(super) fn strike_recovery(
+        &self,
+        ids: &[NodeId],
+        request: CrashRequest,
+    ) -> io::Result<bool> {
         let disks = self.disks(ids);
         // The checker itself writes the new disk of a member.
         if disks.is_empty() || self.changing().is_some() || self.is_frozen() {
             return Ok(false);
         }
-        let Some((wanted, classes)) = self.wanted(shot, true) else { return Ok(false) };
+        let Some((wanted, classes)) = self.wanted(request, true) else { return Ok(false) };
         let mut started = Ok(());
         let start = || started = ids.iter().try_for_each(|id| self.start(*id));
         let is_useful = || {
             self.watch_starts();
             ids.iter().any(|id| self.is_fresh(*id) && self.is_alive(*id))
         };
-        let patience = lock(&self.strikes).patience;
-        catch(&disks, (&wanted, Effect::Stop), patience, start, is_useful);
+        let call_timeout = lock(&self.strikes).call_timeout;
+        catch(&disks, (&wanted, Effect::Stop), call_timeout, start, is_useful);
         started.map_err(|error| io::Error::other(error.to_string()))?;
-        let is_hit = !self.count_strikes(ids, shot, true).is_empty();
+        let is_hit = !self.count_strikes(ids, request, true).is_empty();
         let mut strikes = lock(&self.strikes);
-        strikes.is_aimed = is_hit && shot.kind == POWER_LOSS;
-        classes.iter().filter(|_| !is_hit).for_each(|it| strikes.tries.count(it, shot.kind, false));
+        strikes.is_aimed = is_hit && request.kind == POWER_LOSS;
+        classes
+            .iter()
+            .filter(|_| !is_hit)
+            .for_each(|it| strikes.tries.count(it, request.kind, false));
         Ok(is_hit)
     }
 
     /// The trap of a fault, and the known classes that it wants. `None` if the fault sets no trap.
-    fn wanted(&self, shot: Shot, in_recovery: bool) -> Option<(Wanted, Vec<String>)> {
+    fn wanted(&self, request: CrashRequest, in_recovery: bool) -> Option<(Wanted, Vec<String>)> {
         let (mut points, _) = self.crash_points();
         let strikes = &mut *lock(&self.strikes);
         if let Some(repeated) = &strikes.aiming.repeated {
-            let is_same = |it: &&Strike| (it.at_ms, it.in_recovery) == (shot.at_ms, in_recovery);
+            let is_same = |it: &&Strike| (it.at_ms, it.in_recovery) == (request.at_ms, in_recovery);
             match repeated.iter().find(is_same) {
                 Some(strike) => return Some((Wanted::Class(strike.class.clone()), Vec::new())),
                 None if in_recovery => return None,
@@ -208,14 +218,14 @@ impl<S: System + ?Sized> Nodes<S> {
         }
         // Programs that do not wait for a sync have already reported its writes as successful.
         let is_first = strikes.tries.0.values().all(|it| !it.hit.contains_key(POWER_LOSS.name));
-        if shot.kind == POWER_LOSS && is_first && !in_recovery {
+        if request.kind == POWER_LOSS && is_first && !in_recovery {
             return Some((Wanted::Sync, Vec::new()));
         }
         points.add(&strikes.aiming.earlier);
-        let (mut wanted, classes) = points.choose(shot.kind, in_recovery, &mut strikes.random);
+        let (mut wanted, classes) = points.choose(request.kind, in_recovery, &mut strikes.random);
         if let (Wanted::Except { classes: passing, .. }, true) = (&mut wanted, in_recovery) {
             // A node may soon repeat the rare work that the fault has interrupted.
-            let (_, running) = points.choose(shot.kind, false, &mut strikes.random);
+            let (_, running) = points.choose(request.kind, false, &mut strikes.random);
             passing.retain(|class| !running.contains(class) || !points.is_rare(class));
         }
         Some((wanted, classes))
@@ -224,18 +234,18 @@ impl<S: System + ?Sized> Nodes<S> {
     fn count_strikes(
         &self,
         ids: &[NodeId],
-        shot: Shot,
+        request: CrashRequest,
         in_recovery: bool,
     ) -> Vec<(NodeId, Caught)> {
         let caught =
             Vec::from_iter(ids.iter().filter_map(|id| Some((*id, self.disk(*id)?.caught()?))));
         for (id, Caught { class, call, .. }) in &caught {
             let mut strikes = lock(&self.strikes);
-            strikes.tries.count(class, shot.kind, true);
-            strikes.done.push(Strike { at_ms: shot.at_ms, in_recovery, class: class.clone() });
+            strikes.tries.count(class, request.kind, true);
+            strikes.done.push(Strike { at_ms: request.at_ms, in_recovery, class: class.clone() });
             let when = if in_recovery { " in its recovery" } else { "" };
-            if shot.kind != POWER_LOSS {
-                self.note(format!("{} of n{}{when} at: {call}", shot.kind, id.0));
+            if request.kind != POWER_LOSS {
+                self.note(format!("{} of n{}{when} at: {call}", request.kind, id.0));
             }
         }
         caught

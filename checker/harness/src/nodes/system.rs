@@ -111,7 +111,7 @@ pub trait System: Send + Sync {
 
     /// How a node has broken the protocol between it and the checker, in one line. That ends the run.
     #[doc(hidden)]
-    fn breach(&self) -> Option<String> {
+    fn protocol_error(&self) -> Option<String> {
         None
     }
 

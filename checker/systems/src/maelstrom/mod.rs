@@ -181,8 +181,8 @@ impl System for Maelstrom {
         Some(self.timeout)
     }
 
-    fn breach(&self) -> Option<String> {
-        lock(&self.network.0).breach.clone()
+    fn protocol_error(&self) -> Option<String> {
+        lock(&self.network.0).protocol_error.clone()
     }
 
     fn messages(&self) -> Option<Messages> {

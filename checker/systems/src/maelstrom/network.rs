@@ -58,7 +58,7 @@ pub(super) struct Network {
     buffer: Vec<u8>,
     pub journal: Journal,
     /// The first mistake of a node, with its remedy.
-    pub breach: Option<String>,
+    pub protocol_error: Option<String>,
 }
 
 struct Node {
@@ -129,7 +129,7 @@ impl Network {
             random: Rng::with_seed(site.seed.rotate_left(16)),
             buffer: vec![0; CHUNK_BYTES],
             journal: Journal::create(&site.dir, options, site.meter.clone())?,
-            breach: None,
+            protocol_error: None,
         };
         ids.iter().try_for_each(|id| network.renew(*id)).map(|()| network)
     }
@@ -144,8 +144,8 @@ impl Network {
     }
 
     pub fn check_ready(&self, id: NodeId) -> Result<(), NotReady> {
-        if let Some(breach) = &self.breach {
-            return Err(NotReady::Ever(breach.clone()));
+        if let Some(protocol_error) = &self.protocol_error {
+            return Err(NotReady::Ever(protocol_error.clone()));
         }
         // A node without its topology waits for the others.
         let is_waiting = |node: &Node| node.stage == Stage::AwaitsInit && !node.was_initialized;
@@ -177,7 +177,7 @@ impl Network {
         to: NodeId,
         body: &Json,
     ) -> Option<Receiver<(NodeId, Json)>> {
-        (self.nodes[&to].stage == Stage::Ready && self.breach.is_none()).then_some(())?;
+        (self.nodes[&to].stage == Stage::Ready && self.protocol_error.is_none()).then_some(())?;
         if self.meter.exceeded().is_some() {
             return None;
         }
@@ -196,12 +196,12 @@ impl Network {
     /// Notes a mistake in a reply.
     pub fn refuse(&mut self, by: NodeId, kind: &str, reply: &Json, why: &str) {
         let (name, reply) = (node_name(by), excerpt(reply.to_string().as_bytes()));
-        self.note_breach(format!("{name} replied to {kind} with {reply}: {why}"));
+        self.note_protocol_error(format!("{name} replied to {kind} with {reply}: {why}"));
     }
 
     /// Ends the waits of all clients, because the run is over.
-    fn note_breach(&mut self, sentence: String) {
-        self.breach.get_or_insert(sentence);
+    fn note_protocol_error(&mut self, sentence: String) {
+        self.protocol_error.get_or_insert(sentence);
         self.requests.clear();
     }
 
@@ -320,7 +320,7 @@ impl Network {
     }
 
     fn complain(&mut self, by: NodeId, line: &[u8], why: &str) {
-        self.note_breach(format!("{} printed {}: {why}", node_name(by), excerpt(line)));
+        self.note_protocol_error(format!("{} printed {}: {why}", node_name(by), excerpt(line)));
     }
 
     /// Takes a line that a node has printed into these pipes.
@@ -427,7 +427,7 @@ impl Network {
         if self.is_reply(by, (&request.kind, request.id), &reply) {
             // The client may just have given up.
             let _ = request.replies.send((by, reply));
-        } else if self.breach.is_none() {
+        } else if self.protocol_error.is_none() {
             let stray = reply["in_reply_to"].as_u64().or(request.stray);
             self.requests.insert(client, Request { stray, ..request });
         }

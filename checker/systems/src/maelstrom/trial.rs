@@ -67,8 +67,8 @@ fn try_workload(
         let completion = reads.chain([generator.draw(&seen)]).fold(write, |last, operation| {
             if last.is_ok() { client.perform(0, &operation) } else { last }
         });
-        match nodes.system().breach() {
-            Some(breach) => return Ok(Err(breach)),
+        match nodes.system().protocol_error() {
+            Some(protocol_error) => return Ok(Err(protocol_error)),
             None if completion.is_ok() => return Ok(Ok(())),
             None => last = completion.to_string(),
         }

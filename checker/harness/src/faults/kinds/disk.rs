@@ -116,8 +116,8 @@ impl Injection for FailedCall {
     }
 
     fn await_moment(&mut self, scene: &mut Scene<'_>) {
-        let (nodes, shot) = (scene.working(), scene.shot(ERROR));
-        self.count = scene.controls().map_or(0, |controls| controls.fail_call(&nodes, shot));
+        let (nodes, request) = (scene.working(), scene.crash_request(ERROR));
+        self.count = scene.controls().map_or(0, |controls| controls.fail_call(&nodes, request));
     }
 
     fn start(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {

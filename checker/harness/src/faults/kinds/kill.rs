@@ -71,7 +71,7 @@ impl Injection for Kill {
         let running = scene.running();
         match scene.cluster.controls() {
             Some(_) if self.kind == MEMORY => {}
-            Some(controls) => controls.stop_at_call(&running, scene.shot(self.kind)),
+            Some(controls) => controls.stop_at_call(&running, scene.crash_request(self.kind)),
             None if self.kind == POWER_LOSS => scene.cluster.arm_power_loss(&running),
             None => {}
         }
@@ -95,12 +95,12 @@ impl Injection for Kill {
 
     fn lingers(&mut self, scene: &mut Scene<'_>) -> io::Result<bool> {
         let is_first = !std::mem::replace(&mut self.has_followed_up, true);
-        let (nodes, shot) = (scene.running(), scene.shot(self.kind));
+        let (nodes, request) = (scene.running(), scene.crash_request(self.kind));
         if let Some(controls) = scene.cluster.controls()
             && is_first
             && self.kind != MEMORY
             && nodes == scene.working()
-            && controls.stop_in_recovery(&nodes, shot)?
+            && controls.stop_in_recovery(&nodes, request)?
         {
             self.start(scene)?;
         }
