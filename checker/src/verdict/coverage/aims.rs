@@ -44,7 +44,24 @@ pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
         };
         gaps.push(Gap { rule: AIM_UNTESTED, reason, remedy });
     }
+    gaps.extend(spared_node(policy, load));
     gaps
+}
+
+/// If the leader is unknown, any node may be it, so kills of random nodes must reach each one.
+fn spared_node(policy: &Policy, load: &LoadRecord) -> Option<Gap> {
+    let request = FaultRequest::of_one_node(KILL, false);
+    let kills = load
+        .faults
+        .iter()
+        .filter(|fault| request.is_met_by(&fault.fault) && is_claimed(fault, policy));
+    let killed: Vec<u16> = kills.flat_map(|kill| kill.minority.clone()).collect();
+    if policy.load.finds_leader || killed.is_empty() || policy.client_nodes.len() < 2 {
+        return None;
+    }
+    let node = *policy.client_nodes.iter().find(|node| !killed.contains(node))?;
+    let reason = format!("no kill hit n{node}, which may be the leader");
+    Some(Gap { rule: AIM_UNTESTED, reason, remedy: Remedy::TestAim(request, Some(node)) })
 }
 
 /// The index of a fault that left a quorum for the whole recovery timeout, but let no write succeed.

@@ -92,3 +92,13 @@ fn node_must_serve_unless_the_design_has_it_refuse() {
         assert_eq!(policy.must_serve(2, &availability), expected, "{serving:?} {availability:?}");
     }
 }
+
+#[test]
+fn each_node_is_killed_if_the_leader_is_unknown() {
+    let mut policy = policy("kill");
+    policy.load.finds_leader = false;
+    let kills =
+        [1, 2, 3].map(|node| changed(fault("kill", "one"), |kill| kill.minority = vec![node]));
+    assert_eq!(remedies(&policy, &kills[..2]), [Remedy::TestAim(request("kill:one"), Some(3))]);
+    assert_eq!(remedies(&policy, &kills), []);
+}
