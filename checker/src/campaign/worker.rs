@@ -108,7 +108,9 @@ pub(super) fn run_in_process(
 /// Runs `checker worker`.
 pub(crate) fn work(line: WorkerLine) -> io::Result<()> {
     let interrupts = Interrupts::watch()?;
-    let mut settings: Settings = serde_json::from_value(serde_json::from_reader(io::stdin())?)?;
+    let (mut settings, budget_options): (Settings, _) =
+        serde_json::from_value(serde_json::from_reader(io::stdin())?)?;
+    settings.budget_options = budget_options;
     settings.store = line.store;
     stdio::print(json!(run_here(&settings, line.keep_data, &interrupts)))
 }
@@ -122,7 +124,8 @@ fn spawn_and_wait(
     command.arg(WORKER).args(keeps_data.then_some("--keep-data")).arg("--").arg(&settings.store);
     // Ctrl-C must reach only this process, which passes it on once.
     command.process_group(0).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    let input = serde_json::to_vec(settings)?;
+    // The stored form of the settings lacks the options of `--budget`.
+    let input = serde_json::to_vec(&(settings, &settings.budget_options))?;
     let mut child = command.spawn()?;
     child.stdin.take().expect("it is piped").write_all(&input)?;
 

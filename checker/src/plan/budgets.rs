@@ -20,7 +20,7 @@ const UNLIMITED_RATE: u32 = 50_000;
 const VALUE_MAX: u64 = 1 << 50;
 
 /// One value of `--budget`, in the unit of its field in [`Budgets`].
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, serde::Serialize, serde::Deserialize)]
 pub enum BudgetOption {
     Disk(u64),
     Log(u64),
@@ -36,7 +36,7 @@ impl FromStr for BudgetOption {
     fn from_str(text: &str) -> Result<BudgetOption, &'static str> {
         let (name, value) = text.split_once('=').unwrap_or((text, ""));
         let size = size_bytes(value).filter(|size| (1 << 10..=VALUE_MAX).contains(size));
-        let size = size.ok_or("expected a size from 1k to 1024t after =, such as 500m or 8g");
+        let size = size.ok_or("expected a whole size from 1k to 1024t after =, such as 500m or 8g");
         let number = value.parse().ok().filter(|number| (1..=VALUE_MAX).contains(number));
         let number = number.ok_or("expected a positive integer of up to 15 digits after =");
         match name {

@@ -134,3 +134,9 @@ fn busy_deterministic_run_ends_by_its_budget_or_one_interrupt() {
     let ended = (output.status.code().unwrap_or(-1), text(&output));
     assert_unknown(&project, ended, "too busy for the final checks");
 }
+
+#[test]
+fn seeds_that_run_side_by_side_have_the_budgets() {
+    let Some(project) = project(STORE, "files") else { return };
+    assert_unknown(&project, project.checker(&format!("{RUN} {SMALL} --seeds 2 --jobs 2")), DISK);
+}
