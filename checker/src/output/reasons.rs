@@ -96,6 +96,7 @@ impl Output<'_> {
                 _ => {}
             }
             reasons.push(self.sentence(finding));
+            reasons.extend(self.log_excerpt(finding));
         }
 
         if self.outcome.verdict.is_accusation() {

@@ -10,7 +10,7 @@ use crate::verdict::{Evidence, Finding};
 const ERRORS_MIN: u64 = 5;
 
 impl Output<'_> {
-    /// Describes a finding. Further lines quote a log.
+    /// Describes a finding.
     pub(super) fn sentence(&self, finding: &Finding) -> String {
         match &finding.evidence {
             Evidence::History => self.of_history().unwrap_or(finding.rule.condition.to_string()),
@@ -31,31 +31,24 @@ impl Output<'_> {
         let timeout_s = self.policy.recovery_timeout.as_secs();
         match fact {
             Fact::StartFailed { error, .. } => format!("the load did not start: {error}"),
-            Fact::NodeExited { node, status, log_tail } => {
+            Fact::NodeExited { node, status, .. } => {
                 let is_after_load = self
                     .record
                     .time_of(&Fact::LoadEnded)
                     .is_some_and(|end_ns| end_ns < finding.time_ns);
                 let when = if is_after_load { "after" } else { "during" };
-                format!(
-                    "node {node} ended unexpectedly {when} the load: {status}{}",
-                    self.quote_log(*node, log_tail)
-                )
+                format!("node {node} ended unexpectedly {when} the load: {status}; see its log")
             }
             Fact::NodeUnresponsive { node } => format!("node {node} did not serve"),
-            Fact::NodeSilent { node, error, log_tail } => format!(
-                "{}, and served nothing for {timeout_s} s without a fault: {error}{}",
-                self.stopped_serving(*node),
-                self.quote_log(*node, log_tail)
+            Fact::NodeSilent { node, since_ns, error, .. } => format!(
+                "n{node} stopped answering {}, and served nothing for over {timeout_s} s without a \
+                 fault: {error}",
+                self.start_of_outage(*since_ns)
             ),
-            Fact::WritesStalled { error } => {
-                let since_ns = self.record.load.availability.writes.served_ns.unwrap_or(0);
-                format!(
-                    "writes stopped at {}{}, and none succeeded for {timeout_s} s without a fault: {error}",
-                    seconds(since_ns),
-                    self.after_fault(since_ns)
-                )
-            }
+            Fact::WritesStalled { since_ns, error } => format!(
+                "writes stopped {}, and none succeeded for over {timeout_s} s without a fault: {error}",
+                self.start_of_outage(*since_ns)
+            ),
             Fact::NodeGivenUp { node, cause } => format!(
                 "n{node} refuses to start after {cause}. That is allowed, but its data cannot be checked; \
                  to test the other faults, leave {cause} out of --nemesis"
@@ -180,37 +173,36 @@ impl Output<'_> {
         })
     }
 
-    fn stopped_serving(&self, node: u16) -> String {
-        let service = self.record.load.availability.nodes.get(&node);
-        let outage = service.and_then(|service| service.outage.as_ref());
-        match outage {
-            Some(outage) => format!(
-                "n{node} stopped answering at {}{}",
-                seconds(outage.since_ns),
-                self.after_fault(outage.since_ns)
-            ),
-            None => format!("n{node} did not recover{}", self.after_fault(self.record.ended_ns)),
-        }
-    }
-
-    /// Names the latest fault at a time; empty if there was none.
-    fn after_fault(&self, time_ns: u64) -> String {
+    /// The time at which an outage began, with the latest fault before it.
+    fn start_of_outage(&self, time_ns: u64) -> String {
         // An operation may be invoked this long before the fault that makes it fail.
         const IN_FLIGHT_NS: u64 = 500_000_000;
         let mut faults = self.record.load.faults.iter().map(|injected| &injected.record);
         match faults.rfind(|fault| fault.started <= time_ns + IN_FLIGHT_NS) {
-            Some(fault) => format!(", after the {} at {}", fault.kind, seconds(fault.started)),
-            None => String::new(),
+            Some(fault) => format!(
+                "at {}, after the {} at {}",
+                seconds(time_ns.max(fault.started)),
+                fault.kind,
+                seconds(fault.started)
+            ),
+            None => format!("at {}", seconds(time_ns)),
         }
     }
 
-    fn quote_log(&self, node: u16, tail: &str) -> String {
-        if tail.is_empty() {
-            String::new()
+    /// The end of the log of the node that a finding is about.
+    pub(super) fn log_excerpt(&self, finding: &Finding) -> Option<String> {
+        let Evidence::Fact(
+            Fact::NodeExited { node, log_tail, .. } | Fact::NodeSilent { node, log_tail, .. },
+        ) = &finding.evidence
+        else {
+            return None;
+        };
+        if log_tail.is_empty() {
+            None
         } else if self.record.messages.is_some() {
-            format!("; the last lines of node-logs/n{node}.log:\n{tail}")
+            Some(format!("the last lines of node-logs/n{node}.log:\n{log_tail}"))
         } else {
-            format!("; the last lines of nodes/{node}/node.log:\n{tail}")
+            Some(format!("the last lines of nodes/{node}/node.log:\n{log_tail}"))
         }
     }
 }

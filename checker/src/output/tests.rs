@@ -68,3 +68,23 @@ fn waiver_of_a_valid_run_is_listed() {
         "n1 ended 2 times after a failure of its disk, first after the disk-error at 2.0 s",
     );
 }
+
+#[test]
+fn outage_has_its_start_and_its_fault_even_if_it_has_ended() {
+    let error = String::from("timeout");
+    let silent =
+        Fact::NodeSilent { node: 2, since_ns: 4_900_000_000, error, log_tail: String::new() };
+    let mut record = record(&[(40, silent)]);
+    record.load.faults[0].record.started = 5_000_000_000;
+    assert_one_line(&record, "n2 stopped answering at 5.0 s, after the kill at 5.0 s");
+}
+
+#[test]
+fn log_of_a_crashed_node_is_not_part_of_the_main_reason() {
+    let exit = Fact::NodeExited { node: 2, status: String::new(), log_tail: String::from("a\nb") };
+    let lines = lines(&record(&[(5, exit)]));
+    assert_eq!(
+        (lines[0].lines().count(), &*lines[1]),
+        (1, "the last lines of nodes/2/node.log:\na\nb")
+    );
+}

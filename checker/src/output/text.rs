@@ -87,11 +87,13 @@ impl Output<'_> {
         if totals.ok.sum() < totals.invoked {
             let mismatches = self.mismatches();
             let refusals = totals.failed.saturating_sub(mismatches);
-            let why = if self.policy.serving == Serving::OnlyLeader {
-                " (only the leader serves)"
-            } else {
-                ""
-            };
+            // The readers at the followers of Quorate are refused all the time.
+            let why =
+                if self.policy.serving == Serving::OnlyLeader && !self.policy.has_foreign_client {
+                    " (only the leader serves)"
+                } else {
+                    ""
+                };
             let mut parts = Vec::new();
             if mismatches > 0 {
                 parts.push(format!("{mismatches} found another value than expected"));
@@ -149,7 +151,8 @@ impl Output<'_> {
             } else if self.policy.serving == Serving::EveryNode && availability.nodes.len() > 1 {
                 writeln!(
                     out,
-                    "  n{node} never served, even before the faults, so it counts as a backup"
+                    "  n{node} served none of the load, so it counts as a backup; if it is only \
+                     slow, raise `timeout`"
                 )?;
             }
         }

@@ -7,6 +7,12 @@ use super::operations::{Outcome, Span};
 /// Maximum number of intervals. More would be narrower than a pixel.
 const INTERVALS_MAX: u64 = 600;
 
+/// A low rate comes in bursts of up to about this many operations, at most this far apart. In narrower
+/// intervals, the pauses would look like outages. A chart with only few intervals is not widened.
+const BURST_OPERATIONS: u64 = 12;
+const BURST_PAUSE_MS: u64 = 500;
+const INTERVALS_FEW: u64 = 40;
+
 /// Lengths of an interval, in milliseconds, that are easy to read.
 const WIDTHS_MS: [u64; 12] =
     [100, 200, 500, 1_000, 2_000, 5_000, 10_000, 30_000, 60_000, 120_000, 300_000, 600_000];
@@ -33,7 +39,12 @@ impl Rates {
     /// Computes the rates of a run of length `end_ns`.
     pub fn of(spans: &[Span], functions: usize, end_ns: u64) -> Rates {
         let end_ms = end_ns / 1_000_000 + 1;
-        let fits = |width: &u64| end_ms.div_ceil(*width) <= INTERVALS_MAX;
+        let fits = |width_ms: &u64| {
+            let intervals = end_ms.div_ceil(*width_ms);
+            let is_sparse =
+                intervals > INTERVALS_FEW && (spans.len() as u64) < BURST_OPERATIONS * intervals;
+            intervals <= INTERVALS_MAX && (!is_sparse || *width_ms >= BURST_PAUSE_MS)
+        };
         let width_ms = WIDTHS_MS.into_iter().find(fits).unwrap_or(end_ms.div_ceil(INTERVALS_MAX));
         let count = end_ms.div_ceil(width_ms) as usize;
         let zeros = || vec![0u32; count];
@@ -134,6 +145,7 @@ mod tests {
     fn number_of_intervals_is_limited() {
         let rates = Rates::of(&[], 0, 86_400_000_000_000);
         assert_eq!((rates.width_ms, rates.fail.len()), (300_000, 289));
+        assert_eq!(Rates::of(&[], 0, 15_000_000_000).width_ms, 500);
         assert!(Rates::of(&[], 0, u64::MAX).fail.len() <= 600);
     }
 

@@ -128,7 +128,7 @@ impl<'a> Recovery<'a> {
             }
             if is_late {
                 let Some((part, outage)) = outages.into_iter().next() else { return };
-                self.report(part, outage.last_error);
+                self.report(part, outage.since_ns, outage.last_error);
             }
             if !self.sleep_until(Instant::now() + POLL_INTERVAL) {
                 return;
@@ -147,7 +147,8 @@ impl<'a> Recovery<'a> {
                         self.trusts_readiness.set(false);
                         return;
                     }
-                    self.report(Part::Node(id), error);
+                    let since_ns = service.outage.map_or(started_ns, |outage| outage.since_ns);
+                    self.report(Part::Node(id), since_ns, error);
                 }
                 if !self.sleep_until(Instant::now() + POLL_INTERVAL) {
                     return;
@@ -182,7 +183,7 @@ impl<'a> Recovery<'a> {
         }
         for (part, outage) in self.outages() {
             if self.is_overdue(outage.since_ns) && self.is_confirmed(part, &outage) {
-                return self.report(part, outage.last_error);
+                return self.report(part, outage.since_ns, outage.last_error);
             }
         }
     }
@@ -263,7 +264,7 @@ impl<'a> Recovery<'a> {
 
     /// Records an overdue outage. But a process that has met a disk failure may stop serving, and
     /// other nodes may depend on it, so such processes are restarted first.
-    fn report(&self, part: Part, error: String) {
+    fn report(&self, part: Part, since_ns: u64, error: String) {
         let nodes = self.context.nodes;
         if self.is_over() || nodes.is_frozen() {
             return;
@@ -272,8 +273,10 @@ impl<'a> Recovery<'a> {
             return self.end_load_on_error(nodes.restart_after_disk_failure(id).map(drop));
         }
         self.context.add_failure(match part {
-            Part::Node(id) => Fact::NodeSilent { node: id.0, error, log_tail: nodes.log_tail(id) },
-            Part::Writes => Fact::WritesStalled { error },
+            Part::Node(id) => {
+                Fact::NodeSilent { node: id.0, since_ns, error, log_tail: nodes.log_tail(id) }
+            }
+            Part::Writes => Fact::WritesStalled { since_ns, error },
         });
     }
 

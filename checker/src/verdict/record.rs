@@ -62,11 +62,13 @@ pub(crate) enum Fact {
     /// A node served nothing for the recovery timeout, while no fault was active.
     NodeSilent {
         node: u16,
+        since_ns: u64,
         error: String,
         log_tail: String,
     },
     /// No write succeeded for the recovery timeout, while no fault was active.
     WritesStalled {
+        since_ns: u64,
         error: String,
     },
     /// A node did not become ready after the load.

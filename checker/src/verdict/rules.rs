@@ -32,7 +32,7 @@ rules! {
     REPLICAS_DIFFER, "replicas-differ", Invalid,
         "two replicas have applied the same number of entries, but their data differs";
     ALARM, "alarm", Invalid,
-        "the log of a node contains a word of the description's `alarms`";
+        "the log of a node contains a word of the description's `alarm`";
     UNAVAILABLE, "unavailable", Invalid,
         "fewer operations succeeded than Maelstrom's `--availability` demands";
     NODE_EXITED, "node-exited", Crashed,

@@ -265,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn contended_phase_has_few_keys_and_operations_that_start_together() {
+    fn contended_phase_has_few_keys() {
         let phases = Phases::draw(7, 200, 2_000, 10);
         let is_contended = |time: &Duration| phases.at(*time).is_some_and(|at| at.rate() == 2_000);
         let time =
