@@ -94,7 +94,7 @@ run() { # run ROW NUMBER: writes the files output, seconds and verdict
     mkdir -p "$dir"
 
     # Runs in real time must not wait for the processor. The others do not notice.
-    [ "$2" -ge "$SEEDS" ] || niceness=15
+    if [ "$2" -lt "$SEEDS" ] && [ "$REAL_SEEDS" -gt 0 ]; then niceness=15; fi
     { time nice -n "$niceness" timeout --foreground --kill-after 10 "$run_limit_s" \
         "${command[@]}" --store "$dir/store" >"$dir/output" 2>&1 </dev/null; } 2>"$dir/seconds" || code=$?
 
