@@ -86,7 +86,8 @@ fn planted_randomness_is_reported_with_its_node_and_thread() {
 fn thread_that_spins_is_preempted_and_named() {
     let Some(store) = store() else { return };
     let program = pretender(store.path(), "(while :; do :; done) & exec \"$node\" \"$@\"");
-    let (said, _) = ran(store.path(), &program, SHORT, 0);
+    // Each node spins for 5 processor seconds, which may take any real time on a busy machine.
+    let (said, _) = ran(store.path(), &program, &format!("{SHORT} --budget stall=3600"), 0);
     assert!(said.contains("may not repeat: ") && said.contains("without a system call"), "{said}");
 }
 

@@ -24,6 +24,7 @@ pub struct Progress {
     /// The current virtual second, and the real time that it has taken.
     second: u64,
     spent: Duration,
+    was_starting: bool,
     /// The real time since an interrupt or the latest halt.
     ending: Option<Duration>,
     pub halt: Option<Halt>,
@@ -44,7 +45,9 @@ impl Progress {
 
     /// Counts one tick of real time. `now`: the virtual time in nanoseconds.
     pub fn tick(&mut self, now: u64, is_starting: bool) {
-        if now / SECOND != self.second {
+        // The time of the start must not count against the lower limit of the load.
+        if now / SECOND != self.second || is_starting != self.was_starting {
+            self.was_starting = is_starting;
             self.second = now / SECOND;
             self.spent = Duration::ZERO;
         }
@@ -62,5 +65,21 @@ impl Progress {
         self.halt.get_or_insert(halt);
         self.is_kill_due = true;
         self.start_ending();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn load_has_its_whole_limit_after_a_slow_start() {
+        let mut progress = Progress::new(Some(2 * TICK));
+        for is_starting in [true, true, true, true, false, false] {
+            progress.tick(0, is_starting);
+        }
+        assert_eq!(progress.halt, None);
+        progress.tick(0, false);
+        assert_eq!(progress.halt, Some(Halt::Stalled));
     }
 }
