@@ -2,8 +2,8 @@
 
 #![allow(missing_docs, reason = "its modules repeat documented ones")]
 
-pub use crate::proxy::carrier::Carrier;
 pub use crate::proxy::observer::Secrets;
+pub use crate::proxy::transport::Transport;
 pub use crate::sandbox::clock::check_time;
 pub use crate::sandbox::supervisor::check_seccomp;
 
@@ -13,8 +13,8 @@ pub mod budget {
 
 pub mod disk {
     pub use crate::disk::calls::{IN_PLACE, Seen};
+    pub use crate::disk::failpoint::{Caught, Effect, Wanted, catch};
     pub use crate::disk::loss::{Image, Rules, Undone};
-    pub use crate::disk::trap::{Caught, Effect, Wanted, catch};
 }
 
 pub mod lock {

@@ -32,8 +32,25 @@ macro_rules! requests {
 }
 
 requests!(
-    Connect, SetGroup, SetRate, SetOffset, Attach, SetBell, Divert, Restore, TakePacket, PutPacket,
-    FreeNext, AwaitFree, Suspend, MarkOrigin, EndRecord, Freeze, GetHalt, TakeCount, EndSoon
+    Connect,
+    SetGroup,
+    SetRate,
+    SetOffset,
+    Attach,
+    SetWakeUpFd,
+    Divert,
+    Restore,
+    TakePacket,
+    PutPacket,
+    FreeNext,
+    AwaitFree,
+    Suspend,
+    MarkOrigin,
+    EndRecord,
+    Freeze,
+    GetHalt,
+    TakeCount,
+    EndSoon
 );
 
 fn ask(request: Request, arguments: [u64; 3], buffer: &mut [u8]) -> i64 {
@@ -83,8 +100,8 @@ pub fn attach(address: Ipv4Addr, tun: BorrowedFd<'_>) {
 }
 
 /// Sets the eventfd that signals packets for [`take_packet`].
-pub fn set_bell(bell: BorrowedFd<'_>) {
-    tell(Request::SetBell, [bell.as_raw_fd() as u64, 0, 0]);
+pub fn set_wake_up_fd(wake_up_fd: BorrowedFd<'_>) {
+    tell(Request::SetWakeUpFd, [wake_up_fd.as_raw_fd() as u64, 0, 0]);
 }
 
 /// Keeps the packets from one host to another for [`take_packet`], instead of forwarding them.

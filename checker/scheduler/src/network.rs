@@ -14,7 +14,7 @@ pub struct Network {
     pub diverted: BTreeSet<(Address, Address)>,
     /// The packets for the guest, and the eventfd that tells it so.
     pub packets: VecDeque<Vec<u8>>,
-    pub bell: Option<OwnedFd>,
+    pub wake_up_fd: Option<OwnedFd>,
     /// See [`take_datagram_count`](crate::guest::take_datagram_count).
     pub datagrams: i64,
     /// The sequence number of the last SYN, by addresses and ports.
@@ -50,7 +50,7 @@ impl Network {
             return self.deliver(packet);
         }
         if self.packets.is_empty() {
-            write(self.bell.as_ref()?, &1_u64.to_ne_bytes()).ok()?;
+            write(self.wake_up_fd.as_ref()?, &1_u64.to_ne_bytes()).ok()?;
         }
         self.packets.push_back(packet.to_vec());
         None

@@ -63,7 +63,7 @@ impl<'a> Jobs<'a> {
         let usual_count = if settings.deterministic.is_some() { cores } else { 1 };
         let progress = Progress {
             rows: seeds.iter().map(|seed| Row::planned(settings, *seed)).collect(),
-            crash_points: settings.aiming.earlier.clone(),
+            crash_points: settings.crash_selection.earlier.clone(),
             ..Progress::default()
         };
         Jobs {
@@ -154,7 +154,7 @@ impl<'a> Jobs<'a> {
             return None;
         }
         let mut settings = self.settings.with_seed(progress.rows.get(index)?.seed);
-        settings.aiming.earlier.clone_from(&progress.crash_points);
+        settings.crash_selection.earlier.clone_from(&progress.crash_points);
         progress.next += 1;
         Some((index, settings))
     }

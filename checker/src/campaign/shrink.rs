@@ -198,9 +198,8 @@ impl Search<'_> {
         settings.nemesis.sort();
         settings.nemesis.dedup();
         // A fault must strike where it did, whichever others are left.
-        if let Some(smallest) = self.smallest.as_ref().filter(|it| !it.run.disks.strikes.is_empty())
-        {
-            settings.aiming.repeated = Some(smallest.run.disks.strikes.clone());
+        if let Some(smallest) = self.smallest.as_ref().filter(|it| !it.run.disks.hits.is_empty()) {
+            settings.crash_selection.repeated = Some(smallest.run.disks.hits.clone());
         }
         // Kills strike at calls only on simulated disks.
         settings.disk = settings.disk.or(self.settings.has_disks().then(Default::default));

@@ -74,8 +74,8 @@ impl Settings {
         if settings.deterministic.is_some() {
             return Ok(settings);
         }
-        let strikes = Disks::read(dir).strikes;
-        settings.aiming.repeated = (!strikes.is_empty()).then_some(strikes);
+        let hits = Disks::read(dir).hits;
+        settings.crash_selection.repeated = (!hits.is_empty()).then_some(hits);
         Ok(Settings {
             starts: settings.read_starts(dir).map_err(Error::Replay)?.into(),
             ..settings

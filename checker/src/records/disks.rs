@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::RESULTS;
 use super::error::read;
-use crate::nodes::{CrashPoints, Strike};
+use crate::nodes::{CrashHit, CrashPoints};
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
@@ -15,9 +15,9 @@ pub struct Disks {
     /// The classes of calls that the run has seen, with their hits.
     #[serde(skip_serializing_if = "CrashPoints::is_empty")]
     pub crash_points: CrashPoints,
-    /// Where each fault of the schedule has struck.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub strikes: Vec<Strike>,
+    /// The crash point that each fault of the schedule has hit.
+    #[serde(rename = "strikes", skip_serializing_if = "Vec::is_empty")]
+    pub hits: Vec<CrashHit>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub power_losses: Vec<PowerLoss>,
 }

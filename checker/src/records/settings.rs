@@ -13,7 +13,7 @@ use super::Determinism;
 use super::error::{Error, read};
 use crate::described::Source;
 use crate::faults::{FaultRequest, Kind, Schedule};
-use crate::nodes::Aiming;
+use crate::nodes::CrashSelection;
 use crate::plan::BudgetOption;
 use crate::transactions::Level;
 use crate::workloads::{Phases, Workload};
@@ -87,9 +87,9 @@ pub struct Settings {
     /// The values of `--budget`.
     #[serde(skip)]
     pub budget_options: Vec<BudgetOption>,
-    /// What decides the crash points at which faults strike.
-    #[serde(default, skip_serializing_if = "is_default")]
-    pub aiming: Aiming,
+    /// What decides the crash points that faults hit.
+    #[serde(rename = "aiming", default, skip_serializing_if = "is_default")]
+    pub crash_selection: CrashSelection,
     /// The sizes of the values of all clients, if they are padded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value_bytes: Option<RangeInclusive<usize>>,

@@ -15,7 +15,7 @@ const LATE_REPLY_NS: u64 = 50_000_000;
 
 pub(super) fn record(context: &RunContext<'_>, dir: &RunDir) -> Disks {
     let RunContext { settings, nodes, recorder, .. } = context;
-    let (crash_points, strikes) = nodes.crash_points();
+    let (crash_points, hits) = nodes.crash_points();
     let losses = nodes.take_power_losses();
     let describe = |loss: &nodes::PowerLoss| PowerLoss {
         time_ns: (loss.time - recorder.started()).as_nanos() as u64,
@@ -40,7 +40,7 @@ pub(super) fn record(context: &RunContext<'_>, dir: &RunDir) -> Disks {
             }
         }
     }
-    Disks { crash_points, strikes, power_losses }
+    Disks { crash_points, hits, power_losses }
 }
 
 /// When the first failure of the run showed, and when the data that it lacks was last seen.

@@ -54,7 +54,7 @@ pub(super) fn run(
         let monitor = thread::Builder::new().spawn_scoped(scope, || {
             let _end_of_load = EndOnDrop(is_over);
             monitor::watch(context, interrupts, is_over, alarms);
-            context.nodes.stop_aiming();
+            context.nodes.stop_waiting_for_calls();
         });
         let monitor = monitor.map_err(Error::io("a thread"))?;
 

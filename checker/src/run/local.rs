@@ -129,7 +129,7 @@ fn install(
     } else {
         Duration::from_millis(settings.nemesis_interval_ms).min(CALL_TIMEOUT_MAX)
     };
-    nodes.aim(settings.aiming.clone(), call_timeout, settings.seed);
+    nodes.select_crash_points(settings.crash_selection.clone(), call_timeout, settings.seed);
     Ok(Cluster { nodes, proxy })
 }
 

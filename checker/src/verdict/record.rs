@@ -118,7 +118,7 @@ pub(crate) enum Fact {
     /// The check of the history so far found a violation.
     ViolationSeen,
     NodesFrozen,
-    /// The next fault waited in vain for a success of this function, so the faults stopped.
+    /// No operation of this function succeeded before the next fault was due, so the faults stopped.
     FunctionStalled {
         function: String,
     },

@@ -31,7 +31,7 @@ pub struct Row {
     /// How the faults may wrong a sound system if the checker cannot answer its system calls.
     pub limit_without_seccomp: Option<&'static str>,
     /// Whether its faults are aimed at single calls to a simulated disk.
-    pub strikes_calls: bool,
+    pub hits_calls: bool,
     /// Whether `all` has it only for a system that claims to survive it.
     pub is_opt_in: bool,
     pub(super) aims: Aims,
@@ -117,7 +117,7 @@ impl Row {
             nodes_min: 1,
             idle: Idle::Repeated,
             limit_without_seccomp: None,
-            strikes_calls: false,
+            hits_calls: false,
             is_opt_in: false,
             aims: Aims::revealing(&[Leader, One]),
             required_target: None,

@@ -68,7 +68,7 @@ impl Script {
     pub fn sweep(&self, requests: &[FaultRequest], count: usize, mut at_ms: u64) -> Schedule {
         const LASTS_MS: u64 = 100;
         const PAUSE_MS: u64 = 300;
-        let requests = Vec::from_iter(requests.iter().filter(|request| request.kind.strikes_calls));
+        let requests = Vec::from_iter(requests.iter().filter(|request| request.kind.hits_calls));
         let steps = (0..count).zip(requests.iter().cycle()).map(|(number, request)| {
             let step = self.step(**request, number / requests.len(), at_ms);
             at_ms += LASTS_MS + PAUSE_MS;

@@ -19,18 +19,18 @@ impl<S: System + ?Sized> Controls for Nodes<S> {
     }
 
     fn stop_at_call(&self, nodes: &[NodeId], request: CrashRequest) {
-        self.strike(nodes, request, Effect::Stop);
+        self.hit_call(nodes, request, Effect::Stop);
     }
 
     fn stop_in_recovery(&self, nodes: &[NodeId], request: CrashRequest) -> io::Result<bool> {
-        self.strike_recovery(nodes, request)
+        self.hit_recovery(nodes, request)
     }
 
     fn fail_call(&self, nodes: &[NodeId], request: CrashRequest) -> u64 {
         for &id in nodes {
             self.transition(id, |state| state.expect_failed_call(true));
         }
-        let failed = self.strike(nodes, request, Effect::Fail);
+        let failed = self.hit_call(nodes, request, Effect::Fail);
         for &(id, _) in &failed {
             self.transition(id, |state| {
                 self.fail_disk(id, state, ERROR, Until::LaterProcessServes)

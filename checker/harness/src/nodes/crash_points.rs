@@ -85,7 +85,7 @@ impl CrashPoints {
         self.0.values().any(|other| other.calls() > 10 * calls)
     }
 
-    /// Returns the trap for the next fault of a kind, and the known classes that it wants: of those with the
+    /// Returns the failpoint for the next fault of a kind, and the known classes that it wants: of those with the
     /// fewest tries, the rare ones if there are any.
     pub(super) fn choose(
         &self,

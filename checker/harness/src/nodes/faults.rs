@@ -33,12 +33,12 @@ impl<S: System + ?Sized> faults::Cluster for &Nodes<S> {
 
     fn arm_power_loss(&mut self, ids: &[NodeId]) {
         disk::stop_before_sync(self.disks(ids).into_iter(), CALL_TIMEOUT_MIN);
-        lock(&self.strikes).is_aimed = true;
+        lock(&self.crashes).is_aimed = true;
     }
 
     /// Unless a moment was chosen, kills the nodes between a write and its sync.
     fn lose_power(&mut self, ids: &[NodeId]) -> io::Result<usize> {
-        if !lock(&self.strikes).is_aimed {
+        if !lock(&self.crashes).is_aimed {
             self.arm_power_loss(ids);
         }
         self.lose_power_now(ids)
@@ -189,7 +189,7 @@ impl<S: System + ?Sized> Nodes<S> {
     /// Kills nodes, and cuts the power of their disks. Returns the number of those that have lost writes.
     #[doc(hidden)]
     pub fn lose_power_now(&self, ids: &[NodeId]) -> io::Result<usize> {
-        let is_aimed = std::mem::take(&mut lock(&self.strikes).is_aimed);
+        let is_aimed = std::mem::take(&mut lock(&self.crashes).is_aimed);
         let taken: Vec<Child> = ids.iter().filter_map(|id| self.take(*id)).collect();
         if self.is_frozen() {
             return Ok(0);

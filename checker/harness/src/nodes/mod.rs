@@ -31,6 +31,7 @@ use crate::sandbox;
 mod change;
 mod controls;
 mod crash_points;
+mod crashes;
 mod error;
 mod event;
 mod faults;
@@ -39,7 +40,6 @@ mod hosts;
 mod logs;
 mod starts;
 mod state;
-mod strikes;
 pub mod subject;
 mod supervisor;
 mod system;
@@ -50,13 +50,13 @@ pub use change::MemberCommands;
 use change::{Change, Phase};
 use clocks::{Clock, Library};
 pub use crash_points::{CrashPoint, CrashPoints};
+pub use crashes::{CrashHit, CrashSelection, PowerLoss};
 pub use error::Error;
 pub use event::{Listener, NodeEvent};
 pub use files::{data, log};
 pub use hosts::create_hosts;
 pub use quorate_lab::clocks;
 use state::NodeState;
-pub use strikes::{Aiming, PowerLoss, Strike};
 pub use supervisor::Health;
 pub use system::{Messages, NotReady, Replica, Status, StatusReader, System, Traffic};
 
@@ -81,7 +81,7 @@ pub struct Nodes<S: System + ?Sized = dyn System> {
     change: Mutex<Option<Change>>,
     /// Whether [`Nodes::freeze`] was called. Changes only while `nodes` is locked.
     is_frozen: AtomicBool,
-    strikes: Mutex<strikes::Strikes>,
+    crashes: Mutex<crashes::Crashes>,
     /// The kinds of faults whose harmless failure was printed.
     failed_kinds: Mutex<BTreeSet<Kind>>,
     listener: Mutex<Option<Listener>>,
@@ -143,7 +143,7 @@ impl<S: System + ?Sized> Nodes<S> {
             nodes: Mutex::default(),
             change: Mutex::default(),
             is_frozen: AtomicBool::new(false),
-            strikes: Mutex::default(),
+            crashes: Mutex::default(),
             failed_kinds: Mutex::default(),
             listener: Mutex::default(),
         }

@@ -27,6 +27,7 @@ mod cache;
 pub(crate) mod calls;
 mod contents;
 mod damage;
+pub(crate) mod failpoint;
 mod files;
 mod journal;
 pub(crate) mod loss;
@@ -34,15 +35,14 @@ mod protocol;
 mod quota;
 mod ranges;
 mod server;
-pub(crate) mod trap;
 
 use calls::{Classes, Seen};
 use damage::Damage;
+use failpoint::{Caught, Effect, Failpoint, Wanted};
 use files::Files;
 use loss::{Image, Rules, Undone};
 use quota::Quota;
 pub(crate) use server::Mount;
-use trap::{Caught, Effect, Trap, Wanted};
 
 const DEVICE: &str = "/dev/fuse";
 
@@ -79,10 +79,10 @@ struct State {
     /// The active faults, each with the number of requests that it affected.
     faults: BTreeMap<DiskFault, u64>,
     classes: Classes,
-    trap: Option<Trap>,
-    /// The call that the latest trap has caught.
+    failpoint: Option<Failpoint>,
+    /// The call that the latest failpoint has caught.
     caught: Option<Caught>,
-    /// Whether a trap has stopped the disk. It then replies to no request.
+    /// Whether a failpoint has stopped the disk. It then replies to no request.
     is_stopped: bool,
     /// The latest damage, unless it was repaired.
     damage: Option<Damage>,
@@ -105,7 +105,7 @@ impl Disk {
             mounts: 0,
             faults: BTreeMap::new(),
             classes: Classes::default(),
-            trap: None,
+            failpoint: None,
             caught: None,
             is_stopped: false,
             damage: None,
@@ -184,7 +184,7 @@ impl Disk {
     fn remount<T>(&self, change: impl FnOnce(&mut State) -> T) -> io::Result<T> {
         let mut state = self.state();
         state.mounts += 1;
-        (state.trap, state.is_stopped) = (None, false);
+        (state.failpoint, state.is_stopped) = (None, false);
         state.files.release_all();
         let changed = change(&mut state);
         drop(state);
@@ -216,11 +216,11 @@ impl Disk {
         if !state.files.has_dropped_data() {
             return Ok(());
         }
-        let trap = state.trap.take();
+        let failpoint = state.failpoint.take();
         drop(state);
         self.remount(|state| {
             state.files.evict();
-            state.trap = trap;
+            state.failpoint = failpoint;
         })
     }
 
@@ -234,7 +234,7 @@ impl Disk {
         self.state().classes.seen.clone()
     }
 
-    /// The call that the latest trap has caught.
+    /// The call that the latest failpoint has caught.
     pub fn caught(&self) -> Option<Caught> {
         self.state().caught.clone()
     }
@@ -281,7 +281,13 @@ pub fn is_supported() -> bool {
 /// the sync. This is the worst moment to lose power: programs that do not wait for a sync have
 /// already reported these writes as successful. Returns after `timeout` if no program syncs.
 pub fn stop_before_sync<'a>(disks: impl Iterator<Item = &'a Disk>, timeout: Duration) {
-    trap::catch(&Vec::from_iter(disks), (&Wanted::Sync, Effect::Stop), timeout, || (), || true);
+    failpoint::catch(
+        &Vec::from_iter(disks),
+        (&Wanted::Sync, Effect::Stop),
+        timeout,
+        || (),
+        || true,
+    );
 }
 
 /// Unmounts the disk. A copy of its files stays in the directory, unless it is too large for the run.

@@ -1,4 +1,4 @@
-//! Serves the requests of Linux to a disk, with the faults and the trap of that disk.
+//! Serves the requests of Linux to a disk, with the faults and the failpoint of that disk.
 
 use std::fs::File;
 use std::io;
@@ -14,8 +14,8 @@ use rustix::fs::{FileType, Mode, OFlags};
 use rustix::io::Errno;
 
 use super::calls::{Call, Verb};
+use super::failpoint::{Caught, Effect};
 use super::protocol::{REQUEST_BYTES_MAX, Request};
-use super::trap::{Caught, Effect};
 use super::{DiskFault, Shared, State, cache};
 use crate::lock::lock;
 
@@ -170,15 +170,16 @@ impl State {
         self.faults.get_mut(&fault).map(|count| *count += 1).is_some()
     }
 
-    /// Counts a call. Returns the effect of the trap, if that catches it.
+    /// Counts a call. Returns the effect of the failpoint, if that catches it.
     fn note(&mut self, call: &Call, has_work: bool) -> Option<Effect> {
         let class = self.classes.count(call);
-        let trap = self.trap.take_if(|trap| {
-            (trap.effect == Effect::Stop || call.may_fail) && trap.catches(&class, has_work)
+        let failpoint = self.failpoint.take_if(|failpoint| {
+            (failpoint.effect == Effect::Stop || call.may_fail)
+                && failpoint.catches(&class, has_work)
         })?;
         self.caught = Some(Caught { class, call: format!("{} {}", call.verb.name(), call.path) });
-        self.is_stopped = trap.effect == Effect::Stop;
-        Some(trap.effect)
+        self.is_stopped = failpoint.effect == Effect::Stop;
+        Some(failpoint.effect)
     }
 
     fn apply(&mut self, request: &Request<'_>) -> Reply {

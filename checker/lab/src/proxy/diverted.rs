@@ -35,7 +35,7 @@ type Connection = (Link, [u8; 4]);
 pub(super) struct Diverted {
     devices: Vec<Device>,
     /// Readable when the scheduler has packets.
-    _bell: OwnedFd,
+    _wake_up_fd: OwnedFd,
     /// The packets that are not delivered yet.
     connections: RefCell<BTreeMap<Connection, VecDeque<Segment>>>,
     count: usize,
@@ -55,18 +55,18 @@ struct Segment {
 
 impl Diverted {
     pub fn new(registry: &Registry, devices: Vec<Device>) -> io::Result<Diverted> {
-        let bell = eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK)?;
+        let wake_up_fd = eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK)?;
         registry.register(
-            &mut SourceFd(&bell.as_raw_fd()),
+            &mut SourceFd(&wake_up_fd.as_raw_fd()),
             Token(WAKER.0 + 1),
             Interest::READABLE,
         )?;
-        guest::set_bell(bell.as_fd());
+        guest::set_wake_up_fd(wake_up_fd.as_fd());
         for device in &devices {
             guest::attach(device.address, device.tun.as_fd());
         }
         let (connections, buffer) = (RefCell::default(), vec![0; PACKET_BYTES_MAX]);
-        Ok(Diverted { devices, _bell: bell, connections, count: 0, due: None, buffer })
+        Ok(Diverted { devices, _wake_up_fd: wake_up_fd, connections, count: 0, due: None, buffer })
     }
 
     fn take(&mut self, packet: &[u8], links: &mut Links, switch: &mut Switch) -> Option<()> {

@@ -20,7 +20,6 @@
 //! Each link has its own [`LinkFaults`] and its own seeded generator. So the n-th datagram of a
 //! link is treated the same in each run with the same seed and the same faults so far.
 
-pub(crate) mod carrier;
 mod devices;
 mod diverted;
 mod link;
@@ -29,6 +28,7 @@ pub(crate) mod observer;
 mod packet;
 mod sockets;
 mod switch;
+pub(crate) mod transport;
 mod vote_trigger;
 
 use std::collections::BTreeMap;
@@ -42,7 +42,6 @@ use quorate_client::wire::NodeId;
 
 use crate::budget::Meter;
 pub use crate::compat::proxy::*;
-use carrier::{Carried, Carrier};
 pub use devices::Device;
 use devices::Devices;
 use diverted::Diverted;
@@ -53,6 +52,7 @@ pub(crate) use observer::Secrets;
 use quorate_scheduler::guest;
 use sockets::Sockets;
 use switch::{Adapter, Links, WAKER};
+use transport::{Transport, TransportAdapter};
 pub use vote_trigger::Triggered;
 use vote_trigger::VoteTrigger;
 
@@ -96,18 +96,18 @@ impl Proxy {
         Proxy::run(poll, links, devices, BTreeMap::new(), secrets)
     }
 
-    /// Starts the network between nodes whose messages a carrier moves. `create`: gets the registry for its
+    /// Starts the network between nodes whose messages a transport moves. `create`: gets the registry for its
     /// sources.
-    pub fn of_carrier<C: Carrier>(
+    pub fn of_transport<C: Transport>(
         nodes: &[NodeId],
         seed: u64,
         create: impl FnOnce(Registry) -> io::Result<C>,
     ) -> io::Result<Proxy> {
         let poll = Poll::new()?;
-        let carrier = Carried(create(poll.registry().try_clone()?)?);
+        let transport = TransportAdapter(create(poll.registry().try_clone()?)?);
         let ends = Vec::from_iter(nodes.iter().copied().map(Endpoint::Node));
         let links = Links::new(&ends, seed, Edits { corrupt: |_, _| false, reset: |_| false });
-        Proxy::run(poll, links, carrier, BTreeMap::new(), Secrets::default())
+        Proxy::run(poll, links, transport, BTreeMap::new(), Secrets::default())
     }
 
     /// Counts the datagrams and the queues of the proxy against the budgets of a run.

@@ -27,7 +27,7 @@ pub(super) fn open_tun(address: Ipv4Addr) -> Result<File, Error> {
     attach(&tun).map_err(Error::Tun)?;
     add_address(address).and_then(|()| set_up(NAME)).map_err(Error::Network)?;
     if quorate_scheduler::guest::is_scheduled() {
-        super::timeless::configure(address).map_err(Error::Network)?;
+        super::tcp_timers::configure(address).map_err(Error::Network)?;
     }
     Ok(tun)
 }

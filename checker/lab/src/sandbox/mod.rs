@@ -40,7 +40,7 @@ mod init;
 mod link;
 mod seccomp;
 pub(crate) mod supervisor;
-mod timeless;
+mod tcp_timers;
 
 pub use error::Error;
 pub use init::{SUBCOMMAND, become_init};

@@ -41,7 +41,7 @@ impl World {
             Request::Attach => {
                 self.network.hosts.extend(self.copy(call, second).map(|tun| (first as u32, tun)))
             }
-            Request::SetBell => self.network.bell = self.copy(call, first),
+            Request::SetWakeUpFd => self.network.wake_up_fd = self.copy(call, first),
             Request::Divert => {
                 // What was sent before must not be affected.
                 self.network.forward(vec![true; self.network.hosts.len()]);

@@ -116,7 +116,7 @@ impl World {
             }
             SIGKILL => {
                 receivers.iter().for_each(|pid| self.kill(*pid));
-                self.await_doomed();
+                self.await_dying();
             }
             _ => {
                 let result = self.attempt(call, call.number, call.arguments);

@@ -29,8 +29,8 @@ impl World {
     }
 
     /// Waits for the end of all processes that the kernel is killing.
-    pub fn await_doomed(&mut self) {
-        let is_doomed = |world: &World, pid: Tid| {
+    pub fn await_dying(&mut self) {
+        let is_dying = |world: &World, pid: Tid| {
             let mut threads = world
                 .threads
                 .iter()
@@ -40,7 +40,7 @@ impl World {
                 None => threads.next().is_none(),
             }
         };
-        while let Some(pid) = self.processes.keys().copied().find(|pid| is_doomed(self, *pid)) {
+        while let Some(pid) = self.processes.keys().copied().find(|pid| is_dying(self, *pid)) {
             self.wait_until(|world| !world.processes.contains_key(&pid));
         }
     }
@@ -59,7 +59,7 @@ impl World {
     }
 
     /// Removes a thread that has ended, and wakes those that wait for that.
-    pub(super) fn bury(&mut self, tid: Tid, code: Option<i32>) {
+    pub(super) fn reap(&mut self, tid: Tid, code: Option<i32>) {
         let Some(thread) = self.threads.remove(&tid) else { return };
         if !matches!(thread.state, State::Free) {
             // The kernel has changed the words on which `join` and robust locks wait.

@@ -76,7 +76,7 @@ impl World {
             thread.stall(self.now.saturating_add(time));
         }
         if stop == Stop::Gone {
-            self.await_doomed();
+            self.await_dying();
         }
         stop
     }
@@ -104,7 +104,7 @@ impl World {
     fn arrive(&mut self, tid: Tid, status: Status) -> Option<Stop> {
         Some(match status {
             Status::Ended(code) => {
-                self.bury(tid, code);
+                self.reap(tid, code);
                 Stop::Gone
             }
             Status::Call => {

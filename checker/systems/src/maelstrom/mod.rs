@@ -74,7 +74,7 @@ impl Maelstrom {
         let scratch = Scratch::create("checker-pipes-");
         let scratch = scratch.map_err(|error| Error::Io("a temporary directory", error))?;
         let mut shared = None;
-        let proxy = Proxy::of_carrier(&ids, site.seed, |registry| {
+        let proxy = Proxy::of_transport(&ids, site.seed, |registry| {
             let network = Network::new(&options, site, &ids, scratch.path(), registry)?;
             Ok(shared.insert(Shared(Arc::new(Mutex::new(network)))).clone())
         });

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant, SystemTime};
 use fastrand::Rng;
 use mio::{Registry, Token};
 use quorate_client::wire::NodeId;
-use quorate_lab::internal::Carrier;
+use quorate_lab::internal::Transport;
 use quorate_terminal::printable::printable;
 use serde_json::Value as Json;
 
@@ -461,7 +461,7 @@ impl Network {
     }
 }
 
-impl Carrier for Shared {
+impl Transport for Shared {
     fn handle(&mut self, token: Token, is_closed: bool) {
         let mut network = lock(&self.0);
         match pipes::of_token(token) {

@@ -25,7 +25,7 @@ pub const SLOW: Kind = Kind(&Row {
 pub const ERROR: Kind = Kind(&Row {
     needs: Needs::Disks,
     idle: Idle::Unused("no node wrote to its disk during them"),
-    strikes_calls: true,
+    hits_calls: true,
     draw: |kind, _| in_turn([Leader, One].map(|it| Fault::new(kind).at(it)).into()),
     ..Row::new("disk-error", |_| Ok(Box::new(FailedCall::default())))
 });

@@ -10,7 +10,7 @@ use super::{few, in_turn, reached};
 /// A few nodes get SIGKILL; or voters do, where that is possible.
 pub const KILL: Kind = Kind(&Row {
     variants: &["kill", voters::VARIANT],
-    strikes_calls: true,
+    hits_calls: true,
     draw: |kind, options| {
         let kills = few(options.nodes.len()).into_iter().map(|it| Fault::new(kind).at(it));
         in_turn(kills.chain(voters::possible(kind, options)).collect())
@@ -37,7 +37,7 @@ pub const POWER_LOSS: Kind = Kind(&Row {
     aims: Aims::revealing(&[All, Leader, All]),
     // The other replicas still have the writes that one node loses.
     required_target: Some(All),
-    strikes_calls: true,
+    hits_calls: true,
     ..Row::new("power-loss", |fault| Ok(Kill::of(fault)))
 });
 

@@ -9,7 +9,7 @@ use quorate_scheduler::guest;
 
 use super::Disk;
 
-/// The calls that a trap catches.
+/// The calls that a failpoint catches.
 #[derive(Clone, Debug)]
 pub enum Wanted {
     /// Any sync that would make something durable.
@@ -25,7 +25,7 @@ pub enum Wanted {
     Class(String),
 }
 
-/// What a trap does to the call that it catches.
+/// What a failpoint does to the call that it catches.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Effect {
     /// The call does not return until the disk loses power, or is [released](Disk::release). A sync has not
@@ -35,14 +35,14 @@ pub enum Effect {
     Fail,
 }
 
-/// The trap of one disk.
-pub(super) struct Trap {
+/// The failpoint of one disk.
+pub(super) struct Failpoint {
     wanted: Wanted,
     pub effect: Effect,
-    sprung: Sender<()>,
+    notify: Sender<()>,
 }
 
-/// The call that a trap has caught.
+/// The call that a failpoint has caught.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Caught {
@@ -52,8 +52,8 @@ pub struct Caught {
     pub call: String,
 }
 
-impl Trap {
-    /// Whether the trap catches a call of this class. `has_work`: whether it is a sync of unsynced changes.
+impl Failpoint {
+    /// Whether the failpoint catches a call of this class. `has_work`: whether it is a sync of unsynced changes.
     pub fn catches(&mut self, class: &str, has_work: bool) -> bool {
         let catches = match &mut self.wanted {
             Wanted::Sync => has_work,
@@ -66,12 +66,12 @@ impl Trap {
             }
         };
         // The servers of the disks run outside a schedule, so they must wake no thread in it.
-        catches && (guest::is_scheduled() || self.sprung.send(()).is_ok())
+        catches && (guest::is_scheduled() || self.notify.send(()).is_ok())
     }
 }
 
-/// Sets a trap on each disk, calls `meanwhile`, and waits until one has caught a call, at most for `timeout` and
-/// while `is_useful`. Then removes the traps. See [`Disk::caught`] for the result.
+/// Sets a failpoint on each disk, calls `meanwhile`, and waits until one has caught a call, at most for `timeout` and
+/// while `is_useful`. Then removes the failpoints. See [`Disk::caught`] for the result.
 pub fn catch(
     disks: &[&Disk],
     (wanted, effect): (&Wanted, Effect),
@@ -80,11 +80,11 @@ pub fn catch(
     is_useful: impl Fn() -> bool,
 ) {
     const LOOK: Duration = Duration::from_millis(50);
-    let (sprung, springs) = mpsc::channel();
+    let (notify, notified) = mpsc::channel();
     for disk in disks {
         let mut state = disk.state();
-        let trap = Trap { wanted: wanted.clone(), effect, sprung: sprung.clone() };
-        (state.trap, state.caught) = (Some(trap), None);
+        let failpoint = Failpoint { wanted: wanted.clone(), effect, notify: notify.clone() };
+        (state.failpoint, state.caught) = (Some(failpoint), None);
     }
     meanwhile();
     let (deadline, mut looked) = (Instant::now() + timeout, Instant::now());
@@ -93,7 +93,7 @@ pub fn catch(
             thread::sleep(Duration::from_millis(5));
         } else {
             // The loop sees what has happened.
-            let _ = springs.recv_timeout(LOOK);
+            let _ = notified.recv_timeout(LOOK);
         }
         if looked.elapsed() >= LOOK {
             looked = Instant::now();
@@ -102,5 +102,5 @@ pub fn catch(
             }
         }
     }
-    disks.iter().for_each(|disk| disk.state().trap = None);
+    disks.iter().for_each(|disk| disk.state().failpoint = None);
 }

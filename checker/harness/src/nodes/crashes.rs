@@ -26,17 +26,17 @@ const LISTED_MAX: usize = 4;
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
-pub struct Aiming {
+pub struct CrashSelection {
     /// The counts of the earlier seeds of a campaign.
     pub earlier: CrashPoints,
     /// For a replay: where the faults of its run have struck.
-    pub repeated: Option<Vec<Strike>>,
+    pub repeated: Option<Vec<CrashHit>>,
 }
 
 /// A fault of the schedule, and the class of the call at which it struck.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
-pub struct Strike {
+pub struct CrashHit {
     /// The planned start of the fault.
     pub at_ms: u64,
     /// Whether it struck while its node recovered from that same fault.
@@ -60,11 +60,11 @@ pub struct PowerLoss {
     pub image: Image,
 }
 
-pub(super) struct Strikes {
-    aiming: Aiming,
+pub(super) struct Crashes {
+    selection: CrashSelection,
     /// The hits and misses of this run.
     tries: CrashPoints,
-    done: Vec<Strike>,
+    done: Vec<CrashHit>,
     losses: VecDeque<PowerLoss>,
     /// How long a fault may wait for its call.
     call_timeout: Duration,
@@ -75,11 +75,11 @@ pub(super) struct Strikes {
     is_over: bool,
 }
 
-impl Default for Strikes {
-    fn default() -> Strikes {
-        let (aiming, tries, done, losses, is_aimed) = Default::default();
-        Strikes {
-            aiming,
+impl Default for Crashes {
+    fn default() -> Crashes {
+        let (selection, tries, done, losses, is_aimed) = Default::default();
+        Crashes {
+            selection,
             tries,
             done,
             losses,
@@ -95,28 +95,33 @@ impl Default for Strikes {
 #[doc(hidden)]
 impl<S: System + ?Sized> Nodes<S> {
     /// Sets how faults are aimed. `call_timeout`: how long one may wait for a rare call.
-    pub fn aim(&self, aiming: Aiming, call_timeout: Duration, seed: u64) {
+    pub fn select_crash_points(
+        &self,
+        selection: CrashSelection,
+        call_timeout: Duration,
+        seed: u64,
+    ) {
         let (call_timeout, random) = (call_timeout.max(CALL_TIMEOUT_MIN), Rng::with_seed(seed));
-        *lock(&self.strikes) = Strikes { aiming, call_timeout, random, ..Strikes::default() };
+        *lock(&self.crashes) = Crashes { selection, call_timeout, random, ..Crashes::default() };
     }
 
     /// Ends all waits for calls.
-    pub fn stop_aiming(&self) {
-        lock(&self.strikes).is_over = true;
+    pub fn stop_waiting_for_calls(&self) {
+        lock(&self.crashes).is_over = true;
     }
 
     /// The counts of this run, and where its faults have struck.
-    pub fn crash_points(&self) -> (CrashPoints, Vec<Strike>) {
+    pub fn crash_points(&self) -> (CrashPoints, Vec<CrashHit>) {
         let seen = Vec::from_iter(self.disks(&self.ids()).into_iter().flat_map(Disk::seen));
-        let strikes = lock(&self.strikes);
-        let mut points = strikes.tries.clone();
+        let crashes = lock(&self.crashes);
+        let mut points = crashes.tries.clone();
         seen.iter().for_each(|(class, seen)| _ = points.see(class, *seen));
-        (points, strikes.done.clone())
+        (points, crashes.done.clone())
     }
 
     /// Removes and returns the latest power losses, the oldest first.
     pub fn take_power_losses(&self) -> Vec<PowerLoss> {
-        lock(&self.strikes).losses.drain(..).collect()
+        lock(&self.crashes).losses.drain(..).collect()
     }
 }
 
@@ -126,7 +131,7 @@ impl<S: System + ?Sized> Nodes<S> {
     }
 
     /// Waits for the call that a fault is to strike. Returns the calls that were caught.
-    pub(super) fn strike(
+    pub(super) fn hit_call(
         &self,
         ids: &[NodeId],
         request: CrashRequest,
@@ -141,7 +146,7 @@ impl<S: System + ?Sized> Nodes<S> {
             if request.is_alone { self.call_timeout(&classes) } else { CALL_TIMEOUT_MIN };
         let is_useful = || {
             !self.is_frozen()
-                && !lock(&self.strikes).is_over
+                && !lock(&self.crashes).is_over
                 && ids.iter().any(|id| self.is_alive(*id))
         };
         let call_timeout =
@@ -150,32 +155,28 @@ impl<S: System + ?Sized> Nodes<S> {
         if !matches!(wanted, Wanted::Sync) && disks.iter().all(|disk| disk.caught().is_none()) {
             classes
                 .iter()
-                .for_each(|class| lock(&self.strikes).tries.count(class, request.kind, false));
+                .for_each(|class| lock(&self.crashes).tries.count(class, request.kind, false));
             let any = Wanted::Except { classes: [].into(), skipped: 0 };
             catch(&disks, (&any, effect), CALL_TIMEOUT_MIN / 3, || (), is_useful);
         }
-        lock(&self.strikes).is_aimed = request.kind == POWER_LOSS;
-        self.count_strikes(ids, request, false)
+        lock(&self.crashes).is_aimed = request.kind == POWER_LOSS;
+        self.count_hits(ids, request, false)
     }
 
     /// How long to wait for a call of these classes. One that was seen only once may never come again.
     fn call_timeout(&self, classes: &[String]) -> Duration {
         let (mut points, _) = self.crash_points();
-        let strikes = lock(&self.strikes);
-        points.add(&strikes.aiming.earlier);
+        let crashes = lock(&self.crashes);
+        points.add(&crashes.selection.earlier);
         let recurs = |class: &String| points.0.get(class).is_some_and(|it| it.seen.running > 1);
         match classes.is_empty() || classes.iter().any(recurs) {
-            true => strikes.call_timeout,
-            false => CALL_TIMEOUT_MIN.max(strikes.call_timeout / 4),
+            true => crashes.call_timeout,
+            false => CALL_TIMEOUT_MIN.max(crashes.call_timeout / 4),
         }
     }
 
-    /// Starts nodes, every other time with a trap. Returns whether that has stopped one.
-    pub(super) fn strike_recovery(
-        &self,
-        ids: &[NodeId],
-        request: CrashRequest,
-    ) -> io::Result<bool> {
+    /// Starts nodes, every other time with a failpoint. Returns whether that has stopped one.
+    pub(super) fn hit_recovery(&self, ids: &[NodeId], request: CrashRequest) -> io::Result<bool> {
         let disks = self.disks(ids);
         // The checker itself writes the new disk of a member.
         if disks.is_empty() || self.changing().is_some() || self.is_frozen() {
@@ -188,50 +189,51 @@ impl<S: System + ?Sized> Nodes<S> {
             self.watch_starts();
             ids.iter().any(|id| self.is_fresh(*id) && self.is_alive(*id))
         };
-        let call_timeout = lock(&self.strikes).call_timeout;
+        let call_timeout = lock(&self.crashes).call_timeout;
         catch(&disks, (&wanted, Effect::Stop), call_timeout, start, is_useful);
         started.map_err(|error| io::Error::other(error.to_string()))?;
-        let is_hit = !self.count_strikes(ids, request, true).is_empty();
-        let mut strikes = lock(&self.strikes);
-        strikes.is_aimed = is_hit && request.kind == POWER_LOSS;
+        let is_hit = !self.count_hits(ids, request, true).is_empty();
+        let mut crashes = lock(&self.crashes);
+        crashes.is_aimed = is_hit && request.kind == POWER_LOSS;
         classes
             .iter()
             .filter(|_| !is_hit)
-            .for_each(|it| strikes.tries.count(it, request.kind, false));
+            .for_each(|it| crashes.tries.count(it, request.kind, false));
         Ok(is_hit)
     }
 
-    /// The trap of a fault, and the known classes that it wants. `None` if the fault sets no trap.
+    /// The failpoint of a fault, and the known classes that it wants. `None` if the fault sets no failpoint.
     fn wanted(&self, request: CrashRequest, in_recovery: bool) -> Option<(Wanted, Vec<String>)> {
         let (mut points, _) = self.crash_points();
-        let strikes = &mut *lock(&self.strikes);
-        if let Some(repeated) = &strikes.aiming.repeated {
-            let is_same = |it: &&Strike| (it.at_ms, it.in_recovery) == (request.at_ms, in_recovery);
+        let crashes = &mut *lock(&self.crashes);
+        if let Some(repeated) = &crashes.selection.repeated {
+            let is_same =
+                |it: &&CrashHit| (it.at_ms, it.in_recovery) == (request.at_ms, in_recovery);
             match repeated.iter().find(is_same) {
                 Some(strike) => return Some((Wanted::Class(strike.class.clone()), Vec::new())),
                 None if in_recovery => return None,
                 None => {}
             }
         }
-        if in_recovery && strikes.random.bool() {
+        if in_recovery && crashes.random.bool() {
             return None;
         }
         // Programs that do not wait for a sync have already reported its writes as successful.
-        let is_first = strikes.tries.0.values().all(|it| !it.hit.contains_key(POWER_LOSS.name));
+        let is_first = crashes.tries.0.values().all(|it| !it.hit.contains_key(POWER_LOSS.name));
         if request.kind == POWER_LOSS && is_first && !in_recovery {
             return Some((Wanted::Sync, Vec::new()));
         }
-        points.add(&strikes.aiming.earlier);
-        let (mut wanted, classes) = points.choose(request.kind, in_recovery, &mut strikes.random);
+        points.add(&crashes.selection.earlier);
+        let (mut wanted, classes) = points.choose(request.kind, in_recovery, &mut crashes.random);
         if let (Wanted::Except { classes: passing, .. }, true) = (&mut wanted, in_recovery) {
             // A node may soon repeat the rare work that the fault has interrupted.
-            let (_, running) = points.choose(request.kind, false, &mut strikes.random);
+            let (_, running) = points.choose(request.kind, false, &mut crashes.random);
             passing.retain(|class| !running.contains(class) || !points.is_rare(class));
         }
         Some((wanted, classes))
     }
 
-    fn count_strikes(
+    fn count_hits(
         &self,
         ids: &[NodeId],
         request: CrashRequest,
@@ -240,9 +242,9 @@ impl<S: System + ?Sized> Nodes<S> {
         let caught =
             Vec::from_iter(ids.iter().filter_map(|id| Some((*id, self.disk(*id)?.caught()?))));
         for (id, Caught { class, call, .. }) in &caught {
-            let mut strikes = lock(&self.strikes);
-            strikes.tries.count(class, request.kind, true);
-            strikes.done.push(Strike { at_ms: request.at_ms, in_recovery, class: class.clone() });
+            let mut crashes = lock(&self.crashes);
+            crashes.tries.count(class, request.kind, true);
+            crashes.done.push(CrashHit { at_ms: request.at_ms, in_recovery, class: class.clone() });
             let when = if in_recovery { " in its recovery" } else { "" };
             if request.kind != POWER_LOSS {
                 self.note(format!("{} of n{}{when} at: {call}", request.kind, id.0));
@@ -264,7 +266,7 @@ impl<S: System + ?Sized> Nodes<S> {
         let at = call.as_ref().map_or(String::new(), |call| format!(" at: {call}"));
         let changes = if is_lossy { changes.join("; ") } else { String::from("nothing is undone") };
         self.note(format!("power-loss of n{}{at}; {changes}", node.0));
-        let losses = &mut lock(&self.strikes).losses;
+        let losses = &mut lock(&self.crashes).losses;
         losses.push_back(PowerLoss { time, node, call, undone, image });
         losses.drain(..losses.len().saturating_sub(LOSSES_MAX));
         Ok(is_lossy)

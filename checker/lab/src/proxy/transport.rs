@@ -11,7 +11,7 @@ use super::link::Link;
 use super::switch::{Adapter, Links, Route, Switch, WAKER};
 
 /// Receives and delivers the messages of nodes. Only the thread of the proxy calls it.
-pub trait Carrier: Send + 'static {
+pub trait Transport: Send + 'static {
     /// Reads or writes the source that it has registered with `token`, which is never 0. `is_closed`: whether its
     /// other end is closed.
     fn handle(&mut self, token: Token, is_closed: bool);
@@ -26,9 +26,9 @@ pub trait Carrier: Send + 'static {
     fn rest(&self) -> Option<Duration>;
 }
 
-pub(super) struct Carried<C>(pub C);
+pub(super) struct TransportAdapter<C>(pub C);
 
-impl<C: Carrier> Adapter for Carried<C> {
+impl<C: Transport> Adapter for TransportAdapter<C> {
     fn set_ready(&mut self, event: &Event) {
         if event.token() != WAKER {
             self.0.handle(event.token(), event.is_read_closed());
@@ -47,7 +47,7 @@ impl<C: Carrier> Adapter for Carried<C> {
         }
     }
 
-    /// The carrier counts its messages, of which only some pass a link.
+    /// The transport counts its messages, of which only some pass a link.
     fn is_counted(&self, _: &[u8]) -> bool {
         false
     }
