@@ -12,7 +12,7 @@ pub mod budget {
 }
 
 pub mod disk {
-    pub use crate::disk::calls::{IN_PLACE, Seen};
+    pub use crate::disk::calls::Seen;
     pub use crate::disk::failpoint::{Caught, Effect, Wanted, catch};
     pub use crate::disk::loss::{Image, Rules, Undone};
 }

@@ -18,12 +18,12 @@ pub(super) struct CampaignLine {
     /// run
     #[arg(long, value_name = "N", conflicts_with = "replay",
           value_parser = clap::value_parser!(u32).range(1..=i64::from(SEEDS_MAX)))]
-    seeds: Option<u32>,
+    pub seeds: Option<u32>,
 
     /// Run seeds from --seed on for this long, as in 30m; with --seeds, at most that many
     #[arg(long = "for", value_name = "TIME", requires = "deterministic", conflicts_with = "replay",
           value_parser = super::determinism::budget)]
-    budget: Option<std::time::Duration>,
+    pub budget: Option<std::time::Duration>,
 
     /// Run only part I of N of these seeds, as in 1/4. Without --seed, the first seed is 1, so that
     /// all parts agree

@@ -13,7 +13,7 @@ use crate::run::deterministic::DATE_S;
 pub(super) struct DeterminismLine {
     /// Run all programs one thread at a time, in virtual time, so that the same seed gives the same run
     #[arg(long)]
-    deterministic: bool,
+    pub deterministic: bool,
 
     /// Freeze the nodes of a replay at this time of its history, until Enter or SIGINT; in seconds, or as in 1500ms
     #[arg(long, value_name = "TIME", allow_negative_numbers = true, conflicts_with = "shrink", value_parser = duration)]

@@ -1,6 +1,5 @@
 //! The command line of Maelstrom, which becomes one of `checker run maelstrom`.
 
-use std::ffi::OsString;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -8,7 +7,8 @@ use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
 use quorate_terminal::quoted;
 
-use super::{Command, Given, Stop, manual, typed, unusable};
+use super::running::{Concurrency, RunLine, concurrency};
+use super::{Given, Stop, manual, typed, unusable};
 use crate::arguments::seconds;
 use crate::campaign::Campaign;
 use crate::checking::test_options::strongest;
@@ -65,9 +65,8 @@ pub struct TestLine {
     rate: f64,
 
     /// Number of clients, or clients per node, as in 2n
-    #[arg(long, value_name = "C", default_value = "1n",
-          value_parser = |text: &str| super::running::concurrency(text).map(|_| text.to_string()))]
-    concurrency: String,
+    #[arg(long, value_name = "C", default_value = "1n", value_parser = concurrency)]
+    concurrency: Concurrency,
 
     /// Kinds of faults: partition, as in Maelstrom, or any of `checker run`, such as pause, kill and loss
     #[arg(long, value_name = "KINDS", default_value = "none")]
@@ -189,20 +188,18 @@ impl TestLine {
     /// Returns the runs to perform.
     pub fn campaign(self, given: &Given) -> Result<Campaign, Stop> {
         self.warn_of_dashes();
-        let words = self.words().map_err(unusable)?;
-        let (Command::Run(line), _) = super::parse(words)? else {
-            unreachable!("the subcommand is run")
-        };
+        let line = self.run_line().map_err(unusable)?;
         let mut campaign = line.campaign(&Given::default())?;
         let settings = &mut campaign.settings;
-        let options = given.without(&["seed", "test-count", "for"]).into_iter();
-        let arguments = self.arguments.first().map(|_| String::from("--")).into_iter();
-        let words = Vec::from_iter(
-            options.chain(arguments).chain(self.arguments.iter().map(|it| typed(it))),
-        );
+
+        let mut words = given.without(&["seed", "test-count", "for"]);
+        if !self.arguments.is_empty() {
+            words.push(String::from("--"));
+            words.extend(self.arguments.iter().map(|argument| typed(argument)));
+        }
         settings.command =
             format!("checker maelstrom test --seed {} {}", settings.seed, words.join(" "));
-        settings.budget_options.clone_from(&self.budgets);
+
         settings.as_maelstrom = Some(AsMaelstrom { rate: self.rate });
         // The checker's interval is from start to start. Each kind must have its turn within the time limit.
         let most_ms =
@@ -231,10 +228,45 @@ impl TestLine {
         }
     }
 
-    /// The command line of `checker run`.
-    fn words(&self) -> Result<Vec<OsString>, String> {
+    /// The same test as options of `checker run`.
+    fn run_line(&self) -> Result<RunLine, String> {
         self.of_jepsen.check()?;
         let (first_id, count) = self.ids()?;
+        let keys = match self.workload.as_str() {
+            "lin-kv" => self.key_count.unwrap_or(3),
+            "kafka" | "txn-list-append" | "txn-rw-register" => self.key_count.unwrap_or(5),
+            _ => 1,
+        };
+
+        // One node has no links, and Maelstrom then partitions nothing.
+        let mut kinds: Vec<&str> = self.nemesis.split(',').map(str::trim).collect();
+        kinds.retain(|kind| count > 1 || *kind != "partition");
+        let mut nemesis = kinds.join(",");
+        if nemesis.is_empty() {
+            nemesis = String::from("none");
+        }
+
+        let mut line = RunLine::empty();
+        line.system = Some(String::from("maelstrom"));
+        line.set = self.settings_of_description(first_id)?;
+        line.workload = Some(self.workload.clone());
+        line.nodes = Some(count as u16);
+        line.time_limit = Some(self.time_limit);
+        line.rate = Some(self.rate.ceil().max(1.0) as u32);
+        line.keys = Some(keys);
+        line.concurrency = Some(self.concurrency);
+        line.nemesis = Some(nemesis);
+        line.seed = self.seed;
+        line.budgets.clone_from(&self.budgets);
+        line.store.clone_from(&self.store);
+        line.determinism.deterministic = self.deterministic;
+        line.campaign.seeds = self.test_count.filter(|count| *count > 1);
+        line.campaign.budget = self.budget;
+        Ok(line)
+    }
+
+    /// The values of `--set` for the description of Maelstrom's nodes.
+    fn settings_of_description(&self, first_id: usize) -> Result<Vec<String>, String> {
         let level = strongest(self.consistency_models.split(',').map(str::trim));
         let level = level.map_err(|why| format!("--consistency-models: {why}"))?;
         if level.is_weak() && self.workload == "txn-list-append" {
@@ -267,38 +299,7 @@ impl TestLine {
             ("log_net_send", is_on(self.log_net_send)),
             ("log_net_recv", is_on(self.log_net_recv)),
         ];
-        let set = set.map(|(name, value)| ("set", value.map(|value| format!("{name}={value}"))));
-        let keys = match self.workload.as_str() {
-            "lin-kv" => self.key_count.unwrap_or(3),
-            "kafka" | "txn-list-append" | "txn-rw-register" => self.key_count.unwrap_or(5),
-            _ => 1,
-        };
-        // One node has no links, and Maelstrom then partitions nothing.
-        let kinds =
-            self.nemesis.split(',').map(str::trim).filter(|it| count > 1 || *it != "partition");
-        let nemesis = Some(Vec::from_iter(kinds).join(",")).filter(|it| !it.is_empty());
-        let options = [
-            ("workload", Some(self.workload.clone())),
-            ("nodes", Some(count.to_string())),
-            ("time-limit", Some(self.time_limit.to_string())),
-            ("rate", Some(self.rate.ceil().max(1.0).to_string())),
-            ("keys", Some(keys.to_string())),
-            ("concurrency", Some(self.concurrency.clone())),
-            ("nemesis", nemesis.or(Some(String::from("none")))),
-            ("seed", self.seed.map(|seed| seed.to_string())),
-            ("seeds", self.test_count.filter(|count| *count > 1).map(|count| count.to_string())),
-            ("for", self.budget.map(|time| time.as_secs_f64().to_string())),
-        ];
-        let options = set
-            .into_iter()
-            .chain(options)
-            .filter_map(|(name, value)| Some(format!("--{name}={}", value?)));
-        let words = ["checker", "run", "maelstrom"]
-            .into_iter()
-            .chain(self.deterministic.then_some("--deterministic"));
-        let mut store = OsString::from("--store=");
-        store.push(&self.store);
-        Ok(words.map(OsString::from).chain(options.map(OsString::from)).chain([store]).collect())
+        Ok(set.into_iter().filter_map(|(name, value)| Some(format!("{name}={}", value?))).collect())
     }
 
     /// The id of the first node, and the number of nodes.
@@ -345,8 +346,10 @@ impl OfJepsen {
 
 #[cfg(test)]
 mod tests {
+    use std::ffi::OsString;
+
     use super::*;
-    use crate::command_line::{parse, tests};
+    use crate::command_line::{Command, parse, tests};
     use crate::transactions::Level;
 
     #[test]

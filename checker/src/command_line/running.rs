@@ -4,8 +4,8 @@ use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser};
+use clap::{Args, FromArgMatches};
 use quorate_lab::internal::disk::Rules;
 
 use super::campaign::CampaignLine;
@@ -35,39 +35,39 @@ pub struct RunLine {
         Source::built_in_names()
     ))]
     #[arg(value_name = "SYSTEM", conflicts_with_all = OF_QUORATE)]
-    system: Option<String>,
+    pub(super) system: Option<String>,
 
     /// A setting of the description; may be repeated
     #[arg(long, value_name = "NAME=VALUE", requires = "system")]
-    set: Vec<String>,
+    pub(super) set: Vec<String>,
 
     /// Number of nodes [default: 3, or as in the description]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=32))]
-    nodes: Option<u16>,
+    pub(super) nodes: Option<u16>,
 
     /// Seconds of load; the run lasts longer if a requested fault is missing [default: 30, or more
     /// if the system is slow to replace a leader; a violation ends the load]
     #[arg(long, value_name = "S", value_parser = clap::value_parser!(u64).range(1..=86_400))]
-    time_limit: Option<u64>,
+    pub(super) time_limit: Option<u64>,
 
     /// Number of concurrent clients, or clients per node, as in 2n. Every other client only reads,
     /// and only from one node [default: 2n, and at least 6, or as in the description]
     #[arg(long, value_name = "C", value_parser = concurrency)]
-    concurrency: Option<Concurrency>,
+    pub(super) concurrency: Option<Concurrency>,
 
     /// Operations per second over all clients; 0 means no limit [default: 200; without --keys, it
     /// varies in phases]
     #[arg(long, value_name = "R")]
-    rate: Option<u32>,
+    pub(super) rate: Option<u32>,
 
     /// The operations of the clients. Quorate has only register and counter [default: register, or
     /// the first in the description]
     #[arg(long, value_name = "WORKLOAD", value_parser = workloads())]
-    workload: Option<String>,
+    pub(super) workload: Option<String>,
 
     /// Number of keys in use at a time [default: 10; without --rate, it varies in phases]
     #[arg(long, value_name = "K", value_parser = clap::value_parser!(u64).range(1..=100_000))]
-    keys: Option<u64>,
+    pub(super) keys: Option<u64>,
 
     /// Pad every value to this many bytes, as in 64k, or to sizes as in 100..1m; 0 means no large values
     /// [default: without --rate and --keys, one more client writes values up to the limit of the system]
@@ -86,7 +86,7 @@ pub struct RunLine {
         Kind::join(kinds::ALL, ", ")
     ))]
     #[arg(long, value_name = "KINDS")]
-    nemesis: Option<String>,
+    pub(super) nemesis: Option<String>,
 
     /// Average time between the starts of two faults, in seconds [default: 5, or more if the system
     /// is slow to replace a leader]
@@ -100,7 +100,7 @@ pub struct RunLine {
 
     /// Seed of the operations and the faults [default: $CHECKER_SEED, or random; it is printed]
     #[arg(long, value_name = "SEED")]
-    seed: Option<u64>,
+    pub(super) seed: Option<u64>,
 
     /// Repeat the run in this directory, with the same operations and faults at the same times
     #[arg(long, value_name = "DIR", conflicts_with_all = TO_BE_REPEATED)]
@@ -118,11 +118,11 @@ pub struct RunLine {
     /// Change a limit at which the run ends as unknown, as in disk=8g: disk, log, line and queue in bytes,
     /// messages, or stall in seconds; may be repeated
     #[arg(long = "budget", value_name = "NAME=VALUE", value_delimiter = ',')]
-    budgets: Vec<BudgetOption>,
+    pub(super) budgets: Vec<BudgetOption>,
 
     /// The directory for results
     #[arg(long, value_name = "DIR", default_value = crate::plan::DEFAULT_STORE)]
-    store: PathBuf,
+    pub(super) store: PathBuf,
 
     /// The program of a node [default: `quorate-node` beside this program, or on PATH]
     #[arg(long, value_name = "PROGRAM")]
@@ -138,10 +138,10 @@ pub struct RunLine {
 
     // The heading of these options applies to all that follow, so they come last.
     #[command(flatten)]
-    determinism: DeterminismLine,
+    pub(super) determinism: DeterminismLine,
 
     #[command(flatten)]
-    campaign: CampaignLine,
+    pub(super) campaign: CampaignLine,
 }
 
 const NEMESIS: &str = "kill,pause,partition";
@@ -210,6 +210,13 @@ fn workload(name: Option<&str>, settings: &Settings) -> Result<&'static Workload
 }
 
 impl RunLine {
+    /// The command line without any option.
+    pub(super) fn empty() -> RunLine {
+        let command = RunLine::augment_args(clap::Command::new("run"));
+        let matches = command.get_matches_from(["run"]);
+        RunLine::from_arg_matches(&matches).expect("no option is required")
+    }
+
     /// Returns the runs to perform.
     pub fn campaign(self, given: &Given) -> Result<Campaign, clap::Error> {
         let without = |names: &[&str]| -> String {
@@ -232,13 +239,14 @@ impl RunLine {
             let seed = self.seed.or(self.campaign.default_seed());
             let seed = seed.map_or_else(default_seed, Ok)?;
             let system = self.system.as_ref().map(|name| format!(" {}", super::typed(name)));
-            let (system, options) = (system.unwrap_or_default(), without(&["seed"]));
-            settings.command = format!("checker run{system} --seed {seed}{options}");
+            let system = system.unwrap_or_default();
+            settings.command = format!("checker run{system} --seed {seed}{}", without(&["seed"]));
             let system = self.system.as_ref().map(|name| Source::read(name, &self.set));
             settings.system = system.transpose().map_err(unusable)?;
             settings = self.drawn(Settings { seed, ..settings })?;
         }
-        let (replay, shrink_tries) = (self.replay, self.shrink.then_some(self.tries));
+        let replay = self.replay;
+        let shrink_tries = self.shrink.then_some(self.tries);
         self.campaign.apply(Campaign { settings, replay, shrink_tries, ..Campaign::default() })
     }
 

@@ -172,8 +172,7 @@ impl ViolationView {
         }
         let faults = history.faults.iter().filter_map(|fault| {
             let time_ns = fault.time.filter(|time| (from..=to).contains(time))?;
-            let what = fault.what.strip_prefix("note ").unwrap_or(&fault.what);
-            let what = what.to_string();
+            let what = fault.text().to_string();
             Some(TimelineEvent { time_ns, source: String::from("nemesis"), what, class: "fault" })
         });
         timeline.extend(faults);

@@ -361,7 +361,7 @@ impl Explainer<'_> {
             ),
             _ if has(Why::RealTime) => ("real-time order violated", late),
             _ if has(Why::Process) => ("order of a process violated", late),
-            0 if cycle.name() == "G0" => {
+            0 if cycle.is_write_cycle() => {
                 ("write cycle", "the transactions replaced each other's writes in opposite orders")
             }
             0 => (

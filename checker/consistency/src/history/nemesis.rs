@@ -49,6 +49,14 @@ impl NemesisEvent<'_> {
     }
 }
 
+impl Fault {
+    /// The event for a reader: without the word that marks a note in the file.
+    #[doc(hidden)]
+    pub fn text(&self) -> &str {
+        self.what.strip_prefix(NOTE).unwrap_or(&self.what)
+    }
+}
+
 impl History {
     /// Whether the nemesis has an event between these two events of clients.
     pub(crate) fn has_fault_between(&self, after: Rank, before: Rank) -> bool {

@@ -208,6 +208,11 @@ impl Cycle {
         format!("{name}{suffix}")
     }
 
+    /// Whether it is Adya's G0: all its links are between writes.
+    pub(crate) fn is_write_cycle(&self) -> bool {
+        self.links.iter().all(|link| link.why.kind() == Kind::Ww)
+    }
+
     /// The number of links whose first transaction missed a write of the second one.
     pub fn missed(&self) -> usize {
         self.links.iter().filter(|link| link.why.is_miss()).count()

@@ -1,10 +1,10 @@
-//! Chooses the calls to a disk at which faults strike: those of the class that was hit least.
+//! Chooses the calls to a disk that faults hit: those of the class that was hit least.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use fastrand::Rng;
-use quorate_lab::internal::disk::{IN_PLACE, Seen, Wanted};
+use quorate_lab::internal::disk::{Seen, Wanted};
 use serde::{Deserialize, Serialize};
 
 use crate::faults::Kind;
@@ -19,9 +19,9 @@ pub(super) const CALL_TIMEOUT_MIN: Duration = Duration::from_millis(1_500);
 pub struct CrashPoint {
     /// Its calls.
     pub seen: Seen,
-    /// The faults that have struck at one of them, by their kind.
+    /// The faults that have hit one of them, by their kind.
     pub hit: BTreeMap<String, u64>,
-    /// The faults that have waited for one in vain, by their kind.
+    /// The faults whose wait for one has timed out, by their kind.
     pub missed: BTreeMap<String, u64>,
 }
 
@@ -35,7 +35,7 @@ impl CrashPoint {
         self.seen.starting + self.seen.running
     }
 
-    /// Number of faults that have struck there.
+    /// Number of faults that have hit one of its calls.
     pub fn hits(&self) -> u64 {
         self.hit.values().sum()
     }
@@ -44,6 +44,24 @@ impl CrashPoint {
         let of = |counts: &BTreeMap<String, u64>| counts.get(kind.name).copied().unwrap_or(0);
         // Some calls never come again, and to wait for them takes long.
         of(&self.hit) + of(&self.missed).pow(2)
+    }
+
+    /// The inverse of the share of power losses that this class gets. A power loss before a sync can leave
+    /// every state that one at an earlier write can, and does the most harm where old data is overwritten.
+    fn power_loss_weight(&self) -> u64 {
+        if self.seen.can_tear {
+            1
+        } else if self.seen.is_sync {
+            2
+        } else {
+            5
+        }
+    }
+
+    /// Whether a fault of this kind can hit the class, during a start or else outside of one.
+    fn can_be_hit(&self, kind: Kind, is_start: bool) -> bool {
+        let belongs_to_start = self.seen.starting > self.seen.running;
+        belongs_to_start == is_start && (self.seen.may_fail || kind != ERROR)
     }
 }
 
@@ -58,9 +76,9 @@ impl CrashPoints {
         for (class, point) in &other.0 {
             let own = self.see(class, point.seen);
             for (sums, counts) in [(&mut own.hit, &point.hit), (&mut own.missed, &point.missed)] {
-                counts
-                    .iter()
-                    .for_each(|(kind, count)| *sums.entry(kind.clone()).or_default() += count);
+                for (kind, count) in counts {
+                    *sums.entry(kind.clone()).or_default() += count;
+                }
             }
         }
     }
@@ -70,6 +88,8 @@ impl CrashPoints {
         point.seen.starting += seen.starting;
         point.seen.running += seen.running;
         point.seen.may_fail |= seen.may_fail;
+        point.seen.is_sync |= seen.is_sync;
+        point.seen.can_tear |= seen.can_tear;
         point
     }
 
@@ -93,34 +113,28 @@ impl CrashPoints {
         is_start: bool,
         random: &mut Rng,
     ) -> (Wanted, Vec<String>) {
-        let fits = |(_, it): &(&String, &CrashPoint)| {
-            (it.seen.starting > it.seen.running) == is_start && (it.seen.may_fail || kind != ERROR)
+        let cost = |point: &CrashPoint| {
+            if kind == POWER_LOSS && !is_start {
+                (point.tries(kind) + 1) * point.power_loss_weight()
+            } else {
+                point.tries(kind)
+            }
         };
-        let points = Vec::from_iter(self.0.iter().filter(fits));
-        let cost = |(class, it): &(&String, &CrashPoint)| match kind == POWER_LOSS && !is_start {
-            true => (it.tries(kind) + 1) * weight(class),
-            false => it.tries(kind),
-        };
-        let least = points.iter().map(cost).min().unwrap_or(0);
-        let points = Vec::from_iter(points.into_iter().filter(|it| cost(it) == least));
-        let is_first = points.iter().all(|(_, it)| it.tries(kind) == 0);
-        let has_rare = !is_start && points.iter().any(|(class, _)| self.is_rare(class));
-        let points = points.into_iter().filter(|(class, _)| !has_rare || self.is_rare(class));
-        let wanted: BTreeSet<&String> = points.map(|(class, _)| class).collect();
-        let classes = self.0.keys().filter(|class| !wanted.contains(class)).cloned().collect();
-        // A class may stand for several calls in a row, such as the two syncs of a checkpoint.
-        let skipped = if is_first || is_start { 0 } else { random.u32(..3) };
-        (Wanted::Except { classes, skipped }, wanted.into_iter().cloned().collect())
-    }
-}
+        let mut candidates: BTreeMap<&String, &CrashPoint> = self.0.iter().collect();
+        candidates.retain(|_, point| point.can_be_hit(kind, is_start));
+        let cost_min = candidates.values().map(|point| cost(point)).min().unwrap_or(0);
+        candidates.retain(|_, point| cost(point) == cost_min);
 
-/// The inverse of the share of power losses that a class gets. A power loss before a sync can leave every state
-/// that one at an earlier write can, and has the most ways to do harm where old data is overwritten.
-fn weight(class: &str) -> u64 {
-    match class.starts_with("sync ") {
-        true if class.ends_with(IN_PLACE) => 1,
-        true => 2,
-        false => 5,
+        let is_first_try = candidates.values().all(|point| point.tries(kind) == 0);
+        if !is_start && candidates.keys().any(|class| self.is_rare(class)) {
+            candidates.retain(|class, _| self.is_rare(class));
+        }
+
+        let passing = self.0.keys().filter(|class| !candidates.contains_key(class));
+        let classes: BTreeSet<String> = passing.cloned().collect();
+        // A class may stand for several calls in a row, such as the two syncs of a checkpoint.
+        let skipped = if is_first_try || is_start { 0 } else { random.u32(..3) };
+        (Wanted::Except { classes, skipped }, candidates.into_keys().cloned().collect())
     }
 }
 
@@ -150,9 +164,17 @@ mod tests {
 
     #[test]
     fn power_losses_prefer_syncs_and_most_of_all_those_of_overwritten_data() {
-        let (mut points, random) = (CrashPoints::default(), &mut Rng::with_seed(1));
-        let classes = ["sync db after write db", "sync db after write db, in place", "write db"];
-        classes.iter().for_each(|class| points.see(class, Seen::default()).seen.running = 5);
+        let mut points = CrashPoints::default();
+        let random = &mut Rng::with_seed(1);
+        let classes = ["sync", "sync in place", "write"];
+        for (class, is_sync, can_tear) in
+            [(classes[0], true, false), (classes[1], true, true), (classes[2], false, false)]
+        {
+            let seen = &mut points.see(class, Seen::default()).seen;
+            seen.running = 5;
+            seen.is_sync = is_sync;
+            seen.can_tear = can_tear;
+        }
         for _ in 0..17 {
             points.count(&points.choose(POWER_LOSS, false, random).1[0], POWER_LOSS, true);
         }

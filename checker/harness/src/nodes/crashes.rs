@@ -1,4 +1,4 @@
-//! Stops nodes at their crash points, and records where each fault struck and what it undid.
+//! Stops nodes at their crash points, and records the call that each fault hit and what it undid.
 
 use std::collections::VecDeque;
 use std::io;
@@ -22,24 +22,24 @@ const LOSSES_MAX: usize = 100;
 /// The most changes of a power loss that the history lists.
 const LISTED_MAX: usize = 4;
 
-/// What decides where the faults of a run strike.
+/// What decides the crash points that the faults of a run hit.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct CrashSelection {
     /// The counts of the earlier seeds of a campaign.
     pub earlier: CrashPoints,
-    /// For a replay: where the faults of its run have struck.
+    /// For a replay: the crash points that the faults of its run have hit.
     pub repeated: Option<Vec<CrashHit>>,
 }
 
-/// A fault of the schedule, and the class of the call at which it struck.
+/// A fault of the schedule, and the class of the call that it hit.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct CrashHit {
     /// The planned start of the fault.
     pub at_ms: u64,
-    /// Whether it struck while its node recovered from that same fault.
+    /// Whether it hit the call while its node recovered from that same fault.
     pub in_recovery: bool,
     /// The class.
     pub class: String,
@@ -77,16 +77,15 @@ pub(super) struct Crashes {
 
 impl Default for Crashes {
     fn default() -> Crashes {
-        let (selection, tries, done, losses, is_aimed) = Default::default();
         Crashes {
-            selection,
-            tries,
-            done,
-            losses,
-            is_aimed,
-            is_over: false,
+            selection: CrashSelection::default(),
+            tries: CrashPoints::default(),
+            done: Vec::new(),
+            losses: VecDeque::new(),
             call_timeout: CALL_TIMEOUT_MIN,
             random: Rng::with_seed(0),
+            is_aimed: false,
+            is_over: false,
         }
     }
 }
@@ -94,15 +93,19 @@ impl Default for Crashes {
 /// The checker's own part of the interface.
 #[doc(hidden)]
 impl<S: System + ?Sized> Nodes<S> {
-    /// Sets how faults are aimed. `call_timeout`: how long one may wait for a rare call.
+    /// Sets how crash points are selected. `call_timeout`: how long a fault may wait for a rare call.
     pub fn select_crash_points(
         &self,
         selection: CrashSelection,
         call_timeout: Duration,
         seed: u64,
     ) {
-        let (call_timeout, random) = (call_timeout.max(CALL_TIMEOUT_MIN), Rng::with_seed(seed));
-        *lock(&self.crashes) = Crashes { selection, call_timeout, random, ..Crashes::default() };
+        *lock(&self.crashes) = Crashes {
+            selection,
+            call_timeout: call_timeout.max(CALL_TIMEOUT_MIN),
+            random: Rng::with_seed(seed),
+            ..Crashes::default()
+        };
     }
 
     /// Ends all waits for calls.
@@ -110,12 +113,14 @@ impl<S: System + ?Sized> Nodes<S> {
         lock(&self.crashes).is_over = true;
     }
 
-    /// The counts of this run, and where its faults have struck.
+    /// The counts of this run, and the crash points that its faults have hit.
     pub fn crash_points(&self) -> (CrashPoints, Vec<CrashHit>) {
-        let seen = Vec::from_iter(self.disks(&self.ids()).into_iter().flat_map(Disk::seen));
+        let seen: Vec<_> = self.disks(&self.ids()).into_iter().flat_map(Disk::seen).collect();
         let crashes = lock(&self.crashes);
         let mut points = crashes.tries.clone();
-        seen.iter().for_each(|(class, seen)| _ = points.see(class, *seen));
+        for (class, seen) in seen {
+            points.see(&class, seen);
+        }
         (points, crashes.done.clone())
     }
 
@@ -130,49 +135,39 @@ impl<S: System + ?Sized> Nodes<S> {
         ids.iter().filter_map(|id| self.disk(*id)).collect()
     }
 
-    /// Waits for the call that a fault is to strike. Returns the calls that were caught.
+    /// Waits for the call that a fault is to hit. Returns the calls that were caught.
     pub(super) fn hit_call(
         &self,
         ids: &[NodeId],
         request: CrashRequest,
         effect: Effect,
     ) -> Vec<(NodeId, Caught)> {
+        let Some((wanted, classes)) = self.wanted(request, false) else { return Vec::new() };
         let disks = self.disks(ids);
-        let Some((wanted, classes)) = self.wanted(request, false).filter(|_| !disks.is_empty())
-        else {
+        if disks.is_empty() {
             return Vec::new();
+        }
+
+        let wants_any_sync = matches!(wanted, Wanted::Sync);
+        let call_timeout = if request.is_alone && !wants_any_sync {
+            self.call_timeout(&classes)
+        } else {
+            CALL_TIMEOUT_MIN
         };
-        let call_timeout =
-            if request.is_alone { self.call_timeout(&classes) } else { CALL_TIMEOUT_MIN };
         let is_useful = || {
             !self.is_frozen()
                 && !lock(&self.crashes).is_over
                 && ids.iter().any(|id| self.is_alive(*id))
         };
-        let call_timeout =
-            if matches!(wanted, Wanted::Sync) { CALL_TIMEOUT_MIN } else { call_timeout };
         catch(&disks, (&wanted, effect), call_timeout, || (), is_useful);
-        if !matches!(wanted, Wanted::Sync) && disks.iter().all(|disk| disk.caught().is_none()) {
-            classes
-                .iter()
-                .for_each(|class| lock(&self.crashes).tries.count(class, request.kind, false));
-            let any = Wanted::Except { classes: [].into(), skipped: 0 };
-            catch(&disks, (&any, effect), CALL_TIMEOUT_MIN / 3, || (), is_useful);
+
+        if !wants_any_sync && disks.iter().all(|disk| disk.caught().is_none()) {
+            self.count_misses(&classes, request);
+            let any_call = Wanted::Except { classes: [].into(), skipped: 0 };
+            catch(&disks, (&any_call, effect), CALL_TIMEOUT_MIN / 3, || (), is_useful);
         }
         lock(&self.crashes).is_aimed = request.kind == POWER_LOSS;
         self.count_hits(ids, request, false)
-    }
-
-    /// How long to wait for a call of these classes. One that was seen only once may never come again.
-    fn call_timeout(&self, classes: &[String]) -> Duration {
-        let (mut points, _) = self.crash_points();
-        let crashes = lock(&self.crashes);
-        points.add(&crashes.selection.earlier);
-        let recurs = |class: &String| points.0.get(class).is_some_and(|it| it.seen.running > 1);
-        match classes.is_empty() || classes.iter().any(recurs) {
-            true => crashes.call_timeout,
-            false => CALL_TIMEOUT_MIN.max(crashes.call_timeout / 4),
-        }
     }
 
     /// Starts nodes, every other time with a failpoint. Returns whether that has stopped one.
@@ -183,6 +178,7 @@ impl<S: System + ?Sized> Nodes<S> {
             return Ok(false);
         }
         let Some((wanted, classes)) = self.wanted(request, true) else { return Ok(false) };
+
         let mut started = Ok(());
         let start = || started = ids.iter().try_for_each(|id| self.start(*id));
         let is_useful = || {
@@ -192,25 +188,57 @@ impl<S: System + ?Sized> Nodes<S> {
         let call_timeout = lock(&self.crashes).call_timeout;
         catch(&disks, (&wanted, Effect::Stop), call_timeout, start, is_useful);
         started.map_err(|error| io::Error::other(error.to_string()))?;
+
         let is_hit = !self.count_hits(ids, request, true).is_empty();
-        let mut crashes = lock(&self.crashes);
-        crashes.is_aimed = is_hit && request.kind == POWER_LOSS;
-        classes
-            .iter()
-            .filter(|_| !is_hit)
-            .for_each(|it| crashes.tries.count(it, request.kind, false));
+        if !is_hit {
+            self.count_misses(&classes, request);
+        }
+        lock(&self.crashes).is_aimed = is_hit && request.kind == POWER_LOSS;
         Ok(is_hit)
     }
 
-    /// The failpoint of a fault, and the known classes that it wants. `None` if the fault sets no failpoint.
+    /// Cuts the power of a disk whose node was killed. Returns whether that has undone anything.
+    pub(super) fn cut_power(&self, node: NodeId, disk: &Disk, is_aimed: bool) -> io::Result<bool> {
+        let time = Instant::now();
+        let call = if is_aimed { disk.caught().map(|caught| caught.call) } else { None };
+        let (undone, image) = disk.cut_power()?;
+        let is_lossy = !undone.changes.is_empty();
+
+        let at = call.as_ref().map_or(String::new(), |call| format!(" at: {call}"));
+        self.note(format!("power-loss of n{}{at}; {}", node.0, describe(&undone)));
+
+        let losses = &mut lock(&self.crashes).losses;
+        losses.push_back(PowerLoss { time, node, call, undone, image });
+        if losses.len() > LOSSES_MAX {
+            losses.pop_front();
+        }
+        Ok(is_lossy)
+    }
+
+    /// How long to wait for a call of these classes. One that was seen only once may never come again.
+    fn call_timeout(&self, classes: &[String]) -> Duration {
+        let (mut points, _) = self.crash_points();
+        let crashes = lock(&self.crashes);
+        points.add(&crashes.selection.earlier);
+
+        let recurs =
+            |class: &String| points.0.get(class).is_some_and(|point| point.seen.running > 1);
+        if classes.is_empty() || classes.iter().any(recurs) {
+            crashes.call_timeout
+        } else {
+            CALL_TIMEOUT_MIN.max(crashes.call_timeout / 4)
+        }
+    }
+
+    /// The failpoint of a fault, and the known classes that it wants. `None` if the fault sets none.
     fn wanted(&self, request: CrashRequest, in_recovery: bool) -> Option<(Wanted, Vec<String>)> {
         let (mut points, _) = self.crash_points();
         let crashes = &mut *lock(&self.crashes);
         if let Some(repeated) = &crashes.selection.repeated {
             let is_same =
-                |it: &&CrashHit| (it.at_ms, it.in_recovery) == (request.at_ms, in_recovery);
+                |hit: &&CrashHit| hit.at_ms == request.at_ms && hit.in_recovery == in_recovery;
             match repeated.iter().find(is_same) {
-                Some(strike) => return Some((Wanted::Class(strike.class.clone()), Vec::new())),
+                Some(hit) => return Some((Wanted::Class(hit.class.clone()), Vec::new())),
                 None if in_recovery => return None,
                 None => {}
             }
@@ -218,14 +246,17 @@ impl<S: System + ?Sized> Nodes<S> {
         if in_recovery && crashes.random.bool() {
             return None;
         }
+
         // Programs that do not wait for a sync have already reported its writes as successful.
-        let is_first = crashes.tries.0.values().all(|it| !it.hit.contains_key(POWER_LOSS.name));
-        if request.kind == POWER_LOSS && is_first && !in_recovery {
+        let had_power_loss =
+            crashes.tries.0.values().any(|point| point.hit.contains_key(POWER_LOSS.name));
+        if request.kind == POWER_LOSS && !had_power_loss && !in_recovery {
             return Some((Wanted::Sync, Vec::new()));
         }
+
         points.add(&crashes.selection.earlier);
         let (mut wanted, classes) = points.choose(request.kind, in_recovery, &mut crashes.random);
-        if let (Wanted::Except { classes: passing, .. }, true) = (&mut wanted, in_recovery) {
+        if in_recovery && let Wanted::Except { classes: passing, .. } = &mut wanted {
             // A node may soon repeat the rare work that the fault has interrupted.
             let (_, running) = points.choose(request.kind, false, &mut crashes.random);
             passing.retain(|class| !running.contains(class) || !points.is_rare(class));
@@ -233,42 +264,46 @@ impl<S: System + ?Sized> Nodes<S> {
         Some((wanted, classes))
     }
 
+    /// Records the calls that the failpoints of these nodes have caught, and returns them.
     fn count_hits(
         &self,
         ids: &[NodeId],
         request: CrashRequest,
         in_recovery: bool,
     ) -> Vec<(NodeId, Caught)> {
-        let caught =
-            Vec::from_iter(ids.iter().filter_map(|id| Some((*id, self.disk(*id)?.caught()?))));
-        for (id, Caught { class, call, .. }) in &caught {
+        let mut hits = Vec::new();
+        for &id in ids {
+            let Some(caught) = self.disk(id).and_then(Disk::caught) else { continue };
             let mut crashes = lock(&self.crashes);
-            crashes.tries.count(class, request.kind, true);
-            crashes.done.push(CrashHit { at_ms: request.at_ms, in_recovery, class: class.clone() });
-            let when = if in_recovery { " in its recovery" } else { "" };
+            crashes.tries.count(&caught.class, request.kind, true);
+            let class = caught.class.clone();
+            crashes.done.push(CrashHit { at_ms: request.at_ms, in_recovery, class });
+
             if request.kind != POWER_LOSS {
-                self.note(format!("{} of n{}{when} at: {call}", request.kind, id.0));
+                let when = if in_recovery { " in its recovery" } else { "" };
+                self.note(format!("{} of n{}{when} at: {}", request.kind, id.0, caught.call));
             }
+            hits.push((id, caught));
         }
-        caught
+        hits
     }
 
-    /// Cuts the power of a disk whose node was killed. Returns whether that has undone anything.
-    pub(super) fn cut_power(&self, node: NodeId, disk: &Disk, is_aimed: bool) -> io::Result<bool> {
-        let (time, call) =
-            (Instant::now(), disk.caught().filter(|_| is_aimed).map(|caught| caught.call));
-        let (undone, image) = disk.cut_power()?;
-        let (is_lossy, mut changes) = (!undone.changes.is_empty(), undone.changes.clone());
-        if changes.len() > LISTED_MAX {
-            let more = changes.drain(LISTED_MAX..).count();
-            changes.push(format!("and {more} more"));
+    fn count_misses(&self, classes: &[String], request: CrashRequest) {
+        let mut crashes = lock(&self.crashes);
+        for class in classes {
+            crashes.tries.count(class, request.kind, false);
         }
-        let at = call.as_ref().map_or(String::new(), |call| format!(" at: {call}"));
-        let changes = if is_lossy { changes.join("; ") } else { String::from("nothing is undone") };
-        self.note(format!("power-loss of n{}{at}; {changes}", node.0));
-        let losses = &mut lock(&self.crashes).losses;
-        losses.push_back(PowerLoss { time, node, call, undone, image });
-        losses.drain(..losses.len().saturating_sub(LOSSES_MAX));
-        Ok(is_lossy)
+    }
+}
+
+/// The first changes that a power loss has undone, for the history.
+fn describe(undone: &Undone) -> String {
+    let changes = &undone.changes;
+    if changes.is_empty() {
+        String::from("nothing is undone")
+    } else if changes.len() <= LISTED_MAX {
+        changes.join("; ")
+    } else {
+        format!("{}; and {} more", changes[..LISTED_MAX].join("; "), changes.len() - LISTED_MAX)
     }
 }

@@ -31,9 +31,6 @@ pub(super) struct Call {
     pub can_tear: bool,
 }
 
-/// The end of the name of a class whose calls sync data that was written over older data.
-pub const IN_PLACE: &str = ", in place";
-
 /// How often the calls of a class were seen.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -44,6 +41,12 @@ pub struct Seen {
     pub running: u64,
     /// Whether a failing disk can refuse these calls.
     pub may_fail: bool,
+    /// Whether these calls are syncs.
+    #[serde(default)]
+    pub is_sync: bool,
+    /// Whether they sync data that was written over older data.
+    #[serde(default)]
+    pub can_tear: bool,
 }
 
 /// Counts the calls of one disk by their classes.
@@ -79,7 +82,8 @@ impl Call {
 impl Classes {
     /// Notes that a new process uses the disk.
     pub fn start(&mut self) {
-        (self.is_starting, self.previous) = (true, None);
+        self.is_starting = true;
+        self.previous = None;
     }
 
     /// Counts a call, and returns its class.
@@ -90,19 +94,27 @@ impl Classes {
         } else if !self.files.contains(&file) {
             file = String::from("*");
         }
-        let before = self.previous.as_ref();
-        let before =
-            before.map_or(String::from("the start"), |it| format!("{} {}", it.0.name(), it.1));
-        let in_place = if call.can_tear { IN_PLACE } else { "" };
+        let before = match &self.previous {
+            Some((verb, file)) => format!("{} {file}", verb.name()),
+            None => String::from("the start"),
+        };
+        let in_place = if call.can_tear { ", in place" } else { "" };
         let class = format!("{} {file} after {before}{in_place}", call.verb.name());
         // The sync that ends the rewriting of a file must differ from that of an ordinary write.
         let is_filling = |(verb, path): &(Verb, String)| *verb != Verb::Sync && *path == file;
         if call.verb != Verb::Write || !self.previous.as_ref().is_some_and(is_filling) {
             self.previous = Some((call.verb, file));
         }
+
         let seen = self.seen.entry(class.clone()).or_default();
-        *if self.is_starting { &mut seen.starting } else { &mut seen.running } += 1;
+        if self.is_starting {
+            seen.starting += 1;
+        } else {
+            seen.running += 1;
+        }
         seen.may_fail = call.may_fail;
+        seen.is_sync = call.verb == Verb::Sync;
+        seen.can_tear = call.can_tear;
         class
     }
 }
@@ -148,6 +160,7 @@ mod tests {
             ["sync log after write log", "sync log after resize log"]
         );
         assert_eq!(classes.seen["write log after resize log"].running, 2);
+        assert!(classes.seen[&found[1]].is_sync && !classes.seen[&found[0]].is_sync);
     }
 
     #[test]

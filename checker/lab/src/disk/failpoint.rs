@@ -9,6 +9,9 @@ use quorate_scheduler::guest;
 
 use super::Disk;
 
+/// How often a wait for a call checks whether it is still useful.
+const CHECK_INTERVAL: Duration = Duration::from_millis(50);
+
 /// The calls that a failpoint catches.
 #[derive(Clone, Debug)]
 pub enum Wanted {
@@ -79,28 +82,33 @@ pub fn catch(
     meanwhile: impl FnOnce(),
     is_useful: impl Fn() -> bool,
 ) {
-    const LOOK: Duration = Duration::from_millis(50);
     let (notify, notified) = mpsc::channel();
     for disk in disks {
         let mut state = disk.state();
-        let failpoint = Failpoint { wanted: wanted.clone(), effect, notify: notify.clone() };
-        (state.failpoint, state.caught) = (Some(failpoint), None);
+        state.failpoint =
+            Some(Failpoint { wanted: wanted.clone(), effect, notify: notify.clone() });
+        state.caught = None;
     }
     meanwhile();
-    let (deadline, mut looked) = (Instant::now() + timeout, Instant::now());
+
+    let deadline = Instant::now() + timeout;
+    let mut checked = Instant::now();
     while Instant::now() < deadline && disks.iter().all(|disk| disk.caught().is_none()) {
         if guest::is_scheduled() {
             thread::sleep(Duration::from_millis(5));
         } else {
             // The loop sees what has happened.
-            let _ = notified.recv_timeout(LOOK);
+            let _ = notified.recv_timeout(CHECK_INTERVAL);
         }
-        if looked.elapsed() >= LOOK {
-            looked = Instant::now();
+        if checked.elapsed() >= CHECK_INTERVAL {
+            checked = Instant::now();
             if !is_useful() {
                 break;
             }
         }
     }
-    disks.iter().for_each(|disk| disk.state().failpoint = None);
+
+    for disk in disks {
+        disk.state().failpoint = None;
+    }
 }

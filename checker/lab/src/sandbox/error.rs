@@ -6,9 +6,28 @@ use std::io;
 use rustix::io::Errno;
 
 /// Linux refuses a new `/proc` in a user namespace if it would reveal files that the old one hides.
-pub(super) const MASKED_PROC: &str = "a node cannot mount its /proc, because parts of /proc are \
-    masked here; in Docker, use --security-opt systempaths=unconfined; in Podman, --security-opt \
-    unmask=ALL";
+#[derive(Debug)]
+pub(super) struct MaskedProc;
+
+impl MaskedProc {
+    /// The exit code with which process 1 of a host reports this.
+    pub const EXIT_CODE: u8 = 253;
+
+    pub fn is_cause_of(error: &io::Error) -> bool {
+        error.get_ref().is_some_and(|cause| cause.is::<MaskedProc>())
+    }
+}
+
+impl fmt::Display for MaskedProc {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(
+            "a node cannot mount its /proc, because parts of /proc are masked here; in Docker, use \
+             --security-opt systempaths=unconfined; in Podman, --security-opt unmask=ALL",
+        )
+    }
+}
+
+impl std::error::Error for MaskedProc {}
 
 /// The reason why this machine offers no sandbox.
 #[derive(Debug)]
@@ -28,9 +47,7 @@ pub enum Error {
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Error::Namespaces(error) if error.to_string() == MASKED_PROC => {
-                f.write_str(MASKED_PROC)
-            }
+            Error::Namespaces(error) if MaskedProc::is_cause_of(error) => MaskedProc.fmt(f),
             Error::Namespaces(error) => {
                 let remedy = match Errno::from_io_error(error) {
                     Some(Errno::NOSPC) => {

@@ -2,7 +2,7 @@
 //! with the first of them.
 
 use std::collections::BTreeSet;
-use std::io::{self, BufRead, BufReader, PipeReader, Read};
+use std::io::{self, BufRead, BufReader, PipeReader, Read, Write};
 use std::process::{Command, Stdio};
 use std::sync::mpsc::{self, Sender};
 use std::thread;
@@ -15,7 +15,7 @@ use rustix::process::{WaitOptions, wait};
 use rustix::system::sethostname;
 use rustix::thread::UnshareFlags;
 
-use super::error::MASKED_PROC;
+use super::error::MaskedProc;
 use super::{enter_user_namespace, unshare};
 
 /// The hidden subcommand of the checker that calls [`become_init`].
@@ -42,7 +42,13 @@ const LAST_OUTPUT: Duration = Duration::from_millis(100);
 /// the text of each command in turn. Returns the exit code of the command that ended, or 128 plus
 /// the number of the signal that killed it. Fails if a command cannot be started.
 pub fn become_init(name: &str, commands: &[String]) -> io::Result<u8> {
-    isolate(name)?;
+    match isolate(name) {
+        Err(error) if MaskedProc::is_cause_of(&error) => {
+            let _ = writeln!(io::stderr(), "checker: {error}");
+            return Ok(MaskedProc::EXIT_CODE);
+        }
+        isolated => isolated?,
+    }
     thread::spawn(|| {
         // The checker writes nothing. The end of the input means that it has ended.
         let _ = io::stdin().read(&mut [0]);
@@ -88,7 +94,7 @@ fn isolate(name: &str) -> io::Result<()> {
     sethostname(name.as_bytes())?;
     let flags = MountFlags::NOSUID | MountFlags::NODEV | MountFlags::NOEXEC;
     mount("proc", "/proc", "proc", flags, None).map_err(|error| match error {
-        Errno::PERM => io::Error::other(MASKED_PROC),
+        Errno::PERM => io::Error::other(MaskedProc),
         error => error.into(),
     })?;
     // Shared memory must end with the node.

@@ -248,9 +248,9 @@ impl Host {
     /// Fails if this machine forbids the `/proc` of a node. Other reasons why no command can start
     /// show at the first start.
     pub fn check_proc(&self) -> Result<(), Error> {
-        match self.run("true", Path::new("/")) {
-            Err(why) if why.contains(error::MASKED_PROC) => {
-                Err(Error::Namespaces(io::Error::other(error::MASKED_PROC)))
+        match self.run_with_code("true", Path::new("/"), Duration::MAX) {
+            Some(Err((Some(code), _))) if code == i32::from(error::MaskedProc::EXIT_CODE) => {
+                Err(Error::Namespaces(io::Error::other(error::MaskedProc)))
             }
             _ => Ok(()),
         }

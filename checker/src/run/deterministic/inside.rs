@@ -28,6 +28,9 @@ pub const GUEST: &str = "guest";
 const SEEN: &str = "seen.json";
 const LOG: &str = "checker.log";
 
+/// The file in which the guest of a probe leaves the reason why it cannot start a host.
+const OBSTACLE: &str = "obstacle.txt";
+
 #[derive(Args)]
 pub struct ScheduleLine {
     #[arg(long, default_value_t = 0)]
@@ -49,6 +52,8 @@ pub(super) struct Ended {
     /// The result of the guest; `None` if it did not get that far.
     pub seen: Option<Seen>,
     pub log: String,
+    /// Of a probe: why the guest could not start a host.
+    pub obstacle: Option<String>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -72,11 +77,11 @@ pub fn probe() -> Result<(), String> {
     let output = start().map_err(|error| format!("cannot run `checker {SCHEDULE}`: {error}"))?;
     let ended: Result<Ended, String> =
         serde_json::from_slice(&output.stdout).map_err(|error| error.to_string())?;
-    let Ended { summary, log, .. } = ended?;
+    let Ended { summary, log, obstacle, .. } = ended?;
     if summary.exit_code == Some(0) {
         Ok(())
     } else {
-        Err(log.trim().trim_start_matches("checker: ").to_string())
+        Err(obstacle.unwrap_or_else(|| log.trim().to_string()))
     }
 }
 
@@ -100,7 +105,8 @@ fn enter(turn: usize) -> io::Result<()> {
 }
 
 fn run(line: &ScheduleLine) -> io::Result<Ended> {
-    let (mut options, inside) = (Options::default(), Path::new(DIR));
+    let inside = Path::new(DIR);
+    let mut options = Options::default();
     let mut command = Command::new(std::env::current_exe()?);
     options.expected = line.repeats.as_ref().and_then(|dir| fs::read(dir.join(CHECKPOINTS)).ok());
     options.trace = line.trace.as_ref().map(File::create).transpose()?;
@@ -110,7 +116,8 @@ fn run(line: &ScheduleLine) -> io::Result<Ended> {
         .map_err(|error| io::Error::other(crate::sandbox::Error::Namespaces(error).to_string()))?;
     if let Some(settings) = settings {
         let own = settings.deterministic.clone().unwrap_or_default();
-        (options.seed, options.date_s) = (settings.seed ^ own.order.rotate_right(16), own.date_s);
+        options.seed = settings.seed ^ own.order.rotate_right(16);
+        options.date_s = own.date_s;
         options.stall_max = settings.budgets.map(|budgets| Duration::from_secs(budgets.stall_s));
         budgets::create_limited_dirs(&settings, &RunDir::at(inside))?;
         // A replay has other values here.
@@ -138,6 +145,7 @@ fn run(line: &ScheduleLine) -> io::Result<Ended> {
         summary,
         seen,
         log: String::from_utf8_lossy(&fs::read(inside.join(LOG))?).into_owned(),
+        obstacle: fs::read_to_string(inside.join(OBSTACLE)).ok(),
     })
 }
 
@@ -150,7 +158,10 @@ pub fn guest() -> Result<(), String> {
     }
     let dir = RunDir::at(Path::new(DIR));
     if !dir.nodes().exists() {
-        return crate::doctor::start_host();
+        return crate::doctor::start_host().inspect_err(|obstacle| {
+            // Without this file, the probe shows the log.
+            let _ = fs::write(dir.path().join(OBSTACLE), obstacle);
+        });
     }
     let mut settings = Settings::read(dir.path()).map_err(|error| error.to_string())?;
     let interrupts =

@@ -60,7 +60,7 @@ pub(super) fn perform(
     dir.write_settings(settings).map_err(Error::io("the store"))?;
 
     let started = Instant::now();
-    let (scheduler, Ended { summary, seen, log }) =
+    let (scheduler, Ended { summary, seen, log, .. }) =
         run(&own, dir, interrupts).map_err(|error| {
             // Nothing has run.
             let _ = dir.clone().remove();
