@@ -68,7 +68,7 @@ pub enum Switch {
     Redelivers,
     /// Bug: backups serve reads from their copies
     ReadsAtBackups,
-    /// Bug: a restarted backup refuses all keys of its copy for ever
+    /// Bug: a restarted backup refuses all keys of its copy
     StuckAfterRestart,
     /// Bug: a backup that has lost contact with the primary is silent until its next start
     StuckAfterTimeout,

@@ -107,12 +107,16 @@ impl Search<'_> {
 
     /// Halves the clients, and then removes one at a time, while a violation shows.
     fn remove_clients(&mut self) -> Result<(), Error> {
-        for fewer in [|count: usize| count.div_ceil(2), |count: usize| count - 1] {
-            while let Some(Reproduction { steps, time_limit, clients: clients @ 2.., .. }) =
-                &self.smallest
+        let halve = |count: usize| count.div_ceil(2);
+        let remove_one = |count: usize| count - 1;
+        for reduce in [halve, remove_one] {
+            while let Some(smallest) = &self.smallest
+                && smallest.clients > 1
             {
-                self.clients = fewer(*clients);
-                if !self.shows(&steps.clone(), *time_limit)? {
+                let steps = smallest.steps.clone();
+                let time_limit = smallest.time_limit;
+                self.clients = reduce(smallest.clients);
+                if !self.shows(&steps, time_limit)? {
                     break;
                 }
             }
@@ -163,23 +167,29 @@ impl Search<'_> {
         }
         self.count += 1;
         let mut settings = self.with(steps, time_limit);
-        if let Some(own) = &mut settings.deterministic {
-            (own.order, own.repeats) = (own.order + u64::from(number - 1), None);
-            (settings.stop_at_first, settings.ends_at_violation, settings.is_replay) =
-                (false, true, true);
+        if let Some(mode) = &mut settings.deterministic {
+            mode.order += u64::from(number - 1);
+            mode.repeats = None;
+            settings.stop_at_first = false;
+            settings.ends_at_violation = true;
+            settings.is_replay = true;
         }
         // Only the run itself is certain to show its violation.
-        let is_own = self.count == 1 && self.settings.deterministic.is_some();
-        let mut run =
-            execute(if is_own { self.settings.clone() } else { settings }, self.interrupts, false)?;
-        let clients = (self.clients < self.settings.concurrency)
-            .then(|| counted(self.clients as u64, "client") + ", ");
+        if self.count == 1 && settings.deterministic.is_some() {
+            settings = self.settings.clone();
+        }
+        let mut run = execute(settings, self.interrupts, false)?;
         run.frozen = None;
+
+        let mut clients = String::new();
+        if self.clients < self.settings.concurrency {
+            clients = counted(self.clients as u64, "client") + ", ";
+        }
         stdio::print_error(format_args!(
             "{} of {}, {}{:.1} s: try {number} of {}: {}",
             steps.len(),
             counted(self.all().len() as u64, "fault"),
-            clients.unwrap_or_default(),
+            clients,
             time_limit.as_secs_f64(),
             self.tries,
             run.results.verdict.name()
@@ -197,11 +207,13 @@ impl Search<'_> {
         settings.nemesis = steps.iter().map(|step| step.fault.kind()).collect();
         settings.nemesis.sort();
         settings.nemesis.dedup();
-        // A fault must strike where it did, whichever others are left.
-        if let Some(smallest) = self.smallest.as_ref().filter(|it| !it.run.disks.hits.is_empty()) {
+        // A fault must hit the same crash point, whichever others are left.
+        if let Some(smallest) = &self.smallest
+            && !smallest.run.disks.hits.is_empty()
+        {
             settings.crash_selection.repeated = Some(smallest.run.disks.hits.clone());
         }
-        // Kills strike at calls only on simulated disks.
+        // Kills hit calls only on simulated disks.
         settings.disk = settings.disk.or(self.settings.has_disks().then(Default::default));
         settings.schedule = Schedule { steps: steps.to_vec() };
         settings
@@ -213,11 +225,10 @@ impl Search<'_> {
             return Ok(());
         };
         // Faults that wait for a recovery or for their call start later than planned.
-        let started = run
-            .results
-            .faults
-            .iter()
-            .filter(|it| run.shows_at_ns.is_none_or(|at| it.started <= at));
+        let started =
+            run.results.faults.iter().filter(|fault| {
+                run.shows_at_ns.is_none_or(|shows_at_ns| fault.started <= shows_at_ns)
+            });
         let next_ms = steps.get(started.count()).map(|step| step.at_ms);
         let healed_ms = steps.iter().map(|step| step.heal_ms).max().unwrap_or(0);
         let shorter = match run.shows_at_ns {

@@ -43,11 +43,8 @@ impl Output<'_> {
     pub fn write_files(&self, results: &Results, calls: Option<&Calls>) -> io::Result<()> {
         let Output { settings, policy, dir, record, checked, .. } = self;
         let mut json = results.json(&settings.all_functions());
-        json["findings"] = self
-            .explaining_findings()
-            .into_iter()
-            .map(|finding| self.finding_json(finding))
-            .collect();
+        json["findings"] =
+            self.outcome.causes().into_iter().map(|finding| self.finding_json(finding)).collect();
         json["overlapping"] = record.load.availability.overlapping.into();
         json["mismatches"] = self.mismatches().into();
         json["client_mistakes"] = json!(record.client_mistakes);

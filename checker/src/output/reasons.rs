@@ -1,18 +1,18 @@
-//! Selects the findings that explain a verdict, and adds the waivers and the likely causes.
+//! The reasons of a verdict: its findings, the waivers, and the likely causes.
 
 use quorate_terminal::counted;
 
 use super::sentences::lacks_successes;
 use super::{Output, disks, seconds};
 use crate::records::UsedWaiver;
-use crate::verdict::record::{CheckerPart, Fact};
-use crate::verdict::rules::{self, FINAL_CHECK_MISSING};
+use crate::verdict::record::Fact;
+use crate::verdict::rules;
 use crate::verdict::{Evidence, Finding, Verdict};
 
 impl Output<'_> {
     /// The most important reason why the run is not valid.
     pub fn main_reason(&self) -> Option<String> {
-        let mut findings = self.explaining_findings().into_iter();
+        let mut findings = self.outcome.causes().into_iter();
         findings.find_map(|finding| match finding.waiver {
             Some(_) => doubt(finding),
             None => Some(self.sentence(finding)),
@@ -21,7 +21,7 @@ impl Output<'_> {
 
     /// A name that runs with the same kind of failure share.
     pub fn cause(&self) -> Option<String> {
-        let finding = *self.explaining_findings().first()?;
+        let finding = *self.outcome.causes().first()?;
         let detail = match &finding.evidence {
             Evidence::History => {
                 self.checked.and_then(|checked| checked.first_violation_kind()).unwrap_or_default()
@@ -32,53 +32,11 @@ impl Output<'_> {
         Some(format!("{} {detail}", finding.rule.name))
     }
 
-    /// The findings without those that a waiver allows, and those that only follow from another.
-    pub(super) fn explaining_findings(&self) -> Vec<&Finding> {
-        let standing: Vec<&Finding> =
-            self.outcome.findings.iter().filter(|finding| finding.verdict().is_some()).collect();
-        let is_accused = standing.iter().any(|finding| finding.rule.verdict.is_accusation());
-        let is_over_budget = standing.iter().any(|finding| finding.rule == rules::BUDGET_EXCEEDED);
-        let was_cut_short = self.record.facts().any(|fact| {
-            matches!(
-                fact,
-                Fact::StartFailed { .. }
-                    | Fact::NodesFrozen
-                    | Fact::NodeGivenUp { .. }
-                    | Fact::CheckerFailed { part: CheckerPart::Records, .. }
-            )
-        });
-        let has_final_failure = self.record.facts().any(|fact| {
-            matches!(
-                fact,
-                Fact::FinalReadFailed { .. }
-                    | Fact::FinalWriteFailed { .. }
-                    | Fact::FinalChecksInterrupted
-                    | Fact::CheckerFailed { .. }
-            )
-        });
-        let has_fact = standing.iter().any(|finding| matches!(finding.evidence, Evidence::Fact(_)));
-
-        let only_follows = |finding: &Finding| match &finding.evidence {
-            Evidence::Missing(gap)
-                if gap.rule == FINAL_CHECK_MISSING && has_final_failure && has_fact =>
-            {
-                true
-            }
-            Evidence::Missing(_) => is_accused || is_over_budget || was_cut_short,
-            Evidence::History => finding.rule == rules::FEW_SUCCESSES && standing.len() > 1,
-            Evidence::Fact(Fact::FinalReadFailed { .. } | Fact::FinalWriteFailed { .. }) => {
-                is_accused && finding.rule == rules::CLIENT_FAILED
-            }
-            _ => is_over_budget && (finding.waiver.is_some() || finding.rule == rules::INCOMPLETE),
-        };
-        standing.iter().copied().filter(|finding| !only_follows(finding)).collect()
-    }
-
     /// The reasons for the verdict that do not come from the history, the worst first.
     pub(super) fn reasons(&self) -> Vec<String> {
         let mut reasons: Vec<String> =
             self.record.client_mistakes.iter().map(ToString::to_string).collect();
-        let findings = self.explaining_findings();
+        let findings = self.outcome.causes();
         let weakened =
             findings.iter().filter(|finding| finding.rule.verdict > self.outcome.verdict);
         reasons.extend(weakened.filter_map(|finding| doubt(finding)).take(1));
@@ -127,8 +85,9 @@ impl Output<'_> {
                     seconds(used.basis.time_ns)
                 ),
                 _ => format!(
-                    "the finding {} at {} may not be the fault of the system",
+                    "the finding {}{} at {} may not be the fault of the system",
                     first.rule.name,
+                    first.node().map_or(String::new(), |node| format!(" of n{node}")),
                     seconds(first.time_ns)
                 ),
             };
@@ -152,7 +111,7 @@ impl Output<'_> {
             _ => finding.verdict() == Some(Verdict::Crashed),
         };
         let is_doubtful = self.outcome.verdict != Verdict::Invalid
-            && self.explaining_findings().into_iter().any(may_be_timeout);
+            && self.outcome.causes().into_iter().any(may_be_timeout);
         if !is_doubtful && !self.record.has_client_lost_most() {
             return None;
         }

@@ -40,15 +40,15 @@ impl Settings {
         let mut stored = Settings::read(dir).map_err(Error::Replay)?;
         let mut settings = match stored.deterministic.take() {
             // An exact replay takes the very steps of its run, and so starts from the same settings.
-            Some(its) => {
+            Some(stored_mode) => {
                 let Determinism { stop_at, trace, .. } = deterministic.unwrap_or_default();
                 let repeats = Some(dir.to_path_buf());
-                let deterministic = Some(Determinism { repeats, stop_at, trace, ..its });
-                let (stop_at_first, node_bin) =
-                    (stop_at_first || stored.stop_at_first, node_bin.or(stored.node_bin.clone()));
+                let deterministic = Some(Determinism { repeats, stop_at, trace, ..stored_mode });
+                let stop_at_first = stop_at_first || stored.stop_at_first;
+                let node_bin = node_bin.or(stored.node_bin.clone());
                 Settings { stop_at_first, store, node_bin, deterministic, ..stored }
             }
-            None if deterministic.as_ref().is_some_and(|it| it.stop_at.is_some()) => {
+            None if deterministic.as_ref().is_some_and(|mode| mode.stop_at.is_some()) => {
                 let why = "--stop-at needs a run with --deterministic; this one ran in real time";
                 return Err(Error::Replay(records::Error::malformed(
                     &dir.join(records::TEST),
@@ -94,7 +94,8 @@ impl Settings {
         let mut generators: Vec<Generator> =
             (0..concurrency).map(|client| self.generator(client)).collect();
         let mut starts = vec![Vec::new(); concurrency];
-        let (mut line, mut number) = (String::new(), 0);
+        let mut line = String::new();
+        let mut number = 0;
         loop {
             line.clear();
             number += 1;
@@ -116,8 +117,9 @@ impl Settings {
             let phases = &self.phases;
             let mut times = phases.back_from(Duration::from_nanos(invocation.time));
             let Some((time_ns, generator)) = times.find_map(|time| {
-                let (time_ns, generator) = (time.as_nanos() as u64, generators[client].clone());
-                let mut generator = generator.in_phases(phases, Instant::now(), &[time_ns]);
+                let time_ns = time.as_nanos() as u64;
+                let mut generator =
+                    generators[client].clone().in_phases(phases, Instant::now(), &[time_ns]);
                 let due = generator.draw(&seen_values);
                 invocation.matches(&due).then_some((time_ns, generator))
             }) else {
@@ -162,23 +164,19 @@ fn check(test: &Settings) -> Result<(), String> {
         }
     }
     if test.workload.is_of_maelstrom() != test.maelstrom().is_some()
-        || test.as_maelstrom.is_some_and(|it| it.rate < 0.0)
+        || test.as_maelstrom.is_some_and(|options| options.rate < 0.0)
     {
         return Err(format!(
             "the workload {} or its rate does not fit the system",
             test.workload.name
         ));
     }
-    let sizes = test.value_bytes.iter().flat_map(|it| [*it.start(), *it.end()]);
-    let sizes = Vec::from_iter(
-        sizes.chain(test.background_bytes_max.filter(|_| test.value_bytes.is_none())),
-    );
-    if !sizes.is_sorted()
-        || sizes
-            .iter()
-            .chain(&test.background_bytes_max)
-            .any(|size| *size > VALUE_BYTES_MAX as usize)
-    {
+    let is_too_large = |size: &usize| *size > VALUE_BYTES_MAX as usize;
+    let has_wrong_sizes = test
+        .value_bytes
+        .as_ref()
+        .is_some_and(|sizes| sizes.is_empty() || is_too_large(sizes.end()));
+    if has_wrong_sizes || test.background_bytes_max.as_ref().is_some_and(is_too_large) {
         return Err(format!("expected sizes of values up to {VALUE_BYTES_MAX}, the smaller first"));
     }
     let mut last_ms = 0;

@@ -16,56 +16,65 @@ impl Settings {
         if self.is_replay {
             return;
         }
-        let mut script = self.script();
         let requests: Vec<FaultRequest> = self.requests().collect();
-        let mut drawn = self.schedule.clone();
-        let mut chosen = Schedule::default();
+        let mut script = self.script();
+
         // An opening can fill a whole run, and then a search would try the same faults with every seed.
         let has_opening = self.has_opening && (self.deterministic.is_none() || self.seed % 2 == 1);
+        let mut chosen = Schedule::default();
+        let mut drawn = self.schedule.clone();
         if has_opening {
             chosen = script.opening(&requests);
-            let end_ms = chosen.end_ms();
-            script.options.time_limit_ms = self.time_limit_ms.saturating_sub(end_ms);
+            script.options.time_limit_ms = self.time_limit_ms.saturating_sub(chosen.end_ms());
             drawn = faults::draw(self.seed, &script.options);
-            for Step { at_ms, heal_ms, .. } in &mut drawn.steps {
-                (*at_ms, *heal_ms) = (*at_ms + end_ms, *heal_ms + end_ms);
+            for step in &mut drawn.steps {
+                step.at_ms += chosen.end_ms();
+                step.heal_ms += chosen.end_ms();
             }
         }
+
         if self.as_maelstrom.is_some() {
-            // A short run has only one partition, and many shapes leave a path around each cut.
-            let complete =
-                if self.nodes > 3 && self.seed % 2 == 1 { Shape::Halves } else { Shape::One };
-            let shapes = [Some(Aim::Links(complete)), None];
-            aim(&mut drawn, &shapes.map(|aim| FaultRequest { aim, ..PARTITION.into() }));
+            aim(&mut drawn, &self.partitions_for_maelstrom());
+            aim(&mut drawn, &requests);
+            let mut unmet = requests.clone();
+            unmet.retain(|request| !drawn.steps.iter().any(|step| request.is_met_by(&step.fault)));
+            chosen = script.missing(&drawn, &unmet);
+        } else {
+            aim(&mut drawn, &requests);
+            if !has_opening {
+                chosen = script.missing(&drawn, &requests);
+            }
         }
-        aim(&mut drawn, &requests);
-        if self.as_maelstrom.is_some() {
-            let is_met = |request: &&FaultRequest| {
-                drawn.steps.iter().any(|step| request.is_met_by(&step.fault))
-            };
-            chosen = script.missing(
-                &drawn,
-                &Vec::from_iter(requests.iter().filter(|it| !is_met(it)).copied()),
-            );
-        } else if !has_opening {
-            chosen = script.missing(&drawn, &requests);
-        }
+
         if let Some(first) = chosen.steps.first() {
             self.chosen_ms = first.at_ms..chosen.end_ms();
             self.time_limit_ms = self.time_limit_ms.max(chosen.end_ms() + GAP_MS);
         }
-        drawn.steps.extend(chosen.steps);
-        drawn.steps.sort_by_key(|step| step.at_ms);
-        if self.has_opening && self.has_disks() {
-            let count = if self.nodes == 1 { SWEEP_ALONE } else { SWEEP };
-            let sweep = script.sweep(&requests, count, self.time_limit_ms);
-            if let Some(first) = sweep.steps.first() {
-                (self.sweep_from_ms, self.time_limit_ms) =
-                    (Some(first.at_ms), sweep.end_ms() + GAP_MS);
-            }
-            drawn.steps.extend(sweep.steps);
-        }
         self.schedule = drawn;
+        self.schedule.steps.extend(chosen.steps);
+        self.schedule.steps.sort_by_key(|step| step.at_ms);
+
+        if self.has_opening && self.has_disks() {
+            self.add_sweep(&script, &requests);
+        }
+    }
+
+    /// Appends short faults that hit single calls to a disk.
+    fn add_sweep(&mut self, script: &Script, requests: &[FaultRequest]) {
+        let count = if self.nodes == 1 { SWEEP_ALONE } else { SWEEP };
+        let sweep = script.sweep(requests, count, self.time_limit_ms);
+        if let Some(first) = sweep.steps.first() {
+            self.sweep_from_ms = Some(first.at_ms);
+            self.time_limit_ms = sweep.end_ms() + GAP_MS;
+        }
+        self.schedule.steps.extend(sweep.steps);
+    }
+
+    /// A partition that separates nodes completely, and one of any shape. A short run has only one
+    /// partition, and many shapes leave a path around each cut.
+    fn partitions_for_maelstrom(&self) -> [FaultRequest; 2] {
+        let shape = if self.nodes > 3 && self.seed % 2 == 1 { Shape::Halves } else { Shape::One };
+        [FaultRequest { kind: PARTITION, aim: Some(Aim::Links(shape)) }, PARTITION.into()]
     }
 
     /// Whether a step waits until the system has recovered.

@@ -22,34 +22,35 @@ impl Settings {
         &mut self,
         disks: impl FnOnce() -> Result<(), String>,
     ) -> Result<Option<Library>, Error> {
-        let library = self.sets_rates().then(Library::find).flatten();
+        let library = if self.sets_rates() { Library::find() } else { None };
         // If disks were requested by name, the attempt to mount them reports what is missing.
-        let no_disks = (self.is_all && self.has_disks()).then(disks).and_then(Result::err);
+        let disk_obstacle = if self.is_all && self.has_disks() { disks().err() } else { None };
+
         let mut spared = Vec::new();
         for kind in self.nemesis.clone() {
+            let refusal = self.refusal(kind, library.is_some());
             let is_required = !self.is_all || self.named_kinds().contains(&kind);
-            let why = match self.refusal(kind, library.is_some()) {
-                Some(why) if is_required => return Err(Error::Impossible(kind, why)),
-                None if is_required => None,
-                None if kind.needs == Needs::Checksums && !self.profile().checks_packets => {
-                    Some(UNFAIR.to_string())
+            if is_required {
+                match refusal {
+                    Some(why) => return Err(Error::Impossible(kind, why)),
+                    None => continue,
                 }
-                None if kind.is_opt_in && !self.profile().claimed.contains(&kind)
-                    || self.profile().spared.contains(&kind) =>
-                {
-                    Some(format!("a sound system may not survive them; name {kind} to get them"))
-                }
-                refusal => refusal.or(no_disks.clone().filter(|_| kind.needs == Needs::Disks)),
-            };
-            if let Some(why) = why {
-                match self.as_maelstrom {
-                    // The reasons name settings that this command line lacks.
-                    Some(_) => spared.push(kind.name),
-                    None => self.remark(format!("leaving out {kind} faults: {why}")),
-                }
-                self.nemesis.retain(|other| *other != kind);
             }
+
+            let mut why = refusal.or_else(|| self.why_not_in_all(kind));
+            if why.is_none() && kind.needs == Needs::Disks {
+                why.clone_from(&disk_obstacle);
+            }
+            let Some(why) = why else { continue };
+            if self.as_maelstrom.is_some() {
+                // The reasons name settings that this command line lacks.
+                spared.push(kind.name);
+            } else {
+                self.remark(format!("leaving out {kind} faults: {why}"));
+            }
+            self.nemesis.retain(|other| *other != kind);
         }
+
         if !spared.is_empty() {
             let kinds = spared.join(", ");
             self.remark(format!("leaving out faults that a sound node may not survive: {kinds}"));
@@ -58,6 +59,19 @@ impl Settings {
             self.remark(warning.to_string());
         }
         Ok(library)
+    }
+
+    /// Returns the reason why `all` does not include a kind that is possible.
+    fn why_not_in_all(&self, kind: Kind) -> Option<String> {
+        let profile = self.profile();
+        let is_unclaimed = kind.is_opt_in && !profile.claimed.contains(&kind);
+        if kind.needs == Needs::Checksums && !profile.checks_packets {
+            Some(UNFAIR.to_string())
+        } else if is_unclaimed || profile.spared.contains(&kind) {
+            Some(format!("a sound system may not survive them; name {kind} to get them"))
+        } else {
+            None
+        }
     }
 
     /// Returns a warning if the faults may break a sound system.
@@ -81,32 +95,37 @@ impl Settings {
 
     /// Returns a sentence for each way in which the faults are weaker than their kinds suggest.
     pub(crate) fn caveats(&self) -> Vec<&'static str> {
-        let (profile, has) = (self.profile(), |kind| self.nemesis.contains(&kind));
-        let could_kill_voters = profile.shows_votes && has(KILL) && has(PARTITION);
+        let profile = self.profile();
+        let mut caveats = Vec::new();
+
         let is_embedded = self.system.as_ref().is_some_and(|system| system.is_embedded());
         let has_small_values = self.background_bytes_max.is_none() && self.value_bytes.is_none();
-        let caveats = [
-            (
-                is_embedded && profile.value_bytes_max > 0 && has_small_values,
+        if is_embedded && profile.value_bytes_max > 0 && has_small_values {
+            caveats.push(
                 "no large value is written: beside --rate or --keys, that needs --value-size",
-            ),
-            (
-                !profile.finds_leader
-                    && self.nodes > 1
-                    && !self.nemesis.is_empty()
-                    && !self.workload.is_of_maelstrom(),
-                "no fault is aimed at the leader: the description has no field `leader`",
-            ),
-            (
-                could_kill_voters && self.spares_voters() && !self.is_replay,
+            );
+        }
+
+        let could_aim = self.nodes > 1 && !self.nemesis.is_empty();
+        if could_aim && !profile.finds_leader && !self.workload.is_of_maelstrom() {
+            caveats.push("no fault is aimed at the leader: the description has no field `leader`");
+        }
+
+        let could_kill_voters = profile.shows_votes
+            && self.nemesis.contains(&KILL)
+            && self.nemesis.contains(&PARTITION);
+        if could_kill_voters && self.spares_voters() && !self.is_replay {
+            caveats.push(
                 "no follower is killed as it votes: beside disk faults, that needs --nemesis all",
-            ),
-            (
-                (self.clock(), profile.clock) == (Clock::TimeOfDay, Clock::Monotonic),
+            );
+        }
+
+        if self.clock() == Clock::TimeOfDay && profile.clock == Clock::Monotonic {
+            caveats.push(
                 "the stored clock faults set the time of day, on which this system does not depend",
-            ),
-        ];
-        caveats.into_iter().filter_map(|(applies, caveat)| applies.then_some(caveat)).collect()
+            );
+        }
+        caveats
     }
 
     /// Whether the kill of voters must not be drawn. A seed gives a list of kinds the same schedule
@@ -117,10 +136,16 @@ impl Settings {
 
     /// The clock that faults change: that of a stored schedule, or else that of the system.
     pub(crate) fn clock(&self) -> Clock {
-        let mut stored = self.schedule.steps.iter().filter(|_| self.is_replay);
-        let stored = stored.find_map(|step| step.fault.clock());
-        let chosen = self.deterministic.as_ref().filter(|it| it.sets_monotonic_clock);
-        stored.or(chosen.map(|_| Clock::Monotonic)).unwrap_or_else(|| self.profile().clock)
+        let stored = self.schedule.steps.iter().find_map(|step| step.fault.clock());
+        if self.is_replay
+            && let Some(clock) = stored
+        {
+            clock
+        } else if self.deterministic.as_ref().is_some_and(|mode| mode.sets_monotonic_clock) {
+            Clock::Monotonic
+        } else {
+            self.profile().clock
+        }
     }
 
     /// Whether a fault may need libfaketime, to set the rate of a monotonic clock.
@@ -142,24 +167,22 @@ impl Settings {
     /// Returns the reason why faults of this kind are impossible; `None` if they are possible.
     /// `has_library`: whether the library that sets clocks is installed.
     fn refusal(&self, kind: Kind, has_library: bool) -> Option<String> {
-        let of_system = || self.subject().refusal(kind, self.workload, self.nodes);
-        let why = match (kind.needs, self.clock()) {
-            _ if self.nodes < kind.nodes_min && kind.nodes_min == 2 => "needs at least two nodes",
-            _ if self.nodes < kind.nodes_min => "needs at least three nodes",
-            (Needs::Clocks, _) if self.deterministic.is_some() => {
-                return of_system();
+        if self.nodes < kind.nodes_min {
+            let least = if kind.nodes_min == 2 { "two" } else { "three" };
+            return Some(format!("needs at least {least} nodes"));
+        }
+        if kind.needs == Needs::Clocks && self.deterministic.is_none() {
+            if self.sets_rates() && !has_library {
+                let why = "possible only after you install the package faketime, which sets clocks";
+                return Some(why.to_string());
             }
-            (Needs::Clocks, _) if self.sets_rates() && !has_library => {
-                "possible only after you install the package faketime, which sets clocks"
-            }
-            (Needs::Clocks, Clock::TimeOfDay)
-                if let Err(why) = quorate_lab::internal::check_time() =>
+            if self.clock() == Clock::TimeOfDay
+                && let Err(why) = quorate_lab::internal::check_time()
             {
-                why
+                return Some(why.to_string());
             }
-            _ => return of_system(),
-        };
-        Some(why.to_string())
+        }
+        self.subject().refusal(kind, self.workload, self.nodes)
     }
 }
 

@@ -1,7 +1,5 @@
 //! The properties of a run that follow from its settings.
 
-use crate::stdio;
-use quorate_lab::internal::lock::lock;
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Mutex;
@@ -9,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
 use quorate_consistency::internal::Weak;
+use quorate_lab::internal::lock::lock;
 use quorate_systems::maelstrom;
 use quorate_systems::quorate::LocalCluster;
 
@@ -20,6 +19,7 @@ use crate::history::Keyed;
 use crate::nodes::clocks::Library;
 use crate::nodes::subject::{Profile, Subject};
 use crate::records::{RunDir, Settings};
+use crate::stdio;
 use crate::transactions::Level;
 use crate::workloads::{Generator, Phases, RateLimit, SeenValues};
 
@@ -120,7 +120,8 @@ impl Settings {
 
     /// The state that the generators of all clients share, before the first operation.
     pub(crate) fn seen_values(&self) -> SeenValues {
-        SeenValues::new(self.keys).shaped(self.maelstrom().map(|it| it.shape).unwrap_or_default())
+        SeenValues::new(self.keys)
+            .shaped(self.maelstrom().map(|options| options.shape).unwrap_or_default())
     }
 
     /// The limit on the rate of a load whose history began at `started`.
@@ -139,7 +140,8 @@ impl Settings {
 
     /// The functions of the load that the system supports.
     pub fn functions(&self) -> Vec<&'static str> {
-        let (mut names, supported) = (self.workload.of_load(), self.profile().operations);
+        let supported = self.profile().operations;
+        let mut names = self.workload.of_load();
         names.retain(|name| !self.workload.is_basic || supported.contains(name));
         names
     }
@@ -171,7 +173,8 @@ impl Settings {
         if let Some(model @ checking::Model::Weak(_)) =
             checking::Model::of_maelstrom(self.workload.name)
         {
-            (settings.model, settings.pairing.keyed) = (Some(model), Keyed::No);
+            settings.model = Some(model);
+            settings.pairing.keyed = Keyed::No;
             settings.final_phase = quorate_consistency::internal::FinalPhase::Marked;
         }
         settings
@@ -194,13 +197,17 @@ impl Settings {
     /// Returns the command that replays the run whose results are in `dir`.
     pub fn replay_command(&self, dir: &RunDir) -> String {
         let path = |path: &Path| quorate_terminal::quoted(&path.to_string_lossy());
-        let store = (self.store != Path::new(DEFAULT_STORE)).then_some(("store", &self.store));
-        let program = self.node_bin.as_ref().map(|program| ("node-bin", program));
-        let flags = store.into_iter().chain(program);
-        let flags: String =
-            flags.map(|(flag, value)| format!(" --{flag} {}", path(value))).collect();
-        let stop = if self.stop_at_first { " --stop-at-first" } else { "" };
-        format!("checker run --replay {}{flags}{stop}", path(dir.path()))
+        let mut command = format!("checker run --replay {}", path(dir.path()));
+        if self.store != Path::new(DEFAULT_STORE) {
+            command += &format!(" --store {}", path(&self.store));
+        }
+        if let Some(program) = &self.node_bin {
+            command += &format!(" --node-bin {}", path(program));
+        }
+        if self.stop_at_first {
+            command += " --stop-at-first";
+        }
+        command
     }
 
     /// The number of the background client. It follows those of the final readers.

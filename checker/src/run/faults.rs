@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use quorate_client::wire::NodeId;
 
-use crate::faults::{Blocked, Event, EventKind, Idle, Schedule, Script};
-use crate::load::{FaultRecord, Recorder, Tally, WritesDuringFault};
+use crate::faults::{Blocked, Event, EventKind, Fault, Idle, Schedule, Script};
+use crate::load::{Recorder, Tally};
 use crate::proxy::{Link, Triggered};
 use crate::verdict::record::InjectedFault;
 
@@ -24,10 +24,21 @@ pub(super) struct Faults {
     numbers: BTreeMap<usize, usize>,
     /// The nodes and links that each active fault blocks, by step of the schedule.
     active: BTreeMap<usize, Blocked>,
-    /// The faults by their numbers, without their records.
-    injected: Vec<InjectedFault>,
+    /// The faults by their numbers.
+    started: Vec<StartedFault>,
     /// See [`Faults::take_outage`].
     has_outage: bool,
+}
+
+/// The part of an [`InjectedFault`] that the recorder does not have.
+struct StartedFault {
+    fault: Fault,
+    minority: Vec<u16>,
+    found_leader: bool,
+    ok_at_start: Tally,
+    ok_at_end: Option<Tally>,
+    write_due_ns: u64,
+    held_until_ns: u64,
 }
 
 impl Faults {
@@ -39,18 +50,27 @@ impl Faults {
             survives_minority,
             numbers: BTreeMap::new(),
             active: BTreeMap::new(),
-            injected: Vec::new(),
+            started: Vec::new(),
             has_outage: false,
         }
     }
 
     /// The faults so far. `recorder`: the one that received the events.
     pub fn injected(&self, recorder: &Recorder) -> Vec<InjectedFault> {
-        let mut injected = self.injected.clone();
-        for (number, record) in recorder.fault_records().into_iter().enumerate() {
-            injected[number].ok_during = record.ok.clone();
-            injected[number].writes = recorder.writes_during(number);
-            injected[number].record = record;
+        let mut injected = Vec::new();
+        for (started, record) in self.started.iter().zip(recorder.fault_records()) {
+            injected.push(InjectedFault {
+                fault: started.fault.clone(),
+                minority: started.minority.clone(),
+                found_leader: started.found_leader,
+                ok_at_start: started.ok_at_start.clone(),
+                ok_during: record.ok.clone(),
+                ok_at_end: started.ok_at_end.clone(),
+                writes: recorder.writes_during(injected.len()),
+                write_due_ns: started.write_due_ns,
+                held_until_ns: started.held_until_ns,
+                record,
+            });
         }
         injected
     }
@@ -75,22 +95,19 @@ impl Faults {
                 self.has_outage |= !blocked.nodes.is_empty() || !blocked.links.is_empty();
                 self.active.insert(step, blocked);
                 let has_quorum = self.has_quorum();
-                let number = to.start_fault(fault.kind(), text.clone(), has_quorum);
+                let number = to.start_fault(fault.kind(), text, has_quorum);
                 self.numbers.insert(step, number);
 
                 let now_ns = to.now_ns();
                 if fault.kind().idle == Idle::Lossless {
                     to.fault_took_effect(number, now_ns + POWER_LOSS_NS);
                 }
-                self.injected.push(InjectedFault {
+                self.started.push(StartedFault {
                     fault: fault.clone(),
-                    record: FaultRecord::new(fault.kind(), text, 0),
                     found_leader: leader.is_some(),
                     ok_at_start: to.totals().ok,
-                    ok_during: Tally::default(),
                     ok_at_end: None,
                     minority,
-                    writes: WritesDuringFault::default(),
                     write_due_ns: now_ns + script.long_ms(fault) * NS_PER_MS,
                     held_until_ns: now_ns
                         .saturating_add(schedule.steps[step].holds_ms().saturating_mul(NS_PER_MS)),
@@ -114,7 +131,7 @@ impl Faults {
                 let has_quorum = self.has_quorum();
                 let number = self.numbers[&step];
                 to.fault_healed(number, affected, has_quorum);
-                self.injected[number].ok_at_end = Some(to.totals().ok);
+                self.started[number].ok_at_end = Some(to.totals().ok);
             }
         }
     }
@@ -143,7 +160,6 @@ fn has_quorum(members: &[NodeId], quorum: usize, active: &BTreeMap<usize, Blocke
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::faults::Fault;
 
     #[test]
     fn quorum_needs_working_nodes_and_links_in_both_directions() {

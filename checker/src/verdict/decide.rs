@@ -2,11 +2,11 @@
 
 use std::cmp::Reverse;
 
-use super::Verdict;
 use super::coverage::{self, Gap};
 use super::record::{Fact, RunRecord};
 use super::rules::{self, Rule};
 use super::waivers::{self, UsedWaiver};
+use super::{Verdict, consequences};
 use crate::plan::Policy;
 
 /// The result of checking the history of a run.
@@ -92,6 +92,14 @@ pub(crate) fn decide(policy: &Policy, record: &RunRecord, history: HistoryVerdic
     Outcome { verdict, findings }
 }
 
+impl Outcome {
+    /// The findings that explain the verdict, the worst first. It lacks those that a waiver allows,
+    /// and those that only follow from another.
+    pub fn causes(&self) -> Vec<&Finding> {
+        consequences::causes(&self.findings)
+    }
+}
+
 impl HistoryVerdict {
     /// For a run that has no history to check.
     pub const NONE: HistoryVerdict =
@@ -105,6 +113,11 @@ impl Finding {
             Some(used) => used.waiver.verdict,
             None => Some(self.rule.verdict),
         }
+    }
+
+    /// The fact that breaks the rule, if a single one does.
+    pub fn fact(&self) -> Option<&Fact> {
+        if let Evidence::Fact(fact) = &self.evidence { Some(fact) } else { None }
     }
 
     /// The node that has stopped working, if the finding is about one.

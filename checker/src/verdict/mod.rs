@@ -9,6 +9,7 @@
 
 use serde::{Deserialize, Serialize};
 
+mod consequences;
 pub(crate) mod coverage;
 mod decide;
 pub(crate) mod record;

@@ -150,9 +150,10 @@ impl<'a> Search<'a> {
             if (least..=most).contains(&read.number) {
                 continue;
             }
-            let (cause, bound, limit) = match read.number < least {
-                true => (Cause::LostAdds, "least", least),
-                false => (Cause::InventedAdds, "most", most),
+            let (cause, bound, limit) = if read.number < least {
+                (Cause::LostAdds, "least", least)
+            } else {
+                (Cause::InventedAdds, "most", most)
             };
             let sentence = format!(
                 "{cause}: {} returned {}, but the adds before it make at {bound} {}",

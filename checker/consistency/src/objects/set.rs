@@ -221,9 +221,10 @@ impl<'a, const IS_ATOMIC: bool> Search<'a, IS_ATOMIC> {
                 Op::Read => ("read", vec![add, known, read]),
                 Op::Add(_) => ("added", vec![known, read]),
             };
-            let (cause, rest) = match is_back {
-                true => (Cause::StaleRead, "; a later read did"),
-                false => (Cause::LostElement, ""),
+            let (cause, rest) = if is_back {
+                (Cause::StaleRead, "; a later read did")
+            } else {
+                (Cause::LostElement, "")
             };
             let sentence = format!(
                 "{cause}: {} did not return {name}, which had been {was} before it was invoked{rest}",

@@ -122,9 +122,10 @@ impl Weak {
             }
         };
         let Found { violations, omitted, tally, lags, .. } = found;
-        let verdict = match violations.is_empty() {
-            true => ClassifiedVerdict::Valid { witness: None },
-            false => ClassifiedVerdict::Invalid { violations, omitted: omitted.values().sum() },
+        let verdict = if violations.is_empty() {
+            ClassifiedVerdict::Valid { witness: None }
+        } else {
+            ClassifiedVerdict::Invalid { violations, omitted: omitted.values().sum() }
         };
         Ok(Tallied { verdict: Ok(verdict), omitted, tally, is_vacuous, lags })
     }

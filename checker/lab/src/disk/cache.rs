@@ -59,7 +59,7 @@ pub(super) fn invalidate_during_write(device: &Arc<File>, inode: u64, pages: Ran
         let _ = sender.send(rustix::thread::gettid());
         protocol::invalidate(&device, inode, pages);
     });
-    // Without a thread, the pages stay: to invalidate them here could block for ever.
+    // Without a thread, the pages stay: to invalidate them here could deadlock.
     let Ok(invalidation) = invalidation else { return };
     let thread_id = receiver.recv().expect("the thread sends its id first");
 

@@ -124,10 +124,12 @@ impl Search<'_> {
 
     fn jumped(&self, &Jump { reads: [first, second], limit }: &Jump) -> Contradiction<Counter> {
         let change = second.number - first.number;
-        let (cause, bound) = match change < limit {
-            true if change < 0 && limit >= 0 => (Cause::WentBack, "least"),
-            true => (Cause::LostAdds, "least"),
-            false => (Cause::InventedAdds, "most"),
+        let (cause, bound) = if change >= limit {
+            (Cause::InventedAdds, "most")
+        } else if change < 0 && limit >= 0 {
+            (Cause::WentBack, "least")
+        } else {
+            (Cause::LostAdds, "least")
         };
         let [one, two] = [first, second].map(|read| self.calls.name(read.at, "read"));
         let sentence = format!(

@@ -116,7 +116,8 @@ impl Injection for FailedCall {
     }
 
     fn await_moment(&mut self, scene: &mut Scene<'_>) {
-        let (nodes, request) = (scene.working(), scene.crash_request(ERROR));
+        let nodes = scene.working();
+        let request = scene.crash_request(ERROR);
         self.count = scene.controls().map_or(0, |controls| controls.fail_call(&nodes, request));
     }
 

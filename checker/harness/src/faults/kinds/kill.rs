@@ -95,7 +95,8 @@ impl Injection for Kill {
 
     fn lingers(&mut self, scene: &mut Scene<'_>) -> io::Result<bool> {
         let is_first = !std::mem::replace(&mut self.has_followed_up, true);
-        let (nodes, request) = (scene.running(), scene.crash_request(self.kind));
+        let nodes = scene.running();
+        let request = scene.crash_request(self.kind);
         if let Some(controls) = scene.cluster.controls()
             && is_first
             && self.kind != MEMORY
