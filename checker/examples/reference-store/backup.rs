@@ -70,6 +70,12 @@ impl<'a> Backup<'a> {
         if has(Switch::StuckAfterRestart) && self.is_restarted && !self.copy.get(key).is_null() {
             return Some(Outcome::fail("still catching up"));
         }
+        if has(Switch::ReadOnlyAfterRestart)
+            && self.is_restarted
+            && request.function != Function::Read
+        {
+            return Some(Outcome::fail("read-only"));
+        }
         if has(Switch::ReadsAtBackups) && request.function == Function::Read {
             return Some(self.copy.execute(request));
         }

@@ -70,6 +70,8 @@ pub enum Switch {
     ReadsAtBackups,
     /// Bug: a restarted backup refuses all keys of its copy
     StuckAfterRestart,
+    /// Bug: a restarted backup still serves reads, but refuses all writes
+    ReadOnlyAfterRestart,
     /// Bug: a backup that has lost contact with the primary is silent until its next start
     StuckAfterTimeout,
 }

@@ -76,9 +76,10 @@ impl Output<'_> {
                 }
                 None => self.of_final_failure(&format!("a final read of n{node}"), failure),
             },
-            Fact::FinalWriteFailed { failure } => {
+            Fact::FinalWriteFailed { node, failure } => {
                 let key = failure.key.as_deref().unwrap_or("a key");
-                self.of_final_failure(&format!("final write of {key}"), failure)
+                let at = node.map_or(String::new(), |node| format!(" at n{node}"));
+                self.of_final_failure(&format!("final write of {key}{at}"), failure)
             }
             Fact::ReplicaDoesNotVote { node, group } => {
                 format!("node {node} does not vote in group {group}, although all is healed")

@@ -133,6 +133,15 @@ impl Policy {
         };
         is_expected && self.client_nodes.contains(&node)
     }
+
+    /// Whether a node must accept writes while no fault is active. That is so only in a system that
+    /// accepted them at several nodes before the first fault, and refused none.
+    pub fn must_accept_writes(&self, node: u16, availability: &Availability) -> bool {
+        availability.had_several_writers
+            && !availability.had_refused_write
+            && availability.writers.contains(&node)
+            && self.must_serve(node, availability)
+    }
 }
 
 impl FinalOperations {

@@ -128,7 +128,8 @@ impl Finding {
                 | Fact::NodeUnresponsive { node }
                 | Fact::NodeSilent { node, .. }
                 | Fact::NodeNotReady { node, .. }
-                | Fact::FinalReadFailed { node, .. },
+                | Fact::FinalReadFailed { node, .. }
+                | Fact::FinalWriteFailed { node: Some(node), .. },
             ) => Some(node),
             _ => None,
         }

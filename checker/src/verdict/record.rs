@@ -142,7 +142,9 @@ pub(crate) enum Fact {
         failure: FinalFailure,
     },
     FinalWritesDone,
+    /// `node`: the node of a writer that could not move to another one.
     FinalWriteFailed {
+        node: Option<u16>,
         failure: FinalFailure,
     },
     /// The states of all replicas were compared at the same number of applied entries.

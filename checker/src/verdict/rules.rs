@@ -108,7 +108,7 @@ pub(super) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Optio
         Fact::NodeSilent { .. } | Fact::WritesStalled { .. } if record.has_client_lost_most() => {
             CLIENT_FAILED
         }
-        Fact::FinalReadFailed { failure, .. } | Fact::FinalWriteFailed { failure }
+        Fact::FinalReadFailed { failure, .. } | Fact::FinalWriteFailed { failure, .. }
             if failure.is_client_mistake || may_be_unsupported(failure, policy, record) =>
         {
             CLIENT_FAILED

@@ -4,7 +4,9 @@
 use super::Verdict;
 use super::decide::Finding;
 use super::record::{Event, Fact, RunRecord};
-use super::rules::{FINAL_READ_FAILED, NODE_EXITED, NODE_SILENT, Rule, VIOLATION};
+use super::rules::{
+    FINAL_READ_FAILED, FINAL_WRITE_FAILED, NODE_EXITED, NODE_SILENT, Rule, VIOLATION,
+};
 
 #[derive(Debug)]
 pub(crate) struct Waiver {
@@ -23,7 +25,7 @@ pub(crate) struct Waiver {
 pub(super) static ALL: [Waiver; 5] = [
     Waiver {
         name: "disk-failure",
-        rules: Some(&[NODE_EXITED, NODE_SILENT, FINAL_READ_FAILED]),
+        rules: Some(&[NODE_EXITED, NODE_SILENT, FINAL_READ_FAILED, FINAL_WRITE_FAILED]),
         verdict: None,
         starts: |fact, finding| matches!(fact, Fact::DiskFailed { node, .. } if finding.node() == Some(*node)),
         ends: |fact, finding| matches!(fact, Fact::DiskRecovered { node } if finding.node() == Some(*node)),

@@ -2,7 +2,7 @@
 //! concurrency. Totals alone would hide a node that never works. Times are nanoseconds since the
 //! start of the run.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_client::wire::NodeId;
 use serde::{Deserialize, Serialize};
@@ -20,6 +20,12 @@ pub struct Availability {
     pub nodes: BTreeMap<u16, Service>,
     /// The writes of the load at all nodes together.
     pub writes: Service,
+    /// The nodes that have accepted a write of the load.
+    pub writers: BTreeSet<u16>,
+    /// Whether nodes took turns at accepting writes before the first fault.
+    pub had_several_writers: bool,
+    /// Whether a node has refused a write before the first fault.
+    pub had_refused_write: bool,
     /// Number of operations of the load that have a definite outcome.
     pub answered: u64,
     /// Number of those that overlapped another one of them.
@@ -98,6 +104,8 @@ pub(super) struct Tracker {
     latest_answer: Option<(u64, bool)>,
     /// The node of the latest success.
     latest_node: Option<NodeId>,
+    /// The node of the latest successful write.
+    latest_writer: Option<NodeId>,
     first_fault_ns: Option<u64>,
     healed_ns: u64,
     active_faults: usize,
@@ -209,6 +217,9 @@ impl Tracker {
     fn count_served(&mut self, invoked_ns: u64, reply: &Reply<'_>) {
         if reply.is_write && reply.completion.is_ok() {
             self.availability.writes.serve(invoked_ns);
+            if let Some(node) = reply.node {
+                self.count_writer(node);
+            }
         }
         let Some(node) = reply.node else { return };
         let service = self.availability.nodes.entry(node.0).or_default();
@@ -219,7 +230,21 @@ impl Tracker {
         }
     }
 
+    fn count_writer(&mut self, node: NodeId) {
+        let has_written_before = !self.availability.writers.insert(node.0);
+        let follows_another = self.latest_writer.replace(node) != Some(node);
+        // During and after a fault, two leaders may accept writes, of which one steps down later.
+        if has_written_before && follows_another && self.first_fault_ns.is_none() {
+            self.availability.had_several_writers = true;
+        }
+    }
+
     fn count_unserved(&mut self, invoked_ns: u64, now_ns: u64, reply: &Reply<'_>, error: &str) {
+        let is_refused = matches!(reply.completion, Completion::NotExecuted(_));
+        if reply.is_write && is_refused && self.first_fault_ns.is_none() {
+            self.availability.had_refused_write = true;
+        }
+
         let Availability { nodes, writes, .. } = &mut self.availability;
         let of_node = reply.node.map(|node| nodes.entry(node.0).or_default());
         for service in of_node.into_iter().chain(reply.is_write.then_some(writes)) {
@@ -307,6 +332,25 @@ mod tests {
         write(&mut tracker, 2, 110..130, &TIMEOUT);
         assert_eq!(tracker.availability.nodes[&2].calm_outage_max_ns, 30);
         assert_eq!(tracker.availability.writes.calm_outage_max_ns, 20);
+    }
+
+    #[test]
+    fn only_turns_before_the_first_fault_show_several_writers() {
+        for (before, after, expected) in [
+            (&[1, 2, 1][..], &[][..], true),
+            (&[1, 1, 2, 2], &[], false),
+            (&[1], &[2, 1, 2], false),
+        ] {
+            let mut tracker = Tracker::default();
+            for &node in before {
+                write(&mut tracker, node, 0..1, &OK);
+            }
+            tracker.start_fault(5);
+            for &node in after {
+                write(&mut tracker, node, 6..7, &OK);
+            }
+            assert_eq!(tracker.availability.had_several_writers, expected, "{before:?} {after:?}");
+        }
     }
 
     #[test]

@@ -11,6 +11,9 @@ use crate::run::context::RunContext;
 use crate::verdict::record::Fact;
 use crate::workloads::{Operation, Origin};
 
+/// Each try of a final write needs a value of its own. No writer has time for this many tries.
+const VALUES_PER_WRITER: u64 = 100_000;
+
 /// Reads every key at every node, and then writes. An earlier write could hide a lost one.
 pub(super) fn read_and_write(checks: &FinalChecks<'_>) -> Result<(), Error> {
     let RunContext { settings, policy, nodes, .. } = checks.context;
@@ -36,33 +39,62 @@ pub(super) fn read_and_write(checks: &FinalChecks<'_>) -> Result<(), Error> {
 }
 
 /// Writes to one key of each group, because reads do not use the log, and so cannot show that it
-/// still works.
+/// still works. Then writes at each node that must accept writes.
 pub(super) fn write(checks: &FinalChecks<'_>) -> Result<(), Error> {
-    let RunContext { settings, policy, nodes, facts, .. } = checks.context;
+    let RunContext { settings, policy, nodes, recorder, facts, .. } = checks.context;
+    let sample = |key| (settings.workload.final_write)(key, String::new());
+
     let mut client = FinalClient::new(checks, NodeId(policy.client_nodes[0]), false)?;
     let mut groups = BTreeSet::new();
     for key in 0..settings.keys {
-        let write = |tries| match tries {
-            0 => (settings.workload.final_write)(key, format!("final.{key}")),
-            _ => (settings.workload.final_write)(key, format!("final.{key}.{tries}")),
-        };
-        if !groups.insert(nodes.system().group_of(&write(0).key_name())) {
-            continue;
-        }
-        if checks.is_cancelled() {
+        let is_new_group = groups.insert(nodes.system().group_of(&sample(key).key_name()));
+        if is_new_group && !write_key(checks, &mut client, key, None)? {
             return Ok(());
         }
+    }
 
-        let completion = client.perform(write)?;
-        if !completion.is_ok() {
-            checks.add_failure(Fact::FinalWriteFailed {
-                failure: client.failure(&write(0), &completion),
-            });
-            return Ok(());
+    // The first final write has taken the lock, so others would have to wait for its lease.
+    if !sample(0).function.may_be_refused {
+        let availability = recorder.availability();
+        for id in policy.client_nodes.iter().copied().map(NodeId) {
+            let is_up = !nodes.given_up().contains(&id) && !checks.was_silent(id);
+            if is_up && policy.must_accept_writes(id.0, &availability) {
+                let mut client = FinalClient::new(checks, id, true)?;
+                if !write_key(checks, &mut client, 0, Some(id))? {
+                    return Ok(());
+                }
+            }
         }
     }
     facts.add(Fact::FinalWritesDone);
     Ok(())
+}
+
+/// Writes a new value, and returns whether that has succeeded. `node`: the node of a pinned client.
+fn write_key(
+    checks: &FinalChecks<'_>,
+    client: &mut FinalClient<'_>,
+    key: usize,
+    node: Option<NodeId>,
+) -> Result<bool, Error> {
+    if checks.is_cancelled() {
+        return Ok(false);
+    }
+    let final_write = checks.context.settings.workload.final_write;
+    let first_number = node.map_or(0, |id| (u64::from(id.0) + 1) * VALUES_PER_WRITER);
+    let write = |tries| match first_number + tries {
+        0 => final_write(key, format!("final.{key}")),
+        number => final_write(key, format!("final.{key}.{number}")),
+    };
+
+    let completion = client.perform(write)?;
+    if !completion.is_ok() {
+        checks.add_failure(Fact::FinalWriteFailed {
+            node: node.map(|id| id.0),
+            failure: client.failure(&write(0), &completion),
+        });
+    }
+    Ok(completion.is_ok())
 }
 
 /// Reads every key at a node. The reader of a node that need not serve may move to another one.

@@ -20,7 +20,7 @@ pub(super) fn facts(node: u16) -> Vec<(Fact, Verdict)> {
         (Fact::WritesStalled { since_ns: 0, error: text() }, Crashed),
         (Fact::ProtocolError { error: text() }, Crashed),
         (Fact::FinalReadFailed { node, failure: failure("read") }, Crashed),
-        (Fact::FinalWriteFailed { failure: failure("write") }, Crashed),
+        (Fact::FinalWriteFailed { node: None, failure: failure("write") }, Crashed),
         (Fact::ReplicasLag { detail: text() }, Crashed),
         (Fact::ReplicaDoesNotVote { node, group: 0 }, Crashed),
         (Fact::MemberChangeUnfinished { node }, Crashed),
