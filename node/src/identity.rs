@@ -28,7 +28,7 @@
 //! member that has recorded its disk. Packets carry the id, and those with another one are dropped. All
 //! clusters that formed under a release without ids share one id, `0000000000000001`.
 //!
-//! **Why a lost disk cannot vote.** The recorded disk of a founder never changes, packets carry the disk of
+//! **Why a lost disk cannot vote.** The confirmed disk of a founder never changes, packets carry the disk of
 //! their sender, and votes from any other disk are ignored. A founder takes part only once all others have
 //! recorded its disk. So of all disks that it ever had, at most one takes part. Later members, and new
 //! disks of founders, are listed in the log: see [`roster`](crate::protocol::Roster). A node that finds its
@@ -106,8 +106,8 @@ pub struct Record {
     pub version: Version,
     /// The next version, which the peers are to record; equal to `version` if there is none.
     pub next: Version,
-    /// The directories of the other founders, if this node is one. A recorded disk never changes, and its
-    /// version never decreases.
+    /// The directories of the other founders, if this node is one. A record with version 0 is provisional
+    /// until the node is admitted. The disk of any other record never changes, and its version never decreases.
     pub peers: BTreeMap<NodeId, Known>,
     /// The directories that changes of members have added: those of later members, and new ones of
     /// founders. A node may have several, because the groups are changed one after another.
@@ -354,6 +354,17 @@ impl Record {
         }
         let of_node = self.joined.iter_mut().filter(|(other, _)| *other == node);
         of_node.map(|(_, known)| known).max_by_key(|known| known.disk == disk)
+    }
+
+    /// Whether the record of a founder's disk is final. Before, another disk may replace it.
+    pub(crate) fn has_confirmed(&self, node: NodeId) -> bool {
+        self.peers.get(&node).is_some_and(|known| self.is_admitted || known.version != Version(0))
+    }
+
+    /// The other founders whose records are final, with their disks.
+    pub(crate) fn confirmed_disks(&self) -> impl Iterator<Item = (NodeId, DiskId)> + '_ {
+        let confirmed = self.peers.iter().filter(|(node, _)| self.has_confirmed(**node));
+        confirmed.map(|(node, known)| (*node, known.disk))
     }
 
     /// Sets `next` to a new version, unless peers are still recording the current one. Those that

@@ -86,6 +86,7 @@ impl World {
             | Fault::Majority
             | Fault::MoveCluster
             | Fault::FormatAgain
+            | Fault::AbandonedFounding
             | Fault::OlderCopy
             | Fault::Return => unreachable!("not drawn in the fault phase"),
             Fault::SlowDisk => {

@@ -53,6 +53,11 @@ impl Links {
         self.behaviour = Network { delay_us, loss, duplicate: 0, replay: 0 };
     }
 
+    /// Sets of how many of 1000 datagrams a copy arrives much later. Returns the previous number.
+    pub fn set_replay(&mut self, replay: u64) -> u64 {
+        std::mem::replace(&mut self.behaviour.replay, replay)
+    }
+
     /// Draws whether a copy of a datagram arrives much later, even if the link is cut by then.
     /// Returns the copy's delay.
     pub fn replay_delay_us(behaviour: &Network, random: &mut Rng) -> Option<u64> {

@@ -169,6 +169,8 @@ pub enum Fault {
     MoveCluster,
     /// At the end: the founders are formatted again while other nodes and clients keep running.
     FormatAgain,
+    /// Before that: some founders start, and are formatted once more. Their datagrams arrive late.
+    AbandonedFounding,
     /// At the end: a backup is restored into such a cluster, twice.
     Restore,
     /// At the end: a node of the earlier cluster runs beside it, with a front that has clients.
@@ -180,7 +182,7 @@ pub enum Fault {
 }
 
 impl Fault {
-    pub const ALL: [Fault; 40] = [
+    pub const ALL: [Fault; 41] = [
         Fault::Crash,
         Fault::CrashLeader,
         Fault::CrashAtWrite,
@@ -217,6 +219,7 @@ impl Fault {
         Fault::Majority,
         Fault::MoveCluster,
         Fault::FormatAgain,
+        Fault::AbandonedFounding,
         Fault::Restore,
         Fault::FormerFront,
         Fault::OlderCopy,
@@ -264,6 +267,7 @@ impl Fault {
             Fault::Restore => "last: backup restored",
             Fault::FormerFront => "last: front of a former node",
             Fault::FormatAgain => "last: formatted again",
+            Fault::AbandonedFounding => "last: abandoned founding",
             Fault::Return => "last: removed nodes return",
             Fault::OlderCopy => "last: older copy of a directory",
         }

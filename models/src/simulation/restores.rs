@@ -4,6 +4,7 @@
 use super::client::Call;
 use super::convergence::HEALED_TIMEOUTS_MAX;
 use super::level_2::{ALL, encoded, same};
+use super::link::File;
 use super::node::Node;
 use super::oracle::{Oracle, Violation};
 use super::plan::Fault;
@@ -13,7 +14,11 @@ use node::internal::ClusterId;
 use node::internal::continued_revision;
 use node::kv::mvcc::{LeaseId, Operation, Pair, Receipt, Revision, Upgrade, View};
 use node::session::Limits;
+use std::ops::Range;
 use std::time::Duration;
+
+/// The longest time between formatting a founder and its start.
+const FOUNDER_DELAY_US_MAX: u64 = 50_000;
 
 /// The time of day at the start of a run, since 1970.
 const CLOCK: Duration = Duration::from_secs(1_800_000_000);
@@ -151,6 +156,37 @@ impl World {
         self.sweep()
     }
 
+    /// Starts all founders but the last, which cannot form a cluster, and stops them again. Copies of their
+    /// datagrams, which have no cluster id, arrive while the next founders start.
+    fn abandon_founding(&mut self, file: &File) -> Result<(), Violation> {
+        self.tally.injected(Fault::AbandonedFounding);
+        let started = 0..file.len() - 1;
+        self.start_new_founders(file, started.clone());
+
+        let replayed = self.tally.replayed;
+        let usual = self.links.set_replay(500);
+        self.run_until(self.queue.now_us() + 2 * FOUNDER_DELAY_US_MAX)?;
+        self.links.set_replay(usual);
+        if self.tally.replayed > replayed {
+            self.tally.effective(Fault::AbandonedFounding);
+        }
+        started.into_iter().try_for_each(|at| self.shut_down(at))
+    }
+
+    /// Gives all founders new disks, and soon starts those at the positions `started`.
+    fn start_new_founders(&mut self, file: &File, started: Range<usize>) {
+        for at in 0..file.len() {
+            let Node { address, incarnation, .. } = self.nodes[at];
+            let gone = !started.contains(&at);
+            self.nodes[at] = Node { incarnation, gone, ..self.new_node(at, address, file) };
+            self.queue.after(self.random.u64(0..FOUNDER_DELAY_US_MAX), Event::Restart(at));
+        }
+        self.oracle = Oracle::default();
+        self.led = 0;
+        self.plan.known = (0..file.len()).collect();
+        self.record_founders();
+    }
+
     /// Formats all founders again, while some later members and some clients keep running.
     fn format_founders(&mut self) -> Result<Former, Violation> {
         self.tally.injected(Fault::FormatAgain);
@@ -172,18 +208,15 @@ impl World {
         }
         let returns = voters.into_iter().find(|at| *at < founders && spared > 0);
         let volume = returns.map(|at| (at, self.nodes[at].clone()));
-        let file = self.file_of(0..founders);
-        for at in 0..self.plan.nodes {
-            let Node { address, incarnation, .. } = self.nodes[at];
-            if at < founders {
-                self.nodes[at] = Node { incarnation, ..self.new_node(at, address, &file) };
-                self.queue.after(self.random.u64(0..50_000), Event::Restart(at));
-            } else {
-                (self.nodes[at].is_former, self.nodes[at].gone) = (true, true);
-            }
+        for node in &mut self.nodes[founders..] {
+            node.is_former = true;
+            node.gone = true;
         }
-        (self.oracle, self.led, self.plan.known) = (Oracle::default(), 0, (0..founders).collect());
-        self.record_founders();
+        let file = self.file_of(0..founders);
+        if founders > 1 && self.random.bool() {
+            self.abandon_founding(&file)?;
+        }
+        self.start_new_founders(&file, 0..founders);
         self.wait(HEALED_TIMEOUTS_MAX, |world| {
             world.leader().is_none().then_some("no node leads")
         })?;

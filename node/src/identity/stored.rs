@@ -33,12 +33,14 @@ impl Stored {
 
     /// Sets the disk of a replica of this directory, and those of the founders as far as they are recorded.
     pub fn configure(&self, config: &mut Config) {
-        let Record { disk, peers, is_founder, .. } = &self.record;
+        let Record { disk, is_founder, .. } = &self.record;
         config.disk = *disk;
         if *is_founder {
             config.members.identify(config.node, *disk);
         }
-        peers.iter().for_each(|(node, known)| config.members.identify(*node, known.disk));
+        for (node, disk) in self.record.confirmed_disks() {
+            config.members.identify(node, disk);
+        }
     }
 
     /// Makes the next version the current one.

@@ -26,6 +26,10 @@
 //! enough that a node itself is known. Two nodes could then serve while the third still waits for a reply
 //! from one of them, and without that one the other two would not be a majority. Now every member is
 //! known when the first one takes part, and that one reports it to the others.
+//!
+//! The record of a founder's disk is *provisional* until that disk has named this node's disk in turn. A late
+//! datagram of an earlier attempt to found the cluster cannot do that, so the present disk replaces its record.
+//! A provisional record has version 0, and counts for nothing. A confirmed one never changes its disk.
 
 use crate::identity::stored::Stored;
 use crate::identity::{DiskId, Known, Record, Version};
@@ -245,9 +249,14 @@ impl Admission {
         let has_new = first.is_some_and(|first| is_replaced(&self.groups, node, first));
         let is_founder = introduction.is_founder && !has_new;
         (peer.disk, peer.is_founder) = (disk, is_founder);
-        if wanted.is_founder && is_founder {
-            let first = Known { disk, version: Version(0) };
-            wanted.peers.entry(node).or_insert(first);
+        if wanted.is_founder && is_founder && !wanted.has_confirmed(node) {
+            let provisional = Known { disk, version: Version(0) };
+            self.is_changed |= wanted.peers.insert(node, provisional) != Some(provisional);
+            if recorded.is_none_or(|own| own.disk != wanted.disk) {
+                return self.check_record(node, &introduction);
+            }
+            // The peer waits for the confirmed record.
+            self.next_introduction = None;
         }
         match wanted.known(node, disk, is_founder) {
             Some(known) if *known == (Known { disk, version: next }) => {}
@@ -292,6 +301,10 @@ impl Admission {
     /// Handles what a peer has recorded for this node.
     fn check_record(&mut self, node: NodeId, introduction: &Introduction) {
         let Some(own) = introduction.recorded else { return };
+        if own.version == Version(0) && own.disk != self.disk() && !introduction.takes_part {
+            // The record is provisional, so the next introduction of this node replaces it.
+            return;
+        }
         let (is_rejected, Record { disk, next, .. }) =
             (self.is_rejected_by(own), &self.wanted.record);
         self.is_outdated |= is_rejected && own.disk == *disk;
@@ -416,13 +429,16 @@ impl Admission {
         all_known || self.peers.values().any(takes_part)
     }
 
-    /// Whether all other members have recorded this disk.
+    /// Whether this node and each other member have confirmed each other's disks.
     fn is_known(&self) -> bool {
-        self.durable.record.is_admitted || self.peers.values().all(|peer| self.is_known_to(peer))
+        let record = &self.durable.record;
+        let is_mutual =
+            |(node, peer): (&NodeId, &Peer)| record.has_confirmed(*node) && self.is_known_to(peer);
+        record.is_admitted || self.peers.iter().all(is_mutual)
     }
 
     fn is_known_to(&self, peer: &Peer) -> bool {
-        peer.records.is_some_and(|known| known.disk == self.disk())
+        peer.records.is_some_and(|known| known.disk == self.disk() && known.version != Version(0))
     }
 
     /// Returns the next content of the identity file, if it has to be written. Once it is durable,
@@ -517,9 +533,9 @@ impl Admission {
         self.durable.record.disk
     }
 
-    /// Returns the disks recorded for the other founders; none if this node is not a founder.
+    /// Returns the confirmed disks of the other founders; none if this node is not a founder.
     pub fn recorded(&self) -> impl Iterator<Item = (NodeId, DiskId)> + '_ {
-        self.durable.record.peers.iter().map(|(node, known)| (*node, known.disk))
+        self.durable.record.confirmed_disks()
     }
 
     /// Returns the members for which this node waits, because they have recorded no disk for it.

@@ -266,6 +266,58 @@ fn founder_of_an_earlier_life_does_not_keep_a_new_cluster_from_forming() {
 }
 
 #[test]
+fn late_introduction_of_an_earlier_founding_does_not_keep_a_new_cluster_from_forming() {
+    for (relay, sender, restarts) in [(false, 2, false), (true, 1, false), (false, 2, true)] {
+        let mut earlier = Cluster::new(3);
+        earlier.run(&[1], 1);
+        let old = &mut earlier.members[1].admission;
+        let mut late = Vec::new();
+        old.introduce_at_once();
+        old.send(Instant::now(), |_, introduction| late.push(introduction));
+        let relay = relay.then_some(Relay::From(NodeId(2), old.disk()));
+
+        let mut cluster = Cluster::new(3);
+        let header = (NodeId(sender), old.disk().boot(1), None);
+        cluster.members[2].admission.receive(header, Introduction { relay, ..late[0] });
+        cluster.run(&[2], 2);
+        if restarts {
+            cluster.restart(2);
+        }
+
+        cluster.form();
+        let id = cluster.members[0].file.cluster_id;
+        assert!(cluster.members.iter().all(|member| member.file.cluster_id == id));
+        assert!(cluster.members.iter().all(|member| member.admission.rejecting().is_empty()));
+    }
+}
+
+#[test]
+fn at_most_one_of_two_disks_of_a_founder_takes_part() {
+    let mut random = Random::seeded();
+    let mut formed = 0;
+    for _ in 0..500 {
+        let mut cluster = Cluster::new(3);
+        let mut other = Member::new(NodeId(2));
+        mem::swap(&mut cluster.members[1], &mut other);
+        cluster.restart(1);
+        let mut admitted = BTreeSet::new();
+        for _ in 0..150 {
+            let at = random.below(3) as usize;
+            match random.below(40) {
+                0 => mem::swap(&mut cluster.members[1], &mut other),
+                1 => cluster.restart(at),
+                _ => cluster.turn(at, || random.below(4) > 0),
+            }
+            let record = &cluster.members[1].file.record;
+            admitted.extend(record.is_admitted.then_some(record.disk));
+        }
+        assert!(admitted.len() <= 1, "{admitted:?}");
+        formed += admitted.len();
+    }
+    assert!(formed > 100, "only {formed} clusters have formed");
+}
+
+#[test]
 fn older_copy_stops_when_the_only_member_that_knew_the_original_replies_late() {
     // The random bits of the two versions compare either way.
     for turns_alone in (0..40).map(|run| [3, 2_000][run % 2]) {
