@@ -20,6 +20,7 @@
 //! node refuses the secret.
 
 pub(crate) mod directory;
+mod latency;
 mod link;
 mod outcome;
 mod pipeline;
@@ -28,6 +29,7 @@ mod request;
 mod requests;
 mod search;
 mod secrets;
+mod send_window;
 mod sessions;
 pub(crate) mod transport;
 

@@ -15,6 +15,8 @@ pub use crate::wire::greeting::{DUPLICATE, Greeting, Probe};
 pub use crate::wire::keyring::Keyring;
 pub use crate::wire::keys::first_word;
 pub use crate::wire::notice::Notice;
+pub use crate::wire::reassembly::Received;
+pub use crate::wire::repair::Missing;
 pub use crate::wire::token::challenge_in;
 pub use crate::wire::votes::votes_in;
 /// The status of a node.

@@ -46,6 +46,7 @@
 //! |---|---|---|
 //! | *all but challenges* | | |
 //! | fragment | 0 | message number 8, offset 4, total size 4, kind of the message 1, part of it * |
+//! | missing | 18 | message number 8, then for each missing part its offset 4 and its end 4 |
 //! | *node* | | *ballot* is round 8, node 2, priority 1; *round* is boot 8, number 8 |
 //! | prepare | 1 | ballot |
 //! | promise, hello | 2, 3 | promised ballot, accepted ballot, accepted 8, decided 8, first 8 |
@@ -60,7 +61,6 @@
 //! | confirm, confirmed | 13, 14 | ballot, round |
 //! | heartbeat | 15 | round, complete 8; flag 1: leading ballot, accepted 8, decided 8 |
 //! | heartbeat-reply | 16 | round, ballot, leader's ballot; flags 1: connected, 2: sees leader, 4: ahead |
-//! | missing | 18 | message number 8, then for each missing part its offset 4 and its end 4 |
 //! | lead | 19 | ballot; flag 1: lasting |
 //! | *introduction* | | |
 //! | introduction | 17 | disk 4 and version 8 recorded for the receiver, or 0; own version 8, next 8 |
@@ -94,7 +94,8 @@
 //! message number is a hash of the content that all attempts to send the message have in common, so
 //! fragments of different attempts complete each other. When the last fragment arrives and others
 //! are missing, the receiver reports the missing parts, and the sender sends these again, followed
-//! by the last one.
+//! by the last one. Releases before 0.4 do that only between nodes, and ignore other reports. After a
+//! report, both ends send the next packets in which a message ends three times, with the same number.
 //!
 //! The duties of a receiver, in the order of checking:
 //! - It drops a packet with another format, cluster tag or destination, an unknown source or a wrong tag:
@@ -131,8 +132,8 @@ mod message;
 pub(crate) mod notice;
 mod packer;
 mod packet;
-mod reassembly;
-mod repair;
+pub(crate) mod reassembly;
+pub(crate) mod repair;
 pub(crate) mod token;
 pub(crate) mod votes;
 mod window;

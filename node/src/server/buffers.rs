@@ -4,7 +4,8 @@
 //! |---|---|---|---|
 //! | addresses, with small buffers | 5 KiB | 20 MiB | the client idle for longest proves its address again |
 //! | requests that wait for a reply | | 28 MiB | the oldest gets none, so its client repeats it |
-//! | incomplete requests | 264 KiB | 64 MiB | the client idle for longest repeats them |
+//! | incomplete requests | 2 MiB | 56 MiB | the client idle for longest repeats them |
+//! | large replies, kept to repair lost fragments | 2 MiB | 8 MiB | the oldest are forgotten, so their clients repeat the request |
 //! | replies that wait for a later turn | 2 MiB | 32 MiB | the client gets *busy*, later nothing |
 //! | copies of groups for backups | | 4 copies of the map, shared with it but for later writes | the backup starts again |
 //! | the status of the node | | 132 KiB | it is created once per turn, for all requests |
@@ -37,12 +38,15 @@ pub const CALLERS_MAX: usize = 1 << 18;
 /// The memory for a request that waits for a reply, and for a reply without a value.
 const CALLER_BYTES: usize = 112;
 
-/// The limit for the incomplete requests of one client: the largest request, and one to replace it.
-pub const INCOMPLETE_OF_ONE_BYTES_MAX: usize = 2 * MESSAGE_BYTES_MAX;
+/// The limit for the incomplete requests of one client: on a lossy link, its whole window waits for repairs.
+pub const INCOMPLETE_OF_ONE_BYTES_MAX: usize = 2 << 20;
 /// The largest number of incomplete requests of one client.
-pub const INCOMPLETE_OF_ONE_MAX: usize = 16;
+pub const INCOMPLETE_OF_ONE_MAX: usize = 64;
 /// The limit for the incomplete requests of all clients.
-pub const INCOMPLETE_BYTES_MAX: usize = 64 << 20;
+pub const INCOMPLETE_BYTES_MAX: usize = 56 << 20;
+
+/// The limit for the sent replies of all clients that are kept for repairs.
+pub const KEPT_BYTES_MAX: usize = 8 << 20;
 
 /// The limit for replies that wait to be sent: values, reports, tables, and small replies behind
 /// them.
@@ -63,6 +67,7 @@ const LOG_LINE_BYTES: usize = 256;
 const ALL_BYTES_MAX: usize = CLIENTS_MAX * CLIENT_BYTES
     + CALLERS_MAX * CALLER_BYTES
     + INCOMPLETE_BYTES_MAX
+    + KEPT_BYTES_MAX
     + REPLY_BYTES_MAX
     + MESSAGE_BYTES_MAX
     + LOG_LINES_MAX * LOG_LINE_BYTES;

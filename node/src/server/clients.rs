@@ -4,17 +4,17 @@ use super::buffers::{
     CALLERS_MAX, CLIENTS_MAX, FLUSH_BYTES, INCOMPLETE_BYTES_MAX, REPLY_BYTES_MAX, REPLY_SHARE,
     SMALL_REPLY_BYTES,
 };
-use super::buffers::{INCOMPLETE_OF_ONE_BYTES_MAX, INCOMPLETE_OF_ONE_MAX};
+use super::buffers::{INCOMPLETE_OF_ONE_BYTES_MAX, INCOMPLETE_OF_ONE_MAX, KEPT_BYTES_MAX};
 use crate::protocol::{GroupId, NodeId};
 use crate::wire::{
     Dropped, Keys, Packer, Reassembly, Reply, Response, ResponseBody, Run, TooLarge, Window,
 };
-use quorate_client::internal::{Format, members_digest};
+use quorate_client::internal::{Format, Missing, members_digest};
 use std::collections::{HashMap, VecDeque};
 use std::net::SocketAddr;
 
 /// The addresses of verified clients, and the requests that wait for a reply.
-/// Invariant: `incomplete_bytes` is the sum of that of all links.
+/// Invariant: `incomplete_bytes` and `kept_bytes` are the sums of those of all links.
 pub struct Clients {
     links: Vec<Link>,
     /// The place of each address: its position in `links`.
@@ -27,6 +27,9 @@ pub struct Clients {
     /// forgotten, so a new link needs a later token, which none of them had.
     forgotten_us: u64,
     incomplete_bytes: usize,
+    kept_bytes: usize,
+    /// The places of the links that keep replies for repairs, in the order in which they started to.
+    keeping: VecDeque<usize>,
 }
 
 /// The state of one client address.
@@ -36,6 +39,8 @@ struct Link {
     reassembly: Reassembly,
     /// The size of `reassembly` after the last packet.
     incomplete_bytes: usize,
+    /// The size of the replies that its packer kept for repairs after the last flush.
+    kept_bytes: usize,
     /// The value of `clock` at its last packet.
     last_packet: u64,
     /// The packets received with the newest token. The time of the token takes the place of a boot:
@@ -102,6 +107,8 @@ impl Clients {
             clock: 0,
             forgotten_us: 0,
             incomplete_bytes: 0,
+            kept_bytes: 0,
+            keeping: VecDeque::new(),
         }
     }
 
@@ -186,10 +193,10 @@ impl Clients {
     /// Sends all small replies and some of the large ones. Sending all of them at once would keep
     /// the node from its peers for longer than an election takes.
     pub fn flush(&mut self, run_max: usize, mut send: impl FnMut(SocketAddr, &Run<'_>)) {
-        let Clients { links, replies: Replies { waiting, replied_bytes, .. }, .. } = self;
+        let Clients { links, replies: Replies { waiting, replied_bytes, .. }, keeping, .. } = self;
         let before_bytes = *replied_bytes;
         waiting.retain(|place| {
-            let Link { address, outbox, .. } = &mut links[*place];
+            let Link { address, outbox, kept_bytes, .. } = &mut links[*place];
             if outbox.replied_bytes > 0 && before_bytes - *replied_bytes >= FLUSH_BYTES {
                 return true;
             }
@@ -198,8 +205,20 @@ impl Clients {
                 outbox.packer.seal(run_max).for_each(|run| send(*address, &run));
                 outbox.packer.release();
             }
+
+            let kept_before = std::mem::replace(kept_bytes, outbox.packer.kept_bytes());
+            self.kept_bytes = self.kept_bytes + *kept_bytes - kept_before;
+            if kept_before == 0 && *kept_bytes > 0 {
+                keeping.push_back(*place);
+            }
             false
         });
+
+        while self.kept_bytes > KEPT_BYTES_MAX {
+            let oldest = &mut links[keeping.pop_front().expect("the sum is not zero")];
+            oldest.outbox.packer.forget_kept();
+            self.kept_bytes -= std::mem::take(&mut oldest.kept_bytes);
+        }
     }
 
     /// Whether replies remain for the next turn.
@@ -213,6 +232,7 @@ impl Clients {
             outbox: Outbox { packer, replied_bytes: 0, is_renumbered: false },
             reassembly: reassembly_of_one(),
             incomplete_bytes: 0,
+            kept_bytes: 0,
             last_packet: self.clock,
             window: Window::default(),
         };
@@ -225,6 +245,8 @@ impl Clients {
             let forgotten = std::mem::replace(&mut self.links[place], link);
             self.places.remove(&forgotten.address);
             self.incomplete_bytes -= forgotten.incomplete_bytes;
+            self.kept_bytes -= forgotten.kept_bytes;
+            self.keeping.retain(|other| *other != place);
             self.replies.replied_bytes -= forgotten.outbox.replied_bytes;
             self.forgotten_us = self.forgotten_us.max(forgotten.window.boot());
             place
@@ -312,21 +334,39 @@ impl Responder<'_> {
             }
             response.body = ResponseBody::Busy;
         }
-        let Responder { replies, place, outbox: Outbox { packer, is_renumbered, .. }, .. } = self;
-        if *is_renumbered && response.body == ResponseBody::Reply(Reply::Forgotten) {
+        if self.outbox.is_renumbered && response.body == ResponseBody::Reply(Reply::Forgotten) {
             // Another client has taken the session. This reply makes the client open a new one.
             response.body = ResponseBody::Reply(Reply::Expired);
         }
         if let ResponseBody::Redirect(leader) = response.body {
-            response.body = redirect(leader, &replies.joined);
+            response.body = redirect(leader, &self.replies.joined);
         }
-        if packer.is_empty() {
-            replies.waiting.push(*place);
-        }
-        if let Err(TooLarge { size_bytes }) = packer.response(&response) {
+        if let Err(TooLarge { size_bytes }) = self.packer().response(&response) {
             // Values are limited when they are written, and a status is shortened to fit.
             tracing::error!(size_bytes, "a reply is too large to be sent");
         }
+    }
+
+    /// Reports the missing parts of a request to the client.
+    pub fn report(&mut self, missing: &Missing) {
+        if self.has_room(0) {
+            self.packer().report(missing);
+        }
+    }
+
+    /// Sends the parts of a reply that the client has reported missing.
+    pub fn repair(&mut self, missing: &Missing) {
+        if self.has_room(missing.size_bytes().max(1)) {
+            self.packer().repair(missing);
+        }
+    }
+
+    /// Returns the packer, whose contents the next flush will send.
+    fn packer(&mut self) -> &mut Packer {
+        if self.outbox.packer.is_empty() {
+            self.replies.waiting.push(self.place);
+        }
+        &mut self.outbox.packer
     }
 
     /// Reserves space for a reply, if the client has enough left. No client can use more than a
@@ -505,6 +545,22 @@ mod tests {
         clients.flush(64, |_, run| sent_bytes += run.contents.len());
         assert!(sent_bytes < ONE_BYTES_MAX * 11 / 10, "{sent_bytes} bytes");
         assert_eq!(clients.replies.replied_bytes, 0);
+    }
+
+    #[test]
+    fn replies_that_are_kept_for_repairs_are_bounded() {
+        let mut clients = Clients::new();
+        let json: std::sync::Arc<str> = "x".repeat(60_000).into();
+        for port in 1..300 {
+            let call = request(&mut clients, port);
+            clients.reply(call, 1, GroupId(0), ResponseBody::Status(json.clone()));
+            sent(&mut clients);
+            let kept: usize =
+                clients.links.iter().map(|link| link.outbox.packer.kept_bytes()).sum();
+            assert_eq!(kept, clients.kept_bytes);
+            assert!(kept <= KEPT_BYTES_MAX && clients.links[port - 1].kept_bytes > 0);
+        }
+        assert_eq!(clients.links[0].kept_bytes, 0, "the oldest");
     }
 
     #[test]

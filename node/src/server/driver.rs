@@ -19,7 +19,7 @@ use crate::wire::{
     RequestBody, Response, ResponseBody, Token, Tokens,
 };
 use quorate_client::internal::{ClusterId, DUPLICATE, Format, Greeting, Notice, challenge_in};
-use quorate_client::internal::{Refresher, is_unresolved};
+use quorate_client::internal::{Received, Refresher, is_unresolved};
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -404,9 +404,17 @@ impl Driver {
         let (mut is_first, embedder) = (true, process.embedder.as_deref());
         let is_full = service::is_full(embedder, groups.at(0).replica());
         for frame in packet.frames() {
-            let request = match reassembly.whole(packet.boot, frame) {
-                Ok(Some(frame)) => frame.request().map_err(Dropped::from),
-                Ok(None) => continue,
+            let request = match reassembly.receive(packet.boot, frame) {
+                Ok(Received::Whole(frame)) => frame.request().map_err(Dropped::from),
+                Ok(Received::Fragment) => continue,
+                Ok(Received::Gaps(missing)) => {
+                    responder.report(&missing);
+                    continue;
+                }
+                Ok(Received::Report(missing)) => {
+                    responder.repair(&missing);
+                    continue;
+                }
                 Err(reason) => Err(reason),
             };
             let Request { client, number, group, body } = match request {

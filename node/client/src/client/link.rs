@@ -9,10 +9,12 @@ use super::directory::Directory;
 use super::secrets::{Refreshed, Secrets, TRIAL};
 use super::transport::{Event, Transport};
 use crate::config::{Cluster, Refresher, Secret, is_unresolved};
+use crate::protocol::DiskId;
 use crate::socket::{Socket, Traffic};
+use crate::wire::reassembly::Received;
 use crate::wire::{
-    Dropped, Format, MESSAGE_BYTES_MAX, Mismatch, NodeId, Notice, Packer, PacketKind, Reassembly,
-    Request, RequestBody, ResponseBody, Token,
+    Dropped, Format, MESSAGE_BYTES_MAX, Mismatch, NodeId, Notice, Packer, Packet, PacketKind,
+    Reassembly, Request, RequestBody, ResponseBody, Token, Window,
 };
 
 /// The largest number of incomplete replies kept for each node: those that arrive at the same time,
@@ -77,6 +79,8 @@ struct Peer {
     has_latest: bool,
     packer: Packer,
     reassembly: Reassembly,
+    /// The packets of the node. Their copies must not cause the same repair again.
+    window: Window,
 }
 
 impl Link {
@@ -185,6 +189,7 @@ impl Transport for Link {
             has_latest: false,
             packer: Packer::new(keys, node, self.boot, first, self.datagram_bytes),
             reassembly: Reassembly::new(PARTIAL_MAX * MESSAGE_BYTES_MAX, PARTIAL_MAX),
+            window: Window::default(),
         };
         peer.present(None);
         self.peers.insert(at, peer);
@@ -298,8 +303,21 @@ impl Transport for Link {
                 peer.present(token.map(|token| (token, has_format_4)));
                 take(peer.node, Event::Challenge);
             }
+            // Without a token, a packet may be unencrypted, and the node would ignore it.
+            let may_repair = peer.is_first_copy(&packet) && peer.token.is_some();
             for frame in packet.frames() {
-                let Ok(Some(whole)) = peer.reassembly.whole(packet.boot, frame) else { continue };
+                let whole = match peer.reassembly.receive(packet.boot, frame) {
+                    Ok(Received::Whole(whole)) => whole,
+                    Ok(Received::Gaps(missing)) if may_repair => {
+                        peer.packer.report(&missing);
+                        continue;
+                    }
+                    Ok(Received::Report(missing)) if may_repair => {
+                        peer.packer.repair(&missing);
+                        continue;
+                    }
+                    _ => continue,
+                };
                 let Ok(response) = whole.response() else { continue };
                 if response.client != *client {
                     continue;
@@ -336,6 +354,15 @@ impl Peer {
         (self.token, self.token_since) = (token, self.packer.next_number());
         self.packer.set_format(Format::Three);
         self.packer.present(token.map_or(Token::OFFER, |(token, _)| token));
+    }
+
+    /// Whether this is a packet with responses that has not arrived before.
+    fn is_first_copy(&mut self, packet: &Packet<'_>) -> bool {
+        // Boots of different disks have no order. The node may have been replaced.
+        if DiskId::of_boot(packet.boot) != DiskId::of_boot(self.window.boot()) {
+            self.window = Window::default();
+        }
+        packet.kind == PacketKind::Response && self.window.admit(packet.boot, packet.number)
     }
 
     fn flush(&mut self, socket: &mut Socket) {

@@ -17,6 +17,7 @@ use super::link::Link;
 use super::outcome::{Cause, Failure, Outcome};
 use super::request::{Done, Kind, Request};
 use super::requests::{Completion, Query, Requests};
+use super::send_window::SendWindow;
 use super::sessions::WINDOW;
 use super::transport::Transport;
 use crate::config::{Cluster, Secret};
@@ -39,8 +40,8 @@ pub struct Sizes {
     pub small_bytes_max: usize,
     /// Larger operations are sent in parts of this size.
     pub part_bytes: usize,
-    /// The most bytes of larger operations and parts in flight. After a loss it is one part, which fits the
-    /// default buffer of a socket.
+    /// The most bytes of larger operations and parts in flight. After timeouts it shrinks to one part,
+    /// which fits the default buffer of a socket.
     pub window_bytes: usize,
     /// The number of results that the store remembers for a session.
     pub results_max: u64,
@@ -103,6 +104,7 @@ pub struct Proposer<T = Link> {
     /// The requests in flight for large operations, by their own tag.
     sent: BTreeMap<u64, Sent>,
     sent_bytes: usize,
+    window: SendWindow,
     /// The last key of `large` or `sent`.
     count: u64,
     finished: VecDeque<(u64, Result<Receipt, Unfinished>)>,
@@ -182,20 +184,19 @@ impl<T: Transport> Proposer<T> {
     }
 
     fn new(link: T, requests: Requests, sizes: Sizes, timeout: Duration) -> Proposer<T> {
-        let (large, waiting, sent, finished, completed) = Default::default();
-        let (sent_bytes, count) = (0, 0);
         Proposer {
             link,
             requests,
             sizes,
             timeout,
-            large,
-            waiting,
-            sent,
-            sent_bytes,
-            count,
-            finished,
-            completed,
+            large: BTreeMap::new(),
+            waiting: VecDeque::new(),
+            sent: BTreeMap::new(),
+            sent_bytes: 0,
+            window: SendWindow::new(sizes.part_bytes, sizes.window_bytes),
+            count: 0,
+            finished: VecDeque::new(),
+            completed: VecDeque::new(),
         }
     }
 
@@ -345,8 +346,11 @@ impl<T: Transport> Proposer<T> {
 
     /// Sends the next parts of the oldest operations, so that few parts wait in the store for their join.
     fn fill_window(&mut self, now: Instant) {
-        let Sizes { part_bytes, window_bytes, .. } = self.sizes;
-        let window_bytes = if self.requests.has_repeated(now) { part_bytes } else { window_bytes };
+        if let Some(time) = self.requests.take_large_timeout() {
+            self.window.note_timeout(time);
+        }
+        let part_bytes = self.sizes.part_bytes;
+        let window_bytes = self.window.size_bytes(now);
         while let Some(&id) = self.waiting.front() {
             let Some(large) = self.large.get_mut(&id).filter(|large| large.has_unsent(part_bytes))
             else {

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use super::latency::Latency;
 use super::outcome::{Cause, Failure, Outcome};
 use super::request::{Done, Kind, Meaning, Request, set_ticket};
 use super::search::{Search, Step, extended};
@@ -24,7 +25,7 @@ const PLACE_BITS: u32 = 20;
 /// commands in flight; a group holds some thousands of sessions for all clients.
 const SESSIONS_MAX: usize = 64;
 /// For how long a repeated request counts as a sign that large bursts get lost.
-const LOSS_REMEMBERED: Duration = Duration::from_secs(60);
+const LOSS_REMEMBERED: Duration = Duration::from_secs(5);
 
 /// The outcome of a request, with its tag.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -73,6 +74,8 @@ pub(super) struct Requests {
     responded: Option<Instant>,
     /// When a request was last repeated after a timeout.
     repeated: Option<Instant>,
+    /// See [`Requests::take_large_timeout`].
+    large_timeout: Option<Instant>,
     /// The node whose response has ended a request last, since the latest submission.
     pub served_by: Option<NodeId>,
     /// The only node that gets requests. Those that it redirects fail as [`Failure::NotSent`].
@@ -84,8 +87,7 @@ struct Group {
     members: Arc<[NodeId]>,
     /// The node that sent the latest reply.
     leader: Option<NodeId>,
-    /// The average time of recent requests.
-    latency: Duration,
+    latency: Latency,
     sessions: Sessions,
     is_opening: bool,
     /// Places and numbers of the commands that wait for a session. If the number differs by now,
@@ -102,6 +104,8 @@ struct Pending {
     kind: Kind,
     group: GroupId,
     started: Instant,
+    /// When the request was first queued for a node. It may have waited for a session before.
+    sent: Instant,
     deadline: Instant,
     /// The key of a read, or the encoded command of a write.
     bytes: Vec<u8>,
@@ -121,7 +125,7 @@ impl Requests {
         let group = |group| Group {
             members: table.preference(group).iter().copied().chain(joined()).collect(),
             leader: None,
-            latency: Duration::ZERO,
+            latency: Latency::default(),
             sessions: Sessions::new(WINDOW),
             is_opening: false,
             waiting: VecDeque::new(),
@@ -143,6 +147,7 @@ impl Requests {
             refusals: BTreeMap::new(),
             responded: None,
             repeated: None,
+            large_timeout: None,
             served_by: None,
             pinned: None,
         }
@@ -199,8 +204,13 @@ impl Requests {
     }
 
     /// Whether a request was repeated lately.
-    pub fn has_repeated(&self, now: Instant) -> bool {
+    fn has_repeated(&self, now: Instant) -> bool {
         self.repeated.is_some_and(|at| now < at + LOSS_REMEMBERED)
+    }
+
+    /// Returns when a request of several datagrams was repeated, if one was since the last call.
+    pub fn take_large_timeout(&mut self) -> Option<Instant> {
+        self.large_timeout.take()
     }
 
     /// Adds a request of level 2. `encode` appends it to a buffer; a command without its session.
@@ -249,7 +259,11 @@ impl Requests {
                 let body = kind.body(bytes, search.is_guess());
                 let request = wire::Request { client: self.client, number, group, body };
                 if pending.sent_count > 0 && search.has_timed_out() {
-                    (self.repeated, after_loss) = (Some(now), true);
+                    self.repeated = Some(now);
+                    after_loss = true;
+                    if bytes.len() > self.limits.datagram_bytes {
+                        self.large_timeout = Some(now);
+                    }
                 }
                 let has_token = link.send(search.target(), &request, now, after_loss);
                 let is_query = matches!(body, RequestBody::Route(_));
@@ -401,13 +415,15 @@ impl Requests {
     }
 
     fn handle_response(&mut self, place: usize, from: NodeId, response: Response, now: Instant) {
-        let Pending { kind, group, started, sent_count, ticket, .. } = self.pending[place];
+        let Pending { kind, group, sent, sent_count, ticket, .. } = self.pending[place];
+        let timeout = self.pending[place].search.as_ref().and_then(Search::first_timeout);
         if let ResponseBody::Reply(_) = response.body {
             let Group { leader, latency, .. } = &mut self.groups[group.0 as usize];
             *leader = Some(from);
-            let latest = now.saturating_duration_since(started);
-            // The first request already shows the latency of the network.
-            *latency = if latency.is_zero() { latest } else { (*latency * 7 + latest) / 8 };
+            match timeout {
+                Some(timeout) => latency.back_off(timeout),
+                None => latency.add(now.saturating_duration_since(sent)),
+            }
         }
         let is_group = |named| named != group && self.table.has(named);
         match kind.interpret(response, sent_count <= 1, is_group) {
@@ -514,7 +530,7 @@ impl Requests {
     fn send_to_group(&mut self, place: usize, now: Instant) {
         let group = &self.groups[self.pending[place].group.0 as usize];
         let (members, latency) =
-            (group.members.clone(), self.steered_latency.unwrap_or(group.latency));
+            (group.members.clone(), self.steered_latency.unwrap_or(group.latency.expected()));
         let first = group.leader.unwrap_or(members[0]);
         self.search(place, members, first, latency, now);
     }
@@ -531,6 +547,7 @@ impl Requests {
         let search = Search::new(nodes, first, latency, now, pending.deadline);
         self.next_check = self.next_check.min(search.until());
         pending.search = Some(search);
+        pending.sent = now;
         self.queue(place);
     }
 
@@ -572,6 +589,7 @@ impl Pending {
             kind: Kind::Get,
             group: GroupId(0),
             started: now,
+            sent: now,
             deadline: now,
             bytes: Vec::new(),
             ticket: None,

@@ -36,6 +36,8 @@ pub struct Search {
     until: Instant,
     deadline: Instant,
     wait: Duration,
+    /// The value of `wait` at the first timeout.
+    first_timeout: Option<Duration>,
     pause: Duration,
     awaited: Awaited,
     /// Redirects followed since the last timeout or pause.
@@ -90,6 +92,7 @@ impl Search {
             until: now,
             deadline,
             wait: (latency * 3).max(WAIT).min(half),
+            first_timeout: None,
             pause: PAUSE,
             awaited: Awaited::Reply,
             hops: 0,
@@ -125,6 +128,11 @@ impl Search {
         self.unresponsive.is_some()
     }
 
+    /// Returns the first timeout that has passed without a reply, if any has.
+    pub fn first_timeout(&self) -> Option<Duration> {
+        self.first_timeout
+    }
+
     /// Returns when to call [`Search::time_out`]; never later than the deadline.
     pub fn until(&self) -> Instant {
         self.until
@@ -133,6 +141,7 @@ impl Search {
     /// Selects the next node, after the time of `until` has passed.
     pub fn time_out(&mut self, now: Instant) {
         if self.awaited == Awaited::Reply {
+            self.first_timeout.get_or_insert(self.wait);
             self.unresponsive = Some((self.target, now));
             self.next = self.after(self.target);
             self.wait = grown(self.wait);

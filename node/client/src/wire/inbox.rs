@@ -1,6 +1,6 @@
 //! The receiving end of the link from one node: accepts each packet once and reassembles messages.
 
-use super::frame::kind;
+use super::reassembly::Received;
 use super::repair::Missing;
 use crate::protocol::DiskId;
 
@@ -35,15 +35,11 @@ impl Inbox {
             return drops.count(Dropped::Replayed);
         }
         for frame in packet.frames() {
-            match self.reassembly.whole(packet.boot, frame) {
-                Ok(Some(whole)) if whole.head.kind == kind::MISSING => {
-                    match Missing::decode(whole.head.group, whole.content) {
-                        Ok(missing) => self.reported.push(missing),
-                        Err(reason) => drops.count(reason.into()),
-                    }
-                }
-                Ok(Some(whole)) => take(whole),
-                Ok(None) => self.missing.extend(self.reassembly.missing(packet.boot, frame)),
+            match self.reassembly.receive(packet.boot, frame) {
+                Ok(Received::Whole(whole)) => take(whole),
+                Ok(Received::Fragment) => {}
+                Ok(Received::Gaps(missing)) => self.missing.push(missing),
+                Ok(Received::Report(missing)) => self.reported.push(missing),
                 Err(reason) => drops.count(reason),
             }
         }

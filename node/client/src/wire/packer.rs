@@ -12,7 +12,7 @@ use super::format::Format;
 use super::frame::{Head, Token, kind};
 use super::keys::Keys;
 use super::packet::{Header, PacketKind, Sealer};
-use super::repair::{Large, Missing, Sent};
+use super::repair::{Copies, Large, Missing, Sent};
 use super::{
     DATAGRAM_BYTES_MAX, DATAGRAM_BYTES_MIN, FRAGMENT_BYTES_MIN, FRAGMENT_HEADER_BYTES,
     FRAME_HEADER_BYTES, MESSAGE_BYTES_MAX, TAG_BYTES, TOKEN_FRAME_BYTES, first_word, message,
@@ -40,8 +40,9 @@ pub struct Packer {
     ends: Vec<usize>,
     /// A message that did not fit into the open packet, until it is packed elsewhere.
     aside: Vec<u8>,
-    /// Messages that the other node may report as incomplete.
+    /// Messages that the peer may report as incomplete.
     sent: Sent,
+    copies: Copies,
     /// Whether `seal` has returned the packets, so that the next message may overwrite them.
     sealed: bool,
 }
@@ -84,6 +85,7 @@ impl Packer {
             ends: Vec::new(),
             aside: Vec::new(),
             sent: Sent::default(),
+            copies: Copies::default(),
             sealed: false,
         }
     }
@@ -144,6 +146,10 @@ impl Packer {
             self.number += 1;
             start = *end;
         }
+        for packet in self.copies.packets.iter().flat_map(|packet| [packet; Copies::COUNT]) {
+            self.bytes.extend_from_within(packet.clone());
+            self.ends.push(self.bytes.len());
+        }
         self.sealed = true;
         Runs { bytes: &self.bytes, start: 0, ends: &self.ends, datagrams_max }
     }
@@ -164,6 +170,7 @@ impl Packer {
         let (head, size_bytes) = (Head { kind, flags, group }, self.bytes.len() - content);
         if self.bytes.len() + TAG_BYTES <= self.start() + self.datagram_bytes {
             self.bytes[at..content].copy_from_slice(&head.encode(size_bytes));
+            self.copies.note_end_of_message();
             return Ok(());
         }
         self.aside.clear();
@@ -177,6 +184,7 @@ impl Packer {
             self.close();
             self.open();
             head.put(&self.aside, &mut self.bytes);
+            self.copies.note_end_of_message();
         } else {
             self.cut(head);
         }
@@ -194,28 +202,6 @@ impl Packer {
         let number = first_word(&hash);
         let message = Large { number, head: whole, content: take(&mut self.aside) };
         self.fragments(&message, 0..message.content.len());
-        self.aside = match self.header.kind {
-            PacketKind::Node => self.sent.keep(message),
-            _ => message.content,
-        };
-    }
-
-    /// Packs a report for the peer: which parts of one of its messages did not arrive.
-    pub(super) fn report(&mut self, missing: &Missing) {
-        self.pack(PacketKind::Node, missing.group, |bytes| missing.encode(bytes))
-            .expect("a report fits into a datagram");
-    }
-
-    /// Packs the parts that the peer reported missing, if the message is still known.
-    pub(super) fn repair(&mut self, missing: &Missing) {
-        let Some(message) = self.sent.take(missing.number) else { return };
-        self.resume();
-        let end = message.content.len();
-        for part in missing.parts.iter().filter(|part| part.end < end) {
-            self.fragments(&message, part.clone());
-        }
-        // The last byte lets the receiver notice if parts are lost again.
-        self.fragments(&message, end - 1..end);
         self.aside = self.sent.keep(message);
     }
 
@@ -243,6 +229,9 @@ impl Packer {
                 .u8(whole.kind)
                 .bytes(piece);
             offset += piece.len();
+        }
+        if offset == content.len() {
+            self.copies.note_end_of_message();
         }
     }
 
@@ -288,18 +277,55 @@ impl Packer {
 
     fn close(&mut self) {
         self.bytes.extend_from_slice(&[0; TAG_BYTES]);
+        self.copies.note_closed_packet(self.start()..self.bytes.len());
         self.ends.push(self.bytes.len());
     }
 
     fn clear(&mut self) {
         self.bytes.clear();
         self.ends.clear();
+        self.copies.packets.clear();
         self.sealed = false;
     }
 }
 
 #[doc(hidden)]
 impl Packer {
+    /// Packs a report for the peer: which parts of one of its messages did not arrive.
+    pub fn report(&mut self, missing: &Missing) {
+        self.copies.note_loss();
+        self.pack(self.header.kind, missing.group, |bytes| missing.encode(bytes))
+            .expect("a report fits into a datagram");
+    }
+
+    /// Packs the parts that the peer reported missing, if the message is still known.
+    pub fn repair(&mut self, missing: &Missing) {
+        self.copies.note_loss();
+        let Some(message) = self.sent.take(missing.number) else { return };
+        let end = message.content.len();
+        // A node must accept each sent request at most once. So one byte of it is never sent again: the
+        // last but one, which arrives with the fragment that causes the first report.
+        if self.header.kind != PacketKind::Request || !missing.covers(end - 2) {
+            self.resume();
+            for part in missing.parts.iter().filter(|part| part.end < end) {
+                self.fragments(&message, part.clone());
+            }
+            // The last byte lets the receiver notice if parts are lost again.
+            self.fragments(&message, end - 1..end);
+        }
+        self.aside = self.sent.keep(message);
+    }
+
+    /// Returns the size of the messages that are kept for repairs.
+    pub fn kept_bytes(&self) -> usize {
+        self.sent.size_bytes()
+    }
+
+    /// Frees the messages that are kept for repairs.
+    pub fn forget_kept(&mut self) {
+        self.sent = Sent::default();
+    }
+
     /// Uses `format` for all messages that are packed from now on.
     pub fn set_format(&mut self, format: Format) {
         if format != self.header.format && !self.sealed {

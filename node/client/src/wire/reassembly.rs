@@ -43,6 +43,18 @@ struct Piece {
     at: usize,
 }
 
+/// The result of receiving a frame.
+pub enum Received<'a> {
+    /// A complete message.
+    Whole(Frame<'a>),
+    /// A fragment of a message that is not complete yet.
+    Fragment,
+    /// The last fragment of a message that lacks these parts. Report them to the peer.
+    Gaps(Missing),
+    /// A report of the peer. Send these parts again.
+    Report(Missing),
+}
+
 impl Default for Reassembly {
     /// Sets the limits for a peer that may have a full window of large messages in flight.
     fn default() -> Reassembly {
@@ -86,6 +98,27 @@ impl Reassembly {
         if frame.head.kind != kind::FRAGMENT {
             return Ok(Some(frame));
         }
+        let head = self.add(boot, frame)?;
+        Ok(head.map(|head| Frame { head, content: &self.whole }))
+    }
+
+    /// As [`Reassembly::whole`], for a link that repairs lost fragments.
+    #[doc(hidden)]
+    pub fn receive<'a>(&'a mut self, boot: u64, frame: Frame<'a>) -> Result<Received<'a>, Dropped> {
+        match frame.head.kind {
+            kind::MISSING => {
+                Ok(Received::Report(Missing::decode(frame.head.group, frame.content)?))
+            }
+            kind::FRAGMENT => match self.add(boot, frame)? {
+                Some(head) => Ok(Received::Whole(Frame { head, content: &self.whole })),
+                None => Ok(self.missing(boot, frame).map_or(Received::Fragment, Received::Gaps)),
+            },
+            _ => Ok(Received::Whole(frame)),
+        }
+    }
+
+    /// Adds a fragment. If that completes a message, moves it to `whole`, and returns its header.
+    fn add(&mut self, boot: u64, frame: Frame<'_>) -> Result<Option<Head>, Dropped> {
         let mut from = Reader(frame.content);
         let (number, offset, total) = (from.u64()?, from.u32()? as usize, from.u32()? as usize);
         let head = Head { kind: from.u8()?, ..frame.head };
@@ -110,13 +143,13 @@ impl Reassembly {
             return Ok(None);
         }
         self.finish(at);
-        Ok(Some(Frame { head, content: &self.whole }))
+        Ok(Some(head))
     }
 
     /// Returns the missing parts of a message if `frame` is its last fragment. None if most of the
     /// message is missing: then the fragment may be a late copy for a message that was completed
     /// before.
-    pub(super) fn missing(&self, boot: u64, frame: Frame<'_>) -> Option<Missing> {
+    fn missing(&self, boot: u64, frame: Frame<'_>) -> Option<Missing> {
         let mut from = Reader(frame.content);
         let (number, offset) = (from.u64().ok()?, from.u32().ok()? as usize);
         let partial = self.partial.iter().rfind(|p| (p.boot, p.number) == (boot, number))?;

@@ -1,6 +1,10 @@
 //! Repairs large messages: the receiver reports the missing parts, and the sender sends only these
 //! again. Without this, a message of 52 datagrams would be sent again completely, after a timeout.
+//!
+//! No report covers the end of a message, a small message, or a report itself. So after each report, both
+//! ends send the next such datagrams several times: see [`Copies`].
 
+use super::FRAGMENT_BYTES_MIN;
 use super::frame::{Head, kind};
 use crate::bytes::Reader;
 use crate::fields::Writer;
@@ -10,11 +14,11 @@ use std::ops::Range;
 
 /// The parts of a message that did not arrive.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Missing {
-    pub group: GroupId,
-    pub number: u64,
+pub struct Missing {
+    pub(super) group: GroupId,
+    pub(super) number: u64,
     /// Ranges of the message, in bytes. At most [`PARTS_MAX`](Self::PARTS_MAX).
-    pub parts: Vec<Range<usize>>,
+    pub(super) parts: Vec<Range<usize>>,
 }
 
 /// A message that was sent in fragments.
@@ -32,14 +36,48 @@ pub(super) struct Sent {
     size_bytes: usize,
 }
 
+/// Chooses the datagrams that are sent several times. The receiver drops the copies by their packet number.
+/// Only reports allow copies, and only a few, so they add little to a link that is overloaded.
+#[derive(Clone, Default)]
+pub(super) struct Copies {
+    /// The number of further datagrams that get copies.
+    credit: u32,
+    /// Whether a message ends in the open packet.
+    has_end: bool,
+    /// The positions of the packets to copy, in the bytes of the packer.
+    pub packets: Vec<Range<usize>>,
+}
+
+impl Copies {
+    /// The copies of each chosen datagram. At 10 % loss, one of 1,000 messages then waits for a timeout.
+    pub const COUNT: usize = 2;
+    /// Enough for the ends of a window of large messages, and for their replies.
+    const CREDIT: u32 = 64;
+
+    pub fn note_loss(&mut self) {
+        self.credit = Copies::CREDIT;
+    }
+
+    pub fn note_end_of_message(&mut self) {
+        self.has_end = true;
+    }
+
+    pub fn note_closed_packet(&mut self, packet: Range<usize>) {
+        if std::mem::take(&mut self.has_end) && self.credit > 0 {
+            self.credit -= 1;
+            self.packets.push(packet);
+        }
+    }
+}
+
 impl Missing {
     /// The largest number of parts in a report, so that it fits the smallest datagram. Further
     /// parts follow in the next report.
-    pub const PARTS_MAX: usize = 32;
+    pub(super) const PARTS_MAX: usize = 32;
 
     /// Appends the report to `bytes`, as the content of a frame. Returns the frame's kind and
     /// flags.
-    pub fn encode(&self, bytes: &mut Vec<u8>) -> (u8, u8) {
+    pub(super) fn encode(&self, bytes: &mut Vec<u8>) -> (u8, u8) {
         Writer(bytes).u64(self.number);
         for part in &self.parts {
             Writer(bytes).u32(part.start as u32).u32(part.end as u32);
@@ -48,7 +86,7 @@ impl Missing {
     }
 
     /// Decodes a report. Fails if the parts do not ascend, or are too many.
-    pub fn decode(group: GroupId, content: &[u8]) -> Result<Missing, Malformed> {
+    pub(super) fn decode(group: GroupId, content: &[u8]) -> Result<Missing, Malformed> {
         let mut from = Reader(content);
         let (number, mut parts) = (from.u64()?, Vec::new());
         while !from.0.is_empty() {
@@ -60,19 +98,36 @@ impl Missing {
         }
         Ok(Missing { group, number, parts })
     }
+
+    /// Returns the size of all parts, as they would be sent.
+    pub fn size_bytes(&self) -> usize {
+        self.parts.iter().map(|part| part.len().max(FRAGMENT_BYTES_MIN)).sum()
+    }
+
+    /// Whether the repair would send the byte at this offset again.
+    pub(super) fn covers(&self, offset: usize) -> bool {
+        let sent = |part: &Range<usize>| part.start..part.end.max(part.start + FRAGMENT_BYTES_MIN);
+        self.parts.iter().any(|part| sent(part).contains(&offset))
+    }
 }
 
 impl Sent {
-    /// The limit for the size of all kept messages: about a leader's window. Older messages would
-    /// have been sent again anyway.
-    const SIZE_BYTES_MAX: usize = 1 << 20;
+    /// The limit for the size of all kept messages: twice the window of a leader or a client. Older
+    /// messages would have been sent again anyway.
+    const SIZE_BYTES_MAX: usize = 2 << 20;
+    /// The limit for their number, which bounds the time of a search.
+    const COUNT_MAX: usize = 256;
+
+    pub fn size_bytes(&self) -> usize {
+        self.size_bytes
+    }
 
     /// Keeps `message`, and drops the oldest ones above the limit. Returns a buffer to be reused.
     pub fn keep(&mut self, message: Large) -> Vec<u8> {
         let mut spare = self.take(message.number).map_or_else(Vec::new, |same| same.content);
         self.size_bytes += message.content.len();
         self.messages.push_back(message);
-        while self.size_bytes > Sent::SIZE_BYTES_MAX {
+        while self.size_bytes > Sent::SIZE_BYTES_MAX || self.messages.len() > Sent::COUNT_MAX {
             let oldest = self.messages.pop_front().expect("the total is the sum of their sizes");
             self.size_bytes -= oldest.content.len();
             spare = oldest.content;

@@ -2,4 +2,5 @@
 
 mod config;
 mod lossy_link;
+mod repairs;
 mod wire;

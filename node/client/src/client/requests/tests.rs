@@ -128,3 +128,36 @@ fn command_waiting_for_a_session_has_its_own_deadline() {
     assert_eq!(opening.len(), 1);
     assert_eq!(opening[0].started, now + TIMEOUT);
 }
+
+/// Submits a read, and replies to it after `latency`. Returns its first timeout.
+fn read_taking(requests: &mut Requests, now: &mut Instant, latency: Duration) -> Duration {
+    requests.submit(1, Request::Get { key: b"k" }, *now);
+    let timeout = requests.pending[0].search.as_ref().expect("it was sent").until() - *now;
+    *now += latency;
+    requests.check_time(*now);
+    let number = requests.pending[0].number;
+    reply(requests, number, Reply::NotFound, *now);
+    assert!(requests.completion().is_some());
+    timeout
+}
+
+#[test]
+fn lost_requests_do_not_prolong_later_timeouts() {
+    let mut now = Instant::now();
+    let mut requests = requests(now);
+    let first = read_taking(&mut requests, &mut now, Duration::from_millis(1));
+    for _ in 0..20 {
+        read_taking(&mut requests, &mut now, Duration::from_secs(1));
+        read_taking(&mut requests, &mut now, Duration::from_millis(1));
+    }
+    assert_eq!(read_taking(&mut requests, &mut now, Duration::ZERO), first);
+}
+
+#[test]
+fn timeout_grows_beyond_a_long_round_trip() {
+    let mut now = Instant::now();
+    let mut requests = requests(now);
+    let round_trip = Duration::from_millis(350);
+    let timeouts = [(); 8].map(|()| read_taking(&mut requests, &mut now, round_trip));
+    assert!(timeouts[2..].iter().all(|timeout| *timeout > round_trip), "{timeouts:?}");
+}
