@@ -33,7 +33,7 @@ mod results;
 mod settings;
 
 pub(crate) use copy::copy;
-pub(crate) use determinism::{CHECKPOINTS, Calls, Determinism};
+pub(crate) use determinism::{CHECKPOINTS, Calls, Determinism, TRACE};
 pub(crate) use disks::{Disks, PowerLoss};
 pub use error::Error;
 pub(crate) use label::Label;

@@ -10,7 +10,7 @@ use quorate_systems::described::{Omission, READABLE_BY_ALL, Selection, UNPACKED}
 use quorate_terminal::printable::printable;
 
 use crate::checking::typed;
-use crate::records::{self, RunDir, Settings, TEST, copy};
+use crate::records::{self, RESULTS, RunDir, Settings, TEST, TRACE, copy};
 use crate::stdio::located;
 
 /// The directory of the run in a bundle.
@@ -68,6 +68,10 @@ impl Contents {
         // The first two may have all files of an earlier bundle.
         let mut unwanted = vec![root.join(TEST), nodes.join(UNPACKED)];
         unwanted.extend(settings.ids().into_iter().map(|id| crate::nodes::data(&nodes, id)));
+        // The calls of a replay show the data of all files that it has read or written.
+        if !included.contains(&&*Path::new(RUN).join(TRACE)) {
+            unwanted.push(root.join(TRACE));
+        }
         // Under a strict umask, no file of a run is readable by all.
         let public_mode = root.join(TEST).metadata()?.permissions().mode() & READABLE_BY_ALL;
 
@@ -105,6 +109,7 @@ impl Contents {
             let original = self.run.path().join(name.strip_prefix(RUN).expect("it is of the run"));
             copy(&original, &prepare(name)?).map_err(located(&original))?;
         }
+        remove_call_data(&to.join(RUN).join(RESULTS))?;
         for (name, text) in &self.description.files {
             let name = Path::new(name);
             // Such a file would collide with the run. A replay finds it in `test.json`.
@@ -154,4 +159,15 @@ fn entries<'a>(files: impl Iterator<Item = &'a PathBuf>) -> Vec<(String, &'a Pat
         }
     }
     entries
+}
+
+/// Removes the call at which a replay differed from its results. That call may show the data of any file.
+fn remove_call_data(file: &Path) -> io::Result<()> {
+    let Ok(text) = fs::read(file) else { return Ok(()) };
+    let Ok(mut results) = serde_json::from_slice::<serde_json::Value>(&text) else { return Ok(()) };
+    match results.pointer_mut("/deterministic/difference") {
+        Some(difference) if !difference.is_null() => *difference = serde_json::Value::Null,
+        _ => return Ok(()),
+    }
+    fs::write(file, format!("{results:#}\n")).map_err(located(file))
 }

@@ -12,6 +12,9 @@ use super::error::read;
 /// The file with two bytes of the hash after each call.
 pub const CHECKPOINTS: &str = "calls.bin";
 
+/// The default file for the calls of a replay, as text.
+pub const TRACE: &str = "calls.txt";
+
 /// The settings of a deterministic run: the field `deterministic` of `test.json`.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Determinism {

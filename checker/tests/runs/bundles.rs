@@ -90,3 +90,23 @@ fn bundle_of_6e8fbaa_is_replayed_and_bundled_again_without_its_hidden_file() {
     assert_eq!(bundle(&project, &replays[0], "replayed"), [""; 0]);
     expect(&project, "run --replay replayed/run", 1);
 }
+
+#[test]
+fn calls_of_a_replay_stay_out_of_its_bundle() {
+    let Some(project) = project() else { return };
+    expect(&project, "run --replay run --trace-calls", 1);
+    let replay = &output_of(&project, &["find", "store", "-mindepth", "2", "-maxdepth", "2"])[0];
+
+    // As after a first difference at a call that writes a private file.
+    let results = format!("{replay}/results.json");
+    let mut json: serde_json::Value = serde_json::from_str(&project.read(&results)).expect("JSON");
+    json["deterministic"]["difference"] = format!("write fd 10 {MARKER:?}").into();
+    project.write(&results, &json.to_string());
+    project.write(&format!("{replay}/calls.txt"), MARKER);
+
+    assert_eq!(bundle(&project, replay, "public"), [""; 0]);
+    assert_eq!(
+        bundle(&project, &format!("{replay} --include run/calls.txt"), "all"),
+        ["all/run/calls.txt"]
+    );
+}

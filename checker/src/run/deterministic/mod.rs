@@ -193,9 +193,9 @@ fn run(
 }
 
 fn trace_file(own: &Determinism, dir: &RunDir) -> Option<std::path::PathBuf> {
-    own.trace
-        .clone()
-        .map(|file| if file.as_os_str().is_empty() { dir.path().join("calls.txt") } else { file })
+    own.trace.clone().map(|file| {
+        if file.as_os_str().is_empty() { dir.path().join(crate::records::TRACE) } else { file }
+    })
 }
 
 fn calls(summary: &Summary, real_s: f64, earlier: Option<&Calls>) -> Calls {
