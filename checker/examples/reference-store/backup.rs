@@ -70,10 +70,10 @@ impl<'a> Backup<'a> {
         if has(Switch::StuckAfterRestart) && self.is_restarted && !self.copy.get(key).is_null() {
             return Some(Outcome::fail("still catching up"));
         }
-        if has(Switch::ReadOnlyAfterRestart)
-            && self.is_restarted
-            && request.function != Function::Read
-        {
+        let is_read_only = has(Switch::ReadOnlyAfterRestart) && self.is_restarted
+            || has(Switch::RefusesOneKey) && self.is_restarted && key == "k1"
+            || has(Switch::ReadOnlyAfterTimeout) && self.has_lost_contact.load(Ordering::Relaxed);
+        if is_read_only && request.function != Function::Read {
             return Some(Outcome::fail("read-only"));
         }
         if has(Switch::ReadsAtBackups) && request.function == Function::Read {

@@ -72,6 +72,10 @@ pub enum Switch {
     StuckAfterRestart,
     /// Bug: a restarted backup still serves reads, but refuses all writes
     ReadOnlyAfterRestart,
+    /// Bug: a restarted backup refuses to write to the key k1
+    RefusesOneKey,
+    /// Bug: a backup that has lost contact with the primary refuses all writes until its next start
+    ReadOnlyAfterTimeout,
     /// Bug: a backup that has lost contact with the primary is silent until its next start
     StuckAfterTimeout,
 }

@@ -37,8 +37,8 @@ impl<'a> FinalClient<'a> {
     }
 
     /// Performs an operation, and repeats it for a while if a healthy system may fail it.
-    /// `request`: creates the operation from the number of earlier tries.
-    pub fn perform(&mut self, request: impl Fn(u64) -> Operation) -> Result<Completion, Error> {
+    /// `request`: creates the operation for each try.
+    pub fn perform(&mut self, request: impl Fn() -> Operation) -> Result<Completion, Error> {
         let RunContext { policy, nodes, .. } = self.checks.context;
         let node_count = policy.client_nodes.len() as u64;
         // A replica that is ready may still have to catch up.
@@ -49,7 +49,7 @@ impl<'a> FinalClient<'a> {
         let mut tries = 0;
         let mut unknown_tries = 0;
         loop {
-            let operation = request(tries);
+            let operation = request();
             let lost_before = nodes.system().operations_lost_by_clients();
             let completion = self.process.run(&operation);
             self.is_client_mistake = nodes.system().operations_lost_by_clients() > lost_before;

@@ -1,5 +1,5 @@
-//! The final checks of a run: heal everything, restart the nodes, read every key at every node, write,
-//! and compare the replicas.
+//! The final checks of a run: heal everything, restart the nodes, read every key at every node, write
+//! to the keys, and compare the replicas.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -37,6 +37,8 @@ struct FinalChecks<'a> {
     ignores_interrupt: bool,
     /// Number of successful final reads.
     reads: Cell<u64>,
+    /// Number of tries of final writes. Each has a value of its own.
+    values: Cell<u64>,
     /// Number of the final processes that have started at each node.
     processes: RefCell<BTreeMap<NodeId, u64>>,
 }
@@ -50,6 +52,7 @@ pub(super) fn run(context: &RunContext<'_>, interrupts: &Interrupts) -> u64 {
         interrupts,
         ignores_interrupt: interrupts.received() && !has_wait,
         reads: Cell::new(0),
+        values: Cell::new(0),
         processes: RefCell::default(),
     };
 
@@ -75,10 +78,13 @@ impl FinalChecks<'_> {
         // Before the reads, so that they depend on the new disk.
         self.await_member_change();
 
-        let is_intact = !self.context.has_failure()
-            && !self.context.has_seen_violation()
-            && nodes.given_up().is_empty();
-        if is_intact && !self.ignores_interrupt && !restart::run(self)? {
+        if self.may_restart()
+            && policy.final_operations.has_writes()
+            && self.context.settings.harshest_restart().is_some()
+        {
+            operations::write_before_restart(self)?;
+        }
+        if self.may_restart() && !restart::run(self)? {
             return Ok(());
         }
 
@@ -93,6 +99,14 @@ impl FinalChecks<'_> {
         }
         self.context.record_exits();
         Ok(())
+    }
+
+    /// Whether nothing has gone wrong so far, which a restart could hide.
+    fn may_restart(&self) -> bool {
+        !self.context.has_failure()
+            && !self.context.has_seen_violation()
+            && self.context.nodes.given_up().is_empty()
+            && !self.ignores_interrupt
     }
 
     /// Heals the network, and starts the nodes that have exited, to read their data. Returns whether
@@ -171,6 +185,10 @@ impl FinalChecks<'_> {
         if !self.is_cancelled() {
             self.context.add_failure(fact);
         }
+    }
+
+    fn next_value(&self) -> u64 {
+        self.values.replace(self.values.get() + 1)
     }
 
     fn count_read(&self) {

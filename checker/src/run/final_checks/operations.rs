@@ -11,8 +11,8 @@ use crate::run::context::RunContext;
 use crate::verdict::record::Fact;
 use crate::workloads::{Operation, Origin};
 
-/// Each try of a final write needs a value of its own. No writer has time for this many tries.
-const VALUES_PER_WRITER: u64 = 100_000;
+/// The most keys that get a final write, besides one of each group.
+const WRITTEN_KEYS_MAX: usize = 32;
 
 /// Reads every key at every node, and then writes. An earlier write could hide a lost one.
 pub(super) fn read_and_write(checks: &FinalChecks<'_>) -> Result<(), Error> {
@@ -38,36 +38,74 @@ pub(super) fn read_and_write(checks: &FinalChecks<'_>) -> Result<(), Error> {
     Ok(())
 }
 
-/// Writes to one key of each group, because reads do not use the log, and so cannot show that it
-/// still works. Then writes at each node that must accept writes.
+/// Writes to the keys again, because reads do not use the log, and so cannot show that it still works.
+/// Then writes to them at each node that must accept writes.
 pub(super) fn write(checks: &FinalChecks<'_>) -> Result<(), Error> {
-    let RunContext { settings, policy, nodes, recorder, facts, .. } = checks.context;
-    let sample = |key| (settings.workload.final_write)(key, String::new());
-
-    let mut client = FinalClient::new(checks, NodeId(policy.client_nodes[0]), false)?;
+    let RunContext { settings, policy, nodes, facts, .. } = checks.context;
+    let keys_max = if takes_locks(checks) { 0 } else { WRITTEN_KEYS_MAX };
     let mut groups = BTreeSet::new();
-    for key in 0..settings.keys {
-        let is_new_group = groups.insert(nodes.system().group_of(&sample(key).key_name()));
-        if is_new_group && !write_key(checks, &mut client, key, None)? {
-            return Ok(());
-        }
-    }
+    let mut keys: Vec<usize> = (0..settings.keys).collect();
+    keys.retain(|&key| {
+        let name = (settings.workload.final_write)(key, String::new()).key_name();
+        groups.insert(nodes.system().group_of(&name)) || key < keys_max
+    });
 
-    // The first final write has taken the lock, so others would have to wait for its lease.
-    if !sample(0).function.may_be_refused {
-        let availability = recorder.availability();
-        for id in policy.client_nodes.iter().copied().map(NodeId) {
-            let is_up = !nodes.given_up().contains(&id) && !checks.was_silent(id);
-            if is_up && policy.must_accept_writes(id.0, &availability) {
-                let mut client = FinalClient::new(checks, id, true)?;
-                if !write_key(checks, &mut client, 0, Some(id))? {
-                    return Ok(());
-                }
+    let mut writers = vec![None];
+    writers.extend(pinned_writers(checks).into_iter().map(Some));
+    for node in writers {
+        let first = node.unwrap_or(NodeId(policy.client_nodes[0]));
+        let mut client = FinalClient::new(checks, first, node.is_some())?;
+        for &key in &keys {
+            if !write_key(checks, &mut client, key, node)? {
+                return Ok(());
             }
         }
     }
     facts.add(Fact::FinalWritesDone);
     Ok(())
+}
+
+/// Writes to one key at each node that must accept writes, because the restart before the other final
+/// operations could cure it. All these nodes read the key first, so that the writes hide no loss.
+pub(super) fn write_before_restart(checks: &FinalChecks<'_>) -> Result<(), Error> {
+    let RunContext { settings, nodes, .. } = checks.context;
+    let mut ids = pinned_writers(checks);
+    // Such a node may refuse writes until its restart.
+    ids.retain(|id| !nodes.has_met_disk_failure(*id));
+
+    if let Some(read) = settings.workload.final_read {
+        for &id in &ids {
+            if !read_key(checks, &mut FinalClient::new(checks, id, true)?, id, &read(0))? {
+                return Ok(());
+            }
+        }
+    }
+    for id in ids {
+        if !write_key(checks, &mut FinalClient::new(checks, id, true)?, 0, Some(id))? {
+            break;
+        }
+    }
+    Ok(())
+}
+
+/// The nodes that get final writes which no other node may answer.
+fn pinned_writers(checks: &FinalChecks<'_>) -> Vec<NodeId> {
+    let RunContext { policy, nodes, recorder, .. } = checks.context;
+    if takes_locks(checks) {
+        return Vec::new();
+    }
+    let availability = recorder.availability();
+    let mut ids: Vec<NodeId> = policy.client_nodes.iter().copied().map(NodeId).collect();
+    ids.retain(|id| {
+        let is_up = !nodes.given_up().contains(id) && !checks.was_silent(*id);
+        is_up && policy.must_accept_writes(id.0, &availability)
+    });
+    ids
+}
+
+/// Whether a final write takes a lock. Each may have to wait for a lease, so there are as few as possible.
+fn takes_locks(checks: &FinalChecks<'_>) -> bool {
+    (checks.context.settings.workload.final_write)(0, String::new()).function.may_be_refused
 }
 
 /// Writes a new value, and returns whether that has succeeded. `node`: the node of a pinned client.
@@ -81,8 +119,7 @@ fn write_key(
         return Ok(false);
     }
     let final_write = checks.context.settings.workload.final_write;
-    let first_number = node.map_or(0, |id| (u64::from(id.0) + 1) * VALUES_PER_WRITER);
-    let write = |tries| match first_number + tries {
+    let write = || match checks.next_value() {
         0 => final_write(key, format!("final.{key}")),
         number => final_write(key, format!("final.{key}.{number}")),
     };
@@ -91,7 +128,7 @@ fn write_key(
     if !completion.is_ok() {
         checks.add_failure(Fact::FinalWriteFailed {
             node: node.map(|id| id.0),
-            failure: client.failure(&write(0), &completion),
+            failure: client.failure(&final_write(key, String::new()), &completion),
         });
     }
     Ok(completion.is_ok())
@@ -108,20 +145,30 @@ fn read_all_keys(
     let is_pinned = has_other_nodes && policy.must_serve(id.0, &recorder.availability());
     let mut client = FinalClient::new(checks, id, is_pinned)?;
     for key in (0..recorder.keys(settings.keys)).chain(recorder.background_keys()) {
-        if checks.is_cancelled() {
-            return Ok(());
-        }
-        let completion = client.perform(|_| read(key))?;
-        if !completion.is_ok() {
-            // The other keys would probably time out, too.
-            checks.add_failure(Fact::FinalReadFailed {
-                node: id.0,
-                failure: client.failure(&read(key), &completion),
-            });
+        // After a failure, the other keys would probably time out, too.
+        if !read_key(checks, &mut client, id, &read(key))? {
             return Ok(());
         }
         checks.count_read();
     }
     facts.add_once(Fact::FinalReadsDone { node: id.0 });
     Ok(())
+}
+
+/// Performs a read for the node `id`, and returns whether it has succeeded.
+fn read_key(
+    checks: &FinalChecks<'_>,
+    client: &mut FinalClient<'_>,
+    id: NodeId,
+    read: &Operation,
+) -> Result<bool, Error> {
+    if checks.is_cancelled() {
+        return Ok(false);
+    }
+    let completion = client.perform(|| read.clone())?;
+    if !completion.is_ok() {
+        let failure = client.failure(read, &completion);
+        checks.add_failure(Fact::FinalReadFailed { node: id.0, failure });
+    }
+    Ok(completion.is_ok())
 }

@@ -83,7 +83,7 @@ fn perform_series(
     checks: &FinalChecks<'_>,
 ) -> Result<End, Error> {
     for _ in 0..TRIES {
-        let result = match client.perform(|_| first.clone())? {
+        let result = match client.perform(|| first.clone())? {
             Completion::Ok(result) => result,
             failure => return Ok(End::Failed(failure)),
         };
@@ -107,7 +107,7 @@ fn poll_to_the_end(
     let retired = client.retired;
     let mut advanced = Instant::now();
     for _ in 0..OPERATIONS_MAX {
-        let result = match client.perform(|_| polls.poll())? {
+        let result = match client.perform(|| polls.poll())? {
             Completion::Ok(result) => result,
             failure => return Ok(End::Failed(failure)),
         };
