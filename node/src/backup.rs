@@ -16,6 +16,7 @@
 //! its stamp: the revisions of its creation and of its latest put, its version and its lease, 8 each.
 
 pub(crate) mod draft;
+pub(crate) mod mark;
 pub(crate) mod pages;
 pub(crate) mod revision;
 pub(crate) mod stamps;

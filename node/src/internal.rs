@@ -31,6 +31,10 @@ pub mod recovery {
     pub use crate::server::recovery::{Handling, may_answer, may_send, receive, tick};
 }
 
+pub mod mark {
+    pub use crate::backup::mark::*;
+}
+
 pub mod pages {
     pub use crate::backup::pages::*;
 }

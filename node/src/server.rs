@@ -37,6 +37,7 @@ pub(crate) mod probe;
 mod recorder;
 pub(crate) mod recovery;
 mod refusals;
+mod restores;
 mod room;
 mod salvage;
 mod sample;

@@ -147,7 +147,8 @@ pub enum KvCommand {
     ///
     /// The cluster may have another number of nodes and groups than the one that was backed up. A backup
     /// of level 2, or a copy of etcd, needs one group, and raises the cluster to level 2 as `kv upgrade`
-    /// does. The revision then continues at the microseconds since 1970.
+    /// does. The revision then continues at a number that follows the clock. The cluster refuses clients until
+    /// the restore has finished; after an interruption, run it again.
     #[command(override_usage = RESTORE_USAGE, after_help = manual::RESTORE)]
     Restore {
         /// The backup, or a snapshot of etcd; - is a backup on standard input, which is first copied to TMPDIR and verified
@@ -157,6 +158,9 @@ pub enum KvCommand {
         #[arg(long, value_name = "N", allow_negative_numbers = true)]
         #[arg(value_parser = value_parser!(Revision).range(1..=REVISION_MAX / 2))]
         revision_min: Option<Revision>,
+        /// Continue just after the revision of the backup. Use it only if no client has seen a later one
+        #[arg(long, conflicts_with = "revision_min")]
+        keep_revision: bool,
         /// The etcd to copy, in place of a file.
         #[command(flatten, next_help_heading = "Copy of etcd")]
         etcd: Option<Etcd>,

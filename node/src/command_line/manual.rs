@@ -144,7 +144,7 @@ pub(super) const RESTORE: &str = "\
 Exit codes:
   0    all keys were restored
   1    refused: nothing was written
-  2    stopped: the cluster may hold a part of the backup
+  2    stopped: the cluster may refuse clients until you run this again
   254  bad arguments or a bad cluster file";
 
 pub(super) const STATUS: &str = "\

@@ -151,9 +151,12 @@ pub fn kv(arguments: impl IntoIterator<Item = OsString>) -> Result<KvPlan, Stop>
         }
         Some(KvCommand::Leader(command)) => Command::Leader(command),
         Some(KvCommand::Backup { file }) => Command::Backup { file },
-        Some(KvCommand::Restore { file: Some(file), revision_min: None, .. }) => {
-            Command::Restore { file }
-        }
+        Some(KvCommand::Restore {
+            file: Some(file),
+            revision_min: None,
+            keep_revision: false,
+            ..
+        }) => Command::Restore { file },
         Some(_) => return Err(only_in_program("kv", "this command")),
     };
     Ok(KvPlan { options, command: Some(command) })

@@ -5,6 +5,7 @@ use super::buffers::{
     SMALL_REPLY_BYTES,
 };
 use super::buffers::{INCOMPLETE_OF_ONE_BYTES_MAX, INCOMPLETE_OF_ONE_MAX, KEPT_BYTES_MAX};
+use super::restores::Call;
 use crate::protocol::{GroupId, NodeId};
 use crate::wire::{
     Dropped, Keys, Packer, Reassembly, Reply, Response, ResponseBody, Run, TooLarge, Window,
@@ -85,8 +86,7 @@ struct Caller {
     link: usize,
     address: SocketAddr,
     client: u64,
-    /// Whether the request is a barrier, which the replica handles as a read.
-    is_barrier: bool,
+    kind: Call,
 }
 
 /// Sends replies to one client. Borrows everything from [`Clients`] except the reassembly.
@@ -185,9 +185,9 @@ impl Clients {
         }
     }
 
-    /// Whether the request with this number from [`Responder::register`] is a barrier.
-    pub fn is_barrier(&self, call: u64) -> bool {
-        self.replies.callers.of(call).is_some_and(|caller| caller.is_barrier)
+    /// Returns the client and the kind of the request with this number from [`Responder::register`].
+    pub fn caller(&self, call: u64) -> Option<(u64, Call)> {
+        self.replies.callers.of(call).map(|caller| (caller.client, caller.kind))
     }
 
     /// Sends all small replies and some of the large ones. Sending all of them at once would keep
@@ -316,9 +316,9 @@ impl Responder<'_> {
     }
 
     /// Records a pending request of this client. Returns the number that [`Clients::reply`] needs.
-    pub fn register(&mut self, client: u64, is_barrier: bool) -> u64 {
+    pub fn register(&mut self, client: u64, kind: Call) -> u64 {
         let Responder { replies, place, address, .. } = self;
-        replies.callers.remember(Caller { link: *place, address: *address, client, is_barrier })
+        replies.callers.remember(Caller { link: *place, address: *address, client, kind })
     }
 
     /// Sends a reply. A client that has used up its share of the buffer gets *busy* instead of a
@@ -423,7 +423,7 @@ mod tests {
     fn request(clients: &mut Clients, port: usize) -> u64 {
         let number = clients.clock;
         let place = admit(clients, port, 1 + port as u64, number).expect("a new packet");
-        clients.at(place).1.register(7, false)
+        clients.at(place).1.register(7, Call::Ordinary)
     }
 
     fn sent(clients: &mut Clients) -> Vec<SocketAddr> {

@@ -7,6 +7,7 @@ use super::groups::Groups;
 use super::peers::{Outgoing, Peers, Screened, Sender};
 use super::recorder::Recorder;
 use super::refusals::Refusals;
+use super::restores::{Call, Restores};
 use super::sample::Sample;
 use super::service::{self, Service, renumbered};
 use super::status::{self, Process};
@@ -43,6 +44,7 @@ pub struct Driver {
     peers: Peers,
     refresher: Refresher,
     refusals: Refusals,
+    restores: Restores,
     recorder: Recorder,
     /// The replicas.
     pub groups: Groups,
@@ -83,6 +85,7 @@ impl Driver {
         let mut driver = Driver {
             refresher: Refresher::new(cluster, process.bound),
             refusals: Refusals::new(process.started),
+            restores: Restores::new(cluster),
             gate: Gate::new(cluster, secret, node, process.started),
             process,
             links: Vec::new(),
@@ -301,6 +304,7 @@ impl Driver {
         }
         self.copies.tidy(&mut self.groups);
         self.groups.act()?;
+        self.restores.forget_marks();
         if self.groups.log_changes() {
             self.update_members();
         }
@@ -331,7 +335,7 @@ impl Driver {
 
     /// Sends the output of this turn.
     pub fn send(&mut self, socket: &mut Socket) {
-        let Driver { groups, peers, links, clients, gate, process, .. } = self;
+        let Driver { groups, peers, links, clients, gate, process, restores, .. } = self;
         let (keys, mut datagram) = (gate.keys(), Vec::new());
         peers.send(groups.now(), |Outgoing { to, address, greeting, format, is_duplicate }| {
             let number = if is_duplicate { DUPLICATE } else { 0 };
@@ -350,9 +354,11 @@ impl Driver {
                 }
             },
             |replica, given| {
+                let Some((client, call)) = clients.caller(given.client) else { return };
                 let body = match given.outcome {
-                    Outcome::Reply(_) if clients.is_barrier(given.client) => {
-                        service::barrier(replica)
+                    Outcome::Reply(_) if call == Call::Barrier => service::barrier(replica),
+                    Outcome::Reply(_) if restores.refuses(replica, client, call) => {
+                        ResponseBody::Busy
                     }
                     Outcome::Reply(reply) => service::response(reply),
                     Outcome::Redirect(node) => ResponseBody::Redirect(node),
@@ -395,7 +401,9 @@ impl Driver {
             _ => Format::of(cluster_id),
         };
         let Some(place) = self.admit(packet, received, (format, secret)) else { return true };
-        let Driver { process, service, peers, groups, copies, report, drops, gate, .. } = self;
+        let Driver {
+            process, service, peers, groups, copies, report, drops, gate, restores, ..
+        } = self;
         let (admission, (reassembly, mut responder)) = (&peers.admission, self.clients.at(place));
         // All nodes of a cluster must renumber alike, and those of format 3 do not.
         let is_renumbered = format == Format::Three && cluster_id != Some(ClusterId::UNNAMED);
@@ -424,28 +432,35 @@ impl Driver {
                     continue;
                 }
             };
-            let mut forward = |body: Body<'_>, is_barrier| match service.find(group, &body, groups)
-            {
+            let mut forward = |body: Body<'_>, call| match service.find(group, &body, groups) {
+                Ok(at) if restores.refuses_at_once(groups.at(at).replica(), client, call) => {
+                    Some((group, ResponseBody::Busy))
+                }
                 Ok(at) => {
                     if std::mem::take(&mut is_first) {
                         responder.announce(packet.format, client, group);
                     }
-                    groups.request(at, responder.register(client, is_barrier), number, body);
+                    groups.request(at, responder.register(client, call), number, body);
                     None
                 }
                 Err(response) => Some(response),
             };
             let response = match body {
-                RequestBody::Read(key) => forward(Body::Read(key), false),
+                RequestBody::Read(key) => forward(Body::Read(key), Call::of_read(key)),
                 RequestBody::Write(bytes) => match Entry::decode(bytes) {
-                    Ok(Entry::Barrier) => forward(Body::Read(&[]), true),
+                    Ok(Entry::Barrier) => forward(Body::Read(&[]), Call::Barrier),
                     Ok(Entry::Timer(query)) => Some((group, service::timer(embedder, query))),
-                    Ok(entry) if is_full && entry.needs_space() => {
+                    Ok(entry)
+                        if is_full
+                            && entry.needs_space()
+                            && Call::of_write(&entry) == Call::Ordinary =>
+                    {
                         Some((group, ResponseBody::TooLarge { size_bytes_max: 0 }))
                     }
-                    _ => {
+                    entry => {
+                        let call = entry.as_ref().map_or(Call::Ordinary, Call::of_write);
                         let renumbered = is_renumbered.then(|| renumbered(bytes, client)).flatten();
-                        forward(Body::Write(renumbered.as_deref().unwrap_or(bytes)), false)
+                        forward(Body::Write(renumbered.as_deref().unwrap_or(bytes)), call)
                     }
                 },
                 RequestBody::Route(key) => Some(service.route(key, groups)),

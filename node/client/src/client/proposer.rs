@@ -158,6 +158,23 @@ impl Proposer {
         self.finished()
     }
 
+    /// Sends and receives once, and waits for at most `timeout` unless a request has ended. See
+    /// [`Proposer::finished`] and [`Proposer::completed`] for the results.
+    pub fn wait(&mut self, timeout: Duration) {
+        let next = self.turn();
+        if self.finished.is_empty()
+            && self.completed.is_empty()
+            && let Err(kind) = self.link.wait(next.min(Instant::now() + timeout))
+        {
+            self.requests.fail(Cause::Socket(kind), Instant::now());
+        }
+    }
+
+    /// Returns the number that identifies this client in its requests.
+    pub fn client(&self) -> u64 {
+        self.link.client()
+    }
+
     /// Returns a descriptor that becomes readable when replies arrive.
     pub fn descriptor(&mut self) -> io::Result<OwnedFd> {
         self.link.socket().descriptor()

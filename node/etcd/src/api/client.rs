@@ -35,7 +35,14 @@ impl Client {
         Client { front, proof }
     }
 
+    /// Returns what the client may do with the keys of a state. Check each state that a call reads.
     pub fn rights<'a>(&self, state: &'a State) -> Result<Rights<'a>> {
+        state.check_restored()?;
+        self.identity(state)
+    }
+
+    /// As [`Client::rights`], for a call that reads no key.
+    pub fn identity<'a>(&self, state: &'a State) -> Result<Rights<'a>> {
         let Some(users) = state.enabled_users() else { return Ok(Rights::All) };
         match &self.proof {
             Proof::Nothing => Ok(Rights::Anonymous),
@@ -81,6 +88,7 @@ impl Client {
         check: impl Fn(&Rights<'_>, &State) -> Result<()>,
     ) -> Result<(Receipt, Arc<State>)> {
         let checked = |state: &State| {
+            state.check_restored()?;
             let Some(users) = state.enabled_users() else { return Ok(None) };
             let rights = self.rights(state)?;
             check(&rights, state)?;

@@ -17,6 +17,7 @@ pub async fn status(Client { front, .. }: Client, _: Empty) -> Result<StatusResp
         (state.is_removed, Error::Removed),
         (!state.is_removed && state.leader.is_none(), Error::NoLeader),
         (!state.is_removed && state.store.level() == 1, Error::NotUpgraded),
+        (!state.is_removed && state.is_restoring, Error::RESTORING),
     ];
     // As the quota counts it. Clients divide by it.
     let size_bytes = state.store.memory_bytes().max(1) as i64;

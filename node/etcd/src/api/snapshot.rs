@@ -1,6 +1,7 @@
 //! Snapshot: streams the store as a file that etcd's tools restore.
 
 use std::io::{self, BufWriter, ErrorKind, Write};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -10,6 +11,7 @@ use tokio::sync::{Semaphore, mpsc, oneshot};
 
 use super::{Client, Messages};
 use crate::error::{Error, Result};
+use crate::front::State;
 use crate::proto::{Empty, ResponseHeader, SnapshotResponse};
 use crate::snapshot::Layout;
 
@@ -33,13 +35,9 @@ pub fn snapshot(client: Client, _: Messages<Empty>) -> Messages<SnapshotResponse
 
 async fn start(client: Client) -> Result<Messages<SnapshotResponse>> {
     let front = &client.front;
-    drop(client.as_root().await?);
+    drop(state_to_save(&client).await?);
     let permit = RUNNING.acquire().await.map_err(|_| Error::Stopped)?;
-    // As in etcd, a member without a quorum saves what it has: that is how a lost cluster is rescued.
-    let state = match front.state().leader {
-        Some(_) => client.confirmed(|rights| rights.root()).await?,
-        None => client.as_root().await?,
-    };
+    let state = state_to_save(&client).await?;
     let ((responses, mut received), (end, ended)) = (mpsc::channel(2), oneshot::channel());
     let (runtime, header) = (Handle::current(), front.header(&state, state.revision()));
     let write = move || {
@@ -51,6 +49,27 @@ async fn start(client: Client) -> Result<Messages<SnapshotResponse>> {
     let failure = ended.map(|is_whole| (is_whole != Ok(true)).then_some(Err(Error::TimedOut)));
     let blobs = stream::poll_fn(move |context| received.poll_recv(context)).map(Ok);
     Ok(blobs.chain(failure.map(stream::iter).flatten_stream()).boxed())
+}
+
+/// As in etcd, a member without a quorum saves what it has: that is how a lost cluster is rescued.
+async fn state_to_save(client: &Client) -> Result<Arc<State>> {
+    let front = &client.front;
+    if front.state().leader.is_some() {
+        return client.confirmed(|rights| rights.root()).await;
+    }
+    if !front.is_alone_since_start() {
+        match client.as_root().await {
+            Err(_) if front.is_alone_since_start() => {}
+            result => return result,
+        }
+    }
+
+    let state = front.latest().await?;
+    if state.store.level() == 1 {
+        return Err(Error::NoLeader);
+    }
+    client.rights(&state)?.root()?;
+    Ok(state)
 }
 
 impl Write for Blobs {

@@ -1,11 +1,12 @@
 //! The state of the node after a turn.
 
 use node::internal::ClusterId;
-use node::internal::Observed;
+use node::internal::{Observed, mark};
 use node::kv::Store;
 use node::kv::mvcc::{Revision, View};
 use node::protocol::{Index, NodeId, Roster};
 
+use crate::error::{Error, Result};
 use crate::users::Users;
 
 /// The start of the names of the items for raised alarms. The id of a member follows.
@@ -25,6 +26,8 @@ pub struct State {
     pub roster: Option<Roster>,
     /// Whether the node was removed, or has not been added yet.
     pub is_removed: bool,
+    /// Whether the store has only a part of a backup.
+    pub is_restoring: bool,
 }
 
 impl State {
@@ -38,6 +41,7 @@ impl State {
             cluster_id: observed.cluster_id,
             roster: Some(observed.roster()),
             is_removed,
+            is_restoring: mark::owner(observed.store(), mark::KEY).is_some(),
         }
     }
 
@@ -49,6 +53,11 @@ impl State {
     /// Panics at level 1: see [`Front::local`](super::Front::local).
     pub fn view(&self) -> View<'_> {
         self.store.view().expect("calls wait for level 2, from which there is no way back")
+    }
+
+    /// Fails if clients must not see the keys.
+    pub fn check_restored(&self) -> Result<()> {
+        if self.is_restoring { Err(Error::RESTORING) } else { Ok(()) }
     }
 
     /// The users, if authentication is on.

@@ -69,7 +69,7 @@ fn alive(front: &Front) -> Result<()> {
 }
 
 async fn ready(front: &Front) -> Result<()> {
-    timeout(READY, front.confirmed()).await.unwrap_or(Err(Error::NoLeader)).map(drop)
+    timeout(READY, front.confirmed()).await.unwrap_or(Err(Error::NoLeader))?.check_restored()
 }
 
 fn plain(result: Result<()>) -> Response {

@@ -3,6 +3,7 @@
 use std::io::{self, Write};
 
 use bytes::Bytes;
+use node::internal::mark;
 use node::kv::mvcc::{Pair, Revision, Span, Stamp, View};
 use node::protocol::Index;
 use prost::Message;
@@ -18,6 +19,9 @@ use crate::users::Users;
 
 /// The most keys that are sorted at once. Each further batch reads all keys again.
 const BATCH_MAX: usize = 1 << 18;
+
+/// etcd has no empty key, so that is left out.
+const ALL_KEYS: Span<'static> = Span { key: &[0], end: &[0] };
 
 /// A store whose snapshot has been measured. A file starts with its own size and the place of its root.
 pub struct Layout<'a> {
@@ -75,34 +79,67 @@ fn put_buckets(view: View<'_>, out: impl Write, meta: Meta) -> io::Result<Meta> 
     file.finish()
 }
 
-/// The last put of each key, and the deletions of the newest revision, at which a watch may still start.
+/// The last put of each key before the newest revision, and then all changes of that revision in their order,
+/// because a watch may still start there. A revision may delete a key and put it again.
 fn changes(view: View<'_>) -> impl Iterator<Item = (Vec<u8>, Vec<u8>)> {
-    let puts = by_revision(view, BATCH_MAX).map(|pair| {
-        let Stamp { created, modified, version, lease } = pair.stamp();
-        let (key, value) =
-            (Bytes::copy_from_slice(pair.key()), Bytes::copy_from_slice(pair.value()));
-        let (create_revision, mod_revision, lease) = (created, modified, lease.0);
-        (modified, KeyValue { key, create_revision, mod_revision, version, value, lease })
-    });
-    let newest = view.changes(view.revision()).unwrap_or_default().iter();
-    let deletions = newest.filter(|change| change.new.is_none()).map(move |change| {
-        let key = Bytes::copy_from_slice(change.key());
-        (view.revision(), KeyValue { key, ..KeyValue::default() })
-    });
-    puts.chain(deletions).scan((0, 0), |(last, at), (revision, stored)| {
-        (*at, *last) = (if revision == *last { *at + 1 } else { 0 }, revision);
-        let mut key = position(revision, *at);
+    let newest = newest_changes(view);
+    let end = if newest.is_empty() { Revision::MAX } else { view.revision() };
+    let earlier = by_revision(view, BATCH_MAX).take_while(move |pair| pair.stamp().modified < end);
+    let earlier = earlier.map(|pair| (pair.stamp().modified, put(&pair)));
+    let newest = newest.into_iter().map(move |stored| (view.revision(), stored));
+
+    let mut previous = None;
+    earlier.chain(newest).map(move |(revision, stored)| {
+        let at = match previous {
+            Some((last, at)) if last == revision => at + 1,
+            _ => 0,
+        };
+        previous = Some((revision, at));
+        let mut key = position(revision, at);
         key.extend((stored.version == 0).then_some(DELETION));
-        Some((key, stored.encode_to_vec()))
+        (key, stored.encode_to_vec())
     })
 }
 
-/// All pairs by their revisions, and then by their keys. etcd has no empty key, so that is left out.
+/// Empty only if pairs have the newest revision, but its changes are not known; or in a new store.
+fn newest_changes(view: View<'_>) -> Vec<KeyValue> {
+    let revision = view.revision();
+    let mut changes = Vec::new();
+    for change in view.changes(revision).unwrap_or_default() {
+        if !change.key().is_empty() {
+            changes.push(change.new.as_ref().map_or_else(|| deletion(change.key()), put));
+        }
+    }
+    // `etcdutl snapshot restore --bump-revision` counts from the last change. A restore ends with this one.
+    let is_newest = |pair: Pair| pair.stamp().modified == revision;
+    if changes.is_empty() && revision > 1 && !view.pairs(ALL_KEYS).any(is_newest) {
+        changes.push(deletion(mark::KEY));
+    }
+    changes
+}
+
+fn put(pair: &Pair) -> KeyValue {
+    let Stamp { created, modified, version, lease } = pair.stamp();
+    KeyValue {
+        key: Bytes::copy_from_slice(pair.key()),
+        create_revision: created,
+        mod_revision: modified,
+        version,
+        value: Bytes::copy_from_slice(pair.value()),
+        lease: lease.0,
+    }
+}
+
+fn deletion(key: &[u8]) -> KeyValue {
+    KeyValue { key: Bytes::copy_from_slice(key), ..KeyValue::default() }
+}
+
+/// All pairs by their revisions, and then by their keys.
 fn by_revision(view: View<'_>, batch_max: usize) -> impl Iterator<Item = Pair> {
     let mut done: Option<(Revision, usize)> = None;
     let next_batch = move || {
         let mut batch = Vec::new();
-        for (at, pair) in view.pairs(Span { key: &[0], end: &[0] }).enumerate() {
+        for (at, pair) in view.pairs(ALL_KEYS).enumerate() {
             let place = (pair.stamp().modified, at);
             batch.extend((Some(place) > done).then_some((place, pair)));
             if batch.len() == 2 * batch_max {

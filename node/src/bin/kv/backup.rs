@@ -1,4 +1,4 @@
-//! `kv backup` and `kv restore`.
+//! `kv backup`. Its modules implement `kv restore`.
 //!
 //! `kv` has the secret of clients, which does not allow it to join as a replica and to receive the log.
 //! So it reads the pairs page by page from a copy of the state that the leader makes on request: see
@@ -8,32 +8,29 @@
 
 mod etcd;
 mod load;
+mod restore;
+mod restorer;
 mod verified;
 
 use super::{Kv, Report, Stop, status};
 use node::backup::{self, Writer};
-use node::client::{Completion, Done, Failure, Outcome, Page, Pipeline, Request};
+use node::client::{Done, Failure, Outcome, Page, Request};
 use node::internal::counted;
 use node::internal::is_stream;
-use node::internal::{Head, pages};
+use node::internal::{Head, mark, pages};
 use node::kv::mvcc::{LeaseId, Revision};
 use node::wire::GroupId;
 use serde_json::json;
-use std::fmt;
 use std::fs::File;
 use std::io::{self, IsTerminal, Write};
 use std::os::fd::AsFd;
 use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
-use verified::Verified;
+
+pub use restore::Continuation;
 
 /// The number of times that a backup is started again because a node lost the copy that was being read.
 const ATTEMPTS_MAX: usize = 5;
-
-/// The limit for the bytes of writes in flight while a backup is restored.
-const IN_FLIGHT_BYTES: usize = 256 << 10;
-/// The size of a write in flight, without its key and value.
-const WRITE_BYTES: usize = 100;
 
 /// The number of pairs between two reports of the progress.
 const PROGRESS_PAIRS: u64 = 10_000;
@@ -112,6 +109,7 @@ impl Kv {
         for group in self.client.table().groups() {
             let mut page = self.first_page(group, 0)?;
             while let Some((last, _)) = backup::pairs(&page.pairs).flatten().last() {
+                backup::pairs(&page.pairs).flatten().try_for_each(|(key, _)| refuse_mark(key))?;
                 size_bytes += page.pairs.len() as u64;
                 progress.add(writer.block(&page.pairs).map_err(Stop::failed)?);
                 let (index, from) = (page.index, &backup::successor(last));
@@ -139,6 +137,7 @@ impl Kv {
         while let (_, piece @ [_, ..]) = pages::split(&page.pairs).map_err(malformed)? {
             for pair in node::internal::stamped(&joiner.add(piece)) {
                 let (key, stamp, value) = pair.map_err(malformed)?;
+                refuse_mark(key)?;
                 if has_leases || stamp.lease == LeaseId::NONE {
                     writer.pair(key, stamp, value).map_err(Stop::failed)?;
                     size_bytes += (key.len() + value.len()) as u64;
@@ -181,81 +180,6 @@ impl Kv {
         }
     }
 
-    /// Writes all pairs of a backup into the cluster, which must be empty.
-    pub fn restore(&mut self, file: &Path) -> Result<Report, Stop> {
-        if !is_stream(file) && etcd::is_snapshot(file) {
-            return self.restore_snapshot(file);
-        }
-        let limits = &self.cluster.limits;
-        let backup = match is_stream(file) {
-            true => Verified::of_stream(stream(io::stdin())?, Path::new("standard input"), limits)?,
-            false => Verified::of_file(file, limits)?,
-        };
-        self.restore_verified(&backup)
-    }
-
-    fn restore_verified(&mut self, backup: &Verified) -> Result<Report, Stop> {
-        self.check_empty()?;
-        match &backup.head {
-            Some(head) => self.load(backup, head),
-            None => self.skip_revisions().and_then(|()| self.put_all(backup)),
-        }
-    }
-
-    fn check_empty(&mut self) -> Result<(), Stop> {
-        let (flag, mut held) = (self.revision()?.map_or(0, |_| pages::OF_LEVEL_2), 0);
-        for group in self.client.table().groups() {
-            held += self.first_page(group, flag)?.key_count;
-        }
-        if held > 0 {
-            return Err(Stop::refused(format!(
-                "the cluster holds {}; a backup can only be restored into an empty cluster, also \
-                 after an interrupted restore. Stop its clients, and create it again with empty data directories",
-                counted(held, "key")
-            )));
-        }
-        Ok(())
-    }
-
-    /// Restores a backup of format 1, at either level.
-    fn put_all(&self, backup: &Verified) -> Result<Report, Stop> {
-        let (mut reader, count) = (backup.reader().map_err(Stop::failed)?, backup.count);
-        let mut pipeline = Pipeline::connect(&self.cluster, self.secret.as_ref(), self.timeout)?;
-        let (mut progress, mut in_flight_bytes) = (Progress::new(), 0);
-        let mut wait = |pipeline: &mut Pipeline, in_flight_bytes: &mut usize, bytes_max| {
-            while *in_flight_bytes > bytes_max {
-                let Some(Completion { tag, outcome, .. }) = pipeline.poll(self.timeout) else {
-                    continue;
-                };
-                *in_flight_bytes -= tag as usize;
-                match outcome {
-                    Outcome::Ok(_) => progress.add(1),
-                    Outcome::Fail(Failure::Mismatch(_)) => {
-                        let why = "another client writes to this cluster";
-                        return Err(interrupted(progress.pairs, count, why));
-                    }
-                    Outcome::Fail(why) => return Err(interrupted(progress.pairs, count, why)),
-                    Outcome::Indeterminate(why) => {
-                        return Err(interrupted(progress.pairs, count, why));
-                    }
-                }
-            }
-            Ok(())
-        };
-        while let Some(block) = reader.block().map_err(Stop::unknown)? {
-            for (key, value) in backup::pairs(&block).flatten() {
-                let size_bytes = WRITE_BYTES + key.len() + value.len();
-                // Not a put, which could replace what another client writes meanwhile.
-                let put = Request::Cas { key, old: None, new: value };
-                pipeline.submit(size_bytes as u64, put);
-                in_flight_bytes += size_bytes;
-                wait(&mut pipeline, &mut in_flight_bytes, IN_FLIGHT_BYTES)?;
-            }
-        }
-        wait(&mut pipeline, &mut in_flight_bytes, 0)?;
-        Ok(Report::done(format!("{} restored", counted(count, "key")), json!({"keys": count})))
-    }
-
     /// Returns the first page of a new copy of a group, with all writes that are acknowledged now.
     /// `flag`: zero, or [`pages::OF_LEVEL_2`].
     fn first_page(&mut self, group: GroupId, flag: u64) -> Result<Page, Stop> {
@@ -277,12 +201,12 @@ fn stream(stream: impl AsFd + IsTerminal) -> Result<File, Stop> {
     Ok(stream.as_fd().try_clone_to_owned().map_err(Stop::failed)?.into())
 }
 
-fn interrupted(done: u64, count: u64, why: impl fmt::Display) -> Stop {
-    Stop::unknown(format!(
-        "stopped after {done} of {}: {why}; the cluster may hold a part of the backup, so restore it into a \
-         new one",
-        counted(count, "key")
-    ))
+/// Fails if a key is the mark of a restore. A backup would have only a part of the keys.
+fn refuse_mark(key: &[u8]) -> Result<(), Stop> {
+    if mark::is_key(key) {
+        return Err(Stop::failed(format!("no backup: {}", mark::UNFINISHED)));
+    }
+    Ok(())
 }
 
 /// Formats the time of day in UTC. `seconds`: the time since 1970.

@@ -8,6 +8,7 @@ use std::io::{self, Write};
 
 use node::client::{Completion, Failure, Outcome, Pipeline, Request, Table};
 use node::internal::counted;
+use node::internal::mark;
 use node::wire::GroupId;
 use serde_json::{Value, json};
 
@@ -33,6 +34,9 @@ impl Kv {
                 Outcome::Indeterminate(why) => why.to_string(),
             };
             failed.insert(tag, why);
+        }
+        if !failed.is_empty() && self.is_restoring() {
+            failed.values_mut().for_each(|why| *why = mark::UNFINISHED.to_owned());
         }
         let code = if failed.is_empty() { OK } else { FAILED };
         let text = sentence(keys.len(), &failed);

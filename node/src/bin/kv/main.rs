@@ -19,11 +19,11 @@ use std::os::unix::ffi::OsStrExt;
 use std::process::ExitCode;
 use std::time::Duration;
 
+use backup::Continuation;
 use node::client::{
     Client, Cluster, Completion, Done, Failure, Outcome, Pipeline, Request, Secret, Table,
 };
 use node::internal::{BAD_ARGUMENTS, KvOptions, LeaderCommand};
-use node::kv::mvcc::Revision;
 use node::wire::{GroupId, NodeId};
 use serde_json::{Value, json};
 
@@ -128,8 +128,8 @@ struct Kv {
     secret: Option<Secret>,
     client: Client,
     timeout: Duration,
-    /// The lowest revision at which the running restore lets the cluster continue.
-    revision_min: Option<Revision>,
+    /// The revision at which the running restore lets the cluster continue.
+    continuation: Continuation,
 }
 
 impl Kv {
@@ -137,7 +137,7 @@ impl Kv {
         let timeout = Duration::from_millis(options.timeout_ms);
         let (cluster, secret) = Cluster::load_within(&options.cluster, timeout)?;
         let client = Client::connect(&cluster, secret.as_ref(), timeout)?;
-        Ok(Kv { cluster, secret, client, timeout, revision_min: None })
+        Ok(Kv { cluster, secret, client, timeout, continuation: Continuation::ByClock })
     }
 
     /// Runs a command and prints the result.
@@ -204,8 +204,12 @@ impl Kv {
                 print_report_to(io::stderr(), self.backup_to_output(), json)
             }
             Command::Backup { file } => print_report(self.backup(file), json),
-            Command::Restore { file, revision_min, etcd } => {
-                self.revision_min = *revision_min;
+            Command::Restore { file, revision_min, keep_revision, etcd } => {
+                if *keep_revision {
+                    self.continuation = Continuation::AfterBackup;
+                } else if let Some(revision) = revision_min {
+                    self.continuation = Continuation::AtLeast(*revision);
+                }
                 let restored = match etcd {
                     Some(etcd) => self.restore_from_etcd(etcd),
                     None => self.restore(file.as_ref().expect("clap requires a file or a URL")),

@@ -49,7 +49,7 @@ impl Kv {
     fn restore_export(&mut self, command: &mut Command, source: &str) -> Result<Report, Stop> {
         // The copy may take long, so report first what can be known without it.
         self.check_one_group()?;
-        self.check_empty()?;
+        self.check_target()?;
         let backup = self.export(command, source)?;
         self.restore_verified(&backup)
     }
@@ -69,19 +69,18 @@ impl Kv {
         let backup = Verified::of_stream(stream, Path::new(&name), &self.cluster.limits);
         // The program ends without a message if its output was closed.
         let ended = child.wait_with_output().map_err(Stop::failed)?;
-        let said = String::from_utf8_lossy(&ended.stderr);
-        let (warnings, errors): (Vec<_>, Vec<_>) =
-            said.lines().partition(|line| line.starts_with("warning: "));
-        for warning in warnings.iter().filter(|_| backup.is_ok()) {
-            let _ = writeln!(io::stderr(), "kv: {warning}");
-        }
-        match errors.first() {
-            Some(why) if backup.is_err() => {
-                let code = if ended.status.code() == Some(254) { 254 } else { 1 };
-                Err(Stop { code, why: Some(why.trim_start_matches("error: ").to_owned()) })
+        let printed = String::from_utf8_lossy(&ended.stderr);
+        if backup.is_ok() {
+            for warning in printed.lines() {
+                let _ = writeln!(io::stderr(), "kv: {warning}");
             }
-            _ => backup,
+        } else if !ended.status.success()
+            && let Some(error) = printed.lines().last()
+        {
+            let code = if ended.status.code() == Some(254) { 254 } else { 1 };
+            return Err(Stop { code, why: Some(error.trim_start_matches("error: ").to_owned()) });
         }
+        backup
     }
 }
 

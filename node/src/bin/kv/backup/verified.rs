@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use node::backup::{self, Reader, Unusable, Writer};
 use node::config::Limits;
+use node::internal::mark;
 use node::internal::{Head, REQUEST_BYTES_MAX};
 use node::kv::mvcc::KEY_BYTES_MAX;
 
@@ -15,6 +16,9 @@ use super::Progress;
 
 /// The most characters of a key in a message.
 const SHOWN_MAX: usize = 60;
+
+const PARTIAL: &str =
+    "the backup is of a cluster whose restore had not finished; use the backup of that restore";
 
 const RAISE: &str = "raise the limit in all copies of its cluster file, and restart the nodes";
 
@@ -99,6 +103,9 @@ fn verify(
 
 /// Returns the limit that a pair of format 1 exceeds, and the remedy.
 fn excess((key, value): (&[u8], &[u8]), limits: &Limits) -> Option<String> {
+    if mark::is_key(key) {
+        return Some(PARTIAL.to_owned());
+    }
     let limit = limits.exceeded(key, [value, b""])?;
     Some(format!(
         "the backup has a key or value of more than {limit} bytes, the limit of this cluster; {RAISE}"
@@ -107,6 +114,9 @@ fn excess((key, value): (&[u8], &[u8]), limits: &Limits) -> Option<String> {
 
 /// As [`excess`], for format 2.
 fn excess_at_level_2((key, value): (&[u8], &[u8]), limits: &Limits) -> Option<String> {
+    if mark::is_key(key) {
+        return Some(PARTIAL.to_owned());
+    }
     let (key_bytes, limit) = (key.len(), limits.key_bytes);
     let why = if key_bytes > KEY_BYTES_MAX {
         format!("has {key_bytes} bytes, but no cluster takes more than {KEY_BYTES_MAX}; delete it")

@@ -1,0 +1,208 @@
+//! `kv restore`: checks the cluster, and writes a backup into it while the [mark](mark) keeps clients out.
+//!
+//! ```text
+//!   check ─► raise the revision ─► set marks ─► delete the keys of an earlier attempt ─► write ─► remove marks
+//! ```
+
+use std::io::{self, Write};
+use std::path::Path;
+use std::time::{Duration, SystemTime};
+
+use node::backup;
+use node::client::{Client, Done, Failure, Outcome, Request};
+use node::internal::{counted, is_stream, mark, pages};
+use node::kv::mvcc::{REVISION_MAX, Revision};
+use serde_json::json;
+
+use super::super::{Kv, Report, Stop};
+use super::restorer::Restorer;
+use super::verified::Verified;
+use super::{etcd, stream};
+
+/// How long a command that has failed looks for the mark.
+const MARK_TIMEOUT: Duration = Duration::from_millis(200);
+
+/// The revision at which a restored cluster continues.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Continuation {
+    ByClock,
+    /// By the clock, but at least at this revision.
+    AtLeast(Revision),
+    AfterBackup,
+}
+
+/// The state of a cluster that can get a backup.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Target {
+    Empty,
+    /// It has the marks of an earlier attempt, and perhaps some of its keys.
+    Unfinished,
+}
+
+impl Kv {
+    /// Writes all pairs of a backup into the cluster, which must be empty.
+    pub fn restore(&mut self, file: &Path) -> Result<Report, Stop> {
+        if !is_stream(file) && etcd::is_snapshot(file) {
+            return self.restore_snapshot(file);
+        }
+        let limits = &self.cluster.limits;
+        let backup = if is_stream(file) {
+            Verified::of_stream(stream(io::stdin())?, Path::new("standard input"), limits)?
+        } else {
+            Verified::of_file(file, limits)?
+        };
+        self.restore_verified(&backup)
+    }
+
+    pub(super) fn restore_verified(&mut self, backup: &Verified) -> Result<Report, Stop> {
+        let target = self.check_target()?;
+        match &backup.head {
+            Some(head) => self.load(backup, head, target),
+            None => self.put_all(backup, target),
+        }
+    }
+
+    /// Whether a group soon replies that it has the mark. That explains why other requests get no result.
+    pub fn is_restoring(&self) -> bool {
+        let client = Client::connect(&self.cluster, self.secret.as_ref(), MARK_TIMEOUT);
+        let Ok(mut client) = client else { return false };
+        let keys = mark::keys(&self.cluster);
+        keys.first().is_some_and(|key| matches!(client.get(key), Outcome::Ok(_)))
+    }
+
+    /// Fails if the cluster holds keys that clients may have used.
+    pub(super) fn check_target(&mut self) -> Result<Target, Stop> {
+        let flag = self.revision()?.map_or(0, |_| pages::OF_LEVEL_2);
+        let mut held = 0;
+        for group in self.client.table().groups() {
+            held += self.first_page(group, flag)?.key_count;
+        }
+        if held == 0 {
+            return Ok(Target::Empty);
+        }
+
+        let keys = mark::keys(&self.cluster);
+        let mut marks = 0;
+        for key in &keys {
+            match self.client.run(Request::Get { key }) {
+                Outcome::Ok(_) => marks += 1,
+                Outcome::Fail(Failure::Missing) => {}
+                _ => return Err(Stop::failed("a leader does not reply; see kv status")),
+            }
+        }
+        if marks == held || marks > 0 && marks == keys.len() as u64 {
+            return Ok(Target::Unfinished);
+        }
+        if marks > 0 {
+            // The earlier attempt has written all keys, and groups without a mark have served since.
+            let mut restorer = Restorer::new(self, 0)?;
+            restorer.set_marks()?;
+            restorer.remove_marks()?;
+        }
+        Err(Stop::refused(format!(
+            "the cluster holds {}; a backup can only be restored into an empty cluster. Stop its clients, and \
+             create it again with empty data directories",
+            counted(held - marks, "key")
+        )))
+    }
+
+    /// Closes the cluster to clients, and leaves it without keys. `revision`: the revision at which it
+    /// continues, if it has revisions. `count`: the number of keys in the backup.
+    pub(super) fn start_restore(
+        &mut self,
+        target: Target,
+        revision: Option<Revision>,
+        count: u64,
+    ) -> Result<Restorer, Stop> {
+        let mut restorer = Restorer::new(self, count)?;
+        if target == Target::Unfinished {
+            restorer.set_marks()?;
+            self.delete_all(&mut restorer, revision.is_some())?;
+        }
+        if let Some(revision) = revision
+            && restorer.advance(revision, target == Target::Empty)?.result.is_err()
+        {
+            return Err(Stop::refused("another client writes to this cluster; stop it"));
+        }
+        if target == Target::Empty {
+            restorer.set_marks()?;
+        }
+        Ok(restorer)
+    }
+
+    /// Returns the revision at which the cluster continues after a backup with this one.
+    pub(super) fn revision_after(&self, backup: Revision) -> Result<Revision, Stop> {
+        let latest = backup.max(self.revision()?.unwrap_or(0));
+        let clock = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
+        let (by_clock, is_by_clock) = node::internal::continued_revision(latest, clock);
+        if !is_by_clock && self.continuation == Continuation::ByClock {
+            let _ = writeln!(
+                io::stderr(),
+                "kv: the clock is not set, or behind the revision of the backup, so another restore of it \
+                 would repeat revisions; then give --revision-min"
+            );
+        }
+        Ok(match self.continuation {
+            Continuation::ByClock => by_clock,
+            Continuation::AtLeast(least) => by_clock.max(least),
+            Continuation::AfterBackup => latest,
+        })
+    }
+
+    /// Restores a backup of format 1, at either level. It has no revision, but its cluster may have had
+    /// some later.
+    fn put_all(&mut self, backup: &Verified, target: Target) -> Result<Report, Stop> {
+        let revision = match self.revision()? {
+            Some(_) => Some(self.revision_after(0)?.min(REVISION_MAX)),
+            None => None,
+        };
+        let mut restorer = self.start_restore(target, revision, backup.count)?;
+
+        let mut reader = backup.reader().map_err(|why| restorer.stopped(why))?;
+        while let Some(block) = reader.block().map_err(|why| restorer.stopped(why))? {
+            for (key, value) in backup::pairs(&block).flatten() {
+                restorer.create(key, value)?;
+            }
+        }
+        restorer.remove_marks()?;
+        if let Some(revision) = revision {
+            // No watch must get the events of the mark.
+            restorer.advance(revision, false)?;
+        }
+        let text = format!("{} restored", counted(backup.count, "key"));
+        Ok(Report::done(text, json!({"keys": backup.count})))
+    }
+
+    /// Deletes all keys but the marks.
+    fn delete_all(&mut self, restorer: &mut Restorer, is_level_2: bool) -> Result<(), Stop> {
+        let flag = if is_level_2 { pages::OF_LEVEL_2 } else { 0 };
+        for group in self.client.table().groups() {
+            let mut joiner = pages::Joiner::default();
+            let mut page = self.first_page(group, flag)?;
+            loop {
+                let from = if is_level_2 {
+                    let Ok((_, piece @ [_, ..])) = pages::split(&page.pairs) else { break };
+                    for (key, ..) in node::internal::stamped(&joiner.add(piece)).flatten() {
+                        restorer.delete_unless_mark(key)?;
+                    }
+                    joiner.from()
+                } else {
+                    let Some((last, _)) = backup::pairs(&page.pairs).flatten().last() else {
+                        break;
+                    };
+                    for (key, _) in backup::pairs(&page.pairs).flatten() {
+                        restorer.delete_unless_mark(key)?;
+                    }
+                    backup::successor(last)
+                };
+
+                let next = Request::Page { group, index: page.index | flag, from: &from };
+                let Outcome::Ok(Done::Page(next)) = self.client.run(next) else {
+                    return Err(restorer.stopped("a node was restarted, or does not reply"));
+                };
+                page = next;
+            }
+        }
+        restorer.wait(0)
+    }
+}

@@ -1,0 +1,182 @@
+//! The client of one attempt to restore. Only its requests pass the [mark](mark).
+
+use std::fmt;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use node::client::{Done, Failure, Outcome, Request};
+use node::internal::{Proposer, Unfinished, counted, mark};
+use node::kv::mvcc::{JOINED_BYTES_MAX, Operation, Receipt, Refusal, Revision};
+use signal_hook::consts::{SIGINT, SIGTERM};
+
+use super::super::{Kv, Stop};
+use super::Progress;
+
+/// The limit for the bytes of writes in flight.
+const IN_FLIGHT_BYTES: usize = 256 << 10;
+/// The size of a write in flight, without its key and value.
+const WRITE_BYTES: usize = 100;
+/// The longest time until a signal is noticed.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// The tag of a request is its size. This bit marks one that restores keys.
+const RESTORES_KEYS: u64 = 1 << 40;
+
+const ANOTHER_CLIENT: &str = "another client writes to this cluster";
+const QUOTA: &str = "the store has reached its quota; start all nodes with more memory, or a higher \
+                     --quota-backend-bytes";
+
+pub(super) struct Restorer {
+    proposer: Proposer,
+    marks: Vec<Vec<u8>>,
+    in_flight_bytes: usize,
+    /// The receipt of the latest operation.
+    receipt: Option<Receipt>,
+    progress: Progress,
+    /// The number of keys in the backup.
+    count: u64,
+    is_interrupted: Arc<AtomicBool>,
+}
+
+impl Restorer {
+    pub fn new(kv: &Kv, count: u64) -> Result<Restorer, Stop> {
+        let is_interrupted = Arc::default();
+        for signal in [SIGINT, SIGTERM] {
+            signal_hook::flag::register(signal, Arc::clone(&is_interrupted))?;
+        }
+        Ok(Restorer {
+            proposer: kv.proposer()?,
+            marks: mark::keys(&kv.cluster),
+            in_flight_bytes: 0,
+            receipt: None,
+            progress: Progress::new(),
+            count,
+            is_interrupted,
+        })
+    }
+
+    /// The number of keys that were restored so far.
+    pub fn restored(&self) -> u64 {
+        self.progress.pairs
+    }
+
+    /// Sets the marks, or takes them over from an earlier attempt, which then cannot write any more.
+    pub fn set_marks(&mut self) -> Result<(), Stop> {
+        let value = &mark::value(self.proposer.client());
+        for key in &self.marks.clone() {
+            self.submit(Request::Put { key, value }, key.len(), 0)?;
+        }
+        self.wait(0)
+    }
+
+    /// Waits for all writes, and then opens the cluster to clients.
+    pub fn remove_marks(&mut self) -> Result<(), Stop> {
+        self.wait(0)?;
+        // From here on, the restore is completed.
+        self.is_interrupted = Arc::default();
+        for key in &self.marks.clone() {
+            self.submit(Request::Delete { key }, key.len(), 0)?;
+        }
+        self.wait(0)
+    }
+
+    /// Writes a key of format 1.
+    pub fn create(&mut self, key: &[u8], value: &[u8]) -> Result<(), Stop> {
+        // Not a put, which could replace what a client has written to a node of an earlier release.
+        let request = Request::Cas { key, old: None, new: value };
+        self.submit(request, key.len() + value.len(), RESTORES_KEYS)
+    }
+
+    pub fn delete_unless_mark(&mut self, key: &[u8]) -> Result<(), Stop> {
+        if mark::is_key(key) { Ok(()) } else { self.submit(Request::Delete { key }, key.len(), 0) }
+    }
+
+    /// Raises the revision, and compacts all before it. With `if_empty`, the receipt may be a refusal.
+    pub fn advance(&mut self, revision: Revision, if_empty: bool) -> Result<Receipt, Stop> {
+        self.wait(0)?;
+        self.receipt = None;
+        let waited =
+            self.propose(&Operation::Advance { revision, if_empty }).and_then(|()| self.wait(0));
+        self.receipt.ok_or_else(|| waited.expect_err("each finished operation has a receipt"))
+    }
+
+    pub fn propose(&mut self, operation: &Operation<'_>) -> Result<(), Stop> {
+        let mut encoded = Vec::new();
+        operation.encode(&mut encoded);
+        if encoded.len() > JOINED_BYTES_MAX {
+            return Err(self.stopped("the users and roles have more than 8 MiB"));
+        }
+        let size_bytes = WRITE_BYTES + encoded.len();
+        self.in_flight_bytes += size_bytes;
+        let is_load = matches!(operation, Operation::Load(_));
+        self.proposer.propose(size_bytes as u64 | if is_load { RESTORES_KEYS } else { 0 }, encoded);
+        self.wait(IN_FLIGHT_BYTES)
+    }
+
+    /// Waits until at most this many bytes are in flight.
+    pub fn wait(&mut self, bytes_max: usize) -> Result<(), Stop> {
+        while self.in_flight_bytes > bytes_max {
+            if self.is_interrupted.load(Ordering::Relaxed) {
+                return Err(self.stopped("interrupted"));
+            }
+            self.proposer.wait(POLL_INTERVAL);
+            while let Some((tag, result)) = self.proposer.finished() {
+                let count = self.check_receipt(result)?;
+                self.finish(tag, count);
+            }
+            while let Some((tag, outcome)) = self.proposer.completed() {
+                self.check_outcome(outcome)?;
+                self.finish(tag, 1);
+            }
+        }
+        Ok(())
+    }
+
+    /// The error for a restore that cannot continue.
+    pub fn stopped(&self, why: impl fmt::Display) -> Stop {
+        Stop::unknown(format!(
+            "stopped after {} of {}: {why}. Run kv restore again; until then, the cluster may refuse clients",
+            self.progress.pairs,
+            counted(self.count, "key")
+        ))
+    }
+
+    fn submit(&mut self, request: Request<'_>, size_bytes: usize, flag: u64) -> Result<(), Stop> {
+        self.in_flight_bytes += WRITE_BYTES + size_bytes;
+        self.proposer.submit((WRITE_BYTES + size_bytes) as u64 | flag, request);
+        self.wait(IN_FLIGHT_BYTES)
+    }
+
+    fn finish(&mut self, tag: u64, keys: u64) {
+        self.in_flight_bytes -= (tag & !RESTORES_KEYS) as usize;
+        if tag & RESTORES_KEYS != 0 {
+            self.progress.add(keys);
+        }
+    }
+
+    /// Returns the count of a receipt.
+    fn check_receipt(&mut self, result: Result<Receipt, Unfinished>) -> Result<u64, Stop> {
+        let receipt = match result {
+            Ok(receipt) => *self.receipt.insert(receipt),
+            Err(Unfinished::NoSpace) => return Err(self.stopped(QUOTA)),
+            Err(why) => return Err(self.stopped(why)),
+        };
+        match receipt.result {
+            // An earlier attempt may have granted a lease.
+            Ok(_) | Err(Refusal::LeaseExists) => Ok(receipt.count),
+            Err(Refusal::NotEmpty) => Err(self.stopped(ANOTHER_CLIENT)),
+            Err(_) => Err(self.stopped("a key has impossible revisions")),
+        }
+    }
+
+    fn check_outcome(&self, outcome: Outcome<Done>) -> Result<(), Stop> {
+        match outcome {
+            Outcome::Ok(_) | Outcome::Fail(Failure::Missing) => Ok(()),
+            Outcome::Fail(Failure::Mismatch(_)) => Err(self.stopped(ANOTHER_CLIENT)),
+            Outcome::Fail(Failure::TooLarge { size_bytes_max: 0 }) => Err(self.stopped(QUOTA)),
+            Outcome::Fail(why) => Err(self.stopped(why)),
+            Outcome::Indeterminate(why) => Err(self.stopped(why)),
+        }
+    }
+}

@@ -1,0 +1,72 @@
+//! Keeps clients from a group whose restore has not finished: see [`mark`].
+
+use crate::backup::mark;
+use crate::config::Cluster;
+use crate::kv::mvcc::Entry;
+use crate::kv::{Operation, Store};
+use crate::protocol::Replica;
+use tracing::warn;
+
+/// The kind of a request that waits for its replica.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Call {
+    /// A barrier, which the replica handles as a read. It shows no key.
+    Barrier,
+    /// A request that another attempt to restore needs: one for a session, or for the mark itself.
+    Takeover,
+    Ordinary,
+}
+
+/// The marks of all groups.
+pub struct Restores {
+    keys: Vec<Vec<u8>>,
+    /// For each group, the result of [`mark::owner`], if it was needed since the replicas last acted.
+    owners: Vec<Option<Option<u64>>>,
+    has_warned: bool,
+}
+
+impl Call {
+    pub fn of_read(key: &[u8]) -> Call {
+        if mark::is_key(key) { Call::Takeover } else { Call::Ordinary }
+    }
+
+    pub fn of_write(entry: &Entry<'_>) -> Call {
+        let Entry::Level1(command) = entry else { return Call::Ordinary };
+        match command.operation {
+            Operation::Open => Call::Takeover,
+            Operation::Put { key, .. } if mark::is_key(key) => Call::Takeover,
+            _ => Call::Ordinary,
+        }
+    }
+}
+
+impl Restores {
+    pub fn new(cluster: &Cluster) -> Restores {
+        let keys = mark::keys(cluster);
+        Restores { owners: vec![None; keys.len()], keys, has_warned: false }
+    }
+
+    /// Call this after the replicas have acted, because they may have set or removed a mark.
+    pub fn forget_marks(&mut self) {
+        self.owners.fill(None);
+    }
+
+    /// Whether a request that arrives must get *busy*. A follower redirects it, because its state may be old.
+    pub fn refuses_at_once(&mut self, replica: &Replica<Store>, client: u64, call: Call) -> bool {
+        self.refuses(replica, client, call) && replica.status().leads.is_some()
+    }
+
+    /// Whether a request must get *busy* in place of its reply. A replica that has just started may apply
+    /// the mark only after the request has arrived.
+    pub fn refuses(&mut self, replica: &Replica<Store>, client: u64, call: Call) -> bool {
+        let group = replica.config().group.0 as usize;
+        let Some(key) = self.keys.get(group) else { return false };
+        let owner = *self.owners[group].get_or_insert_with(|| mark::owner(replica.machine(), key));
+
+        let is_refused = call == Call::Ordinary && owner.is_some_and(|owner| owner != client);
+        if is_refused && !std::mem::replace(&mut self.has_warned, true) {
+            warn!("refuses clients, because {}", mark::UNFINISHED);
+        }
+        is_refused
+    }
+}
