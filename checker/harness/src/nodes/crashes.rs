@@ -162,7 +162,10 @@ impl<S: System + ?Sized> Nodes<S> {
         catch(&disks, (&wanted, effect), call_timeout, || (), is_useful);
 
         if !wants_any_sync && disks.iter().all(|disk| disk.caught().is_none()) {
-            self.count_misses(&classes, request);
+            // A node that is down makes no calls, which says nothing about their classes.
+            if is_useful() {
+                self.count_misses(&classes, request);
+            }
             let any_call = Wanted::Except { classes: [].into(), skipped: 0 };
             catch(&disks, (&any_call, effect), CALL_TIMEOUT_MIN / 3, || (), is_useful);
         }
