@@ -27,6 +27,10 @@ const MISMATCHES_MAX: u64 = 40;
 /// A load of fixed length with fewer answered operations may have had no burst.
 const ANSWERED_FOR_OVERLAP: u64 = 50;
 
+/// A load waits for its unwritten keys if it has made this many writes for each of them. With fewer,
+/// the wait would be far longer than the run.
+const WRITES_PER_UNWRITTEN_KEY: u64 = 4;
+
 /// The time with a quorum that suffices for some elections and some operations.
 const QUORUM_NS_MIN: u64 = 1_000_000_000;
 
@@ -139,7 +143,9 @@ fn unwritten_keys(policy: &Policy, load: &LoadRecord) -> Option<Gap> {
     let keys = counted(load.unwritten_keys.len() as u64, "key");
     let reason =
         format!("no write succeeded on {keys}, such as {name}: allow more time, or fewer --keys");
-    let remedy = if policy.load.awaits_all_keys { Remedy::Wait } else { Remedy::None };
+    let are_few = load.unwritten_keys.len() as u64 * WRITES_PER_UNWRITTEN_KEY
+        <= load.availability.writes.served;
+    let remedy = if are_few || policy.load.awaits_all_keys { Remedy::Wait } else { Remedy::None };
     Some(Gap { rule: UNWRITTEN_KEY, reason, remedy })
 }
 
