@@ -72,6 +72,7 @@ impl<'a> Pacing<'a> {
                 Duration::from_millis(1),
                 has_written,
             );
+            self.clock.recovery.probe_unused_nodes();
         }
 
         self.clock.set_to(0);

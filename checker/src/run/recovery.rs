@@ -29,6 +29,9 @@ const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 /// Much longer than the timeouts of the load, so that a slow node does not count as a silent one.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// The timeout of a probe before the first fault, which a silent backup delays by this much.
+const FIRST_PROBE_TIMEOUT: Duration = Duration::from_secs(1);
+
 /// Fewer failures do not show an outage, and fewer successes do not show that writes work.
 const OPERATIONS_MIN: u64 = 3;
 
@@ -88,6 +91,22 @@ impl<'a> Recovery<'a> {
             }
         }
         !self.is_over()
+    }
+
+    /// Probes the nodes that the load has not reached yet. Only its behaviour before the first fault
+    /// distinguishes a backup from a node that a fault has silenced.
+    pub fn probe_unused_nodes(&self) {
+        let RunContext { policy, recorder, .. } = self.context;
+        for &node in &policy.client_nodes {
+            let availability = recorder.availability();
+            let is_unused = !availability.nodes.contains_key(&node);
+            if is_unused
+                && policy.must_serve(node, &availability)
+                && !self.probe(NodeId(node), FIRST_PROBE_TIMEOUT)
+            {
+                recorder.fail_before_faults(NodeId(node));
+            }
+        }
     }
 
     /// Waits until the system has recovered from all faults so far. Returns whether the next fault may
@@ -239,7 +258,7 @@ impl<'a> Recovery<'a> {
     fn is_confirmed(&self, part: Part, outage: &Outage) -> bool {
         match part {
             Part::Node(id) if !self.context.policy.pins_all_clients => {
-                let serves = self.probe(id);
+                let serves = self.probe(id, PROBE_TIMEOUT);
                 if serves {
                     self.context.recorder.end_outage(id);
                 }
@@ -250,13 +269,13 @@ impl<'a> Recovery<'a> {
     }
 
     /// Whether a node answers a read of a key of the load. The read is not recorded.
-    fn probe(&self, id: NodeId) -> bool {
+    fn probe(&self, id: NodeId, timeout: Duration) -> bool {
         let read = self.context.settings.workload.final_read.map(|read| read(0));
         // The final read of a queue would empty it.
         let Some(read) = read.filter(|read| read.function.origin != Origin::Final) else {
             return self.context.nodes.is_ready(id);
         };
-        match self.context.extra_client(id, true, PROBE_TIMEOUT) {
+        match self.context.extra_client(id, true, timeout) {
             Ok(mut client) => client.perform(0, &read).is_ok(),
             Err(_) => self.context.nodes.is_ready(id),
         }

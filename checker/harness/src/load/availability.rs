@@ -149,6 +149,10 @@ impl Tracker {
         self.availability.nodes.entry(node.0).or_default().outage = None;
     }
 
+    pub fn fail_before_faults(&mut self, node: NodeId) {
+        self.availability.nodes.entry(node.0).or_default().failed_before_faults = true;
+    }
+
     pub fn invoke(&mut self, process: u64, now_ns: u64) {
         self.pending.insert(process, now_ns);
     }

@@ -424,6 +424,11 @@ impl Recorder {
         self.records().tracker.end_outage(node);
     }
 
+    /// Notes that a node has failed a request outside the load, before the first fault.
+    pub fn fail_before_faults(&self, node: NodeId) {
+        self.records().tracker.fail_before_faults(node);
+    }
+
     /// How well the system has served so far.
     pub fn availability(&self) -> Availability {
         self.records().tracker.availability().clone()
