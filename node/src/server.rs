@@ -68,6 +68,7 @@ use probe::{Probe, Sampler};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM, SIGXFSZ};
 use std::io::{self, Read};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
@@ -262,6 +263,12 @@ impl Server {
     /// Returns the cluster, with the address of this node.
     pub fn cluster(&self) -> &Cluster {
         &self.cluster
+    }
+
+    /// Returns the address of the node's socket.
+    #[doc(hidden)]
+    pub fn bound(&self) -> SocketAddr {
+        self.driver.process.bound
     }
 }
 

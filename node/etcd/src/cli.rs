@@ -101,6 +101,10 @@ pub struct Plan {
     /// Serve other machines without client certificates: any client that reaches the port can read and write
     #[arg(long)]
     pub insecure: bool,
+    /// Skip the checks of rights that release 0.3 lacked: those of leases, compactions, the status, the lists of
+    /// members and alarms, and of machines that request the secret. See docs/security.md
+    #[arg(long)]
+    pub legacy_access: bool,
     /// The most compares of a transaction, and the most steps of each branch
     #[arg(long, value_name = "N", default_value_t = Sizes::OF_ETCD.steps as u32)]
     #[arg(value_parser = clap::value_parser!(u32).range(1..=100_000))]

@@ -54,6 +54,8 @@ use crate::users::tokens::Tokens;
 
 /// The time for which a request is repeated, as in etcd.
 pub const TIMEOUT: Duration = Duration::from_secs(7);
+/// The shortest wait for the reply of a member.
+const REPLY_TIMEOUT_MIN: Duration = Duration::from_millis(300);
 /// What a request counts in the budget while it waits for the leader, besides its bytes.
 const WAITING_BYTES: usize = 512;
 /// The pause of a call that waits for what no event reports.
@@ -104,17 +106,23 @@ pub struct Front {
 pub type Turn<'a> = tokio::sync::MutexGuard<'a, ()>;
 
 impl Front {
-    /// Starts the tasks of the front.
+    /// Starts the tasks of the front. `bound`: the address of the socket of its node.
     pub fn start(
         cluster: &Cluster,
         secret: Option<Secret>,
-        node: NodeId,
+        (node, bound): (NodeId, SocketAddr),
         (members, tokens): (Members, Tokens),
         limits: Limits,
         mailbox: Mailbox,
         probe: Probe,
     ) -> io::Result<Arc<Front>> {
-        let proposer = Proposer::connect(cluster, secret.as_ref(), TIMEOUT)?;
+        let mut local = cluster.clone();
+        if !bound.ip().is_unspecified() {
+            // The socket of the proposer must have the same family.
+            local.place(node, bound);
+        }
+        let mut proposer = Proposer::connect(&local, secret.as_ref(), TIMEOUT)?;
+        proposer.introduce_local(node, bound);
         let (state, (orders, received)) = (Arc::new(State::default()), mpsc::unbounded_channel());
         let front = Arc::new(Front {
             node,
@@ -297,7 +305,12 @@ impl Front {
         address: Option<SocketAddr>,
         question: Question,
     ) -> Option<Done> {
-        self.ask_within(node, address, question, members::TIMEOUT).await
+        self.ask_within(node, address, question, self.reply_timeout()).await
+    }
+
+    /// How long to wait for the reply of a member. An election timeout covers several round trips.
+    fn reply_timeout(&self) -> Duration {
+        REPLY_TIMEOUT_MIN.max(self.election_timeout / 2)
     }
 
     async fn ask_within(
@@ -382,7 +395,7 @@ impl Front {
 
     /// Waits for level 2. After a start it also waits for a barrier, as etcd does: while the node applies its
     /// log again, its revisions would go back.
-    async fn caught_up(&self) -> Result<()> {
+    pub async fn caught_up(&self) -> Result<()> {
         match self.has_caught_up.load(Ordering::Acquire) {
             true => Ok(()),
             false => Box::pin(self.catch_up()).await,

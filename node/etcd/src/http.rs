@@ -4,6 +4,7 @@ mod authority;
 mod body;
 mod call;
 mod connections;
+mod elements;
 mod grpc;
 mod health;
 mod json;

@@ -58,6 +58,8 @@ pub struct Limits {
     pub sizes: Sizes,
     /// The logarithm of the work for a new password.
     pub bcrypt_cost: u32,
+    /// Whether the calls that needed few rights in release 0.3 still do.
+    pub legacy_access: bool,
     pub memory_bytes: u64,
     pub connections: usize,
     pub requests_bytes: usize,
@@ -94,6 +96,7 @@ impl Limits {
         Limits {
             sizes: Sizes::OF_ETCD,
             bcrypt_cost: BCRYPT_COST,
+            legacy_access: false,
             memory_bytes,
             connections: spare_files.min(connections_bytes / CONNECTION_BYTES) as usize,
             requests_bytes: requests_bytes as usize,

@@ -91,7 +91,7 @@ pub fn run(plan: &Plan) -> Result<(), Failure> {
     let front = Front::start(
         server.cluster(),
         secret,
-        member.id,
+        (member.id, server.bound()),
         (members, tokens),
         limits,
         mailbox,
@@ -145,7 +145,13 @@ fn limits(plan: &Plan) -> Result<Limits, Failure> {
             limits.quota_bytes
         );
     }
-    Ok(Limits { quota_bytes, sizes: plan.sizes(), bcrypt_cost: plan.bcrypt_cost(), ..limits })
+    Ok(Limits {
+        quota_bytes,
+        sizes: plan.sizes(),
+        bcrypt_cost: plan.bcrypt_cost(),
+        legacy_access: plan.legacy_access,
+        ..limits
+    })
 }
 
 fn runtime(limits: &Limits) -> io::Result<Runtime> {

@@ -32,10 +32,12 @@ pub fn keys(cluster: &Cluster) -> Vec<Vec<u8>> {
     table.groups().map(key_of).collect()
 }
 
+/// Whether a key is that of the mark.
 pub fn is_key(key: &[u8]) -> bool {
     key.len() == KEY.len() && key.starts_with(PREFIX)
 }
 
+/// The value of the mark that names a client as its owner.
 pub fn value(client: u64) -> [u8; 8] {
     client.to_le_bytes()
 }

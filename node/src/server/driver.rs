@@ -67,6 +67,8 @@ struct Link {
     node: NodeId,
     packer: Packer,
     inbox: Inbox,
+    /// The address that the embedder has for the node.
+    located: Option<SocketAddr>,
 }
 
 impl Driver {
@@ -121,7 +123,7 @@ impl Driver {
         {
             gate.keyring.add(node);
             let packer = Packer::new(gate.keys(), node, process.boot, 0, *datagram_bytes);
-            links.insert(at, Link { node, packer, inbox: Inbox::default() });
+            links.insert(at, Link { node, packer, inbox: Inbox::default(), located: None });
         }
     }
 
@@ -302,6 +304,7 @@ impl Driver {
         if let Some(stored) = self.peers.admission.take_write() {
             self.recorder.give((Some(stored), self.groups.synced()));
         }
+        self.report_addresses();
         self.copies.tidy(&mut self.groups);
         self.groups.act()?;
         self.restores.forget_marks();
@@ -309,6 +312,18 @@ impl Driver {
             self.update_members();
         }
         Ok(())
+    }
+
+    /// Passes changed addresses on to the embedder. It has no probes, so it could not follow a member that moves.
+    fn report_addresses(&mut self) {
+        let Some(embedder) = &self.process.embedder else { return };
+        for link in &mut self.links {
+            if let Some((address, _)) = self.peers.route(link.node)
+                && link.located.replace(address) != Some(address)
+            {
+                embedder.locate(link.node, address);
+            }
+        }
     }
 
     /// Syncs and closes the log, and records its end.

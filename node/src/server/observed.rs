@@ -5,6 +5,7 @@ use crate::kv::mvcc::TimerQuery;
 use crate::protocol::{Index, NodeId, Replica, Roster};
 use quorate_client::internal::ClusterId;
 use quorate_client::internal::status;
+use std::net::SocketAddr;
 
 /// A program that embeds a node. The node calls it in its loop, so no method may block.
 pub trait Embedder: Send + Sync {
@@ -16,6 +17,9 @@ pub trait Embedder: Send + Sync {
 
     /// Returns the milliseconds after which the program will end a lease; none if it does not count them.
     fn time_left_ms(&self, query: TimerQuery) -> Option<u64>;
+
+    /// Called when the node has found a member at another address.
+    fn locate(&self, node: NodeId, address: SocketAddr);
 
     /// Returns the [size of the store](Store::memory_bytes) at which the program refuses writes.
     fn quota_bytes(&self) -> u64;

@@ -32,6 +32,8 @@ pub struct Directory {
 struct Entry {
     /// All addresses, in the order in which they are tried. The first one is in use.
     addresses: VecDeque<SocketAddr>,
+    /// Replaces all other addresses.
+    pinned: Option<SocketAddr>,
     /// The addresses in the cluster file.
     written: Vec<SocketAddr>,
     /// The addresses that nodes have reported, oldest first.
@@ -57,6 +59,11 @@ impl Directory {
         self.nodes.entry(node).or_default().report(address, now);
     }
 
+    /// Uses only this address for a node from now on.
+    pub fn pin(&mut self, node: NodeId, address: SocketAddr) {
+        self.nodes.entry(node).or_default().pinned = Some(address);
+    }
+
     /// Sets the addresses that the cluster file has for a node; there may be none.
     pub fn set_written(&mut self, node: NodeId, written: Vec<SocketAddr>, now: Instant) {
         let entry = self.nodes.entry(node).or_default();
@@ -72,7 +79,7 @@ impl Directory {
             entry.rotate();
             entry.awaited_since = Some(now);
         }
-        entry.addresses.front().copied()
+        entry.pinned.or(entry.addresses.front().copied())
     }
 
     /// Returns format 4 for a request to a node.

@@ -8,7 +8,7 @@
 //! ```
 
 use std::collections::{BTreeMap, VecDeque};
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::os::fd::OwnedFd;
 use std::time::{Duration, Instant};
 use std::{fmt, io};
@@ -253,6 +253,24 @@ impl<T: Transport> Proposer<T> {
         self.link.add(node);
         address.into_iter().for_each(|address| self.link.directory().report(node, address, now));
         self.requests.add_nodes(&[node]);
+    }
+
+    /// Notes the address at which a node was found. It may have left the cluster, so no request searches there.
+    pub fn locate(&mut self, node: NodeId, address: SocketAddr) {
+        let now = self.link.now();
+        self.link.add(node);
+        self.link.directory().report(node, address, now);
+    }
+
+    /// Reaches a node only at the address of its socket on this machine, whatever others report.
+    pub fn introduce_local(&mut self, node: NodeId, bound: SocketAddr) {
+        self.introduce(node, None);
+        let mut address = bound;
+        if bound.ip().is_unspecified() {
+            // A socket of IPv6 for all addresses receives IPv4, too.
+            address.set_ip(Ipv4Addr::LOCALHOST.into());
+        }
+        self.link.directory().pin(node, address);
     }
 
     /// Forgets the sessions that the store has evicted. No write may be in flight.

@@ -42,7 +42,7 @@ impl Client {
     }
 
     /// As [`Client::rights`], for a call that reads no key.
-    pub fn identity<'a>(&self, state: &'a State) -> Result<Rights<'a>> {
+    fn identity<'a>(&self, state: &'a State) -> Result<Rights<'a>> {
         let Some(users) = state.enabled_users() else { return Ok(Rights::All) };
         match &self.proof {
             Proof::Nothing => Ok(Rights::Anonymous),
@@ -63,11 +63,32 @@ impl Client {
         state: Arc<State>,
         check: impl Fn(&Rights<'_>) -> Result<()>,
     ) -> Result<Arc<State>> {
-        match self.rights(&state).and_then(|rights| check(&rights)) {
+        self.passing(state, |state| check(&self.rights(state)?)).await
+    }
+
+    /// As [`Client::allowed`], for a check that etcd has added in 3.5.28, and that `--legacy-access` skips.
+    pub async fn allowed_unless_legacy(
+        &self,
+        state: Arc<State>,
+        check: impl Fn(&Rights<'_>, &State) -> Result<()>,
+    ) -> Result<Arc<State>> {
+        if self.front.limits.legacy_access {
+            return Ok(state);
+        }
+        self.passing(state, |state| check(&self.identity(state)?, state)).await
+    }
+
+    async fn passing(
+        &self,
+        state: Arc<State>,
+        check: impl Fn(&State) -> Result<()>,
+    ) -> Result<Arc<State>> {
+        match check(&state) {
             Err(_) if state.leader.is_some() => drop(state),
             result => return result.map(|()| state),
         }
-        Box::pin(self.confirmed(check)).await
+        let state = Box::pin(self.front.confirmed()).await?;
+        check(&state).map(|()| state)
     }
 
     /// Returns a [confirmed](Front::confirmed) state, if `check` passes on it.

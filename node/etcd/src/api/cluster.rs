@@ -18,20 +18,18 @@ use crate::proto::{
 
 const BAD_URLS: Error = Error::Of(Code::InvalidArgument, "given member URLs are invalid");
 const STAYS_ALONE: Error = Error::unmet(
-    "this member first started without a usable peer URL, so none can join it; restore its snapshot into a \
-     cluster with --initial-cluster",
+    "this member has no usable peer URL, so none can join it; restart it with --initial-advertise-peer-urls",
 );
 const URLS_MAX: usize = 8;
 
-pub async fn list(
-    Client { front, .. }: Client,
-    request: MemberListRequest,
-) -> Result<MemberListResponse> {
+pub async fn list(client: Client, request: MemberListRequest) -> Result<MemberListResponse> {
+    let front = &client.front;
     let state = if request.linearizable { front.barrier().await? } else { front.latest().await? };
+    let state = client.allowed_unless_legacy(state, |rights, _| rights.named()).await?;
     let roster = state.roster.clone().ok_or(Error::NoLeader)?;
     drop(state);
     front.statuses(&roster).await;
-    Ok(response(&front, roster.members.list()))
+    Ok(response(front, roster.members.list()))
 }
 
 /// The member gets a seat, and no vote until it runs and has caught up. So no addition can cost the quorum.
@@ -95,6 +93,7 @@ pub async fn update(client: Client, request: MemberUpdateRequest) -> Result<Memb
     let (front, node) = (&client.front, find(&client, request.id).await?);
     let (urls, address) = checked(front, request.peer_ur_ls).await?;
     let edits = |state: &State| {
+        client.rights(state)?.root()?;
         check_unused(front, state, Some(node), (&urls, address))?;
         let own = members(front, state, listed(state)).into_iter().find(|it| it.id == request.id);
         let Member { name, peer_ur_ls, .. } = own.ok_or(Error::UNKNOWN_MEMBER)?;

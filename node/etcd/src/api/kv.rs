@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use node::kv::mvcc::{Invalid, LeaseId, Operation, Receipt, Refusal, Room, Txn};
+use node::kv::mvcc::{Invalid, LeaseId, Operation, Receipt, Refusal, Room, Step, Txn};
 use prost::Message;
 
 use super::reading::{Checked, on_view};
@@ -55,7 +55,7 @@ pub async fn txn(client: Client, request: TxnRequest) -> Result<TxnResponse> {
     run(&client, request, LeaseId::NONE).await
 }
 
-/// `lease`: that of a put outside of a transaction. As in etcd, it needs the right to write all its keys.
+/// `lease`: that of a put outside of a transaction. As in etcd, a put needs the right to write all keys of its lease.
 async fn run(client: &Client, request: TxnRequest, lease: LeaseId) -> Result<TxnResponse> {
     let front = &client.front;
     let txn = checked(&request, front.limits.sizes.steps, front.key_bytes_max)?;
@@ -74,13 +74,21 @@ async fn run(client: &Client, request: TxnRequest, lease: LeaseId) -> Result<Txn
     }
     let operation = Operation::Txn(txn);
     let Operation::Txn(txn) = &operation else { unreachable!("it was made above") };
-    if lease != LeaseId::NONE && client.rights(&front.state()).is_ok_and(|it| it.root().is_err()) {
-        // The keys of the lease must be current.
+    let mut leases = Vec::new();
+    if !front.limits.legacy_access {
+        collect_leases(txn, &mut leases);
+    } else if lease != LeaseId::NONE {
+        leases.push(lease);
+    }
+    if !leases.is_empty()
+        && client.rights(&front.state()).is_ok_and(|rights| rights.root().is_err())
+    {
+        // The keys of the leases must be current.
         Box::pin(front.confirmed()).await?;
     }
     let check = |rights: &Rights<'_>, state: &State| {
         rights.txn(txn)?;
-        rights.lease(Right::Write, state.view().lease(lease))
+        leases.iter().try_for_each(|lease| rights.lease(Right::Write, state.view().lease(*lease)))
     };
     let (receipt, state) = client.propose(&operation, check).await?;
     receipt.result?;
@@ -94,10 +102,24 @@ async fn run(client: &Client, request: TxnRequest, lease: LeaseId) -> Result<Txn
 
 pub async fn compact(client: Client, request: CompactionRequest) -> Result<HeaderResponse> {
     let front = &client.front;
-    drop(client.confirmed(|rights| rights.known()).await?);
+    let is_legacy = front.limits.legacy_access;
+    drop(client.confirmed(|rights| if is_legacy { rights.known() } else { rights.root() }).await?);
     let (receipt, state) = front.propose(&Operation::Compact(request.revision)).await?;
     receipt.result?;
     Ok(HeaderResponse { header: front.header(&state, receipt.after) })
+}
+
+/// Adds the leases of all puts in both branches, each once.
+fn collect_leases(txn: &Txn<'_>, leases: &mut Vec<LeaseId>) {
+    for step in txn.success.iter().chain(&txn.failure) {
+        match step {
+            Step::Put(put) if put.lease != LeaseId::NONE && !leases.contains(&put.lease) => {
+                leases.push(put.lease);
+            }
+            Step::Txn(nested) => collect_leases(nested, leases),
+            _ => {}
+        }
+    }
 }
 
 /// Returns the transaction that consists of one step.
@@ -135,7 +157,14 @@ async fn read(client: &Client, txn: Checked<'_>) -> Result<TxnResponse> {
         false => client.confirmed(check).await?,
     };
     let header = front.header(&state, 0).unwrap_or_default();
+    let reader = client.clone();
+    let checked_version = state.registry_version();
     let read = move |state: &State, txn: &Txn<'_>, room: Room<'_>| {
+        // A read that has waited for memory or for a thread gets a later state.
+        state.check_restored()?;
+        if state.registry_version() != checked_version {
+            reader.rights(state)?.txn(txn)?;
+        }
         // Without a reply, the read is repeated, or its call has ended.
         let reply = state.view().read(txn, room)?.ok_or(Error::Stopped)?;
         let header = Some(ResponseHeader { revision: state.revision(), ..header });

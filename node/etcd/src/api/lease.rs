@@ -27,8 +27,9 @@ const FEW_ITEMS_MAX: usize = 256;
 
 pub async fn grant(client: Client, request: LeaseGrantRequest) -> Result<LeaseResponse> {
     let front = &client.front;
-    // As in etcd, it needs no user, but a token must be valid.
-    drop(client.allowed(front.state(), |_| Ok(())).await?);
+    let is_legacy = front.limits.legacy_access;
+    let may_grant = |rights: &Rights<'_>| if is_legacy { Ok(()) } else { rights.named() };
+    drop(client.allowed(state_with_users(front).await?, may_grant).await?);
     if request.ttl > TTL_S_MAX {
         return Err(Error::LongLease);
     }
@@ -46,18 +47,19 @@ pub async fn grant(client: Client, request: LeaseGrantRequest) -> Result<LeaseRe
 
 pub async fn revoke(client: Client, lease: proto::LeaseId) -> Result<HeaderResponse> {
     let (front, lease) = (&client.front, LeaseId(lease.id));
-    let check =
-        |rights: &Rights<'_>, state: &State| rights.lease(Right::Write, state.view().lease(lease));
+    let check = |rights: &Rights<'_>, state: &State| {
+        if !front.limits.legacy_access {
+            rights.named()?;
+        }
+        rights.lease(Right::Write, state.view().lease(lease))
+    };
     let (receipt, state) = client.propose(&Operation::Revoke(lease), check).await?;
     receipt.result?;
     Ok(HeaderResponse { header: front.header(&state, receipt.after) })
 }
 
-pub fn keep_alive(
-    Client { front, .. }: Client,
-    requests: Messages<proto::LeaseId>,
-) -> Messages<LeaseResponse> {
-    requests.map_ok(move |lease| renew(front.clone(), lease)).try_buffered(RENEWALS_MAX).boxed()
+pub fn keep_alive(client: Client, requests: Messages<proto::LeaseId>) -> Messages<LeaseResponse> {
+    requests.map_ok(move |lease| renew(client.clone(), lease)).try_buffered(RENEWALS_MAX).boxed()
 }
 
 /// An unknown lease has -1 seconds.
@@ -67,6 +69,7 @@ pub async fn time_to_live(
 ) -> Result<LeaseTimeToLiveResponse> {
     let front = &client.front;
     let (state, id) = (front.confirmed().await?, request.id);
+    let state = client.allowed_unless_legacy(state, |rights, _| rights.named()).await?;
     let lease = LeaseId(id);
     let query = state.view().lease(lease).map(|it| TimerQuery { lease, renewed_at: it.renewed_at });
     drop(state);
@@ -93,14 +96,30 @@ pub async fn time_to_live(
     Ok(LeaseTimeToLiveResponse { header, id, ttl, granted_ttl: lease.ttl_s as i64, keys })
 }
 
-pub async fn list(Client { front, .. }: Client, _: Empty) -> Result<LeaseLeasesResponse> {
-    // etcd needs no quorum for this, so etcdctl would repeat it for ever.
+pub async fn list(client: Client, _: Empty) -> Result<LeaseLeasesResponse> {
+    let front = &client.front;
+    // etcd needs no quorum for this, so etcdctl would repeat it without end.
     let has_leader = front.state().leader.is_some();
     drop(if has_leader { front.confirmed().await? } else { front.local().await? });
-    let state = with_room(&front, |state| state.view().lease_count()).await?;
+    let state = with_room(front, |state| state.view().lease_count()).await?;
+    let may_read_all = |rights: &Rights<'_>, state: &State| {
+        rights.named()?;
+        let mut leases = state.view().leases_from(Index::ZERO);
+        leases.try_for_each(|(_, lease)| rights.lease(Right::Read, Some(lease)))
+    };
+    let state = client.allowed_unless_legacy(state, may_read_all).await?;
     let leases =
         state.view().leases_from(Index::ZERO).map(|(id, _)| proto::LeaseId { id: id.0 }).collect();
     Ok(LeaseLeasesResponse { header: front.header(&state, state.revision()), leases })
+}
+
+/// Returns a recent state. Just after a start, the latest one may lack the users.
+async fn state_with_users(front: &Front) -> Result<Arc<State>> {
+    match front.caught_up().await {
+        // A node whose disk is being replaced has no state, and passes writes on.
+        Ok(()) | Err(Error::Removed) => Ok(front.state()),
+        Err(error) => Err(error),
+    }
 }
 
 /// Returns the latest state, once there is memory for a reply with the items that `count` finds in it.
@@ -112,7 +131,13 @@ async fn with_room(front: &Front, count: impl Fn(&State) -> usize) -> Result<Arc
 }
 
 /// An unknown lease has zero seconds.
-async fn renew(front: Arc<Front>, proto::LeaseId { id }: proto::LeaseId) -> Result<LeaseResponse> {
+async fn renew(client: Client, proto::LeaseId { id }: proto::LeaseId) -> Result<LeaseResponse> {
+    let front = &client.front;
+    let may_renew = |rights: &Rights<'_>, state: &State| {
+        rights.named()?;
+        rights.lease(Right::Write, state.store.view().and_then(|view| view.lease(LeaseId(id))))
+    };
+    drop(client.allowed_unless_legacy(state_with_users(front).await?, may_renew).await?);
     let (receipt, state) = front.propose(&Operation::Renew(LeaseId(id))).await?;
     Ok(LeaseResponse { header: front.header(&state, receipt.after), id, ttl: receipt.count as i64 })
 }

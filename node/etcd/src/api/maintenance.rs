@@ -11,8 +11,10 @@ use crate::proto::{
     HeaderResponse, HealthCheckResponse, StatusResponse,
 };
 
-pub async fn status(Client { front, .. }: Client, _: Empty) -> Result<StatusResponse> {
-    let state = front.latest().await?;
+pub async fn status(client: Client, _: Empty) -> Result<StatusResponse> {
+    let front = &client.front;
+    let state =
+        client.allowed_unless_legacy(front.latest().await?, |rights, _| rights.named()).await?;
     let errors = [
         (state.is_removed, Error::Removed),
         (!state.is_removed && state.leader.is_none(), Error::NoLeader),
@@ -21,7 +23,7 @@ pub async fn status(Client { front, .. }: Client, _: Empty) -> Result<StatusResp
     ];
     // As the quota counts it. Clients divide by it.
     let size_bytes = state.store.memory_bytes().max(1) as i64;
-    let alarms = alarmed(&front, &state).into_iter().filter(|_| !state.is_removed);
+    let alarms = alarmed(front, &state).into_iter().filter(|_| !state.is_removed);
     Ok(StatusResponse {
         header: front.header(&state, state.revision()),
         version: front.members.version.clone(),
@@ -56,7 +58,9 @@ fn alarmed_by_quota(front: &Front, state: &State) -> Option<u64> {
 /// the size of the store: while that is full it is back at once, as in etcd after the next write.
 pub async fn alarm(client: Client, request: AlarmRequest) -> Result<AlarmResponse> {
     let (front, alarm) = (&client.front, AlarmType::Nospace.into());
-    let (mut state, id) = (front.latest().await?, request.member_id);
+    let mut state =
+        client.allowed_unless_legacy(front.latest().await?, |rights, _| rights.named()).await?;
+    let id = request.member_id;
     let mut ids = Vec::new();
     match (AlarmAction::try_from(request.action), AlarmType::try_from(request.alarm)) {
         (Ok(AlarmAction::Get), Ok(AlarmType::None | AlarmType::Nospace)) => {
@@ -68,7 +72,9 @@ pub async fn alarm(client: Client, request: AlarmRequest) -> Result<AlarmRespons
                 client.confirmed(|rights| rights.root()).await?.alarms().any(|it| it == id);
             let edit = ([ALARMS, id.to_string().as_bytes()].concat(), raises.then(Vec::new));
             if raises != was_raised {
-                state = front.register(|_| Ok(vec![edit.clone()])).await?;
+                let edits =
+                    |state: &State| client.rights(state)?.root().map(|()| vec![edit.clone()]);
+                state = front.register(edits).await?;
             }
             ids.extend((raises || was_raised).then_some(id).or(alarmed_by_quota(front, &state)));
         }
@@ -96,7 +102,10 @@ pub async fn hash_keys(
     });
     let permit = front.readers.clone().acquire_owned().await;
     let hash = move || {
-        let (_permit, state, mut hash) = (permit, front.state(), 0);
+        let _permit = permit;
+        let state = front.state();
+        client.rights(&state)?.root()?;
+        let mut hash = 0;
         state.view().visit_all(revision.max(0), |key: &[u8], stamp: Stamp, value: &[u8]| {
             let sizes = [key.len() as u32, value.len() as u32].map(u32::to_le_bytes);
             let parts = [sizes.as_flattened(), key, &stamp.encode(), value];

@@ -1,9 +1,13 @@
 //! What the node gets from its front.
 
+use std::net::SocketAddr;
+
 use node::internal::status;
 use node::internal::{Embedder, Observed};
 use node::kv::mvcc::TimerQuery;
+use node::protocol::NodeId;
 
+use super::pump::Order;
 use super::{Condition, Front};
 
 impl Embedder for Front {
@@ -17,6 +21,11 @@ impl Embedder for Front {
 
     fn time_left_ms(&self, query: TimerQuery) -> Option<u64> {
         self.expiry.left_ms(query)
+    }
+
+    fn locate(&self, node: NodeId, address: SocketAddr) {
+        // The receiver ends only with the program.
+        let _ = self.orders.send(Order::Locate(node, address));
     }
 
     fn quota_bytes(&self) -> u64 {

@@ -27,8 +27,6 @@ use super::{Front, State, locked};
 
 /// The file in the data directory with the URLs: a JSON object with a list for the id of each member.
 const FILE: &str = "client-urls.json";
-/// How long to wait for the reply of a member.
-pub(super) const TIMEOUT: Duration = Duration::from_millis(300);
 /// The longest round trip that is measured.
 const ROUND_TRIP_MAX: Duration = Duration::from_secs(5);
 /// Calls within this time share one round of requests.
@@ -62,7 +60,7 @@ pub struct Names {
     pub own: Option<String>,
     /// The names and the peer URLs of the founders, from id 1 on.
     pub founders: Vec<(String, String)>,
-    /// Whether the first start had no usable peer URL, so that no other member can fetch the secret.
+    /// Whether this member has no usable peer URL, so that no other member can fetch the secret.
     pub stays_alone: bool,
 }
 
@@ -300,7 +298,7 @@ pub(super) async fn run(front: Arc<Front>) {
     }
 }
 
-/// Measures the round trips to the members that do not reply within [`TIMEOUT`], for etcd's alert on slow links.
+/// Measures the round trips to the members that do not reply in time, for etcd's alert on slow links.
 pub(super) async fn time_slow_ones(front: Arc<Front>) {
     loop {
         sleep(INTERVALS[0]).await;

@@ -66,7 +66,9 @@ impl Front {
                 }
             };
             match refusal.filter(|_| pending != Some(number)) {
-                Some(refusal) if started.elapsed() > REFUSED_MAX => return Err(refusal),
+                Some(refusal) if started.elapsed() > REFUSED_MAX.max(self.election_timeout) => {
+                    return Err(refusal);
+                }
                 _ if started.elapsed() > TIMEOUT => return Err(Error::TimedOut),
                 _ => sleep(PAUSE).await,
             }

@@ -30,6 +30,8 @@ pub enum Order {
     Request(Request, Caller),
     /// Asks a node, which may run at this address, and waits that long.
     Ask(NodeId, Option<SocketAddr>, Question, Duration, oneshot::Sender<Done>),
+    /// The node has found a member at this address.
+    Locate(NodeId, SocketAddr),
     /// The node has stopped, so no further state will come.
     Stop,
 }
@@ -147,6 +149,7 @@ impl Pump {
                 self.proposer.ask(self.count, node, question, patience);
                 self.asked.insert(self.count, reply);
             }
+            Order::Locate(node, address) => self.proposer.locate(node, address),
             Order::Stop => {
                 self.patience = Duration::ZERO;
                 let waiting = self.written.values_mut().chain(self.reading.values_mut());

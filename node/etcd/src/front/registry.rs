@@ -62,7 +62,7 @@ impl Front {
             let name = self.members.name(node, state);
             if statuses.contains_key(&node) {
                 break format!("{name:?} runs an earlier release; restart it with this one");
-            } else if started.elapsed() > SILENCE_MAX {
+            } else if started.elapsed() > SILENCE_MAX.max(self.election_timeout) {
                 break format!("{name:?} does not reply; start it, or remove it");
             }
             sleep(PAUSE).await;

@@ -1,6 +1,5 @@
 //! Requests and responses as gRPC.
 
-use std::any::TypeId;
 use std::convert::Infallible;
 use std::iter::once;
 use std::task::Poll;
@@ -11,25 +10,21 @@ use futures_util::{Stream, StreamExt, stream};
 use http::{HeaderMap, HeaderName, HeaderValue, header};
 use http_body::Frame;
 use http_body_util::StreamBody;
-use node::kv::mvcc::{Invalid, STEPS_MAX};
-use prost::encoding::{DecodeContext, WireType, decode_key, decode_varint, skip_field};
 use tonic::Status;
 use tonic::body::Body;
 
 use super::body::{Frames, Outlet};
 use super::call::Incoming;
+use super::elements;
 use super::pieces::{Encoding, Outgoing};
 use super::upload::Upload;
 use super::{Request, Response};
 use crate::api::Messages;
 use crate::error::{Error, Result};
 use crate::front::{Reserved, Share};
-use crate::proto::TxnRequest;
 
 /// The size of the header of a message.
 const PREFIX_BYTES: usize = 5;
-/// The memory of a compare or a step of a transaction, in all its forms. Two bytes can encode one.
-const STEP_BYTES: usize = 512;
 
 pub fn is_grpc(request: &Request) -> bool {
     request
@@ -107,44 +102,12 @@ async fn next<T: Incoming>(upload: &mut Upload, is_only: bool) -> Result<Option<
         );
     }
     upload.settle();
-    if TypeId::of::<T>() == TypeId::of::<TxnRequest>() {
-        let steps_bytes = STEP_BYTES * count_steps(&bytes, upload.sizes.steps, 0)?;
-        reserved.merge(upload.budget.reserve(steps_bytes, Share::of(steps_bytes))?);
+    let elements_bytes = elements::size_bytes::<T>(&bytes, upload.sizes.steps)?;
+    if elements_bytes > 0 {
+        reserved.merge(upload.budget.reserve(elements_bytes, Share::of(elements_bytes))?);
     }
     let request = T::decode(Bytes::from(bytes)).map_err(|error| Error::of_decoding(&error))?;
     Ok(Some((request, reserved)))
-}
-
-/// Counts the compares and steps of an encoded transaction, also nested ones, before they take memory. Stops at
-/// malformed bytes, which the decoder reports.
-fn count_steps(txn: &[u8], steps_max: usize, depth: usize) -> Result<usize> {
-    let (mut counts, mut nested) = ([0; 3], 0);
-    for (number, step) in messages(txn) {
-        let Some(count) = counts.get_mut(number as usize - 1) else { continue };
-        *count += 1;
-        if *count > steps_max || depth > STEPS_MAX {
-            return Err(Error::Invalid(Invalid::TooManySteps));
-        }
-        // Field 1 has the compares, and field 4 of a step is a transaction.
-        for (_, inner) in messages(step).filter(|(field, _)| number > 1 && *field == 4) {
-            nested += count_steps(inner, steps_max, depth + 1)?;
-        }
-    }
-    Ok(counts.iter().sum::<usize>() + nested)
-}
-
-/// Returns the numbers and the bytes of the fields that have a length.
-fn messages(mut bytes: &[u8]) -> impl Iterator<Item = (u32, &[u8])> {
-    std::iter::from_fn(move || {
-        loop {
-            let (number, kind) = bytes.has_remaining().then(|| decode_key(&mut bytes).ok())??;
-            if kind == WireType::LengthDelimited {
-                let size_bytes = decode_varint(&mut bytes).ok()?.try_into().ok()?;
-                return Some((number, bytes.split_off(..size_bytes)?));
-            }
-            skip_field(kind, number, &mut bytes, DecodeContext::default()).ok()?;
-        }
-    })
 }
 
 /// Encodes the responses of a call, up to the first error. Small ones that are ready share a frame.
@@ -240,30 +203,4 @@ fn trailers(error: Option<Error>) -> HeaderMap {
     let mut trailers = HeaderMap::new();
     Status::from(error).add_header(&mut trailers).expect("any message can be encoded");
     trailers
-}
-
-#[cfg(test)]
-mod tests {
-    use prost::Message;
-
-    use super::*;
-    use crate::proto::request_op::Request;
-    use crate::proto::{Compare, RequestOp};
-
-    #[test]
-    fn steps_are_counted_before_they_are_decoded() {
-        let txn = |count, step: RequestOp| TxnRequest {
-            compare: vec![Compare { key: "\"\x02ab".into(), ..Default::default() }],
-            success: vec![step; count],
-            failure: vec![RequestOp::default()],
-        };
-        let nested = RequestOp { request: Some(Request::RequestTxn(txn(3, RequestOp::default()))) };
-        let count = |txn: TxnRequest| count_steps(&txn.encode_to_vec(), STEPS_MAX, 0);
-        assert_eq!(count(txn(10, nested)), Ok(12 + 10 * 5));
-        assert_eq!(
-            count(txn(129, RequestOp::default())),
-            Err(Error::Invalid(Invalid::TooManySteps))
-        );
-        assert_eq!(count_steps(b"\x12\x00\x12\x7f", STEPS_MAX, 0), Ok(1));
-    }
 }

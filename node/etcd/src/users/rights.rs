@@ -48,6 +48,11 @@ impl<'a> Rights<'a> {
         }
     }
 
+    /// Fails unless the client has shown a name, even that of no user.
+    pub fn named(&self) -> Result<()> {
+        if let Rights::Anonymous = self { Err(Error::NO_USER) } else { Ok(()) }
+    }
+
     /// Fails unless the client is a user, with whatever roles.
     pub fn known(&self) -> Result<()> {
         match self {

@@ -16,7 +16,6 @@ use super::{Kv, Report, Stop, status};
 use node::backup::{self, Writer};
 use node::client::{Done, Failure, Outcome, Page, Request};
 use node::internal::counted;
-use node::internal::is_stream;
 use node::internal::{Head, mark, pages};
 use node::kv::mvcc::{LeaseId, Revision};
 use node::wire::GroupId;
