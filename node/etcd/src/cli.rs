@@ -285,7 +285,7 @@ pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, Stop
         grammar.try_get_matches_from(arguments).map_err(|error| name_variable(error, &added))?;
     let mut plan = Plan { ignored_settings: ignored, ..Plan::from_arg_matches(&matches)? };
     plan.is_as_etcd = is_etcd || plan.founding.initial_cluster.is_some();
-    plan.founding.complete(plan.is_as_etcd, restricts_peers);
+    plan.founding.complete(restricts_peers);
     if let Some(level) = plan.log_level.as_ref().filter(|_| plan.run.log == LevelFilter::INFO) {
         plan.run.log = level.parse().unwrap_or(LevelFilter::ERROR);
     }

@@ -10,9 +10,11 @@
 
 mod cluster_file;
 mod founder;
+mod survivors;
 
-use std::net::{Ipv4Addr, UdpSocket};
-use std::os::unix::fs::DirBuilderExt;
+use std::collections::BTreeSet;
+use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
+use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -22,11 +24,11 @@ use node::protocol::NodeId;
 use node::server;
 use node::storage::{Disk, Storage};
 
-use crate::cli::Plan;
+use crate::cli::{Plan, Url};
 use crate::front::Names;
-use crate::sharing::{Port, Sharing};
+use crate::sharing::{Arrival, Port, Sharing};
 use crate::start::Failure;
-pub use cluster_file::keep_joined;
+pub use cluster_file::keep_addresses;
 use cluster_file::set_timing;
 use founder::Founder;
 
@@ -52,10 +54,18 @@ pub fn open(plan: &Plan) -> Result<Opened, Failure> {
         return Ok(Opened { member, names, port: None });
     }
     let dir = &chosen(plan)?;
-    if !is_complete(dir) {
+    let is_first_start = !is_complete(dir);
+    if is_first_start {
         create(plan, dir)?;
+    } else if dir.join("member").exists() {
+        return Err(Failure::arguments(format!(
+            "{}: has a directory member of etcd beside the data of this node, which would be served instead; \
+             move it away, or restore the snapshot into a new cluster with kv restore",
+            dir.display()
+        )));
     }
-    let founder = Founder::read(dir)?;
+    make_secrets_private(dir);
+    let mut founder = Founder::read(dir)?;
     let member = member(dir, founder.as_ref());
     if founder.is_none() && founding.several().is_some() {
         return Err(would_run_alone(dir));
@@ -66,13 +76,31 @@ pub fn open(plan: &Plan) -> Result<Opened, Failure> {
             dir.display()
         )));
     }
-    founding.timing().map_or(Ok(()), |timing| set_timing(dir, timing)).map_err(failed(dir))?;
+    if founding.sets_timing() {
+        set_timing(dir, founding.timing()).map_err(failed(dir))?;
+    }
+    if founder.is_none() && !is_first_start {
+        founder = Founder::adopt(plan, dir).map_err(failed(dir))?;
+    }
     let Some(founder) = founder else {
         return Ok(Opened { member, names: Names { stays_alone: true, ..names }, port: None });
     };
     let port = founder.port(plan, dir)?;
     let sharing = (!dir.join(FORMED).exists()).then(|| port.open()).transpose()?;
     Ok(Opened { member, names: founder.names(), port: Some((port, sharing)) })
+}
+
+/// Kubernetes gives the group of a volume all rights at each mount. A file that cannot be changed is reported when
+/// it is read. The secret of the clients may be readable by its group.
+fn make_secrets_private(dir: &Path) {
+    for (name, forbidden) in [(SECRET_FILE, 0o077), (CLIENT_SECRET_FILE, 0o037)] {
+        let path = dir.join(name);
+        let is_open =
+            |file: fs::Metadata| file.is_file() && file.permissions().mode() & forbidden != 0;
+        if fs::symlink_metadata(&path).is_ok_and(is_open) {
+            let _ = fs::set_permissions(&path, fs::Permissions::from_mode(0o600));
+        }
+    }
 }
 
 fn is_complete(dir: &Path) -> bool {
@@ -117,7 +145,8 @@ fn create(plan: &Plan, dir: &Path) -> Result<(), Failure> {
         None if founding.is_new() => Founder::of_only(plan, dir),
         None => return Err(would_run_alone(dir)),
     };
-    let sharing = founder.as_ref().map(|it| it.port(plan, dir)?.open()).transpose()?;
+    let port = founder.as_ref().map(|founder| founder.port(plan, dir)).transpose()?;
+    let sharing = port.as_ref().map(Port::open).transpose()?;
     create_private(dir).map_err(failed(dir))?;
     let lock = fs::File::open(dir).map_err(failed(dir))?;
     lock.lock().map_err(failed(dir))?;
@@ -134,20 +163,63 @@ fn create(plan: &Plan, dir: &Path) -> Result<(), Failure> {
     }
     // The flags of a member that joins name neither the founders nor its id, so it needs an invitation.
     let copied = copied.filter(|_| founding.is_new());
-    let secret = match founder.as_mut().zip(sharing.as_ref()).filter(|_| copied.is_none()) {
-        Some((founder, sharing)) => {
-            founder.fetch(sharing, plan.founding.is_new()).map_err(failed(dir))?
+    let mut is_new = founding.is_new();
+    let mut secret = copied;
+    if let (Some(founder), Some(port), Some(sharing)) = (&mut founder, &port, &sharing) {
+        let survivors = find_survivors(plan, founder, port)?;
+        is_new &= survivors.is_empty();
+        if secret.is_none() {
+            secret = if survivors.is_empty() {
+                founder.fetch(sharing, is_new).map_err(failed(dir))?
+            } else if port.checks_peers() {
+                let others = Vec::from_iter(survivors.iter().map(as_member));
+                founder.fetch_from(sharing, &others, Arrival::Joins).map_err(failed(dir))?
+            } else {
+                // Anyone could have sent the datagrams, and would then choose the secret.
+                return Err(is_not_new(dir, &survivors));
+            };
         }
-        None => copied,
-    };
+    }
     fs::write(dir.join(UNFINISHED), "").and_then(|()| sync(dir)).map_err(failed(dir))?;
     remove_own(dir).map_err(failed(dir))?;
     let member = member(dir, founder.as_ref());
     match founder {
-        Some(founder) => founder.create(dir, &member, secret, plan.founding.is_new())?,
+        Some(founder) => founder.create(dir, &member, secret, founding.timing(), is_new)?,
         None => create_single(dir, &member, plan.listen_client_urls[0].port)?,
     }
     finish(dir).map_err(failed(dir))
+}
+
+/// The running members of a cluster that began with `founder` alone.
+fn find_survivors(
+    plan: &Plan,
+    founder: &Founder,
+    port: &Port,
+) -> Result<BTreeSet<SocketAddr>, Failure> {
+    if !founder.is_only() {
+        return Ok(BTreeSet::new());
+    }
+    let found = founder.cluster_tag().and_then(|tag| {
+        survivors::listen(port.address, founder.url(), tag, plan.founding.timing())
+    });
+    found.map_err(|error| {
+        Failure::machine(format!("{}: {error}; check --listen-peer-urls", founder.url()))
+    })
+}
+
+/// The name and the URL of a member that is known only by its datagrams.
+fn as_member(address: &SocketAddr) -> (String, Url) {
+    let url = Url::parse(&format!("https://{address}")).expect("an address is a host and a port");
+    (String::from("a member"), url)
+}
+
+fn is_not_new(dir: &Path, survivors: &BTreeSet<SocketAddr>) -> Failure {
+    let survivors = Vec::from_iter(survivors.iter().map(SocketAddr::to_string)).join(", ");
+    Failure::arguments(format!(
+        "{}: is empty, but the cluster of this member runs at {survivors}; run etcdctl member remove and member \
+         add there, and start with the flags that it prints",
+        dir.display()
+    ))
 }
 
 /// As in etcd, only the owner can enter a new directory. One that exists keeps its mode.

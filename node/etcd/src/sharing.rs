@@ -2,39 +2,42 @@
 //!
 //! ```text
 //!   member ── in lines: the name of its cluster, its own URL, and `existing` if it joins ──► member
-//!          ◄── an invitation as JSON, the secret, `none` or `other` ──
+//!          ◄── an invitation as JSON, the secret, `none`, `other`, or `refused: ` and a reason ──
 //! ```
-//! The first member by name draws the secret, and only when all others have replied `none`. So a member that
-//! has lost its disk never starts a second cluster. With peer certificates, both sides show one. With http
-//! or `--peer-auto-tls`, any machine that knows the flags gets the secret, so the port is open only while a member
-//! is missing.
+//! The first member by name draws the secret, and only when all others have replied `none`. So one of several
+//! founders that has lost its disk never starts a second cluster. With peer certificates, both sides show one.
+//! Without them, the port is open only while a member is missing. [`offer`] decides who gets the secret.
 
-use std::net::{SocketAddr, TcpListener};
-use std::path::PathBuf;
-use std::sync::{Arc, Mutex};
+mod caller;
+mod offer;
+
+use std::net::{IpAddr, SocketAddr, TcpListener};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 use std::{fs, io, thread};
 
 use futures_util::future::join_all;
 use futures_util::{StreamExt, stream};
-use node::protocol::NodeId;
-use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
-use tokio::net::TcpStream;
+use tokio::net::{TcpSocket, TcpStream, lookup_host};
 use tokio::runtime::Builder;
 use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 use tokio_rustls::TlsConnector;
 use tracing::warn;
 
-use crate::cli::{self, Members, Url};
-use crate::front::{Front, locked, seats};
+use crate::cli::{self, Url};
+use crate::front::{Front, locked};
 use crate::http::Tls;
-use crate::http::tls::{connector, server_name, unverified_connector};
+use crate::http::tls::{certified_hosts, connector, server_name, unverified_connector};
 use crate::start::Failure;
+use caller::Caller;
+use offer::Places;
+pub use offer::{Invitation, Offer, Origin};
 
 const NONE: &str = "none";
 const OTHER: &str = "other";
+const REFUSED: &str = "refused: ";
 const EXISTING: &str = "existing";
 const MESSAGE_BYTES_MAX: u64 = 32 << 10;
 const TIMEOUT: Duration = Duration::from_secs(3);
@@ -54,31 +57,11 @@ pub struct Port {
 /// An open [`Port`]. It closes when this is dropped.
 pub struct Sharing {
     cluster: String,
+    /// The address of the port. Requests come from it, because the others compare it with the peer URL.
+    source: IpAddr,
     connector: Option<TlsConnector>,
     /// The thread serves until the sender is dropped.
     serving: Option<(oneshot::Sender<()>, thread::JoinHandle<()>)>,
-}
-
-/// What a member offers.
-pub struct Offer {
-    /// The name of the cluster, which stands for `founders` and `token`.
-    pub cluster: String,
-    pub founders: Members,
-    pub token: String,
-    pub secret: PathBuf,
-    /// While this file exists, the secret may still be replaced.
-    pub unfinished: PathBuf,
-    /// Once this file exists, a start does not open the port.
-    pub formed: PathBuf,
-    pub places: Mutex<Places>,
-}
-
-/// The ids and the peer URLs of the members that get an invitation.
-#[derive(Default)]
-pub struct Places {
-    awaited: Vec<(NodeId, Vec<String>)>,
-    /// One of these that requests the secret has lost its disk.
-    listed: Vec<(NodeId, Vec<String>)>,
 }
 
 /// Why a member has no secret.
@@ -97,20 +80,16 @@ pub enum Shared {
     Invitation(Invitation),
 }
 
-/// All that an added member needs.
-#[derive(Serialize, Deserialize)]
-pub struct Invitation {
-    pub id: u16,
-    pub founders: Members,
-    pub token: String,
-    pub secret: String,
-}
-
 impl Port {
+    /// Whether both sides of a connection must show a certificate.
+    pub fn checks_peers(&self) -> bool {
+        self.tls.as_ref().is_some_and(|[own, _]| own.trusted_ca_file.is_some())
+    }
+
     /// Keeps the port open while a founder may lack the secret, or a member is awaited. With peer
     /// certificates, the port always stays open.
     pub async fn tend(self, mut sharing: Option<Sharing>, front: Arc<Front>) {
-        let checks_peers = self.tls.as_ref().is_some_and(|[own, _]| own.trusted_ca_file.is_some());
+        let checks_peers = self.checks_peers();
         if self.tls.is_some() && !checks_peers {
             warn!(
                 "as in etcd, --peer-auto-tls does not check who joins; use peer certificates for that"
@@ -129,7 +108,8 @@ impl Port {
             let listed = state.roster.iter().filter(|_| is_needed).flat_map(|it| it.members.list());
             let listed =
                 listed.map(|it| (it.node, front.members.peer_urls(it.node, it.address, &state)));
-            *locked(&self.offer.places) = Places { awaited, listed: listed.collect() };
+            *locked(&self.offer.places) =
+                Places { awaited, listed: listed.collect(), has_formed: true };
             drop(state);
             if is_needed && sharing.is_none() {
                 match self.open() {
@@ -167,7 +147,8 @@ impl Port {
         let listener = TcpListener::bind(address).map_err(failed)?;
         listener.set_nonblocking(true).map_err(failed)?;
         let runtime = Builder::new_current_thread().enable_all().build().map_err(failed)?;
-        let ((is_open, closed), cluster) = (oneshot::channel::<()>(), offer.cluster.clone());
+        let (is_open, closed) = oneshot::channel::<()>();
+        let cluster = offer.cluster.name.clone();
         let serving = move || {
             runtime.block_on(async {
                 tokio::select! { _ = closed => {}, _ = serve(listener, acceptor, offer) => {} }
@@ -175,7 +156,12 @@ impl Port {
         };
         let thread =
             thread::Builder::new().name("sharing".into()).spawn(serving).map_err(failed)?;
-        Ok(Sharing { cluster, connector: connecting, serving: Some((is_open, thread)) })
+        Ok(Sharing {
+            cluster,
+            source: address.ip(),
+            connector: connecting,
+            serving: Some((is_open, thread)),
+        })
     }
 }
 
@@ -184,7 +170,7 @@ impl Sharing {
     pub fn fetch(
         &self,
         own: &Url,
-        others: &[(&str, &Url)],
+        others: &[(String, Url)],
         arrival: Arrival,
     ) -> io::Result<Option<Shared>> {
         let rounds = async {
@@ -197,6 +183,7 @@ impl Sharing {
                     let why = match reply.as_deref() {
                         Ok(NONE) => continue,
                         Ok(OTHER) => "has another --initial-cluster or --initial-cluster-token; make them equal, or run etcdctl member add".into(),
+                        Ok(text) if text.starts_with(REFUSED) => text.replace(char::is_control, " "),
                         Ok(secret) if secret.ends_with('\n') => return Some(Shared::Secret(secret.to_owned())),
                         Ok(text) => match serde_json::from_str(text) {
                             Ok(invitation) => return Some(Shared::Invitation(invitation)),
@@ -231,7 +218,7 @@ impl Sharing {
 
     async fn request(&self, own: &Url, arrival: Arrival, url: &Url) -> io::Result<String> {
         let exchange = async {
-            let stream = TcpStream::connect((url.name(), url.port)).await?;
+            let stream = self.connect(url).await?;
             let mut stream: Box<dyn Stream> = match &self.connector {
                 Some(tls) => Box::new(
                     tls.connect(server_name(url).map_err(io::Error::other)?, stream).await?,
@@ -243,6 +230,21 @@ impl Sharing {
             receive(&mut stream).await
         };
         timeout(TIMEOUT, exchange).await?
+    }
+
+    async fn connect(&self, url: &Url) -> io::Result<TcpStream> {
+        let mut connected = Err(io::ErrorKind::AddrNotAvailable.into());
+        for address in lookup_host((url.name(), url.port)).await? {
+            let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+            if address.is_ipv4() == self.source.is_ipv4() {
+                socket.bind((self.source, 0).into())?;
+            }
+            connected = socket.connect(address).await;
+            if connected.is_ok() {
+                break;
+            }
+        }
+        connected
     }
 }
 
@@ -268,12 +270,18 @@ async fn serve(listener: TcpListener, tls: Option<Tls>, offer: Arc<Offer>) -> io
         async move {
             let Ok((stream, from)) = accepted else { return sleep(PAUSE).await };
             let exchange = async {
-                let mut stream: Box<dyn Stream> = match &shared.0 {
-                    Some(tls) => Box::new(tls.accept(stream, from).await?),
+                let (tls, offer) = &*shared;
+                let mut caller = Caller { address: from.ip(), certified: None };
+                let mut stream: Box<dyn Stream> = match tls {
+                    Some(tls) => {
+                        let stream = tls.accept(stream, from).await?;
+                        caller.certified = certified_hosts(&stream)?;
+                        Box::new(stream)
+                    }
                     None => Box::new(stream),
                 };
                 let request = receive(&mut stream).await?;
-                send(&mut stream, &shared.1.reply(&request)?).await
+                send(&mut stream, &offer.reply(&request, &caller).await?).await
             };
             // The other member reports a failure.
             let _ = timeout(TIMEOUT, exchange).await;
@@ -281,30 +289,6 @@ async fn serve(listener: TcpListener, tls: Option<Tls>, offer: Arc<Offer>) -> io
     };
     accepted.for_each_concurrent(EXCHANGES_MAX, reply).await;
     Ok(())
-}
-
-impl Offer {
-    fn reply(&self, request: &str) -> io::Result<String> {
-        let mut lines = request.lines();
-        let [cluster, url, state] = [(); 3].map(|()| lines.next().unwrap_or_default());
-        let is_it = |own: &String| seats::endpoint(own) == seats::endpoint(url);
-        let id = {
-            let Places { awaited, listed } = &*locked(&self.places);
-            let mut places = awaited.iter().chain(listed.iter().filter(|_| state == EXISTING));
-            places.find(|(_, urls)| urls.iter().any(is_it)).map(|(node, _)| node.0)
-        };
-        if id.is_none() && cluster != self.cluster {
-            return Ok(OTHER.into());
-        }
-        // In this order: the secret is written while the other file exists.
-        if !self.secret.try_exists()? || self.unfinished.try_exists()? {
-            return Ok(NONE.into());
-        }
-        let secret = format!("{}\n", fs::read_to_string(&self.secret)?.trim_end());
-        let Some(id) = id else { return Ok(secret) };
-        let (founders, token) = (self.founders.clone(), self.token.clone());
-        Ok(serde_json::to_string(&Invitation { id, founders, token, secret })?)
-    }
 }
 
 async fn send(stream: &mut Box<dyn Stream>, text: &str) -> io::Result<()> {
@@ -315,40 +299,4 @@ async fn send(stream: &mut Box<dyn Stream>, text: &str) -> io::Result<()> {
 async fn receive(stream: &mut Box<dyn Stream>) -> io::Result<String> {
     let mut text = String::new();
     stream.take(MESSAGE_BYTES_MAX).read_to_string(&mut text).await.map(|_| text)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// Members of different releases exchange these messages.
-    #[test]
-    fn requests_of_0_3_get_its_replies() {
-        let dir = tempfile::tempdir().unwrap();
-        let place = |id, url: &str| vec![(NodeId(id), vec![url.to_owned()])];
-        let offer = Offer {
-            cluster: "etcd-1".into(),
-            founders: [("a".into(), Url::parse("http://a:1").unwrap())].into(),
-            token: "t".into(),
-            secret: dir.path().join("secret"),
-            unfinished: dir.path().join("unfinished"),
-            formed: dir.path().join("formed"),
-            places: Places { awaited: place(3, "http://c:1"), listed: place(2, "http://b:1") }
-                .into(),
-        };
-        assert_eq!(offer.reply("etcd-1\nhttp://d:1\n").unwrap(), "none");
-        fs::write(&offer.secret, "s").unwrap();
-        let invitation = |id| {
-            format!(r#"{{"id":{id},"founders":{{"a":"http://a:1"}},"token":"t","secret":"s\n"}}"#)
-        };
-        for (request, reply) in [
-            ("etcd-1\nhttp://d:1\n", "s\n".into()),
-            ("etcd-2\nhttp://b:1\n", "other".into()),
-            ("etcd-2\nhttp://d:1\nexisting", "other".into()),
-            ("etcd-2\nhttp://b:1\nexisting", invitation(2)),
-            ("etcd-2\nhttp://c:1\nexisting", invitation(3)),
-        ] {
-            assert_eq!(offer.reply(request).unwrap(), reply, "{request}");
-        }
-    }
 }

@@ -108,7 +108,7 @@ pub fn run(plan: &Plan) -> Result<(), Failure> {
     runtime.spawn(systemd::notify_when_ready(front.clone()));
     if let Some((port, sharing)) = port {
         runtime.spawn(port.tend(sharing, front.clone()));
-        runtime.spawn(directory::keep_joined(member.cluster.with_file_name(""), front.clone()));
+        runtime.spawn(directory::keep_addresses(member.cluster.with_file_name(""), front.clone()));
     }
     runtime.spawn(crate::allocator::release_free_memory());
     drop(entered);

@@ -373,7 +373,7 @@ impl Admission {
         if self.warning.take_if(|due| now >= *due).is_some() && !self.silent().is_empty() {
             warn!(
                 "this node does not vote yet: no reply from {}. If the others serve clients, this node is cut off \
-                 or was removed; see: kv member list",
+                 or was removed; check that their ports pass UDP, and see: kv member list",
                 NodeId::list(&self.silent())
             );
         }

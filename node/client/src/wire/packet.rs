@@ -72,6 +72,15 @@ impl<'a> Packet<'a> {
         Packet::open(datagram, &keys.only(source)).ok().map(|packet| packet.source)
     }
 
+    /// Whether a datagram claims to come from a node of the cluster with this tag. Nothing is verified.
+    #[doc(hidden)]
+    pub fn claims_cluster(datagram: &[u8], tag: u64) -> bool {
+        let cluster = datagram.get(10..).and_then(|rest| Reader(rest).u64().ok());
+        datagram.starts_with(&MAGIC)
+            && cluster == Some(tag)
+            && Unopened::claimed_source(datagram) != Some(CLIENT)
+    }
+
     /// Returns the frames in order, without the token. Some may be fragments; see
     /// [`Reassembly`](super::Reassembly).
     pub fn frames(&self) -> impl Iterator<Item = Frame<'a>> + use<'a> {

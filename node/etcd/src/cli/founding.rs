@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use clap::builder::PossibleValuesParser;
+use node::config::Timing;
 
 use super::{Tls, Url};
 use crate::http::Listener;
@@ -50,13 +51,14 @@ pub struct Founding {
     #[arg(long, value_name = "FILE")]
     peer_client_key_file: Option<PathBuf>,
     /// Without these files: use https with certificates that are not verified. As with http, any machine that
-    /// knows the flags can join while a member is missing
+    /// knows the flags can join while a founder is missing
     #[arg(long)]
     peer_auto_tls: bool,
-    /// The time between heartbeats [default: 25, or 100 with --election-timeout]
+    /// The time between heartbeats [default: as at the last start; at the first, 100 with a peer URL]
     #[arg(long, value_name = "MS", value_parser = clap::value_parser!(u64).range(1..=10_000))]
     heartbeat_interval: Option<u64>,
-    /// The silence after which a member is suspected [default: 100, or 1000 with --heartbeat-interval]
+    /// The silence after which a member is suspected [default: as at the last start; at the first, 1000 with a
+    /// peer URL]
     #[arg(long, value_name = "MS", value_parser = clap::value_parser!(u64).range(2..=50_000))]
     election_timeout: Option<u64>,
     /// The only member, if others may join it.
@@ -86,12 +88,11 @@ fn members(text: &str) -> Result<Members, String> {
 
 impl Founding {
     /// Sets `only`. `restricts_peers`: whether a setting about peers is ignored, so that none may join.
-    pub(super) fn complete(&mut self, is_as_etcd: bool, restricts_peers: bool) {
+    pub(super) fn complete(&mut self, restricts_peers: bool) {
         let own = self.advertised().map(|url| format!("{}={url}", self.name()));
         let own = Vec::from_iter(own).join(",");
         let members = self.initial_cluster.clone().or_else(|| members(&own).ok());
-        self.only =
-            members.filter(|it| it.len() == 1 && is_as_etcd && !restricts_peers && self.is_new());
+        self.only = members.filter(|it| it.len() == 1 && !restricts_peers && self.is_new());
     }
 
     /// Checks before the first start that `--initial-cluster` describes this member as its other flags do.
@@ -146,17 +147,29 @@ impl Founding {
         self.initial_cluster_state == "new"
     }
 
-    /// The field `timing` of the cluster file, if a flag sets it.
-    pub fn timing(&self) -> Option<serde_json::Value> {
-        self.heartbeat_interval.or(self.election_timeout)?;
+    /// Whether the peer port has TLS. `name`, `first`: the name and the URL of this member at its first start.
+    ///
+    /// The present flags decide. But a member keeps TLS as long as it is given the means for it.
+    pub fn has_peer_tls(&self, name: &str, first: &Url, listened: Option<&Url>) -> bool {
+        let listed = self.initial_cluster.as_ref().and_then(|members| members.get(name)).cloned();
+        let advertised = listed.or_else(|| self.advertised().flat_map(Url::parse).next());
+        let has_means = self.peer_cert_file.is_some() || self.peer_auto_tls;
+        let present: Vec<&Url> = advertised.iter().chain(listened).collect();
+        present.iter().any(|url| url.has_tls) || first.has_tls && (has_means || present.is_empty())
+    }
+
+    pub fn sets_timing(&self) -> bool {
+        self.heartbeat_interval.or(self.election_timeout).is_some()
+    }
+
+    /// The field `timing` of the cluster file, with etcd's default for each flag that is missing.
+    pub fn timing(&self) -> Timing {
         let election_ms = self.election_timeout.unwrap_or(1_000);
         let wanted_ms = self.heartbeat_interval.unwrap_or(100);
         let heartbeat_ms = wanted_ms.clamp(election_ms.div_ceil(100), election_ms / 2);
         let ticks = election_ms.div_ceil(heartbeat_ms);
         let retransmit_ms = (heartbeat_ms * ticks).div_ceil(24).max(heartbeat_ms.min(8));
-        Some(serde_json::json!({
-            "heartbeat_ms": heartbeat_ms, "election_ticks": ticks, "retransmit_ms": retransmit_ms,
-        }))
+        Timing { heartbeat_ms, election_ticks: ticks as u32, retransmit_ms }
     }
 
     /// The files with which this member accepts others, and those with which it connects to them.
@@ -170,7 +183,7 @@ impl Founding {
         };
         let files = [&accepting.cert_file, &accepting.key_file, &accepting.trusted_ca_file];
         if files.contains(&&None) && !(self.peer_auto_tls && files == [&None; 3]) {
-            return Err("https in --initial-cluster needs --peer-cert-file, --peer-key-file and --peer-trusted-ca-file".into());
+            return Err("an https peer URL needs --peer-cert-file, --peer-key-file and --peer-trusted-ca-file".into());
         }
         let connecting = Tls {
             cert_file: self.peer_client_cert_file.clone().or(accepting.cert_file.clone()),

@@ -6,25 +6,27 @@ use std::net::{TcpListener, UdpSocket};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
-use node::config::{CLUSTER_FILE, SECRET_FILE, Secret};
+use node::config::{CLUSTER_FILE, Cluster, SECRET_FILE, Secret, Timing};
 use node::internal::Member;
 use node::protocol::NodeId;
 use node::server;
+use node::storage::{self, Disk};
 use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use tracing::warn;
+use tracing::{info, warn};
 
-use super::{FORMED, UNFINISHED, failed};
+use super::{FORMED, UNFINISHED, cluster_file, failed};
 use crate::cli::{Founding, Members, Plan, Url};
 use crate::front::Names;
 use crate::http::{Listener, Tls};
-use crate::sharing::{Arrival, Offer, Port, Shared, Sharing};
+use crate::sharing::{Arrival, Offer, Origin, Port, Shared, Sharing};
 use crate::start::Failure;
 
 pub const FILE: &str = "members.json";
 
-/// The flags of the first start. As in etcd, later starts ignore theirs.
+/// The flags of the first start, which identify the cluster and this member. The address and the scheme of the
+/// peer port follow the present flags.
 #[derive(Serialize, Deserialize)]
 pub struct Founder {
     name: String,
@@ -34,6 +36,9 @@ pub struct Founder {
     /// The id and the peer URL of a member that was added.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     added: Option<(u16, Url)>,
+    /// The name of a cluster whose first member got its peer URL at a later start.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    cluster: Option<String>,
 }
 
 impl Founder {
@@ -49,6 +54,7 @@ impl Founder {
             token: founding.initial_cluster_token.clone(),
             members: members.clone(),
             added: None,
+            cluster: None,
         })
     }
 
@@ -69,7 +75,8 @@ impl Founder {
             })
     }
 
-    /// Returns the only member, if its peer URL works. etcd's clients need none, so a node starts without.
+    /// Returns the only member, if its peer port works. etcd's clients need none, so a node starts without. The
+    /// name in its URL may resolve later.
     pub fn of_only(plan: &Plan, dir: &Path) -> Option<Founder> {
         let usable =
             Founder::of(&plan.founding, plan.founding.only.as_ref()?).and_then(|founder| {
@@ -80,9 +87,7 @@ impl Founder {
                     .flatten()
                     .try_for_each(|it| Tls::load(it).map(drop))
                     .map_err(Failure::arguments)?;
-                Listener::resolve(founder.url())
-                    .and(TcpListener::bind(port.address))
-                    .map_err(unbound)?;
+                TcpListener::bind(port.address).map_err(unbound)?;
                 UdpSocket::bind(port.address).map_err(unbound)?;
                 let is_reachable =
                     founder.url().port > 0 && !["0.0.0.0", "::"].contains(&founder.url().name());
@@ -91,6 +96,22 @@ impl Founder {
                     .ok_or(Failure::arguments("the peer URL names no address".into()))
             });
         usable.inspect_err(|failure| warn!("no member can join this one: {}", failure.message)).ok()
+    }
+
+    /// Gives a peer URL to a member that has run without one. A crash between the two files does no harm, because
+    /// the next start repeats this.
+    pub fn adopt(plan: &Plan, dir: &Path) -> io::Result<Option<Founder>> {
+        let Some(name) = cluster_file::name_of_single(dir)? else { return Ok(None) };
+        let Some(founder) = Founder::of_only(plan, dir) else { return Ok(None) };
+        let founder = Founder { cluster: Some(name), ..founder };
+        cluster_file::move_single(dir, &address(founder.url()))?;
+        storage::put(&Disk, dir, FILE, &serde_json::to_vec_pretty(&founder)?)?;
+        info!(url = %founder.url(), "other members can join this one from now on");
+        Ok(Some(founder))
+    }
+
+    pub fn is_only(&self) -> bool {
+        self.members.len() == 1
     }
 
     pub fn id(&self) -> NodeId {
@@ -104,7 +125,7 @@ impl Founder {
         Names { own: Some(self.name.clone()), founders: founders.collect(), stays_alone: false }
     }
 
-    fn url(&self) -> &Url {
+    pub fn url(&self) -> &Url {
         self.added.as_ref().map_or_else(|| &self.members[&self.name], |(_, url)| url)
     }
 
@@ -113,11 +134,9 @@ impl Founder {
         let own = self.url();
         let listed = &plan.founding.listen_peer_urls;
         let is_local = |url: &&Url| ["localhost", "127.0.0.1", "::1"].contains(&url.name());
-        let url = listed
-            .iter()
-            .find(|url| *url == own)
-            .or(listed.iter().min_by_key(is_local))
-            .unwrap_or(own);
+        let is_own = |url: &&Url| url.host == own.host && url.port == own.port;
+        let listened = listed.iter().find(is_own).or(listed.iter().min_by_key(is_local));
+        let url = listened.unwrap_or(own);
         let addresses = Listener::resolve(url).map_err(|error| {
             Failure::machine(format!(
                 "{url}: {error}; give an address of this machine in --listen-peer-urls"
@@ -125,15 +144,20 @@ impl Founder {
         })?;
         let is_v6 = own.host.starts_with('[');
         let address = *addresses.iter().find(|it| it.is_ipv6() == is_v6).unwrap_or(&addresses[0]);
-        let tls = own
-            .has_tls
+        let has_tls = plan.founding.has_peer_tls(&self.name, own, listened);
+        let tls = has_tls
             .then(|| plan.founding.tls(&plan.tls))
             .transpose()
             .map_err(Failure::arguments)?;
         let offer = Offer {
-            cluster: self.cluster(),
-            founders: self.members.clone(),
-            token: self.token.clone(),
+            cluster: Origin {
+                name: self.cluster(),
+                founders: self.members.clone(),
+                token: self.token.clone(),
+                is_adopted: self.cluster.is_some(),
+            },
+            has_tls,
+            legacy_access: plan.legacy_access,
             places: Default::default(),
             secret: dir.join(SECRET_FILE),
             unfinished: dir.join(UNFINISHED),
@@ -145,17 +169,27 @@ impl Founder {
     /// Waits for the secret, and takes the place that an invitation names. `None`: this member must draw it.
     pub fn fetch(&mut self, sharing: &Sharing, is_new: bool) -> io::Result<Option<String>> {
         let others = self.members.iter().filter(|(name, _)| **name != self.name);
-        let others = Vec::from_iter(others.map(|(name, url)| (name.as_str(), url)));
-        let arrival = match is_new {
-            true => Arrival::Founds { may_draw: self.id() == NodeId(1) },
-            false => Arrival::Joins,
-        };
-        Ok(match sharing.fetch(self.url(), &others, arrival)? {
+        let others = Vec::from_iter(others.map(|(name, url)| (name.clone(), url.clone())));
+        let may_draw = self.id() == NodeId(1);
+        let arrival = if is_new { Arrival::Founds { may_draw } } else { Arrival::Joins };
+        self.fetch_from(sharing, &others, arrival)
+    }
+
+    /// As [`Founder::fetch`], from these members.
+    pub fn fetch_from(
+        &mut self,
+        sharing: &Sharing,
+        others: &[(String, Url)],
+        arrival: Arrival,
+    ) -> io::Result<Option<String>> {
+        Ok(match sharing.fetch(self.url(), others, arrival)? {
             None => None,
             Some(Shared::Secret(secret)) => Some(secret),
             Some(Shared::Invitation(invitation)) => {
                 self.added = Some((invitation.id, self.url().clone()));
-                (self.members, self.token) = (invitation.founders, invitation.token);
+                self.members = invitation.founders;
+                self.token = invitation.token;
+                self.cluster = invitation.cluster;
                 Some(invitation.secret)
             }
         })
@@ -167,9 +201,11 @@ impl Founder {
         dir: &Path,
         member: &Member,
         secret: Option<String>,
+        timing: Timing,
         is_new: bool,
     ) -> Result<(), Failure> {
         self.write(dir, secret).map_err(failed(dir))?;
+        cluster_file::set_timing(dir, timing).map_err(failed(dir))?;
         node::internal::write_client_secret(&member.cluster, None)
             .map_err(server::Failure::Config)?;
         match server::format(member, !is_new || self.added.is_some()) {
@@ -188,19 +224,36 @@ impl Founder {
             .mode(0o600)
             .open(dir.join(SECRET_FILE))?;
         file.write_all(secret.as_bytes())?;
-        let node = |(id, url): (u16, &Url)| json!({"id": id, "address": format!("{}:{}", url.host, url.port)});
-        let cluster = json!({
+        fs::write(dir.join(CLUSTER_FILE), self.cluster_file()?)?;
+        fs::write(dir.join(FILE), serde_json::to_vec_pretty(self)?)
+    }
+
+    /// The number by which datagrams name this cluster.
+    pub fn cluster_tag(&self) -> io::Result<u64> {
+        let cluster = Cluster::parse(Path::new(CLUSTER_FILE), &self.cluster_file()?);
+        Ok(cluster.map_err(|error| io::Error::other(error.to_string()))?.tag())
+    }
+
+    fn cluster_file(&self) -> serde_json::Result<Vec<u8>> {
+        let node = |(id, url): (u16, &Url)| json!({"id": id, "address": address(url)});
+        serde_json::to_vec_pretty(&json!({
             "cluster": self.cluster(), "secret_file": SECRET_FILE, "encryption": "required",
             "nodes": Vec::from_iter((1..).zip(self.members.values()).map(node)),
-        });
-        fs::write(dir.join(CLUSTER_FILE), serde_json::to_vec_pretty(&cluster)?)?;
-        fs::write(dir.join(FILE), serde_json::to_vec_pretty(self)?)
+        }))
     }
 
     /// The name of the cluster, which differs for other members or another token.
     fn cluster(&self) -> String {
+        if let Some(name) = &self.cluster {
+            return name.clone();
+        }
         let hash = digest(&SHA256, json!([self.token, self.members]).to_string().as_bytes());
         let bytes = hash.as_ref().first_chunk().expect("it has 32 bytes");
         format!("etcd-{:016x}", u64::from_be_bytes(*bytes))
     }
+}
+
+/// The host and the port of a URL, as a cluster file has them.
+pub fn address(url: &Url) -> String {
+    format!("{}:{}", url.host, url.port)
 }

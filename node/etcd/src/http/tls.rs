@@ -23,6 +23,7 @@ use tokio_rustls::{TlsAcceptor, TlsConnector};
 use tracing::{info, warn};
 
 pub use remedies::{Peer, explained};
+pub use trust::Hosts;
 use trust::{Trust, Unverified};
 
 use crate::cli;
@@ -195,6 +196,14 @@ fn connector_with(
     };
     config.alpn_protocols = vec![b"h2".to_vec()];
     Ok(Arc::new(config).into())
+}
+
+/// The machines that the certificate of a client names; `None` without a certificate.
+pub fn certified_hosts(stream: &TlsStream<TcpStream>) -> io::Result<Option<Hosts>> {
+    let Some(certificate) = stream.get_ref().1.peer_certificates().and_then(<[_]>::first) else {
+        return Ok(None);
+    };
+    trust::hosts(certificate).map(Some).ok_or(io::ErrorKind::InvalidData.into())
 }
 
 /// The name that the server at `url` must prove.

@@ -1,6 +1,7 @@
 //! Decides which certificates are trusted, as Go does for etcd. rustls keeps only the name and the key of a trusted
 //! certificate, so it would let one sign that has expired or is not that of an authority.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -23,11 +24,24 @@ use tokio_rustls::rustls::{
 
 use super::provider;
 
-/// The numbers of the extensions basicConstraints and keyUsage.
+/// The numbers of the extensions subjectAltName, basicConstraints and keyUsage.
+const ALTERNATIVE_NAMES: &[u8] = b"\x55\x1d\x11";
 const CONSTRAINTS: &[u8] = b"\x55\x1d\x13";
 const USAGE: &[u8] = b"\x55\x1d\x0f";
 /// The number of the attribute commonName.
 const COMMON_NAME: &[u8] = b"\x55\x04\x03";
+
+/// The tags of the alternative names dNSName and iPAddress.
+const DNS_NAME: u8 = 2;
+const IP_ADDRESS: u8 = 7;
+
+/// The machines that a certificate names.
+#[derive(Default, PartialEq, Eq, Debug)]
+pub struct Hosts {
+    pub addresses: Vec<IpAddr>,
+    /// In lower case. One may start with `*.`.
+    pub names: Vec<String>,
+}
 
 /// The certificates of a file. Each is accepted itself, and that of an authority also signs others.
 #[derive(Debug)]
@@ -78,8 +92,7 @@ impl Trust {
 impl Trusted {
     /// Source: RFC 5280, section 4.1.
     fn parse(der: CertificateDer<'static>) -> Option<Trusted> {
-        let signed = *elements(AnyRef::from_der(&der).ok()?.value())?.first()?;
-        let fields = elements(signed.value())?;
+        let fields = signed_fields(&der)?;
         // Version 1 has no field for the version, and no extensions.
         let has_version = fields.first()?.tag().is_context_specific();
         let dates = elements(fields.get(3 + usize::from(has_version))?.value())?;
@@ -90,10 +103,7 @@ impl Trusted {
         // The library has no dates before 1970.
         let validity = [time(dates.first()?).unwrap_or_default(), time(dates.get(1)?)?];
         let (mut is_authority, mut signs_certificates) = (!has_version, true);
-        let extensions = fields.last().filter(|it| has_version && it.tag().is_context_specific());
-        let extensions =
-            extensions.and_then(|it| elements(AnyRef::from_der(it.value()).ok()?.value()));
-        for extension in extensions.unwrap_or_default() {
+        for extension in extensions(&fields).unwrap_or_default() {
             let parts = elements(extension.value())?;
             let value = || Some(AnyRef::from_der(parts.last()?.value()).ok()?.value());
             match parts.first()?.value() {
@@ -112,7 +122,7 @@ impl Trusted {
 
 /// Returns the common name of the subject; as in Go, the last of several.
 pub fn common_name(der: &CertificateDer<'_>) -> Option<String> {
-    let fields = elements(elements(AnyRef::from_der(der).ok()?.value())?.first()?.value())?;
+    let fields = signed_fields(der)?;
     let has_version = fields.first()?.tag().is_context_specific();
     let sets = elements(fields.get(4 + usize::from(has_version))?.value())?;
     let attributes = sets.iter().filter_map(|set| elements(set.value())).flatten();
@@ -121,6 +131,42 @@ pub fn common_name(der: &CertificateDer<'_>) -> Option<String> {
         _ => None,
     });
     String::from_utf8(names.next_back()?.value().into()).ok()
+}
+
+/// Returns the alternative names of the subject; `None` if the certificate is malformed.
+pub fn hosts(der: &CertificateDer<'_>) -> Option<Hosts> {
+    let mut hosts = Hosts::default();
+    for extension in extensions(&signed_fields(der)?).unwrap_or_default() {
+        let parts = elements(extension.value())?;
+        if parts.first()?.value() != ALTERNATIVE_NAMES {
+            continue;
+        }
+        for name in elements(AnyRef::from_der(parts.last()?.value()).ok()?.value())? {
+            let bytes = name.value();
+            match name.tag().number().value() {
+                DNS_NAME => hosts.names.push(str::from_utf8(bytes).ok()?.to_lowercase()),
+                IP_ADDRESS => hosts.addresses.push(ip_address(bytes)?),
+                _ => {}
+            }
+        }
+    }
+    Some(hosts)
+}
+
+fn ip_address(bytes: &[u8]) -> Option<IpAddr> {
+    let ipv4 = <[u8; 4]>::try_from(bytes).map(IpAddr::from);
+    ipv4.or_else(|_| <[u8; 16]>::try_from(bytes).map(IpAddr::from)).ok()
+}
+
+/// The fields that the issuer has signed.
+fn signed_fields(certificate: &[u8]) -> Option<Vec<AnyRef<'_>>> {
+    elements(elements(AnyRef::from_der(certificate).ok()?.value())?.first()?.value())
+}
+
+fn extensions<'a>(fields: &[AnyRef<'a>]) -> Option<Vec<AnyRef<'a>>> {
+    let has_version = fields.first()?.tag().is_context_specific();
+    let field = fields.last().filter(|last| has_version && last.tag().is_context_specific())?;
+    elements(AnyRef::from_der(field.value()).ok()?.value())
 }
 
 fn elements(bytes: &[u8]) -> Option<Vec<AnyRef<'_>>> {
