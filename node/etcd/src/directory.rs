@@ -199,9 +199,7 @@ fn find_survivors(
     if !founder.is_only() {
         return Ok(BTreeSet::new());
     }
-    let found = founder.cluster_tag().and_then(|tag| {
-        survivors::listen(port.address, founder.url(), tag, plan.founding.timing())
-    });
+    let found = survivors::listen(port.address, founder.url(), plan.founding.timing());
     found.map_err(|error| {
         Failure::machine(format!("{}: {error}; check --listen-peer-urls", founder.url()))
     })
@@ -216,8 +214,8 @@ fn as_member(address: &SocketAddr) -> (String, Url) {
 fn is_not_new(dir: &Path, survivors: &BTreeSet<SocketAddr>) -> Failure {
     let survivors = Vec::from_iter(survivors.iter().map(SocketAddr::to_string)).join(", ");
     Failure::arguments(format!(
-        "{}: is empty, but the cluster of this member runs at {survivors}; run etcdctl member remove and member \
-         add there, and start with the flags that it prints",
+        "{}: is empty, but the members at {survivors} expect this one; run etcdctl member remove and member add \
+         there, and start with the flags that it prints; for a new cluster, stop them first",
         dir.display()
     ))
 }

@@ -72,13 +72,11 @@ impl<'a> Packet<'a> {
         Packet::open(datagram, &keys.only(source)).ok().map(|packet| packet.source)
     }
 
-    /// Whether a datagram claims to come from a node of the cluster with this tag. Nothing is verified.
+    /// Whether a datagram claims to come from a node of any cluster. Nothing is verified.
     #[doc(hidden)]
-    pub fn claims_cluster(datagram: &[u8], tag: u64) -> bool {
-        let cluster = datagram.get(10..).and_then(|rest| Reader(rest).u64().ok());
+    pub fn claims_node(datagram: &[u8]) -> bool {
         datagram.starts_with(&MAGIC)
-            && cluster == Some(tag)
-            && Unopened::claimed_source(datagram) != Some(CLIENT)
+            && Unopened::claimed_source(datagram).is_some_and(|source| source != CLIENT)
     }
 
     /// Returns the frames in order, without the token. Some may be fragments; see

@@ -6,7 +6,7 @@ use std::net::{TcpListener, UdpSocket};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
-use node::config::{CLUSTER_FILE, Cluster, SECRET_FILE, Secret, Timing};
+use node::config::{CLUSTER_FILE, SECRET_FILE, Secret, Timing};
 use node::internal::Member;
 use node::protocol::NodeId;
 use node::server;
@@ -226,12 +226,6 @@ impl Founder {
         file.write_all(secret.as_bytes())?;
         fs::write(dir.join(CLUSTER_FILE), self.cluster_file()?)?;
         fs::write(dir.join(FILE), serde_json::to_vec_pretty(self)?)
-    }
-
-    /// The number by which datagrams name this cluster.
-    pub fn cluster_tag(&self) -> io::Result<u64> {
-        let cluster = Cluster::parse(Path::new(CLUSTER_FILE), &self.cluster_file()?);
-        Ok(cluster.map_err(|error| io::Error::other(error.to_string()))?.tag())
     }
 
     fn cluster_file(&self) -> serde_json::Result<Vec<u8>> {

@@ -2,7 +2,7 @@
 //!
 //! The flags of the member with which a cluster began name no other one, so it cannot ask whether the cluster is
 //! new. But the others keep sending heartbeats to its address. If all of them are down, nothing shows that they
-//! exist.
+//! exist. Nodes of any cluster count, because the present flags may give another name than the first ones did.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -24,14 +24,9 @@ const LOOKUP_TIME: Duration = Duration::from_millis(2_500);
 const NAME_TIMEOUT: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Listens at `address`, and returns the senders of datagrams with the tag of the cluster. `own`: the URL at
-/// which they know this member.
-pub fn listen(
-    address: SocketAddr,
-    own: &Url,
-    tag: u64,
-    timing: Timing,
-) -> io::Result<BTreeSet<SocketAddr>> {
+/// Listens at `address`, and returns the senders of datagrams from nodes. `own`: the URL at which they know
+/// this member.
+pub fn listen(address: SocketAddr, own: &Url, timing: Timing) -> io::Result<BTreeSet<SocketAddr>> {
     let socket = UdpSocket::bind(address)?;
     socket.set_read_timeout(Some(POLL_INTERVAL))?;
     let mut duration = HEARTBEATS * Duration::from_millis(timing.heartbeat_ms);
@@ -45,7 +40,7 @@ pub fn listen(
     let mut buffer = vec![0; DATAGRAM_BYTES_MAX];
     while Instant::now() < deadline {
         if let Ok((length, sender)) = socket.recv_from(&mut buffer)
-            && Packet::claims_cluster(&buffer[..length], tag)
+            && Packet::claims_node(&buffer[..length])
         {
             senders.insert(SocketAddr::new(sender.ip().to_canonical(), sender.port()));
         }
