@@ -6,8 +6,9 @@
 #   python, node, rust   the libraries aetcd, etcd3 and etcd-client
 #   recipes      the recipes of docs/etcd.md
 #   switch       etcd's keys and users move here by a snapshot, into a cluster that etcd's flags form, and back again
-#   random       seeded random requests get the same replies as from etcd. SEED="N..." replaces the seeds 1, 2, 3
-#                and a random one; REQUESTS=N sets the number for each (6000)
+#   random       seeded random requests get the same replies as from etcd, and snapshots between them restore its
+#                keys. SEED="N..." replaces the seeds 1, 2, 3 and a random one;
+#                REQUESTS=N sets the number for each (6000)
 #   rights       the same for users with random rights
 # Libraries and Patroni are installed below target/etcd. Other programs are taken from PATH, and a missing
 # one is named. BIN=DIR names a build of this checkout. Exit code: 0 passed, 1 failed, 254 could not run.
@@ -172,11 +173,11 @@ certify() { # certify NAME FLAG...: creates a key and its certificate
         -keyout "$1.key" -out "$1.crt" "${@:2}" 2>openssl.log || fail "openssl: $(tail -n 1 openssl.log)"
 }
 
-create() { # create SCHEME: starts three new nodes in a new working directory
+create() { # create SCHEME [FLAG...]: starts three new nodes in a new working directory
     local id port signed=(-CA ca.crt -CAkey ca.key -addext 'basicConstraints=critical,CA:FALSE')
     stop KILL "${!pids[@]}"
     cd "$(mktemp -d "$work/XXXXXX")"
-    node_flags=(--bcrypt-cost 4) curl_flags=() id=0
+    node_flags=(--bcrypt-cost 4 "${@:2}") curl_flags=() id=0
     if [ "$1" = https ]; then
         certify ca
         certify node "${signed[@]}" -addext subjectAltName=IP:127.0.0.1
@@ -358,16 +359,19 @@ case_switch() {
 }
 
 beside_etcd() { # beside_etcd SCRIPT
-    local seed client peer
+    local seed client peer flags=()
+    # Earlier releases of etcd check fewer rights.
+    printf '%s\n' 3.5.33 "$(etcd --version | sed -n '1s/.* //p')" | sort --check=quiet --version-sort ||
+        flags=(--legacy-access)
     for seed in ${SEED:-1 2 3 $RANDOM}; do
-        create http
+        create http "${flags[@]}"
         read -r client peer < <(free_ports 2)
         client=http://127.0.0.1:$client peer=http://127.0.0.1:$peer
         etcd --data-dir etcd --listen-client-urls "$client" --advertise-client-urls "$client" --listen-peer-urls "$peer" \
             --initial-advertise-peer-urls "$peer" --initial-cluster "default=$peer" --bcrypt-cost 4 </dev/null >etcd.log 2>&1 &
         pids[etcd]=$!
         await "etcd serves" is_healthy "$client"
-        launch python3 "$here/$1" "$seed" "${REQUESTS:-6000}" "$(etcd --version)" "$client" "${urls[@]}"
+        launch env BIN="$bin" python3 "$here/$1" "$seed" "${REQUESTS:-6000}" "$(etcd --version)" "$client" "${urls[@]}"
         judge "SEED=$seed beside etcd $(etcd --version | sed -n '1s/.* //p')"
     done
 }

@@ -1,12 +1,13 @@
 """Sends the same seeded requests to an etcd and to our nodes, in turn, and compares the replies.
 
 Usage: compare.py SEED COUNT VERSION ETCD_URL NODE_URL...
-VERSION is the output of `etcd --version`. Both stores must be new.
+VERSION is the output of `etcd --version`. Both stores must be new. BIN names the directory of our programs.
 Ids of clusters and members, terms and remaining TTLs are ignored, and so is the order of sets.
 """
 
 import itertools
 import json
+import math
 import re
 import sys
 from collections import Counter
@@ -16,9 +17,12 @@ from typing import Any
 import corners
 from draw import Draw
 from gateway import Gateway, Json, Stream, text
+from restored import call_on_restored
 
 IGNORED = {"cluster_id", "member_id", "raft_term"}
 WATCHES_MAX = 8
+# One of this many transactions that delete and put is followed by a snapshot.
+SNAPSHOT_INTERVAL = 8
 FAILED_PRECONDITION = 9
 
 
@@ -40,6 +44,7 @@ class Comparison:
         self.watches: list[Watch] = []
         self.outcomes: Counter[str] = Counter()
         self.events = 0
+        self.mixed_transactions = 0
 
     def step(self) -> None:
         draw = self.draw
@@ -52,7 +57,7 @@ class Comparison:
             case "delete":
                 self.call("kv/deleterange", draw.delete())
             case "txn":
-                self.call("kv/txn", draw.txn())
+                self.transact(draw.txn())
             case "wide":
                 self.call("kv/txn", draw.wide_txn())
             case "lease":
@@ -77,6 +82,19 @@ class Comparison:
         if path.startswith("kv/") and "header" in expected:
             self.draw.revision = int(expected["header"]["revision"])
         return expected
+
+    def transact(self, request: Json) -> None:
+        reply = json.dumps(self.call("kv/txn", request))
+        if '"deleted"' in reply and "response_put" in reply:
+            if self.mixed_transactions % SNAPSHOT_INTERVAL == 0:
+                self.compare_snapshot()
+            self.mixed_transactions += 1
+
+    def compare_snapshot(self) -> None:
+        request = {"key": text(b"\0"), "range_end": text(b"\0")}
+        expected = self.etcd.call("kv/range", request)
+        found = call_on_restored(self.next_node(is_local=True), "kv/range", request)
+        self.check("a restored snapshot", request, *({"kvs": reply.get("kvs")} for reply in (expected, found)))
 
     def converse(self, path: str, requests: list[Json], count: int) -> None:
         """Sends all requests on one stream, and compares its first `count` responses."""
@@ -203,7 +221,8 @@ def main() -> None:
     outcomes = comparison.outcomes
     print(
         f"{outcomes.total()} requests, of which {outcomes.total() - outcomes['ok']} got one of "
-        f"{len(outcomes) - 1} errors, and {comparison.events} events"
+        f"{len(outcomes) - 1} errors, {comparison.events} events, and "
+        f"{math.ceil(comparison.mixed_transactions / SNAPSHOT_INTERVAL)} restored snapshots"
     )
 
 

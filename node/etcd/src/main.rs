@@ -20,6 +20,8 @@ mod export;
 mod front;
 mod http;
 mod limits;
+#[cfg(test)]
+mod mutation;
 mod proto;
 mod sharing;
 mod snapshot;

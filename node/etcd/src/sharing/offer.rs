@@ -230,6 +230,19 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn no_damaged_request_of_a_stranger_gets_the_secret() {
+        let dir = tempfile::tempdir().unwrap();
+        let offer = offer(dir.path());
+        for valid in [LISTED, AWAITED, AWAITED_WITH_HTTPS, FOUNDER] {
+            for request in crate::mutation::damaged(valid.as_bytes(), 2_000) {
+                let request = String::from_utf8_lossy(&request);
+                let reply = offer.reply(&request, &caller("10.0.0.9")).await.unwrap();
+                assert!(reply == OTHER || reply.starts_with(REFUSED), "{request:?}: {reply}");
+            }
+        }
+    }
+
+    #[tokio::test]
     async fn flags_give_the_secret_only_while_another_founder_may_lack_it() {
         let dir = tempfile::tempdir().unwrap();
         let mut offer = Offer { places: Mutex::default(), ..offer(dir.path()) };

@@ -128,3 +128,46 @@ fn revision_in(position: &[u8]) -> io::Result<Revision> {
 fn invalid(why: &str) -> io::Error {
     io::Error::new(ErrorKind::InvalidData, why)
 }
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::path::Path;
+
+    use super::*;
+    use crate::mutation::damaged;
+
+    const OF_ETCD: &[u8] = include_bytes!("../../tests/etcd/etcd-3.5.16.snapshot");
+
+    /// Reads all parts, and returns the number of keys.
+    fn read(file: &Path, bytes: &[u8]) -> io::Result<usize> {
+        fs::write(file, bytes)?;
+        let snapshot = Snapshot::open(File::open(file)?)?;
+        snapshot.head()?;
+        snapshot.users()?;
+        let mut count = 0;
+        snapshot.pairs(|_| {
+            count += 1;
+            Ok(())
+        })?;
+        Ok(count)
+    }
+
+    #[test]
+    fn damaged_snapshot_never_panics_and_with_a_hash_is_refused() {
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join("snapshot");
+        let (database, hash) = OF_ETCD.split_at(OF_ETCD.len() - HASH_BYTES as usize);
+        assert_eq!(read(&file, OF_ETCD).unwrap(), 103);
+
+        let mut refused = 0;
+        for bytes in damaged(database, 2_000).filter(|bytes| bytes != database) {
+            refused += usize::from(read(&file, &bytes).is_err());
+            let hashed = [&bytes, hash].concat();
+            // At a multiple of the sector size, the file counts as one without a hash.
+            let has_hash = !(hashed.len() as u64).is_multiple_of(SECTOR_BYTES);
+            assert!(read(&file, &hashed).is_err() || !has_hash);
+        }
+        assert!((100..1_900).contains(&refused), "{refused}");
+    }
+}

@@ -54,13 +54,13 @@ async fn keys_keep_their_revisions_and_leases() {
         .unwrap();
 
     let restore = ["restore", "--from-etcd", &url(&source), "--user", "ignored:without users"];
-    let done = "102 keys and 1 lease restored; the revision is 9000000000000002\n";
+    let done = "102 keys and 1 lease restored; the revision is 9000000000000004\n";
     assert_eq!(kv(dir.path(), &[&restore[..], &[REVISION_MIN]].concat()), (0, done.into()));
     assert!(all(&to, 0).await.unwrap() == all(&from, 0).await.unwrap());
-    assert_eq!(all(&to, 9_000_000_000_000_001).await, Err(Code::OutOfRange));
+    assert_eq!(all(&to, 9_000_000_000_000_003).await, Err(Code::OutOfRange));
     let renewed = to.call::<LeaseResponse>("Lease/LeaseKeepAlive", LeaseId { id }).await;
     assert_eq!(renewed.unwrap().ttl, 600);
-    assert_eq!(to.put("later", "").await, 9_000_000_000_000_003);
+    assert_eq!(to.put("later", "").await, 9_000_000_000_000_005);
 
     let (code, error) = kv(dir.path(), &restore);
     assert!(code == 1 && error.contains("the cluster holds 103 keys"), "{error}");
@@ -117,7 +117,7 @@ async fn source_with_tls_needs_the_right_certificates() {
         source.log().contains("to level 2").then_some(())
     })
     .await;
-    let done = "0 keys restored; the revision is 9000000000000002\n";
+    let done = "0 keys restored; the revision is 9000000000000004\n";
     let flags = ["--cacert=ca.pem", "--cert=own.pem", "--key=own.key", REVISION_MIN];
     assert_eq!(restore(&flags), (0, done.into()));
 }

@@ -2,6 +2,7 @@
 
 mod client;
 mod cluster;
+mod deployment;
 mod export;
 mod failures;
 mod founding;
@@ -13,6 +14,7 @@ mod members;
 #[path = "../../src/proto.rs"]
 mod proto;
 mod releases;
+mod security;
 mod snapshots;
 mod start;
 mod tls;

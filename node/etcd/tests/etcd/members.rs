@@ -10,7 +10,7 @@ use crate::proto::*;
 use crate::users::text;
 
 impl Client {
-    async fn members(&self) -> Vec<Member> {
+    pub async fn members(&self) -> Vec<Member> {
         let list = async || {
             self.call::<MemberListResponse>(
                 "Cluster/MemberList",
@@ -22,20 +22,20 @@ impl Client {
         eventually("a list", list).await.members
     }
 
-    async fn add(&self, url: &str, is_learner: bool) -> Result<u64, Failure> {
+    pub async fn add(&self, url: &str, is_learner: bool) -> Result<u64, Failure> {
         let request = MemberAddRequest { peer_ur_ls: vec![url.into()], is_learner };
         Ok(self.call::<MemberAddResponse>("Cluster/MemberAdd", request).await?.member.unwrap().id)
     }
 
     /// Repeats a change until it is done, or is refused with `done`.
-    async fn change(&self, method: &str, id: u64, done: &str) {
+    pub async fn change(&self, method: &str, id: u64, done: &str) {
         let attempt = async || {
             ["ok", done].contains(&&*text(self.run(method, MemberId { id }).await)).then_some(())
         };
         eventually(method, attempt).await;
     }
 
-    async fn votes_as(&self) -> u64 {
+    pub async fn votes_as(&self) -> u64 {
         let status = async || {
             self.call::<StatusResponse>("Maintenance/Status", Empty {})
                 .await
@@ -184,7 +184,7 @@ async fn member_with_a_lost_disk_is_removed_and_added_and_another_moves() {
 async fn member_without_a_peer_url_refuses_others() {
     let (_node, client, _dir) = Node::single(&[]).await;
     let refusal = client.add("http://127.0.0.1:2380", false).await.unwrap_err().1;
-    assert!(refusal.contains("without a usable peer URL"), "{refusal}");
+    assert!(refusal.contains("no usable peer URL"), "{refusal}");
     assert_eq!(client.members().await.len(), 1);
 }
 

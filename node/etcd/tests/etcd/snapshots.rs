@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use crate::client::{Client, bytes, put, txn};
-use crate::cluster::Node;
+use crate::cluster::{ANY_PORT, Cluster, Node, eventually};
 use crate::export::{all, fill, kv};
 use crate::proto::request_op::Request;
 use crate::proto::*;
@@ -52,6 +52,77 @@ async fn snapshot_has_every_key_with_its_revisions_and_its_lease() {
     let (code, said) = restore(dir.path(), &save(&from).await);
     assert!(code == 0 && said.starts_with("1637 keys and 1 lease restored"), "{said}");
     assert!(all(&to, 0).await.unwrap() == all(&from, 0).await.unwrap());
+}
+
+#[tokio::test]
+async fn snapshot_has_the_keys_that_its_last_transaction_deleted_and_put_again() {
+    let ((_source, from, _kept), (_target, to, dir)) =
+        tokio::join!(Node::single(&[]), Node::single(&[]));
+    for key in ["b", "c", "d"] {
+        from.put(key, "old").await;
+    }
+    let deletion = DeleteRangeRequest { key: bytes("a"), range_end: bytes("\0"), prev_kv: false };
+    let steps = [Request::RequestDeleteRange(deletion), Request::RequestPut(put("c", "new"))];
+    from.call::<TxnResponse>("KV/Txn", txn(steps)).await.unwrap();
+
+    let (code, said) = restore(dir.path(), &save(&from).await);
+    assert!(code == 0 && said.starts_with("1 key restored"), "{said}");
+    assert_eq!(all(&to, 0).await.unwrap(), all(&from, 0).await.unwrap());
+}
+
+#[tokio::test]
+async fn restored_revision_has_at_most_14_digits_or_follows_that_of_the_snapshot() {
+    let (_node, client, dir) = Node::single(&[]).await;
+    assert_eq!(restore(dir.path(), OF_ETCD).0, 0);
+    let by_clock = client.login("root", "pw").await.unwrap().put("k", "").await;
+    assert!((1_000_000..100_000_000_000_000).contains(&by_clock), "{by_clock}");
+
+    let (_node, client, other) = Node::single(&[]).await;
+    let file = dir.path().join("snapshot.db");
+    assert_eq!(kv(other.path(), &["restore", "--keep-revision", file.to_str().unwrap()]).0, 0);
+    let root = client.login("root", "pw").await.unwrap();
+    let latest = all(&root, 0).await.unwrap().iter().map(|pair| pair.mod_revision).max().unwrap();
+    let kept = root.put("k", "").await;
+    assert!((latest + 1..latest + 10).contains(&kept), "{kept} after {latest}");
+}
+
+#[tokio::test]
+async fn restore_beyond_the_quota_serves_nothing_until_it_is_repeated() {
+    let ((_source, from, _kept), (target, to, dir)) =
+        tokio::join!(Node::single(&[]), Node::single(&["--quota-backend-bytes=2000000"]));
+    for key in 0..8 {
+        from.put(&key.to_string(), &"v".repeat(900_000)).await;
+    }
+    let snapshot = save(&from).await;
+    let (code, said) = restore(dir.path(), &snapshot);
+    assert!(code == 2 && said.contains("quota") && said.lines().count() == 1, "{said}");
+    assert!(to.try_get("0").await.unwrap_err().1.contains("a restore has not finished"));
+
+    drop(target);
+    let target = Node::start(dir.path(), &ANY_PORT).await;
+    let to = Client::connect(target.port).await;
+    eventually("the mark has survived the restart", async || {
+        to.try_get("0").await.unwrap_err().1.find("a restore has not finished")
+    })
+    .await;
+    assert!(to.run("KV/Put", put("k", "v")).await.unwrap_err().1.contains("restore"));
+    let (code, said) = restore(dir.path(), &snapshot);
+    assert!(code == 0 && said.starts_with("8 keys restored"), "{said}");
+    assert!(all(&to, 0).await.unwrap() == all(&from, 0).await.unwrap());
+}
+
+#[tokio::test]
+async fn restarted_member_without_a_leader_saves_what_it_has() {
+    let (mut cluster, clients) = Cluster::new(&[]).await;
+    clients[0].put("k", "v").await;
+    // Its write tells the node that the first one is decided.
+    clients[0].put("later", "v").await;
+    cluster.nodes.truncate(1);
+    cluster.restart(0).await;
+    let snapshot = save(&Client::connect(cluster.nodes[0].port).await).await;
+    let (_node, to, dir) = Node::single(&[]).await;
+    assert_eq!(restore(dir.path(), &snapshot).0, 0);
+    assert_eq!(to.get("k").await.unwrap().value, "v");
 }
 
 #[tokio::test]
@@ -113,7 +184,7 @@ async fn raised_limits_admit_writes_that_survive_a_restart_and_a_backup() {
     assert_eq!(refusal, "etcdserver: too many operations in txn request");
     client.put("large", &"v".repeat(7_340_000)).await;
     drop(node);
-    let node = Node::start(dir.path(), &crate::cluster::ANY_PORT).await;
+    let node = Node::start(dir.path(), &ANY_PORT).await;
     let (client, backup) = (node.ready().await, other.path().join("a.backup"));
     assert_eq!(kv(dir.path(), &["backup", backup.to_str().unwrap()]).0, 0);
     assert_eq!(kv(other.path(), &["restore", "a.backup"]).0, 0);

@@ -147,6 +147,61 @@ async fn each_call_needs_its_rights() {
     assert_eq!(["YS8x", "Yg=="].map(status), [200, 403]);
 }
 
+/// The results for a client without a user, and for `a`, of the calls that release 0.3 left open.
+async fn results_of_newly_guarded_calls(flags: &[&str]) -> Vec<(&'static str, [String; 2])> {
+    let (_node, anonymous, _dir) = Node::single(flags).await;
+    anonymous.enable_users().await;
+    let root = anonymous.login("root", "pw").await.unwrap();
+    let a = anonymous.login("a", "pw").await.unwrap();
+    let lease = root.grant(600).await;
+    root.run("KV/Put", PutRequest { lease, ..put("secret", "s") }).await.unwrap();
+
+    let attachment = txn([Request::RequestPut(PutRequest { lease, ..put("a/1", "") })]);
+    let mut results = Vec::new();
+    for (method, encoded) in [
+        ("Lease/LeaseGrant", LeaseGrantRequest { ttl: 600, id: 0 }.encode_to_vec()),
+        ("Lease/LeaseKeepAlive", LeaseId { id: lease }.encode_to_vec()),
+        (
+            "Lease/LeaseTimeToLive",
+            LeaseTimeToLiveRequest { id: lease, keys: false }.encode_to_vec(),
+        ),
+        ("Lease/LeaseLeases", Vec::new()),
+        ("Maintenance/Status", Vec::new()),
+        ("Maintenance/Alarm", Vec::new()),
+        ("Cluster/MemberList", Vec::new()),
+        ("KV/Txn", attachment.encode_to_vec()),
+        ("KV/Compact", CompactionRequest { revision: 2, physical: false }.encode_to_vec()),
+    ] {
+        let result = async |client: &Client| {
+            let mut call = client.open(method).await.unwrap();
+            let framed = [&[0][..], &(encoded.len() as u32).to_be_bytes(), &encoded].concat();
+            let _ = call.requests.send_data(framed.into(), true);
+            text(call.next::<Empty>().await)
+        };
+        results.push((method, [result(&anonymous).await, result(&a).await]));
+    }
+    results
+}
+
+#[tokio::test]
+async fn leases_compactions_and_the_status_need_rights() {
+    for (method, [without_user, of_user]) in results_of_newly_guarded_calls(&[CHEAP]).await {
+        let is_denied =
+            ["KeepAlive", "Leases", "Txn", "Compact"].iter().any(|end| method.ends_with(end));
+        assert_eq!(without_user, "user name is empty", "{method}");
+        assert_eq!(of_user, if is_denied { "permission denied" } else { "ok" }, "{method}");
+    }
+}
+
+#[tokio::test]
+async fn legacy_access_restores_the_rights_of_0_3() {
+    let results = results_of_newly_guarded_calls(&[CHEAP, "--legacy-access"]).await;
+    for (method, [without_user, of_user]) in results {
+        let expected = if method.starts_with("KV/") { "user name is empty" } else { "ok" };
+        assert_eq!([without_user, of_user], [expected, "ok"], "{method}");
+    }
+}
+
 #[tokio::test]
 async fn tokens_and_changes_of_rights_hold_at_all_nodes_at_once() {
     let (mut cluster, clients) = Cluster::new(&[CHEAP]).await;

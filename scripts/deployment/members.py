@@ -1,0 +1,228 @@
+"""Members that start with etcd's flags, and the calls of an operator."""
+
+import base64
+import http.client
+import json
+import shutil
+import signal
+import subprocess
+import time
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+from hosts import Host, Network
+
+Json = dict[str, Any]
+CLIENT_PORT = 2379
+PEER_PORT = 2380
+# Far above what any step needs, so that a busy machine fails no test.
+PATIENCE_S = 60
+
+
+class Failure(Exception):
+    """The store has broken a demand of the test."""
+
+
+class CallFailed(Exception):
+    """A call has no result. It may have taken effect."""
+
+
+def encoded(data: bytes) -> str:
+    return base64.b64encode(data).decode()
+
+
+def eventually(demand: str, attempt: Callable[[], object]) -> None:
+    """Repeats an attempt until it returns a true value."""
+    deadline = time.monotonic() + PATIENCE_S
+    last_error = ""
+    while time.monotonic() < deadline:
+        try:
+            if attempt():
+                return
+        except (CallFailed, ConnectionRefusedError) as error:
+            last_error = f": {error}"
+        time.sleep(0.1)
+    raise Failure(f"not within {PATIENCE_S} s: {demand}{last_error}")
+
+
+@dataclass(eq=False)
+class Member:
+    name: str
+    host: Host
+    directory: Path
+    program: Path
+    # The members that its --initial-cluster names.
+    initial: list["Member"] = field(default_factory=list, repr=False)
+    is_founder: bool = True
+    process: subprocess.Popen[bytes] | None = None
+
+    def open(self, path: str, request: Json, timeout_s: float) -> http.client.HTTPResponse:
+        connection = http.client.HTTPConnection("127.0.0.1", CLIENT_PORT, timeout=timeout_s)
+        with self.host.entered():
+            connection.connect()
+        connection.request("POST", f"/v3/{path}", json.dumps(request), {"Connection": "close"})
+        return connection.getresponse()
+
+    def call(self, path: str, request: Json | None = None, timeout_s: float = 3) -> Json:
+        """Raises ConnectionRefusedError if the request was not sent."""
+        try:
+            with self.open(path, request or {}, timeout_s) as response:
+                reply: Json = json.loads(response.read())
+        except ConnectionRefusedError:
+            raise
+        except (OSError, ValueError, http.client.HTTPException) as error:
+            raise CallFailed(repr(error)) from error
+        if "header" not in reply:
+            raise CallFailed(reply.get("message", reply))
+        return reply
+
+    def put(self, key: bytes, value: bytes = b"", timeout_s: float = 3) -> Json:
+        return self.call("kv/put", {"key": encoded(key), "value": encoded(value)}, timeout_s)
+
+    def id(self) -> str:
+        return str(self.call("maintenance/status")["header"]["member_id"])
+
+    def leads(self) -> bool:
+        status = self.call("maintenance/status")
+        return bool(status.get("leader") == status["header"]["member_id"])
+
+    def await_service(self) -> None:
+        eventually(f"{self.name} accepts a write", lambda: self.put(b"probe"))
+
+    def save_snapshot(self, file: Path) -> None:
+        with self.open("maintenance/snapshot", {}, PATIENCE_S) as response:
+            blobs = [json.loads(line)["result"].get("blob", "") for line in response]
+        file.write_bytes(b"".join(map(base64.b64decode, blobs)))
+
+    def run(self, *command: str | Path) -> str:
+        with self.host.entered():
+            done = subprocess.run(command, capture_output=True, text=True, check=False)
+        if done.returncode != 0:
+            raise Failure(f"{Path(command[0]).name} has failed: {done.stderr.strip()}")
+        return done.stdout
+
+    def stop(self, how: signal.Signals = signal.SIGTERM) -> None:
+        if self.process is None:
+            return
+        self.process.send_signal(how)
+        try:
+            self.process.wait(10)
+        except subprocess.TimeoutExpired:
+            self.process.kill()
+            self.process.wait()
+        self.process = None
+
+    def lose_disk(self) -> None:
+        self.stop(signal.SIGKILL)
+        shutil.rmtree(self.directory, ignore_errors=True)
+
+
+@dataclass
+class Cluster:
+    network: Network
+    directory: Path
+    # The program of new members.
+    program: Path
+    uses_names: bool = True
+    uses_tls: bool = False
+    flags: list[str] = field(default_factory=list)
+    members: list[Member] = field(default_factory=list)
+
+    def new_member(self) -> Member:
+        name = f"m{len(self.network.hosts) + 1}"
+        return Member(name, self.network.add(f"{name}.test"), self.directory / name, self.program)
+
+    def found(self, count: int) -> None:
+        self.members = [self.new_member() for _ in range(count)]
+        for member in self.members:
+            member.initial = list(self.members)
+            self.start(member)
+        for member in self.members:
+            member.await_service()
+
+    def scheme(self) -> str:
+        return "https" if self.uses_tls else "http"
+
+    def peer_url(self, member: Member) -> str:
+        return f"{self.scheme()}://{member.host.name if self.uses_names else member.host.address}:{PEER_PORT}"
+
+    def identity_flags(self, member: Member) -> list[str]:
+        return [
+            f"--name={member.name}",
+            f"--data-dir={member.directory}",
+            f"--initial-advertise-peer-urls={self.peer_url(member)}",
+            "--initial-cluster=" + ",".join(f"{other.name}={self.peer_url(other)}" for other in member.initial),
+        ]
+
+    def start(self, member: Member) -> None:
+        command = [
+            str(member.program),
+            *self.identity_flags(member),
+            f"--initial-cluster-state={'new' if member.is_founder else 'existing'}",
+            f"--listen-peer-urls={self.scheme()}://0.0.0.0:{PEER_PORT}",
+            f"--listen-client-urls=http://127.0.0.1:{CLIENT_PORT}",
+            f"--advertise-client-urls=http://127.0.0.1:{CLIENT_PORT}",
+            *(self.certificate_flags(member) if self.uses_tls else []),
+            *self.flags,
+        ]
+        with member.host.entered(), (self.directory / f"{member.name}.log").open("ab") as log:
+            member.process = subprocess.Popen(command, stdout=log, stderr=log)
+
+    def certificate_flags(self, member: Member) -> list[str]:
+        authority = self.directory / "authority"
+        own = self.directory / member.name
+        if not authority.with_suffix(".crt").exists():
+            issue(authority)
+        host = f"DNS:{member.host.name}" if self.uses_names else f"IP:{member.host.address}"
+        signer = ["-CA", f"{authority}.crt", "-CAkey", f"{authority}.key"]
+        issue(own, *signer, "-addext", "basicConstraints=CA:FALSE", "-addext", f"subjectAltName={host}")
+        return [
+            f"--peer-cert-file={own}.crt",
+            f"--peer-key-file={own}.key",
+            f"--peer-trusted-ca-file={authority}.crt",
+            "--peer-client-cert-auth",
+        ]
+
+    def listed(self) -> list[Json]:
+        members: list[Json] = self.members[0].call("cluster/member/list", {"linearizable": True})["members"]
+        return members
+
+    def find(self, member: Member) -> Json | None:
+        """The entry of a member in the list, whatever the scheme of its URL."""
+        endpoint = self.peer_url(member).partition("://")[2]
+        return next((entry for entry in self.listed() if entry["peerURLs"][0].endswith(f"://{endpoint}")), None)
+
+    def add(self, member: Member) -> None:
+        operator = self.members[0]
+        request = {"peerURLs": [self.peer_url(member)]}
+
+        def is_added() -> object:
+            return self.find(member) or operator.call("cluster/member/add", request, 10)
+
+        eventually(f"{member.name} is added", is_added)
+        member.initial = [*self.members, member]
+        member.is_founder = False
+        self.start(member)
+        self.members = member.initial.copy()
+        member.await_service()
+        eventually(f"{member.name} votes", lambda: not member.call("maintenance/status").get("isLearner"))
+
+    def remove(self, member: Member) -> None:
+        self.members = [other for other in self.members if other is not member]
+
+        def is_removed() -> bool:
+            entry = self.find(member)
+            if entry:
+                self.members[0].call("cluster/member/remove", {"ID": entry["ID"]}, 10)
+            return entry is None
+
+        eventually(f"{member.name} is removed", is_removed)
+
+
+def issue(path: Path, *options: str) -> None:
+    """Writes a key and its certificate to PATH.key and PATH.crt."""
+    key = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", f"{path}.key"]
+    certificate = ["-x509", "-days", "2", "-subj", f"/CN={path.name}", "-out", f"{path}.crt"]
+    subprocess.run(["openssl", "req", *key, *certificate, *options], check=True, capture_output=True)

@@ -1,0 +1,130 @@
+"""The steps in the life of a deployment. etcd serves after each of them."""
+
+import random
+import time
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+
+from clients import Clients
+from members import Cluster, Member, eventually
+
+MEMBERS_MAX = 5
+NAME_DELAY_S = 3
+# Longer than a first member takes to found a cluster and to elect itself.
+EMPTY_START_S = 7
+
+
+@dataclass
+class Deployment:
+    cluster: Cluster
+    clients: Clients
+    random: random.Random
+    # The program under test. Until the upgrade, the cluster may run an earlier one.
+    program: Path
+
+    def possible_steps(self) -> list[Callable[[], None]]:
+        cluster = self.cluster
+        count = len(cluster.members)
+        if cluster.program != self.program:
+            return [self.grow] if count < 3 else [self.upgrade]
+        conditions = {
+            self.grow: count < MEMBERS_MAX,
+            self.shrink: count > 1,
+            self.move_in_turn: cluster.uses_names,
+            self.move_all: cluster.uses_names,
+            self.resolve_late: cluster.uses_names,
+            self.lose_disk: count >= 3,
+            self.change_to_tls: not cluster.uses_tls,
+            self.restore: True,
+        }
+        return [step for step, is_possible in conditions.items() if is_possible]
+
+    def grow(self) -> None:
+        for _ in range(min(2, MEMBERS_MAX - len(self.cluster.members))):
+            self.cluster.add(self.cluster.new_member())
+
+    def shrink(self) -> None:
+        member = self.random.choice(self.cluster.members)
+        self.cluster.remove(member)
+        member.stop()
+
+    def upgrade(self) -> None:
+        self.cluster.program = self.program
+        for member in self.cluster.members:
+            member.stop()
+            member.program = self.program
+            self.cluster.start(member)
+            member.await_service()
+
+    def move_in_turn(self) -> None:
+        for member in self.cluster.members:
+            self.restart_elsewhere([member])
+            member.await_service()
+
+    def move_all(self) -> None:
+        self.restart_elsewhere(self.cluster.members)
+
+    def resolve_late(self) -> None:
+        member = self.random.choice(self.cluster.members)
+        member.host.is_published = False
+        self.restart_elsewhere([member])
+        time.sleep(NAME_DELAY_S)
+        member.host.is_published = True
+        self.cluster.network.publish()
+
+    def restart_elsewhere(self, members: list[Member]) -> None:
+        for member in members:
+            member.stop()
+            self.cluster.network.move(member.host)
+        for member in members:
+            self.cluster.start(member)
+
+    def lose_disk(self) -> None:
+        """A service manager restarts the member with its flags, before an operator replaces it."""
+        cluster = self.cluster
+        member = self.random.choice([cluster.members[0], self.random.choice(cluster.members)])
+        member.lose_disk()
+        cluster.start(member)
+        time.sleep(EMPTY_START_S)
+        member.lose_disk()
+        cluster.remove(member)
+        cluster.add(member)
+
+    def change_to_tls(self) -> None:
+        cluster = self.cluster
+        cluster.uses_tls = True
+
+        def update(member: Member) -> object:
+            request = {"ID": member.id(), "peerURLs": [cluster.peer_url(member)]}
+            return cluster.members[0].call("cluster/member/update", request, 10)
+
+        for member in cluster.members:
+            eventually(f"the URL of {member.name} is updated", partial(update, member))
+        for member in cluster.members:
+            member.stop()
+        for member in cluster.members:
+            cluster.start(member)
+
+    def restore(self) -> None:
+        """The clients pause, because a snapshot lacks all later writes."""
+        cluster = self.cluster
+        snapshot = cluster.directory / "snapshot.db"
+        is_etcd = self.program.name == "etcd"
+        with self.clients.paused():
+            source = self.random.choice(cluster.members)
+            source.await_service()
+            source.save_snapshot(snapshot)
+            for member in cluster.members:
+                member.lose_disk()
+            for member in cluster.members:
+                member.initial = list(cluster.members)
+                member.is_founder = True
+                if is_etcd:
+                    member.run("etcdutl", "snapshot", "restore", snapshot, *cluster.identity_flags(member))
+                cluster.start(member)
+            if not is_etcd:
+                eventually("the new cluster serves", lambda: source.call("kv/range", {"key": "AA=="}))
+                file = source.directory / "cluster.json"
+                source.run(self.program.with_name("kv"), "--cluster", file, "restore", snapshot)
