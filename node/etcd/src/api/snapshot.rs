@@ -8,6 +8,7 @@ use bytes::Bytes;
 use futures_util::{FutureExt, StreamExt, TryFutureExt, stream};
 use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, mpsc, oneshot};
+use tokio::time::sleep;
 
 use super::{Client, Messages};
 use crate::error::{Error, Result};
@@ -19,6 +20,7 @@ use crate::snapshot::Layout;
 static RUNNING: Semaphore = Semaphore::const_new(2);
 /// A snapshot ends if its client reads nothing for this long.
 const STALL_MAX: Duration = Duration::from_secs(30);
+const PAUSE: Duration = Duration::from_millis(100);
 const BLOB_BYTES: usize = 256 << 10;
 
 /// Turns bytes into responses.
@@ -54,12 +56,12 @@ async fn start(client: Client) -> Result<Messages<SnapshotResponse>> {
 /// As in etcd, a member without a quorum saves what it has: that is how a lost cluster is rescued.
 async fn state_to_save(client: &Client) -> Result<Arc<State>> {
     let front = &client.front;
-    if front.state().leader.is_some() {
-        return client.confirmed(|rights| rights.root()).await;
-    }
-    if !front.is_alone_since_start() {
+    while !front.is_alone_since_start() {
+        if front.state().leader.is_some() {
+            return client.confirmed(|rights| rights.root()).await;
+        }
         match client.as_root().await {
-            Err(_) if front.is_alone_since_start() => {}
+            Err(Error::NoLeader | Error::TimedOut) if front.is_starting() => sleep(PAUSE).await,
             result => return result,
         }
     }

@@ -35,9 +35,12 @@ impl Front {
     /// Whether the node is a member that has found no leader since its start, in the time of a request. It has
     /// applied its log by then.
     pub fn is_alone_since_start(&self) -> bool {
-        !self.has_caught_up.load(Ordering::Acquire)
-            && !self.is_removed()
-            && self.lacks_leader_for(TIMEOUT)
+        self.is_starting() && self.lacks_leader_for(TIMEOUT)
+    }
+
+    /// Whether the node is a member that has not caught up since its start.
+    pub fn is_starting(&self) -> bool {
+        !self.has_caught_up.load(Ordering::Acquire) && !self.is_removed()
     }
 
     /// The time since the leader of this node last changed, or was lost.
