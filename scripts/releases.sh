@@ -8,15 +8,17 @@
 #             the upgrade, nor disturb the others
 #   minor     upgrades clusters of 7925483 and 6e8fbaa at levels 1 and 2 node by node under load, with old
 #             and new clients. No write may fail, and the history must be valid
+#   etcd      grows a cluster of quorate-etcd of 6e8fbaa by host names, upgrades it member by member under load,
+#             and moves it to new addresses, with deployment.sh
 #   convert   starts new nodes on directories that d4d5065 wrote
 # The releases are built from git history into RELEASES/COMMIT/, unless their programs are there already;
 # RELEASES is target/releases by default. BIN=DIR names a build of this checkout. Needs cargo and git.
 set -euo pipefail
 case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
-[ $# -gt 0 ] || set -- clients rolling encrypt level minor convert
+[ $# -gt 0 ] || set -- clients rolling encrypt level minor etcd convert
 for name; do
-    [[ $name =~ ^(clients|rolling|encrypt|level|minor|convert)$ ]] || {
-        echo "releases.sh: unexpected '$name'; usage: releases.sh [clients] [rolling] [encrypt] [level] [minor] [convert]" >&2
+    [[ $name =~ ^(clients|rolling|encrypt|level|minor|etcd|convert)$ ]] || {
+        echo "releases.sh: unexpected '$name'; usage: releases.sh [clients] [rolling] [encrypt] [level] [minor] [etcd] [convert]" >&2
         exit 254
     }
 done
@@ -35,7 +37,7 @@ build() { # build COMMIT SERVER: provides the server and kv of a release
     echo "building $1"
     mkdir -p "$dir/source"
     git -C "$root" archive "$1" | tar -x -C "$dir/source"
-    (cd "$dir/source" && cargo build --quiet --locked --target-dir "$dir/target" -p node --bin "$2" --bin kv)
+    (cd "$dir/source" && cargo build --quiet --locked --target-dir "$dir/target" --workspace --bin "$2" --bin kv)
     mv "$dir/target/debug/"{"$2",kv} "$dir/"
     rm -rf "$dir/source" "$dir/target"
 }
@@ -44,8 +46,9 @@ build() { # build COMMIT SERVER: provides the server and kv of a release
 [[ ! $* =~ clients|rolling|encrypt|level ]] || build e7f1d74 quorate-node
 [[ $* != *minor* ]] || build 7925483 quorate-node
 [[ $* != *minor* ]] || build 6e8fbaa quorate-node
+[[ $* != *etcd* ]] || build 6e8fbaa quorate-etcd
 [ -n "${BIN-}" ] || cargo build --quiet --manifest-path "$root/Cargo.toml" --workspace \
-    --bin quorate-node --bin kv --bin checker
+    --bin quorate-node --bin quorate-etcd --bin kv --bin checker
 new=$(realpath "${BIN:-$target/debug}")
 
 work=$(mktemp -d -t releases-XXXXXX)
@@ -521,6 +524,10 @@ convert() { # convert GROUPS SNAPSHOT_EVERY KEYS PADDING SIGNAL
         grep -q "\"keys\":$(($3 + 1))," || fail "salvage did not find all keys"
     echo "ok: $3 keys of d4d5065 after SIG$5; groups: $1, segments: $segments, snapshots: $snapshots"
     rm -rf n1 n2 n3 copy saved
+}
+
+case_etcd() { # the seed draws these steps
+    BIN=$new EARLIER=$fourth/quorate-etcd STEPS=3 "$root/scripts/deployment.sh" 13
 }
 
 case_convert() {

@@ -18,6 +18,16 @@ waiting_lane() {
         env BIN="$programs" SEED="${SEED:-1 2 3 4}" scripts/etcd.sh random rights
     optional etcdctl 'apt-get install etcd-client etcd-server' "snapshots move keys from etcd and back" \
         env BIN="$programs" scripts/etcd.sh switch
+    if ! unshare --map-root-user --net ip tuntap add mode tun 2>/dev/null || ! command -v openssl >/dev/null; then
+        echo "skipped: the steps of a deployment (they need iproute2, openssl and user namespaces)" >>"$logs/skipped"
+    else
+        step "clusters serve through the steps of a deployment" env BIN="$programs" JOBS=3 scripts/deployment.sh 1 2 3
+        if git cat-file -e '6e8fbaa^{commit}' 2>/dev/null; then
+            step "a cluster of 6e8fbaa is upgraded member by member" env BIN="$programs" scripts/releases.sh etcd
+        else
+            echo "skipped: the upgrade from 6e8fbaa (git fetch --unshallow)" >>"$logs/skipped"
+        fi
+    fi
     if command -v chromium >/dev/null && python3 -c 'import playwright' 2>/dev/null; then
         step "the explorer and the pages work in a browser" python3 checker/tests/pages.py "$programs"
     else

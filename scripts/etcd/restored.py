@@ -28,7 +28,7 @@ def call_on_restored(source: Gateway, path: str, request: Json) -> Json:
         with subprocess.Popen(command) as node:
             try:
                 until("the new node serves", lambda: serves(url))
-                restore = [programs / "kv", "--cluster", data / "cluster.json", "restore", snapshot]
+                restore = [str(programs / "kv"), f"--cluster={data}/cluster.json", "restore", str(snapshot)]
                 subprocess.run(restore, check=True, stdout=subprocess.DEVNULL)
                 return Gateway(url).call(path, request)
             finally:
