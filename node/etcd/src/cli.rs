@@ -26,7 +26,8 @@ pub use founding::{Founding, Members};
 const ETCD_VERSION: &str = "3.5.24";
 
 /// etcd's settings that are on or off.
-const SWITCHES: [&str; 3] = ["client_cert_auth", "auto_tls", "peer_auto_tls"];
+const SWITCHES: [&str; 4] =
+    ["client_cert_auth", "auto_tls", "peer_auto_tls", "peer_skip_client_san_verification"];
 
 const AFTER_HELP: &str = "\
 Examples:

@@ -5,7 +5,7 @@
 //! | `cluster.json`, `cluster.secret`, `client.secret` | as from `quorate-node init`; see [`cluster_file`] |
 //! | `data` | the data directory of the node |
 //! | `members.json` | only with a peer URL: a [`Founder`] |
-//! | `formed` | only without peer certificates: all have had the secret, so it is not offered any more |
+//! | `formed` | all founders have had the secret, so the flags no longer give it |
 //! | `unfinished` | exists while the directory has never served, so a start after a crash can repeat the creation |
 
 mod cluster_file;
@@ -86,7 +86,7 @@ pub fn open(plan: &Plan) -> Result<Opened, Failure> {
         return Ok(Opened { member, names: Names { stays_alone: true, ..names }, port: None });
     };
     let port = founder.port(plan, dir)?;
-    let sharing = (!dir.join(FORMED).exists()).then(|| port.open()).transpose()?;
+    let sharing = (!founder.has_formed(dir)).then(|| port.open()).transpose()?;
     Ok(Opened { member, names: founder.names(), port: Some((port, sharing)) })
 }
 
@@ -180,6 +180,8 @@ fn create(plan: &Plan, dir: &Path) -> Result<(), Failure> {
             };
         }
     }
+    // This port would offer the secret before it is known whether the cluster has formed.
+    drop(sharing);
     fs::write(dir.join(UNFINISHED), "").and_then(|()| sync(dir)).map_err(failed(dir))?;
     remove_own(dir).map_err(failed(dir))?;
     let member = member(dir, founder.as_ref());

@@ -21,6 +21,7 @@ mod front;
 mod http;
 mod limits;
 #[cfg(test)]
+#[path = "../../client/tests/client/mutation.rs"]
 mod mutation;
 mod proto;
 mod sharing;

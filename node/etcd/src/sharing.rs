@@ -96,6 +96,7 @@ impl Port {
             );
         }
         let mut has_warned = false;
+        let mut is_recorded = self.offer.formed.exists();
         loop {
             sleep(PAUSE / 4).await;
             let state = front.state();
@@ -117,8 +118,10 @@ impl Port {
                     Err(_) if std::mem::replace(&mut has_warned, true) => {}
                     Err(failure) => warn!("cannot invite a new member: {}", failure.message),
                 }
-            } else if !is_needed
-                && sharing.take().is_some()
+            } else if !is_needed {
+                sharing = None;
+            }
+            if !std::mem::replace(&mut is_recorded, true)
                 && let Err(error) = fs::write(&self.offer.formed, "")
             {
                 warn!(
@@ -189,6 +192,9 @@ impl Sharing {
                             Ok(invitation) => return Some(Shared::Invitation(invitation)),
                             Err(_) => "is no member of Quorate; check the URL".into(),
                         },
+                        Err(error) if error.kind() == io::ErrorKind::InvalidData => format!(
+                            "fails at TLS: {error}; check the scheme, --peer-cert-file and --peer-trusted-ca-file"
+                        ),
                         Err(error) => format!("does not reply: {error}"),
                     };
                     missing.push(format!("{name:?} at {url} {why}"));

@@ -2,5 +2,6 @@
 
 mod config;
 mod lossy_link;
+mod mutation;
 mod repairs;
 mod wire;

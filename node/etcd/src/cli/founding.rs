@@ -54,6 +54,9 @@ pub struct Founding {
     /// knows the flags can join while a founder is missing
     #[arg(long)]
     peer_auto_tls: bool,
+    /// Accept a peer certificate from any machine, as members behind NAT or a proxy need
+    #[arg(long, alias = "experimental-peer-skip-client-san-verification")]
+    pub peer_skip_client_san_verification: bool,
     /// The time between heartbeats [default: as at the last start; at the first, 100 with a peer URL]
     #[arg(long, value_name = "MS", value_parser = clap::value_parser!(u64).range(1..=10_000))]
     heartbeat_interval: Option<u64>,
@@ -151,11 +154,18 @@ impl Founding {
     ///
     /// The present flags decide. But a member keeps TLS as long as it is given the means for it.
     pub fn has_peer_tls(&self, name: &str, first: &Url, listened: Option<&Url>) -> bool {
-        let listed = self.initial_cluster.as_ref().and_then(|members| members.get(name)).cloned();
-        let advertised = listed.or_else(|| self.advertised().flat_map(Url::parse).next());
+        let listed = self.initial_cluster.as_ref().and_then(|members| members.get(name));
+        let advertised = Vec::from_iter(self.advertised().flat_map(Url::parse));
+        let present = Vec::from_iter(listed.into_iter().chain(&advertised).chain(listened));
         let has_means = self.peer_cert_file.is_some() || self.peer_auto_tls;
-        let present: Vec<&Url> = advertised.iter().chain(listened).collect();
-        present.iter().any(|url| url.has_tls) || first.has_tls && (has_means || present.is_empty())
+        if has_means {
+            first.has_tls || present.iter().any(|url| url.has_tls)
+        } else if present.is_empty() {
+            first.has_tls
+        } else {
+            // Such flags are refused, and do not fall back to plain text.
+            listed.or(advertised.first()).into_iter().chain(listened).any(|url| url.has_tls)
+        }
     }
 
     pub fn sets_timing(&self) -> bool {

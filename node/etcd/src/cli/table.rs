@@ -34,7 +34,8 @@ const SETTINGS: [(Kind, &str); 9] = [
         Kind::Founding,
         "data-dir initial-cluster initial-cluster-state initial-cluster-token listen-peer-urls peer-cert-file \
          peer-key-file peer-trusted-ca-file peer-client-cert-file peer-client-key-file heartbeat-interval \
-         election-timeout initial-advertise-peer-urls peer-auto-tls",
+         election-timeout initial-advertise-peer-urls peer-auto-tls peer-skip-client-san-verification \
+         experimental-peer-skip-client-san-verification",
     ),
     (Kind::Implied, "peer-client-cert-auth"),
     (Kind::OfPeers, "peer-cert-allowed-cn peer-cert-allowed-hostname peer-crl-file"),

@@ -158,6 +158,7 @@ impl Founder {
             },
             has_tls,
             legacy_access: plan.legacy_access,
+            checks_names: !plan.founding.peer_skip_client_san_verification,
             places: Default::default(),
             secret: dir.join(SECRET_FILE),
             unfinished: dir.join(UNFINISHED),
@@ -208,10 +209,19 @@ impl Founder {
         cluster_file::set_timing(dir, timing).map_err(failed(dir))?;
         node::internal::write_client_secret(&member.cluster, None)
             .map_err(server::Failure::Config)?;
-        match server::format(member, !is_new || self.added.is_some()) {
-            Err(server::Failure::NotNew(_)) => Ok(server::format(member, true)?),
-            formatted => Ok(formatted?),
+        if is_new && self.added.is_none() {
+            match server::format(member, false) {
+                Err(server::Failure::NotNew(_)) => {}
+                formatted => return Ok(formatted?),
+            }
         }
+        server::format(member, true)?;
+        fs::write(dir.join(FORMED), "").map_err(failed(dir))
+    }
+
+    /// Whether all founders have had the secret. Added members of release 0.3 may lack the file.
+    pub fn has_formed(&self, dir: &Path) -> bool {
+        self.added.is_some() || dir.join(FORMED).exists()
     }
 
     fn write(&self, dir: &Path, secret: Option<String>) -> io::Result<()> {

@@ -2,7 +2,8 @@
 
 use std::net::{IpAddr, Ipv4Addr};
 
-use futures_util::future::join_all;
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
 
 use crate::front::seats;
 use crate::http::tls::Hosts;
@@ -32,7 +33,9 @@ impl Caller {
             Some(domain) => claimed.ends_with(domain).then_some(&claimed),
             None => Some(name),
         });
-        join_all(names.map(|name| self.is_at_host(name))).await.contains(&true)
+        // A name that resolves slowly must not delay one that matches.
+        let lookups = FuturesUnordered::from_iter(names.map(|name| self.is_at_host(name)));
+        lookups.any(std::future::ready).await
     }
 
     async fn is_at_host(&self, host: &str) -> bool {

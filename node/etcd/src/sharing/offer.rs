@@ -23,6 +23,8 @@ pub struct Offer {
     pub has_tls: bool,
     /// Whether to believe the claims of a caller, as release 0.3 did.
     pub legacy_access: bool,
+    /// Whether a peer certificate must name the machine that shows it.
+    pub checks_names: bool,
     pub places: Mutex<Places>,
 }
 
@@ -114,9 +116,11 @@ impl Offer {
     async fn refusal(&self, claim: &Claim, url: &str, caller: &Caller) -> Option<String> {
         let from = caller.address.to_canonical();
         if let Some(hosts) = &caller.certified {
-            return (!caller.owns(hosts, url).await).then(|| {
+            let is_accepted = !self.checks_names || caller.owns(hosts, url).await;
+            return (!is_accepted).then(|| {
                 format!(
-                    "the peer certificate is not for {from}; use one with that address or its name"
+                    "the peer certificate is not for {from}; use one with that address or its name, or start \
+                     the members with --peer-skip-client-san-verification"
                 )
             });
         }
@@ -179,6 +183,7 @@ mod tests {
             formed: dir.join("formed"),
             has_tls: false,
             legacy_access: false,
+            checks_names: true,
             places: places.into(),
         }
     }
@@ -230,16 +235,25 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn no_damaged_request_of_a_stranger_gets_the_secret() {
+    async fn flag_of_etcd_accepts_a_certificate_from_any_machine() {
+        let dir = tempfile::tempdir().unwrap();
+        let offer = Offer { has_tls: true, checks_names: false, ..offer(dir.path()) };
+        let hosts = Hosts { addresses: vec!["10.0.0.2".parse().unwrap()], names: Vec::new() };
+        let caller = Caller { certified: Some(hosts), ..caller("10.0.0.9") };
+        assert_eq!(offer.reply(LISTED, &caller).await.unwrap(), invitation(2));
+    }
+
+    #[test]
+    fn damaged_request_of_a_stranger_never_gets_the_secret() {
         let dir = tempfile::tempdir().unwrap();
         let offer = offer(dir.path());
-        for valid in [LISTED, AWAITED, AWAITED_WITH_HTTPS, FOUNDER] {
-            for request in crate::mutation::damaged(valid.as_bytes(), 2_000) {
-                let request = String::from_utf8_lossy(&request);
-                let reply = offer.reply(&request, &caller("10.0.0.9")).await.unwrap();
-                assert!(reply == OTHER || reply.starts_with(REFUSED), "{request:?}: {reply}");
-            }
-        }
+        let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
+        let valid = [LISTED, AWAITED, AWAITED_WITH_HTTPS, FOUNDER].map(str::as_bytes);
+        crate::mutation::check_damaged(&valid, 2_000, |request| {
+            let request = String::from_utf8_lossy(request);
+            let reply = runtime.block_on(offer.reply(&request, &caller("10.0.0.9"))).unwrap();
+            assert!(reply == OTHER || reply.starts_with(REFUSED), "{request:?}: {reply}");
+        });
     }
 
     #[tokio::test]

@@ -135,7 +135,7 @@ mod tests {
     use std::path::Path;
 
     use super::*;
-    use crate::mutation::damaged;
+    use crate::mutation::check_damaged;
 
     const OF_ETCD: &[u8] = include_bytes!("../../tests/etcd/etcd-3.5.16.snapshot");
 
@@ -161,13 +161,13 @@ mod tests {
         assert_eq!(read(&file, OF_ETCD).unwrap(), 103);
 
         let mut refused = 0;
-        for bytes in damaged(database, 2_000).filter(|bytes| bytes != database) {
-            refused += usize::from(read(&file, &bytes).is_err());
-            let hashed = [&bytes, hash].concat();
+        check_damaged(&[database], 2_000, |bytes| {
+            refused += usize::from(read(&file, bytes).is_err());
+            let hashed = [bytes, hash].concat();
             // At a multiple of the sector size, the file counts as one without a hash.
             let has_hash = !(hashed.len() as u64).is_multiple_of(SECTOR_BYTES);
-            assert!(read(&file, &hashed).is_err() || !has_hash);
-        }
+            assert_eq!(has_hash && read(&file, &hashed).is_ok(), bytes == database);
+        });
         assert!((100..1_900).contains(&refused), "{refused}");
     }
 }

@@ -116,6 +116,28 @@ async fn machine_at_another_address_is_told_why_it_gets_no_secret() {
 }
 
 #[tokio::test]
+async fn flag_of_etcd_lets_members_connect_from_other_addresses() {
+    let mut founders = Founders::new("https");
+    founders.certify("peer");
+    let [a, b] = [2380, 2381].map(|port| format!("https://{}:{port}", founders.ip));
+    let flags =
+        [&PEER_TLS[..], &[FAST, "--experimental-peer-skip-client-san-verification"]].concat();
+    founders.members = format!("a={a}");
+    let first =
+        founders.launch("a", &[&flags[..], &["--data-dir=a.quorate"]].concat()).serving().await;
+    first.ready().await.add(&b, true).await.unwrap();
+
+    founders.members += &format!(",b={b}");
+    let elsewhere = node::internal::private_ip().unwrap();
+    let listened = format!("--listen-peer-urls=https://{elsewhere}:2381");
+    let _second = founders.launch("b", &[&flags[..], &[JOINS, &listened]].concat()).serving().await;
+    let file = |name: &str| founders.dir.path().join(name);
+    let secret = |name| fs::read_to_string(file(name)).unwrap().trim().to_owned();
+    assert_eq!(secret("a.quorate/cluster.secret"), secret("b.quorate/cluster.secret"));
+    assert!(file("b.quorate/formed").exists());
+}
+
+#[tokio::test]
 async fn name_of_an_added_member_is_stored_and_replaces_its_address() {
     let mut founders = Founders::new("http");
     let [first, _second] = grown(&mut founders, "http", &[FAST]).await;

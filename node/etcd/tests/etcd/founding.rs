@@ -109,6 +109,7 @@ async fn initial_cluster_forms_one_store_and_a_lost_disk_forms_no_other() {
     fs::copy(file("b.quorate/cluster.secret"), file("a.quorate/cluster.secret")).unwrap();
     let replaced = founders.launch("a", &[]);
     logs(&replaced, "this node has no vote").await;
+    assert!(TcpStream::connect((&*founders.ip, 2380)).is_err(), "it offers the secret");
 
     drop(nodes.pop());
     let _taken =
@@ -149,7 +150,7 @@ async fn only_a_holder_of_a_certificate_gets_the_secret() {
     let dir = founders.dir.path().join("a.quorate");
     fs::remove_dir_all(&dir).unwrap();
     let foreign = ["--peer-cert-file=stranger.crt", "--peer-key-file=stranger.key", PEER_TLS[2]];
-    logs(&founders.launch("a", &foreign), "waits for the secret").await;
+    logs(&founders.launch("a", &foreign), "fails at TLS").await;
     logs(&founders.launch("a", &["--peer-auto-tls"]), "waits for the secret").await;
     assert!(!dir.join("cluster.secret").exists());
     logs(&founders.launch("a", &PEER_TLS), "this node has no vote").await;

@@ -2,6 +2,7 @@
 
 use super::random::{KINDS, Random};
 use super::{Any, ends, keys, packer, retag, sealed};
+use crate::mutation::check_damaged;
 use quorate_client::wire::{
     DATAGRAM_BYTES, DATAGRAM_BYTES_MAX, DATAGRAM_BYTES_MIN, Dropped, Drops, Frame, Inbox, Keys,
     MESSAGE_BYTES_MAX, Packet, PacketKind, Reassembly,
@@ -184,6 +185,47 @@ fn malformed_authentic_packets_never_panic_and_have_one_meaning() {
     }
     println!("{opened} of 60000 opened, {read} messages read");
     assert!(opened > 10_000 && read > 10_000);
+}
+
+/// Each input is a series of datagrams, each after its length in two bytes. Reports of lost parts and fragments
+/// have an effect only in a series.
+#[test]
+fn damaged_datagrams_never_panic_a_link() {
+    let mut random = Random::seeded();
+    let mut series = Vec::new();
+    for number in 0..KINDS {
+        let message = random.any(number, if number % 4 == 0 { 3_000 } else { 60 });
+        let mut packer = packer(message.kind(), DATAGRAM_BYTES_MIN);
+        message.pack(&mut packer);
+        let mut bytes = Vec::new();
+        for datagram in sealed(&mut packer) {
+            bytes.extend((datagram.len() as u16).to_le_bytes());
+            bytes.extend(datagram);
+        }
+        series.push(bytes);
+    }
+
+    let receivers = KINDS_OF_PACKETS.map(|kind| keys(ends(kind).1));
+    let mut read = 0;
+    check_damaged(&Vec::from_iter(series.iter().map(Vec::as_slice)), 300, |mut rest| {
+        let mut inbox = Inbox::default();
+        let mut reassembly = Reassembly::default();
+        let mut replies = packer(PacketKind::Node, DATAGRAM_BYTES_MIN);
+        while let Some((length, after)) = rest.split_first_chunk() {
+            let length = usize::from(u16::from_le_bytes(*length)).min(after.len());
+            let mut datagram = after[..length].to_vec();
+            rest = &after[length..];
+            retag(&mut datagram);
+            if let Some(packet) =
+                receivers.iter().find_map(|keys| Packet::open(&datagram, keys).ok())
+            {
+                read += read_all(&packet, &mut reassembly);
+                inbox.receive(&packet, &mut Drops::default(), |_| ());
+                inbox.repair(&mut replies);
+            }
+        }
+    });
+    assert!(read > 500, "{read}");
 }
 
 #[test]

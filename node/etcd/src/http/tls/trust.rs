@@ -286,7 +286,7 @@ impl ServerCertVerifier for Unverified {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::mutation::damaged;
+    use crate::mutation::check_damaged;
 
     fn certificate() -> CertificateDer<'static> {
         let names = ["A.example", "*.b.example", "10.0.0.1", "::1"].map(String::from);
@@ -303,15 +303,15 @@ mod tests {
     #[test]
     fn damaged_certificate_never_panics_and_yields_only_names_that_it_holds() {
         let mut readable = 0;
-        for bytes in damaged(&certificate(), 20_000) {
-            let text = String::from_utf8_lossy(&bytes).to_lowercase();
-            let der = CertificateDer::from(bytes);
+        check_damaged(&[&certificate()], 20_000, |bytes| {
+            let text = String::from_utf8_lossy(bytes).to_lowercase();
+            let der = CertificateDer::from(bytes.to_vec());
             let names = hosts(&der).unwrap_or_default().names.into_iter().chain(common_name(&der));
             for name in names.filter(|name| name.is_ascii()) {
                 assert!(text.contains(&name.to_lowercase()), "{name} in {der:?}");
             }
             readable += usize::from(Trusted::parse(der).is_some());
-        }
+        });
         assert!((2_000..18_000).contains(&readable), "{readable}");
     }
 }
