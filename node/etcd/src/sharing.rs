@@ -206,8 +206,9 @@ impl Sharing {
                     warned = Instant::now();
                     let remedy = match arrival {
                         Arrival::Founds { .. } => {
-                            "A new cluster needs all members; if it has served before, run etcdctl member add \
-                             with this peer URL, or copy cluster.secret of a member into --data-dir and start again"
+                            "A new cluster needs all members; if it has served before, run etcdctl member remove \
+                             and member add, or with peer certificates set --initial-cluster-state existing. With the \
+                             flags of the first start, you can also copy cluster.secret of a member into --data-dir"
                         }
                         Arrival::Joins => {
                             "Run etcdctl member add with this peer URL; if the cluster lists it already, run \

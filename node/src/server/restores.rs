@@ -5,7 +5,10 @@ use crate::config::Cluster;
 use crate::kv::mvcc::Entry;
 use crate::kv::{Operation, Store};
 use crate::protocol::Replica;
+use std::collections::VecDeque;
 use tracing::warn;
+
+const OVERTAKEN_MAX: usize = 8;
 
 /// The kind of a request that waits for its replica.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -22,6 +25,11 @@ pub struct Restores {
     keys: Vec<Vec<u8>>,
     /// For each group, the result of [`mark::owner`], if it was needed since the replicas last acted.
     owners: Vec<Option<Option<u64>>>,
+    /// For each group, the owner that was found last.
+    last_owners: Vec<Option<u64>>,
+    /// The latest clients from which another attempt has taken a mark. They stay refused when that attempt has
+    /// finished, or they would add their keys to its own.
+    overtaken: VecDeque<u64>,
     has_warned: bool,
 }
 
@@ -43,7 +51,13 @@ impl Call {
 impl Restores {
     pub fn new(cluster: &Cluster) -> Restores {
         let keys = mark::keys(cluster);
-        Restores { owners: vec![None; keys.len()], keys, has_warned: false }
+        Restores {
+            owners: vec![None; keys.len()],
+            last_owners: vec![None; keys.len()],
+            overtaken: VecDeque::new(),
+            keys,
+            has_warned: false,
+        }
     }
 
     /// Call this after the replicas have acted, because they may have set or removed a mark.
@@ -62,6 +76,16 @@ impl Restores {
         let group = replica.config().group.0 as usize;
         let Some(key) = self.keys.get(group) else { return false };
         let owner = *self.owners[group].get_or_insert_with(|| mark::owner(replica.machine(), key));
+        if let Some(earlier) = std::mem::replace(&mut self.last_owners[group], owner)
+            && owner.is_some_and(|owner| owner != earlier)
+            && !self.overtaken.contains(&earlier)
+        {
+            self.overtaken.truncate(OVERTAKEN_MAX - 1);
+            self.overtaken.push_front(earlier);
+        }
+        if self.overtaken.contains(&client) {
+            return true;
+        }
 
         let is_refused = call == Call::Ordinary && owner.is_some_and(|owner| owner != client);
         if is_refused && !std::mem::replace(&mut self.has_warned, true) {

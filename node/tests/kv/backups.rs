@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use node::backup::Writer;
 use quorate_core::bytes::put_bytes;
+use rustix::process::{Pid, Signal, kill_process};
 
 use super::{
     Process, cluster, cluster_file, cluster_of_groups, fed, kv, launch, ran, serving, start,
@@ -108,6 +109,42 @@ fn restore_that_stops_is_not_reported_as_refused() {
     writer.block(&block).and_then(|_| writer.finish()).expect("written");
     let (code, _, error) = ran(kv(dir.path(), &["restore", file.to_str().expect("text")]));
     assert!(code == Some(2) && error.contains("may hold a part of the backup"), "{error}");
+}
+
+#[test]
+fn restore_that_was_overtaken_adds_no_key_and_fails() {
+    let dir = cluster(1);
+    let _node = start(dir.path(), "1");
+    let [large, small] = [("large", 300), ("small", 1)].map(|(name, blocks)| {
+        let file = dir.path().join(name);
+        let mut writer = Writer::create(&file).expect("a new file");
+        for number in 0..blocks {
+            let mut block = Vec::new();
+            for key in 0..1_000 {
+                put_bytes(&mut block, format!("{name}-{number:03}-{key:03}").as_bytes());
+                put_bytes(&mut block, b"v");
+            }
+            writer.block(&block).expect("written");
+        }
+        writer.finish().expect("written");
+        file.into_os_string().into_string().expect("text")
+    });
+
+    let mut first = kv(dir.path(), &["--timeout-ms", "10000", "restore", &large]);
+    let mut first = Process(first.stderr(Stdio::null()).spawn().expect("it starts"));
+    let hint = || ran(kv(dir.path(), &["--timeout-ms", "200", "get", "k"])).2;
+    while !hint().contains("a restore has not finished") {
+        assert!(first.0.try_wait().expect("a child").is_none(), "it has ended");
+    }
+    let signal = |signal| kill_process(Pid::from_child(&first.0), signal).expect("it runs");
+    signal(Signal::STOP);
+    assert_eq!(ran(kv(dir.path(), &["--timeout-ms", "60000", "restore", &small])).0, Some(0));
+    signal(Signal::CONT);
+    assert_eq!(first.0.wait().expect("a child").code(), Some(2));
+
+    let after = dir.path().join("after");
+    let (_, saved, _) = ran(kv(dir.path(), &["--json", "backup", after.to_str().expect("text")]));
+    assert!(saved.contains(r#""keys":1000,"#), "{saved}");
 }
 
 #[test]

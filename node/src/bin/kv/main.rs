@@ -142,6 +142,21 @@ impl Kv {
 
     /// Runs a command and prints the result.
     fn run(&mut self, command: &Command, json: bool) -> Result<Exit, Stop> {
+        let exit = self.dispatch(command, json)?;
+        let uses_key = matches!(
+            command,
+            Command::Get { .. }
+                | Command::Put { .. }
+                | Command::Cas { .. }
+                | Command::Delete { .. }
+        );
+        if uses_key && exit.code() == INDETERMINATE && self.is_restoring() {
+            let _ = writeln!(io::stderr(), "kv: {}", node::internal::mark::UNFINISHED);
+        }
+        Ok(exit)
+    }
+
+    fn dispatch(&mut self, command: &Command, json: bool) -> Result<Exit, Stop> {
         let (client, limits) = (&mut self.client, self.cluster.limits);
         match command {
             Command::Member { command, start_timeout_s } => print_report(

@@ -40,7 +40,7 @@ impl Kv {
         }
         let (_, is_raised) = self.reach_level_2(HISTORY_BYTES)?;
         let mut replaced = Vec::new();
-        if has_users {
+        if has_users || target == Target::Unfinished {
             let index = self.first_page(GroupId(0), pages::OF_LEVEL_2)?.index;
             replaced = self.read_users(index)?;
         }
@@ -71,6 +71,8 @@ impl Kv {
         }
         if has_users {
             text += "; the users and roles are those of the backup, and the cluster is at level 3";
+        } else if !replaced.is_empty() {
+            text += "; the cluster keeps its users and roles, which may be those of the earlier attempt";
         } else if is_raised {
             text += "; the cluster was raised to level 2";
         }

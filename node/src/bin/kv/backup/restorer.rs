@@ -23,6 +23,11 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The tag of a request is its size. This bit marks one that restores keys.
 const RESTORES_KEYS: u64 = 1 << 40;
 
+/// This bit marks a request that compares a mark.
+const CHECKS_MARK: u64 = 1 << 41;
+
+const OVERTAKEN: &str = "another kv restore has taken over. If that has finished, the cluster may hold keys of \
+                         both backups; create it again with empty data directories";
 const ANOTHER_CLIENT: &str = "another client writes to this cluster";
 const QUOTA: &str = "the store has reached its quota; start all nodes with more memory, or a higher \
                      --quota-backend-bytes";
@@ -72,6 +77,11 @@ impl Restorer {
 
     /// Waits for all writes, and then opens the cluster to clients.
     pub fn remove_marks(&mut self) -> Result<(), Stop> {
+        self.wait(0)?;
+        // A leader that has not seen a takeover would let this attempt continue after the other one.
+        for key in &self.marks.clone() {
+            self.submit(Request::Get { key }, key.len(), CHECKS_MARK)?;
+        }
         self.wait(0)?;
         // From here on, the restore is completed.
         self.is_interrupted = Arc::default();
@@ -126,6 +136,9 @@ impl Restorer {
                 self.finish(tag, count);
             }
             while let Some((tag, outcome)) = self.proposer.completed() {
+                if tag & CHECKS_MARK != 0 && self.is_mark_lost(&outcome) {
+                    return Err(Stop::unknown(OVERTAKEN));
+                }
                 self.check_outcome(outcome)?;
                 self.finish(tag, 1);
             }
@@ -136,7 +149,8 @@ impl Restorer {
     /// The error for a restore that cannot continue.
     pub fn stopped(&self, why: impl fmt::Display) -> Stop {
         Stop::unknown(format!(
-            "stopped after {} of {}: {why}. Run kv restore again; until then, the cluster may refuse clients",
+            "stopped after {} of {}: {why}. The cluster may hold a part of the backup, and then refuses clients; run kv \
+             restore again",
             self.progress.pairs,
             counted(self.count, "key")
         ))
@@ -149,7 +163,7 @@ impl Restorer {
     }
 
     fn finish(&mut self, tag: u64, keys: u64) {
-        self.in_flight_bytes -= (tag & !RESTORES_KEYS) as usize;
+        self.in_flight_bytes -= (tag & !(RESTORES_KEYS | CHECKS_MARK)) as usize;
         if tag & RESTORES_KEYS != 0 {
             self.progress.add(keys);
         }
@@ -167,6 +181,15 @@ impl Restorer {
             Ok(_) | Err(Refusal::LeaseExists) => Ok(receipt.count),
             Err(Refusal::NotEmpty) => Err(self.stopped(ANOTHER_CLIENT)),
             Err(_) => Err(self.stopped("a key has impossible revisions")),
+        }
+    }
+
+    /// Whether the read of a mark shows that this attempt no longer owns it.
+    fn is_mark_lost(&self, read: &Outcome<Done>) -> bool {
+        match read {
+            Outcome::Ok(Done::Found(owner)) => owner[..] != mark::value(self.proposer.client()),
+            Outcome::Fail(Failure::Missing) => true,
+            _ => false,
         }
     }
 
