@@ -1,18 +1,15 @@
 //! Snapshot: streams the store as a file that etcd's tools restore.
 
 use std::io::{self, BufWriter, ErrorKind, Write};
-use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::{FutureExt, StreamExt, TryFutureExt, stream};
 use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, mpsc, oneshot};
-use tokio::time::sleep;
 
 use super::{Client, Messages};
 use crate::error::{Error, Result};
-use crate::front::State;
 use crate::proto::{Empty, ResponseHeader, SnapshotResponse};
 use crate::snapshot::Layout;
 
@@ -20,7 +17,6 @@ use crate::snapshot::Layout;
 static RUNNING: Semaphore = Semaphore::const_new(2);
 /// A snapshot ends if its client reads nothing for this long.
 const STALL_MAX: Duration = Duration::from_secs(30);
-const PAUSE: Duration = Duration::from_millis(100);
 const BLOB_BYTES: usize = 256 << 10;
 
 /// Turns bytes into responses.
@@ -37,9 +33,13 @@ pub fn snapshot(client: Client, _: Messages<Empty>) -> Messages<SnapshotResponse
 
 async fn start(client: Client) -> Result<Messages<SnapshotResponse>> {
     let front = &client.front;
-    drop(state_to_save(&client).await?);
+    drop(client.as_root().await?);
     let permit = RUNNING.acquire().await.map_err(|_| Error::Stopped)?;
-    let state = state_to_save(&client).await?;
+    // As in etcd, a member without a quorum saves what it has: that is how a lost cluster is rescued.
+    let state = match front.state().leader {
+        Some(_) => client.confirmed(|rights| rights.root()).await?,
+        None => client.as_root().await?,
+    };
     let ((responses, mut received), (end, ended)) = (mpsc::channel(2), oneshot::channel());
     let (runtime, header) = (Handle::current(), front.header(&state, state.revision()));
     let write = move || {
@@ -51,27 +51,6 @@ async fn start(client: Client) -> Result<Messages<SnapshotResponse>> {
     let failure = ended.map(|is_whole| (is_whole != Ok(true)).then_some(Err(Error::TimedOut)));
     let blobs = stream::poll_fn(move |context| received.poll_recv(context)).map(Ok);
     Ok(blobs.chain(failure.map(stream::iter).flatten_stream()).boxed())
-}
-
-/// As in etcd, a member without a quorum saves what it has: that is how a lost cluster is rescued.
-async fn state_to_save(client: &Client) -> Result<Arc<State>> {
-    let front = &client.front;
-    while !front.is_alone_since_start() {
-        if front.state().leader.is_some() {
-            return client.confirmed(|rights| rights.root()).await;
-        }
-        match client.as_root().await {
-            Err(Error::NoLeader | Error::TimedOut) if front.is_starting() => sleep(PAUSE).await,
-            result => return result,
-        }
-    }
-
-    let state = front.latest().await?;
-    if state.store.level() == 1 {
-        return Err(Error::NoLeader);
-    }
-    client.rights(&state)?.root()?;
-    Ok(state)
 }
 
 impl Write for Blobs {

@@ -1,13 +1,12 @@
 //! Notices that the node is cut off, removed or out of space.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::time::sleep;
 use tracing::{info, warn};
 
-use super::{Front, TIMEOUT, locked};
+use super::{Front, locked};
 
 const TICK: Duration = Duration::from_millis(100);
 /// Streams that require a leader end after three election timeouts without one, as in etcd, and this time. The
@@ -30,17 +29,6 @@ impl Front {
     /// Whether the node has had no leader for two election timeouts. A new stream should then go elsewhere.
     pub fn is_leaderless(&self) -> bool {
         self.lacks_leader_for(2 * self.election_timeout)
-    }
-
-    /// Whether the node is a member that has found no leader since its start, in the time of a request. It has
-    /// applied its log by then.
-    pub fn is_alone_since_start(&self) -> bool {
-        self.is_starting() && self.lacks_leader_for(TIMEOUT)
-    }
-
-    /// Whether the node is a member that has not caught up since its start.
-    pub fn is_starting(&self) -> bool {
-        !self.has_caught_up.load(Ordering::Acquire) && !self.is_removed()
     }
 
     /// The time since the leader of this node last changed, or was lost.

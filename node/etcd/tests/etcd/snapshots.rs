@@ -112,17 +112,23 @@ async fn restore_beyond_the_quota_serves_nothing_until_it_is_repeated() {
 }
 
 #[tokio::test]
-async fn restarted_member_without_a_leader_saves_what_it_has() {
+async fn member_without_a_leader_saves_what_it_has_but_nothing_before_it_has_applied_its_log() {
     let (mut cluster, clients) = Cluster::new(&[]).await;
     clients[0].put("k", "v").await;
-    // Its write tells the node that the first one is decided.
-    clients[0].put("later", "v").await;
     cluster.nodes.truncate(1);
-    cluster.restart(0).await;
-    let snapshot = save(&Client::connect(cluster.nodes[0].port).await).await;
+    eventually("it has no leader", async || {
+        let status: StatusResponse = clients[0].call("Maintenance/Status", Empty {}).await.ok()?;
+        (status.leader == 0).then_some(())
+    })
+    .await;
     let (_node, to, dir) = Node::single(&[]).await;
-    assert_eq!(restore(dir.path(), &snapshot).0, 0);
+    assert_eq!(restore(dir.path(), &save(&clients[0]).await).0, 0);
     assert_eq!(to.get("k").await.unwrap().value, "v");
+
+    cluster.restart(0).await;
+    let client = Client::connect(cluster.nodes[0].port).await;
+    let refusal = client.call::<SnapshotResponse>("Maintenance/Snapshot", Empty {}).await;
+    assert_eq!(refusal.unwrap_err().1, "etcdserver: no leader");
 }
 
 #[tokio::test]
