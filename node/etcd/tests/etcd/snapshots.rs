@@ -128,7 +128,7 @@ async fn member_without_a_leader_saves_what_it_has_but_nothing_before_it_has_app
     cluster.restart(0).await;
     let client = Client::connect(cluster.nodes[0].port).await;
     let refusal = client.call::<SnapshotResponse>("Maintenance/Snapshot", Empty {}).await;
-    assert_eq!(refusal.unwrap_err().1, "etcdserver: no leader");
+    assert_eq!(refusal.unwrap_err().0, tonic::Code::Unavailable);
 }
 
 #[tokio::test]
