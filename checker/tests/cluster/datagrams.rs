@@ -3,7 +3,7 @@
 use std::net::UdpSocket;
 use std::time::Duration;
 
-use checker::proxy::{Endpoint, LinkFaults, Triggered};
+use checker::proxy::{Counts, Endpoint, LinkFaults, Triggered};
 use node::client::{self, Outcome, Secret};
 use node::identity::{Known, Version};
 use node::protocol::{Ballot, DiskId, Message};
@@ -98,36 +98,64 @@ fn vote_trigger_finds_a_promise_in_encrypted_datagrams() {
     assert!(matches!(triggered, Triggered::Promised { candidate, .. } if candidate != leader));
 }
 
+/// Sets faults on all links between nodes, and checks that each node has dropped a number of datagrams for
+/// these reasons that `expected` allows for the counts of its links.
+fn check_drops(
+    cluster: &Cluster,
+    load: &Load<'_>,
+    link_faults: LinkFaults,
+    reasons: &[Dropped],
+    expected: impl Fn(Counts) -> (u64, u64),
+) {
+    let (between_nodes, _) = cluster.links();
+    let dropped = |id| drops(cluster, id, reasons).into_iter().sum::<u64>();
+    let before: Vec<u64> = cluster.nodes.ids().into_iter().map(dropped).collect();
+    let bounds = |to| {
+        let counters = cluster.proxy.counters();
+        let links = between_nodes.iter().filter(|link| link.to == Endpoint::Node(to));
+        let bounds = links.map(|link| expected(counters[link]));
+        bounds.fold((0, 0), |sums, (least, most)| (sums.0 + least, sums.1 + most))
+    };
+    between_nodes.iter().for_each(|link| cluster.proxy.set(*link, link_faults));
+    load.wait_for(size(1_000, 100_000));
+    for (id, before) in cluster.nodes.ids().into_iter().zip(before) {
+        eventually("enough datagrams have faults", || (bounds(id).0 > 100).then_some(()));
+        let (least, _) = bounds(id);
+        // The node handles datagrams in order, so it has handled these before it replies.
+        let dropped = dropped(id) - before;
+        let by_kernel = cluster.status(id)["drops"]["kernel"].as_u64().expect("a number");
+        let (_, most) = bounds(id);
+        let range = least.saturating_sub(by_kernel)..=most;
+        assert!(range.contains(&dropped), "{id}: {dropped} of {range:?}");
+    }
+}
+
+/// Without large values and without loss, the senders add no copies of their own.
+#[test]
+fn repeated_datagrams_are_dropped_and_counted() {
+    let cluster = Cluster::start(3, 2);
+    let link_faults = LinkFaults { duplicate: 100, replay: 100, ..LinkFaults::NONE };
+    let load = Load::with_large_values(&cluster, u64::MAX);
+    check_drops(&cluster, &load, link_faults, &Dropped::ALL[..8], |counts| {
+        // Not all replayed datagrams count: some of them are from the start of the cluster.
+        (counts.duplicated, counts.duplicated + counts.replayed)
+    });
+    cluster.proxy.heal();
+    load.finish();
+}
+
 #[test]
 fn damaged_and_repeated_datagrams_are_dropped_and_counted() {
     let cluster = Cluster::start(3, 2);
     let link_faults = LinkFaults { corrupt: 100, duplicate: 100, replay: 100, ..LinkFaults::NONE };
-    let (between_nodes, of_clients) = cluster.links();
-    let dropped = |id| drops(&cluster, id, &Dropped::ALL[..8]).into_iter().sum::<u64>();
-    let before: Vec<u64> = cluster.nodes.ids().into_iter().map(dropped).collect();
-    // The smallest and the largest number of datagrams that a node must have dropped. If the original of a
-    // replayed one was damaged, the node accepts the copy.
-    let expected = |to| {
-        let counters = cluster.proxy.counters();
-        let counts = between_nodes.iter().filter(|link| link.to == Endpoint::Node(to));
-        counts.fold((0, 0), |(least, most), link| {
-            let counts = counters[link];
-            let dropped = counts.corrupted + counts.duplicated;
-            (least + dropped, most + dropped + counts.replayed)
-        })
-    };
+    let (_, of_clients) = cluster.links();
+    let mut of_damage = Dropped::ALL[..8].to_vec();
+    of_damage.retain(|reason| *reason != Dropped::Replayed);
     let load = Load::start(&cluster);
-    between_nodes.iter().for_each(|link| cluster.proxy.set(*link, link_faults));
-    load.wait_for(size(1_000, 100_000));
-    for (id, before) in cluster.nodes.ids().into_iter().zip(before) {
-        let (least, _) = expected(id);
-        // The node handles datagrams in order, so it has handled these before it replies.
-        let dropped = dropped(id) - before;
-        let by_kernel = cluster.status(id)["drops"]["kernel"].as_u64().expect("a number");
-        let (_, most) = expected(id);
-        let range = least.saturating_sub(by_kernel)..=most;
-        assert!(least > 100 && range.contains(&dropped), "{id}: {dropped} of {range:?}");
-    }
+    // The duplicate of a damaged datagram may be damaged, too.
+    check_drops(&cluster, &load, link_faults, &of_damage, |counts| {
+        (counts.corrupted, counts.corrupted + counts.duplicated.min(counts.corrupted))
+    });
     // Requests are repeated, too, and datagrams from before a restart.
     of_clients.iter().for_each(|link| cluster.proxy.set(*link, link_faults));
     for id in cluster.nodes.ids().repeat(size(1, 10)) {
