@@ -51,9 +51,10 @@ fn fill(dir: &Path) -> Pairs {
     ]
 }
 
-/// Returns the microseconds since 1970.
+/// Returns the tens of microseconds since 2025.
 fn clock() -> i64 {
-    std::time::UNIX_EPOCH.elapsed().expect("the clock is set").as_micros() as i64
+    std::time::UNIX_EPOCH.elapsed().expect("the clock is set").as_micros() as i64 / 10
+        - 173_568_960_000_000
 }
 
 fn revision(dir: &Path) -> i64 {
@@ -147,7 +148,7 @@ fn sample_of_format_2_is_restored_with_its_lease() {
     let dir = cluster(1);
     let _node = upgraded(dir.path());
     let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/golden/level-2/keys.backup");
-    let revision = 9_000_000_000_000_002_i64;
+    let revision = 9_000_000_000_000_004_i64;
     let expected = json!({"outcome": "ok", "keys": 3, "leases": 1, "left_out": 1, "revision": revision, "has_users": false});
     let restore = ["restore", file, "--revision-min=9000000000000000"];
     assert_eq!(succeeded(dir.path(), &restore), expected);

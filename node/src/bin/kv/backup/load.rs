@@ -26,7 +26,6 @@ impl Kv {
         head: &Head,
         target: Target,
     ) -> Result<Report, Stop> {
-        self.check_one_group()?;
         let revision = self.revision_after(head.revision)?;
         if revision >= REVISION_MAX {
             return Err(Stop::refused(format!(
@@ -34,6 +33,7 @@ impl Kv {
                 head.revision
             )));
         }
+        self.check_one_group()?;
         let has_users = !head.users.is_empty();
         if has_users {
             self.check_members_for_level(3)?;

@@ -1,4 +1,4 @@
-//! `kv restore`: checks the cluster, and writes a backup into it while the [mark](mark) keeps clients out.
+//! `kv restore`: checks the cluster, and writes a backup into it while the [mark] keeps clients out.
 //!
 //! ```text
 //!   check ─► raise the revision ─► set marks ─► delete the keys of an earlier attempt ─► write ─► remove marks

@@ -1,4 +1,4 @@
-//! The client of one attempt to restore. Only its requests pass the [mark](mark).
+//! The client of one attempt to restore. Only its requests pass the [mark].
 
 use std::fmt;
 use std::sync::Arc;
