@@ -66,8 +66,9 @@ struct Pending {
     invoked: u64,
     /// The time of the invocation, or of the latest result since: a session, or the receipt of a part.
     since_us: u64,
-    /// Requests up to this number belong to earlier operations.
-    earlier: u64,
+    /// The numbers of the requests that were sent during this operation. An earlier operation may have
+    /// started one of them: the opening of a session, for which this one waits.
+    requests: BTreeSet<u64>,
     /// The number of requests that were sent, and the position of the node of the last one.
     attempts: (u32, usize),
 }
@@ -240,7 +241,8 @@ impl Client {
         if let Some(ResponseBody::Joined { nodes, .. }) = &response.body {
             self.listed.extend(nodes.iter().map(|(node, _)| *node));
         }
-        let pending = self.pending.as_mut().filter(|pending| response.id > pending.earlier);
+        let pending =
+            self.pending.as_mut().filter(|pending| pending.requests.contains(&response.id));
         let is_expired = response.body == Some(ResponseBody::Reply(Reply::Expired));
         let is_result =
             matches!(&response.body, Some(ResponseBody::Reply(it)) if *it != Reply::Overfull);
@@ -280,7 +282,10 @@ impl Client {
         };
         let mut timeout_us = None;
         if let Some(pending) = &mut self.pending {
-            requests.iter().for_each(|it| pending.attempts = (pending.attempts.0 + 1, it.node));
+            for request in &requests {
+                pending.requests.insert(request.id);
+                pending.attempts = (pending.attempts.0 + 1, request.node);
+            }
             timeout_us = Some(next_us).filter(|next| self.timeout_us.is_none_or(|at| *next < at));
             self.timeout_us = timeout_us.or(self.timeout_us);
         }
@@ -297,9 +302,13 @@ impl Client {
         // A search waits three times the latency.
         let latency = measured(plan.client_timeout_us) / 3;
         self.proposer.steer(first.copied().map(node_at), latency, measured(limit_us));
-        let earlier = self.proposer.transport().number_max;
-        let (invoked, since_us) = (now_us, now_us);
-        self.pending = Some(Pending { action, invoked, since_us, earlier, attempts: (0, 0) });
+        self.pending = Some(Pending {
+            action,
+            invoked: now_us,
+            since_us: now_us,
+            requests: BTreeSet::new(),
+            attempts: (0, 0),
+        });
     }
 
     /// Returns what the history needs of the operation in progress.
@@ -379,4 +388,17 @@ fn decode(value: &[u8]) -> Result<u64, String> {
     text.and_then(|text| text.parse().ok()).ok_or_else(|| {
         format!("a client read {:?}, which was never written", value.escape_ascii().to_string())
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::simulation::{Always, run};
+
+    /// The cluster is formatted again while a client opens a session for an operation that has ended.
+    #[test]
+    fn user_notices_the_refusal_of_a_session_that_an_earlier_operation_requested() {
+        let always = Always { changes_members: false, upgrades: false };
+        let failure = run(1_125_823_534, always, 0).err();
+        assert_eq!(failure.map(|failed| failed.violation), None);
+    }
 }

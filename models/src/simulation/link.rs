@@ -30,8 +30,6 @@ pub struct Link {
     pub is_stubborn: bool,
     /// The number and the node of the last request, and its copies since the last response.
     last: Option<(u64, NodeId, u32)>,
-    /// The highest number of a request so far.
-    pub number_max: u64,
     pub outbox: Vec<Request>,
     inbox: Vec<(NodeId, Event)>,
 }
@@ -44,7 +42,7 @@ pub fn measured(time_us: u64) -> Duration {
 impl Link {
     pub fn new(epoch: Instant, now_us: u64, is_stubborn: bool) -> Link {
         let (directory, outbox, inbox) = Default::default();
-        Link { epoch, now_us, directory, is_stubborn, last: None, number_max: 0, outbox, inbox }
+        Link { epoch, now_us, directory, is_stubborn, last: None, outbox, inbox }
     }
 
     /// Returns the virtual time at which the clock of the client reaches `time`.
@@ -89,7 +87,7 @@ impl Transport for Link {
             }
             _ => (node, 1),
         };
-        (self.last, self.number_max) = (Some((id, node, copies)), self.number_max.max(id));
+        self.last = Some((id, node, copies));
         let Some(address) = self.directory.select(node, now) else { return false };
         let body = match body {
             RequestBody::Write(entry) => Body::Write(entry.to_vec()),
