@@ -12,9 +12,6 @@ const LOG_BYTES_MIN: u64 = 16 << 20;
 
 /// Returns the least of the memory of the machine, of the control groups of this process, and of its limits.
 pub fn limit_bytes() -> u64 {
-    let machine = rustix::system::sysinfo();
-    #[allow(clippy::useless_conversion, reason = "the types depend on the processor")]
-    let machine = u64::from(machine.totalram).saturating_mul(machine.mem_unit.into());
     let own = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
     // Programs, stacks and the allocator take addresses without memory.
     let addresses = getrlimit(Resource::As).current.map(|bytes| bytes / 4 * 3);
@@ -23,7 +20,20 @@ pub fn limit_bytes() -> u64 {
         getrlimit(Resource::Data).current,
         addresses,
     ];
-    limits.into_iter().flatten().fold(machine, u64::min)
+    limits.into_iter().flatten().fold(machine_bytes(), u64::min)
+}
+
+#[cfg(target_os = "linux")]
+#[allow(clippy::useless_conversion, reason = "the types depend on the processor")]
+fn machine_bytes() -> u64 {
+    let machine = rustix::system::sysinfo();
+    u64::from(machine.totalram).saturating_mul(machine.mem_unit.into())
+}
+
+/// Other systems lack `sysinfo`, so only the limits of the process apply there.
+#[cfg(not(target_os = "linux"))]
+fn machine_bytes() -> u64 {
+    u64::MAX
 }
 
 /// Returns the limit for the entries of a log, in a process with this memory.
