@@ -14,7 +14,7 @@ use super::cluster::{Cluster, NODES_MAX, Node, replication_default};
 use super::error::Error;
 use super::hosts::{Host, Hosts, is_unresolved, unresolved};
 use super::limits::{Limits, Timing, integer};
-use crate::protocol::{GIVE_UP_TICKS, NodeId};
+use crate::protocol::NodeId;
 
 /// The cluster file before the rules between fields are checked.
 #[derive(Deserialize)]
@@ -251,9 +251,7 @@ fn check_numbers(file: &Path, timing: &Timing, limits: &Limits) -> Result<(), Er
         let remedy = "write less than heartbeat_ms times election_ticks";
         return wrong("timing.retransmit_ms", found, remedy);
     }
-    // Peers whose round trip is below the election timeout are not suspected, so a new leader must
-    // be able to pull the log of any of them.
-    let least_ms = election_ms.div_ceil(GIVE_UP_TICKS.into());
+    let least_ms = timing.retransmit_ms_min();
     if retransmit_ms < least_ms {
         let found =
             format!("{retransmit_ms} is too short for the election timeout of {election_ms} ms");
@@ -331,6 +329,21 @@ fn check_address(address: SocketAddr) -> Result<(), &'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn default_of_retransmit_ms_follows_the_given_fields() {
+        for (fields, retransmit_ms) in [
+            ("", 8),
+            (r#""heartbeat_ms": 40"#, 8),
+            (r#""heartbeat_ms": 50"#, 9),
+            (r#""election_ticks": 100"#, 105),
+            (r#""heartbeat_ms": 1, "election_ticks": 2"#, 1),
+        ] {
+            let timing: Timing = serde_json::from_str(&format!("{{{fields}}}")).unwrap();
+            assert_eq!(timing.retransmit_ms, retransmit_ms, "{fields}");
+            assert!(check_numbers(Path::new("file"), &timing, &Limits::default()).is_ok());
+        }
+    }
     use crate::random::Random;
 
     #[test]

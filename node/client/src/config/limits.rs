@@ -6,28 +6,59 @@ use std::marker::PhantomData;
 use serde::Deserialize;
 use serde::de::{self, Deserializer, Unexpected, Visitor};
 
+use crate::protocol::GIVE_UP_TICKS;
 use crate::wire::PAIR_BYTES_MAX;
 
 /// Intervals of heartbeats, retransmissions and elections. Safety does not depend on them.
 /// Invariant: `retransmit_ms < election_ms()`; otherwise one lost datagram could depose the leader.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize)]
-#[serde(default, deny_unknown_fields)]
+#[serde(from = "WrittenTiming")]
 pub struct Timing {
     /// One tick: the time between heartbeats.
-    #[serde(deserialize_with = "integer::<1, 10000, _, _>")]
     pub heartbeat_ms: u64,
     /// The time after which an unacknowledged message is sent again; best a few round trips.
-    #[serde(deserialize_with = "integer::<1, 10000, _, _>")]
     pub retransmit_ms: u64,
     /// The number of unanswered heartbeats after which a peer is suspected.
-    #[serde(deserialize_with = "integer::<2, 100, _, _>")]
     pub election_ticks: u32,
+}
+
+/// The fields of [`Timing`] that a file has.
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+struct WrittenTiming {
+    #[serde(deserialize_with = "integer::<1, 10000, _, _>")]
+    heartbeat_ms: Option<u64>,
+    #[serde(deserialize_with = "integer::<1, 10000, _, _>")]
+    retransmit_ms: Option<u64>,
+    #[serde(deserialize_with = "integer::<2, 100, _, _>")]
+    election_ticks: Option<u64>,
+}
+
+impl From<WrittenTiming> for Timing {
+    /// Without `retransmit_ms`, takes the value nearest to its default that the other fields allow.
+    fn from(written: WrittenTiming) -> Timing {
+        let mut timing = Timing::default();
+        timing.heartbeat_ms = written.heartbeat_ms.unwrap_or(timing.heartbeat_ms);
+        timing.election_ticks =
+            written.election_ticks.map_or(timing.election_ticks, |ticks| ticks as u32);
+
+        let nearest_ms =
+            timing.retransmit_ms.clamp(timing.retransmit_ms_min(), timing.election_ms() - 1);
+        timing.retransmit_ms = written.retransmit_ms.unwrap_or(nearest_ms);
+        timing
+    }
 }
 
 impl Timing {
     /// Returns the election timeout.
     pub fn election_ms(&self) -> u64 {
         self.heartbeat_ms * u64::from(self.election_ticks)
+    }
+
+    /// Peers whose round trip is below the election timeout are not suspected, so a new leader must
+    /// be able to pull the log of any of them.
+    pub(super) fn retransmit_ms_min(&self) -> u64 {
+        self.election_ms().div_ceil(GIVE_UP_TICKS.into())
     }
 }
 
