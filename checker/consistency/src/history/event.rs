@@ -139,6 +139,12 @@ impl Process {
     pub fn of(datum: Datum<'_>) -> Result<Process, String> {
         match datum {
             Datum::Int(number) if number >= 0 => Ok(Process::Client(number as u64)),
+            // pandas writes integers in this way if their column has a gap.
+            Datum::Other(text)
+                if let Some(Ok(number)) = text.strip_suffix(".0").map(str::parse) =>
+            {
+                Ok(Process::Client(number))
+            }
             datum if datum.name() == Some("nemesis") => Ok(Process::Nemesis),
             other => Err(format!("process is {other}; expected a number from 0, or nemesis")),
         }

@@ -197,6 +197,16 @@ mod tests {
     }
 
     #[test]
+    fn process_may_be_a_whole_number_with_a_point() {
+        let process = |number: &str| {
+            let line = format!(r#"{{"process":{number},"type":"ok","f":"read"}}"#);
+            any(&Arena::new(), &line).map(|event| event.process)
+        };
+        assert_eq!(process("7.0"), process("7"));
+        assert!(process("7.5").is_err() && process("-7.0").is_err());
+    }
+
+    #[test]
     fn errors_describe_the_problem() {
         let why = |text: &str| any(&Arena::new(), text).expect_err("it is wrong");
         assert_eq!(
