@@ -36,12 +36,31 @@ pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<(Command, 
     if arguments.first().is_some_and(|program| Path::new(program).ends_with("maelstrom")) {
         arguments.splice(..1, ["checker".into(), "maelstrom".into()]);
     }
+    match arguments.get(1).and_then(|word| word.to_str()) {
+        Some(name) if InternalCommand::has_subcommand(name) => {
+            let command = InternalCommand::try_parse_from(arguments)?;
+            return Ok((Command::Internal(command), Given::default()));
+        }
+        // That is the command of Jepsen and of Maelstrom.
+        Some("test") => {
+            return Err(
+                usage("no command 'test': use `checker run`, or `checker maelstrom test`").into()
+            );
+        }
+        _ => {}
+    }
+
     let matches = Line::command().try_get_matches_from(arguments)?;
     let Line { command } = Line::from_arg_matches(&matches)?;
     if let Command::Bench(plan) = &command {
         plan.check().map_err(usage)?;
     }
     Ok((command, Given::of(&Line::command(), &matches)))
+}
+
+/// The definition of the command line.
+pub fn grammar() -> clap::Command {
+    Line::command()
 }
 
 /// Injects faults into distributed stores, and checks the results of their clients
@@ -53,6 +72,7 @@ pub fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<(Command, 
 #[derive(Parser)]
 #[command(name = "checker", version, after_help = manual::CODES)]
 #[command(after_long_help = [manual::CHECKER, manual::CODES].concat())]
+#[command(arg = quorate_terminal::generate::option())]
 struct Line {
     #[command(subcommand)]
     command: Command,
@@ -141,7 +161,15 @@ pub enum Command {
         include: Vec<PathBuf>,
     },
 
-    #[command(name = quorate_systems::relay::SUBCOMMAND, hide = true)]
+    #[command(skip)]
+    Internal(InternalCommand),
+}
+
+/// The commands with which the checker starts itself. They are not part of [`Line`], so that neither
+/// suggestions nor completions name them.
+#[derive(Parser)]
+pub enum InternalCommand {
+    #[command(name = quorate_systems::relay::SUBCOMMAND)]
     Relay {
         line_bytes: u64,
         long_line: PathBuf,
@@ -149,23 +177,23 @@ pub enum Command {
         words: Vec<String>,
     },
 
-    #[command(name = deterministic::SCHEDULE, hide = true)]
+    #[command(name = deterministic::SCHEDULE)]
     Schedule(deterministic::ScheduleLine),
 
-    #[command(name = crate::campaign::WORKER, hide = true)]
+    #[command(name = crate::campaign::WORKER)]
     Worker(crate::campaign::WorkerLine),
 
-    #[command(name = deterministic::GUEST, hide = true)]
+    #[command(name = deterministic::GUEST)]
     Guest,
 
-    #[command(name = guard::SUBCOMMAND, hide = true)]
+    #[command(name = guard::SUBCOMMAND)]
     Guard {
         parent: u32,
         #[arg(last = true, required = true)]
         command: Vec<OsString>,
     },
 
-    #[command(name = sandbox::SUBCOMMAND, hide = true)]
+    #[command(name = sandbox::SUBCOMMAND)]
     Init {
         host: String,
         #[arg(last = true, required = true)]

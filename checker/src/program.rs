@@ -5,7 +5,7 @@ use std::panic::{self, AssertUnwindSafe};
 use std::process::ExitCode;
 
 use crate::campaign::{self, Campaign};
-use crate::command_line::{self, Command, Given, MaelstromLine, Stop};
+use crate::command_line::{self, Command, Given, InternalCommand, MaelstromLine, Stop};
 use crate::described::{TrialError, try_description, write_new};
 use crate::error;
 use crate::run::deterministic;
@@ -20,6 +20,9 @@ const STEP_FAILED: u8 = 1;
 /// Runs the command line of this process.
 pub fn main() -> ExitCode {
     quorate_lab::internal::budget::limit_arenas();
+    if let Some(code) = quorate_terminal::generate::run_if_requested(command_line::grammar) {
+        return code;
+    }
     let ended = panic::catch_unwind(AssertUnwindSafe(|| {
         command_line::parse(std::env::args_os()).and_then(|(command, given)| run(command, given))
     }));
@@ -48,21 +51,27 @@ fn run(command: Command, given: Given) -> Result<u8, Stop> {
         Command::Bundle { run, to, no_shrink, include } => {
             code(done(bundle::write(&run, to, !no_shrink, &include)), error::Error::code)
         }
-        Command::Relay { line_bytes, long_line, words } => {
+        Command::Doctor => code(done(doctor::doctor()), failed),
+        Command::Internal(command) => run_internal(command),
+    })
+}
+
+fn run_internal(command: InternalCommand) -> u8 {
+    match command {
+        InternalCommand::Relay { line_bytes, long_line, words } => {
             quorate_systems::relay::relay(&words, line_bytes, long_line)
                 .unwrap_or_else(|error| code(Err(error), failed))
         }
-        Command::Doctor => code(done(doctor::doctor()), failed),
-        Command::Schedule(line) => deterministic::schedule(&line),
-        Command::Worker(line) => code(done(campaign::work(line)), failed),
-        Command::Guest => code(done(deterministic::guest()), failed),
-        Command::Guard { parent, command } => {
+        InternalCommand::Schedule(line) => deterministic::schedule(&line),
+        InternalCommand::Worker(line) => code(done(campaign::work(line)), failed),
+        InternalCommand::Guest => code(done(deterministic::guest()), failed),
+        InternalCommand::Guard { parent, command } => {
             code(Err(guard::become_guarded(parent, &command[0], &command[1..])), failed)
         }
-        Command::Init { host, commands } => {
+        InternalCommand::Init { host, commands } => {
             sandbox::become_init(&host, &commands).unwrap_or_else(|error| code(Err(error), failed))
         }
-    })
+    }
 }
 
 fn perform(campaign: &Campaign) -> u8 {

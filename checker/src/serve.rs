@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use percent_encoding::percent_decode_str;
+use quorate_client::internal::{AddressError, address_argument};
 use tiny_http::{Header, Request, Response, Server};
 
 use crate::{report, stdio};
@@ -15,7 +16,7 @@ use crate::{report, stdio};
 #[derive(Args)]
 pub struct Options {
     /// The address to listen at
-    #[arg(short = 'b', long, value_name = "IP", default_value = "127.0.0.1")]
+    #[arg(short = 'b', long, value_name = "HOST", default_value = "127.0.0.1", value_parser = host)]
     host: IpAddr,
 
     /// The port to listen at; 0 takes a free one
@@ -41,6 +42,17 @@ pub fn serve(Options { host, port, store }: &Options) -> Result<(), String> {
         let _ = respond(request, &store, host.is_loopback());
     }
     Ok(())
+}
+
+/// Parses an IP address, or resolves a host name.
+fn host(text: &str) -> Result<IpAddr, String> {
+    text.parse().or_else(|_| match address_argument(&format!("{text}:0")) {
+        Ok(address) => Ok(address.ip()),
+        Err(AddressError::Malformed(_)) => {
+            Err(String::from("expected a host name or an IP address, without a port"))
+        }
+        Err(error) => Err(error.to_string()),
+    })
 }
 
 fn respond(request: Request, store: &Path, is_private: bool) -> io::Result<()> {

@@ -11,6 +11,7 @@ use crate::search::{Search, Size};
 use clap::Args;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use quorate_terminal::counted;
+use quorate_terminal::duration::{self, Unit};
 use serde_json::json;
 use stateright::Expectation;
 use std::fs::{self, File};
@@ -38,8 +39,8 @@ pub struct Check {
     /// Stop each search after N states.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     states: Option<u64>,
-    /// Stop each search after SECONDS.
-    #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..))]
+    /// Stop each search after this time, in seconds or as in 5m.
+    #[arg(long, value_name = "TIME", value_parser = duration::whole(Unit::Seconds, 1..=u64::MAX))]
     time: Option<u64>,
     /// Stop each search when the process uses MIB of memory.
     #[arg(long, value_name = "MIB", default_value_t = MEMORY_MIB, value_parser = clap::value_parser!(u64).range(64..=1 << 20))]
@@ -75,7 +76,7 @@ pub struct Explore {
     /// A model from `models list`.
     model: String,
     /// The address to listen on.
-    #[arg(default_value = "127.0.0.1:3000")]
+    #[arg(default_value = "127.0.0.1:3000", value_parser = node::internal::address_argument)]
     address: SocketAddr,
     /// The first search whose bounds, as printed by `models list`, contain TEXT [default: one with two
     /// elections, so that leaders compete].

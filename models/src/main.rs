@@ -37,7 +37,7 @@ mod simulation;
 mod snapshot;
 
 use campaign::campaign;
-use clap::{Args, Parser, Subcommand};
+use clap::{Args, CommandFactory, Parser, Subcommand};
 use commands::{Check, Explore};
 use quorate_terminal::{BAD_ARGUMENTS, Stop, counted};
 use serde_json::json;
@@ -50,6 +50,7 @@ use std::time::Instant;
 /// exhaustively within bounds, or with faults drawn from seeds.
 #[derive(Parser)]
 #[command(version, after_help = AFTER_HELP)]
+#[command(arg = quorate_terminal::generate::option())]
 struct Cli {
     #[command(subcommand)]
     command: Command,
@@ -123,6 +124,9 @@ const CRASHED: u8 = 255;
 const RECOVERY_TIMEOUTS_MAX: f64 = 4.0;
 
 fn main() -> ExitCode {
+    if let Some(code) = quorate_terminal::generate::run_if_requested(Cli::command) {
+        return code;
+    }
     let cli = match Cli::try_parse() {
         Ok(cli) => cli,
         Err(error) => return Stop::from(error).report(),
@@ -260,8 +264,6 @@ impl Simulate {
 
 #[cfg(test)]
 mod tests {
-    use clap::CommandFactory;
-
     use super::*;
 
     #[test]

@@ -1,6 +1,6 @@
 //! The program `quorate-node`.
 
-use clap::Parser;
+use clap::{CommandFactory, Parser};
 use node::config;
 use node::internal::metrics::Endpoint;
 use node::internal::{self, NodeCommand, NodeLine};
@@ -17,6 +17,9 @@ use tracing::level_filters::LevelFilter;
 // exit code must stay. So this file uses `writeln`; `println` and `eprintln` would panic.
 
 fn main() -> ExitCode {
+    if let Some(code) = quorate_terminal::generate::run_if_requested(NodeLine::command) {
+        return code;
+    }
     let line = match NodeLine::try_parse() {
         Ok(line) => line,
         Err(error) => return internal::refuse_start(&error.into()),

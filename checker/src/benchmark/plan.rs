@@ -7,9 +7,9 @@ use std::time::Duration;
 use clap::Args;
 use clap::builder::PossibleValue;
 use quorate_client::wire::PAIR_BYTES_MAX;
+use quorate_terminal::duration::seconds;
 
 use super::load::{ClientLoad, Generator, KEY_BYTES, Pace};
-use crate::arguments::seconds;
 
 /// Measure throughput, latency and resource use of a cluster
 ///
@@ -52,12 +52,12 @@ pub struct Plan {
     pub value_bytes: u32,
 
     /// Duration of the measurement, in seconds
-    #[arg(long, value_name = "S", default_value = "10", help_heading = LOAD,
+    #[arg(long, value_name = "TIME", default_value = "10", help_heading = LOAD,
           value_parser = |text: &str| seconds(text, 0.1..=86_400.0))]
     pub duration: Duration,
 
     /// Duration of the same load before the measurement, in seconds
-    #[arg(long, value_name = "S", default_value = "1", help_heading = LOAD,
+    #[arg(long, value_name = "TIME", default_value = "1", help_heading = LOAD,
           value_parser = |text: &str| seconds(text, 0.0..=86_400.0))]
     pub warm_up: Duration,
 

@@ -191,12 +191,11 @@ impl<'a> Jobs<'a> {
             _ if self.campaign.is_search() => {}
             State::Finished(run) if is_single => stdio::print(&run.text)?,
             State::Finished(run) => {
-                stdio::print_error(format_args!(
-                    "{} · run {} of {}",
-                    run.verdict.name(),
-                    index + 1,
-                    rows.len()
-                ));
+                let mut line = format!("{} · run {}", run.verdict.name(), index + 1);
+                if self.campaign.budget.is_none() {
+                    line += &format!(" of {}", rows.len());
+                }
+                stdio::print_error(line);
                 let alike = rows.iter().filter(|row| row.verdict() == Some(run.verdict));
                 if run.verdict != Verdict::Valid && alike.count() == 1 {
                     stdio::print(&run.text)?;

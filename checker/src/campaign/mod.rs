@@ -40,7 +40,7 @@ pub struct Campaign {
     pub shrink_tries: Option<u32>,
     /// The seeds of the runs; `None` for a single run, which has no table.
     pub seeds: Option<Seeds>,
-    /// The time after which a deterministic search starts no further seed.
+    /// The time after which no further seed starts.
     pub budget: Option<std::time::Duration>,
     /// Number of seeds that run at the same time; `None` for the usual number.
     pub jobs: Option<usize>,
@@ -88,7 +88,7 @@ impl Campaign {
             _ => {}
         }
 
-        if self.is_search() {
+        if self.is_search() || self.budget.is_some() {
             rows.retain(Row::has_run);
         }
         let table = Table { label: &label, rows: &rows, is_interrupted: interrupts.received() };

@@ -21,7 +21,7 @@ pub(super) struct CampaignLine {
     pub seeds: Option<u32>,
 
     /// Run seeds from --seed on for this long, as in 30m; with --seeds, at most that many
-    #[arg(long = "for", value_name = "TIME", requires = "deterministic", conflicts_with = "replay",
+    #[arg(long = "for", value_name = "TIME", conflicts_with = "replay",
           value_parser = super::determinism::budget)]
     pub budget: Option<std::time::Duration>,
 

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::time::{Duration, UNIX_EPOCH};
 
 use clap::Args;
+use quorate_terminal::duration::seconds;
 
 use crate::records::Determinism;
 use crate::run::deterministic::DATE_S;
@@ -16,7 +17,7 @@ pub(super) struct DeterminismLine {
     pub deterministic: bool,
 
     /// Freeze the nodes of a replay at this time of its history, until Enter or SIGINT; in seconds, or as in 1500ms
-    #[arg(long, value_name = "TIME", allow_negative_numbers = true, conflicts_with = "shrink", value_parser = duration)]
+    #[arg(long, value_name = "TIME", allow_negative_numbers = true, conflicts_with = "shrink", value_parser = |text: &str| seconds(text, 0.0..=YEAR_S))]
     stop_at: Option<Duration>,
 
     /// Write the system calls of a replay to FILE [default: calls.txt in the directory of the replay]
@@ -60,18 +61,12 @@ impl DeterminismLine {
     }
 }
 
-/// Parses a number of seconds, or a duration with a unit, of at most a year.
-fn duration(text: &str) -> Result<Duration, &'static str> {
-    let seconds = text.strip_suffix('s').unwrap_or(text).parse().ok();
-    let time = seconds.and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
-    let time = time.or_else(|| humantime::parse_duration(text).ok());
-    time.filter(|time| time.as_secs() <= 366 * 86_400)
-        .ok_or("expected seconds, or a time such as 1500ms, 30m or 2h; at most a year")
-}
+/// The longest time that an option may name, in seconds.
+const YEAR_S: f64 = 366.0 * 86_400.0;
 
-/// As [`duration`], but not zero.
-pub(super) fn budget(text: &str) -> Result<Duration, &'static str> {
-    Some(duration(text)?).filter(|time| !time.is_zero()).ok_or("expected more than zero, as in 30m")
+/// Parses the time of a campaign.
+pub(super) fn budget(text: &str) -> Result<Duration, String> {
+    seconds(text, 0.001..=YEAR_S)
 }
 
 fn date(text: &str) -> Result<u64, &'static str> {

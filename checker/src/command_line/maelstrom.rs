@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
+use quorate_terminal::duration::seconds;
 use quorate_terminal::quoted;
 
 use super::running::{Concurrency, RunLine, concurrency};
 use super::{Given, Stop, manual, typed, unusable};
-use crate::arguments::seconds;
 use crate::campaign::Campaign;
 use crate::checking::test_options::strongest;
 use crate::faults::Needs;
@@ -57,8 +57,8 @@ pub struct TestLine {
     nodes: Vec<String>,
 
     /// Seconds of load
-    #[arg(long, value_name = "S", default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..=86_400))]
-    time_limit: u64,
+    #[arg(long, value_name = "TIME", default_value = "60", value_parser = |text: &str| seconds(text, 1.0..=86_400.0))]
+    time_limit: Duration,
 
     /// Requests per second over all clients; 0 means none
     #[arg(long, value_name = "R", default_value_t = 5.0, value_parser = rate)]
@@ -73,7 +73,7 @@ pub struct TestLine {
     nemesis: String,
 
     /// Average seconds between the start and the end of a fault, and until the next one
-    #[arg(long, value_name = "S", default_value = "10", value_parser = |text: &str| seconds(text, 0.1..=1_800.0))]
+    #[arg(long, value_name = "TIME", default_value = "10", value_parser = |text: &str| seconds(text, 0.1..=1_800.0))]
     nemesis_interval: Duration,
 
     /// Mean latency of the messages between servers [default: 0]
@@ -137,12 +137,12 @@ pub struct TestLine {
     deterministic: bool,
 
     /// Try seeds for this long, as in 10m
-    #[arg(long = "for", value_name = "TIME", requires = "deterministic", help_heading = OWN,
+    #[arg(long = "for", value_name = "TIME", help_heading = OWN,
           value_parser = super::determinism::budget)]
     budget: Option<Duration>,
 
     /// Seconds between the end of the faults and the final reads [default: 10]
-    #[arg(long, value_name = "S", help_heading = OWN)]
+    #[arg(long, value_name = "TIME", help_heading = OWN)]
     final_wait: Option<String>,
 
     /// Change a limit at which the run ends as unknown, as in disk=8g: disk, log, line and queue in bytes,
@@ -255,7 +255,7 @@ impl TestLine {
         line.rate = Some(self.rate.ceil().max(1.0) as u32);
         line.keys = Some(keys);
         line.concurrency = Some(self.concurrency);
-        line.nemesis = Some(nemesis);
+        line.nemesis = vec![nemesis];
         line.seed = self.seed;
         line.budgets.clone_from(&self.budgets);
         line.store.clone_from(&self.store);

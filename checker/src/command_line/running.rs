@@ -1,18 +1,18 @@
 //! The command line of `checker run`.
 
 use std::ops::RangeInclusive;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::builder::{PossibleValue, PossibleValuesParser};
 use clap::{Args, FromArgMatches};
 use quorate_lab::internal::disk::Rules;
+use quorate_terminal::duration::seconds;
 
 use super::campaign::CampaignLine;
 use super::determinism::DeterminismLine;
 use super::faults::Selected;
 use super::{Given, load, manual, unusable};
-use crate::arguments::seconds;
 use crate::campaign::Campaign;
 use crate::described::Source;
 use crate::faults::{Kind, kinds};
@@ -34,7 +34,7 @@ pub struct RunLine {
          [default: Quorate]",
         Source::built_in_names()
     ))]
-    #[arg(value_name = "SYSTEM", conflicts_with_all = OF_QUORATE)]
+    #[arg(value_name = "SYSTEM")]
     pub(super) system: Option<String>,
 
     /// A setting of the description; may be repeated
@@ -45,19 +45,21 @@ pub struct RunLine {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=32))]
     pub(super) nodes: Option<u16>,
 
-    /// Seconds of load; the run lasts longer if a requested fault is missing [default: 30, or more
+    /// Duration of the load, in seconds or as in 5m; the run lasts longer if a requested fault is missing [default: 30, or more
     /// if the system is slow to replace a leader; a violation ends the load]
-    #[arg(long, value_name = "S", value_parser = clap::value_parser!(u64).range(1..=86_400))]
-    pub(super) time_limit: Option<u64>,
+    #[arg(long, value_name = "TIME", value_parser = |text: &str| seconds(text, 1.0..=86_400.0))]
+    pub(super) time_limit: Option<Duration>,
 
     /// Number of concurrent clients, or clients per node, as in 2n. Every other client only reads,
     /// and only from one node [default: 2n, and at least 6, or as in the description]
     #[arg(long, value_name = "C", value_parser = concurrency)]
+    #[arg(help_heading = LOAD)]
     pub(super) concurrency: Option<Concurrency>,
 
     /// Operations per second over all clients; 0 means no limit [default: 200; without --keys, it
     /// varies in phases]
     #[arg(long, value_name = "R")]
+    #[arg(help_heading = LOAD)]
     pub(super) rate: Option<u32>,
 
     /// The operations of the clients. Quorate has only register and counter [default: register, or
@@ -67,16 +69,19 @@ pub struct RunLine {
 
     /// Number of keys in use at a time [default: 10; without --rate, it varies in phases]
     #[arg(long, value_name = "K", value_parser = clap::value_parser!(u64).range(1..=100_000))]
+    #[arg(help_heading = LOAD)]
     pub(super) keys: Option<u64>,
 
     /// Pad every value to this many bytes, as in 64k, or to sizes as in 100..1m; 0 means no large values
     /// [default: without --rate and --keys, one more client writes values up to the limit of the system]
     #[arg(long, value_name = "SIZE", value_parser = load::value_size)]
+    #[arg(help_heading = LOAD)]
     value_size: Option<RangeInclusive<usize>>,
 
     /// Simulate the disks, whatever the faults, with these rules for a power loss: strict, or the milder
     /// ext4 [default: strict, if a fault needs disks]
     #[arg(long, value_name = "RULES", value_parser = load::rules)]
+    #[arg(help_heading = LOAD)]
     disk: Option<Rules>,
 
     #[arg(help = format!(
@@ -86,17 +91,19 @@ pub struct RunLine {
         Kind::join(kinds::ALL, ", ")
     ))]
     #[arg(long, value_name = "KINDS")]
-    pub(super) nemesis: Option<String>,
+    pub(super) nemesis: Vec<String>,
 
     /// Average time between the starts of two faults, in seconds [default: 5, or more if the system
     /// is slow to replace a leader]
-    #[arg(long, value_name = "S", value_parser = |text: &str| seconds(text, 0.1..=3_600.0))]
+    #[arg(long, value_name = "TIME", value_parser = |text: &str| seconds(text, 0.1..=3_600.0))]
+    #[arg(help_heading = LOAD)]
     nemesis_interval: Option<Duration>,
 
-    /// Number of replication groups that share the keys
-    #[arg(long, value_name = "P", default_value_t = 1,
+    /// Number of replication groups that share the keys [default: 1]
+    #[arg(long, visible_alias = "groups", value_name = "N",
           value_parser = clap::value_parser!(u32).range(1..=64))]
-    partitions: u32,
+    #[arg(help_heading = OF_QUORATE)]
+    partitions: Option<u32>,
 
     /// Seed of the operations and the faults [default: $CHECKER_SEED, or random; it is printed]
     #[arg(long, value_name = "SEED")]
@@ -104,20 +111,24 @@ pub struct RunLine {
 
     /// Repeat the run in this directory, with the same operations and faults at the same times
     #[arg(long, value_name = "DIR", conflicts_with_all = TO_BE_REPEATED)]
+    #[arg(help_heading = FINDINGS)]
     replay: Option<PathBuf>,
 
     /// Remove faults from the run to replay while it is still invalid, or still crashes
     #[arg(long, requires = "replay")]
+    #[arg(help_heading = FINDINGS)]
     shrink: bool,
 
     /// Maximum number of runs to find a violation again after each change
     #[arg(long, value_name = "K", requires = "shrink", default_value_t = 3,
           value_parser = clap::value_parser!(u32).range(1..=1_000))]
+    #[arg(help_heading = FINDINGS)]
     tries: u32,
 
     /// Change a limit at which the run ends as unknown, as in disk=8g: disk, log, line and queue in bytes,
     /// messages, or stall in seconds; may be repeated
     #[arg(long = "budget", value_name = "NAME=VALUE", value_delimiter = ',')]
+    #[arg(help_heading = LOAD)]
     pub(super) budgets: Vec<BudgetOption>,
 
     /// The directory for results
@@ -126,6 +137,7 @@ pub struct RunLine {
 
     /// The program of a node [default: `quorate-node` beside this program, or on PATH]
     #[arg(long, value_name = "PROGRAM")]
+    #[arg(help_heading = OF_QUORATE)]
     node_bin: Option<PathBuf>,
 
     /// End the load at the first violation, and freeze the nodes for a debugger
@@ -134,6 +146,7 @@ pub struct RunLine {
     /// SIGSTOP, and their process ids are printed after the verdict. On a terminal, they stay until
     /// you press Enter or Ctrl-C; otherwise they end at once.
     #[arg(long, conflicts_with = "shrink")]
+    #[arg(help_heading = FINDINGS)]
     stop_at_first: bool,
 
     // The heading of these options applies to all that follow, so they come last.
@@ -150,8 +163,10 @@ const NEMESIS_EMBEDDED: &str = "kill,power-loss,disk-full,disk-error";
 const RATE: u32 = 200;
 const KEYS: usize = 10;
 
-/// Options that apply only to Quorate.
-const OF_QUORATE: [&str; 2] = ["partitions", "node_bin"];
+/// Headings of `--help`. The common options have none, and so come first.
+const LOAD: &str = "Load and faults";
+const OF_QUORATE: &str = "Nodes of Quorate";
+const FINDINGS: &str = "Findings";
 
 /// Options that `--replay` takes from the earlier run.
 const TO_BE_REPEATED: [&str; 14] = [
@@ -241,13 +256,29 @@ impl RunLine {
             let system = self.system.as_ref().map(|name| format!(" {}", super::typed(name)));
             let system = system.unwrap_or_default();
             settings.command = format!("checker run{system} --seed {seed}{}", without(&["seed"]));
-            let system = self.system.as_ref().map(|name| Source::read(name, &self.set));
-            settings.system = system.transpose().map_err(unusable)?;
+            settings.system = self.source().map_err(unusable)?;
             settings = self.drawn(Settings { seed, ..settings })?;
         }
         let replay = self.replay;
         let shrink_tries = self.shrink.then_some(self.tries);
         self.campaign.apply(Campaign { settings, replay, shrink_tries, ..Campaign::default() })
+    }
+
+    /// Reads the description of the system; `None` for Quorate.
+    fn source(&self) -> Result<Option<Source>, String> {
+        let Some(name) = &self.system else { return Ok(None) };
+        if name.eq_ignore_ascii_case("quorate") && !Path::new(name).is_file() {
+            if !self.set.is_empty() {
+                return Err(String::from("--set: Quorate has no settings; leave it out"));
+            }
+            return Ok(None);
+        }
+        if self.partitions.is_some() || self.node_bin.is_some() {
+            return Err(format!(
+                "--partitions, --groups and --node-bin cannot be used with {name}; they are for Quorate"
+            ));
+        }
+        Source::read(name, &self.set).map(Some)
     }
 
     /// Completes the settings of a new run, which have its system and its seed.
@@ -256,8 +287,9 @@ impl RunLine {
         let workload = workload(self.workload.as_deref(), &settings).map_err(unusable)?;
         let is_alone =
             system.as_ref().is_some_and(|system| system.is_embedded() && system.nodes() == 1);
-        let text =
-            self.nemesis.as_deref().unwrap_or(if is_alone { NEMESIS_EMBEDDED } else { NEMESIS });
+        let named = self.nemesis.join(",");
+        let usual = if is_alone { NEMESIS_EMBEDDED } else { NEMESIS };
+        let text = if self.nemesis.is_empty() { usual } else { &named };
         let selected =
             Selected::parse(text, &system.as_ref().map(Source::own_kinds).unwrap_or_default());
         let selected =
@@ -271,10 +303,10 @@ impl RunLine {
             return Err(unusable(format!("--nodes {nodes}: {name} has a single node")));
         }
         // Each of several groups has three replicas.
-        if self.partitions > 1 && 3 * self.partitions < nodes.into() {
+        let partitions = self.partitions.unwrap_or(1);
+        if partitions > 1 && 3 * partitions < nodes.into() {
             return Err(unusable(format!(
-                "--partitions {} leaves some of {nodes} nodes without a group; use 1, or at least {}",
-                self.partitions,
+                "--partitions {partitions} leaves some of {nodes} nodes without a group; use 1, or at least {}",
                 nodes.div_ceil(3)
             )));
         }
@@ -282,18 +314,19 @@ impl RunLine {
         let replicated = system.as_ref().filter(|_| nodes > 1);
         let failover = replicated.map_or(Duration::ZERO, Source::failover);
         let interval = self.nemesis_interval.unwrap_or(Duration::from_secs(5).max(3 * failover));
-        let time_limit_s = (9 * failover).as_secs_f64().ceil() as u64;
+        let usual_limit_s = (9 * failover).as_secs_f64().ceil().max(30.0);
+        let time_limit = self.time_limit.unwrap_or(Duration::from_secs_f64(usual_limit_s));
         let finds_leader = system.as_ref().is_none_or(Source::finds_leader);
         selected.check_aims(nodes, finds_leader).map_err(unusable)?;
         let mut nemesis = selected.kinds.clone();
-        let is_default = self.nemesis.is_none()
+        let is_default = self.nemesis.is_empty()
             || Selected::parse(NEMESIS, &[]).is_ok_and(|default| default.kinds == nemesis);
         if let Some(system) = system.as_ref().filter(|_| is_default) {
             nemesis.retain(|kind| kind.nodes_min <= nodes && !system.is_unfair(*kind));
         }
         let mut settings = Settings {
             nodes,
-            time_limit_ms: self.time_limit.unwrap_or(time_limit_s.max(30)) * 1_000,
+            time_limit_ms: time_limit.as_millis() as u64,
             concurrency: match self.concurrency {
                 Some(Concurrency::Total(number)) => number,
                 Some(Concurrency::EachNode(number)) => number * usize::from(nodes),
@@ -307,10 +340,10 @@ impl RunLine {
             workload,
             nemesis,
             nemesis_interval_ms: interval.as_millis() as u64,
-            partitions: self.partitions,
+            partitions,
             requests: selected.requests,
             is_all: selected.is_all,
-            has_default_faults: self.nemesis.is_none(),
+            has_default_faults: self.nemesis.is_empty(),
             disk: self.disk.or(system.as_ref().and_then(Source::disk)),
             has_opening: self.time_limit.is_none() && self.nemesis_interval.is_none(),
             ends_at_violation: self.time_limit.is_none(),
@@ -355,6 +388,29 @@ mod tests {
         let drawn = plan("checker run");
         assert_eq!(plan(&drawn.command).seed, drawn.seed);
         assert_eq!(drawn.concurrency, 6);
+    }
+
+    #[test]
+    fn ordinary_spellings_give_the_same_plan() {
+        for (usual, other) in [
+            ("", "Quorate"),
+            ("--partitions 2", "quorate --groups 2"),
+            ("postgres", "PostgreSQL"),
+            (
+                "--time-limit 90 --nemesis-interval 0.5",
+                "--time-limit 1.5m --nemesis-interval 500ms",
+            ),
+            ("--nemesis kill,pause", "--nemesis kill --nemesis pause"),
+            ("--budget stall=120", "--budget stall=2m"),
+            ("", "--for 1m"),
+        ] {
+            let [usual, other] = [usual, other].map(|options| {
+                let mut settings = plan(&format!("checker run --seed 1 {options}"));
+                settings.command.clear();
+                format!("{settings:?}")
+            });
+            assert_eq!(usual, other);
+        }
     }
 
     #[test]

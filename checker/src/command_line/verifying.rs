@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use quorate_terminal::duration::{self, Unit};
 
 use super::{Given, manual, usage};
 use crate::checking::{Model, Settings};
@@ -94,7 +95,8 @@ pub struct VerifyLine {
 
     /// Maximum time for one file, in seconds; 0 means no limit [default: 60 for each key, or for all
     /// transactions]
-    #[arg(long, value_name = "S", help_heading = BOUNDS)]
+    #[arg(long, value_name = "TIME", help_heading = BOUNDS)]
+    #[arg(value_parser = duration::whole(Unit::Seconds, 0..=u64::MAX))]
     max_time_s: Option<u64>,
 }
 

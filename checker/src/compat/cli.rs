@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use super::systems::Source;
 use super::{bench, exit, run, verify};
 pub use crate::command_line::Stop;
-use crate::command_line::{Command, parse, usage};
+use crate::command_line::{Command, InternalCommand, parse, usage};
 
 /// The exit code for a failure of the checker.
 #[deprecated(note = "use `checker::exit::CRASHED`")]
@@ -64,18 +64,20 @@ pub fn checker(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, St
         Command::Verify(line) => verify::Plan::of(line.settings(&given)?).map(Plan::Verify),
         Command::Try(line) => Some(Plan::Try(line.source()?)),
         Command::New { name } => Some(Plan::New(name)),
-        Command::Schedule(_)
-        | Command::Guest
-        | Command::Worker(_)
-        | Command::Bundle { .. }
-        | Command::Relay { .. } => None,
-        Command::Maelstrom(_) | Command::Serve(_) => None,
         Command::Doctor => Some(Plan::Doctor),
         Command::Bench(plan) => Some(Plan::Bench(plan)),
         Command::Report { dir } => Some(Plan::Report(dir)),
         Command::Summary { dir } => Some(Plan::Summary(dir)),
-        Command::Guard { parent, command } => Some(Plan::Guard { parent, command }),
-        Command::Init { host, commands } => Some(Plan::Init { host, commands }),
+        Command::Internal(InternalCommand::Guard { parent, command }) => {
+            Some(Plan::Guard { parent, command })
+        }
+        Command::Internal(InternalCommand::Init { host, commands }) => {
+            Some(Plan::Init { host, commands })
+        }
+        Command::Internal(_)
+        | Command::Bundle { .. }
+        | Command::Maelstrom(_)
+        | Command::Serve(_) => None,
     };
     Ok(plan.ok_or_else(|| usage("these options need the program `checker`"))?)
 }

@@ -3,6 +3,7 @@
 use std::str::FromStr;
 
 use quorate_lab::internal::budget::{Budgets, usable_memory_bytes};
+use quorate_terminal::duration::{self, Unit};
 
 use crate::arguments::size_bytes;
 use crate::records::Settings;
@@ -45,7 +46,9 @@ impl FromStr for BudgetOption {
             "line" => size.map(BudgetOption::Line),
             "messages" => number.map(BudgetOption::Messages),
             "queue" => size.map(BudgetOption::Queue),
-            "stall" => number.map(BudgetOption::Stall),
+            "stall" => duration::whole(Unit::Seconds, 1..=VALUE_MAX)(value)
+                .map(BudgetOption::Stall)
+                .map_err(|_| "expected whole seconds after =, such as 90 or 2m"),
             _ => Err("expected disk, log, line, messages, queue or stall, as in disk=8g"),
         }
     }

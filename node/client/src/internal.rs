@@ -5,7 +5,7 @@
 pub use crate::client::proposer::{Proposer, Question, Sizes, Unfinished};
 pub use crate::config::cluster::replication_default;
 pub use crate::config::hosts::{
-    AddressError, Refresher, address_argument, is_passing, is_unresolved,
+    AddressError, Host, Refresher, address_argument, is_passing, is_unresolved,
 };
 pub use crate::config::secret::Holder;
 pub use crate::loopback::{free_addresses, free_ports, private_ip};

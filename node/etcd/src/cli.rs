@@ -16,6 +16,8 @@ use clap::error::ErrorKind;
 use clap::{ArgAction, Args, CommandFactory, FromArgMatches, Parser};
 use http::Uri;
 use node::internal::{Member, REQUEST_BYTES_MAX, Run, Stop};
+use quorate_terminal::duration::{self, Unit};
+use quorate_terminal::generate;
 use serde::{Deserialize, Serialize};
 use tracing::level_filters::LevelFilter;
 
@@ -28,6 +30,10 @@ const ETCD_VERSION: &str = "3.5.24";
 /// etcd's settings that are on or off.
 const SWITCHES: [&str; 4] =
     ["client_cert_auth", "auto_tls", "peer_auto_tls", "peer_skip_client_san_verification"];
+
+// Headings of `--help`.
+const ACCESS: &str = "TLS and users";
+const LIMITS: &str = "Limits";
 
 const AFTER_HELP: &str = "\
 Examples:
@@ -88,6 +94,7 @@ pub struct Plan {
     /// The size of this node's history, which serves watches and reads of earlier revisions [default: as at the
     /// first start of the cluster, which is 134217728, or a sixteenth of the memory if that is less]
     #[arg(long, value_name = "N")]
+    #[arg(help_heading = LIMITS)]
     pub history_bytes: Option<u64>,
     /// Refuse puts and new leases while the keys take this much memory; -1 for no quota
     /// [default: less than a third of the memory of the machine or container]
@@ -98,27 +105,35 @@ pub struct Plan {
         default_value_t = 0,
         hide_default_value = true
     )]
+    #[arg(help_heading = LIMITS)]
     pub quota_backend_bytes: i64,
     /// Serve other machines without client certificates: any client that reaches the port can read and write
     #[arg(long)]
+    #[arg(help_heading = ACCESS)]
     pub insecure: bool,
     /// Skip the checks of rights that release 0.3 lacked: those of leases, compactions, the status, the lists of
     /// members and alarms, and of machines that request the secret. See docs/security.md
     #[arg(long)]
+    #[arg(help_heading = ACCESS)]
     pub legacy_access: bool,
     /// The most compares of a transaction, and the most steps of each branch
     #[arg(long, value_name = "N", default_value_t = Sizes::OF_ETCD.steps as u32)]
     #[arg(value_parser = clap::value_parser!(u32).range(1..=100_000))]
+    #[arg(help_heading = LIMITS)]
     max_txn_ops: u32,
     /// The size of the largest write
     #[arg(long, value_name = "N", default_value_t = Sizes::OF_ETCD.request_bytes as u32)]
     #[arg(value_parser = clap::value_parser!(u32).range(1..=REQUEST_BYTES_MAX as i64))]
+    #[arg(help_heading = LIMITS)]
     max_request_bytes: u32,
     /// The seconds after which a token expires that this node has not seen meanwhile
     #[arg(long, value_name = "SECONDS", default_value_t = 300)]
+    #[arg(value_parser = duration::whole(Unit::Seconds, 0..=u64::MAX))]
+    #[arg(help_heading = ACCESS)]
     auth_token_ttl: u64,
     /// The cost of the hash of a new password; each step doubles its time. Outside of 4 to 31, the default
     #[arg(long, value_name = "N", default_value_t = BCRYPT_COST)]
+    #[arg(help_heading = ACCESS)]
     bcrypt_cost: u32,
     /// The version of etcd to report to clients and installers
     #[arg(long, value_name = "X.Y.Z", default_value = ETCD_VERSION, value_parser = version)]
@@ -181,27 +196,35 @@ fn version(text: &str) -> Result<String, &'static str> {
 pub struct Tls {
     /// The certificate of this node, followed by its chain, as PEM. It is read again when it changes
     #[arg(long, value_name = "FILE", requires = "key_file")]
+    #[arg(help_heading = ACCESS)]
     pub cert_file: Option<PathBuf>,
     /// The private key of that certificate, as PEM
     #[arg(long, value_name = "FILE", requires = "cert_file")]
+    #[arg(help_heading = ACCESS)]
     pub key_file: Option<PathBuf>,
     /// Require a client certificate from one of these authorities, as PEM
     #[arg(long, value_name = "FILE", requires = "cert_file")]
+    #[arg(help_heading = ACCESS)]
     pub trusted_ca_file: Option<PathBuf>,
     /// Take the common name of a client's certificate as its user. It needs --trusted-ca-file
     #[arg(long)]
+    #[arg(help_heading = ACCESS)]
     pub client_cert_auth: bool,
     /// Without --cert-file: make a new certificate at each start. It encrypts, but clients cannot verify it
     #[arg(long)]
+    #[arg(help_heading = ACCESS)]
     pub auto_tls: bool,
     /// The cipher suites of TLS 1.2 to allow, separated by commas [default: all with ECDHE and AEAD]
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
+    #[arg(help_heading = ACCESS)]
     pub cipher_suites: Vec<String>,
     /// The lowest version of TLS
     #[arg(long, value_name = "VERSION", default_value = "TLS1.2", value_parser = ["TLS1.2", "TLS1.3"])]
+    #[arg(help_heading = ACCESS)]
     pub tls_min_version: String,
     /// The highest version of TLS
     #[arg(long, value_name = "VERSION", default_value = "TLS1.3", value_parser = ["TLS1.2", "TLS1.3"])]
+    #[arg(help_heading = ACCESS)]
     pub tls_max_version: String,
 }
 
@@ -259,14 +282,14 @@ impl fmt::Display for Url {
 }
 
 /// The flags of [`Plan`], with the rules that its attributes cannot express.
-fn grammar() -> clap::Command {
+pub fn grammar() -> clap::Command {
     const OF_MEMBER: [&str; 3] = ["id", "cluster", "data"];
     let all_or_none = |grammar: clap::Command, name| {
         grammar.mut_arg(name, |flag| {
             flag.required(false).requires_all(OF_MEMBER.into_iter().filter(|it| *it != name))
         })
     };
-    let grammar = OF_MEMBER.into_iter().fold(Plan::command(), all_or_none);
+    let grammar = OF_MEMBER.into_iter().fold(Plan::command().arg(generate::option()), all_or_none);
     SWITCHES.into_iter().fold(grammar, |grammar, name| grammar.mut_arg(name, with_value))
 }
 

@@ -19,6 +19,7 @@ use node::backup::Writer;
 use node::internal::Head;
 use node::internal::Stop;
 use node::kv::mvcc::{LeaseId, Refusal, Revision, Stamp};
+use quorate_terminal::duration::{self, Unit};
 use tonic::{Code, Status};
 
 use crate::cli::Url;
@@ -77,7 +78,7 @@ struct Plan {
     user: Option<String>,
     /// The longest wait for the connection, and for the next bytes of a reply
     #[arg(long, value_name = "N", default_value_t = 5000)]
-    #[arg(value_parser = clap::value_parser!(u64).range(1..=600_000))]
+    #[arg(value_parser = duration::whole(Unit::Milliseconds, 1..=600_000))]
     timeout_ms: u64,
 }
 

@@ -36,6 +36,9 @@ use std::process::ExitCode;
 use tracing::level_filters::LevelFilter;
 
 fn main() -> ExitCode {
+    if let Some(code) = quorate_terminal::generate::run_if_requested(cli::grammar) {
+        return code;
+    }
     if std::env::args_os().nth(1).is_some_and(|word| word == export::NAME) {
         return export::main(std::env::args_os().skip(1));
     }

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use clap::error::ErrorKind;
 use clap::{Args, CommandFactory, Parser, Subcommand, value_parser};
 use quorate_terminal::Stop;
+use quorate_terminal::duration::{self, Unit};
 
 use super::{manual, node_name};
 use crate::kv::mvcc::{HISTORY_BYTES, REVISION_MAX, Revision};
@@ -29,6 +30,7 @@ const WITH_FREE_OPERANDS: [&str; 7] = ["get", "put", "cas", "delete", "route", "
 #[derive(Clone, PartialEq, Eq, Debug, Parser)]
 #[command(name = "kv", version, after_help = manual::KV_CODES)]
 #[command(after_long_help = [manual::KV, manual::KV_CODES].concat())]
+#[command(arg = quorate_terminal::generate::option())]
 pub struct KvLine {
     /// The cluster, the timeout and the output format.
     #[command(flatten)]
@@ -49,7 +51,7 @@ pub struct KvOptions {
     pub cluster: PathBuf,
     /// The time after which the outcome counts as unknown
     #[arg(long, value_name = "N", default_value_t = 5000, global = true,
-          value_parser = clap::value_parser!(u64).range(1..=600_000))]
+          value_parser = duration::whole(Unit::Milliseconds, 1..=600_000))]
     pub timeout_ms: u64,
     /// Print one JSON object per line
     #[arg(long, global = true)]
@@ -127,6 +129,7 @@ pub enum KvCommand {
         command: MemberCommand,
         /// How long `add` and `replace` wait for you to start a node
         #[arg(long, value_name = "N", default_value_t = 300, global = true)]
+        #[arg(value_parser = duration::whole(Unit::Seconds, 0..=u64::MAX))]
         start_timeout_s: u64,
     },
     /// Choose which node leads

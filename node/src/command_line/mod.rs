@@ -27,6 +27,7 @@ use crate::wal::SyncMode;
 #[command(name = "quorate-node", version, args_conflicts_with_subcommands = true)]
 #[command(subcommand_negates_reqs = true, after_help = manual::NODE_CODES)]
 #[command(after_long_help = [manual::NODE, manual::NODE_CODES].concat())]
+#[command(arg = quorate_terminal::generate::option())]
 pub struct NodeLine {
     #[command(flatten)]
     /// The node to run; `None` if there is a command.

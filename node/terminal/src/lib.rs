@@ -1,5 +1,11 @@
 //! What the programs of Quorate share to talk to a terminal. Any crate may use it.
 
+#[cfg(feature = "clap")]
+#[doc(hidden)]
+pub mod duration;
+#[cfg(feature = "clap")]
+#[doc(hidden)]
+pub mod generate;
 pub mod printable;
 pub mod stdio;
 #[cfg(feature = "clap")]

@@ -57,6 +57,14 @@ pub(super) fn find(name: &str) -> Option<&'static Entry> {
     ALL.iter().find(|entry| entry.name == name)
 }
 
+/// Finds a system by a name such as `SQLite` or `PostgreSQL`, unless a file has that name.
+pub(super) fn find_by_product_name(name: &str) -> Option<&'static Entry> {
+    if Path::new(name).is_file() {
+        return None;
+    }
+    find(&name.to_lowercase().replace("postgresql", "postgres"))
+}
+
 impl Entry {
     /// The contents of the files beside the description, by name.
     pub fn companions(&self) -> BTreeMap<String, String> {

@@ -178,7 +178,8 @@ impl Source {
     /// Reads and checks a description. `name`: that of a built-in description, or the path of a
     /// file. `set`: settings, each as `NAME=VALUE`. Errors are one line.
     pub fn read(name: &str, set: &[String]) -> Result<Source, String> {
-        let built_in = catalogue::find(name);
+        let built_in = catalogue::find(name).or_else(|| catalogue::find_by_product_name(name));
+        let name = built_in.map_or(name, |entry| entry.name);
         let (text, here) = match built_in {
             Some(entry) => (entry.text.to_string(), PathBuf::from("/")),
             None => {

@@ -11,6 +11,7 @@ use crate::stdio::located;
 /// Writes the description NAME.toml and a client in Python, or a copy of a built-in system.
 /// Prints the next step. Never replaces a file.
 pub fn write_new(name: &str) -> io::Result<()> {
+    let name = name.strip_suffix(".toml").unwrap_or(name);
     let file = format!("{name}.toml");
     let files = match catalogue::find(name) {
         Some(entry) => {

@@ -7,6 +7,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use fastrand::Rng;
+use quorate_terminal::duration::{self, Unit};
 
 use super::topology::Topology;
 use crate::workloads::maelstrom::Shape;
@@ -57,7 +58,9 @@ impl Options {
             program: cwd.join(set.text("program")?),
             arguments: set.text("arguments")?.to_string(),
             first_id: set.number("first_id", 0..=1)?,
-            latency: Duration::from_millis(set.number("latency", 0..=60_000)?),
+            latency: Duration::from_millis(
+                set.parsed("latency", duration::whole(Unit::Milliseconds, 0..=60_000))?,
+            ),
             distribution: set.choice("latency_dist", &distributions)?,
             topology: set.choice("topology", &Topology::NAMED)?,
             availability,
@@ -65,7 +68,7 @@ impl Options {
                 steps_max: set.number("max_txn_length", 1..=1_000)?,
                 writes_max: set.number("max_writes_per_key", 1..=100_000)?,
             },
-            final_wait: Duration::from_secs_f64(set.number("final_wait", 0.0..=3_600.0)?),
+            final_wait: set.parsed("final_wait", |text| duration::seconds(text, 0.0..=3_600.0))?,
             logs_stderr: is_on("log_stderr")?,
             logs_sent: is_on("log_net_send")?,
             logs_delivered: is_on("log_net_recv")?,
@@ -87,6 +90,15 @@ impl Settings<'_> {
         let missing =
             || format!("the setting {name} is missing; `checker new maelstrom` writes all");
         self.0.get(name).map(String::as_str).ok_or_else(missing)
+    }
+
+    fn parsed<T>(
+        &self,
+        name: &str,
+        parse: impl Fn(&str) -> Result<T, String>,
+    ) -> Result<T, String> {
+        let text = self.text(name)?;
+        parse(text).map_err(|why| format!("{name} is {text:?}; {why}"))
     }
 
     fn number<T: FromStr + PartialOrd + ToString>(

@@ -27,6 +27,7 @@ const SYNTAX: &str = "write HOST:PORT, as in 10.0.0.1:7001, [fd00::1]:7001 or db
 /// An address in a cluster file or on a command line.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Host {
+    /// An IP address and a port.
     Ip(SocketAddr),
     /// A host name in lower case, and a port.
     Name(String, u16),
@@ -66,6 +67,7 @@ impl Host {
         }
     }
 
+    /// Returns the port.
     pub fn port(&self) -> u16 {
         match self {
             Host::Ip(address) => address.port(),

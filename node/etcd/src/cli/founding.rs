@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use clap::Args;
 use clap::builder::PossibleValuesParser;
 use node::config::Timing;
+use quorate_terminal::duration::{self, Unit};
 
 use super::{Tls, Url};
 use crate::http::Listener;
@@ -58,11 +59,11 @@ pub struct Founding {
     #[arg(long, alias = "experimental-peer-skip-client-san-verification")]
     pub peer_skip_client_san_verification: bool,
     /// The time between heartbeats [default: as at the last start; at the first, 100 with a peer URL]
-    #[arg(long, value_name = "MS", value_parser = clap::value_parser!(u64).range(1..=10_000))]
+    #[arg(long, value_name = "MS", value_parser = duration::whole(Unit::Milliseconds, 1..=10_000))]
     heartbeat_interval: Option<u64>,
     /// The silence after which a member is suspected [default: as at the last start; at the first, 1000 with a
     /// peer URL]
-    #[arg(long, value_name = "MS", value_parser = clap::value_parser!(u64).range(2..=50_000))]
+    #[arg(long, value_name = "MS", value_parser = duration::whole(Unit::Milliseconds, 2..=50_000))]
     election_timeout: Option<u64>,
     /// The only member, if others may join it.
     #[arg(skip)]

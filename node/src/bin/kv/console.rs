@@ -4,17 +4,20 @@
 //! error, because later ones may rely on it. A missing key and a `cas` that does not swap are not
 //! errors: programs that keep `kv` open on a pipe get these answers all the time.
 
+mod completion;
 mod words;
 
 use std::ffi::OsString;
 use std::io::{self, BufRead, IsTerminal, Read, Write};
 
 use node::internal::{BAD_ARGUMENTS, KvOptions};
-use rustyline::DefaultEditor;
+use rustyline::Editor;
 use rustyline::error::ReadlineError;
+use rustyline::history::DefaultHistory;
 use serde_json::json;
 
 use super::{Exit, Kv, OK, Stop, complain};
+use completion::Commands;
 use node::internal::{KvLine, parse_kv};
 use words::Words;
 
@@ -59,7 +62,8 @@ impl Kv {
     fn run_typed(&mut self, json: bool) -> Result<u8, Stop> {
         writeln!(io::stdout(), "cluster {}: type help or exit", self.cluster.name)?;
         // The history is not written to a file, because values may be confidential.
-        let mut editor = DefaultEditor::new()?;
+        let mut editor = Editor::<Commands, DefaultHistory>::new()?;
+        editor.set_helper(Some(Commands));
         let (mut words, mut text) = (Words::default(), String::new());
         loop {
             let entered = match editor.readline(if text.is_empty() { "kv> " } else { "> " }) {

@@ -20,6 +20,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use backup::Continuation;
+use clap::CommandFactory;
 use node::client::{
     Client, Cluster, Completion, Done, Failure, Outcome, Pipeline, Request, Secret, Table,
 };
@@ -27,7 +28,7 @@ use node::internal::{BAD_ARGUMENTS, KvOptions, LeaderCommand};
 use node::wire::{GroupId, NodeId};
 use serde_json::{Value, json};
 
-use node::internal::{KvCommand as Command, is_stream, parse_kv};
+use node::internal::{KvCommand as Command, KvLine, is_stream, parse_kv};
 use status::NoStatus;
 
 /// Exit codes of commands; `--help` lists them.
@@ -39,6 +40,9 @@ const INDETERMINATE: u8 = 2;
 const STATUS_TIMEOUT_MAX: Duration = Duration::from_secs(1);
 
 fn main() -> ExitCode {
+    if let Some(code) = quorate_terminal::generate::run_if_requested(KvLine::command) {
+        return code;
+    }
     let plan = match parse_kv(&std::env::args_os().collect::<Vec<OsString>>()) {
         Ok(plan) => plan,
         Err(stop) => return stop.report(),
