@@ -1,4 +1,4 @@
-# Alert rules of Prometheus for Quorate; docs/metrics.md shows how to load them. They expect one job for each
+# Alert rules of Prometheus for Quorate; docs/reference/metrics.md shows how to load them. They expect one job for each
 # cluster, with a name that starts with "quorate".
 groups:
   - name: quorate

@@ -41,7 +41,7 @@ lint() { # lint SUFFIX INTERPRETER EXCLUDED COMMAND...: runs the command on all 
 }
 
 workflow() { # checks the workflow that the manual shows
-    awk '/^```/ { inside = /yaml/; next } inside' docs/ci.md | actionlint -stdin-filename docs/ci.md -
+    awk '/^```/ { inside = /yaml/; next } inside' docs/tasks/ci.md | actionlint -stdin-filename docs/tasks/ci.md -
 }
 
 linters() {
@@ -57,7 +57,7 @@ linters() {
         lint py 'python3?' "$older|/tests/" mypy --strict --ignore-missing-imports \
         --scripts-are-modules --cache-dir "$CARGO_TARGET_DIR/mypy"
     optional actionlint 'conda install -c conda-forge actionlint' \
-        "the workflow in docs/ci.md passes actionlint" workflow
+        "the workflow in docs/tasks/ci.md passes actionlint" workflow
 }
 
 # --- The quick gate ------------------------------------------------------------------------------

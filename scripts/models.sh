@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks every model within its full bounds, which takes minutes; scripts/check.sh checks the small bounds.
+# Checks every model within its full bounds, which takes minutes; scripts/slow.sh checks the small bounds.
 # Then simulates SEEDS clusters, by default 10000, from a first seed that it draws and prints, or from SEED.
 # Usage: models.sh [OPTION...]   (options of `models check`, such as --threads 1)
 # Each search uses all cores. Its threads share one set of states, so more cores need no more memory.

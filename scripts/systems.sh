@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Usage: scripts/systems.sh [PATTERN...]
-# Tests other systems with `checker run`, and prints the tables of docs/findings.md. The runs are the rows of
+# Tests other systems with `checker run`, and prints the tables of docs/reference/findings.md. The runs are the rows of
 # scripts/systems.tsv. With patterns, only the rows whose verdict and arguments match one of these extended
 # regular expressions run: `nats`, `^valid`, `^invalid galera`.
 # A known finding must show in two of three seeds, each within two minutes. A sound setting must be valid

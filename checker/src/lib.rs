@@ -1,6 +1,9 @@
 //! Tests replicated stores from outside and checks the histories that their clients record. Of
 //! Quorate, it links only `quorate-client`, like any other program.
 //!
+//! This crate is mainly the program `checker`, which starts in `program.rs`. To check histories
+//! from your own code, use the smaller library `quorate-consistency`.
+//!
 //! ```text
 //!    workload ▶ process ▶ proxy ▶ nodes        checker run
 //!                 │         ▲       ▲
@@ -12,7 +15,8 @@
 //! The code of `checker run` is private. To read it, start at `campaign/execute.rs`, and follow a
 //! run through the directories `plan`, `run`, `verdict` and `output`.
 //!
-//! Read the public modules in this order:
+//! Most public modules are re-exports of other crates, or adapters in `compat` that keep released
+//! programs compiling:
 //!
 //! 1. [`history`]: reads recorded operations in one of seven formats, by key;
 //! 2. [`linearizability`]: searches for a legal order of all operations that respects real time;
@@ -70,5 +74,5 @@ pub use quorate_terminal::stdio;
 /// The examples of the client in the manual must compile. They are tested here, because this crate
 /// rebuilds quickly, and its tests run the rest of the manual.
 #[cfg(doctest)]
-#[doc = include_str!("../../docs/store.md")]
+#[doc = include_str!("../../docs/tasks/store.md")]
 struct StorePage;

@@ -27,7 +27,7 @@ use std::time::Duration;
 pub struct Check {
     /// A model from `models list`, or `all`.
     model: String,
-    /// Only the small searches, as in scripts/check.sh.
+    /// Only the small searches, as in scripts/slow.sh.
     #[arg(long)]
     small: bool,
     /// Only searches whose bounds, as printed by `models list`, contain TEXT.

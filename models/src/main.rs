@@ -1,5 +1,8 @@
 //! Tests the protocol core of Quorate under faults. `check` searches every interleaving of a small
 //! cluster, `explore` shows them in a browser, and `simulate` runs seeded clusters in virtual time.
+//!
+//! This crate is a program, not a library. `catalogue.rs` lists the models, `cluster` makes real
+//! replicas the state of a model, and `simulation/world.rs` runs a simulation.
 
 /// Prints as the macro of the standard library does, but tolerates a closed pipe, as with `| head`.
 macro_rules! print {
@@ -59,7 +62,7 @@ struct Cli {
 const AFTER_HELP: &str = "\
 Examples:
   models list                            the models, their bounds and numbers of states
-  models check all --small               the searches of scripts/check.sh
+  models check all --small               the searches of scripts/slow.sh
   models check course                    how the protocol as it is taught loses decided writes
   models check replication --elections 2 --entries 2 --memory 8000
   models explore course                  step to a lost write in a browser

@@ -45,7 +45,7 @@ impl Search {
 /// How long a search takes.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Size {
-    /// The search has less than a million states, takes seconds, and is part of `scripts/check.sh`.
+    /// The search has less than a million states, takes seconds, and is part of `scripts/slow.sh`.
     Small,
     /// The search takes up to several minutes.
     Full,

@@ -1,6 +1,9 @@
 //! Quorate: a replicated key-value store that stays linearizable while nodes crash and the network
 //! drops, repeats and reorders datagrams. This crate has the programs `quorate-node` and `kv`, and
-//! the library that they and the checker use.
+//! the library that they, `quorate-etcd` and the simulator use.
+//!
+//! Applications should use the library `quorate-client` instead. The event loop of a node is in
+//! `server.rs` and `server/driver.rs`, and `kv` starts in `bin/kv/main.rs`.
 //!
 //! ```text
 //!            datagrams, timers                      messages, timers
@@ -24,7 +27,7 @@
 //!    state.
 //! 6. [`config`] reads the cluster file; [`placement`] maps keys to groups and groups to nodes.
 //! 7. [`client`] sends requests to a cluster, one or many at a time, each with a deadline.
-//! 8. [`backup`] defines the files of `kv backup`; [`cli`] parses the command lines.
+//! 8. [`backup`] defines the files of `kv backup`; `command_line` parses the command lines.
 
 pub mod backup;
 mod command_line;

@@ -1,4 +1,4 @@
-//! The page `/metrics`, in the text format of Prometheus. `docs/metrics.md` lists its names.
+//! The page `/metrics`, in the text format of Prometheus. `docs/reference/metrics.md` lists its names.
 //!
 //! ```text
 //!   scraper ─► Endpoint, or quorate-etcd ─► Probe ── wakes ──► the loop of the node

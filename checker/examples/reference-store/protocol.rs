@@ -1,4 +1,4 @@
-//! The requests and replies of clients, as `docs/workloads.md` defines them.
+//! The requests and replies of clients, as `docs/reference/workloads.md` defines them.
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;

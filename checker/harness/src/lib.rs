@@ -1,6 +1,11 @@
 //! Runs nodes, clients and faults against a replicated system, and records the history. This crate cannot
 //! name a system: it knows only the traits [`cluster::System`] and [`clients::Client`].
 //!
+//! This crate is a part of the program `checker`, not a library for users. The code that runs is
+//! private: `nodes` supervises the nodes, `faults/execute.rs` injects the faults, `workloads`
+//! generates operations, and `load` performs and records them. The public modules come from
+//! `compat`, and keep released programs compiling:
+//!
 //! - [`cluster`]: starts, stops and observes the processes of nodes;
 //! - [`nemesis`]: plans faults, injects and heals them;
 //! - [`workload`]: chooses operations, which each [`process`] performs with one of the [`clients`];

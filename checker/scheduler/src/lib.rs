@@ -1,6 +1,9 @@
 //! Runs a tree of unmodified Linux programs one thread at a time, in virtual time, so that a seed repeats
 //! a run. This crate knows no system, fault or workload. It serves `checker`, and may change in any release.
 //!
+//! It is not a library for users. The loop that runs the threads is in `world/mod.rs`, and `calls`
+//! handles their system calls.
+//!
 //! ```text
 //!   scheduler      traces the system calls that wait, or that read a clock or randomness
 //!     └─ guest     the program that it starts, which controls it through `guest`

@@ -10,7 +10,7 @@ use crate::records::Determinism;
 use crate::run::deterministic::DATE_S;
 
 #[derive(Args, Clone)]
-#[command(next_help_heading = "Deterministic runs (docs/deterministic.md)")]
+#[command(next_help_heading = "Deterministic runs (docs/tasks/deterministic.md)")]
 pub(super) struct DeterminismLine {
     /// Run all programs one thread at a time, in virtual time, so that the same seed gives the same run
     #[arg(long)]

@@ -9,8 +9,8 @@ Examples:
   checker maelstrom test -w echo --bin ./node     test a node for Maelstrom
   checker bench --reads 0           measure write throughput
 
-The manual is in docs/ of the repository. Start with docs/tutorial.md;
-docs/glossary.md defines the terms.
+The manual is in docs/ of the repository. Start with docs/start/tutorial.md;
+docs/reference/glossary.md defines the terms.
 
 ";
 
@@ -37,10 +37,13 @@ After a run, open store/latest/report.html. `checker doctor` lists the faults
 that work on this machine.
 
 Manual:
-  docs/faults.md     kinds of faults, verdicts, replay, the files of a run
-  docs/systems.md    built-in systems, and how to test your own
-  docs/workloads.md  the operations of each workload
-  docs/ci.md         many seeds in a CI system
+  docs/tasks/runs.md           the output, replay, the files of a run
+  docs/tasks/systems.md        built-in systems
+  docs/tasks/own-system.md     how to test your own system
+  docs/tasks/ci.md             many seeds in a CI system
+  docs/reference/faults.md     kinds of faults
+  docs/reference/workloads.md  the operations of each workload
+  docs/reference/verdicts.md   the rules for each verdict
 
 ";
 
@@ -51,7 +54,7 @@ Examples:
   checker maelstrom serve
 
 Manual:
-  docs/maelstrom.md  the challenges, and the differences from Maelstrom
+  docs/tasks/maelstrom.md  the challenges, and the differences from Maelstrom
 
 ";
 
@@ -67,7 +70,11 @@ A history in JSON has two lines for each operation, such as:
   {\"process\":0,\"type\":\"ok\",\"f\":\"write\",\"value\":[\"door\",\"open\"]}
 
 Manual:
-  docs/histories.md  events, timestamps, formats, models, isolation levels
+  docs/tasks/verify.md               examples, reports, JSON, limits
+  docs/reference/events.md           events and timestamps
+  docs/reference/history-formats.md  formats
+  docs/reference/data-models.md      the values of --model
+  docs/reference/isolation.md        isolation levels and anomalies
 
 Exit codes (for several files, the first in this list that applies):
   255  the checker failed, or the proof of a verdict is wrong; please report
@@ -97,7 +104,7 @@ Examples:
   checker bench --cluster cluster.json --json
 
 Manual:
-  docs/performance.md  measured figures, and their commands
+  docs/internals/performance.md  measured figures, and their commands
 
 Exit codes:
   0    measured; the output includes failed operations
@@ -110,7 +117,7 @@ Examples:
   checker report store/latest
 
 Manual:
-  docs/faults.md  see the section Files of a run
+  docs/tasks/runs.md  see the section Files of a run
 
 Exit codes:
   0    written, whatever the verdict is
@@ -123,7 +130,7 @@ Examples:
   checker summary store/latest
 
 Manual:
-  docs/faults.md  see the section Files of a run
+  docs/tasks/runs.md  see the section Files of a run
 
 Exit codes (the first in this list that applies to a run):
   1    invalid

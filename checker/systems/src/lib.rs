@@ -1,5 +1,9 @@
 //! The systems that the checker tests: [`quorate`], and any other that a description starts
 //! ([`described`]), with the built-in clients for etcd, Redis and PostgreSQL.
+//!
+//! This crate is a part of the program `checker`, not a library for users: to test your own system,
+//! write a description. To read the code, start at `described/mod.rs` or `quorate/mod.rs`. The
+//! clients are in `clients`, and the network of Maelstrom nodes is in `maelstrom`.
 
 mod clients;
 mod compat;

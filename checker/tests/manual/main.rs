@@ -1,6 +1,6 @@
 //! Runs the commands that the manual shows, and compares their outputs.
 //!
-//! The pages are `README.md` and `docs/*.md`. Each runs in one bash, in an empty directory, with
+//! The pages are `README.md` and those below `docs`. Each runs in one bash, in an empty directory, with
 //! the four programs on `PATH`, and in a network of its own, so that it may use fixed ports.
 //!
 //! ````text
@@ -12,6 +12,8 @@
 //! ...                    and this line is any number of lines.
 //! [exit 1]               The exit code, unless it is 0.
 //! ```
+//! ```console sample      The output is that of one real run. Only the exit codes are compared,
+//!                        and the first word of the first line, with which some line must start.
 //! ````
 //! A page runs up to the first step that needs something that this machine lacks; see `needs.rs`.
 //! `PAGE=tutorial cargo test --workspace --test manual` runs one page.
@@ -21,6 +23,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{env, fs, thread};
 
+mod links;
 #[path = "../shared/machine.rs"]
 mod machine;
 mod matching;
@@ -62,9 +65,14 @@ fn programs() -> &'static Path {
 
 /// The paths of the selected pages, relative to `root`.
 fn pages(root: &Path) -> Vec<PathBuf> {
-    let docs = fs::read_dir(root.join("docs")).expect("the manual exists");
-    let docs = docs.map(|entry| Path::new("docs").join(entry.expect("it is readable").file_name()));
-    let mut pages: Vec<PathBuf> = docs.chain([PathBuf::from("README.md")]).collect();
+    let mut pages = vec![PathBuf::from("README.md")];
+    let mut dirs = vec![PathBuf::from("docs")];
+    while let Some(dir) = dirs.pop() {
+        for entry in fs::read_dir(root.join(&dir)).expect("the manual exists") {
+            let path = dir.join(entry.expect("it is readable").file_name());
+            if root.join(&path).is_dir() { dirs.push(path) } else { pages.push(path) }
+        }
+    }
     pages.retain(|page| page.extension().is_some_and(|extension| extension == "md"));
     if let Some(selected) = env::var_os("PAGE") {
         pages.retain(|page| page.file_stem() == Some(&selected));
@@ -124,6 +132,19 @@ mod tests {
     fn other_output_fails_with_the_place_and_the_difference() {
         let failure = "page:3: $ echo a; echo b\n  a\n- c\n+ b\n";
         assert_eq!(console("$ true\n$ echo a; echo b\na\nc"), Err(failure.to_string()));
+    }
+
+    #[test]
+    fn sample_must_have_its_first_word_and_its_exit_code() {
+        let sample = |command: &str| {
+            check(
+                "page",
+                &format!("```console sample\n$ {command}\nvalid 1\nmore\n```\n"),
+                DEADLINE,
+            )
+        };
+        assert_eq!(sample("echo seed; echo valid 2"), Ok(()));
+        assert!(sample("echo invalid 1").is_err() && sample("echo valid 1; false").is_err());
     }
 
     #[test]

@@ -41,13 +41,13 @@ pub fn steps(page: &str) -> Result<Vec<Step>, Mistake> {
             let text = block.iter().map(|(_, text)| format!("{text}\n")).collect();
             steps.push(Step { line, action: Action::Write { name: name.to_string(), text } });
         } else if words.split_whitespace().next() == Some("console") {
-            steps.extend(commands(block)?);
+            steps.extend(commands(block, words.trim_end().ends_with(" sample"))?);
         }
     }
     Ok(steps)
 }
 
-fn commands(block: Vec<(usize, &str)>) -> Result<Vec<Step>, Mistake> {
+fn commands(block: Vec<(usize, &str)>, is_sample: bool) -> Result<Vec<Step>, Mistake> {
     let mut lines = block.into_iter().peekable();
     let mut steps = Vec::new();
     while let Some((line, text)) = lines.next() {
@@ -69,9 +69,20 @@ fn commands(block: Vec<(usize, &str)>) -> Result<Vec<Step>, Mistake> {
         }
         // A blank line may separate two commands.
         while expected.pop_if(|text| text.is_empty()).is_some() {}
+        if is_sample {
+            expected = pattern_of_sample(&expected);
+        }
         steps.push(Step { line, action: Action::Run { command, expected } });
     }
     Ok(steps)
+}
+
+/// The part of a sample that is the same in every run.
+fn pattern_of_sample(sample: &[String]) -> Vec<String> {
+    let first_word = sample.first().and_then(|line| line.split(' ').next()).unwrap_or_default();
+    let mut pattern = vec![String::from("..."), format!("{first_word}[..]"), String::from("...")];
+    pattern.extend(sample.last().filter(|line| line.starts_with("[exit ")).cloned());
+    pattern
 }
 
 /// The word that ends the here-document of `command`, if it has one.

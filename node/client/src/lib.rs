@@ -1,5 +1,7 @@
 //! The client of Quorate, a replicated key-value store: all that an application links.
 //!
+//! This crate is a library for users; `docs/tasks/store.md` in the repository has examples.
+//!
 //! 1. [`client`] sends requests to a cluster, one or many at a time, each with a deadline. Start at
 //!    [`client::Client`].
 //! 2. [`config`] reads the cluster file; [`placement`] maps keys to groups and groups to nodes.

@@ -1,4 +1,4 @@
-//! The status of a node, as it writes it and as all our programs read it. `docs/configuration.md` describes
+//! The status of a node, as it writes it and as all our programs read it. `docs/reference/configuration.md` describes
 //! each field. Their names and meanings do not change; a field that an earlier release lacks has a default.
 
 #![allow(missing_docs, reason = "the manual describes the fields")]

@@ -1,6 +1,9 @@
 //! The protocol core of Quorate: pure functions without clock, socket, file, thread or randomness.
 //! The compiler checks this, because the crate does not use the standard library.
 //!
+//! The node, the models and the simulator use this crate; applications use `quorate-client`.
+//! Every input enters through `Replica::step` in `protocol/mod.rs`, so start reading there.
+//!
 //! ```text
 //!    messages, timers, requests ──▶ protocol::Replica::step ──▶ records, messages, replies, timers
 //!                                          │ decided entries

@@ -48,8 +48,9 @@ Settings of etcd can be flags, variables such as ETCD_DATA_DIR, or lines of a --
 listed here get a warning, or are refused if the store would be less safe without them.
 
 Manual, in Quorate's repository:
-  docs/etcd.md        TLS, supported calls, differences from etcd
-  docs/operating.md   several machines, members, backups
+  docs/tasks/etcd.md                  first steps; leads to TLS, users, members
+  docs/tasks/deploy.md                several machines
+  docs/reference/etcd-differences.md  supported calls, differences from etcd
 
 Exit codes:
   0    stopped by SIGTERM or SIGINT
@@ -112,7 +113,7 @@ pub struct Plan {
     #[arg(help_heading = ACCESS)]
     pub insecure: bool,
     /// Skip the checks of rights that release 0.3 lacked: those of leases, compactions, the status, the lists of
-    /// members and alarms, and of machines that request the secret. See docs/security.md
+    /// members and alarms, and of machines that request the secret. See docs/reference/security.md
     #[arg(long)]
     #[arg(help_heading = ACCESS)]
     pub legacy_access: bool,

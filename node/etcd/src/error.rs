@@ -150,7 +150,7 @@ impl Error {
             }
             Error::Unsupported(path) => {
                 let path: String = path.chars().take(80).collect();
-                return format!("quorate-etcd does not serve {path}; see the list of calls in docs/etcd.md");
+                return format!("quorate-etcd does not serve {path}; see the list of calls in docs/reference/etcd-differences.md");
             }
             Error::Malformed(text) | Error::Transport(_, text) => return text.clone(),
             Error::Unknown(text) => return (*text).into(),

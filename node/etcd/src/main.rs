@@ -1,5 +1,8 @@
 //! The program `quorate-etcd`: a node that also serves version 3 of etcd's API.
 //!
+//! This crate is not a library; applications use any etcd client. `start.rs` starts the node and
+//! the parts below.
+//!
 //! ```text
 //!   clients ─► http ─► api ─► front ── Proposer, UDP ──► the leader, here or elsewhere
 //!                               ▲ a clone of the store, when it needs one    │ log

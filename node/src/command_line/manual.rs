@@ -14,8 +14,9 @@ Examples:
   quorate-node --id 1 --cluster c/cluster.json --data c/node-1
 
 Manual, in Quorate's repository:
-  docs/operating.md      several machines, data directories, members, backups
-  docs/configuration.md  every field of the cluster file
+  docs/tasks/operating.md          create, check and restart a cluster
+  docs/tasks/deploy.md             several machines
+  docs/reference/configuration.md  every field of the cluster file
 
 ";
 
@@ -55,7 +56,8 @@ Examples:
 
 After each step, copy cluster.secret to all nodes, and send them SIGHUP. After
 `switch`, also give clients the new client.secret. Run `drop` when `kv status`
-shows no user of the old secret. See \"Change the secrets\" in docs/operating.md.
+shows no user of the old secret.
+See \"Change the secrets\" in docs/tasks/operating.md.
 
 Exit codes:
   0    the files were changed
@@ -97,7 +99,7 @@ Exit codes:
 The command waits until the nodes have caught up, and prints what it waits for.
 It fails if a node does not reply: `add` and `replace` after --start-timeout-s,
 `promote` after --timeout-ms. You can interrupt and repeat it.
-See \"Change the members\" in docs/operating.md.";
+See docs/tasks/members.md.";
 
 pub(super) const KV: &str = "\
 Examples:
@@ -118,8 +120,10 @@ Without a command, kv runs each line of standard input, and stops at the first
 error. A missing key and a cas that does not swap are not errors there.
 
 Manual, in Quorate's repository:
-  docs/store.md          outcomes, JSON output, piped commands, limits
-  docs/operating.md      members, leaders, backups
+  docs/tasks/store.md      outcomes, JSON output, piped commands
+  docs/tasks/operating.md  health, restarts, leaders
+  docs/tasks/members.md    replace, add and remove nodes
+  docs/tasks/backup.md     back up and restore
 
 ";
 
@@ -155,7 +159,7 @@ Columns:
   lag      the node that is furthest behind in applying the log, among the nodes
            that replied, and how many entries it lacks
 
-docs/configuration.md lists the fields of --json.
+docs/reference/configuration.md lists the fields of --json.
 
 Exit codes:
   0    every requested node has replied; `kv health` checks that the

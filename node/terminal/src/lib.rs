@@ -1,4 +1,7 @@
 //! What the programs of Quorate share to talk to a terminal. Any crate may use it.
+//!
+//! It is not a library for users. [`stdio`] writes the output, and [`printable`] escapes text that
+//! could disturb a terminal.
 
 #[cfg(feature = "clap")]
 #[doc(hidden)]

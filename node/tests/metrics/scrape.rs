@@ -8,7 +8,7 @@ use std::process::{Child, Command, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
-const MANUAL: &str = include_str!("../../../docs/metrics.md");
+const MANUAL: &str = include_str!("../../../docs/reference/metrics.md");
 /// The names and types of the metrics of the releases: of `quorate-node`, and of `quorate-etcd`.
 const RELEASED: [&str; 2] = [
     concat!(
@@ -99,9 +99,16 @@ impl Page {
         }
         for (name, labels) in &families {
             let labels = labels.keys().copied().filter(|label| *label != "le").collect();
-            assert_eq!(documented.remove(name), Some(labels), "{name} in docs/metrics.md");
+            assert_eq!(
+                documented.remove(name),
+                Some(labels),
+                "{name} in docs/reference/metrics.md"
+            );
         }
-        assert!(documented.is_empty(), "in docs/metrics.md, but not exported: {documented:?}");
+        assert!(
+            documented.is_empty(),
+            "in docs/reference/metrics.md, but not exported: {documented:?}"
+        );
         let rules: Vec<&str> = RULES.split("- alert: ").skip(1).collect();
         assert!(!rules.is_empty());
         for rule in rules.iter().filter(|rule| has_front || !rule.starts_with("QuorateEtcd")) {

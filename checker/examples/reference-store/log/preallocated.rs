@@ -1,6 +1,6 @@
 //! A log in a file of a fixed size. After a restart, it continues behind its last complete record.
 //!
-//! It relies on two rules of `docs/disks.md`: a sector is written completely or not at all, and the
+//! It relies on two rules of `docs/reference/disks.md`: a sector is written completely or not at all, and the
 //! data of a failed sync is gone at the next start.
 
 use std::fs::File;

@@ -1,5 +1,5 @@
 //! The workloads: seeded operations on registers, lists, queues and other objects. Every value that is
-//! written is unique. `docs/workloads.md` describes their operations.
+//! written is unique. `docs/reference/workloads.md` describes their operations.
 
 use std::fmt;
 use std::time::Duration;

@@ -4,7 +4,7 @@ use crate::verdict::{Verdict, rules, waivers};
 
 /// The cells of the table whose first column has this heading.
 fn table(heading: &str) -> Vec<Vec<String>> {
-    let page = std::fs::read_to_string("../docs/verdicts.md").expect("the manual");
+    let page = std::fs::read_to_string("../docs/reference/verdicts.md").expect("the manual");
     let lines = page.lines().skip_while(|line| !line.starts_with(&format!("| {heading} |")));
     let rows = lines.skip(2).take_while(|line| line.starts_with('|'));
     rows.map(|row| row.trim_matches('|').split('|').map(|cell| cell.trim().to_string()).collect())

@@ -1,4 +1,4 @@
-//! Encrypts the packets of format 4 with AES-256-GCM. `docs/protocol.md` explains why no nonce repeats.
+//! Encrypts the packets of format 4 with AES-256-GCM. `docs/internals/wire.md` explains why no nonce repeats.
 
 use super::TAG_BYTES;
 use super::format::{Format, NONCE_BYTES};

@@ -1,5 +1,5 @@
 //! Level 2 of the store: revisions, transactions, leases and a history of changes, with the semantics of
-//! etcd. Level 3 adds a [`Registry`]. `docs/protocol.md` explains the levels.
+//! etcd. Level 3 adds a [`Registry`]. `docs/internals/etcd-state.md` explains the levels.
 //!
 //! ```text
 //!   Command ─► log ─► state.rs ─► Receipt: a code and a few numbers, which is all that a retry needs

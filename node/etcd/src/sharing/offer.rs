@@ -1,4 +1,4 @@
-//! Decides who gets the secret of the cluster. docs/security.md states these rules.
+//! Decides who gets the secret of the cluster. docs/reference/security.md states these rules.
 
 use std::path::PathBuf;
 use std::sync::Mutex;

@@ -1,4 +1,4 @@
-//! The page docs/security.md.
+//! The page docs/reference/security.md.
 
 use std::fs;
 use std::path::Path;
@@ -24,7 +24,7 @@ fn sources(dir: &Path) -> String {
 fn each_row_names_a_test() {
     let node = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
     let sources = sources(node);
-    let page = fs::read_to_string(node.join("../docs/security.md")).unwrap();
+    let page = fs::read_to_string(node.join("../docs/reference/security.md")).unwrap();
     let rows = page.lines().filter(|line| line.starts_with("| ") && !line.ends_with("| test |"));
     let tests = Vec::from_iter(rows.map(|row| row.rsplit('`').nth(1).unwrap()));
     assert!(tests.len() >= 20, "{tests:?}");
