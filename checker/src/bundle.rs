@@ -34,6 +34,10 @@ pub fn write(
         Settings::read(dir).map_err(Error::Bundle)?,
         Results::read(dir).map_err(Error::Bundle)?.verdict,
     );
+    if first.running.is_some() {
+        let why = "it is of a running cluster, which a bundle cannot start; send its report.html and history.jsonl";
+        return Err(refused(dir, why.to_string()));
+    }
     first.system.iter().try_for_each(|system| system.check()).map_err(|why| refused(dir, why))?;
     if !matches!(verdict, Verdict::Invalid | Verdict::Crashed) {
         return Err(refused(

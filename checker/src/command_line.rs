@@ -17,13 +17,14 @@ mod given;
 mod load;
 mod maelstrom;
 mod manual;
-mod running;
+mod run_line;
+mod running_cluster;
 mod stop;
 mod verifying;
 
 pub use given::Given;
 pub use maelstrom::{MaelstromLine, lacking_command};
-use running::RunLine;
+use run_line::RunLine;
 pub use stop::Stop;
 use stop::unusable;
 pub(crate) use stop::usage;
@@ -136,6 +137,16 @@ pub enum Command {
     },
 
     Serve(serve::Options),
+
+    /// Remove the keys that a run has left in a running cluster
+    ///
+    /// A valid run with --cluster or --endpoints removes its keys itself. Other runs leave them for
+    /// inspection.
+    Clean {
+        /// The directory of the run, such as store/latest
+        #[arg(value_name = "RUN")]
+        run: PathBuf,
+    },
 
     /// Write all that a maintainer needs to see a finding
     ///

@@ -40,6 +40,7 @@ mod benchmark;
 mod bundle;
 mod campaign;
 mod checking;
+mod clean;
 mod command_line;
 mod compat;
 mod doctor;

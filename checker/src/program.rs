@@ -11,7 +11,8 @@ use crate::error;
 use crate::run::deterministic;
 use crate::verdict::{BAD_ARGUMENTS, CHECKER_FAILED, Verdict};
 use crate::{
-    benchmark, bundle, doctor, guard, records, report, sandbox, serve, stdio, summary, verifier,
+    benchmark, bundle, clean, doctor, guard, records, report, sandbox, serve, stdio, summary,
+    verifier,
 };
 
 /// The exit code of `checker try` if the description, the client or the system does not work.
@@ -51,6 +52,7 @@ fn run(command: Command, given: Given) -> Result<u8, Stop> {
         Command::Bundle { run, to, no_shrink, include } => {
             code(done(bundle::write(&run, to, !no_shrink, &include)), error::Error::code)
         }
+        Command::Clean { run } => code(done(clean::clean(&run)), error::Error::code),
         Command::Doctor => code(done(doctor::doctor()), failed),
         Command::Internal(command) => run_internal(command),
     })

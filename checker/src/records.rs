@@ -37,7 +37,7 @@ pub(crate) use determinism::{CHECKPOINTS, Calls, Determinism, TRACE};
 pub(crate) use disks::{Disks, PowerLoss};
 pub use error::Error;
 pub(crate) use label::Label;
-pub(crate) use results::{RESULTS, Results, UsedWaiver};
+pub(crate) use results::{Outage, RESULTS, Results, UsedWaiver};
 pub(crate) use settings::{AsMaelstrom, Settings, TEST};
 
 // Names of further files in the directory of a run.

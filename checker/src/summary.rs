@@ -36,7 +36,7 @@ struct Cost {
 /// Prints the tables of the runs at or below this directory. Returns the worst verdict of all.
 pub fn print(dir: &Path) -> Result<Verdict, Error> {
     let summary = Summary::read(dir)?;
-    let printed = stdio::print(&summary);
+    let printed = stdio::print(crate::output::with_colour(&summary.to_string()));
     printed.map_err(|error| Error::io(Path::new("standard output"), error))?;
     Ok(summary.worst())
 }

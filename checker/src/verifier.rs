@@ -68,7 +68,7 @@ pub fn verify(settings: &Settings) -> io::Result<Verdict> {
 
 /// Prints the verdict on a file, or the error that prevented one.
 fn write_result(
-    out: &mut impl Write,
+    out: &mut Escaping<impl Write>,
     settings: &Settings,
     name: &str,
     checked: &Result<CheckedFile<'_>, ReadError>,

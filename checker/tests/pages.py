@@ -86,7 +86,9 @@ def list_leads_to_the_messages_of_a_violation(page, directory):
     with serving(directory, "checker", "serve", "--port", "0") as address:
         page.goto(address)
         look(page, "runs")
-        page.get_by_text("invalid").click()
+        expect(page.locator("td.time")).to_have_text(re.compile(r"^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d$"))
+        expect(page.locator("tr.invalid td").last).not_to_be_empty()
+        page.get_by_role("link", name="invalid").click()
         expect(page.locator(".event.marked").first).to_contain_text('"type":"broadcast"')
         page.locator(".event.lost").first.click()
         expect(page.locator("g.lost.chosen")).to_have_count(1)

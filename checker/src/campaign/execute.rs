@@ -2,13 +2,13 @@
 
 use crate::error::Error;
 use crate::interrupts::Interrupts;
-use crate::output::Output;
+use crate::output::{self, Output};
 use crate::plan::Policy;
 use crate::records::{Disks, Results, RunDir, Settings};
 use crate::run::{self, FailedRun, Frozen, PerformedRun};
 use crate::verdict::record::{CheckerPart, Fact, RunRecord};
 use crate::verdict::{HistoryVerdict, Verdict, decide};
-use crate::{checking, doctor, report, stdio};
+use crate::{checking, clean, doctor, report, stdio};
 
 pub(super) struct FinishedRun {
     pub dir: RunDir,
@@ -30,6 +30,27 @@ pub(super) struct FinishedRun {
     pub frozen: Option<Frozen>,
 }
 
+impl FinishedRun {
+    /// Removes the data of its nodes, which other runs leave for inspection. Prints a failure.
+    pub fn remove_data_if_valid(&self, settings: &Settings) {
+        if self.results.verdict != Verdict::Valid {
+            return;
+        }
+        if let Some(running) = settings.running_subject() {
+            if running.check_removal().is_ok()
+                && let Err(error) = clean::clean(self.dir.path())
+            {
+                stdio::print_error(format_args!(
+                    "checker: {error}; try again: {}",
+                    output::clean_command(&self.dir)
+                ));
+            }
+        } else if let Err(error) = self.dir.remove_data(&settings.ids()) {
+            stdio::print_error(format_args!("checker: the data of a node remains: {error}"));
+        }
+    }
+}
+
 /// Runs a test and writes the results to the store. `is_latest`: whether to link `latest` to them.
 /// In real time, call it only from the main thread, because nodes end with the thread that starts them.
 pub(super) fn execute(
@@ -45,6 +66,12 @@ pub(super) fn execute(
         settings.complete_schedule();
     }
     settings.complete_budgets();
+    if let Some(cluster) = &mut settings.running {
+        cluster.draw_prefix();
+    }
+    if let Some(running) = settings.running_subject() {
+        stdio::print_error(output::announce_own_data(&running));
+    }
     let dir = RunDir::create(&settings.store, &settings.name()).map_err(Error::io("the store"))?;
 
     let performed = run::perform(&mut settings, &dir, clocks, interrupts, is_latest);

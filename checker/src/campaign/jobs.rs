@@ -13,7 +13,7 @@ use super::{Campaign, hold, print_start, worker};
 use crate::error::Error;
 use crate::interrupts::Interrupts;
 use crate::nodes::CrashPoints;
-use crate::output::StatusLine;
+use crate::output::{StatusLine, with_colour};
 use crate::records::Settings;
 use crate::stdio;
 use crate::verdict::Verdict;
@@ -189,7 +189,7 @@ impl<'a> Jobs<'a> {
         let is_single = self.campaign.seeds.is_none();
         match &rows[index].state {
             _ if self.campaign.is_search() => {}
-            State::Finished(run) if is_single => stdio::print(&run.text)?,
+            State::Finished(run) if is_single => stdio::print(with_colour(&run.text))?,
             State::Finished(run) => {
                 let mut line = format!("{} · run {}", run.verdict.name(), index + 1);
                 if self.campaign.budget.is_none() {
@@ -198,7 +198,7 @@ impl<'a> Jobs<'a> {
                 stdio::print_error(line);
                 let alike = rows.iter().filter(|row| row.verdict() == Some(run.verdict));
                 if run.verdict != Verdict::Valid && alike.count() == 1 {
-                    stdio::print(&run.text)?;
+                    stdio::print(with_colour(&run.text))?;
                 }
             }
             State::Failed { error, is_fatal: false, .. } if !is_single => {

@@ -8,7 +8,7 @@ use crate::interrupts::Interrupts;
 use crate::records::{Label, Results, Settings};
 use crate::run::Frozen;
 use crate::verdict::{BAD_ARGUMENTS, Verdict};
-use crate::{nodes, stdio};
+use crate::{nodes, output, report, stdio};
 
 mod causes;
 mod execute;
@@ -58,6 +58,13 @@ impl Campaign {
             Some(dir) => self.settings.replaying(dir)?,
             None => self.settings.clone(),
         };
+        if let Some(running) = settings.running_subject() {
+            if self.shrink_tries.is_some() {
+                let why = "--shrink needs nodes that the checker starts; for a running cluster, leave it out";
+                return Err(Error::WithCode(BAD_ARGUMENTS, why.to_string()));
+            }
+            running.check_nodes().map_err(|why| Error::WithCode(BAD_ARGUMENTS, why))?;
+        }
         if let Some(tries) = self.shrink_tries {
             let stored = self.replay.as_deref().and_then(|dir| Results::read(dir).ok());
             let has_crashed = stored.is_some_and(|results| results.verdict == Verdict::Crashed);
@@ -73,6 +80,7 @@ impl Campaign {
             let message = format!("--junit {error}; give a file that can be written");
             return Err(Error::WithCode(BAD_ARGUMENTS, message));
         }
+        stdio::print_error(output::introduction(&settings));
         self.print_seeds();
         let mut rows = jobs.run()?;
 
@@ -91,9 +99,13 @@ impl Campaign {
         if self.is_search() || self.budget.is_some() {
             rows.retain(Row::has_run);
         }
+        match report::write_list(&settings.store) {
+            Ok(page) => stdio::print_error(format_args!("list of all runs: {}", page.display())),
+            Err(error) => stdio::print_error(format_args!("checker: no list of the runs: {error}")),
+        }
         let table = Table { label: &label, rows: &rows, is_interrupted: interrupts.received() };
         let text = if self.is_search() { causes::describe(&table) } else { table.to_string() };
-        stdio::print(text).map_err(Error::io("standard output"))?;
+        stdio::print(output::with_colour(&text)).map_err(Error::io("standard output"))?;
         Ok(table.code())
     }
 

@@ -21,7 +21,6 @@ use crate::interrupts::Interrupts;
 use crate::nodes::{self, CrashPoints};
 use crate::records::Settings;
 use crate::run::{Frozen, deterministic};
-use crate::verdict::Verdict;
 use crate::{guard, stdio};
 
 /// The hidden subcommand that reads settings from its input, and prints a [`SeedResult`].
@@ -75,11 +74,8 @@ pub(super) fn run_here(
         }
     };
 
-    if run.results.verdict == Verdict::Valid
-        && !keeps_data
-        && let Err(error) = run.dir.remove_data(&settings.ids())
-    {
-        stdio::print_error(format_args!("checker: the data of a node remains: {error}"));
+    if !keeps_data {
+        run.remove_data_if_valid(settings);
     }
     SeedResult {
         state: State::Finished(Finished::of(&run)),

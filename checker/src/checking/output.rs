@@ -19,11 +19,13 @@ use quorate_consistency::internal::timeline;
 const COLUMNS: usize = 100;
 
 pub fn write(
-    out: &mut impl Write,
+    out: &mut super::terminal::Escaping<impl Write>,
     settings: &Settings,
     checked: &CheckedFile<'_>,
 ) -> io::Result<()> {
-    writeln!(out, "{}", verdict_line(settings, checked))?;
+    write!(out, "{}: ", printable(checked.name))?;
+    write!(out.0, "{}", crate::output::coloured(checked.verdict))?;
+    writeln!(out, " · {}", facts(settings, checked))?;
     if let Some(summary) = checked.verdicts.summary() {
         writeln!(out, "  {summary}")?;
     }
@@ -54,8 +56,18 @@ pub fn write_summary(out: &mut impl Write, verdicts: &[Verdict], took: Duration)
 }
 
 pub fn verdict_line(settings: &Settings, checked: &CheckedFile<'_>) -> String {
+    format!(
+        "{}: {} · {}",
+        printable(checked.name),
+        checked.verdict.name(),
+        facts(settings, checked)
+    )
+}
+
+/// The part of the first line after the verdict.
+fn facts(settings: &Settings, checked: &CheckedFile<'_>) -> String {
     let counts = &checked.history.counts;
-    let mut parts = vec![format!("{}: {}", printable(checked.name), checked.verdict.name())];
+    let mut parts = Vec::new();
     let terms = checked.terms();
     parts.extend(terms.model);
     parts.push(counted(counts.operations, terms.operation));

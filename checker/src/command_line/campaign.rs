@@ -39,7 +39,8 @@ pub(super) struct CampaignLine {
     #[arg(long, value_name = "FILE", conflicts_with = "shrink")]
     junit: Option<PathBuf>,
 
-    /// Keep the data directories of the nodes also after a valid run. Logs are always kept
+    /// Keep the data directories of the nodes, or the keys in a running cluster, also after a valid
+    /// run. Logs are always kept
     #[arg(long)]
     keep_data: bool,
 }

@@ -1,7 +1,7 @@
 //! The value of `--nemesis`.
 
 use crate::faults::kinds::ALL;
-use crate::faults::{Aim, FaultRequest, Kind, Shape};
+use crate::faults::{Aim, FaultRequest, Kind, Shape, Target};
 
 /// The faults that a user has selected.
 #[derive(Clone)]
@@ -17,7 +17,25 @@ impl Selected {
     /// Parses `none`, or a list of `all`, requests, and kinds to leave out.
     /// `own`: the kinds of the description.
     pub fn parse(text: &str, own: &[Kind]) -> Result<Selected, String> {
-        let mut kinds = [ALL, own].concat();
+        let selected = Selected::parse_among(text, [ALL, own].concat())?;
+        let hits_several = |request: &&FaultRequest| {
+            matches!(request.aim, Some(Aim::Nodes(Target::Minority | Target::All)))
+        };
+        match selected
+            .requests
+            .iter()
+            .filter(hits_several)
+            .find(|request| own.contains(&request.kind))
+        {
+            Some(FaultRequest { kind, .. }) => Err(format!(
+                "a fault of a description affects one node; write {kind}:leader or {kind}:one"
+            )),
+            None => Ok(selected),
+        }
+    }
+
+    /// As [`Selected::parse`], if only these kinds exist.
+    pub fn parse_among(text: &str, mut kinds: Vec<Kind>) -> Result<Selected, String> {
         let parse = |word: &str| FaultRequest::parse(word, |name| Kind::find(name, &kinds));
         let (mut requests, mut left_out, mut is_all) =
             (Vec::<FaultRequest>::new(), Vec::new(), false);
@@ -52,7 +70,7 @@ impl Selected {
             if request.names_leader() && !finds_leader {
                 return Err(format!(
                     "--nemesis {request}: the checker cannot find the leader; add the field \
-                     `leader` to the description, or write {}:one",
+                     `leader` to the description or the file of --faults, or write {}:one",
                     request.kind
                 ));
             }

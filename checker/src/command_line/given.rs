@@ -41,6 +41,10 @@ impl Given {
         Given(options)
     }
 
+    pub(super) fn has(&self, name: &str) -> bool {
+        self.0.iter().any(|option| option.name == name)
+    }
+
     /// Returns all options except those with these names, each with its value quoted for a shell.
     pub(super) fn without(&self, names: &[&str]) -> Vec<String> {
         let kept = self.0.iter().filter(|option| !names.contains(&option.name.as_str()));

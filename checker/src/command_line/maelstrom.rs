@@ -8,7 +8,7 @@ use clap::{Args, Subcommand};
 use quorate_terminal::duration::seconds;
 use quorate_terminal::quoted;
 
-use super::running::{Concurrency, RunLine, concurrency};
+use super::run_line::{Concurrency, RunLine, concurrency};
 use super::{Given, Stop, manual, typed, unusable};
 use crate::campaign::Campaign;
 use crate::checking::test_options::strongest;

@@ -30,6 +30,8 @@ Examples:
   checker run
   checker run --nodes 5 --nemesis kill:leader,partition --time-limit 60
   checker run etcd --set reads=serializable
+  checker run --cluster cluster.json
+  checker run etcd --endpoints db1:2379,db2:2379,db3:2379 --faults faults.toml
   checker run mydb.toml --seeds 20 --shard 1/4 --junit junit.xml
   checker run --replay store/latest --shrink
 

@@ -76,6 +76,7 @@ pub fn checker(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, St
         }
         Command::Internal(_)
         | Command::Bundle { .. }
+        | Command::Clean { .. }
         | Command::Maelstrom(_)
         | Command::Serve(_) => None,
     };

@@ -116,7 +116,7 @@ pub fn shrink(Shrink { replay, tries }: &Shrink) -> Result<Finding, Error> {
 
 /// `None` if no plan can express the campaign.
 pub(super) fn plan_of(campaign: Campaign) -> Option<cli::Plan> {
-    if campaign.settings.deterministic.is_some() {
+    if campaign.settings.deterministic.is_some() || campaign.settings.running.is_some() {
         return None;
     }
     let Settings { store, stop_at_first, node_bin, command, is_all, starts, .. } =

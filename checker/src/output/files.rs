@@ -34,6 +34,7 @@ impl Output<'_> {
             final_reads: record.final_reads,
             replicas_compared: record.has(&Fact::ReplicasCompared),
             faults: record.fault_records(),
+            outages: self.outages(),
             history: checked
                 .map_or(Json::Null, |checked| checking::json::line(&settings.checking(), checked)),
         }

@@ -6,16 +6,22 @@ use crate::records::{RunDir, Settings};
 use crate::verdict::Outcome;
 use crate::verdict::record::RunRecord;
 
+mod colour;
 mod disks;
 mod files;
+mod introduction;
 mod maelstrom;
 mod reasons;
+mod running_cluster;
 mod sentences;
 mod status_line;
 #[cfg(test)]
 mod tests;
 mod text;
 
+pub(crate) use colour::{coloured, with_colour};
+pub(crate) use introduction::introduction;
+pub(crate) use running_cluster::{announce_own_data, clean_command, not_tested};
 pub(crate) use status_line::{StatusLine, load_state};
 
 /// A run with its outcome.

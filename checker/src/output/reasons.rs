@@ -14,8 +14,8 @@ impl Output<'_> {
     pub fn main_reason(&self) -> Option<String> {
         let mut findings = self.outcome.causes().into_iter();
         findings.find_map(|finding| match finding.waiver {
-            Some(_) => doubt(finding),
-            None => Some(self.sentence(finding)),
+            Some(ref used) if used.basis.fact != Fact::ClusterOfUser => doubt(finding),
+            _ => Some(self.sentence(finding)),
         })
     }
 
@@ -140,6 +140,9 @@ fn doubt(finding: &Finding) -> Option<String> {
     let why = match &finding.waiver.as_ref()?.basis.fact {
         Fact::InexactFault { limit } => format!("here {limit}"),
         Fact::CommandFailed { error } => format!("the cause may be a command of a fault: {error}"),
+        Fact::ClusterOfUser => String::from(
+            "a fault from outside the checker may be the cause; heal your faults before the load ends",
+        ),
         _ => return None,
     };
     Some(format!("the verdict would be {}, but {why}", finding.rule.verdict.name()))

@@ -40,6 +40,12 @@ impl Output<'_> {
                 format!("node {node} ended unexpectedly {when} the load: {status}; see its log")
             }
             Fact::NodeUnresponsive { node } => format!("node {node} did not serve"),
+            Fact::NodeSilent { node, since_ns, error, .. } if self.policy.has_outside_faults => {
+                format!(
+                    "n{node} stopped answering {}, and did not return while the checker waited for {timeout_s} s: {error}",
+                    self.start_of_outage(*since_ns)
+                )
+            }
             Fact::NodeSilent { node, since_ns, error, .. } => format!(
                 "n{node} stopped answering {}, and served nothing for over {timeout_s} s without a \
                  fault: {error}",
@@ -150,6 +156,10 @@ impl Output<'_> {
         let failover_s = self.policy.failover.as_secs_f64();
         let cause = if is_client_at_fault {
             String::from("correct the mistakes of the client")
+        } else if gap.remedy != Remedy::Wait && self.policy.has_outside_faults {
+            String::from(
+                "the cluster did not serve without that node; if its failover is slow, raise `lasts`",
+            )
         } else if gap.remedy != Remedy::Wait && failover_s > 0.0 {
             format!(
                 "the system needs more than its `failover` of {failover_s} s, or this machine is too slow"

@@ -1,6 +1,6 @@
 //! The text of a run: the verdict, how to repeat it, the reasons, the counts, and its files.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
 use quorate_terminal::printable::printable;
@@ -51,6 +51,7 @@ impl Output<'_> {
             self.write_operations(out, checked)?;
             self.write_faults(out)?;
             self.write_coverage(out)?;
+            self.write_running_cluster(out)?;
             self.write_paths(out)
         };
         let mut text = Vec::new();
@@ -117,7 +118,7 @@ impl Output<'_> {
         for injected in &self.record.load.faults {
             by_kind.entry(injected.record.kind).or_default().push(injected);
         }
-        for (kind, faults) in by_kind {
+        for (kind, faults) in &by_kind {
             let affected: u64 = faults.iter().map(|fault| fault.record.affected).sum();
             let mut ok = Tally::default();
             ok.add(faults.iter().flat_map(|fault| fault.ok_during.iter()));
@@ -126,6 +127,17 @@ impl Output<'_> {
                 out,
                 "  {kind}: {count}, {affected} affected; meanwhile {}",
                 self.by_function(&ok)
+            )?;
+        }
+        // In a line of its own, because scripts read the lines above.
+        if !by_kind.is_empty() {
+            let units = by_kind
+                .iter()
+                .map(|(kind, faults)| format!("{} for {kind}", affected_unit(faults)));
+            writeln!(
+                out,
+                "  units: \"affected\" counts {}; the other counts are operations",
+                Vec::from_iter(units).join(", ")
             )?;
         }
         write!(out, "{}", disks::crash_points(&self.record.disks))
@@ -156,7 +168,7 @@ impl Output<'_> {
                 )?;
             }
         }
-        if !outages.is_empty() {
+        if !outages.is_empty() && !self.policy.has_outside_faults {
             writeln!(out, "  longest outage without a fault: {}", outages.join(", "))?;
         }
 
@@ -181,4 +193,12 @@ impl Output<'_> {
         let functions = self.settings.all_functions();
         Vec::from_iter(functions.iter().map(|name| format!("{} {name}", ok.of(name)))).join(", ")
     }
+}
+
+/// What the sum of the effects of these faults counts.
+fn affected_unit(faults: &[&InjectedFault]) -> String {
+    let units = BTreeSet::from_iter(
+        faults.iter().flat_map(|injected| injected.fault.affected_units()).copied(),
+    );
+    Vec::from_iter(units).join(" and ")
 }

@@ -21,6 +21,8 @@ pub(crate) struct Policy {
     /// The nodes that clients may use, ascending.
     pub client_nodes: Vec<u16>,
     pub serving: Serving,
+    /// Whether the user runs the nodes, and so may cause faults of which the run does not know.
+    pub has_outside_faults: bool,
     /// How long the system may take to replace a leader.
     pub failover: Duration,
     /// How long the system, or one node, may serve nothing while no fault is active.
@@ -103,6 +105,7 @@ impl Policy {
         Policy {
             client_nodes,
             serving,
+            has_outside_faults: settings.running.is_some(),
             failover: profile.failover,
             recovery_timeout: RECOVERY_TIMEOUT.max(start_timeout) + profile.failover,
             availability_min: settings.maelstrom().and_then(|options| options.availability),
@@ -127,6 +130,8 @@ impl Policy {
     pub fn must_serve(&self, node: u16, availability: &Availability) -> bool {
         let service = availability.nodes.get(&node).cloned().unwrap_or_default();
         let is_expected = match self.serving {
+            // Each node has served before the run.
+            Serving::EveryNode if self.has_outside_faults => true,
             Serving::EveryNode => service.served > 0 || !service.failed_before_faults,
             Serving::OnlyLeader => false,
             Serving::Unknown => service.served_beside_others,

@@ -71,6 +71,10 @@ impl Settings {
         checked.map_err(|why| {
             Error::Replay(records::Error::malformed(&dir.join(records::TEST), why))
         })?;
+        if settings.running.is_some() && (settings.deterministic.is_some() || stop_at_first) {
+            let why = "it is of a running cluster; leave out --deterministic and --stop-at-first";
+            return Err(Error::Replay(records::Error::malformed(dir, why)));
+        }
         if settings.deterministic.is_some() {
             return Ok(settings);
         }
@@ -162,6 +166,9 @@ fn check(test: &Settings) -> Result<(), String> {
         if !(1..=most).contains(&value) {
             return Err(format!("{field} is {value}; expected a number from 1 to {most}"));
         }
+    }
+    if test.ids().len() != usize::from(test.nodes) {
+        return Err(format!("nodes is {}; expected the number of the running nodes", test.nodes));
     }
     if test.workload.is_of_maelstrom() != test.maelstrom().is_some()
         || test.as_maelstrom.is_some_and(|options| options.rate < 0.0)

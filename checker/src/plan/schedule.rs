@@ -18,6 +18,15 @@ impl Settings {
         }
         let requests: Vec<FaultRequest> = self.requests().collect();
         let mut script = self.script();
+        // The commands of a user may not expect each other, so these faults never overlap.
+        if self.running.is_some() {
+            self.schedule = script.rounds(&requests);
+            self.chosen_ms = 0..self.schedule.end_ms();
+            if !requests.is_empty() {
+                self.time_limit_ms = self.time_limit_ms.max(self.schedule.end_ms() + GAP_MS);
+            }
+            return;
+        }
 
         // An opening can fill a whole run, and then a search would try the same faults with every seed.
         let has_opening = self.has_opening && (self.deterministic.is_none() || self.seed % 2 == 1);
@@ -86,7 +95,9 @@ impl Settings {
     /// The source of the chosen faults of this run.
     pub(crate) fn script(&self) -> Script {
         let failover_ms = self.profile().failover.as_millis() as u64;
-        Script { options: self.options(&self.ids()), seed: self.seed, failover_ms }
+        let durations_ms =
+            self.running.as_ref().map(|cluster| cluster.faults.durations_ms()).unwrap_or_default();
+        Script { options: self.options(&self.ids()), seed: self.seed, failover_ms, durations_ms }
     }
 
     /// The harshest of the run's faults that restart nodes.

@@ -108,7 +108,15 @@ impl Settings {
 
         let could_aim = self.nodes > 1 && !self.nemesis.is_empty();
         if could_aim && !profile.finds_leader && !self.workload.is_of_maelstrom() {
-            caveats.push("no fault is aimed at the leader: the description has no field `leader`");
+            caveats.push(if self.running.is_some() {
+                "no fault is aimed at the leader: the file of --faults has no field `leader`"
+            } else {
+                "no fault is aimed at the leader: the description has no field `leader`"
+            });
+        }
+
+        if self.running_subject().is_some_and(|running| running.needs_port_variable()) {
+            caveats.push("the client program must take its port from the variable NODE_PORT");
         }
 
         let could_kill_voters = profile.shows_votes

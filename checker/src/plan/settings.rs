@@ -10,6 +10,7 @@ use quorate_consistency::internal::Weak;
 use quorate_lab::internal::lock::lock;
 use quorate_systems::maelstrom;
 use quorate_systems::quorate::LocalCluster;
+use quorate_systems::running::RunningSubject;
 
 use crate::checking;
 use crate::described::Source;
@@ -84,10 +85,22 @@ impl Settings {
 
     /// The system under test.
     pub(crate) fn subject(&self) -> Box<dyn Subject> {
+        if let Some(running) = self.running_subject() {
+            return Box::new(running);
+        }
         match &self.system {
             Some(source) => Box::new(source.clone()),
             None => Box::new(LocalCluster::under_test(self.node_bin.clone(), self.partitions)),
         }
+    }
+
+    /// The system under test, if the user runs it.
+    pub(crate) fn running_subject(&self) -> Option<RunningSubject> {
+        Some(RunningSubject {
+            cluster: self.running.clone()?,
+            source: self.system.clone(),
+            workload: self.workload,
+        })
     }
 
     /// The properties of the system in this run.
@@ -100,6 +113,9 @@ impl Settings {
 
     /// The ids of all nodes, ascending.
     pub fn ids(&self) -> Vec<NodeId> {
+        if let Some(cluster) = &self.running {
+            return cluster.ids();
+        }
         let first = self.profile().first_id;
         (0..self.nodes).map(|at| NodeId(first.saturating_add(at))).collect()
     }
@@ -187,6 +203,8 @@ impl Settings {
         }
         let faults = match self.nemesis.len() {
             _ if self.is_all => String::from("all"),
+            // The user may cause faults.
+            0 if self.running.is_some() => String::from("running"),
             0 => String::from("calm"),
             1..=NAMED_KINDS_MAX => Kind::join(&self.nemesis, "+"),
             _ => String::from("mixed"),

@@ -42,8 +42,20 @@ pub struct Results {
     pub replicas_compared: bool,
     /// All faults of the run, with their effects.
     pub faults: Vec<FaultRecord>,
+    /// In a running cluster: the outages that clients saw.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outages: Option<Vec<Outage>>,
     /// The verdict on the history, as `checker verify --json` prints it.
     pub history: Json,
+}
+
+/// A time in which operations failed or had to wait.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Outage {
+    /// The node that did not answer; `None` if no node accepted a write.
+    pub node: Option<u16>,
+    pub from_ns: u64,
+    pub to_ns: u64,
 }
 
 /// A waiver, and the findings of one rule and node to which it was applied.

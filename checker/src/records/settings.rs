@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use quorate_lab::internal::budget::Budgets;
 use quorate_lab::internal::disk::Rules;
+use quorate_systems::running::RunningCluster;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
@@ -22,8 +23,9 @@ pub const TEST: &str = "test.json";
 
 /// The format of the files of a run, which [`TEST`] contains. Raise it only if an earlier program would
 /// misread them, and keep reading the earlier formats. A run without the number has format 1.
-/// Format 2 is for workloads that are not basic; format 3 is for those of Maelstrom; other runs are written in format 1.
-const FORMAT: u64 = 3;
+/// Format 2 is for workloads that are not basic; format 3 is for those of Maelstrom; format 4 is for running
+/// clusters; other runs are written in format 1.
+const FORMAT: u64 = 4;
 
 /// The version of this program, which [`TEST`] contains for information.
 const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -38,6 +40,9 @@ pub struct Settings {
     pub command: String,
     /// The system under test, unless it is Quorate.
     pub system: Option<Source>,
+    /// The nodes, if the user runs them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub running: Option<RunningCluster>,
     /// The version that the system reports, if it is known.
     pub system_version: Option<String>,
     /// Seed for operations and faults.
@@ -169,9 +174,10 @@ impl Settings {
     pub fn json(&self) -> Json {
         let mut json = serde_json::to_value(self).expect("all keys are text");
         json["format"] = match self.workload {
+            _ if self.running.is_some() => FORMAT.into(),
             workload if workload.is_basic => 1.into(),
             workload if !workload.is_of_maelstrom() => 2.into(),
-            _ => FORMAT.into(),
+            _ => 3.into(),
         };
         if let (None, Some(fields)) = (&self.deterministic, json.as_object_mut()) {
             fields.retain(|name, _| !OF_EXACT_REPLAY.contains(&name.as_str()));

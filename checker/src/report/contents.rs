@@ -52,15 +52,18 @@ impl Contents<'_> {
         let (violations, violations_more) = violations::of(checked);
         let lines = violations.iter().flat_map(|one| &one.lines);
         let core: Vec<usize> = lines.filter_map(|&line| invoked_in(line, &spans)).collect();
-        let around = violations.first().map(ViolationView::around);
+        let around = violations.first().map(|violation| violation.around(&checked.history));
+        // Otherwise the record is only a guess, by which no node leads.
+        let readings =
+            if test.profile().finds_leader { leaders::read(dir)? } else { Default::default() };
         Ok(Contents {
             checked,
             started_at,
             end_ns,
             selection: selection::select(&spans, &core, selection::OPERATIONS_MAX),
             rates: Rates::of(&spans, functions.len(), end_ns),
-            leaders: Leaders::of(&leaders::read(dir)?, end_ns),
-            logs: logs::read(dir, &test.ids(), started_at, around)?,
+            leaders: Leaders::of(&readings, end_ns),
+            logs: logs::read(dir, &test.ids(), started_at, around.as_ref())?,
             functions,
             label: Label::of(&test),
             test,

@@ -1,5 +1,6 @@
 //! Extracts of the node logs, with times relative to the start of the run.
 
+use std::collections::{BTreeMap, VecDeque};
 use std::fs::File;
 use std::io::{self, BufRead, BufReader};
 use std::ops::RangeInclusive;
@@ -57,12 +58,13 @@ pub(super) struct Line {
 }
 
 /// The time around a violation, in nanoseconds since the start of the run.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Around {
     pub from: i64,
     pub to: i64,
-    /// The time at which the violation becomes visible. Lines near this time have priority.
-    pub shows: i64,
+    /// The times of its first and last operation, and of the faults between them. Each gets an equal
+    /// share of the lines.
+    pub moments: Vec<i64>,
 }
 
 /// Reads the logs of all nodes that have one.
@@ -71,7 +73,7 @@ pub(super) fn read(
     dir: &Path,
     ids: &[NodeId],
     started: SystemTime,
-    around: Option<Around>,
+    around: Option<&Around>,
 ) -> Result<Vec<Log>, Error> {
     let mut logs = Vec::new();
     for &NodeId(node) in ids {
@@ -115,9 +117,11 @@ pub(super) fn lines_in(
 }
 
 /// Reads a log, and keeps only lines that may be shown.
-fn scan(input: impl BufRead, started: SystemTime, around: Option<Around>) -> io::Result<Log> {
+fn scan(input: impl BufRead, started: SystemTime, around: Option<&Around>) -> io::Result<Log> {
     let mut log = Log::default();
     let mut time_ns = None;
+    // The lines that are nearest to each moment.
+    let mut near: BTreeMap<i64, VecDeque<Line>> = BTreeMap::new();
     for (number, line) in (1..).zip(input.split(b'\n')) {
         let line = line?;
         let text = String::from_utf8_lossy(&line);
@@ -125,14 +129,18 @@ fn scan(input: impl BufRead, started: SystemTime, around: Option<Around>) -> io:
         time_ns = time.or(time_ns);
         let is_warning = ["WARN", "ERROR"].iter().any(|level| text.starts_with(level));
         let line = Line { number, time_ns, is_warning, text: cut(text, CHARS_MAX) };
-        if let Some(Around { from, to, shows }) = around
-            && time_ns.is_some_and(|time| (from..=to).contains(&time))
+        if let Some(Around { from, to, moments }) = around
+            && let Some(time) = time_ns.filter(|time| (from..=to).contains(&time))
+            && let Some(&moment) = moments.iter().min_by_key(|moment| moment.abs_diff(time))
         {
-            log.around.push(line.clone());
-            if log.around.len() > AROUND {
-                let time = |index: usize| log.around[index].time_ns.unwrap_or(0).abs_diff(shows);
-                let last = log.around.len() - 1;
-                log.around.remove(if time(0) > time(last) { 0 } else { last });
+            let lines = near.entry(moment).or_default();
+            lines.push_back(line.clone());
+            if lines.len() > AROUND / moments.len() {
+                if lines[0].time_ns.unwrap_or(0).abs_diff(moment) > time.abs_diff(moment) {
+                    lines.pop_front();
+                } else {
+                    lines.pop_back();
+                }
                 log.around_more += 1;
             }
         }
@@ -142,6 +150,7 @@ fn scan(input: impl BufRead, started: SystemTime, around: Option<Around>) -> io:
         }
         push_last(&mut log.last, line, LAST_LINES);
     }
+    log.around = near.into_values().flatten().collect();
     let first = log.last.first().map_or(0, |line| line.number);
     log.warnings.retain(|line| line.number < first);
     Ok(log)
@@ -174,7 +183,7 @@ mod tests {
         format!("2026-01-02T03:04:{second:02}.500000Z")
     }
 
-    fn of(text: &str, around: Option<Around>) -> Log {
+    fn of(text: &str, around: Option<&Around>) -> Log {
         let started = humantime::parse_rfc3339(&at(10)).expect("a date");
         scan(text.as_bytes(), started, around).expect("it can be read")
     }
@@ -204,13 +213,20 @@ mod tests {
             }
         }
         let second = 1_000_000_000;
-        let around = Around { from: 0, to: 30 * second, shows: 20 * second };
-        let log = of(&text, Some(around));
+        let around = Around { from: 0, to: 30 * second, moments: vec![20 * second] };
+        let log = of(&text, Some(&around));
         assert_eq!((log.last.len(), log.warnings[0].text.as_str()), (10, "ERROR early"));
         assert_eq!((log.around.len(), log.around_more), (60, 311 - 60));
         let near = |line: &Line| {
-            line.time_ns.is_some_and(|t| t.abs_diff(around.shows) <= 3 * second as u64)
+            line.time_ns.is_some_and(|t| t.abs_diff(20 * second) <= 3 * second as u64)
         };
         assert!(log.around.iter().all(near), "{:?}", log.around);
+
+        let moments = vec![second, 10 * second, 30 * second];
+        let log = of(&text, Some(&Around { moments: moments.clone(), ..around }));
+        for moment in moments {
+            let lines = log.around.iter().filter(|line| line.time_ns == Some(moment));
+            assert_eq!(lines.count(), 10, "the write, the fault and the read all have their lines");
+        }
     }
 }

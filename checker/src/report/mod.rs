@@ -41,7 +41,7 @@ mod text;
 mod violations;
 
 pub(crate) use histories::Histories;
-pub(crate) use runs::list_runs;
+pub(crate) use runs::{list_runs, write_list};
 
 /// Writes the report of the run in `dir` again and prints its path. Returns `Valid` whatever the
 /// verdict on the run is.

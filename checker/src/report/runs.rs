@@ -1,18 +1,27 @@
 //! The page that lists the runs of a store.
 
-use std::path::Path;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use minijinja::value::Serde;
 use minijinja::{Value as Safe, context};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Serialize;
+use serde_json::Value as Json;
 
 use super::template;
-use crate::records::{Label, REPORT, Results, Settings};
+use super::text::cut;
+use crate::records::{Label, REPORT, RESULTS, Results, Settings};
 use crate::summary;
 
 /// The most runs in the list; the latest ones.
 const RUNS_MAX: usize = 500;
+
+const REASON_CHARS_MAX: usize = 200;
+
+/// The file in a store with the list of its runs.
+const INDEX: &str = "runs.html";
 
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'.').remove(b'-');
 
@@ -28,6 +37,17 @@ struct Row {
     faults: String,
     operations: u64,
     seed: u64,
+    /// Why it is not valid.
+    reason: String,
+}
+
+/// The runs of one test, the latest first.
+#[derive(Serialize)]
+struct Group<'a> {
+    label: &'a str,
+    /// As in `1 invalid, 2 valid`.
+    counts: String,
+    rows: Vec<&'a Row>,
 }
 
 /// Returns the page as HTML. Leaves out runs that cannot be read.
@@ -36,27 +56,77 @@ pub fn list_runs(store: &Path) -> String {
     let error = summary::find(store, &mut dirs).err().map(|error| error.to_string());
     // The directory of a run is named after its start time.
     dirs.sort_by(|one, other| other.file_name().cmp(&one.file_name()));
-    let row = |dir: &Path| {
-        let (test, results) = (Settings::read(dir).ok()?, Results::read(dir).ok());
-        let started = results
-            .as_ref()
-            .and_then(|it| it.begun_at.get(..19))
-            .filter(|_| test.deterministic.is_none());
-        Some(Row {
-            address: utf8_percent_encode(dir.strip_prefix(store).ok()?.to_str()?, ESCAPED)
-                .to_string(),
-            has_report: dir.join(REPORT).exists(),
-            started: started.or(dir.file_name()?.to_str())?.to_string(),
-            verdict: results.as_ref().map_or("unfinished", |it| it.verdict.name()),
-            label: Label::of(&test).to_string(),
-            nodes: test.nodes,
-            faults: crate::faults::Kind::join(&test.nemesis, ", "),
-            operations: results.map_or(0, |it| it.totals.invoked),
-            seed: test.seed,
-        })
-    };
-    let rows = Vec::from_iter(dirs.iter().take(RUNS_MAX).filter_map(|dir| row(dir)));
-    let (style, more) =
-        (Safe::from_safe_string(template::STYLE.to_string()), dirs.len() - rows.len());
-    template::render("runs.html", context! { style, rows => Serde(rows), more, error })
+    let rows = Vec::from_iter(dirs.iter().take(RUNS_MAX).filter_map(|dir| row(store, dir)));
+
+    let style = Safe::from_safe_string(template::STYLE.to_string());
+    let more = dirs.len() - rows.len();
+    template::render("runs.html", context! { style, groups => Serde(groups(&rows)), more, error })
+}
+
+/// Writes the page into the store, and returns its path.
+pub(crate) fn write_list(store: &Path) -> io::Result<PathBuf> {
+    let file = store.join(INDEX);
+    fs::write(&file, list_runs(store)).map(|()| file)
+}
+
+fn row(store: &Path, dir: &Path) -> Option<Row> {
+    let test = Settings::read(dir).ok()?;
+    let results = Results::read(dir).ok();
+    let name = dir.file_name()?.to_str()?;
+    Some(Row {
+        address: utf8_percent_encode(dir.strip_prefix(store).ok()?.to_str()?, ESCAPED).to_string(),
+        has_report: dir.join(REPORT).exists(),
+        started: start_time(name).unwrap_or(name.to_string()),
+        verdict: results.as_ref().map_or("unfinished", |results| results.verdict.name()),
+        label: Label::of(&test).to_string(),
+        nodes: test.nodes,
+        faults: crate::faults::Kind::join(&test.nemesis, ", "),
+        operations: results.map_or(0, |results| results.totals.invoked),
+        seed: test.seed,
+        reason: reason(dir).unwrap_or_default(),
+    })
+}
+
+/// Takes the time from the name of a run. The results of a deterministic run have only a virtual one.
+fn start_time(name: &str) -> Option<String> {
+    let (day, time) = name.get(..15)?.split_once('T')?;
+    if day.len() != 8 || !day.bytes().chain(time.bytes()).all(|byte| byte.is_ascii_digit()) {
+        return None;
+    }
+    Some(format!(
+        "{}-{}-{} {}:{}:{}",
+        &day[..4],
+        &day[4..6],
+        &day[6..],
+        &time[..2],
+        &time[2..4],
+        &time[4..]
+    ))
+}
+
+fn reason(dir: &Path) -> Option<String> {
+    let results: Json = serde_json::from_slice(&fs::read(dir.join(RESULTS)).ok()?).ok()?;
+    // Runs of earlier releases have no findings.
+    let places = ["/findings/0/text", "/live/impossible/0/what", "/reasons/0"];
+    let text = places.iter().find_map(|place| results.pointer(place)?.as_str())?;
+    Some(cut(text, REASON_CHARS_MAX))
+}
+
+/// The groups are in the order of their latest runs.
+fn groups(rows: &[Row]) -> Vec<Group<'_>> {
+    let mut groups: Vec<Group<'_>> = Vec::new();
+    for Row { label, .. } in rows {
+        if groups.iter().any(|group| group.label == label) {
+            continue;
+        }
+        let rows = Vec::from_iter(rows.iter().filter(|row| row.label == *label));
+        let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+        for row in &rows {
+            *counts.entry(row.verdict).or_default() += 1;
+        }
+        let counts =
+            Vec::from_iter(counts.iter().map(|(verdict, count)| format!("{count} {verdict}")));
+        groups.push(Group { label, counts: counts.join(", "), rows });
+    }
+    groups
 }

@@ -151,15 +151,25 @@ pub(super) struct TimelineEvent {
 
 impl ViolationView {
     /// The time around the violation for which the page shows events.
-    pub fn around(&self) -> Around {
-        let (from, to) = (self.from_ns as i64, self.to_ns as i64);
-        Around { from: from - BEFORE_NS, to: to + AFTER_NS, shows: to }
+    pub fn around(&self, history: &History) -> Around {
+        /// With more events of the nemesis, each would get too few log lines.
+        const FAULT_EVENTS_MAX: usize = 6;
+
+        let from = self.from_ns as i64;
+        let to = self.to_ns as i64;
+        let of_faults = history
+            .faults
+            .iter()
+            .filter_map(|fault| fault.time)
+            .filter(|time| (from..=to).contains(time));
+        let moments = of_faults.take(FAULT_EVENTS_MAX).chain([from, to]).collect();
+        Around { from: from - BEFORE_NS, to: to + AFTER_NS, moments }
     }
 
     /// Returns the events of nodes, nemesis and operations around the violation, sorted by time,
     /// and the number of log lines that are left out.
     pub fn timeline(&self, history: &History, logs: &[Log]) -> (Vec<TimelineEvent>, usize) {
-        let Around { from, to, .. } = self.around();
+        let Around { from, to, .. } = self.around(history);
         let mut timeline = Vec::new();
         for log in logs {
             let lines = log.around.iter().map(|line| TimelineEvent {

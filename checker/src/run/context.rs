@@ -65,7 +65,7 @@ impl RunContext<'_> {
 
     /// The position of a node among all nodes.
     pub fn index_of(&self, node: NodeId) -> u16 {
-        node.0 - self.profile.first_id
+        self.nodes.ids().partition_point(|id| *id < node) as u16
     }
 
     /// Records that the system has stopped working in some way. That ends the load, and no further

@@ -58,7 +58,8 @@ impl Faults {
     /// The faults so far. `recorder`: the one that received the events.
     pub fn injected(&self, recorder: &Recorder) -> Vec<InjectedFault> {
         let mut injected = Vec::new();
-        for (started, record) in self.started.iter().zip(recorder.fault_records()) {
+        for (started, mut record) in self.started.iter().zip(recorder.fault_records()) {
+            record.affected_unit = started.fault.affected_units().join(" and ");
             injected.push(InjectedFault {
                 fault: started.fault.clone(),
                 minority: started.minority.clone(),

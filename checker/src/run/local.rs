@@ -57,6 +57,9 @@ pub(super) fn perform(
     let recorder = Arc::new(Recorder::create(&history).map_err(Error::file(&history))?);
     quorate_scheduler::guest::mark_origin();
     let facts = Facts::new(recorder.clone());
+    if policy.has_outside_faults {
+        facts.add_at(0, Fact::ClusterOfUser);
+    }
     let listener = facts.clone();
     nodes.set_listener(Box::new(move |event| listener.add_node_event(event)));
     let context = RunContext {

@@ -81,7 +81,10 @@ impl<'a> Pacing<'a> {
         if has_reached_limit && !policy.has_fixed_length && !settings.is_shrinking {
             self.extend()?;
         }
-        if !policy.has_fixed_length && !self.context.has_seen_violation() {
+        if !policy.has_fixed_length
+            && !policy.has_outside_faults
+            && !self.context.has_seen_violation()
+        {
             // The restart before the final reads could cure a node that is stuck.
             self.clock.recovery.await_end_of_outages();
         }

@@ -190,11 +190,15 @@ impl<'a> Recovery<'a> {
     }
 
     fn supervise(&self) {
-        let RunContext { settings, nodes, recorder, .. } = self.context;
+        let RunContext { settings, policy, nodes, recorder, .. } = self.context;
         if settings.has_disks() {
             self.end_load_on_error(nodes.supervise(Some(&self.health())));
         }
 
+        // The user may keep a node down for as long as the load lasts.
+        if policy.has_outside_faults {
+            return;
+        }
         let (_, Some(calm_since)) = recorder.latest() else { return };
         let calm_ns = (calm_since - recorder.started()).as_nanos() as u64;
         if self.is_over() || !self.is_overdue(calm_ns) {

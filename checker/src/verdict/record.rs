@@ -45,6 +45,8 @@ pub(crate) struct Event {
 #[serde(tag = "fact", rename_all = "kebab-case")]
 pub(crate) enum Fact {
     // The nodes.
+    /// The user runs the nodes, and may stop them or cut their links at any time.
+    ClusterOfUser,
     /// The load did not start. `is_of_node`: whether a node exited or did not become ready.
     StartFailed {
         error: String,

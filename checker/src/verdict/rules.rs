@@ -140,7 +140,8 @@ pub(super) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Optio
         | Fact::FinalChecksInterrupted
         | Fact::CheckerFailed { .. } => INCOMPLETE,
 
-        Fact::DiskFailed { .. }
+        Fact::ClusterOfUser
+        | Fact::DiskFailed { .. }
         | Fact::DiskRecovered { .. }
         | Fact::InexactFault { .. }
         | Fact::ViolationSeen

@@ -6,6 +6,7 @@ use super::decide::Finding;
 use super::record::{Event, Fact, RunRecord};
 use super::rules::{
     FINAL_READ_FAILED, FINAL_WRITE_FAILED, NODE_EXITED, NODE_SILENT, Rule, VIOLATION,
+    WRITES_STALLED,
 };
 
 #[derive(Debug)]
@@ -22,7 +23,7 @@ pub(crate) struct Waiver {
 }
 
 /// The first one that applies to a finding is used.
-pub(super) static ALL: [Waiver; 5] = [
+pub(super) static ALL: [Waiver; 6] = [
     Waiver {
         name: "disk-failure",
         rules: Some(&[NODE_EXITED, NODE_SILENT, FINAL_READ_FAILED, FINAL_WRITE_FAILED]),
@@ -56,6 +57,13 @@ pub(super) static ALL: [Waiver; 5] = [
         rules: None,
         verdict: Some(Verdict::Vacuous),
         starts: |fact, _| matches!(fact, Fact::CommandFailed { .. }),
+        ends: never,
+    },
+    Waiver {
+        name: "outside-fault",
+        rules: Some(&[NODE_SILENT, WRITES_STALLED, FINAL_READ_FAILED, FINAL_WRITE_FAILED]),
+        verdict: Some(Verdict::Vacuous),
+        starts: |fact, _| matches!(fact, Fact::ClusterOfUser),
         ends: never,
     },
 ];

@@ -13,6 +13,8 @@ pub mod maelstrom;
 pub mod quorate;
 #[doc(hidden)]
 pub mod relay;
+#[doc(hidden)]
+pub mod running;
 mod text;
 
 use quorate_consistency::transactions;

@@ -8,9 +8,11 @@ use quorate_client::wire::NodeId;
 use crate::workloads::{Completion, Operation};
 
 mod mistake;
+mod prefixed;
 mod roaming;
 
 pub use mistake::Mistake;
+pub use prefixed::Prefixed;
 pub use roaming::{Connect, Connection, Roaming};
 
 /// The connection of one process to a system.

@@ -125,6 +125,11 @@ impl Fault {
         self.traits().isolates
     }
 
+    /// What its number of effects counts, in the plural.
+    pub fn affected_units(&self) -> &'static [&'static str] {
+        self.injection().units()
+    }
+
     /// The clock that the fault sets, if any.
     pub fn clock(&self) -> Option<Clock> {
         self.traits().clock

@@ -23,6 +23,11 @@ pub(super) trait Injection: Any {
         String::new()
     }
 
+    /// What its number of effects counts, in the plural. That includes the packets on its links.
+    fn units(&self) -> &'static [&'static str] {
+        &["nodes"]
+    }
+
     /// Fails with the reason if a stored parameter is out of range.
     fn check(&self) -> Result<(), String> {
         Ok(())

@@ -1,13 +1,15 @@
 //! Faults that are chosen instead of drawn: each kind at the targets that reveal most, one fault at a
 //! time, and long enough for the system to replace a leader.
 
+use std::collections::BTreeMap;
+
 use fastrand::Rng;
 
 use super::aim::{Aim, Shape, Target};
 use super::draw::Options;
 use super::fault::Fault;
 use super::injection::Blocks;
-use super::kind::Aims;
+use super::kind::{Aims, Kind};
 use super::request::FaultRequest;
 use super::schedule::{Schedule, Step};
 
@@ -28,6 +30,8 @@ pub struct Script {
     pub seed: u64,
     /// How long the system may take to replace a leader.
     pub failover_ms: u64,
+    /// How long the faults of a kind last, where the user has stated that.
+    pub durations_ms: BTreeMap<Kind, u64>,
 }
 
 impl Script {
@@ -45,6 +49,22 @@ impl Script {
                     plan.steps.push(step);
                 }
             }
+        }
+        plan
+    }
+
+    /// Returns a whole schedule in which the requests take turns. Each gets at least one fault.
+    pub fn rounds(&self, requests: &[FaultRequest]) -> Schedule {
+        let mut plan = Schedule::default();
+        let mut at_ms = GAP_MS;
+        for (number, &request) in requests.iter().cycle().enumerate() {
+            let turn = number / requests.len();
+            let step = self.step(request, turn, at_ms);
+            if turn > 0 && step.heal_ms + GAP_MS > self.options.time_limit_ms {
+                break;
+            }
+            at_ms = (step.heal_ms + GAP_MS).max(at_ms + self.options.interval_ms);
+            plan.steps.push(step);
         }
         plan
     }
@@ -95,12 +115,16 @@ impl Script {
         let mut order = self.options.nodes.clone();
         Rng::with_seed(self.seed ^ fault.kind().number() as u64).shuffle(&mut order);
         order.rotate_left(turn % self.options.nodes.len());
-        let lasts_ms = if fault.traits().is_short { SHORT_MS } else { self.long_ms(&fault) };
+        let is_short = fault.traits().is_short && !self.durations_ms.contains_key(&fault.kind());
+        let lasts_ms = if is_short { SHORT_MS } else { self.long_ms(&fault) };
         Step { at_ms, heal_ms: at_ms + lasts_ms, fault, order }
     }
 
     /// How long `fault` must last so that operations can succeed during it.
     pub fn long_ms(&self, fault: &Fault) -> u64 {
+        if let Some(stated_ms) = self.durations_ms.get(&fault.kind()) {
+            return *stated_ms;
+        }
         match fault.traits().blocks {
             Blocks::Nothing => WORKING_MS,
             _ => WORKING_MS + self.failover_ms * 3 / 2,
@@ -154,7 +178,7 @@ mod tests {
 
     fn script(count: u16, time_limit_ms: u64, seed: u64) -> Script {
         let options = Options { interval_ms: 15_000, time_limit_ms, ..options(count, ALL) };
-        Script { options, seed, failover_ms: 5_000 }
+        Script { options, seed, failover_ms: 5_000, durations_ms: BTreeMap::new() }
     }
 
     fn requests(text: &str) -> Vec<FaultRequest> {

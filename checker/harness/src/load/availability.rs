@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_client::wire::NodeId;
 use serde::{Deserialize, Serialize};
 
+use super::Outages;
 use crate::client::Refusal;
 use crate::workloads::{Completion, Function};
 
@@ -32,6 +33,10 @@ pub struct Availability {
     pub overlapping: u64,
     /// The operations that did not succeed, by the name of their function.
     pub failures: BTreeMap<String, Failures>,
+    /// The times without a write.
+    pub write_outages: Outages,
+    /// The times in which a node did not answer, by its id.
+    pub node_outages: BTreeMap<u16, Outages>,
 }
 
 /// The operations of one function that did not succeed.
@@ -180,8 +185,16 @@ impl Tracker {
         match error {
             None => self.count_served(invoked_ns, reply),
             // The key may be the cause, as a lock that is taken.
-            Some(_) if is_answered && reply.function.may_be_refused => {}
+            Some(_) if is_answered && reply.function.may_be_refused => return,
             Some(error) => self.count_unserved(invoked_ns, now_ns, reply, error),
+        }
+
+        if reply.is_write {
+            self.availability.write_outages.add(invoked_ns..now_ns, error.is_none());
+        }
+        if let Some(node) = reply.node {
+            let outages = self.availability.node_outages.entry(node.0).or_default();
+            outages.add(invoked_ns..now_ns, error.is_none() || reply.refusal.is_some());
         }
     }
 

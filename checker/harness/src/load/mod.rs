@@ -15,6 +15,7 @@ use crate::workloads::{Completion, Generator, Operation, RateLimit, SeenValues};
 
 mod availability;
 mod background;
+mod outages;
 mod recorder;
 mod values;
 
@@ -22,6 +23,7 @@ pub use availability::{Availability, Failures, Outage, Service, WritesDuringFaul
 pub use background::{BACKGROUND_KEYS, BACKGROUND_PROCESSES, Background};
 pub use values::{Padded, Sizes};
 
+pub use outages::{OUTAGE_NS_MIN, Outages};
 pub use recorder::{CONTRADICTION_READERS, FINAL_READERS, FaultRecord, Recorder, Tally, Totals};
 
 /// The pause of a client whose only node does not lead. Its refusals would use up the rate.

@@ -94,9 +94,12 @@ pub struct FaultRecord {
     /// The time for which, while the fault was active, each group had a node that reached a quorum
     /// in both directions. Takes all active faults into account.
     pub quorum_ns: u64,
-    /// Number of affected processes or datagrams.
+    /// Number of its effects.
     #[serde(rename = "touched")]
     pub affected: u64,
+    /// What `affected` counts, in the plural; empty if that is not known.
+    #[serde(rename = "touched_unit", default)]
+    pub affected_unit: String,
     /// Successful operations while the fault was active.
     #[serde(skip)]
     pub ok: Tally,
@@ -120,6 +123,7 @@ impl FaultRecord {
             healed,
             quorum_ns,
             affected,
+            affected_unit: String::new(),
             ok,
             written,
             write_outage_ns,

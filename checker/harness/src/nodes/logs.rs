@@ -37,6 +37,9 @@ impl<S: System + ?Sized> Nodes<S> {
 
     /// The error for a node that has not become ready in time.
     pub(super) fn not_ready_error(&self, id: NodeId, why: String) -> Error {
+        if self.system.is_already_running() {
+            return Error::InitFailed(format!("n{} does not serve: {why}; start it", id.0));
+        }
         let log = self.log_excerpt(id, None);
         let Some(advice) = self.system.client_advice() else {
             return Error::NotReady { id, why, log };

@@ -168,6 +168,9 @@ impl<S: System + ?Sized> Nodes<S> {
     /// Starts a node, unless it runs or the cluster is frozen. Call it only from the main thread,
     /// because the node ends with the thread that starts it.
     pub fn start(&self, id: NodeId) -> Result<(), Error> {
+        if self.system.is_already_running() {
+            return Ok(());
+        }
         let failed = |error| Error::Io { path: PathBuf::from("a node"), error };
         self.start_with(id, || self.system.command(id).map_err(failed))
     }
@@ -457,7 +460,9 @@ impl<S: System + ?Sized> Nodes<S> {
 
     /// The status of a node's replicas, or `None` if it does not reply in time.
     pub fn status(&self, id: NodeId) -> Option<Vec<Replica>> {
-        self.process(id)?;
+        if self.process(id).is_none() && !self.system.is_already_running() {
+            return None;
+        }
         let requested = Instant::now();
         let Status { uptime, replicas } = self.system.status(id)?;
         let replied = Instant::now();

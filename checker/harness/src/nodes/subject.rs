@@ -88,7 +88,7 @@ pub enum Serving {
 }
 
 /// The place and the size of one installation.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Site {
     /// The directory for the files of all nodes; must exist.
     pub dir: PathBuf,

@@ -17,6 +17,12 @@ pub trait System: Send + Sync {
     /// The ids of all nodes, ascending.
     fn ids(&self) -> Vec<NodeId>;
 
+    /// Whether the user runs the nodes, so that they have no processes of ours.
+    #[doc(hidden)]
+    fn is_already_running(&self) -> bool {
+        false
+    }
+
     /// The command that starts a node. Called once for each start.
     fn command(&self, id: NodeId) -> io::Result<Command>;
 

@@ -25,7 +25,7 @@ pub mod watch;
 
 use generator::Draws;
 pub use generator::{Generator, SeenValues};
-pub use operation::{Completion, Function, Operation, Origin, Step, key_name, number};
+pub use operation::{Completion, Function, Operation, Origin, Step, key_name, key_number, number};
 pub use phases::Phases;
 pub use rate::RateLimit;
 
@@ -165,7 +165,14 @@ impl Workload {
     /// Creates an operation. Panics if the workload lacks the function.
     pub fn call(&'static self, function: &str, key: usize, argument: impl Into<Json>) -> Operation {
         let function = self.function(function).expect("a workload calls its own functions");
-        Operation { workload: self, function, key, argument: argument.into(), memo: 0 }
+        Operation {
+            workload: self,
+            function,
+            key,
+            argument: argument.into(),
+            memo: 0,
+            key_prefix: String::new(),
+        }
     }
 }
 

@@ -22,6 +22,8 @@ pub struct Operation {
     pub argument: Json,
     /// A number that only the hooks of its workload read. It is not recorded.
     pub(super) memo: u64,
+    /// The start of the names of its keys; empty unless the store has other users.
+    pub(super) key_prefix: String,
 }
 
 /// A function of a workload.
@@ -107,7 +109,16 @@ impl Operation {
 
     /// The name of its key in the store.
     pub fn key_name(&self) -> String {
-        key_name(self.key)
+        self.key_prefix.clone() + &key_name(self.key)
+    }
+
+    /// Returns the same operation on keys whose names start with `prefix`.
+    pub fn with_key_prefix(&self, prefix: &str) -> Operation {
+        let mut prefixed = Operation { key_prefix: prefix.to_string(), ..self.clone() };
+        for (index, step) in self.steps().iter().enumerate() {
+            prefixed.argument[index][1] = format!("{prefix}{}", step.key).into();
+        }
+        prefixed
     }
 
     /// The argument of a function that takes text; empty for others.
@@ -139,7 +150,7 @@ impl Operation {
         let steps = self.argument.as_array().filter(|_| self.function.name == TXN);
         let writes = steps.into_iter().flatten().filter(|step| step[0] != "r");
         let of_steps = writes.filter_map(|step| match &step[1] {
-            Json::String(name) => name.strip_prefix('k')?.parse().ok(),
+            Json::String(name) => key_number(name.strip_prefix(&self.key_prefix)?),
             number => number.as_u64()?.try_into().ok(),
         });
         of_steps.chain(self.function.writes.then_some(self.key)).collect()
@@ -191,8 +202,10 @@ impl Operation {
     fn with_key(&self, value: &Json) -> Json {
         if self.function.name == TXN {
             value.clone()
-        } else {
+        } else if self.key_prefix.is_empty() {
             (self.workload.hooks.with_key)(self.key, value)
+        } else {
+            serde_json::json!([self.key_name(), value])
         }
     }
 }
@@ -229,6 +242,11 @@ impl Display for Completion {
 /// The name in the store of the key with this number.
 pub fn key_name(key: usize) -> String {
     format!("k{key}")
+}
+
+/// The inverse of [`key_name`].
+pub fn key_number(name: &str) -> Option<usize> {
+    name.strip_prefix('k')?.parse().ok()
 }
 
 /// Parses text, or null.

@@ -82,6 +82,11 @@ impl Proxy {
         Proxy::run(poll, links, sockets, addresses, secrets)
     }
 
+    /// Starts the proxy of a run whose packets do not pass through the checker.
+    pub fn without_links() -> io::Result<Proxy> {
+        Proxy::of_sockets(&[], 0, 0, Secrets::default())
+    }
+
     /// Starts the network between the hosts of a sandbox.
     pub fn of_devices(hosts: Vec<Device>, seed: u64, secrets: Secrets) -> io::Result<Proxy> {
         let poll = Poll::new()?;

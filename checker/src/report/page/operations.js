@@ -56,12 +56,10 @@ function paintOperations(context, place, size) {
   context.rect(LEFT_PX, 0, size.right - LEFT_PX, lanesBottom);
   context.clip();
   drawFaultNames(context, colour, place);
-  const shown = [];
-  eachShown((index) =>
-    core.has(index) ? shown.push(index) : drawOperation(context, colour, place, index),
-  );
-  // Drawn last, so that no other operation covers them.
-  for (const index of shown) drawOperation(context, colour, place, index);
+  // A success covers a failure in the same pixel, and nothing covers a counterexample.
+  const layers = [[], [], []];
+  eachShown((index) => layers[core.has(index) ? 2 : Number(operations.outcome[index] === OK)].push(index));
+  for (const index of layers.flat()) drawOperation(context, colour, place, index);
   context.restore();
   drawViolation(context, colour, place, lanesTop, lanesBottom - lanesTop, 1);
   drawAxis(context, colour, place, size, lanesBottom);
@@ -111,9 +109,11 @@ function drawOperation(context, colour, place, index) {
   const gap = isCore ? 0 : lanePx > 8 ? 2 : 0.5;
   const top = lanesTop + operations.lane[index] * lanePx + gap;
   const height = lanePx - 2 * gap;
-  const fill = colour(isCore ? "core" : functionColour(operations.function[index]));
-  context.fillStyle = fill;
   const outcome = operations.outcome[index];
+  // A narrow bar has no room for stripes, and must not look like a success either.
+  const isGrey = outcome === FAIL || (outcome === INDETERMINATE && width < 6);
+  const fill = colour(isCore ? "core" : isGrey ? "failed" : functionColour(operations.function[index]));
+  context.fillStyle = fill;
   if (outcome === OK || width < 6) {
     context.fillRect(left, top, width, height);
   } else if (outcome === FAIL) {

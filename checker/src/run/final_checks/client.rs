@@ -42,8 +42,10 @@ impl<'a> FinalClient<'a> {
         let RunContext { policy, nodes, .. } = self.checks.context;
         let node_count = policy.client_nodes.len() as u64;
         // A replica that is ready may still have to catch up.
+        let may_lag = self.is_pinned && node_count > 1;
+        let may_fail = policy.has_foreign_client || policy.has_outside_faults;
         let timeout =
-            if self.is_pinned && node_count > 1 { policy.recovery_timeout } else { TIMEOUT };
+            if may_lag || policy.has_outside_faults { policy.recovery_timeout } else { TIMEOUT };
         let deadline = Instant::now() + timeout;
 
         let mut tries = 0;
@@ -60,13 +62,11 @@ impl<'a> FinalClient<'a> {
             let has_time = has_untried_node || Instant::now() < deadline;
             let is_repeated = match completion {
                 // A lock stays taken until the lease of its last holder has expired.
-                Completion::NotExecuted(_) => {
-                    policy.has_foreign_client || operation.function.may_be_refused
-                }
+                Completion::NotExecuted(_) => may_fail || operation.function.may_be_refused,
                 Completion::Indeterminate(_) => {
                     self.retire()?;
                     unknown_tries += 1;
-                    policy.has_foreign_client && unknown_tries < UNKNOWN_TRIES * node_count
+                    may_fail && unknown_tries < UNKNOWN_TRIES * node_count
                 }
                 _ => false,
             };

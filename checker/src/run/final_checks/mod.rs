@@ -11,9 +11,9 @@ use quorate_client::wire::NodeId;
 use super::context::RunContext;
 use crate::error::Error;
 use crate::interrupts::Interrupts;
-use crate::nodes;
 use crate::plan::FinalOperations;
 use crate::verdict::record::{CheckerPart, Fact};
+use crate::{nodes, stdio};
 
 mod client;
 mod operations;
@@ -116,6 +116,9 @@ impl FinalChecks<'_> {
         if self.context.check_aborted() {
             return Ok(false);
         }
+        if policy.has_outside_faults {
+            return Ok(self.await_running_nodes());
+        }
         proxy.heal();
         // Otherwise a node has exited only just now, and the start below must record that.
         if self.context.has_failure() {
@@ -130,6 +133,43 @@ impl FinalChecks<'_> {
             recorder.note("all is healed");
         }
         Ok(can_continue)
+    }
+
+    /// Waits until each node of a running cluster has served again. Returns whether some node has, whose
+    /// reads may still show a lost write.
+    fn await_running_nodes(&self) -> bool {
+        let RunContext { policy, nodes, recorder, .. } = self.context;
+        let started = Instant::now();
+        let load_end_ns = recorder.now_ns();
+        for id in nodes.ids() {
+            let mut is_announced = false;
+            while !self.is_cancelled()
+                && !self.was_silent(id)
+                && let Some(error) = nodes.why_not_ready(id)
+            {
+                let Some(left) = policy.recovery_timeout.checked_sub(started.elapsed()) else {
+                    let outages =
+                        recorder.availability().node_outages.remove(&id.0).unwrap_or_default();
+                    let since_ns = outages.present_since_ns().unwrap_or(load_end_ns);
+                    self.add_failure(Fact::NodeSilent {
+                        node: id.0,
+                        since_ns,
+                        error,
+                        log_tail: String::new(),
+                    });
+                    break;
+                };
+                if !std::mem::replace(&mut is_announced, true) {
+                    stdio::print_error(format_args!(
+                        "the load is over; the final reads wait up to {:.0} s for n{}",
+                        left.as_secs_f64(),
+                        id.0
+                    ));
+                }
+                thread::sleep(10 * POLL_INTERVAL);
+            }
+        }
+        nodes.ids().into_iter().any(|id| !self.was_silent(id))
     }
 
     /// Starts all nodes, and waits until they are ready. Returns whether the checks can continue.

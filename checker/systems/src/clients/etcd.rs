@@ -1,13 +1,12 @@
 //! The client of etcd. It uses gRPC or the JSON gateway.
 
-use std::net::SocketAddr;
 use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use serde_json::{Value as Json, json};
 
-use super::{Connection, has_fencing, http};
+use super::{Connection, Target, has_fencing, http};
 use crate::workloads::{Completion, Operation, register};
 
 mod endpoint;
@@ -16,6 +15,7 @@ mod lock;
 mod members;
 mod protobuf;
 mod queue;
+mod running;
 mod transactions;
 mod watch;
 
@@ -36,14 +36,9 @@ pub(super) const CLIENT: super::BuiltIn = super::BuiltIn {
         "lock",
         "watch",
     ],
-    connect: |address, timeout, set| {
-        let is_serializable = set.get("reads").is_some_and(|reads| reads == "serializable");
-        let requests_progress = set.get("progress").is_none_or(|progress| progress != "off");
-        let locks = lock::Locks::new(has_fencing(set));
-        let endpoint = Endpoint::new(address, set.get("transport").is_some_and(|it| it == "grpc"));
-        Ok(Box::new(Etcd { endpoint, timeout, is_serializable, requests_progress, locks }))
-    },
+    connect: |target| Ok(Box::new(Etcd::new(target))),
     leads: Etcd::leads,
+    running: running::RUNNING,
 };
 
 /// A connection to one node of etcd.
@@ -81,6 +76,17 @@ impl Connection for Etcd {
 type Performed = Result<Completion, Completion>;
 
 impl Etcd {
+    fn new(&Target { address, timeout, set, prefix }: &Target<'_>) -> Etcd {
+        let is_grpc = set.get("transport").is_some_and(|transport| transport == "grpc");
+        Etcd {
+            endpoint: Endpoint::new(address, is_grpc),
+            timeout,
+            is_serializable: set.get("reads").is_some_and(|reads| reads == "serializable"),
+            requests_progress: set.get("progress").is_none_or(|progress| progress != "off"),
+            locks: lock::Locks::new(has_fencing(set), prefix.unwrap_or_default()),
+        }
+    }
+
     /// Sends a request. Returns the body of the reply, or the outcome if the request failed.
     /// `only_reads`: whether the request changes nothing.
     fn call(&self, path: &str, body: &Json, only_reads: bool) -> Result<Json, Completion> {
@@ -122,13 +128,17 @@ impl Etcd {
     }
 
     /// Whether the node claims to lead, and its term. `None` if it does not reply.
-    pub fn leads(address: SocketAddr, timeout: Duration) -> Option<(bool, String)> {
-        let reply = http::request(address, "POST", "/v3/maintenance/status", "{}", timeout).ok()?;
-        let status: Json = serde_json::from_slice(&reply.body).ok()?;
+    fn leads(target: &Target<'_>) -> Option<(bool, String)> {
+        let status = status(target)?;
         let leader = status["leader"].as_str();
         let leads = leader.is_some() && leader == status["header"]["member_id"].as_str();
         Some((leads, status["raftTerm"].as_str().unwrap_or_default().to_string()))
     }
+}
+
+fn status(&Target { address, timeout, .. }: &Target<'_>) -> Option<Json> {
+    let reply = http::request(address, "POST", "/v3/maintenance/status", "{}", timeout).ok()?;
+    serde_json::from_slice(&reply.body).ok()
 }
 
 /// The request to read the key `name`. `may_be_old`: whether the node may return its own copy.

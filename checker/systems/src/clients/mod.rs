@@ -5,6 +5,8 @@ use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use crate::nodes::NotReady;
+
 mod etcd;
 pub(crate) mod http;
 mod http2;
@@ -27,11 +29,44 @@ pub(crate) struct BuiltIn {
     pub port: u16,
     /// The names of the workloads that it supports.
     pub workloads: &'static [&'static str],
-    /// Connects to a node, with the timeout of each operation.
-    pub connect: fn(SocketAddr, Duration, &Settings) -> io::Result<Box<dyn Connection>>,
+    pub connect: fn(&Target<'_>) -> io::Result<Box<dyn Connection>>,
     /// Returns whether a node claims to lead, and its ballot, which may be empty. `None` if it does
     /// not reply in time.
-    pub leads: fn(SocketAddr, Duration) -> Option<(bool, String)>,
+    pub leads: fn(&Target<'_>) -> Option<(bool, String)>,
+    pub running: Running,
+}
+
+/// What a built-in client does only in a running cluster.
+#[derive(Debug)]
+pub(crate) struct Running {
+    /// Checks without a write that a node serves. Returns the id of its cluster, if that is known.
+    pub check: fn(&Target<'_>) -> Result<Option<String>, NotReady>,
+    /// Creates the schema with this name for the tables of a run. `None` in a store of keys.
+    pub create_schema: Option<ForPrefix>,
+    /// Removes all that has this prefix.
+    pub remove: ForPrefix,
+    /// Whether the client refuses a node that does not lead.
+    pub needs_leader: bool,
+}
+
+pub(crate) type ForPrefix = fn(&Target<'_>, &str) -> io::Result<()>;
+
+/// The node of a built-in client.
+pub(crate) struct Target<'a> {
+    pub address: SocketAddr,
+    /// The timeout of each operation.
+    pub timeout: Duration,
+    pub set: &'a Settings,
+    /// In a running cluster: the prefix of all that the run creates.
+    pub prefix: Option<&'a str>,
+}
+
+/// The refusal of a node that demands a login, with its own words.
+fn needs_password(reply: &str) -> NotReady {
+    NotReady::Ever(format!(
+        "it demands a password ({reply}), which the built-in client cannot give; allow this machine \
+         without one, or write a client program with `checker new NAME`"
+    ))
 }
 
 /// The settings of a description, by name.

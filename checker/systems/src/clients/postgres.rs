@@ -4,24 +4,21 @@
 //! would add 36 crates, and the blocking crate `postgres` cannot limit the time of a query.
 
 use std::io::{self, BufReader, Read, Write};
-use std::net::{SocketAddr, TcpStream};
-use std::time::Duration;
+use std::net::TcpStream;
 
-use super::{Connection, has_fencing};
+use super::{Connection, Target, has_fencing};
 use crate::workloads::{Completion, Operation};
 
 mod objects;
+mod running;
 
 pub(super) const CLIENT: super::BuiltIn = super::BuiltIn {
     name: "postgres",
     port: 5432,
     workloads: &["register", "append", "set", "rw-register", "counter", "queue", "bank", "lock"],
-    connect: |address, timeout, set| {
-        let isolation = set.get("isolation").map_or("serializable", String::as_str);
-        let postgres = Postgres::connect(address, timeout, isolation)?;
-        Ok(Box::new(Postgres { has_fencing: has_fencing(set), ..postgres }))
-    },
-    leads: |address, timeout| Some((Postgres::leads(address, timeout)?, String::new())),
+    connect: |target| Ok(Box::new(Postgres::connect(target)?)),
+    leads: |target| Some((Postgres::leads(target)?, String::new())),
+    running: running::RUNNING,
 };
 
 /// A connection to a server. The description creates the tables: each element of a set is a row of
@@ -32,6 +29,8 @@ pub(crate) struct Postgres {
     isolation: String,
     /// Whether locks return tokens.
     has_fencing: bool,
+    /// The arguments of an advisory lock before its key. They keep it apart from the locks of other users.
+    lock_space: String,
 }
 
 /// Error codes which mean that the server has undone a query: the transaction was rolled back
@@ -50,31 +49,37 @@ struct Rejection {
 }
 
 impl Postgres {
-    /// Connects as the user `postgres` to the database of the same name. `isolation`: the level of
-    /// transactions, in words that are joined by hyphens.
-    pub fn connect(
-        address: SocketAddr,
-        timeout: Duration,
-        isolation: &str,
-    ) -> io::Result<Postgres> {
+    /// Connects as the user `postgres` to the database of the same name, unless the server was
+    /// already running.
+    fn connect(&Target { address, timeout, set, prefix }: &Target<'_>) -> io::Result<Postgres> {
         /// Version 3.0 of the protocol.
         const VERSION: i32 = 3 << 16;
         let stream = TcpStream::connect_timeout(&address, timeout)?;
         stream.set_nodelay(true)?;
         stream.set_read_timeout(Some(timeout))?;
         let mut start = VERSION.to_be_bytes().to_vec();
-        start.extend(b"user\0postgres\0\0");
-        let (stream, isolation) = (BufReader::new(stream), level(isolation));
-        let mut postgres = Postgres { stream, isolation, has_fencing: false };
+        let parameters =
+            prefix.map_or(vec![("user", String::from("postgres"))], running::parameters);
+        for (name, value) in parameters {
+            start.extend(format!("{name}\0{value}\0").as_bytes());
+        }
+        start.push(0);
+
+        let mut postgres = Postgres {
+            stream: BufReader::new(stream),
+            isolation: level(set.get("isolation").map_or("serializable", String::as_str)),
+            has_fencing: has_fencing(set),
+            lock_space: prefix.map(|prefix| format!("hashtext('{prefix}'), ")).unwrap_or_default(),
+        };
         postgres.send(&[], &start)?;
         let started = reply(&mut postgres.stream)?;
-        started.map_err(|error| io::Error::other(error.message))?;
+        started.map_err(Rejection::into_error)?;
         Ok(postgres)
     }
 
     /// Whether a server accepts writes. `None` if it does not reply.
-    pub fn leads(address: SocketAddr, timeout: Duration) -> Option<bool> {
-        let mut postgres = Postgres::connect(address, timeout, "").ok()?;
+    fn leads(target: &Target<'_>) -> Option<bool> {
+        let mut postgres = Postgres::connect(target).ok()?;
         let rows = postgres.query("SELECT pg_is_in_recovery()").ok()?.ok()?;
         Some(rows == [Some(String::from("f"))])
     }
@@ -144,7 +149,7 @@ fn reply(input: &mut impl Read) -> io::Result<Result<Rows, Rejection>> {
     loop {
         let (kind, body) = match (message(input), rejection) {
             // After a fatal error, the server closes the connection.
-            (Err(_), Some(Rejection { message, .. })) => return Err(io::Error::other(message)),
+            (Err(_), Some(rejection)) => return Err(Rejection::into_error(rejection)),
             (message, before) => {
                 rejection = before;
                 message?
@@ -152,7 +157,8 @@ fn reply(input: &mut impl Read) -> io::Result<Result<Rows, Rejection>> {
         };
         match kind {
             b'R' if body != [0; 4] => {
-                return Err(io::Error::other("the server asks for a password; use `trust`"));
+                let why = "the server asks for a password; use `trust`";
+                return Err(io::Error::new(io::ErrorKind::PermissionDenied, why));
             }
             b'D' => rows.push(first_column(&body)?),
             b'E' => rejection = Some(Rejection::parse(&body)),
@@ -203,6 +209,15 @@ impl Rejection {
             field.map_or(String::new(), |(_, text)| String::from_utf8_lossy(text).into_owned())
         };
         Rejection { sqlstate: field(b'C'), message: field(b'M') }
+    }
+
+    /// An unknown user or database, or a missing right, has the kind `InvalidInput`.
+    fn into_error(self) -> io::Error {
+        let is_of_user = ["28000", "3D000", "42501"].contains(&&*self.sqlstate);
+        io::Error::new(
+            if is_of_user { io::ErrorKind::InvalidInput } else { io::ErrorKind::Other },
+            self.message,
+        )
     }
 
     /// The outcome of a write or commit that was answered with this error.

@@ -9,24 +9,29 @@ use std::time::Duration;
 
 use quorate_client::wire::NodeId;
 
-use super::{Connection, has_fencing};
+use super::{Connection, Target, has_fencing};
 use crate::workloads::{Completion, Operation};
 
 mod lock;
 mod objects;
+mod running;
 
 pub(super) const CLIENT: super::BuiltIn = super::BuiltIn {
     name: "redis",
     port: 6379,
     workloads: &["register", "append", "set", "rw-register", "counter", "queue", "bank", "lock"],
-    connect: |address, timeout, set| {
-        let locks = lock::Locks::new(has_fencing(set));
-        let redis = Redis::connect(address, timeout)?;
+    connect: |target| {
+        let locks = lock::Locks::new(has_fencing(target.set));
+        if target.prefix.is_some() {
+            return Ok(Box::new(Master { redis: running::master(target)?, locks, node: None }));
+        }
+        let redis = Redis::connect(target.address, target.timeout)?;
         let master = redis.0.get_ref().peer_addr()?.ip();
         let node = (1..=32).find(|node| master == crate::sandbox::address(*node)).map(NodeId);
         Ok(Box::new(Master { redis, locks, node }))
     },
     leads: Redis::leads,
+    running: running::RUNNING,
 };
 
 /// The port of Sentinel.
@@ -139,9 +144,10 @@ impl Redis {
 
     /// Whether a node claims to be the master, and the number of the latest replacement that its
     /// Sentinel knows: a master that was replaced has a lower one. `None` if it does not reply.
-    pub fn leads(address: SocketAddr, timeout: Duration) -> Option<(bool, String)> {
+    fn leads(&Target { address, timeout, prefix, .. }: &Target<'_>) -> Option<(bool, String)> {
         let leads = Redis::open(address, timeout).ok()?.is_master().ok()?;
-        Some((leads, Redis::epoch(address.ip(), timeout).unwrap_or_default()))
+        let epoch = if prefix.is_some() { None } else { Redis::epoch(address.ip(), timeout) };
+        Some((leads, epoch.unwrap_or_default()))
     }
 
     fn epoch(node: IpAddr, timeout: Duration) -> Option<String> {

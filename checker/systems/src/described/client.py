@@ -15,7 +15,8 @@ import os
 import sys
 from http.client import HTTPConnection, HTTPException
 
-NODE, PORT = os.environ["NODE"], 8080
+NODE = os.environ["NODE"]
+PORT = int(os.environ.get("NODE_PORT", "8080"))  # `checker run --endpoints` sets this variable.
 TIMEOUT = float(os.environ["OPERATION_TIMEOUT"])
 
 DONE = {200, 201, 204}

@@ -11,7 +11,8 @@ use super::Config;
 use super::description::ClientName;
 use crate::budget::Watched;
 use crate::clients::program::{Launch, Mistakes, Pool, Program, Remote};
-use crate::clients::{Access, Client, Connect, Roaming};
+use crate::clients::{Access, Client, Connect, Roaming, Target};
+use crate::running::RunningCluster;
 use crate::workloads::{Completion, Operation, register};
 
 /// The file in the directory of the nodes with the standard error of all client programs.
@@ -36,8 +37,26 @@ impl Config {
         let roaming = Roaming::new(connect, first, nodes, is_pinned);
         match self.description.client {
             ClientName::BuiltIn(_) | ClientName::Store(_) => Box::new(roaming),
-            ClientName::Program(_) => Box::new(Started::new(roaming)),
+            ClientName::Program(_) => Box::new(Started::new(roaming, self.probe())),
         }
+    }
+
+    /// A read that tests whether a node serves.
+    pub(super) fn probe(&self) -> Operation {
+        register::read(PROBED_KEY).with_key_prefix(self.prefix().unwrap_or_default())
+    }
+
+    pub(super) fn target(&self, id: NodeId, timeout: Duration) -> Target<'_> {
+        Target {
+            address: self.address(id),
+            timeout,
+            set: &self.description.set,
+            prefix: self.prefix(),
+        }
+    }
+
+    fn prefix(&self) -> Option<&str> {
+        self.running.as_ref().map(RunningCluster::prefix)
     }
 
     /// Counts the output of the client programs or the embedded store against its budget.
@@ -56,9 +75,7 @@ impl Config {
     pub(super) fn connect(&self, timeout: Duration, mistakes: Arc<Mistakes>) -> Connect {
         let (config, pool) = (self.clone(), Pool::new(self.description.client_reconnects));
         Box::new(move |id| match &config.description.client {
-            ClientName::BuiltIn(client) => {
-                (client.connect)(config.address(id), timeout, &config.description.set)
-            }
+            ClientName::BuiltIn(client) => (client.connect)(&config.target(id, timeout)),
             ClientName::Store(_) => {
                 Ok(Box::new(Remote::connect(config.address(id), timeout, mistakes.clone())?))
             }
@@ -76,16 +93,19 @@ impl Config {
             false => Ok(word.to_string()),
         };
         let settings = serde_json::to_string(&self.description.set).expect("all keys are text");
+        let mut variables = match &self.running {
+            Some(cluster) => cluster.variables(id),
+            None => vec![("NODE", self.names.name(id.0)), ("NODES", self.names.names().join(","))],
+        };
+        variables.extend([
+            ("WORKLOAD", self.workload.clone()),
+            ("SETTINGS", settings),
+            ("OPERATION_TIMEOUT", timeout.as_secs_f64().to_string()),
+        ]);
         Ok(Launch {
             words: self.description.client_words().map(word).collect::<Result<_, _>>()?,
             dir: PathBuf::from(&self.names.here),
-            variables: vec![
-                ("NODE", format!("n{}", id.0)),
-                ("NODES", self.names.names().join(",")),
-                ("WORKLOAD", self.workload.clone()),
-                ("SETTINGS", settings),
-                ("OPERATION_TIMEOUT", timeout.as_secs_f64().to_string()),
-            ],
+            variables,
             log: self.dir.join(CLIENTS_LOG),
             meter: self.meter.clone(),
         })
@@ -140,33 +160,36 @@ fn exists(program: &str, here: &str) -> bool {
 
 /// A client whose programs start between recorded operations. Programs take long to start, which
 /// would count as latency of the system.
-struct Started(Roaming);
+struct Started {
+    roaming: Roaming,
+    probe: Operation,
+}
 
 impl Started {
-    fn new(roaming: Roaming) -> Started {
-        let mut started = Started(roaming);
+    fn new(roaming: Roaming, probe: Operation) -> Started {
+        let mut started = Started { roaming, probe };
         started.start();
         started
     }
 
     fn start(&mut self) {
-        if let Completion::Indeterminate(_) = self.0.perform(0, &register::read(PROBED_KEY)) {
-            self.0.leave();
+        if let Completion::Indeterminate(_) = self.roaming.perform(0, &self.probe) {
+            self.roaming.leave();
         }
     }
 }
 
 impl Client for Started {
     fn perform(&mut self, process: u64, operation: &Operation) -> Completion {
-        self.0.perform(process, operation)
+        self.roaming.perform(process, operation)
     }
 
     fn current_node(&self) -> Option<NodeId> {
-        self.0.current_node()
+        self.roaming.current_node()
     }
 
     fn reconnect(&mut self) -> io::Result<()> {
-        self.0.leave();
+        self.roaming.leave();
         self.start();
         Ok(())
     }

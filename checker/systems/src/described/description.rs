@@ -178,6 +178,11 @@ impl Source {
     /// Reads and checks a description. `name`: that of a built-in description, or the path of a
     /// file. `set`: settings, each as `NAME=VALUE`. Errors are one line.
     pub fn read(name: &str, set: &[String]) -> Result<Source, String> {
+        let source = Source::read_unchecked(name, set)?;
+        source.check().map(|()| source)
+    }
+
+    pub(super) fn read_unchecked(name: &str, set: &[String]) -> Result<Source, String> {
         let built_in = catalogue::find(name).or_else(|| catalogue::find_by_product_name(name));
         let name = built_in.map_or(name, |entry| entry.name);
         let (text, here) = match built_in {
@@ -204,8 +209,7 @@ impl Source {
         let set = set.collect::<Result<_, String>>()?;
         let companions = built_in.map(catalogue::Entry::companions).unwrap_or_default();
         let cwd = std::env::current_dir().unwrap_or_default();
-        let source = Source { name: name.to_string(), set, text, here, companions, cwd };
-        source.description().map(|_| source)
+        Ok(Source { name: name.to_string(), set, text, here, companions, cwd })
     }
 
     /// The name of the description without its directory and extension.
@@ -257,15 +261,12 @@ impl Source {
     /// Parses the description and checks all its templates. A replay must do this again, because
     /// the file of a run can be changed.
     pub fn check(&self) -> Result<(), String> {
-        self.description().map(drop)
+        self.description()?.check_start().map_err(|why| format!("{}: {why}", self.name))
     }
 
-    fn description(&self) -> Result<Description, String> {
+    pub(super) fn description(&self) -> Result<Description, String> {
         let Source { name, text, .. } = self;
-        let mut description: Description = toml::from_str(text).map_err(|error| {
-            let line = error.span().map_or(1, |span| line_at(text, span.start));
-            format!("{name}:{line}: {}", in_words(error.message()))
-        })?;
+        let mut description: Description = parse_toml(name, text)?;
         description.complete().map_err(|why| format!("{name}: {why}"))?;
         for (setting, value) in &self.set {
             let Some(default) = description.set.get_mut(setting) else {
@@ -417,21 +418,26 @@ impl Description {
         self.start_timeout.map(Duration::from_secs_f64)
     }
 
+    /// Checks that the description can start a node. That of a running cluster need not.
+    fn check_start(&self) -> Result<(), String> {
+        if self.store.is_none()
+            && !self.maelstrom
+            && self.run.is_some() != self.processes.is_empty()
+        {
+            return Err(
+                "expected either run = COMMAND, processes.NAME = COMMAND or store = [WORDS]; for a cluster that already runs, use --endpoints"
+                    .to_string(),
+            );
+        }
+        Ok(())
+    }
+
     fn check(&self) -> Result<(), String> {
         let has_client = !matches!(&self.client, ClientName::Program(words) if words.is_empty());
         if self.maelstrom && (has_client || self.commands().next().is_some()) {
             return Err(String::from(
                 "maelstrom replaces run, processes, store and client; remove these",
             ));
-        }
-        if self.store.is_none()
-            && !self.maelstrom
-            && self.run.is_some() != self.processes.is_empty()
-        {
-            return Err(
-                "expected either run = COMMAND, processes.NAME = COMMAND or store = [WORDS]"
-                    .to_string(),
-            );
         }
         if let Some(count) = self.concurrency.filter(|count| !(1..=1_000).contains(count)) {
             return Err(format!("concurrency is {count}; expected a number from 1 to 1000"));
@@ -475,7 +481,7 @@ impl Description {
 }
 
 /// Returns the text of a file as editors save it: in UTF-8 or UTF-16, with any line ends.
-fn decode(bytes: Vec<u8>) -> io::Result<String> {
+pub(crate) fn decode(bytes: Vec<u8>) -> io::Result<String> {
     let utf16 = |unit: fn([u8; 2]) -> u16| {
         let units: Vec<u16> = bytes.as_chunks().0.iter().map(|pair| unit(*pair)).collect();
         String::from_utf16(&units).ok()
@@ -488,6 +494,14 @@ fn decode(bytes: Vec<u8>) -> io::Result<String> {
     let text = text.ok_or_else(|| io::Error::other("unknown encoding; save the file as UTF-8"))?;
     // A shell would take a carriage return for a part of a word.
     Ok(text.trim_start_matches('\u{feff}').replace("\r\n", "\n").replace('\r', "\n"))
+}
+
+/// Parses the text of the file `name`. Fails with one line.
+pub(crate) fn parse_toml<T: de::DeserializeOwned>(name: &str, text: &str) -> Result<T, String> {
+    toml::from_str(text).map_err(|error| {
+        let line = error.span().map_or(1, |span| line_at(text, span.start));
+        format!("{name}:{line}: {}", in_words(error.message()))
+    })
 }
 
 /// Returns an error of the parser in one line, with the names of types replaced by words.

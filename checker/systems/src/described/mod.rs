@@ -1,4 +1,4 @@
-//! Systems that a description starts, such as etcd. Their nodes run in a [`sandbox`].
+//! Systems that a description starts, such as etcd. Their nodes run in a [`sandbox`](crate::sandbox).
 
 use std::io;
 use std::net::{SocketAddr, TcpStream};
@@ -22,7 +22,8 @@ use crate::nodes::{
 };
 use crate::proxy::Proxy;
 use crate::quorate::Operator;
-use crate::sandbox::{self, Host};
+use crate::running::RunningCluster;
+use crate::sandbox::Host;
 use crate::stdio;
 use crate::subject::Site;
 
@@ -38,6 +39,7 @@ mod own_faults;
 mod portable;
 mod quorate;
 mod readiness;
+mod running;
 mod subject;
 mod template;
 mod trial;
@@ -51,10 +53,12 @@ pub use description::Source;
 #[doc(hidden)]
 pub use description::VALUE_BYTES_MAX;
 use description::{ClientName, Description};
+pub(crate) use description::{decode, parse_toml};
 pub use new::write_new;
 #[doc(hidden)]
 pub use portable::{Omission, READABLE_BY_ALL, Selection};
 use readiness::Readiness;
+pub(crate) use running::RunningDescribed;
 use template::Names;
 pub use trial::try_system;
 #[doc(hidden)]
@@ -64,7 +68,7 @@ pub use trial::{TrialError, try_description};
 const STATUS_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// Pause between two commands that test the state of a node.
-const COMMAND_PAUSE: Duration = Duration::from_millis(500);
+pub(crate) const COMMAND_PAUSE: Duration = Duration::from_millis(500);
 
 /// A system that a description starts, in a sandbox.
 pub struct Described {
@@ -87,6 +91,8 @@ struct Config {
     /// The name of the workload.
     workload: String,
     hosts: Arc<[Host]>,
+    /// Takes the place of the hosts if the user runs the nodes.
+    running: Option<RunningCluster>,
     /// The directory for the files of all nodes.
     dir: PathBuf,
     meter: Meter,
@@ -97,7 +103,7 @@ struct Config {
 impl Described {
     /// Creates the hosts, writes the files of all nodes and runs their `setup`. Starts no node.
     /// `has_disks`: whether each node gets a simulated disk. Call it only from the main thread; see
-    /// [`sandbox::enter`].
+    /// [`sandbox::enter`](crate::sandbox::enter).
     pub fn prepare(
         source: &Source,
         nodes: u16,
@@ -123,24 +129,9 @@ impl Described {
 
     /// As [`Described::prepare`].
     fn at(source: &Source, site: &Site) -> Result<(Described, Proxy), nodes::Error> {
-        let Site { dir, nodes, workload, meter, .. } = site.clone();
-        let ids: Vec<NodeId> = (1..=nodes).map(NodeId).collect();
+        let ids: Vec<NodeId> = (1..=site.nodes).map(NodeId).collect();
         let (hosts, proxy) = nodes::create_hosts(&ids, site)?;
-        let description = source.checked();
-        let names = Names {
-            nodes,
-            roles: description.roles.clone(),
-            token: format!("{:016x}", fastrand::u64(..)),
-            here: source.unpack(&dir)?,
-            cwd: source.cwd.to_string_lossy().into_owned(),
-            beside: template::beside(),
-            set: description.set.clone(),
-        };
-        let mistakes = Arc::default();
-        let name = source.name.clone();
-        let (hosts, leader_warning) = (hosts.into(), Arc::new(Once::new()));
-        let config =
-            Config { name, description, names, workload, hosts, dir, meter, leader_warning };
+        let config = Config { hosts: hosts.into(), ..Config::new(source, site)? };
         config.watch_output();
         config.check_client().map_err(nodes::Error::InitFailed)?;
         ids.iter().try_for_each(|id| config.set_up(*id))?;
@@ -153,11 +144,47 @@ impl Described {
         if operator.is_some() {
             proxy.corrupt_only_datagrams();
         }
-        Ok((Described { config, version, readiness: Mutex::default(), mistakes, operator }, proxy))
+        Ok((
+            Described {
+                config,
+                version,
+                readiness: Mutex::default(),
+                mistakes: Arc::default(),
+                operator,
+            },
+            proxy,
+        ))
     }
 }
 
 impl Config {
+    /// Creates a configuration without hosts.
+    fn new(source: &Source, site: &Site) -> Result<Config, nodes::Error> {
+        let Site { dir, nodes, workload, meter, .. } = site.clone();
+        let description = source.checked();
+        let names = Names {
+            nodes,
+            hosts: Vec::new(),
+            roles: description.roles.clone(),
+            token: format!("{:016x}", fastrand::u64(..)),
+            here: source.unpack(&dir)?,
+            cwd: source.cwd.to_string_lossy().into_owned(),
+            beside: template::beside(),
+            set: description.set.clone(),
+        };
+        Ok(Config {
+            name: source.name.clone(),
+            description,
+            names,
+            workload,
+            hosts: Arc::default(),
+            running: None,
+            dir,
+            meter,
+            leader_warning: Arc::new(Once::new()),
+        })
+    }
+
     /// The replica of a node, or `None` if the node does not reply.
     fn replica(&self, id: NodeId) -> Option<Replica> {
         let (leads, ballot) = match (&self.description.leader, &self.description.client) {
@@ -171,7 +198,7 @@ impl Config {
                 }
             }
             (None, ClientName::BuiltIn(client)) => {
-                let leads = (client.leads)(self.address(id), STATUS_TIMEOUT);
+                let leads = (client.leads)(&self.target(id, STATUS_TIMEOUT));
                 leads.or((!self.description.serves(id.0)).then(Default::default))?
             }
             (None, ClientName::Program(_) | ClientName::Store(_)) => (false, String::new()),
@@ -192,11 +219,14 @@ impl Config {
     }
 
     fn address(&self, id: NodeId) -> SocketAddr {
+        if let Some(cluster) = &self.running {
+            return cluster.node(id).resolve();
+        }
         let port = match self.description.client {
             ClientName::BuiltIn(client) => client.port,
             ClientName::Program(_) | ClientName::Store(_) => 0,
         };
-        (sandbox::address(id.0), self.description.port.unwrap_or(port)).into()
+        (self.names.ip(id.0), self.description.port.unwrap_or(port)).into()
     }
 }
 
@@ -206,7 +236,7 @@ fn warn_of_leader(why: &str) {
     ));
 }
 
-fn replica(leads: bool, ballot: String) -> Replica {
+pub(crate) fn replica(leads: bool, ballot: String) -> Replica {
     Replica { group: 0, leads, votes: true, ballot, applied: 0, digest: None }
 }
 

@@ -7,13 +7,12 @@ use std::time::Duration;
 
 use quorate_client::wire::NodeId;
 
-use super::clients::PROBED_KEY;
 use super::commands::{Failure, Hook};
 use super::description::ClientName;
 use super::{COMMAND_PAUSE, Config, STATUS_TIMEOUT};
 use crate::clients::program::{Program, State};
 use crate::nodes::NotReady;
-use crate::workloads::{Completion, register};
+use crate::workloads::Completion;
 
 /// How long a new node may take for its first operation. A client program must also start.
 const FIRST_TIMEOUT: Duration = Duration::from_secs(2);
@@ -89,7 +88,7 @@ impl Readiness {
     }
 
     /// Only the last node waits until some node serves.
-    fn read_at_leader(&mut self, config: &Config, id: NodeId) -> Result<(), NotReady> {
+    pub fn read_at_leader(&mut self, config: &Config, id: NodeId) -> Result<(), NotReady> {
         let serving = config.serving();
         let mut read = Ok(());
         for other in serving.iter().filter(|_| serving.last() == Some(&id)) {
@@ -101,9 +100,9 @@ impl Readiness {
         read
     }
 
-    fn read(&mut self, config: &Config, id: NodeId) -> Result<(), NotReady> {
+    pub fn read(&mut self, config: &Config, id: NodeId) -> Result<(), NotReady> {
         let timeout = FIRST_TIMEOUT.max(config.description.timeout(false).unwrap_or_default());
-        let read = register::read(PROBED_KEY);
+        let read = config.probe();
         if !matches!(config.description.client, ClientName::Program(_)) {
             let connected = config.connect(timeout, Arc::default())(id);
             let completion = connected.map_err(|error| error.to_string())?.perform(0, &read);

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::path::Path;
 
 use minijinja::value::ValueKind;
@@ -14,6 +15,8 @@ use crate::text::printable;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Names {
     pub nodes: u16,
+    /// The host name and the IP address of each node; empty in a sandbox, which has its own.
+    pub hosts: Vec<(String, IpAddr)>,
     /// The role of each node. The last one is also that of all further nodes.
     pub roles: Vec<String>,
     /// A random word that is the same for all nodes, for example for the name of a cluster.
@@ -37,9 +40,18 @@ const KNOWN: [&str; 12] = [
 const FUNCTIONS: [&str; 3] = ["range", "dict", "namespace"];
 
 impl Names {
-    /// The names of all nodes: n1, n2 and so on.
+    /// The host names of all nodes.
     pub fn names(&self) -> Vec<String> {
-        (1..=self.nodes).map(|node| format!("n{node}")).collect()
+        (1..=self.nodes).map(|node| self.name(node)).collect()
+    }
+
+    /// The host name of a node. In a sandbox, these are n1, n2 and so on.
+    pub fn name(&self, node: u16) -> String {
+        self.hosts.get(usize::from(node) - 1).map_or(format!("n{node}"), |(name, _)| name.clone())
+    }
+
+    pub fn ip(&self, node: u16) -> IpAddr {
+        self.hosts.get(usize::from(node) - 1).map_or(sandbox::address(node).into(), |(_, ip)| *ip)
     }
 
     pub fn fill(&self, template: &str, node: u16) -> Result<String, String> {
@@ -84,13 +96,13 @@ impl Names {
     }
 
     fn render(&self, template: &str, node: u16) -> Result<String, minijinja::Error> {
-        let ip = |node| sandbox::address(node).to_string();
+        let ip = |node| self.ip(node).to_string();
         let role = |node: u16| {
             let role = self.roles.get(usize::from(node) - 1).or(self.roles.last());
             role.cloned().unwrap_or_default()
         };
         let values = context! {
-            node => format!("n{node}"),
+            node => self.name(node),
             number => node,
             ip => ip(node),
             role => role(node),
@@ -212,7 +224,7 @@ mod tests {
         let set = BTreeMap::from([("flags".to_string(), "-v".to_string())]);
         let roles = ["data", "arbiter"].map(String::from).to_vec();
         let (token, cwd) = ("word".to_string(), String::new());
-        let names = Names { nodes: 3, roles, token, here, cwd, beside, set };
+        let names = Names { nodes: 3, hosts: Vec::new(), roles, token, here, cwd, beside, set };
         for (template, text) in [
             ("{{node}} {{number}} {{ip}} {{majority}}", "n2 2 10.77.0.2 2"),
             (

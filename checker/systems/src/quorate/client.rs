@@ -68,6 +68,7 @@ impl QuorateClient {
                 let (old, new) = register::swap(operation);
                 self.cas(key, old, new)
             }
+            ("register", "delete") => completion(self.connection.delete(key), |()| None),
             ("counter", "read") => counter::sum(self.get(key)?.as_deref()),
             ("counter", "add") => {
                 let old = self.get(key)?;

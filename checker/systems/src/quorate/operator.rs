@@ -44,8 +44,7 @@ impl Operator {
     }
 
     pub fn status_reader(&self) -> io::Result<StatusReader> {
-        let mut client = StatusClient::new(&self.cluster, self.secret.as_ref())?;
-        Ok(Box::new(move |id| client.status(id).map(|status| status.replicas)))
+        StatusClient::reader(&self.cluster, self.secret.as_ref())
     }
 
     pub fn member_commands(&self, id: NodeId) -> io::Result<MemberCommands> {

@@ -7,7 +7,7 @@ use quorate_client::client::{Client, Cluster, Outcome, Secret};
 use quorate_client::internal::status;
 use quorate_client::wire::NodeId;
 
-use crate::nodes::{Replica, Status};
+use crate::nodes::{Replica, Status, StatusReader};
 
 /// Timeout for the reply of a running node.
 const TIMEOUT: Duration = Duration::from_millis(200);
@@ -18,6 +18,11 @@ pub struct StatusClient(Client);
 impl StatusClient {
     pub(super) fn new(cluster: &Cluster, secret: Option<&Secret>) -> io::Result<StatusClient> {
         Client::connect(cluster, secret, TIMEOUT).map(StatusClient)
+    }
+
+    pub(super) fn reader(cluster: &Cluster, secret: Option<&Secret>) -> io::Result<StatusReader> {
+        let mut client = StatusClient::new(cluster, secret)?;
+        Ok(Box::new(move |id| client.status(id).map(|status| status.replicas)))
     }
 
     /// Returns the status of a node, or `None` if it does not reply in time.

@@ -110,6 +110,10 @@ struct TimeOfDay {
 }
 
 impl Injection for TimeOfDay {
+    fn units(&self) -> &'static [&'static str] {
+        &["processes"]
+    }
+
     fn traits(&self) -> Traits {
         Traits { blocks: Blocks::Nothing, clock: Some(Clock::TimeOfDay), ..Traits::default() }
     }

@@ -19,6 +19,10 @@ struct Cpu {
 }
 
 impl Injection for Cpu {
+    fn units(&self) -> &'static [&'static str] {
+        &["short pauses"]
+    }
+
     fn hold(&self) -> Option<Hold> {
         self.is_stopped.then_some(Hold::Stopped)
     }

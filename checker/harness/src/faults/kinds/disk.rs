@@ -66,6 +66,10 @@ impl FaultyDisk {
 }
 
 impl Injection for FaultyDisk {
+    fn units(&self) -> &'static [&'static str] {
+        &["disk calls"]
+    }
+
     fn traits(&self) -> Traits {
         let is_full = self.fault == DiskFault::Full;
         let blocks = if is_full { Blocks::NodesAndLinks } else { Blocks::Nothing };
@@ -111,6 +115,10 @@ struct FailedCall {
 }
 
 impl Injection for FailedCall {
+    fn units(&self) -> &'static [&'static str] {
+        &["disk calls"]
+    }
+
     fn traits(&self) -> Traits {
         Traits { is_short: true, ends_nodes: true, ..Traits::default() }
     }
@@ -130,6 +138,10 @@ impl Injection for FailedCall {
 struct Damage;
 
 impl Injection for Damage {
+    fn units(&self) -> &'static [&'static str] {
+        &["files"]
+    }
+
     fn traits(&self) -> Traits {
         Traits { is_short: true, ends_nodes: true, ..Traits::default() }
     }

@@ -58,6 +58,10 @@ impl Kill {
 }
 
 impl Injection for Kill {
+    fn units(&self) -> &'static [&'static str] {
+        if self.kind == POWER_LOSS { &["nodes with unsynced writes"] } else { &["nodes"] }
+    }
+
     fn traits(&self) -> Traits {
         Traits {
             fixed_target: (self.kind == RESTART_ALL).then_some(All),

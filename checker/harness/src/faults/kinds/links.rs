@@ -55,6 +55,10 @@ struct FaultyLinks {
 }
 
 impl Injection for FaultyLinks {
+    fn units(&self) -> &'static [&'static str] {
+        &["packets"]
+    }
+
     fn traits(&self) -> Traits {
         Traits { blocks: Blocks::Nothing, ..Traits::default() }
     }

@@ -1,11 +1,14 @@
-//! Faults that a description defines as commands, such as a compaction or an upgrade.
+//! Faults that a user defines as commands, such as a compaction or an upgrade.
 
 use std::io;
 use std::sync::Mutex;
 
+use quorate_client::wire::NodeId;
+
 use super::Target::{Leader, One};
 use super::{ALL, Traits, in_turn, reached};
 use super::{Aims, Command, Controls, Fault, Hold, Idle, Injection, Kind, Needs, Row, Scene};
+use crate::faults::active::for_all;
 use crate::lock::lock;
 
 /// The name under which all such faults are stored. Their parameter `name` is their kind.
@@ -33,11 +36,16 @@ pub fn kind(name: &str) -> Result<Kind, String> {
     let kind = Kind(Box::leak(Box::new(Row {
         needs: Needs::Commands,
         idle: Idle::Skipped,
-        aims: Aims::Nodes { allowed: &[Leader, One], revealing: &[Leader, One] },
+        aims: Aims::revealing(&[Leader, One]),
         variants: &[VARIANT],
         draw: |kind, _| in_turn([Leader, One].map(|it| Fault::new(kind).at(it)).into()),
         ..Row::new(String::from(name).leak(), |fault| {
-            Ok(Box::new(Own { kind: fault.kind(), is_down: false, healed_ms: None }))
+            Ok(Box::new(Own {
+                kind: fault.kind(),
+                is_down: false,
+                affected: Vec::new(),
+                healed_ms: None,
+            }))
         })
     })));
     known.push(kind);
@@ -47,6 +55,8 @@ pub fn kind(name: &str) -> Result<Kind, String> {
 struct Own {
     kind: Kind,
     is_down: bool,
+    /// The nodes at which the first command has succeeded.
+    affected: Vec<NodeId>,
     /// The time at which the node was started again, and the last command ran.
     healed_ms: Option<u64>,
 }
@@ -60,10 +70,10 @@ impl Own {
         if std::mem::take(&mut self.is_down) {
             scene.restart()?;
         }
-        if scene.own.affected > 0 {
-            scene.controls()?.run_command(self.kind, Command::Heal, scene.own.nodes[0])?;
-        }
-        Ok(())
+        let controls = scene.controls()?;
+        for_all(std::mem::take(&mut self.affected), |node| {
+            controls.run_command(self.kind, Command::Heal, node).map(drop)
+        })
     }
 }
 
@@ -85,7 +95,12 @@ impl Injection for Own {
                 return Ok(());
             }
         }
-        scene.own.affected = scene.controls()?.run_command(self.kind, Command::Run, node)?.into();
+        for node in scene.own.nodes.clone() {
+            if scene.controls()?.run_command(self.kind, Command::Run, node)? {
+                self.affected.push(node);
+                scene.own.affected += 1;
+            }
+        }
         Ok(())
     }
 

@@ -30,6 +30,10 @@ struct Partition {
 }
 
 impl Injection for Partition {
+    fn units(&self) -> &'static [&'static str] {
+        &["packets"]
+    }
+
     fn traits(&self) -> Traits {
         Traits { blocks: Blocks::Links, isolates: true, ..Traits::default() }
     }

@@ -40,6 +40,10 @@ struct Pause {
 }
 
 impl Injection for Pause {
+    fn units(&self) -> &'static [&'static str] {
+        if self.suspends { &["nodes", "packets"] } else { &["nodes"] }
+    }
+
     fn traits(&self) -> Traits {
         Traits {
             is_only_for_leader: self.suspends,

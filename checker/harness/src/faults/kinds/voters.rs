@@ -37,6 +37,10 @@ pub struct KillVoters {
 }
 
 impl Injection for KillVoters {
+    fn units(&self) -> &'static [&'static str] {
+        &["nodes", "packets"]
+    }
+
     fn traits(&self) -> Traits {
         let fixed_target = Some(Target::Leader);
         Traits { fixed_target, blocks: Blocks::Links, ends_nodes: true, ..Traits::default() }

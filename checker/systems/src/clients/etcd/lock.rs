@@ -19,11 +19,14 @@ pub(super) struct Locks {
     held: Option<(Json, Option<String>)>,
     /// Whether a call for the lock was given up. It may still create a key after the release.
     has_repeated: bool,
+    /// The key whose put tests the lease.
+    probed_key: String,
 }
 
 impl Locks {
-    pub fn new(has_fencing: bool) -> Locks {
-        Locks { has_fencing, session: None, held: None, has_repeated: false }
+    pub fn new(has_fencing: bool, key_prefix: &str) -> Locks {
+        let probed_key = format!("{key_prefix}lease-probe");
+        Locks { has_fencing, session: None, held: None, has_repeated: false, probed_key }
     }
 }
 
@@ -67,7 +70,7 @@ impl Etcd {
     /// Returns a put that fails if the lease of the session has ended.
     fn probe(&self) -> Result<Json, Completion> {
         let (lease, _) = self.locks.session.as_ref().ok_or_else(expired)?;
-        Ok(json!({ "key": BASE64.encode("lease-probe"), "lease": lease }))
+        Ok(json!({ "key": BASE64.encode(&self.locks.probed_key), "lease": lease }))
     }
 
     fn release(&mut self) -> Performed {

@@ -52,7 +52,8 @@ impl Postgres {
 
     /// An advisory lock, which lasts as long as the connection. Its token is a counter.
     pub(super) fn lock(&mut self, operation: &Operation) -> io::Result<Completion> {
-        let (key, name) = (operation.key, operation.key_name());
+        let key = format!("{}{}", self.lock_space, operation.key);
+        let name = operation.key_name();
         let (query, why) = match operation.function.name {
             "acquire" => (
                 format!(

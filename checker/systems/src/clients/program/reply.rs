@@ -5,7 +5,7 @@ use std::fmt;
 use serde_json::Value as Json;
 
 use crate::text::printable;
-use crate::workloads::{Completion, Operation};
+use crate::workloads::{Completion, Operation, key_number};
 
 /// The form of a reply, for errors.
 pub(super) const FORM: &str = "a JSON object with \"type\": \"ok\", \"fail\" or \"info\"";
@@ -41,9 +41,10 @@ impl Reply {
         let differs = |field| !self.0[field].is_null() && self.0[field] != request[field];
         let (ours, theirs) = (&request["value"], &self.0["value"]);
         // Only a read must have a value, so the first word of another may be anything.
-        let is_key = |word: &str| word.strip_prefix('k').is_some_and(|n| n.parse::<u64>().is_ok());
         let is_other_key = |ours: &Json, theirs: &Json| {
-            ours.is_string() && theirs.as_str().is_some_and(is_key) && ours != theirs
+            let Some((ours, theirs)) = ours.as_str().zip(theirs.as_str()) else { return false };
+            let prefix = ours.rsplit_once('k').map_or("", |(prefix, _)| prefix);
+            theirs.strip_prefix(prefix).and_then(key_number).is_some() && ours != theirs
         };
         let mut steps = ours.as_array().into_iter().flatten().enumerate();
         if repeats_ids && differs("id") {

@@ -12,6 +12,7 @@ use quorate_terminal::duration::seconds;
 use super::campaign::CampaignLine;
 use super::determinism::DeterminismLine;
 use super::faults::Selected;
+use super::running_cluster::RunningClusterLine;
 use super::{Given, load, manual, unusable};
 use crate::campaign::Campaign;
 use crate::described::Source;
@@ -26,6 +27,8 @@ use crate::workloads::{self, Workload};
 /// checker. Injects faults that are drawn from the seed, heals them, reads every key, and checks
 /// the history. Needs neither root nor a network. Leaves no process running. Ctrl-C ends the load
 /// early; the history so far is still checked.
+///
+/// With --cluster or --endpoints, it tests a cluster that you have started, under faults of your own.
 #[derive(Args)]
 #[command(after_long_help = [manual::RUN, manual::CODES].concat())]
 pub struct RunLine {
@@ -151,6 +154,9 @@ pub struct RunLine {
 
     // The heading of these options applies to all that follow, so they come last.
     #[command(flatten)]
+    running: RunningClusterLine,
+
+    #[command(flatten)]
     pub(super) determinism: DeterminismLine,
 
     #[command(flatten)]
@@ -257,7 +263,10 @@ impl RunLine {
             let system = system.unwrap_or_default();
             settings.command = format!("checker run{system} --seed {seed}{}", without(&["seed"]));
             settings.system = self.source().map_err(unusable)?;
-            settings = self.drawn(Settings { seed, ..settings })?;
+            settings.seed = seed;
+            settings.workload = workload(self.workload.as_deref(), &settings).map_err(unusable)?;
+            let selected = self.select_nodes_and_faults(&mut settings, given).map_err(unusable)?;
+            settings = self.drawn(settings, selected)?;
         }
         let replay = self.replay;
         let shrink_tries = self.shrink.then_some(self.tries);
@@ -278,46 +287,77 @@ impl RunLine {
                 "--partitions, --groups and --node-bin cannot be used with {name}; they are for Quorate"
             ));
         }
-        Source::read(name, &self.set).map(Some)
+        let read = if self.running.is_given() { Source::read_client } else { Source::read };
+        read(name, &self.set).map(Some)
     }
 
-    /// Completes the settings of a new run, which have its system and its seed.
-    fn drawn(&self, settings: Settings) -> Result<Settings, clap::Error> {
-        let system = &settings.system;
-        let workload = workload(self.workload.as_deref(), &settings).map_err(unusable)?;
-        let is_alone =
-            system.as_ref().is_some_and(|system| system.is_embedded() && system.nodes() == 1);
-        let named = self.nemesis.join(",");
-        let usual = if is_alone { NEMESIS_EMBEDDED } else { NEMESIS };
-        let text = if self.nemesis.is_empty() { usual } else { &named };
-        let selected =
-            Selected::parse(text, &system.as_ref().map(Source::own_kinds).unwrap_or_default());
-        let selected =
-            selected.map_err(|why| unusable(format!("--nemesis {}: {why}", super::typed(text))))?;
-        system.iter().try_for_each(Source::check_needs).map_err(unusable)?;
-        let nodes = self.nodes.unwrap_or(system.as_ref().map_or(3, Source::nodes));
+    /// Sets the nodes of a new run, which has its system, and returns its faults.
+    fn select_nodes_and_faults(
+        &self,
+        settings: &mut Settings,
+        given: &Given,
+    ) -> Result<Selected, String> {
+        let system = settings.system.as_ref();
+        let named = (!self.nemesis.is_empty()).then(|| self.nemesis.join(","));
         // Several nodes of a system that does not replicate are several systems.
-        if let Some(name) = self.system.as_ref().filter(|_| nodes > 1)
-            && system.as_ref().is_some_and(|system| system.nodes() == 1)
+        let single = system.filter(|system| system.nodes() == 1);
+
+        if let Some((cluster, selected)) =
+            self.running.read(system.is_none(), named.as_deref(), given)?
         {
-            return Err(unusable(format!("--nodes {nodes}: {name} has a single node")));
+            if let Some(system) = single
+                && cluster.nodes.len() > 1
+            {
+                return Err(format!(
+                    "--endpoints: {} has a single node; name one endpoint",
+                    system.name
+                ));
+            }
+            settings.nodes = cluster.nodes.len() as u16;
+            settings.partitions = cluster.groups.len() as u32;
+            settings.running = Some(cluster);
+            return Ok(selected);
+        }
+
+        let usual =
+            if single.is_some_and(Source::is_embedded) { NEMESIS_EMBEDDED } else { NEMESIS };
+        let text = named.as_deref().unwrap_or(usual);
+        let selected = Selected::parse(text, &system.map(Source::own_kinds).unwrap_or_default());
+        let selected =
+            selected.map_err(|why| format!("--nemesis {}: {why}", super::typed(text)))?;
+        system.map_or(Ok(()), Source::check_needs)?;
+
+        let nodes = self.nodes.unwrap_or(system.map_or(3, Source::nodes));
+        if let Some(system) = single
+            && nodes > 1
+        {
+            return Err(format!("--nodes {nodes}: {} has a single node", system.name));
         }
         // Each of several groups has three replicas.
         let partitions = self.partitions.unwrap_or(1);
         if partitions > 1 && 3 * partitions < nodes.into() {
-            return Err(unusable(format!(
+            return Err(format!(
                 "--partitions {partitions} leaves some of {nodes} nodes without a group; use 1, or at least {}",
                 nodes.div_ceil(3)
-            )));
+            ));
         }
+        settings.disk = self.disk.or(system.and_then(Source::disk));
+        settings.nodes = nodes;
+        settings.partitions = partitions;
+        Ok(selected)
+    }
+
+    /// Completes the settings of a new run, which have its system, its nodes and its seed.
+    fn drawn(&self, settings: Settings, selected: Selected) -> Result<Settings, clap::Error> {
+        let system = &settings.system;
+        let nodes = settings.nodes;
         // A fault must last long enough to replace a leader, and the load for a fault of each kind.
         let replicated = system.as_ref().filter(|_| nodes > 1);
         let failover = replicated.map_or(Duration::ZERO, Source::failover);
         let interval = self.nemesis_interval.unwrap_or(Duration::from_secs(5).max(3 * failover));
         let usual_limit_s = (9 * failover).as_secs_f64().ceil().max(30.0);
         let time_limit = self.time_limit.unwrap_or(Duration::from_secs_f64(usual_limit_s));
-        let finds_leader = system.as_ref().is_none_or(Source::finds_leader);
-        selected.check_aims(nodes, finds_leader).map_err(unusable)?;
+        selected.check_aims(nodes, settings.profile().finds_leader).map_err(unusable)?;
         let mut nemesis = selected.kinds.clone();
         let is_default = self.nemesis.is_empty()
             || Selected::parse(NEMESIS, &[]).is_ok_and(|default| default.kinds == nemesis);
@@ -325,7 +365,6 @@ impl RunLine {
             nemesis.retain(|kind| kind.nodes_min <= nodes && !system.is_unfair(*kind));
         }
         let mut settings = Settings {
-            nodes,
             time_limit_ms: time_limit.as_millis() as u64,
             concurrency: match self.concurrency {
                 Some(Concurrency::Total(number)) => number,
@@ -337,14 +376,11 @@ impl RunLine {
             },
             rate: self.rate.unwrap_or(RATE),
             keys: self.keys.map_or(KEYS, |keys| keys as usize),
-            workload,
             nemesis,
             nemesis_interval_ms: interval.as_millis() as u64,
-            partitions,
             requests: selected.requests,
             is_all: selected.is_all,
             has_default_faults: self.nemesis.is_empty(),
-            disk: self.disk.or(system.as_ref().and_then(Source::disk)),
             has_opening: self.time_limit.is_none() && self.nemesis_interval.is_none(),
             ends_at_violation: self.time_limit.is_none(),
             ..settings

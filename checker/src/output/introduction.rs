@@ -1,0 +1,58 @@
+//! The first line of a run, which states what it tests.
+
+use std::path::Path;
+
+use quorate_terminal::counted;
+use quorate_terminal::printable::printable;
+
+use crate::records::{Label, Settings};
+
+/// Names the system, the nodes, the faults and the duration.
+pub(crate) fn introduction(settings: &Settings) -> String {
+    let system = Label::of(settings).system;
+    let mut text = format!(
+        "testing {system} · {} · {} · {}",
+        nodes(settings),
+        faults(settings),
+        duration(settings)
+    );
+    let starts_quorate = settings.system.is_none() && settings.running.is_none();
+    if starts_quorate && !settings.is_replay && Path::new("cluster.json").is_file() {
+        text += "\nthe nodes of ./cluster.json are not tested; to test those, add --cluster cluster.json";
+    }
+    text
+}
+
+fn nodes(settings: &Settings) -> String {
+    let count = settings.nodes.into();
+    let Some(cluster) = &settings.running else {
+        return format!("{} on this machine", counted(count, "new node"));
+    };
+    let nodes =
+        cluster.nodes.iter().map(|node| format!("n{} {}", node.id, printable(&node.endpoint)));
+    format!("{}: {}", counted(count, "running node"), Vec::from_iter(nodes).join(", "))
+}
+
+fn faults(settings: &Settings) -> String {
+    if settings.is_all {
+        return String::from("faults: all that the system and this machine allow");
+    }
+    let requests = settings.nemesis.iter().flat_map(|kind| settings.requests_of(*kind));
+    let names = Vec::from_iter(requests.map(|request| request.to_string()));
+    if names.is_empty() {
+        String::from("no faults")
+    } else {
+        format!("faults: {}", names.join(", "))
+    }
+}
+
+fn duration(settings: &Settings) -> String {
+    // A load continues until it has covered its faults.
+    let is_exact = settings.as_maelstrom.is_some() || settings.nemesis.is_empty();
+    format!(
+        "{} s{}{}",
+        settings.time_limit().as_secs_f64(),
+        if is_exact { "" } else { " or more" },
+        if settings.deterministic.is_some() { ", in virtual time" } else { "" }
+    )
+}

@@ -1,0 +1,102 @@
+//! The further output of a run on a running cluster: its keys, the outages, and what it has not tested.
+
+use std::io::{self, Write};
+
+use quorate_systems::running::RunningSubject;
+
+use super::{Output, seconds};
+use crate::checking::typed;
+use crate::faults::Kind;
+use crate::load::{OUTAGE_NS_MIN, Outages};
+use crate::nodes::subject::Serving;
+use crate::records::{Outage, RunDir, Settings};
+use crate::verdict::Verdict;
+
+/// The most outages in one line; `results.json` has all.
+const LISTED_MAX: usize = 6;
+
+/// The line before the first write.
+pub(crate) fn announce_own_data(running: &RunningSubject) -> String {
+    match running.check_removal() {
+        Ok(()) => format!("the run uses only {}", running.own_data()),
+        Err(why) => {
+            format!("the run uses only {}, and cannot remove them: {why}", running.own_data())
+        }
+    }
+}
+
+pub(crate) fn clean_command(dir: &RunDir) -> String {
+    format!("checker clean {}", typed(&dir.path().to_string_lossy()))
+}
+
+/// What a run lacks because the checker did not start its nodes; `None` if it did.
+pub(crate) fn not_tested(settings: &Settings) -> Option<String> {
+    settings.running.as_ref()?;
+    let faults = if settings.nemesis.is_empty() {
+        String::from("any fault, unless you caused it")
+    } else {
+        format!("faults other than {}", Kind::join(&settings.nemesis, ", "))
+    };
+    let values = if settings.value_bytes.is_none() { "large values; " } else { "" };
+    Some(format!(
+        "{faults}; a restart before the final reads; {values}the logs and files of the nodes"
+    ))
+}
+
+impl Output<'_> {
+    /// The outages that the clients of a running cluster saw: those of writes, and then those of each node.
+    pub(super) fn outages(&self) -> Option<Vec<Outage>> {
+        self.settings.running.as_ref()?;
+        let of = |node: Option<u16>, outages: &Outages| {
+            outages.all().into_iter().map(move |time| Outage {
+                node,
+                from_ns: time.start,
+                to_ns: time.end,
+            })
+        };
+        let availability = &self.record.load.availability;
+        let mut outages = Vec::from_iter(of(None, &availability.write_outages));
+
+        // Only the client of Quorate distinguishes a follower from a node that does not answer.
+        if self.policy.serving == Serving::EveryNode || !self.policy.has_foreign_client {
+            outages.extend(
+                availability.node_outages.iter().flat_map(|(node, all)| of(Some(*node), all)),
+            );
+        }
+        Some(outages)
+    }
+
+    pub(super) fn write_running_cluster(&self, out: &mut Vec<u8>) -> io::Result<()> {
+        let Some(running) = self.settings.running_subject() else { return Ok(()) };
+        let outages = self.outages().unwrap_or_default();
+        if outages.is_empty() {
+            writeln!(out, "  outages: none of {} or more", seconds(OUTAGE_NS_MIN))?;
+        }
+        for group in outages.chunk_by(|one, other| one.node == other.node) {
+            let describe = |outage: &Outage| {
+                format!(
+                    "{} from {}",
+                    seconds(outage.to_ns - outage.from_ns),
+                    seconds(outage.from_ns)
+                )
+            };
+            let mut times = Vec::from_iter(group.iter().take(LISTED_MAX).map(describe));
+            if group.len() > LISTED_MAX {
+                times.push(format!("and {} more", group.len() - LISTED_MAX));
+            }
+            let part = group[0].node.map_or(String::from("all writes"), |node| format!("n{node}"));
+            writeln!(out, "  outages of {part}: {}", times.join(", "))?;
+        }
+
+        writeln!(out, "  not tested: {}", not_tested(self.settings).unwrap_or_default())?;
+        if self.outcome.verdict != Verdict::Valid && running.check_removal().is_ok() {
+            writeln!(
+                out,
+                "  {} remain; to remove them: {}",
+                running.own_data(),
+                clean_command(self.dir)
+            )?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,60 @@
+//! A running PostgreSQL. The tables of a run are in a schema of its own, which is named as its prefix.
+
+use std::{env, io};
+
+use super::{Postgres, Rejection, Rows};
+use crate::clients::{Running, Target, needs_password};
+use crate::nodes::NotReady;
+
+pub(super) const RUNNING: Running =
+    Running { check, create_schema: Some(create_schema), remove, needs_leader: false };
+
+/// The parameters of a session, which finds no tables outside `schema`.
+pub(super) fn parameters(schema: &str) -> Vec<(&'static str, String)> {
+    let user = env::var("PGUSER").unwrap_or(String::from("postgres"));
+    let database = env::var("PGDATABASE").unwrap_or(user.clone());
+    vec![("user", user), ("database", database), ("search_path", schema.to_string())]
+}
+
+fn check(target: &Target<'_>) -> Result<Option<String>, NotReady> {
+    let refused = |why: &str| {
+        NotReady::Ever(format!("{why}; name another user or database in PGUSER or PGDATABASE"))
+    };
+    // A pooler may ignore the search path, and the tables of the user would take the place of ours.
+    let query = "SHOW search_path; SELECT has_database_privilege(current_database(), 'CREATE')";
+    let rows = execute(target, query).map_err(|error| match error.kind() {
+        io::ErrorKind::PermissionDenied => needs_password("see pg_hba.conf"),
+        io::ErrorKind::InvalidInput => refused(&error.to_string()),
+        _ => NotReady::Yet(error.to_string()),
+    })?;
+
+    let row = |index: usize| rows.get(index)?.as_deref();
+    if row(0) != target.prefix {
+        return Err(NotReady::Ever(String::from(
+            "it ignores the search_path of a session; name the server itself, without a pooler",
+        )));
+    }
+    if row(1) != Some("t") {
+        return Err(refused("the user may not create a schema"));
+    }
+    Ok(None)
+}
+
+fn create_schema(target: &Target<'_>, schema: &str) -> io::Result<()> {
+    // An earlier attempt may have succeeded without a reply.
+    let statements = format!(
+        "CREATE SCHEMA IF NOT EXISTS {schema}; \
+         CREATE TABLE IF NOT EXISTS {schema}.kv (k text PRIMARY KEY, v text); \
+         CREATE TABLE IF NOT EXISTS {schema}.elements (k text, e text); \
+         CREATE TABLE IF NOT EXISTS {schema}.queue (id bigserial, k text, e text, PRIMARY KEY (k, id))"
+    );
+    execute(target, &statements).map(drop)
+}
+
+fn remove(target: &Target<'_>, schema: &str) -> io::Result<()> {
+    execute(target, &format!("DROP SCHEMA IF EXISTS {schema} CASCADE")).map(drop)
+}
+
+fn execute(target: &Target<'_>, statements: &str) -> io::Result<Rows> {
+    Postgres::connect(target)?.query(statements)?.map_err(Rejection::into_error)
+}

@@ -1,0 +1,63 @@
+//! Running servers of Redis. Clients use only the servers that the user has named, and so no Sentinel:
+//! one on the same machine may belong to other servers.
+
+use std::io;
+
+use super::{Redis, Reply};
+use crate::clients::{Running, Target, needs_password};
+use crate::nodes::NotReady;
+
+pub(super) const RUNNING: Running =
+    Running { check, create_schema: None, remove, needs_leader: true };
+
+/// Connects to a server, if it is a master.
+pub(super) fn master(target: &Target<'_>) -> io::Result<Redis> {
+    let mut redis = Redis::open(target.address, target.timeout)?;
+    if redis.is_master()? {
+        Ok(redis)
+    } else {
+        Err(io::Error::other("the server is not the master"))
+    }
+}
+
+fn check(target: &Target<'_>) -> Result<Option<String>, NotReady> {
+    let reply = Redis::open(target.address, target.timeout)
+        .and_then(|mut redis| redis.call(&["INFO", "server"]));
+    match reply.map_err(|error| error.to_string())? {
+        Reply::Error(why) if why.starts_with("NOAUTH") => Err(needs_password(&why)),
+        Reply::Error(why) => Err(NotReady::Yet(why)),
+        Reply::Bulk(fields) if fields.contains("_mode:sentinel") => {
+            Err(NotReady::Ever(String::from("it is a Sentinel; name the master and its replicas")))
+        }
+        Reply::Bulk(fields) if fields.contains("_mode:cluster") => {
+            Err(NotReady::Ever(String::from(
+                "the built-in client does not support Redis Cluster; write a client program with `checker new NAME`",
+            )))
+        }
+        _ => Ok(None),
+    }
+}
+
+fn remove(target: &Target<'_>, prefix: &str) -> io::Result<()> {
+    let unexpected = |reply: &Reply| io::Error::other(format!("unexpected reply {reply:?}"));
+    let mut redis = master(target)?;
+    let mut cursor = String::from("0");
+    loop {
+        let reply =
+            redis.call(&["SCAN", &cursor, "MATCH", &format!("{prefix}*"), "COUNT", "1000"])?;
+        let Reply::Array(parts) = &reply else { return Err(unexpected(&reply)) };
+        let [Reply::Bulk(next), Reply::Array(keys)] = &parts[..] else {
+            return Err(unexpected(&reply));
+        };
+
+        for key in keys.iter().cloned().filter_map(Reply::text) {
+            if let Reply::Error(why) = redis.call(&["DEL", &key])? {
+                return Err(io::Error::other(why));
+            }
+        }
+        if next == "0" {
+            return Ok(());
+        }
+        cursor.clone_from(next);
+    }
+}

@@ -1,0 +1,141 @@
+//! Runs the user's commands for a running cluster.
+//!
+//! A fault must not outlive its run. So one shell runs both its commands, and starts the second one
+//! when its input ends: because the fault is over, or because the checker has ended, even by SIGKILL.
+
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, Seek, SeekFrom, Write};
+use std::os::unix::process::CommandExt;
+use std::path::Path;
+use std::process::{Child, ChildStdout, Command, Stdio};
+use std::time::SystemTime;
+
+use quorate_client::wire::NodeId;
+
+use super::RunningCluster;
+use crate::faults::Kind;
+use crate::text::printable;
+
+/// Takes a timeout, and prints the exit code of each command. The commands inherit neither
+/// pipe, so they may leave a daemon behind.
+const SCRIPT: &str = r#"
+trap : HUP INT PIPE TERM
+timeout -k 2 "$1" sh -c 'eval "$FAULT_RUN"' </dev/null >&2
+echo $?
+read -r _
+timeout -k 2 "$1" sh -c 'eval "$FAULT_HEAL"' </dev/null >&2
+echo $?
+"#;
+
+/// The exit code of `timeout` if it has ended its command.
+const TIMED_OUT: i32 = 124;
+
+/// The timeout of the command that finds the leader, in seconds.
+const LEADER_TIMEOUT_S: &str = "3";
+
+/// A fault of one node. It is healed on drop.
+pub(super) struct ActiveFault {
+    kind: Kind,
+    node: NodeId,
+    timeout_s: f64,
+    shell: Child,
+    exit_codes: BufReader<ChildStdout>,
+    /// The output of all commands of the run.
+    log: BufReader<File>,
+}
+
+/// Whether `command` succeeds for a node; `None` if it does not end in time.
+pub(super) fn leads(cluster: &RunningCluster, id: NodeId, command: &str) -> Option<bool> {
+    let mut shell = for_node("timeout", cluster, id);
+    shell.args(["-k", "1", LEADER_TIMEOUT_S, "sh", "-c", command]);
+    let status =
+        shell.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).status().ok()?;
+    (status.code()? != TIMED_OUT).then_some(status.success())
+}
+
+impl ActiveFault {
+    /// Runs the first command of a fault. If that fails, it may still have had an effect, so the
+    /// second one runs at once. Fails with one line.
+    pub fn start(
+        cluster: &RunningCluster,
+        kind: Kind,
+        node: NodeId,
+        log: &Path,
+    ) -> Result<ActiveFault, String> {
+        let spawned = ActiveFault::spawn(cluster, kind, node, log);
+        let dir = cluster.faults.dir.display();
+        let mut fault =
+            spawned.map_err(|error| format!("cannot run `faults.{kind}` in {dir}: {error}"))?;
+        fault.await_command("run").map(|()| fault)
+    }
+
+    /// Runs the second command. Fails with one line.
+    pub fn heal(mut self) -> Result<(), String> {
+        // If this fails, an error only quotes an older line.
+        let _ = self.log.seek(SeekFrom::End(0));
+        drop(self.shell.stdin.take());
+        self.await_command("heal").map_err(|why| format!("{why}; repair n{} by hand", self.node.0))
+    }
+
+    fn spawn(
+        cluster: &RunningCluster,
+        kind: Kind,
+        node: NodeId,
+        log: &Path,
+    ) -> io::Result<ActiveFault> {
+        let commands = cluster.faults.faults.get(kind.name).ok_or(io::ErrorKind::NotFound)?;
+        let mut output = File::options().create(true).append(true).open(log)?;
+        writeln!(
+            output,
+            "{} {kind} of n{}",
+            humantime::format_rfc3339_millis(SystemTime::now()),
+            node.0
+        )?;
+        let mut log = BufReader::new(File::open(log)?);
+        log.seek(SeekFrom::End(0))?;
+
+        // As variables, the commands are not in the arguments of this shell, where their own
+        // `pkill -f` would find them.
+        let mut command = for_node("sh", cluster, node);
+        command.args(["-c", SCRIPT, "sh", &commands.timeout_s.to_string()]);
+        command.env("FAULT_RUN", &commands.run).env("FAULT_HEAL", &commands.heal);
+        let mut shell =
+            command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(output).spawn()?;
+        let exit_codes = BufReader::new(shell.stdout.take().expect("it is piped"));
+        Ok(ActiveFault { kind, node, timeout_s: commands.timeout_s, shell, exit_codes, log })
+    }
+
+    /// Waits for the end of the command in this field of the fault.
+    fn await_command(&mut self, field: &str) -> Result<(), String> {
+        let line = (&mut self.exit_codes).lines().next().and_then(Result::ok);
+        let mut why = match line.and_then(|line| line.parse().ok()) {
+            Some(0) => return Ok(()),
+            Some(TIMED_OUT) => {
+                format!("it did not end within its `timeout` of {} s", self.timeout_s)
+            }
+            Some(code) => format!("exit code {code}"),
+            None => String::from("its shell was killed"),
+        };
+
+        let lines = (&mut self.log).split(b'\n').map_while(Result::ok);
+        if let Some(last) = lines.filter(|line| !line.trim_ascii().is_empty()).last() {
+            why += &format!(": {}", printable(last.trim_ascii()));
+        }
+        Err(format!("`faults.{}.{field}` fails on n{}: {why}", self.kind, self.node.0))
+    }
+}
+
+impl Drop for ActiveFault {
+    fn drop(&mut self) {
+        // This closes the input first.
+        let _ = self.shell.wait();
+    }
+}
+
+fn for_node(program: &str, cluster: &RunningCluster, id: NodeId) -> Command {
+    let mut command = Command::new(program);
+    command.current_dir(&cluster.faults.dir).envs(cluster.variables(id));
+    // Ctrl-C must reach only the checker.
+    command.process_group(0);
+    command
+}

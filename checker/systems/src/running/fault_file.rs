@@ -1,0 +1,160 @@
+//! The file of `--faults`: the user's shell commands that break and heal a running cluster.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use quorate_terminal::duration;
+use serde::{Deserialize, Deserializer, Serialize, de};
+use serde_json::Value as Json;
+
+use crate::described::{decode, parse_toml};
+use crate::faults::Kind;
+use crate::faults::kinds::own;
+
+/// The names in the templates of a description, and the variables that take their place here. A
+/// variable is never parsed by the shell, and `docker --format` keeps its own braces.
+const VARIABLES: [(&str, &str); 4] =
+    [("node", "NODE"), ("ip", "NODE"), ("number", "NODE_ID"), ("here", "PWD")];
+
+/// The faults of a running cluster.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct FaultFile {
+    /// The directory of the file, in which its commands run.
+    pub(super) dir: PathBuf,
+    /// A command that succeeds only for the leader.
+    pub(super) leader: Option<String>,
+    pub(super) faults: BTreeMap<String, Commands>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Written {
+    leader: Option<String>,
+    #[serde(default)]
+    faults: BTreeMap<String, Commands>,
+}
+
+/// One kind of fault.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Commands {
+    pub run: String,
+    /// Empty if the cluster heals by itself.
+    #[serde(default)]
+    pub heal: String,
+    /// The time from the end of `run` to the start of `heal`.
+    #[serde(rename = "lasts", default = "whole::<5>", deserialize_with = "seconds")]
+    lasts_s: f64,
+    /// The time after which a command is killed.
+    #[serde(rename = "timeout", default = "whole::<30>", deserialize_with = "seconds")]
+    pub timeout_s: f64,
+}
+
+impl FaultFile {
+    /// The reason why a run cannot have other faults.
+    pub const NO_BUILT_IN_FAULTS: &str = "built-in faults need nodes that the checker starts; for a running \
+         cluster, give commands of your own with --faults FILE";
+
+    /// Fails with one line.
+    pub fn read(file: &Path) -> Result<FaultFile, String> {
+        let name = file.display().to_string();
+        let unreadable =
+            |error| format!("--faults {name}: {error}; name a file with [faults.NAME] tables");
+        let text = fs::read(file).and_then(decode).map_err(unreadable)?;
+        let Written { leader, faults } = parse_toml(&name, &text)?;
+        if faults.is_empty() {
+            return Err(format!(
+                "{name}: it has no fault; add a table [faults.NAME] with `run` and `heal`"
+            ));
+        }
+
+        let mut dir = std::path::absolute(file).map_err(unreadable)?;
+        dir.pop();
+        let faults = FaultFile { dir, leader, faults };
+        faults.check().map_err(|why| format!("{name}: {why}"))?;
+        Ok(faults)
+    }
+
+    /// Its kinds of faults, each with how long it lasts.
+    pub fn durations_ms(&self) -> BTreeMap<Kind, u64> {
+        let entry = |(name, commands): (&String, &Commands)| {
+            Some((own::kind(name).ok()?, (commands.lasts_s * 1e3).round() as u64))
+        };
+        self.faults.iter().filter_map(entry).collect()
+    }
+
+    pub(super) fn check(&self) -> Result<(), String> {
+        for (name, commands) in &self.faults {
+            own::kind(name).map_err(|why| format!("faults: {why}"))?;
+            if commands.run.trim().is_empty() {
+                return Err(format!("faults.{name}.run is empty; write a shell command"));
+            }
+        }
+
+        let of_faults = self.faults.values().flat_map(|commands| [&commands.run, &commands.heal]);
+        for command in of_faults.chain(&self.leader) {
+            for rest in command.split("{{").skip(1) {
+                let word = rest.trim_start().split([' ', '|', '}']).next();
+                if let Some((name, variable)) =
+                    VARIABLES.iter().find(|(name, _)| Some(*name) == word)
+                {
+                    return Err(format!(
+                        "these commands are not templates; in place of {{{{{name}}}}}, write \"${variable}\""
+                    ));
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+fn whole<const SECONDS: u8>() -> f64 {
+    SECONDS.into()
+}
+
+/// Reads a number of seconds, or text with a unit.
+fn seconds<'de, D: Deserializer<'de>>(field: D) -> Result<f64, D::Error> {
+    let text = match Json::deserialize(field)? {
+        Json::String(text) => text,
+        other => other.to_string(),
+    };
+    Ok(duration::seconds(&text, 0.001..=3_600.0).map_err(de::Error::custom)?.as_secs_f64())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(text: &str) -> Result<FaultFile, String> {
+        let file = tempfile::NamedTempFile::new().expect("a file");
+        fs::write(&file, text).expect("ours");
+        FaultFile::read(file.path())
+    }
+
+    #[test]
+    fn duration_is_a_number_or_has_a_unit() {
+        for (field, lasts_ms) in [("", 5_000), ("lasts = 2", 2_000), ("lasts = '1.5m'", 90_000)] {
+            let faults =
+                read(&format!("\u{feff}[faults.a]\r\nrun = 'echo {{{{.Id}}}}'\r\n\r\n{field}"))
+                    .expect(field);
+            assert_eq!(Vec::from_iter(faults.durations_ms().into_values()), [lasts_ms]);
+        }
+    }
+
+    #[test]
+    fn mistakes_are_named() {
+        for (text, words) in [
+            ("", "it has no fault"),
+            ("[faults.a]\nheal = 'x'", "missing field `run`"),
+            ("[faults.a]\nrun = ' '", "is empty"),
+            ("[faults.a]\nrun = 'x'\nlasts = 0", ":3: expected a number of seconds"),
+            ("[faults.a]\nrun = 'x'\nrestart = true", ":3: unknown field `restart`"),
+            ("[faults.a]\nrun = 'ssh {{ node }} reboot'", "write \"$NODE\""),
+            ("[faults.kill]\nrun = 'x'", "choose another"),
+        ] {
+            let error = read(text).expect_err(text);
+            assert!(error.contains(words) && !error.contains('\n'), "{error}");
+        }
+    }
+}

@@ -1,0 +1,125 @@
+//! A running cluster during a run.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+use std::{io, thread};
+
+use quorate_client::wire::NodeId;
+use quorate_harness::internal::client::{Mistake, Prefixed};
+
+use super::commands::{self, ActiveFault};
+use super::{Connector, RunningCluster};
+use crate::clients::program::Mistakes;
+use crate::clients::{Access, Client};
+use crate::described::{COMMAND_PAUSE, replica};
+use crate::faults::{self, Kind};
+use crate::lock::lock;
+use crate::nodes::{NotReady, Status, StatusReader, System};
+use crate::proxy::Proxy;
+
+pub(super) struct RunningSystem {
+    cluster: RunningCluster,
+    connector: Box<dyn Connector>,
+    mistakes: Arc<Mistakes>,
+    /// The file for the output of the commands of faults.
+    log: PathBuf,
+    active: Mutex<BTreeMap<(Kind, NodeId), ActiveFault>>,
+}
+
+impl RunningSystem {
+    pub fn new(
+        cluster: RunningCluster,
+        connector: Box<dyn Connector>,
+        mistakes: Arc<Mistakes>,
+        dir: &Path,
+    ) -> RunningSystem {
+        RunningSystem {
+            cluster,
+            connector,
+            mistakes,
+            log: dir.join("faults.log"),
+            active: Mutex::default(),
+        }
+    }
+
+    /// `pause`: the time before each command that finds the leader.
+    fn reader(&self, pause: Duration) -> io::Result<StatusReader> {
+        let Some(command) = self.cluster.faults.leader.clone() else {
+            return self.connector.status_reader();
+        };
+        let cluster = self.cluster.clone();
+        Ok(Box::new(move |id| {
+            thread::sleep(pause);
+            Some(vec![replica(commands::leads(&cluster, id, &command)?, String::new())])
+        }))
+    }
+}
+
+impl System for RunningSystem {
+    fn ids(&self) -> Vec<NodeId> {
+        self.cluster.ids()
+    }
+
+    fn is_already_running(&self) -> bool {
+        true
+    }
+
+    fn command(&self, _: NodeId) -> io::Result<Command> {
+        Err(io::ErrorKind::Unsupported.into())
+    }
+
+    fn check_ready(&self, id: NodeId) -> Result<(), NotReady> {
+        self.connector.check(id)
+    }
+
+    fn run_fault(&self, kind: Kind, command: faults::Command, id: NodeId) -> Result<(), String> {
+        let mut active = lock(&self.active);
+        if command == faults::Command::Heal {
+            return active.remove(&(kind, id)).map_or(Ok(()), ActiveFault::heal);
+        }
+        active.insert((kind, id), ActiveFault::start(&self.cluster, kind, id, &self.log)?);
+        Ok(())
+    }
+
+    /// A node that is too far away to report its status in time may still serve.
+    fn status(&self, id: NodeId) -> Option<Status> {
+        let replicas = self.reader(Duration::ZERO).ok()?(id).unwrap_or_default();
+        Some(Status { uptime: Duration::ZERO, replicas })
+    }
+
+    fn status_reader(&self) -> io::Result<StatusReader> {
+        self.reader(COMMAND_PAUSE)
+    }
+
+    fn groups(&self) -> Vec<Vec<NodeId>> {
+        self.cluster
+            .groups
+            .iter()
+            .map(|group| group.iter().copied().map(NodeId).collect())
+            .collect()
+    }
+
+    fn group_of(&self, key: &str) -> u64 {
+        self.connector.group_of(&format!("{}{key}", self.cluster.prefix()))
+    }
+
+    fn client(&self, access: &Access, _: &Proxy) -> io::Result<Box<dyn Client>> {
+        let client = self.connector.client(access)?;
+        Ok(Box::new(Prefixed { client, prefix: self.cluster.prefix().to_string() }))
+    }
+
+    fn operation_timeout(&self, is_pinned: bool) -> Option<Duration> {
+        self.connector.operation_timeout(is_pinned)
+    }
+
+    fn client_mistakes(&self) -> Vec<Mistake> {
+        self.mistakes.all()
+    }
+
+    fn operations_lost_by_clients(&self) -> u64 {
+        self.mistakes.lost_operations()
+    }
+}
