@@ -1,63 +1,128 @@
 //! `checker doctor`: lists the features that work on this machine.
 
-use std::env;
+use std::collections::BTreeSet;
 use std::process::Command;
 use std::sync::OnceLock;
+use std::{env, fs};
 
+use quorate_lab::internal::{check_seccomp, check_time, obstacle_to_disks, obstacles_to_hosts};
 use quorate_systems::quorate::program;
+use serde::{Deserialize, Serialize};
 
 use crate::disk::Disk;
 use crate::nodes::clocks::Library;
 use crate::sandbox::{self, Host};
 use crate::stdio;
 
-/// With this variable, [`doctor`] only tries a disk, and prints the result as JSON for [`probe_disks`].
+/// With this variable, [`doctor`] only prints a [`Probe`] as JSON.
 const PROBING: &str = "CHECKER_PROBING";
 
-/// Prints a line for each feature, with the remedy if it does not work. Fails if no system can be
-/// tested except Quorate.
+/// What nodes can have on this machine. An error is the first obstacle, with its remedy.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct Probe {
+    pub hosts: Result<(), String>,
+    pub disks: Result<(), String>,
+}
+
+/// Prints a line for each feature, and then each obstacle once, with its remedy. Fails if there is
+/// no sandbox.
 pub fn doctor() -> Result<(), String> {
     if env::var_os(PROBING).is_some() {
-        let result = serde_json::json!(start_host().and_then(|()| mount_disk()));
-        return stdio::print(format_args!("{result}\n")).map_err(|error| error.to_string());
+        let hosts = start_host();
+        let probe = Probe { disks: hosts.clone().and_then(|()| mount_disk()), hosts };
+        return stdio::print(format_args!("{}\n", serde_json::json!(probe)))
+            .map_err(|error| error.to_string());
     }
 
-    let clocks = Library::find().map(drop).ok_or("install the package faketime".to_string());
-    let node = program(None).map(drop).map_err(|error| error.to_string());
-    // First, because this process cannot leave its sandbox.
-    let scheduler = crate::run::deterministic::probe();
-    let others = start_host();
-    let disks = others.clone().and_then(|()| mount_disk());
-    let time = others.clone().and_then(|()| Ok(quorate_lab::internal::check_time()?));
-    let calls = others.clone().and_then(|()| Ok(quorate_lab::internal::check_seccomp()?));
-    let features = [
-        ("Quorate: checker run", node),
-        ("faults of its clocks: --nemesis clock", clocks),
-        ("other systems: checker run etcd", others.clone()),
-        ("their time of day: checker run etcd --nemesis clock", time),
-        ("power losses: --nemesis power-loss", disks),
-        ("sync and syncfs before power losses, and timed waits during clock faults", calls),
-        ("runs that repeat exactly: checker run --deterministic", scheduler),
-    ];
-    for (feature, works) in features {
-        let line = match works {
-            Ok(()) => format!("works    {feature}\n"),
-            Err(why) => format!("missing  {feature}\n         {why}\n"),
-        };
-        stdio::print(format_args!("{line}")).map_err(|error| error.to_string())?;
+    let probe = probe();
+    let mut text = String::new();
+    let mut all: Vec<String> = Vec::new();
+    for (feature, obstacles) in features(&probe) {
+        let mut numbers = BTreeSet::new();
+        for obstacle in obstacles {
+            let index = all.iter().position(|known| *known == obstacle).unwrap_or(all.len());
+            if index == all.len() {
+                all.push(obstacle);
+            }
+            numbers.insert(index + 1);
+        }
+        if numbers.is_empty() {
+            text += &format!("works    {feature}\n");
+        } else {
+            let numbers = Vec::from_iter(numbers.iter().map(usize::to_string)).join(", ");
+            text += &format!("missing  {feature}\n         see obstacle {numbers}\n");
+        }
     }
-    others.map_err(|_| "systems other than Quorate cannot be tested here".to_string())
+    if !all.is_empty() {
+        text += "\nObstacles (docs/start/install.md has all steps for Ubuntu and Docker):\n";
+    }
+    for (number, obstacle) in (1..).zip(all) {
+        text += &format!("{number:>2}. {obstacle}\n");
+    }
+    stdio::print(text).map_err(|error| error.to_string())?;
+
+    let consequence = "clusters of other systems cannot be started here; Quorate, running clusters, and kills \
+         and pauses of a single node need no sandbox";
+    probe.hosts.map_err(|_| consequence.to_string())
 }
 
-/// Fails with the reason and the remedy if nodes cannot have simulated disks. Runs [`doctor`] in another
-/// process, because a process cannot leave a sandbox, not even one that is incomplete.
-pub(crate) fn probe_disks() -> Result<(), String> {
+/// Each feature with all its obstacles.
+fn features(probe: &Probe) -> [(&'static str, Vec<String>); 7] {
+    let mut of_hosts = Vec::from_iter(probe.hosts.clone().err());
+    let of_disks;
+    let of_scheduler;
+    if of_hosts.is_empty() {
+        of_disks = probe.disks.clone().err();
+        of_scheduler = crate::run::deterministic::probe().err();
+    } else {
+        of_hosts.extend(obstacles_to_hosts().iter().map(ToString::to_string));
+        of_disks = obstacle_to_disks().map(|error| error.to_string());
+        of_scheduler = obstacle_to_tracing();
+    }
+
+    let with_hosts = |own: Option<String>| of_hosts.iter().cloned().chain(own).collect();
+    let of_clocks = Library::find().is_none().then(|| String::from("install the package faketime"));
+    [
+        (
+            "Quorate: checker run",
+            Vec::from_iter(program(None).err().map(|error| error.to_string())),
+        ),
+        ("faults of its clocks: --nemesis clock", Vec::from_iter(of_clocks)),
+        ("other systems: checker run etcd", with_hosts(None)),
+        (
+            "their time of day: checker run etcd --nemesis clock",
+            with_hosts(check_time().err().map(String::from)),
+        ),
+        ("power losses: --nemesis power-loss", with_hosts(of_disks)),
+        (
+            "sync and syncfs before power losses, and timed waits during clock faults",
+            with_hosts(check_seccomp().err().map(String::from)),
+        ),
+        ("runs that repeat exactly: checker run --deterministic", with_hosts(of_scheduler)),
+    ]
+}
+
+/// What is known to stop the scheduler, which cannot be tried without a sandbox.
+fn obstacle_to_tracing() -> Option<String> {
+    if !cfg!(target_arch = "x86_64") {
+        return Some(String::from("deterministic runs need an x86-64 processor"));
+    }
+    let scope = fs::read_to_string("/proc/sys/kernel/yama/ptrace_scope").ok()?;
+    (scope.trim() == "3").then(|| {
+        String::from("ptrace is forbidden; set kernel.yama.ptrace_scope to at most 2, and reboot")
+    })
+}
+
+/// Runs [`doctor`] in another process, because a process cannot leave a sandbox, not even one that is
+/// incomplete.
+pub(crate) fn probe() -> Probe {
     // After its first run, this process is in the sandbox, where no other one can be created.
-    static PROBED: OnceLock<Result<(), String>> = OnceLock::new();
-    PROBED.get_or_init(ask_doctor).clone()
+    static PROBED: OnceLock<Probe> = OnceLock::new();
+    let failed = |why: String| Probe { hosts: Err(why.clone()), disks: Err(why) };
+    PROBED.get_or_init(|| ask_doctor().unwrap_or_else(failed)).clone()
 }
 
-fn ask_doctor() -> Result<(), String> {
+fn ask_doctor() -> Result<Probe, String> {
     let no_report = || String::from("this program does not offer the subcommands of the checker");
     // Such a program might start copies of itself without end.
     if env::var_os(PROBING).is_some() {
@@ -69,7 +134,7 @@ fn ask_doctor() -> Result<(), String> {
     let report = String::from_utf8_lossy(&output.stdout);
     // A program that embeds the checker may print lines of its own.
     let result = report.lines().find_map(|line| serde_json::from_str(line).ok());
-    result.unwrap_or_else(|| Err(no_report()))
+    result.ok_or_else(no_report)
 }
 
 /// Starts a process on a host of its own, as a run does.

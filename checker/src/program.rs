@@ -6,7 +6,7 @@ use std::process::ExitCode;
 
 use crate::campaign::{self, Campaign};
 use crate::command_line::{self, Command, Given, InternalCommand, MaelstromLine, Stop};
-use crate::described::{TrialError, try_description, write_new};
+use crate::described::{Source, TrialError, try_description, write_new};
 use crate::error;
 use crate::run::deterministic;
 use crate::verdict::{BAD_ARGUMENTS, CHECKER_FAILED, Verdict};
@@ -45,10 +45,7 @@ fn run(command: Command, given: Given) -> Result<u8, Stop> {
         Command::Report { dir } => code(report::print(&dir), records::Error::code),
         Command::Summary { dir } => code(summary::print(&dir), records::Error::code),
         Command::New { name } => code(done(write_new(&name)), failed),
-        Command::Try(line) => code(done(try_description(&line.source()?)), |error| match error {
-            TrialError::Step(_) => STEP_FAILED,
-            TrialError::Machine(_) => CHECKER_FAILED,
-        }),
+        Command::Try(line) => try_system(&line.source()?),
         Command::Bundle { run, to, no_shrink, include } => {
             code(done(bundle::write(&run, to, !no_shrink, &include)), error::Error::code)
         }
@@ -74,6 +71,18 @@ fn run_internal(command: InternalCommand) -> u8 {
             sandbox::become_init(&host, &commands).unwrap_or_else(|error| code(Err(error), failed))
         }
     }
+}
+
+fn try_system(source: &Source) -> u8 {
+    let without_sandbox =
+        source.nodes() == 1 && source.can_run_without_sandbox() && doctor::probe().hosts.is_err();
+    if without_sandbox {
+        stdio::print_error(crate::plan::WITHOUT_SANDBOX);
+    }
+    code(done(try_description(source, without_sandbox)), |error| match error {
+        TrialError::Step(_) => STEP_FAILED,
+        TrialError::Machine(_) => CHECKER_FAILED,
+    })
 }
 
 fn perform(campaign: &Campaign) -> u8 {

@@ -1,10 +1,11 @@
 //! The processes of a node and their states, as `/proc` shows them.
 
-use std::fs;
 use std::path::PathBuf;
 use std::process::Child;
+use std::time::Duration;
+use std::{fs, thread};
 
-use rustix::process::{Pid, getpid};
+use rustix::process::{Pid, Signal, getpid, kill_process};
 
 /// Returns all processes of a node except `init`, its process 1. That includes the processes in
 /// PID namespaces that the node has created, as a container runtime does.
@@ -12,6 +13,9 @@ pub(crate) fn processes_of(init: &Child) -> Vec<Pid> {
     let init = Pid::from_child(init);
     let Some(of_node) = namespace(init) else { return Vec::new() };
     let of_checker = namespace(getpid());
+    if Some(&of_node) == of_checker.as_ref() {
+        return descendants(init);
+    }
 
     // The parent of a process is in the same namespace or in an outer one, even for an orphan.
     let belongs_to_node = |pid: &Pid| {
@@ -22,9 +26,41 @@ pub(crate) fn processes_of(init: &Child) -> Vec<Pid> {
             .any(|namespace| namespace == of_node)
     };
 
+    all().filter(|pid| *pid != init).filter(belongs_to_node).collect()
+}
+
+/// Kills all processes below `init`, which must adopt orphans, and waits until they have ended.
+pub(crate) fn kill_descendants(init: Pid) {
+    loop {
+        let mut running = descendants(init);
+        // All stop first, so that none can react to the end of another. One that refuses signals,
+        // such as sudo, would never end.
+        running.retain(|pid| !has_ended(*pid) && kill_process(*pid, Signal::STOP).is_ok());
+        if running.is_empty() {
+            return;
+        }
+        for pid in running {
+            // An error means that the process has ended.
+            let _ = kill_process(pid, Signal::KILL);
+        }
+        thread::sleep(Duration::from_millis(1));
+    }
+}
+
+fn descendants(init: Pid) -> Vec<Pid> {
+    all().filter(|pid| ancestors(*pid).any(|ancestor| ancestor == init)).collect()
+}
+
+fn all() -> impl Iterator<Item = Pid> {
     let entries = fs::read_dir("/proc").into_iter().flatten().filter_map(Result::ok);
-    let pids = entries.filter_map(|entry| Pid::from_raw(entry.file_name().to_str()?.parse().ok()?));
-    pids.filter(|pid| *pid != init).filter(belongs_to_node).collect()
+    entries.filter_map(|entry| Pid::from_raw(entry.file_name().to_str()?.parse().ok()?))
+}
+
+/// The main thread may be a zombie while other threads still hold the files of the process.
+fn has_ended(pid: Pid) -> bool {
+    let threads =
+        fs::read_dir(format!("/proc/{}/task", pid.as_raw_nonzero())).map_or(0, Iterator::count);
+    threads <= 1 && Stat::of(pid).is_none_or(|stat| matches!(stat.state, 'Z' | 'X'))
 }
 
 /// Whether a process is stopped or has ended.

@@ -62,7 +62,7 @@ pub(super) fn execute(
     let is_exact_replay =
         settings.deterministic.as_ref().is_some_and(|mode| mode.repeats.is_some());
     if !is_exact_replay {
-        clocks = settings.complete(&settings.ids(), doctor::probe_disks)?;
+        clocks = settings.complete(&settings.ids(), || doctor::probe().disks)?;
         settings.complete_schedule();
     }
     settings.complete_budgets();

@@ -8,7 +8,7 @@ use crate::interrupts::Interrupts;
 use crate::records::{Label, Results, Settings};
 use crate::run::Frozen;
 use crate::verdict::{BAD_ARGUMENTS, Verdict};
-use crate::{nodes, output, report, stdio};
+use crate::{doctor, nodes, output, report, stdio};
 
 mod causes;
 mod execute;
@@ -54,10 +54,12 @@ impl Campaign {
     /// Performs all runs, prints their results, and returns the exit code. Fails if the arguments
     /// are wrong, or if a single run has no verdict. Needs the main thread, like [`run_once`].
     pub fn run(&self) -> Result<u8, Error> {
-        let settings = match &self.replay {
-            Some(dir) => self.settings.replaying(dir)?,
-            None => self.settings.clone(),
-        };
+        let mut settings = self.settings.clone();
+        let mut omissions = Vec::new();
+        match &self.replay {
+            Some(dir) => settings = settings.replaying(dir)?,
+            None => omissions = settings.fit_machine(doctor::probe),
+        }
         if let Some(running) = settings.running_subject() {
             if self.shrink_tries.is_some() {
                 let why = "--shrink needs nodes that the checker starts; for a running cluster, leave it out";
@@ -81,6 +83,9 @@ impl Campaign {
             return Err(Error::WithCode(BAD_ARGUMENTS, message));
         }
         stdio::print_error(output::introduction(&settings));
+        for line in omissions {
+            stdio::print_error(line);
+        }
         self.print_seeds();
         let mut rows = jobs.run()?;
 

@@ -342,6 +342,7 @@ impl RunLine {
             ));
         }
         settings.disk = self.disk.or(system.and_then(Source::disk));
+        settings.needs_stated_disk = self.disk.is_some();
         settings.nodes = nodes;
         settings.partitions = partitions;
         Ok(selected)

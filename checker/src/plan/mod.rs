@@ -1,6 +1,7 @@
 //! The plan of a run: its faults and their schedule, from the command line or from a stored run.
 
 mod budgets;
+mod machine;
 mod policy;
 mod replay;
 mod schedule;
@@ -8,6 +9,7 @@ mod selection;
 mod settings;
 
 pub(crate) use budgets::BudgetOption;
+pub(crate) use machine::WITHOUT_SANDBOX;
 pub(crate) use policy::{FinalOperations, Policy};
 pub use settings::DEFAULT_STORE;
 pub(crate) use settings::is_pinned;

@@ -43,6 +43,9 @@ pub struct Settings {
     /// The nodes, if the user runs them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub running: Option<RunningCluster>,
+    /// Whether the only node runs directly on this machine, which offers no sandbox.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub without_sandbox: bool,
     /// The version that the system reports, if it is known.
     pub system_version: Option<String>,
     /// Seed for operations and faults.
@@ -86,6 +89,9 @@ pub struct Settings {
     /// The rules of the disks, if these are simulated whatever the faults are.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk: Option<Rules>,
+    /// Whether `--disk` was given.
+    #[serde(skip)]
+    pub needs_stated_disk: bool,
     /// The limits on what the nodes may use, which are set when the run starts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub budgets: Option<Budgets>,

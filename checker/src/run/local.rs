@@ -105,6 +105,7 @@ fn install(
         clients: settings.background_client() + 1,
         has_disks: settings.has_disks(),
         needs_sandbox: settings.needs_sandbox(),
+        without_sandbox: settings.without_sandbox,
         seed: settings.seed,
         workload: settings.workload.name.to_string(),
         meter: meter.clone(),

@@ -75,7 +75,9 @@ impl Store {
         early.truncate(
             early[..early.len() - 1].iter().rposition(|it| *it == b'\n').map_or(0, |at| at + 1),
         );
-        for stream in TcpListener::bind((Ipv4Addr::UNSPECIFIED, PORT))?.incoming() {
+        // Without a sandbox, the name of the node is its loopback address.
+        let ip = std::env::var("NODE").ok().and_then(|name| name.parse().ok());
+        for stream in TcpListener::bind((ip.unwrap_or(Ipv4Addr::UNSPECIFIED), PORT))?.incoming() {
             let (store, stream, early) = (self.clone(), stream?, early.clone());
             thread::spawn(move || -> io::Result<()> {
                 stream.set_nodelay(true)?;

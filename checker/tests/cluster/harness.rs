@@ -70,6 +70,7 @@ impl Cluster {
             clients: CLIENTS,
             has_disks: false,
             needs_sandbox: false,
+            without_sandbox: false,
             seed: 1,
             workload: String::new(),
             meter: Default::default(),

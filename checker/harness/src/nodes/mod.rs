@@ -358,6 +358,10 @@ impl<S: System + ?Sized> Nodes<S> {
     fn end(&self, mut child: Child) {
         // An error means that the process has ended already. A script may have started further ones.
         if matches!(child.try_wait(), Ok(None)) {
+            // All hosts of a run are of one kind.
+            if let Some(host) = self.ids().first().and_then(|id| self.system.host(*id)) {
+                host.prepare_kill(&child);
+            }
             let _ = kill_process_group(Pid::from_child(&child), Signal::KILL);
         }
         let _ = child.kill();

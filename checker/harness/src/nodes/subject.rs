@@ -100,6 +100,8 @@ pub struct Site {
     pub has_disks: bool,
     /// Whether a fault needs the nodes to be in a sandbox.
     pub needs_sandbox: bool,
+    /// Whether a single node runs directly on this machine, which offers no sandbox.
+    pub without_sandbox: bool,
     /// Decides which datagrams the link faults affect.
     pub seed: u64,
     /// The name of the workload, for client programs.

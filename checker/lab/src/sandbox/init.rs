@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 use std::io::{self, BufRead, BufReader, PipeReader, Read, Write};
+use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
 use std::sync::mpsc::{self, Sender};
 use std::thread;
@@ -11,12 +12,13 @@ use std::{fs, process};
 
 use rustix::io::Errno;
 use rustix::mount::{MountFlags, mount};
-use rustix::process::{WaitOptions, wait};
+use rustix::process::{WaitOptions, getpid, set_child_subreaper, wait};
 use rustix::system::sethostname;
 use rustix::thread::UnshareFlags;
 
 use super::error::MaskedProc;
 use super::{enter_user_namespace, unshare};
+use crate::processes::kill_descendants;
 
 /// The hidden subcommand of the checker that calls [`become_init`].
 pub const SUBCOMMAND: &str = "host";
@@ -27,6 +29,9 @@ pub(super) const PRELOAD: &str = "CHECKER_PRELOAD";
 
 /// The variable with the most bytes of output that process 1 copies for each command.
 pub(super) const OUTPUT_BYTES: &str = "CHECKER_OUTPUT_BYTES";
+
+/// The variable that is set if the host has no namespaces.
+pub(super) const WITHOUT_NAMESPACES: &str = "CHECKER_WITHOUT_NAMESPACES";
 
 /// A longer line of output becomes several lines of the log.
 const LINE_BYTES_MAX: u64 = 64 << 10;
@@ -42,6 +47,14 @@ const LAST_OUTPUT: Duration = Duration::from_millis(100);
 /// the text of each command in turn. Returns the exit code of the command that ended, or 128 plus
 /// the number of the signal that killed it. Fails if a command cannot be started.
 pub fn become_init(name: &str, commands: &[String]) -> io::Result<u8> {
+    if std::env::var_os(WITHOUT_NAMESPACES).is_some() {
+        // This process takes over two tasks of a PID namespace: it adopts orphans, and ends them all.
+        set_child_subreaper(Some(getpid()))?;
+        let end_all = || kill_descendants(getpid());
+        let code = run_commands(commands, end_all);
+        end_all();
+        return code;
+    }
     match isolate(name) {
         Err(error) if MaskedProc::is_cause_of(&error) => {
             let _ = writeln!(io::stderr(), "checker: {error}");
@@ -49,9 +62,15 @@ pub fn become_init(name: &str, commands: &[String]) -> io::Result<u8> {
         }
         isolated => isolated?,
     }
-    thread::spawn(|| {
+    run_commands(commands, || {})
+}
+
+/// `before_exit`: is called if the checker ends first.
+fn run_commands(commands: &[String], before_exit: fn()) -> io::Result<u8> {
+    thread::spawn(move || {
         // The checker writes nothing. The end of the input means that it has ended.
         let _ = io::stdin().read(&mut [0]);
+        before_exit();
         process::exit(0);
     });
     let limit_bytes = std::env::var(OUTPUT_BYTES).ok().and_then(|text| text.parse().ok());
@@ -62,7 +81,11 @@ pub fn become_init(name: &str, commands: &[String]) -> io::Result<u8> {
         let mut shell = Command::new("sh");
         shell.args(["-c", &pair[1]]).stdin(Stdio::null()).stdout(write.try_clone()?).stderr(write);
         shell.envs(std::env::var_os(PRELOAD).map(|library| ("LD_PRELOAD", library)));
-        shell.env_remove(OUTPUT_BYTES);
+        shell.env_remove(OUTPUT_BYTES).env_remove(WITHOUT_NAMESPACES);
+        if std::env::var_os(WITHOUT_NAMESPACES).is_some() {
+            // If the checker ends while a process is paused, Linux sends SIGHUP to its whole group.
+            shell.process_group(0);
+        }
         started.insert(shell.spawn()?.id());
         let name = if commands.len() > 2 { format!("{}: ", pair[0]) } else { String::new() };
         let is_open: Sender<()> = is_open.clone();

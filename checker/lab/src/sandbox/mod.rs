@@ -15,6 +15,7 @@ use std::fs::{self, File};
 use std::io::{self, Read, Write};
 use std::net::Ipv4Addr;
 use std::os::fd::AsFd;
+use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -31,13 +32,14 @@ use quorate_scheduler::guest;
 
 use crate::budget::{Excess, Meter};
 use crate::disk::Disk;
-use crate::processes::{is_stopped, processes_of};
+use crate::processes::{is_stopped, kill_descendants, processes_of};
 
 pub(crate) mod clock;
 mod deadlines;
 mod error;
 mod init;
 mod link;
+pub(crate) mod obstacles;
 mod seccomp;
 pub(crate) mod supervisor;
 mod tcp_timers;
@@ -57,8 +59,9 @@ const PROXIED: [&str; 8] = ["all", "ftp", "grpc", "http", "https", "socks", "ws"
 /// The host of one node, with a network of its own.
 pub struct Host {
     node: u16,
-    /// The network namespace of the host, which exists as long as this file is open.
-    network: File,
+    /// The network namespace of the host, which exists as long as this file is open. `None` for a
+    /// host without namespaces.
+    network: Option<File>,
     /// The simulated disk in the data directory of the node; `None` if no fault needs one.
     pub disk: Option<Disk>,
     /// Whether [`Host::prepare_set_time`] was called.
@@ -159,16 +162,7 @@ impl Host {
             // Nodes may use ports below 1024, unless a container protects this file.
             let _ = fs::write("/proc/sys/net/ipv4/ip_unprivileged_port_start", "0");
             let network = File::open("/proc/thread-self/ns/net").map_err(Error::Namespaces)?;
-            Ok((
-                Host {
-                    node,
-                    network,
-                    disk: None,
-                    sets_time: AtomicBool::new(false),
-                    meter: Meter::default(),
-                },
-                tun,
-            ))
+            Ok((Host { network: Some(network), ..Host::without_namespaces(node) }, tun))
         };
         in_thread(create).map_err(Error::Namespaces)?
     }
@@ -209,12 +203,17 @@ impl Host {
         if let Some(library) = preload.and_then(|(_, library)| Some(library?.to_owned())) {
             command.env_remove("LD_PRELOAD").env(init::PRELOAD, library);
         }
+        let Some(namespace) = &self.network else {
+            // Ctrl-C must reach only the checker.
+            return command.env(init::WITHOUT_NAMESPACES, "1").process_group(0).spawn();
+        };
+
         let disk = self.disk.as_ref().map(Disk::current_mount);
         let supervisor = Supervisor::new(disk, self.sets_time.load(Ordering::Relaxed));
         // A new thread, because a thread can create only one PID namespace, and keeps its filter.
         let (listener, child) = in_thread(|| {
             let network = Some(LinkNameSpaceType::Network);
-            move_into_link_name_space(self.network.as_fd(), network)?;
+            move_into_link_name_space(namespace.as_fd(), network)?;
             unshare(UnshareFlags::NEWPID)?;
             guest::set_group_of_children(self.node);
             let listener = supervisor.as_ref().map(Supervisor::listen).transpose()?;
@@ -229,6 +228,31 @@ impl Host {
 
 #[doc(hidden)]
 impl Host {
+    /// Creates a host that shares the network and the processes of this machine. Its processes can
+    /// still be paused and killed, and they still end with the checker.
+    pub fn without_namespaces(node: u16) -> Host {
+        Host {
+            node,
+            network: None,
+            disk: None,
+            sets_time: AtomicBool::new(false),
+            meter: Meter::default(),
+        }
+    }
+
+    /// Prepares the kill of `init`, the first process of a node. Only in a namespace do all other
+    /// processes end with that one.
+    pub fn prepare_kill(&self, init: &Child) {
+        if self.network.is_none() {
+            // Otherwise it could start a command just after the others were killed.
+            let init = Pid::from_child(init);
+            while kill_process(init, Signal::STOP).is_ok() && !is_stopped(init) {
+                thread::yield_now();
+            }
+            kill_descendants(init);
+        }
+    }
+
     /// Counts the output of commands against the budgets of a run, and ends them at any excess.
     pub fn set_meter(&mut self, meter: Meter) {
         self.meter = meter;

@@ -22,10 +22,15 @@ const THREAD_END: Duration = Duration::from_secs(5);
 
 /// Fails with the reason and the remedy if the checker cannot answer system calls on this machine.
 /// Nodes then run nevertheless, but `sync` and `syncfs` do not reach their disks, and their waits
-/// ignore [`set_time`](super::set_time). Call [`enter`](super::enter) first.
+/// ignore [`set_time`](super::set_time).
 pub fn check_seccomp() -> Result<(), &'static str> {
     static RESULT: OnceLock<Result<(), &str>> = OnceLock::new();
-    *RESULT.get_or_init(|| match in_thread(|| Listener::install(&[])).flatten() {
+    let install = || {
+        // Outside the sandbox, only such a thread may install a filter.
+        rustix::thread::set_no_new_privs(true)?;
+        Listener::install(&[])
+    };
+    *RESULT.get_or_init(|| match in_thread(install).flatten() {
         // Older versions do not report the end, and some cannot execute a selected call.
         Ok(listener) if matches!(listener.receive(Some(THREAD_END)), Event::End) => Ok(()),
         Err(error) if error.kind() == io::ErrorKind::ResourceBusy => {

@@ -43,6 +43,7 @@ mod running;
 mod subject;
 mod template;
 mod trial;
+mod without_sandbox;
 mod workloads;
 
 #[doc(hidden)]
@@ -112,26 +113,21 @@ impl Described {
         seed: u64,
     ) -> Result<(Described, Proxy), nodes::Error> {
         let workload = String::from("register");
-        Described::at(
-            source,
-            &Site {
-                dir,
-                nodes,
-                clients: 0,
-                has_disks,
-                needs_sandbox: true,
-                seed,
-                workload,
-                meter: Meter::default(),
-            },
-        )
+        Described::at(source, &Site { dir, nodes, has_disks, seed, workload, ..Site::default() })
     }
 
     /// As [`Described::prepare`].
     fn at(source: &Source, site: &Site) -> Result<(Described, Proxy), nodes::Error> {
         let ids: Vec<NodeId> = (1..=site.nodes).map(NodeId).collect();
-        let (hosts, proxy) = nodes::create_hosts(&ids, site)?;
-        let config = Config { hosts: hosts.into(), ..Config::new(source, site)? };
+        let (config, proxy) = if site.without_sandbox {
+            (
+                Config::without_sandbox(source, site)?,
+                Proxy::without_links().map_err(nodes::Error::Socket)?,
+            )
+        } else {
+            let (hosts, proxy) = nodes::create_hosts(&ids, site)?;
+            (Config { hosts: hosts.into(), ..Config::new(source, site)? }, proxy)
+        };
         config.watch_output();
         config.check_client().map_err(nodes::Error::InitFailed)?;
         ids.iter().try_for_each(|id| config.set_up(*id))?;

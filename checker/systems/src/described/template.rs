@@ -31,9 +31,9 @@ pub(super) struct Names {
 }
 
 /// The names in templates, except for settings.
-const KNOWN: [&str; 12] = [
+const KNOWN: [&str; 13] = [
     "node", "number", "ip", "role", "names", "ips", "roles", "majority", "token", "here", "cwd",
-    "beside",
+    "beside", "listen",
 ];
 
 /// The functions of MiniJinja.
@@ -105,6 +105,7 @@ impl Names {
             node => self.name(node),
             number => node,
             ip => ip(node),
+            listen => if self.hosts.is_empty() { String::from("0.0.0.0") } else { ip(node) },
             role => role(node),
             roles => (1..=self.nodes).map(role).collect::<Vec<_>>(),
             names => self.names(),

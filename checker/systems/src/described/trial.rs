@@ -15,6 +15,7 @@ use crate::nodes::{self, Nodes};
 use crate::proxy::Proxy;
 use crate::scratch::Scratch;
 use crate::stdio;
+use crate::subject::Site;
 use crate::workloads::register::{self, REGISTER};
 use crate::workloads::{Completion, Operation, Workload};
 
@@ -30,7 +31,7 @@ const PATIENCE: Duration = Duration::from_secs(10);
 /// Starts the system, performs an operation of each kind, and kills and restarts the leader. Call
 /// it only from the main thread; see [`sandbox::enter`](crate::sandbox::enter).
 pub fn try_system(source: &Source) -> Result<(), String> {
-    try_description(source).map_err(|error| error.to_string())
+    try_description(source, false).map_err(|error| error.to_string())
 }
 
 /// The reason why a trial did not succeed.
@@ -42,8 +43,8 @@ pub enum TrialError {
     Machine(String),
 }
 
-/// As [`try_system`].
-pub fn try_description(source: &Source) -> Result<(), TrialError> {
+/// As [`try_system`]. `without_sandbox`: see [`Site`].
+pub fn try_description(source: &Source, without_sandbox: bool) -> Result<(), TrialError> {
     let dir = Scratch::create("checker-try-");
     let dir = dir.map_err(|error| TrialError::Machine(error.to_string()))?;
     let path = dir.path().to_path_buf();
@@ -53,7 +54,15 @@ pub fn try_description(source: &Source) -> Result<(), TrialError> {
         return crate::maelstrom::try_node(&options, &path)
             .map_err(|why| TrialError::Step(located(why)));
     }
-    let tried = match Described::prepare(source, source.nodes(), path.clone(), false, 0) {
+    let workload = REGISTER.name.to_string();
+    let site = Site {
+        dir: path.clone(),
+        nodes: source.nodes(),
+        without_sandbox,
+        workload,
+        ..Site::default()
+    };
+    let tried = match Described::at(source, &site) {
         Ok((system, proxy)) => {
             let (config, mistakes) = (system.config.clone(), system.mistakes.clone());
             let nodes = <Nodes>::new(Box::new(system), path, None);

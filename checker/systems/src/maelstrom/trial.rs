@@ -42,6 +42,7 @@ fn try_workload(
         clients: 1,
         has_disks: false,
         needs_sandbox: false,
+        without_sandbox: false,
         seed: 0,
         workload: name,
         meter: Meter::default(),
