@@ -36,8 +36,12 @@ def look(page, name):
 def first_screen_has_competing_leaders(page, directory):
     with serving(directory, "models", "explore", "replication", "127.0.0.1:0") as address:
         page.goto(address)
-        for part in ["#next a >> nth=0", "#diagram svg", "#state pre", "#legend dd >> nth=-1"]:
+        for part in ["#next a >> nth=0", "#drawing svg", "#nodes table", "#headline", "#legend dd >> nth=-1"]:
             expect(page.locator(part)).to_be_in_viewport(ratio=1)
+        expect(page.locator("h1")).to_contain_text("Sequence Paxos")
+        expect(page.locator("#headline")).to_have_text("all 26 properties hold in all 127,687 states")
+        expect(page.locator("#properties li").first).to_have_text("holds no assertion fails")
+        expect(page.locator("#properties li").last).to_be_in_viewport()
         look(page, "first-screen")
         for step in ["n1 is elected", "n3 is elected", "n1 -> n2", "n3 -> n2"]:
             page.locator("#next a", has_text=step).first.click()
@@ -46,15 +50,40 @@ def first_screen_has_competing_leaders(page, directory):
         look(page, "two-leaders")
         page.locator("#path a", has_text="n1 is elected").click()
         expect(page.locator("#diagram .svg-event-label")).to_have_count(1)
-        page.locator("#properties summary").click()
-        expect(page.locator("#properties li").first).to_contain_text("no assertion fails")
+        expect(page.locator("#nodes td.changed")).to_have_text(["preparing", "b1.1"])
+
+
+def one_click_plays_each_example(page, directory):
+    with serving(directory, "models", "explore", "replication", "localhost:0") as address:
+        page.goto(address)
+        page.locator("#round").click()
+        expect(page.locator("#nodes td .entry.decided")).to_have_text(["a", "a", "a"])
+        look(page, "round")
+        page.locator("#change").click()
+        expect(page.locator("#nodes td:nth-of-type(1)")).to_have_text(["follower", "leader", "follower"])
+        expect(page.locator("#path li:last-child .chosen")).to_have_count(1)
+        expect(page.locator("#names .svg-actor-label").first).to_be_in_viewport()
+        look(page, "change")
+        page.locator("#with-bug").click()
+        expect(page.locator("#nodes .blame")).to_contain_text("never decided differently")
+        page.locator("#back").click()
+        expect(page.locator("h1")).to_contain_text("Quorate's nodes")
+
+
+def other_bounds_are_searched_on_request(page, directory):
+    with serving(directory, "models", "explore", "replication", "--elections", "1", "--entries", "0", "127.0.0.1:0") as address:
+        page.goto(address)
+        expect(page.locator("#headline")).to_contain_text("not searched")
+        page.locator("#search").click()
+        expect(page.locator("#headline")).to_contain_text("too small for 1 goal")
+        expect(page.locator("#properties .unknown")).to_have_text("never reached an entry is decided")
 
 
 def link_opens_the_counterexample_at_its_faulty_step(page, directory):
     with serving(directory, "models", "explore", "course", "--bug", "index", "127.0.0.1:0") as address:
         page.goto(address)
         page.locator("#counterexample").click()
-        expect(page.locator("#state")).to_contain_text("CONTRADICTION")
+        expect(page.locator("#state .blame")).to_contain_text("CONTRADICTION")
         expect(page.locator("#path .faulty")).to_contain_text("Accept(")
         expect(page.locator("#blame")).to_contain_text("without knowing the index")
         look(page, "counterexample")
@@ -62,10 +91,7 @@ def link_opens_the_counterexample_at_its_faulty_step(page, directory):
         expect(page.locator("#path .chosen.faulty")).to_have_count(1)
         page.locator("#restart").click()
         expect(page.locator("#blame")).to_be_hidden()
-        page.locator("#properties summary").click()
-        expect(page.locator("#properties li").first).to_contain_text("Not searched")
-        page.locator("#search").click()
-        expect(page.locator("#properties li").first).to_contain_text("Counterexample found")
+        expect(page.locator("#result.violated")).to_contain_text("never decided differently")
 
 
 def handout_shows_the_state_after_each_step(page, directory):
@@ -101,6 +127,8 @@ with sync_playwright() as playwright:
     expect.set_options(timeout=120_000)
     for test in [
         first_screen_has_competing_leaders,
+        one_click_plays_each_example,
+        other_bounds_are_searched_on_request,
         link_opens_the_counterexample_at_its_faulty_step,
         handout_shows_the_state_after_each_step,
         list_leads_to_the_messages_of_a_violation,

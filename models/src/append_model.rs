@@ -5,6 +5,8 @@ use crate::check::{CheckedModel, Control};
 use crate::cluster::properties::always;
 use crate::cluster::{Action, Bounds, Chain, NO_SETUP, Setup, World, display};
 use crate::diagram::{Event, draw};
+use crate::explore::examples::ActionKind;
+use crate::explore::nodes::NodeRow;
 use crate::overrides::Overrides;
 use crate::search::{Search, Size};
 use stateright::{Model, Path, Property};
@@ -69,6 +71,14 @@ impl Model for AppendModel {
 impl CheckedModel for AppendModel {
     fn control(&mut self) -> &mut Control {
         &mut self.control
+    }
+
+    fn nodes(&self, state: &World<Chain>) -> Vec<NodeRow> {
+        state.rows()
+    }
+
+    fn kind(&self, state: &World<Chain>, action: &Action) -> Option<ActionKind> {
+        state.kind(action)
     }
 
     fn describe(&self, path: &[(World<Chain>, Option<Action>)]) -> Vec<String> {

@@ -60,7 +60,7 @@ pub const MODELS: [Entry; 7] = [
     },
     Entry {
         name: "course",
-        proves: "the protocol as it is taught has three faults, and the repaired protocol has none",
+        proves: "three bugs each make textbook Sequence Paxos lose a decided command; without them, it loses none",
         searches: course::searches,
         unsupported: &[("--nodes", PROCESSES), ("--heartbeats", PROCESSES)],
     },

@@ -1,8 +1,11 @@
 //! Searches a model until all states are visited or a limit is reached, and reports which.
 
+use crate::explore::examples::ActionKind;
+use crate::explore::nodes::NodeRow;
 use crate::memory::{held_bytes, peak_bytes};
 use serde::Serialize;
 use stateright::{Checker, CheckerBuilder, Expectation, HasDiscoveries, Model, Path, Property};
+use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::hash::Hash;
 use std::sync::Arc;
@@ -37,6 +40,16 @@ pub trait CheckedModel:
     fn control(&mut self) -> &mut Control;
     /// Describes a path, one line for each action and each effect.
     fn describe(&self, path: &[(Self::State, Option<Self::Action>)]) -> Vec<String>;
+
+    fn nodes(&self, state: &Self::State) -> Vec<NodeRow>;
+
+    /// `None` for a fault or a timeout.
+    fn kind(&self, state: &Self::State, action: &Self::Action) -> Option<ActionKind>;
+
+    /// The name of the protocol.
+    fn protocol(&self) -> &'static str {
+        "Sequence Paxos, as Quorate's nodes run it"
+    }
 
     /// The step of a counterexample at which a known bug does its harm.
     fn blame(&self, _path: &[(Self::State, Option<Self::Action>)]) -> Option<Blame> {
@@ -97,6 +110,8 @@ pub struct Report {
     pub properties: Vec<(Expectation, &'static str)>,
     /// `sometimes` properties for which no example was found.
     pub missing: Vec<&'static str>,
+    /// For the other `sometimes` properties, the address of an example in the explorer.
+    pub examples: BTreeMap<&'static str, String>,
     /// Number of different states visited.
     pub states: usize,
     /// Number of steps taken, including those to states that were visited before.
@@ -246,11 +261,15 @@ fn report<M: CheckedModel>(
 ) -> Report {
     let mut discoveries = checker.discoveries();
     let (mut violations, mut missing) = (Vec::new(), Vec::new());
+    let mut examples = BTreeMap::new();
     let properties = checker.model().properties();
     for Property { expectation, name, .. } in &properties {
         match (expectation, discoveries.remove(name)) {
             (Expectation::Sometimes, None) => missing.push(*name),
-            (Expectation::Sometimes, Some(_)) | (_, None) => {}
+            (Expectation::Sometimes, Some(path)) => {
+                examples.insert(*name, path.encode(checker.model()));
+            }
+            (_, None) => {}
             (_, Some(path)) => violations.push(violation(checker.model(), name, path)),
         }
     }
@@ -260,6 +279,7 @@ fn report<M: CheckedModel>(
         violations,
         properties: properties.into_iter().map(|p| (p.expectation, p.name)).collect(),
         missing,
+        examples,
         states: checker.unique_state_count(),
         transitions: checker.state_count(),
         depth: checker.max_depth().saturating_sub(1),

@@ -247,9 +247,13 @@ impl Check {
         let report = search.model.check(&limits, search.expected_violation, &mut watch);
         bar.finish_and_clear();
         let (code, verdict) = verdict(&report, search);
-        match self.json {
-            true => println!("{}", json(entry, search, &report, &verdict)),
-            false => print_report(&report, &verdict),
+        if self.json {
+            println!("{}", json(entry, search, &report, &verdict));
+        } else {
+            print_report(&report, &verdict);
+            if code == HOLDS && !report.violations.is_empty() {
+                println!("  this search is meant to show the violation, so its exit code is 0");
+            }
         }
         let seconds = report.took.as_secs_f64();
         let row = [

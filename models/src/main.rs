@@ -63,14 +63,15 @@ const AFTER_HELP: &str = "\
 Examples:
   models list                            the models, their bounds and numbers of states
   models check all --small               the searches of scripts/slow.sh
-  models check course                    how the protocol as it is taught loses decided writes
+  models check course                    how three bugs in Sequence Paxos lose decided writes
   models check replication --elections 2 --entries 2 --memory 8000
   models explore course                  step to a lost write in a browser
   models check course --bug round --report round.html     one bug, on a page to hand out
   models simulate --seeds 1000           1000 clusters; --seed N repeats one of them
 
 Exit codes:
-    0  passed: all properties hold in every state, or all seeds are clean
+    0  passed: all properties hold in every state, or all seeds are clean;
+       also if a search of `course` finds the bug that it is meant to show
     1  violation: prints the path or the seed that leads to it
     2  truncated: a limit stopped a search, so nothing is proven
   254  bad arguments: one line on standard error

@@ -17,11 +17,19 @@ pub struct Searched {
     pub violations: Vec<Violation>,
 }
 
-/// The page of the explorer. `is_searching`: whether its search starts without the button.
-pub fn explorer(model: &str, search: &Search, is_searching: bool) -> String {
-    let Search { bounds, introduction, expected_violation, .. } = search;
-    let (legend, has_bug) = (Serde(search.model.legend()), expected_violation.is_some());
-    let variables = context! { model, bounds => bounds.as_str(), introduction => *introduction, legend, has_bug, is_searching };
+/// The page of the explorer. `is_second`: whether another page links to it for its counterexample.
+pub fn explorer(model: &str, search: &Search, is_second: bool) -> String {
+    let variables = context! {
+        model,
+        is_second,
+        protocol => search.model.protocol(),
+        bounds => search.bounds.as_str(),
+        introduction => search.introduction,
+        has_bug => search.expected_violation.is_some(),
+        legend => Serde(search.model.legend()),
+        examples => Serde(search.model.examples()),
+        script => Value::from_safe_string(include_str!("pages/explorer.js").into()),
+    };
     render("explorer.html", include_str!("pages/explorer.html"), variables)
 }
 

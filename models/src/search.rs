@@ -1,6 +1,8 @@
 //! One search of a model: its bounds, and the number of states that it must find.
 
 use crate::check::{CheckedModel, Legend, Limits, Report, Watch, check};
+use crate::explore::examples::{self, Examples};
+use crate::explore::nodes::{self, Nodes};
 use std::fmt::Display;
 use std::net::SocketAddr;
 use std::thread::{self, JoinHandle};
@@ -55,6 +57,9 @@ pub enum Size {
 pub trait Runnable: Send + Sync {
     fn check(&self, limits: &Limits, only: Option<&'static str>, watch: &mut Watch<'_>) -> Report;
     fn legend(&self) -> Legend;
+    fn protocol(&self) -> &'static str;
+    fn examples(&self) -> Examples;
+    fn nodes_at(&self, address: &str) -> Option<Nodes>;
     /// Starts stateright's explorer in a new thread, which ends only if it cannot listen.
     fn explore(&self, address: SocketAddr) -> JoinHandle<()>;
 }
@@ -66,6 +71,18 @@ impl<M: CheckedModel> Runnable for M {
 
     fn legend(&self) -> Legend {
         CheckedModel::legend(self)
+    }
+
+    fn protocol(&self) -> &'static str {
+        CheckedModel::protocol(self)
+    }
+
+    fn examples(&self) -> Examples {
+        examples::of(self)
+    }
+
+    fn nodes_at(&self, address: &str) -> Option<Nodes> {
+        nodes::at(self, address)
     }
 
     fn explore(&self, address: SocketAddr) -> JoinHandle<()> {

@@ -18,6 +18,8 @@ use crate::cluster::{
     Action, ActiveNode, Bounds, Broken, Budget, Setup, Shared, Stepped, World, display,
 };
 use crate::diagram::{Event, draw};
+use crate::explore::examples::ActionKind;
+use crate::explore::nodes::NodeRow;
 use node::kv::{Command, Operation, Reply, Store, mvcc};
 use node::protocol::{Answer, Body, Input, NodeId, Outcome, Request};
 use node::session::SessionId;
@@ -315,6 +317,19 @@ fn request(
 impl CheckedModel for StoreModel {
     fn control(&mut self) -> &mut Control {
         &mut self.control
+    }
+
+    fn nodes(&self, state: &State) -> Vec<NodeRow> {
+        state.world.rows()
+    }
+
+    fn kind(&self, state: &State, step: &Step) -> Option<ActionKind> {
+        match step {
+            Step::Cluster(action) => state.world.kind(action),
+            Step::Call { retry: true, .. } => None,
+            Step::Call { .. } => Some(ActionKind::Request),
+            Step::Receive { .. } => Some(ActionKind::Progress),
+        }
     }
 
     fn describe(&self, path: &[(State, Option<Step>)]) -> Vec<String> {

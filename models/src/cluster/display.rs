@@ -13,12 +13,12 @@ use std::fmt;
 pub const LEGEND: Legend = &[
     ("n1 -> n2", "a message arrives; one that you never choose is lost"),
     ("b2.1", "a ballot: round 2, led by n1; b- is none"),
-    ("promised", "the highest ballot that a node has promised to follow"),
-    ("log 0..2 [ab]", "a node has the entries a and b"),
-    ("under", "the ballot in which it has accepted them"),
-    ("decided 1", "it knows that a majority has its first entry"),
-    ("prepare", "a new leader collects the logs of a majority"),
+    ("prepare", "a new leader requests the logs of a majority"),
+    ("promise", "a node will follow no lower ballot"),
     ("accept", "the leader sends entries; accept-sync sends its whole log"),
+    ("decide", "a majority has accepted, so the entry is final"),
+    ("0..2 [a, b]", "the entries a and b, at positions 0 and 1"),
+    ("under", "the ballot in which a log was accepted"),
 ];
 
 impl fmt::Display for Action {

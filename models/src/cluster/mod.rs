@@ -10,6 +10,7 @@
 mod bounds;
 mod chain;
 pub mod display;
+mod explorer;
 mod network;
 mod node;
 pub mod properties;

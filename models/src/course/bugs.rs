@@ -1,4 +1,4 @@
-//! The three bugs of the course's protocol, and the step of a counterexample at which one does its harm.
+//! The three bugs of this model, and the step of a counterexample at which one does its harm.
 
 use super::process::Repairs;
 use super::{Action, Course, State};

@@ -1,4 +1,4 @@
-//! Links between processes: FIFO links as the course assumes, and datagrams as UDP provides.
+//! Links between processes: FIFO links as the lecture notes assume, and datagrams as UDP provides.
 
 use super::process::{Message, Pid, Process};
 use crate::cluster::{Addressed, Network, Shared};

@@ -1,4 +1,4 @@
-//! The protocol as it is taught, and its three faults, which are the reason for this project.
+//! Sequence Paxos as in the lecture notes that `process.rs` cites, with three bugs to switch on.
 //!
 //! Three processes, of which one may crash forever. Not covered: lost commands of clients, and
 //! elections with a lower round than the previous election.
@@ -14,13 +14,15 @@ pub use searches::searches;
 use crate::check::{Blame, CheckedModel, Control, Legend};
 use crate::cluster::{Budget, Shared};
 use crate::diagram::{Event, draw};
+use crate::explore::examples::ActionKind;
+use crate::explore::nodes::NodeRow;
 use links::{Envelope, Links};
 use process::{Command, Message, PROCESSES, Phase, Pid, Process, Repairs, Round, Sends};
 use stateright::{Model, Path, Property};
 use std::fmt::{self, Write};
 use std::sync::Arc;
 
-/// The course's protocol, within bounds.
+/// That protocol, within bounds.
 #[derive(Clone)]
 pub struct Course {
     /// The words for its version of the protocol, with which its bounds start.
@@ -203,6 +205,30 @@ impl CheckedModel for Course {
         &mut self.control
     }
 
+    fn protocol(&self) -> &'static str {
+        if self.bugs.is_empty() {
+            "Textbook Sequence Paxos, repaired"
+        } else {
+            "Sequence Paxos with a bug (not Quorate's code)"
+        }
+    }
+
+    fn nodes(&self, state: &State) -> Vec<NodeRow> {
+        PROCESSES.map(|pid| state.row(pid)).into()
+    }
+
+    fn kind(&self, state: &State, action: &Action) -> Option<ActionKind> {
+        match action {
+            Action::Elect(pid) => Some(ActionKind::Election(usize::from(*pid) - 1)),
+            Action::Propose(_) => Some(ActionKind::Request),
+            Action::Deliver(envelope) => {
+                let is_first = state.links.arrivals().contains(&(envelope.clone(), false));
+                is_first.then_some(ActionKind::Progress)
+            }
+            Action::Crash(_) => None,
+        }
+    }
+
     fn describe(&self, path: &[(State, Option<Action>)]) -> Vec<String> {
         let mut lines = Vec::new();
         for (number, pair) in (1..).zip(path.windows(2)) {
@@ -234,6 +260,31 @@ impl CheckedModel for Course {
 impl State {
     fn process(&self, pid: Pid) -> Option<&Shared<Process>> {
         self.processes[usize::from(pid) - 1].as_ref()
+    }
+
+    fn row(&self, pid: Pid) -> NodeRow {
+        let name = format!("p{pid}");
+        let Some(process) = self.process(pid) else {
+            return NodeRow { name, role: "down", ..NodeRow::default() };
+        };
+        let text = |round: Round| (round > 0).then(|| format!("round {round}"));
+        let leads = process.leads && process.phase != Phase::Prepare;
+        NodeRow {
+            name,
+            role: if leads {
+                "leader"
+            } else if process.leads {
+                "preparing"
+            } else {
+                "follower"
+            },
+            leads,
+            promised: text(process.n_prom),
+            accepted_in: text(process.n_a),
+            log: process.v_a.iter().map(char::to_string).collect(),
+            decided: process.decided().len() as u64,
+            ..NodeRow::default()
+        }
     }
 
     fn remember_decided(&mut self, process: &Process) {

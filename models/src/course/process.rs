@@ -1,5 +1,4 @@
-//! Sequence Paxos as it is taught, with the names of the course, as a course project implemented it
-//! in 2021.
+//! Sequence Paxos with the names of its lecture notes, and with three bugs that can be repaired.
 //!
 //! Source: Haridi, Kroll, Carbone: Lecture Notes on Leader-based Sequence Paxos (2020). It assumes
 //! perfect FIFO links, and processes that never restart after a crash. Its names: `n_l` is the
@@ -18,14 +17,14 @@ pub type Command = char;
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Repairs {
     /// A promise contains the follower's entries after the leader's decided length, and the
-    /// follower's decided length. As published in 2021, it contains the entries after the
+    /// follower's decided length. With the bug, it contains the entries after the
     /// follower's decided length, and returns the leader's.
     pub promise_suffix: bool,
-    /// A leader that adopts a sequence accepts it in its own round. The course text omits this
+    /// A leader that adopts a sequence accepts it in its own round. The bug omits this
     /// step.
     pub accepted_round: bool,
     /// An accept contains the index of its command, and a follower ignores decides until it is
-    /// synchronised. The course relies on FIFO links for both.
+    /// synchronised. The lecture notes rely on FIFO links for both.
     pub indexed_accept: bool,
 }
 

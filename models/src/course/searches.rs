@@ -1,4 +1,4 @@
-//! The searches of the course: one for each of the protocol's three faults, then those of the repaired
+//! The searches of this model: one for each of the protocol's three faults, then those of the repaired
 //! protocol.
 
 use super::process::Pid;
@@ -10,20 +10,19 @@ use crate::search::{Search, Size};
 use std::fmt;
 
 const SUFFIX: &str = "\
-This is a first implementation of the course's protocol, on links that are reliable and keep the order.
-It passes every test that never changes the leader.
-A follower's promise contains its entries after its own decided index, but returns the leader's
-decided index. A new leader that lags joins the two, and loses the entries in between.";
+The bug \"suffix\": a follower's promise contains its entries after its own decided index, but names the
+leader's decided index. A new leader that lags joins the two, and loses the entries in between.
+That happens even on reliable links, but in no test that keeps one leader.";
 
 const ROUND: &str = "\
-The course's own text has a fault, too: a leader that has collected its
-promises does not record that it accepted the adopted sequence in its own round. At the next election,
-the entries that it decided rank below entries that an earlier leader wrote alone.";
+The bug \"round\": a leader that has collected its promises does not record that it accepted the adopted
+log in its own round. At the next election, the entries that it decided rank below entries that an
+earlier leader wrote alone.";
 
 const ACCEPT: &str = "\
-The report of 2021 mentions a \"tricky problem\" with datagrams, and leaves it open. It is this: an
-Accept contains the command to append, but not its index. If two are reordered, both commands get the
-wrong index, and a duplicate is appended twice.";
+The bug \"index\": an Accept contains the command to append, but not its index. That is safe only on
+links that keep the order, unlike UDP. If two Accepts are reordered, both commands get the wrong
+index, and a duplicate is appended twice.";
 
 const REPAIRED: &str = "\
 With all three faults repaired, no search finds a violation, on either kind of link.";

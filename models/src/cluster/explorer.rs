@@ -1,0 +1,68 @@
+//! A cluster in the explorer: the rows of its nodes, and the kinds of its actions.
+
+use super::{Action, EntryText, Node, World};
+use crate::explore::examples::ActionKind;
+use crate::explore::nodes::NodeRow;
+use ::node::protocol::{Ballot, Index};
+use quorate_terminal::counted;
+
+impl<M: EntryText> World<M> {
+    pub fn rows(&self) -> Vec<NodeRow> {
+        let named = self
+            .nodes
+            .iter()
+            .zip(1..)
+            .map(|(node, id)| NodeRow { name: format!("n{id}"), ..row(node) });
+        named.collect()
+    }
+
+    pub fn kind(&self, action: &Action) -> Option<ActionKind> {
+        match action {
+            Action::Elect(node) => Some(ActionKind::Election(usize::from(node.0) - 1)),
+            Action::Propose(_) | Action::Change(_) => Some(ActionKind::Request),
+            Action::Deliver(envelope) if self.network.get(envelope)?.arrived => None,
+            Action::Deliver(_) | Action::Sync(_) | Action::Save(_) => Some(ActionKind::Progress),
+            Action::Retransmit(_)
+            | Action::Heartbeat(_)
+            | Action::Crash(..)
+            | Action::Restart(_) => None,
+        }
+    }
+}
+
+fn row<M: EntryText>(node: &Node<M>) -> NodeRow {
+    let text = |ballot: Ballot| (ballot != Ballot::NONE).then(|| ballot.to_string());
+    let Some(replica) = &node.replica else {
+        let (ballot, accepted) = node.disk.durable.accepted();
+        return NodeRow {
+            role: "down",
+            promised: text(node.disk.durable.promise()),
+            accepted_in: text(ballot),
+            note: format!("{} on disk", counted(accepted.0, "entry")),
+            ..NodeRow::default()
+        };
+    };
+
+    let status = replica.status();
+    let entry = |index: u64| World::log_of(replica, Index(index), Index(index + 1));
+    let unsynced = (node.disk.unsynced.len() + node.disk.saving.len()) as u64;
+    NodeRow {
+        name: String::new(),
+        role: match status.phase {
+            "prepare" => "preparing",
+            "recover" => "recovering",
+            phase => phase,
+        },
+        leads: status.leads.is_some(),
+        promised: text(status.promised),
+        accepted_in: text(status.accepted_ballot),
+        trimmed: status.first.0,
+        log: (status.first.0..status.accepted.0).map(entry).collect(),
+        decided: status.decided.0,
+        note: if unsynced == 0 {
+            String::new()
+        } else {
+            format!("{} not on disk yet", counted(unsynced, "write"))
+        },
+    }
+}

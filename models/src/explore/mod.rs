@@ -1,0 +1,193 @@
+//! Serves a model to a browser, with stateright's explorer. Works offline.
+//!
+//! ```text
+//!   browser ──► this server ──► stateright's server: the steps, and the script of its page
+//!                 └─ the layout of that page, the table of nodes, the examples, and the search
+//! ```
+//! The search is that of `models check`. The one of stateright's server rebuilds the path of each state
+//! that it visits, and has no limit on memory.
+
+pub mod examples;
+pub mod nodes;
+mod result;
+
+use crate::check::{Limits, Progress};
+use crate::course::{self, Bug};
+use crate::overrides::Overrides;
+use crate::pages;
+use crate::search::{Search, Size};
+use result::{SearchResult, Status};
+use serde_json::json;
+use std::io::{self, Read, Write};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
+use std::sync::{Mutex, MutexGuard};
+use std::thread::{self, Scope};
+use std::time::Duration;
+use tiny_http::{Header, Method, Request, Response, Server};
+
+/// A correct protocol has no counterexample. So below this path, each explorer also has one with a bug.
+const WITH_BUG: &str = "/bug";
+
+/// One model in the browser.
+struct Explorer<'a> {
+    search: &'a Search,
+    limits: &'a Limits,
+    page: String,
+    /// The address of stateright's server.
+    inner: SocketAddr,
+    result: Mutex<SearchResult>,
+    /// The URL of its page, if the terminal shows its result.
+    url: Option<String>,
+}
+
+/// Serves the explorer of a search until the process ends. The error is one line.
+pub fn serve(
+    name: &str,
+    search: &Search,
+    address: SocketAddr,
+    limits: &Limits,
+) -> Result<(), String> {
+    let refused = |error| format!("cannot listen on {address}: {error}; name another address");
+    let server = Server::http(address).map_err(refused)?;
+    let url = format!("http://{}/", server.server_addr());
+
+    let explorer = Explorer::new(name, search, limits, Some(url.clone()))?;
+    let faulty = course::searches(&Overrides { bug: vec![Bug::Index], ..Overrides::default() });
+    let with_bug = Explorer::new("course", &faulty[0], limits, None)?;
+    println!("exploring {name}: {}", search.bounds);
+    println!("open {url} in a browser; stop with Ctrl-C");
+    println!("protocol: {}", search.model.protocol());
+
+    thread::scope(|scope| {
+        let is_small = search.pinned.is_some() && search.size == Size::Small;
+        if is_small || search.expected_violation.is_some() {
+            explorer.start_search(scope);
+        } else {
+            println!("{}; the page has a button to search them", explorer.result());
+        }
+        for request in server.incoming_requests() {
+            let url = request.url().split('?').next().unwrap_or_default().to_string();
+            // A browser may close its connection at any time.
+            let _ = match url.strip_prefix(WITH_BUG) {
+                Some(path) => {
+                    with_bug.start_search(scope);
+                    with_bug.respond(request, path, scope)
+                }
+                None => explorer.respond(request, &url, scope),
+            };
+        }
+    });
+    Ok(())
+}
+
+impl<'a> Explorer<'a> {
+    fn new(
+        name: &str,
+        search: &'a Search,
+        limits: &'a Limits,
+        url: Option<String>,
+    ) -> Result<Explorer<'a>, String> {
+        let inner = start(search).map_err(|error| format!("cannot start the explorer: {error}"))?;
+        let page = pages::explorer(name, search, url.is_none());
+        Ok(Explorer {
+            search,
+            limits,
+            page,
+            inner,
+            result: Mutex::new(SearchResult::not_started(search.pinned)),
+            url,
+        })
+    }
+
+    fn result(&self) -> MutexGuard<'_, SearchResult> {
+        self.result.lock().expect("no thread panics while it has the result")
+    }
+
+    /// Starts the search in a new thread, unless it was started before.
+    fn start_search<'scope>(&'scope self, scope: &'scope Scope<'scope, '_>) {
+        let Search { model, pinned, expected_violation, .. } = self.search;
+        if self.result().status != Status::NotStarted {
+            return;
+        }
+        *self.result() = SearchResult::searching(0, *pinned);
+
+        scope.spawn(move || {
+            let mut show = |progress: &Progress| {
+                *self.result() = SearchResult::searching(progress.states, *pinned)
+            };
+            let result = SearchResult::of(model.check(self.limits, *expected_violation, &mut show));
+            if let Some(url) = &self.url {
+                println!("{result}");
+                match &result.violation {
+                    Some(violation) => {
+                        println!("counterexample: {url}#/steps/{}", violation.address)
+                    }
+                    None => println!("step through them at {url}"),
+                }
+            }
+            *self.result() = result;
+        });
+    }
+
+    fn respond<'scope>(
+        &'scope self,
+        request: Request,
+        path: &str,
+        scope: &'scope Scope<'scope, '_>,
+    ) -> io::Result<()> {
+        let (status, body) = match path {
+            "/" => (200, self.page.clone().into()),
+            "/.result" => {
+                if *request.method() == Method::Post {
+                    self.start_search(scope);
+                }
+                (200, json!(*self.result()).to_string().into())
+            }
+            "/stateright" => ask(self.inner, "GET", "/")?,
+            _ => match path.strip_prefix("/.nodes/") {
+                Some(address) => {
+                    (200, json!(self.search.model.nodes_at(address)).to_string().into())
+                }
+                None => ask(self.inner, request.method().as_str(), path)?,
+            },
+        };
+        let kind = match path.rsplit('.').next() {
+            Some("/" | "/stateright") => "text/html",
+            Some("css") => "text/css",
+            Some("js") => "text/javascript",
+            _ => "application/json",
+        };
+        let kind =
+            Header::from_bytes("Content-Type", format!("{kind}; charset=utf-8")).expect("ASCII");
+        request.respond(Response::from_data(body).with_status_code(status).with_header(kind))
+    }
+}
+
+/// Starts stateright's server at a free port of this machine, and waits until it listens.
+fn start(search: &Search) -> io::Result<SocketAddr> {
+    loop {
+        let address = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()?;
+        let server = search.model.explore(address);
+        // Another program may take the port first.
+        while !server.is_finished() {
+            thread::sleep(Duration::from_millis(20));
+            if TcpStream::connect(address).is_ok() && !server.is_finished() {
+                return Ok(address);
+            }
+        }
+    }
+}
+
+/// Returns the status and the body of the reply. In HTTP 1.0, the body ends with the connection.
+fn ask(inner: SocketAddr, method: &str, url: &str) -> io::Result<(u16, Vec<u8>)> {
+    let (mut server, mut reply) = (TcpStream::connect(inner)?, Vec::new());
+    server.write_all(format!("{method} {url} HTTP/1.0\r\nContent-Length: 0\r\n\r\n").as_bytes())?;
+    server.read_to_end(&mut reply)?;
+    let status = reply
+        .split(|byte| *byte == b' ')
+        .nth(1)
+        .and_then(|it| str::from_utf8(it).ok()?.parse().ok());
+    let head_bytes = reply.windows(4).position(|it| it == b"\r\n\r\n").map(|at| at + 4);
+    let (status, head_bytes) = status.zip(head_bytes).ok_or(io::ErrorKind::InvalidData)?;
+    Ok((status, reply.split_off(head_bytes)))
+}
