@@ -18,22 +18,58 @@
 #                   Searches quorate-node and quorate-etcd in virtual time, with --nemesis all, on all cores;
 #                   by default for 20 minutes. Each finding repeats exactly.
 # Environment:
+#   BIN           directory with installed programs. By default the script builds them: as demo.sh does, and
+#                 with optimisation for all, soak and deterministic
 #   SECONDS_EACH  duration of each run; the default depends on KIND
 #   SEED          seed of the first run, which each further run increments; random by default
 #   STORE         directory for the results; by default store/chaos-KIND-TIME
-# Ctrl-C ends the current run and skips the others. The table shows the results so far. Exits with the worst
-# exit code of all runs.
+# Faults that this machine does not support are named first, and left out. Ctrl-C ends the current run and skips
+# the others. The table shows the results so far. Exits with the worst exit code of all runs.
 set -euo pipefail
 case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
 [[ $* =~ ^(kill|pause|partition|network|member|all|(soak|deterministic)( [1-9][0-9]*)?)$ ]] || {
     echo "chaos.sh: unexpected arguments '$*'; usage: chaos.sh kill|pause|partition|network|member|all, or soak|deterministic [MINUTES]" >&2
     exit 254
 }
+[[ ${BIN:-/} == /* ]] || BIN=$PWD/$BIN
 cd "$(dirname "$0")/.."
 
-export CARGO_TARGET_DIR="${CARGO_TARGET_DIR:-$PWD/target}"
-cargo build --quiet --release --bins -p node -p checker
-checker="$CARGO_TARGET_DIR/release/checker"
+refuse() {
+    echo "chaos.sh: $*" >&2
+    exit 254
+}
+[[ ${SEED:-1} =~ ^(0|[1-9][0-9]*)$ ]] || refuse "SEED is '$SEED'; expected a number such as 42"
+
+profile=demo packages=(-p node -p checker)
+[[ ! $1 =~ ^(all|soak|deterministic)$ ]] || profile=release
+[ "$1" != deterministic ] || packages+=(-p quorate-etcd)
+bin=${BIN:-${CARGO_TARGET_DIR:-$PWD/target}/$profile}
+if [ -z "${BIN-}" ]; then
+    command -v cargo >/dev/null ||
+        refuse "cargo is missing; install it from https://rustup.rs, or set BIN to the directory of installed programs"
+    echo "== building with the profile $profile; the first time, this takes minutes. BIN=DIR uses installed programs" >&2
+    cargo build --locked --profile $profile --bins "${packages[@]}"
+fi
+checker=$bin/checker
+[ -x "$checker" ] || refuse "$checker is missing; set BIN to the directory of the programs, or unset it to build them"
+
+# Without a sandbox it fails, but most runs need none.
+features=$("$checker" doctor 2>/dev/null || true)
+works() { # works FEATURE: whether the line of `checker doctor` that begins so reports that it works
+    [[ $features == *"works    $1"* ]]
+}
+works Quorate || refuse "quorate-node is missing; install it into $bin"
+if [[ $1 =~ ^(pause|all|soak)$ ]] && ! works 'faults of its clocks'; then
+    echo "clock faults skipped: install the package faketime"
+fi
+if [[ $1 =~ ^(member|all|soak)$ ]] && ! works 'power losses'; then
+    echo "faults of disks skipped: checker doctor names the remedy"
+fi
+if [ "$1" = deterministic ]; then
+    works 'runs that repeat exactly' || refuse "deterministic runs do not work here; $checker doctor names the remedy"
+    [ -x "$bin/quorate-etcd" ] || command -v quorate-etcd >/dev/null || refuse "quorate-etcd is missing; install it into $bin"
+fi
+
 store="${STORE:-store/chaos-$1-$(date +%Y%m%dT%H%M%S)}"
 seed="${SEED:-$((RANDOM * 32768 + RANDOM))}"
 
@@ -84,11 +120,9 @@ case $1 in
             run 30 --nodes $nodes --nemesis pause
             run 30 --nodes $nodes --nemesis pause --nemesis-interval 1.5 --rate 0
         done
-        if command -v faketime >/dev/null; then
+        if works 'faults of its clocks'; then
             run 30 --nemesis clock
             run 30 --nemesis clock,pause
-        else
-            echo "clock faults skipped: install the package faketime"
         fi
         ;;
     partition)
@@ -111,16 +145,15 @@ case $1 in
             run 60 --nodes $nodes --nemesis member,kill,partition
         done
         run 60 --partitions 4 --nemesis member,pause,loss
-        if [[ $("$checker" doctor) == *'works    power losses'* ]]; then
+        if works 'power losses'; then
             run 60 --nemesis member,power-loss,disk-full,disk-slow
-        else
-            echo "faults of disks skipped: checker doctor names the remedy"
         fi
         ;;
     all)
         for shape in '3 1' '3 4' '5 1' '5 4'; do
             read -r nodes partitions <<<"$shape"
             for kind in kill pause partition loss delay duplicate reorder corrupt clock member restart-all all; do
+                [ "$kind" != clock ] || works 'faults of its clocks' || continue
                 # With all kinds together, each one needs time to occur often enough.
                 seconds=$([ "$kind" = all ] && echo 75 || echo 25)
                 run "$seconds" --nodes "$nodes" --partitions "$partitions" --nemesis "$kind" --nemesis-interval 3
@@ -128,7 +161,6 @@ case $1 in
         done
         ;;
     deterministic)
-        cargo build --quiet --release --bins -p node -p checker -p quorate-etcd
         worst=0
         for system in '' 'quorate-etcd --workload append' 'quorate-etcd --workload lock' 'quorate-etcd --workload watch'; do
             code=0
@@ -142,8 +174,12 @@ case $1 in
         exit "$worst"
         ;;
     soak)
-        memory &
-        trap 'kill $!' EXIT
+        if command -v pgrep >/dev/null; then
+            memory &
+            trap 'kill $!' EXIT
+        else
+            echo "memory of the nodes skipped: install the package procps"
+        fi
         for ((left = ${2:-60}; left > 0; left -= 10)); do
             run $(((left < 10 ? left : 10) * 60)) --nemesis all --rate 0
         done

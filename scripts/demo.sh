@@ -3,9 +3,11 @@
 # reads and writes while it kills, pauses and isolates nodes, the leader first. Then it checks whether the
 # results that the clients received are linearizable.
 # Usage: demo.sh [ARGUMENT...]   (replace the default arguments of `checker run`; see its --help)
-# Needs a stable Rust (cargo) and a C compiler (cc). Exits with the code of the checker: 0 is valid.
+# Needs a stable Rust (cargo) and a C compiler (cc), or installed programs: BIN=DIR names their directory.
+# Exits with the code of the checker: 0 is valid.
 set -euo pipefail
 case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
+[[ ${BIN:-/} == /* ]] || BIN=$PWD/$BIN
 cd "$(dirname "$0")/.."
 
 need() { # need PROGRAM HOW-TO-GET-IT
@@ -14,12 +16,16 @@ need() { # need PROGRAM HOW-TO-GET-IT
         exit 254
     }
 }
-need cargo "https://rustup.rs, or apt-get install rustup && rustup default stable"
-need cc "apt-get install gcc libc6-dev, or similar"
 
-echo "== building the node and the checker without optimisation; the first time, this takes about two minutes"
-checker=${CARGO_TARGET_DIR:-$PWD/target}/demo/checker
-cargo build --locked --profile demo --bins -p node -p checker
+checker=${BIN:-${CARGO_TARGET_DIR:-$PWD/target}/demo}/checker
+if [ -n "${BIN-}" ]; then
+    need "$checker" "see docs/start/install.md, or unset BIN to build it"
+else
+    need cargo "https://rustup.rs, or apt-get install rustup && rustup default stable"
+    need cc "apt-get install gcc libc6-dev, or similar"
+    echo "== building the node and the checker without optimisation; the first time, this takes a few minutes"
+    cargo build --locked --profile demo --bins -p node -p checker
+fi
 
 # Long enough for at least three kills with any seed, one of them of the leader.
 [ $# -gt 0 ] || set -- --time-limit 20 --nemesis-interval 2

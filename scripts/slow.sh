@@ -59,5 +59,5 @@ computing_lane() {
 step "all programs and tests build" build
 side_by_side waiting_lane computing_lane
 # After the lanes, because its nodes are not optimised and run in real time.
-step "all crates can be packaged, and the programs from these packages work" scripts/install.sh --debug
+step "all crates can be packaged, and the programs from these packages work" env FROM=packages scripts/install.sh --debug
 finish
