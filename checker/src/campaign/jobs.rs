@@ -172,6 +172,11 @@ impl<'a> Jobs<'a> {
             progress.consecutive_failures = 0;
             progress.is_over |= is_finding && self.settings.stop_at_first;
         }
+        let is_valid = matches!(&state, State::Finished(run) if run.verdict == Verdict::Valid);
+        if self.settings.running.is_some() && !self.settings.nemesis.is_empty() && !is_valid {
+            // The cluster may still be broken, and further faults would add to that.
+            progress.is_over = true;
+        }
         progress.rows[index].state = state;
     }
 

@@ -309,7 +309,7 @@ impl RunLine {
                 && cluster.nodes.len() > 1
             {
                 return Err(format!(
-                    "--endpoints: {} has a single node; name one endpoint",
+                    "--endpoints: {} has a single node; name one endpoint, or a system with replicas, such as postgres-replica",
                     system.name
                 ));
             }

@@ -71,6 +71,12 @@ impl Output<'_> {
         let outages = self.outages().unwrap_or_default();
         if outages.is_empty() {
             writeln!(out, "  outages: none of {} or more", seconds(OUTAGE_NS_MIN))?;
+            if !self.settings.nemesis.is_empty() {
+                writeln!(
+                    out,
+                    "  note: the checker knows only the exit codes of your commands; check that they had an effect"
+                )?;
+            }
         }
         for group in outages.chunk_by(|one, other| one.node == other.node) {
             let describe = |outage: &Outage| {

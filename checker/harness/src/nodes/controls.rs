@@ -70,7 +70,8 @@ impl<S: System + ?Sized> Controls for Nodes<S> {
         let started = Instant::now();
         let Err(why) = self.system.run_fault(kind, command, node) else { return Ok(true) };
         self.note(why.clone());
-        if command == Command::Heal || self.needs_restart(kind) {
+        if command == Command::Heal || self.needs_restart(kind) || self.system.is_already_running()
+        {
             self.report(NodeEvent::CommandFailed { started, error: why.clone() });
             return Err(io::Error::other(why));
         }

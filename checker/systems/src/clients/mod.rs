@@ -64,7 +64,7 @@ pub(crate) struct Target<'a> {
 /// The refusal of a node that demands a login, with its own words.
 fn needs_password(reply: &str) -> NotReady {
     NotReady::Ever(format!(
-        "it demands a password ({reply}), which the built-in client cannot give; allow this machine \
+        "it demands a password ({reply}), which the built-in client cannot give; test a cluster \
          without one, or write a client program with `checker new NAME`"
     ))
 }

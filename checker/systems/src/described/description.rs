@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::Mutex;
 use std::time::Duration;
 use std::{fs, io};
 
@@ -17,6 +18,7 @@ use super::template::Names;
 use super::workloads::{Promises, basic_functions, functions};
 use super::{catalogue, template};
 use crate::clients::{self, BuiltIn};
+use crate::lock::lock;
 use crate::maelstrom::Options;
 
 /// The description and the settings of a system under test, with all that a replay needs.
@@ -255,7 +257,12 @@ impl Source {
     }
 
     pub(super) fn checked(&self) -> Description {
-        self.description().expect("it was checked when it was read")
+        // Each client asks for parts of it while the load runs, and parsing checks all templates.
+        static LATEST: Mutex<Option<(Source, Description)>> = Mutex::new(None);
+        let mut latest = lock(&LATEST);
+        latest.take_if(|(source, _)| source != self);
+        let parse = || (self.clone(), self.description().expect("it was checked when it was read"));
+        latest.get_or_insert_with(parse).1.clone()
     }
 
     /// Parses the description and checks all its templates. A replay must do this again, because

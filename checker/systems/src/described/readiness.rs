@@ -124,6 +124,9 @@ impl Readiness {
                  followers refuse clients, add `only_leader_serves = true`"
             }
             State::Late => "print one line for each request, and flush it",
+            State::Broken if config.running.is_some() => {
+                "start the node, or correct its address or the program"
+            }
             State::Broken => "correct the program or the field `client`",
         };
         let (name, words) = (&config.name, launch.words.join(" "));
@@ -178,6 +181,9 @@ fn check_port(config: &Config, id: NodeId, has_served: bool) -> Result<(), Strin
             return String::from(
                 "the store has not replied to a read; print only a line of JSON for each request and flush it, or raise `start_timeout`",
             );
+        }
+        if address.ip().is_loopback() {
+            return format!("port {} is closed: {error}; let it listen on {{{{listen}}}}, which is {}", address.port(), address.ip());
         }
         format!(
             "port {} is closed: {error}; does it listen on {address}? If n{} serves no clients, \

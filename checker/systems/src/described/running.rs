@@ -17,6 +17,9 @@ use crate::nodes::{NotReady, StatusReader};
 use crate::running::{ANY_NODE, Connector, REQUEST_TIMEOUT, RunningCluster, delete_each, retry};
 use crate::subject::{Profile, Serving, Site, Subject};
 
+/// The settings of built-in descriptions that act on the client or on the check.
+const OF_CLIENTS: [&str; 6] = ["fencing", "isolation", "progress", "promise", "reads", "transport"];
+
 pub(crate) struct RunningDescribed {
     config: Config,
     prefix: String,
@@ -44,6 +47,14 @@ impl Source {
             return Err(format!(
                 "the client of {name} needs the ports and the setup of nodes that the checker starts; copy it \
                  with `checker new {name}`, adapt it to your cluster, and test {name}.toml"
+            ));
+        }
+        if catalogue::find(name).is_some()
+            && let Some(setting) =
+                self.set.keys().find(|setting| !OF_CLIENTS.contains(&setting.as_str()))
+        {
+            return Err(format!(
+                "--set {setting}: the checker does not configure running servers; set it there, and leave it out"
             ));
         }
         Ok(())
@@ -132,6 +143,23 @@ impl Connector for RunningDescribed {
         }
     }
 
+    fn check_roles(&self) -> Result<(), NotReady> {
+        // With an id of the cluster, the nodes are known to belong together, and forward writes.
+        let is_built_in = matches!(self.config.description.client, ClientName::BuiltIn(_));
+        if !is_built_in || lock(&self.cluster_id).is_some() {
+            return Ok(());
+        }
+        let replicas = self.config.serving().into_iter().map(|id| self.config.replica(id));
+        // A distant node may not report its role in time.
+        let Some(replicas) = replicas.collect::<Option<Vec<_>>>() else { return Ok(()) };
+        match replicas.iter().filter(|replica| replica.leads).count() {
+            1 => Ok(()),
+            count => Err(NotReady::Yet(format!(
+                "--endpoints: found {count} primaries; name one primary and its replicas"
+            ))),
+        }
+    }
+
     fn prepare(&self) -> Result<(), String> {
         let ClientName::BuiltIn(client) = self.config.description.client else { return Ok(()) };
         let Some(create) = client.running.create_schema else { return Ok(()) };
@@ -155,7 +183,19 @@ impl Connector for RunningDescribed {
 
     fn remove(&self, keys: &[usize]) -> Result<(), String> {
         match self.config.description.client {
-            ClientName::BuiltIn(client) => self.at_any_node(client.running.remove),
+            ClientName::BuiltIn(client) => {
+                self.at_any_node(client.running.remove)?;
+                // After a split brain, several nodes have data of their own. Replicas refuse this.
+                if client.running.needs_leader {
+                    for id in self.config.serving() {
+                        let _ = (client.running.remove)(
+                            &self.config.target(id, REQUEST_TIMEOUT),
+                            &self.prefix,
+                        );
+                    }
+                }
+                Ok(())
+            }
             _ => delete_each(self.config.client(&ANY_NODE, &self.mistakes), &self.prefix, keys),
         }
     }

@@ -30,6 +30,9 @@ echo $?
 /// The exit code of `timeout` if it has ended its command.
 const TIMED_OUT: i32 = 124;
 
+/// The exit code after SIGKILL, which a command gets if it ignores the signal of its timeout.
+const KILLED: i32 = 137;
+
 /// The timeout of the command that finds the leader, in seconds.
 const LEADER_TIMEOUT_S: &str = "3";
 
@@ -53,6 +56,15 @@ pub(super) fn leads(cluster: &RunningCluster, id: NodeId, command: &str) -> Opti
     (status.code()? != TIMED_OUT).then_some(status.success())
 }
 
+/// Fails with the words of the shell if it cannot parse `command`. Executes nothing.
+pub(super) fn check_syntax(command: &str) -> Result<(), String> {
+    let output = Command::new("sh")
+        .args(["-n", "-c", "--", command])
+        .output()
+        .map_err(|error| format!("sh: {error}"))?;
+    if output.status.success() { Ok(()) } else { Err(printable(output.stderr.trim_ascii())) }
+}
+
 impl ActiveFault {
     /// Runs the first command of a fault. If that fails, it may still have had an effect, so the
     /// second one runs at once. Fails with one line.
@@ -66,7 +78,11 @@ impl ActiveFault {
         let dir = cluster.faults.dir.display();
         let mut fault =
             spawned.map_err(|error| format!("cannot run `faults.{kind}` in {dir}: {error}"))?;
-        fault.await_command("run").map(|()| fault)
+        let Err(why) = fault.await_command("run") else { return Ok(fault) };
+        match fault.heal() {
+            Ok(()) => Err(why),
+            Err(also) => Err(format!("{why}; then {also}")),
+        }
     }
 
     /// Runs the second command. Fails with one line.
@@ -112,6 +128,9 @@ impl ActiveFault {
             Some(0) => return Ok(()),
             Some(TIMED_OUT) => {
                 format!("it did not end within its `timeout` of {} s", self.timeout_s)
+            }
+            Some(KILLED) => {
+                format!("it was killed, perhaps at its `timeout` of {} s", self.timeout_s)
             }
             Some(code) => format!("exit code {code}"),
             None => String::from("its shell was killed"),

@@ -26,6 +26,11 @@ pub(crate) trait Connector: Send + Sync {
     /// Checks that a node answers. Writes nothing.
     fn check(&self, id: NodeId) -> Result<(), NotReady>;
 
+    /// Checks that the nodes are one system that accepts writes. Writes nothing.
+    fn check_roles(&self) -> Result<(), NotReady> {
+        Ok(())
+    }
+
     /// Creates the tables of the run, if the system has tables.
     fn prepare(&self) -> Result<(), String> {
         Ok(())

@@ -8,6 +8,7 @@ use quorate_terminal::duration;
 use serde::{Deserialize, Deserializer, Serialize, de};
 use serde_json::Value as Json;
 
+use super::commands::check_syntax;
 use crate::described::{decode, parse_toml};
 use crate::faults::Kind;
 use crate::faults::kinds::own;
@@ -90,6 +91,10 @@ impl FaultFile {
             if commands.run.trim().is_empty() {
                 return Err(format!("faults.{name}.run is empty; write a shell command"));
             }
+            for (field, command) in [("run", &commands.run), ("heal", &commands.heal)] {
+                check_syntax(command)
+                    .map_err(|why| format!("faults.{name}.{field}: {why}; correct the command"))?;
+            }
         }
 
         let of_faults = self.faults.values().flat_map(|commands| [&commands.run, &commands.heal]);
@@ -151,6 +156,7 @@ mod tests {
             ("[faults.a]\nrun = 'x'\nlasts = 0", ":3: expected a number of seconds"),
             ("[faults.a]\nrun = 'x'\nrestart = true", ":3: unknown field `restart`"),
             ("[faults.a]\nrun = 'ssh {{ node }} reboot'", "write \"$NODE\""),
+            ("[faults.a]\nrun = 'x'\nheal = 'if x'", "faults.a.heal: sh"),
             ("[faults.kill]\nrun = 'x'", "choose another"),
         ] {
             let error = read(text).expect_err(text);

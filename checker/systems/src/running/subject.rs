@@ -46,7 +46,7 @@ impl RunningSubject {
                     |why| format!("n{} at {}: {why}", id.0, self.cluster.node(id).endpoint);
                 retry(|| connector.check(id).map_err(with_remedy)).map_err(located)?;
             }
-            Ok(())
+            retry(|| connector.check_roles())
         })
     }
 

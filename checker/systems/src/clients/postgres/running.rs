@@ -25,6 +25,7 @@ fn check(target: &Target<'_>) -> Result<Option<String>, NotReady> {
     let rows = execute(target, query).map_err(|error| match error.kind() {
         io::ErrorKind::PermissionDenied => needs_password("see pg_hba.conf"),
         io::ErrorKind::InvalidInput => refused(&error.to_string()),
+        io::ErrorKind::WouldBlock => NotReady::Yet(String::from("no reply in time")),
         _ => NotReady::Yet(error.to_string()),
     })?;
 
@@ -52,7 +53,11 @@ fn create_schema(target: &Target<'_>, schema: &str) -> io::Result<()> {
 }
 
 fn remove(target: &Target<'_>, schema: &str) -> io::Result<()> {
-    execute(target, &format!("DROP SCHEMA IF EXISTS {schema} CASCADE")).map(drop)
+    // A schema that is missing here may remain in another database.
+    let dropped = execute(target, &format!("DROP SCHEMA {schema} CASCADE"));
+    dropped.map(drop).map_err(|error| {
+        io::Error::other(format!("{error}; PGUSER and PGDATABASE must be as in the run"))
+    })
 }
 
 fn execute(target: &Target<'_>, statements: &str) -> io::Result<Rows> {
