@@ -57,7 +57,9 @@ def one_click_plays_each_example(page, directory):
     with serving(directory, "models", "explore", "replication", "localhost:0") as address:
         page.goto(address)
         page.locator("#round").click()
-        expect(page.locator("#nodes td .entry.decided")).to_have_text(["a", "a", "a"])
+        expect(page.locator("#nodes td .entry")).to_have_text(["a", "a", "a"])
+        # Followers learn of a decision with the next entry or heartbeat, which these bounds lack.
+        expect(page.locator("#nodes td .entry.decided")).to_have_count(1)
         look(page, "round")
         page.locator("#change").click()
         expect(page.locator("#nodes td:nth-of-type(1)")).to_have_text(["follower", "leader", "follower"])

@@ -116,7 +116,7 @@ fn entries(name: &str, overrides: &Overrides) -> Result<Vec<&'static Entry>, Str
         MODELS.iter().filter(|entry| name == "all" || name == entry.name).collect();
     if entries.is_empty() {
         let names: Vec<&str> = MODELS.iter().map(|entry| entry.name).collect();
-        return Err(format!("unknown model `{name}`; choose {} or all", names.join(", ")));
+        return Err(format!("unknown model `{name}`; choose one of {}", names.join(", ")));
     }
     for entry in &entries {
         overrides.check_support(entry.name, entry.unsupported)?;
@@ -345,9 +345,10 @@ fn print_report(report: &Report, verdict: &str) {
     let always = report.properties.iter().filter(|(kind, _)| *kind == Expectation::Always).count();
     let sometimes = report.properties.len() - always;
     let found = sometimes - report.missing.len();
+    let properties = if always == 1 { "property" } else { "properties" };
     let which = if report.truncated.is_some() { "the first" } else { "all" };
     println!(
-        "  {verdict}: {always} properties checked in {which} {} states ({} steps), {found} of \
+        "  {verdict}: {always} {properties} checked in {which} {} states ({} steps), {found} of \
          {sometimes} reachability goals reached",
         grouped(report.states as u64),
         grouped(report.transitions as u64),

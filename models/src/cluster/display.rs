@@ -16,7 +16,7 @@ pub const LEGEND: Legend = &[
     ("prepare", "a new leader requests the logs of a majority"),
     ("promise", "a node will follow no lower ballot"),
     ("accept", "the leader sends entries; accept-sync sends its whole log"),
-    ("decide", "a majority has accepted, so the entry is final"),
+    ("decide", "final: a majority has accepted. Followers learn it later"),
     ("0..2 [a, b]", "the entries a and b, at positions 0 and 1"),
     ("under", "the ballot in which a log was accepted"),
 ];

@@ -82,7 +82,11 @@ let timer;
 function play(address, first = 0) {
   const offset = address.split("/").length - 1 - first;
   location.replace(`#/steps/${address}?offset=${offset}`);
-  if (offset > 0) timer = setTimeout(play, STEP_MS, address, first + 1);
+  if (offset === 0) return;
+
+  // During a search, the server may need longer than one step.
+  const path = "/" + address.split("/").slice(0, first + 1).join("/");
+  timer = setTimeout(() => play(address, app.selectedStep().path === path ? first + 1 : first), STEP_MS);
 }
 
 // The user takes over with any click or key.
