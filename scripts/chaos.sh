@@ -22,7 +22,7 @@
 #                 with optimisation for all, soak and deterministic
 #   SECONDS_EACH  duration of each run; the default depends on KIND
 #   SEED          seed of the first run, which each further run increments; random by default
-#   STORE         directory for the results; by default store/chaos-KIND-TIME
+#   STORE         directory for the results, relative to the clone; by default store/chaos-KIND-TIME
 # Faults that this machine does not support are named first, and left out. Ctrl-C ends the current run and skips
 # the others. The table shows the results so far. Exits with the worst exit code of all runs.
 set -euo pipefail

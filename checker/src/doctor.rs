@@ -67,7 +67,7 @@ pub fn doctor() -> Result<(), String> {
 }
 
 /// Each feature with all its obstacles.
-fn features(probe: &Probe) -> [(&'static str, Vec<String>); 7] {
+fn features(probe: &Probe) -> [(&'static str, Vec<String>); 9] {
     let mut of_hosts = Vec::from_iter(probe.hosts.clone().err());
     let of_disks;
     let of_scheduler;
@@ -88,6 +88,8 @@ fn features(probe: &Probe) -> [(&'static str, Vec<String>); 7] {
             Vec::from_iter(program(None).err().map(|error| error.to_string())),
         ),
         ("faults of its clocks: --nemesis clock", Vec::from_iter(of_clocks)),
+        ("running clusters: checker run etcd --endpoints HOST:PORT", Vec::new()),
+        ("kills and pauses of a single node: checker run sqlite", Vec::new()),
         ("other systems: checker run etcd", with_hosts(None)),
         (
             "their time of day: checker run etcd --nemesis clock",

@@ -61,9 +61,9 @@ impl Error {
         }
     }
 
-    /// Whether the arguments were refused, so that nothing has run.
+    /// Whether the arguments or the sandbox were refused, so that nothing has run.
     pub(crate) fn is_refusal(&self) -> bool {
-        self.code() == BAD_ARGUMENTS
+        self.code() == BAD_ARGUMENTS || matches!(self, Error::Cluster(nodes::Error::Sandbox(_)))
     }
 
     /// Returns a function for `map_err` that converts an error of the history at `path`.
@@ -104,6 +104,12 @@ impl fmt::Display for Error {
             Error::Stopped => f.write_str("the replay was stopped, and has no verdict"),
             Error::WithCode(_, message) | Error::Unscheduled(message) => f.write_str(message),
             Error::File(error) => write!(f, "{error}"),
+            Error::Cluster(error @ nodes::Error::Sandbox(crate::sandbox::Error::Namespaces(_))) => {
+                write!(
+                    f,
+                    "{error}. None are needed for --endpoints, or to kill and pause a single node; see docs/start/install.md"
+                )
+            }
             Error::Cluster(error) => write!(f, "{error}"),
             Error::Io { what, error } => write!(f, "{what}: {}", with_remedy(error)),
             Error::History(error) => write!(f, "cannot read the recorded history: {error}"),

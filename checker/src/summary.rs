@@ -207,6 +207,7 @@ mod tests {
             fault
         });
         let results = Results {
+            outages: None,
             verdict,
             exit_code: verdict.code(),
             reasons: Vec::new(),

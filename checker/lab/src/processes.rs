@@ -31,6 +31,11 @@ pub(crate) fn processes_of(init: &Child) -> Vec<Pid> {
 
 /// Kills all processes below `init`, which must adopt orphans, and waits until they have ended.
 pub(crate) fn kill_descendants(init: Pid) {
+    // The node must not serve while all processes of the machine are searched.
+    for pid in listed_descendants(init) {
+        // An error means that the process has ended.
+        let _ = kill_process(pid, Signal::STOP);
+    }
     loop {
         let mut running = descendants(init);
         // All stop first, so that none can react to the end of another. One that refuses signals,
@@ -48,7 +53,30 @@ pub(crate) fn kill_descendants(init: Pid) {
 }
 
 fn descendants(init: Pid) -> Vec<Pid> {
-    all().filter(|pid| ancestors(*pid).any(|ancestor| ancestor == init)).collect()
+    let parents = Vec::from_iter(all().filter_map(|pid| Some((pid, Stat::of(pid)?.parent?))));
+    let mut found = vec![init];
+    let mut next = 0;
+    while let Some(&current) = found.get(next) {
+        let children = parents.iter().filter(|(pid, parent)| *parent == current && *pid != init);
+        found.extend(children.map(|(pid, _)| *pid));
+        next += 1;
+    }
+    found.split_off(1)
+}
+
+/// The descendants as Linux lists them. Much faster than [`descendants`], but it may miss some while
+/// processes end, and some kernels lack the lists.
+fn listed_descendants(parent: Pid) -> Vec<Pid> {
+    let mut found = Vec::new();
+    let threads = fs::read_dir(format!("/proc/{}/task", parent.as_raw_nonzero()));
+    for thread in threads.into_iter().flatten().filter_map(Result::ok) {
+        let children = fs::read_to_string(thread.path().join("children")).unwrap_or_default();
+        for child in children.split(' ').filter_map(|pid| Pid::from_raw(pid.parse().ok()?)) {
+            found.push(child);
+            found.extend(listed_descendants(child));
+        }
+    }
+    found
 }
 
 fn all() -> impl Iterator<Item = Pid> {

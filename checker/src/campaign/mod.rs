@@ -55,11 +55,13 @@ impl Campaign {
     /// are wrong, or if a single run has no verdict. Needs the main thread, like [`run_once`].
     pub fn run(&self) -> Result<u8, Error> {
         let mut settings = self.settings.clone();
-        let mut omissions = Vec::new();
-        match &self.replay {
-            Some(dir) => settings = settings.replaying(dir)?,
-            None => omissions = settings.fit_machine(doctor::probe),
-        }
+        let omissions = match &self.replay {
+            Some(dir) => {
+                settings = settings.replaying(dir)?;
+                settings.fit_replay_to_machine(doctor::probe)
+            }
+            None => settings.fit_machine(doctor::probe),
+        };
         if let Some(running) = settings.running_subject() {
             if self.shrink_tries.is_some() {
                 let why = "--shrink needs nodes that the checker starts; for a running cluster, leave it out";
@@ -82,7 +84,9 @@ impl Campaign {
             let message = format!("--junit {error}; give a file that can be written");
             return Err(Error::WithCode(BAD_ARGUMENTS, message));
         }
-        stdio::print_error(output::introduction(&settings));
+        if !settings.has_impossible_fault() {
+            stdio::print_error(output::introduction(&settings));
+        }
         for line in omissions {
             stdio::print_error(line);
         }

@@ -143,7 +143,5 @@ fn spawn_and_wait(
 fn is_fatal(error: &Error) -> bool {
     // The scheduler may fail at one seed only.
     let lacks_scheduler = matches!(error, Error::Unscheduled(_)) && deterministic::probe().is_err();
-    error.is_refusal()
-        || lacks_scheduler
-        || matches!(error, Error::Cluster(nodes::Error::Sandbox(_)))
+    error.is_refusal() || lacks_scheduler
 }

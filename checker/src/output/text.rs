@@ -131,9 +131,12 @@ impl Output<'_> {
         }
         // In a line of its own, because scripts read the lines above.
         if !by_kind.is_empty() {
-            let units = by_kind
-                .iter()
-                .map(|(kind, faults)| format!("{} for {kind}", affected_unit(faults)));
+            let mut by_unit: BTreeMap<_, Vec<String>> = BTreeMap::new();
+            for (kind, faults) in &by_kind {
+                by_unit.entry(affected_unit(faults)).or_default().push(kind.to_string());
+            }
+            let units =
+                by_unit.iter().map(|(unit, kinds)| format!("{unit} ({})", kinds.join(", ")));
             writeln!(
                 out,
                 "  units: \"affected\" counts {}; the other counts are operations",

@@ -17,11 +17,7 @@ impl Settings {
     /// Leaves out what the machine lacks, and returns a line for each omission. Changes nothing if the
     /// user has requested any of it: the run then fails with the remedy.
     pub(crate) fn fit_machine(&mut self, probe: impl FnOnce() -> Probe) -> Vec<String> {
-        let is_single = self.nodes == 1 && self.running.is_none() && self.deterministic.is_none();
-        if !is_single
-            || self.needs_stated_disk
-            || !self.system.as_ref().is_some_and(|system| system.can_run_without_sandbox())
-        {
+        if !self.may_run_without_sandbox() || self.needs_stated_disk {
             return Vec::new();
         }
         let Probe { hosts, disks } = probe();
@@ -55,9 +51,18 @@ impl Settings {
         omissions
     }
 
-    /// Whether a stored run without a sandbox has only what is possible there.
-    pub(super) fn fits_without_sandbox(&self) -> bool {
+    /// As [`Settings::fit_machine`], for a stored run. None of its faults is left out.
+    pub(crate) fn fit_replay_to_machine(&mut self, probe: impl FnOnce() -> Probe) -> Vec<String> {
         let mut of_steps = self.schedule.steps.iter().map(|step| step.fault.kind());
-        self.nodes == 1 && !self.has_disks() && of_steps.all(|kind| OF_SIGNALS.contains(&kind))
+        self.without_sandbox = self.may_run_without_sandbox()
+            && !self.has_disks()
+            && of_steps.all(|kind| OF_SIGNALS.contains(&kind))
+            && probe().hosts.is_err();
+        Vec::from_iter(self.without_sandbox.then(|| WITHOUT_SANDBOX.to_string()))
+    }
+
+    fn may_run_without_sandbox(&self) -> bool {
+        let is_single = self.nodes == 1 && self.running.is_none() && self.deterministic.is_none();
+        is_single && self.system.as_ref().is_some_and(|system| system.can_run_without_sandbox())
     }
 }

@@ -65,8 +65,8 @@ impl Settings {
                 ..stored
             },
         };
-        settings.without_sandbox &=
-            settings.deterministic.is_none() && settings.fits_without_sandbox();
+        // This machine decides, and not that of the stored run.
+        settings.without_sandbox = false;
         settings.budget_options.clone_from(&self.budget_options);
         let checked = settings.subject().check().and_then(|()| check(&settings));
         let checked = checked.and_then(|()| settings.phases.check(settings.keys));

@@ -16,6 +16,18 @@ const UNFAIR_WARNING: &str = "warning: corrupt faults change bytes and keep the 
      system without checksums of its own, and its client, may then be invalid or crash";
 
 impl Settings {
+    /// Whether [`Settings::select_faults`] will fail.
+    pub(crate) fn has_impossible_fault(&self) -> bool {
+        let has_library = self.sets_rates() && Library::find().is_some();
+        self.nemesis
+            .iter()
+            .any(|&kind| self.is_required(kind) && self.refusal(kind, has_library).is_some())
+    }
+
+    fn is_required(&self, kind: Kind) -> bool {
+        !self.is_all || self.named_kinds().contains(&kind)
+    }
+
     /// Fails if a kind of fault is impossible. If only `all` has requested it, leaves it out instead, and
     /// prints the reason. Takes and returns the same as [`Settings::complete`].
     pub(crate) fn select_faults(
@@ -29,8 +41,7 @@ impl Settings {
         let mut spared = Vec::new();
         for kind in self.nemesis.clone() {
             let refusal = self.refusal(kind, library.is_some());
-            let is_required = !self.is_all || self.named_kinds().contains(&kind);
-            if is_required {
+            if self.is_required(kind) {
                 match refusal {
                     Some(why) => return Err(Error::Impossible(kind, why)),
                     None => continue,

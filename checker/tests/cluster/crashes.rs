@@ -181,7 +181,7 @@ fn increments_in_a_pipeline_take_effect_once_although_the_leader_is_killed() {
     }
 }
 
-/// The five tests of the course project on which this store is based. `own`: the prefix of the keys.
+/// Five basic tests of a store. `own`: the prefix of the keys.
 fn pass_five_tests(client: &mut Client, own: &str) {
     let key = |name: &str| format!("{own}-{name}").into_bytes();
     let pairs = (0..10).map(|number| (key(&number.to_string()), key("value")));

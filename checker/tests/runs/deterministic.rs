@@ -145,8 +145,8 @@ fn options_that_cannot_work_get_one_line() {
     for (options, part) in [
         ("--rate 30 --stop-at 1", "--stop-at is for a replay"),
         ("--deterministic --rate 30 --trace-calls", "--trace-calls is for a replay"),
-        ("--replay run --stop-at -1", "expected seconds"),
-        ("--deterministic --for 0", "more than zero"),
+        ("--replay run --stop-at -1", "seconds from 0 to"),
+        ("--deterministic --for 0", "seconds from 0.001 to"),
     ] {
         let output =
             run_with(store.path(), node()).args(options.split(' ')).output().expect("it runs");

@@ -23,6 +23,7 @@ mod deterministic;
 mod disks;
 mod doctor;
 mod file_system;
+mod first_use;
 mod interrupts;
 mod kafka;
 #[path = "../shared/machine.rs"]
@@ -33,6 +34,7 @@ mod nested;
 mod promises;
 mod releases;
 mod replay;
+mod running_cluster;
 mod sandboxed;
 #[path = "../shared/mod.rs"]
 mod shared;

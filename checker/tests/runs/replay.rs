@@ -134,8 +134,8 @@ fn unusable_replay_prints_one_line() {
     };
     let step = "/schedule/steps/0";
     let mut later = changed("/version", json!("9.0.0"));
-    later["format"] = json!(4);
-    replay(&later, &["test.json", "found format 4", "version 9.0.0"]);
+    later["format"] = json!(99);
+    replay(&later, &["test.json", "found format 99", "version 9.0.0"]);
     replay(&json!({}), &["test.json", "no version"]);
     replay(&changed("/seed", json!(null)), &["test.json", "null"]);
     replay(&changed("/nodes", json!(4)), &["schedule.steps[0]", "each node from 1 to 4"]);

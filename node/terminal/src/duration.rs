@@ -32,9 +32,7 @@ pub fn seconds(text: &str, range_s: RangeInclusive<f64>) -> Result<Duration, Str
     let time = parse(text, Unit::Seconds).filter(|time| range_s.contains(&time.as_secs_f64()));
     time.ok_or_else(|| {
         let (least, most) = range_s.into_inner();
-        format!(
-            "expected a number of seconds from {least} to {most}, or a time such as 500ms or 2m"
-        )
+        format!("expected a number of seconds from {least} to {most}, or a time such as 30s or 2m")
     })
 }
 

@@ -11,6 +11,9 @@ use super::Outages;
 use crate::client::Refusal;
 use crate::workloads::{Completion, Function};
 
+/// The error of a `cas` whose client does not know the value that it found.
+const MISMATCH_ERROR: &str = "the key has another value";
+
 /// A node that takes this many turns with others, without a failure, is not just a new leader.
 const TURNS_MIN: u32 = 10;
 
@@ -200,7 +203,7 @@ impl Tracker {
 
     fn count_failure(&mut self, function: &Function, error: Option<&str>) {
         let failures = self.availability.failures.entry(function.name.to_string()).or_default();
-        if let Some(error) = error {
+        if let Some(error) = error.filter(|error| *error != MISMATCH_ERROR) {
             failures.errors += 1;
             failures.last_error = error.to_string();
         } else {

@@ -36,6 +36,7 @@ pub(super) fn facts(node: u16) -> Vec<(Fact, Verdict)> {
         (Fact::DiskRecovered { node }, Valid),
         (Fact::InexactFault { limit: text() }, Valid),
         (Fact::LoadInterrupted, Valid),
+        (Fact::ClusterOfUser, Valid),
         (Fact::MachineOverloaded { sentence: text() }, Valid),
     ]
 }

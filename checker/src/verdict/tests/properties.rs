@@ -85,6 +85,7 @@ fn add_doubt(record: &mut RunRecord, time_ns: u64, random: &mut Rng) {
         disk_failed(1),
         disk_failed(2),
         Fact::ClientUnreliable,
+        Fact::ClusterOfUser,
         Fact::BudgetExceeded { what: String::new() },
         Fact::InexactFault { limit: String::new() },
         Fact::CommandFailed { error: String::new() },

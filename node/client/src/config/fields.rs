@@ -329,6 +329,7 @@ fn check_address(address: SocketAddr) -> Result<(), &'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::random::Random;
 
     #[test]
     fn default_of_retransmit_ms_follows_the_given_fields() {
@@ -344,7 +345,6 @@ mod tests {
             assert!(check_numbers(Path::new("file"), &timing, &Limits::default()).is_ok());
         }
     }
-    use crate::random::Random;
 
     #[test]
     fn damaged_file_is_accepted_or_refused_in_one_line() {
