@@ -134,7 +134,7 @@ fn usage_errors_name_the_mistake() {
         ("kv cas k", "error: the following required arguments were not provided: <OLD> <NEW>; try --help"),
         ("kv cas k new", "error: the following required arguments were not provided: <NEW>; try --help"),
         ("kv cas --absent k old new", "error: the argument '--absent' cannot be used with '[NEW]'; try --help"),
-        ("kv --timeout-ms 0 get k", "error: invalid value '0' for '--timeout-ms <N>': 0 is not in 1..=600000; try --help"),
+        ("kv --timeout-ms 0 get k", "error: invalid value '0' for '--timeout-ms <N>': expected a whole number of milliseconds from 1 to 600000, or a time such as 5s; try --help"),
     ];
     for (line, error) in errors {
         assert_eq!(refused(line), error, "{line}");
