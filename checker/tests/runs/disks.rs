@@ -194,6 +194,11 @@ fn nodes_and_clients_get_no_proxy() {
 #[test]
 fn masked_proc_is_reported_with_its_remedy() {
     let Some(toy) = Toy::new("") else { return };
+    // A single node would run without the sandbox.
+    let file = toy.dir.path().join("toy.toml");
+    let description = fs::read_to_string(&file).expect("ours");
+    fs::write(file, description.replace("nodes = 1", "nodes = 2")).expect("ours");
+
     for arguments in [&["run", "toy.toml"][..], &["try", "toy.toml"], &["doctor"]] {
         let mut masked = Command::new("unshare");
         masked.current_dir(toy.dir.path()).args(["--map-root-user", "--mount", "sh", "-c"]);
