@@ -74,7 +74,7 @@ rules! {
         "a requested kind or aim of fault had no effect, or all faults that were aimed at the \
          leader missed it";
     KIND_UNTESTED, "kind-untested", Vacuous,
-        "some function did not succeed before and after a kind of fault, or five times while \
+        "some function did not succeed just before and after a kind of fault, or five times while \
          that kind left a majority";
     AIM_UNTESTED, "aim-untested", Vacuous,
         "no write succeeded in time during an aim of a fault that the system claims to survive";

@@ -92,16 +92,27 @@ pub(crate) fn absent_function(policy: &Policy, from: &Tally, to: &Tally) -> Opti
     policy.load.functions.iter().copied().find(|function| to.of(function) == from.of(function))
 }
 
-/// Returns a gap unless each function succeeded before and after one fault of `request`.
+/// The successes until the latest fault was healed before `injected` started. Earlier ones do not show
+/// that the system was working: a node may still have been starting after a kill.
+fn ok_at_previous_healing(injected: &InjectedFault, load: &LoadRecord) -> Tally {
+    let is_earlier = |other: &&InjectedFault| {
+        other.record.started < injected.record.started
+            && other.record.healed.is_some_and(|healed| healed <= injected.record.started)
+    };
+    let previous = load.faults.iter().filter(is_earlier).max_by_key(|other| other.record.healed);
+    previous.and_then(|previous| previous.ok_at_end.clone()).unwrap_or_default()
+}
+
+/// Returns a gap unless each function succeeded just before and after one fault of `request`.
 fn no_success_around(request: FaultRequest, policy: &Policy, load: &LoadRecord) -> Option<Gap> {
     let absent_before = |injected: &InjectedFault| {
-        absent_function(policy, &Tally::default(), &injected.ok_at_start)
+        absent_function(policy, &ok_at_previous_healing(injected, load), &injected.ok_at_start)
     };
     let Some(first) =
         effective_faults(request, load).find(|injected| absent_before(injected).is_none())
     else {
         let function = absent_before(effective_faults(request, load).last()?)?;
-        let reason = format!("no {function} operation succeeded before the {request} faults");
+        let reason = format!("no {function} operation succeeded just before the {request} faults");
         return Some(Gap { rule: KIND_UNTESTED, reason, remedy: Remedy::Inject(request) });
     };
 

@@ -60,7 +60,7 @@ fn every_requested_kind_and_aim_must_happen() {
 #[test]
 fn operations_must_succeed_before_during_and_after_a_fault() {
     let early = changed(fault("kill", "one"), |one| one.ok_at_start = tally([1, 1, 0]));
-    let reason = "no cas operation succeeded before the kill faults";
+    let reason = "no cas operation succeeded just before the kill faults";
     assert_gap("kill", &[early], reason, Remedy::Inject(request("kill")));
     let late = changed(fault("kill", "one"), |one| one.ok_at_end = Some(tally([10, 20, 10])));
     assert_gap("kill", &[late], "no write operation succeeded after the kill faults", Remedy::Wait);
@@ -73,6 +73,21 @@ fn operations_must_succeed_before_during_and_after_a_fault() {
     let with_quorum = changed(fault("power-loss", "one"), |one| one.ok_during = tally([9, 0, 9]));
     let reason = "only 0 write operations succeeded during power-loss faults";
     assert_gap("power-loss", &[with_quorum], reason, Remedy::InjectLong(request("power-loss")));
+}
+
+#[test]
+fn fault_of_a_system_that_has_not_recovered_does_not_count() {
+    let kill = changed(fault("kill", "one"), |kill| kill.record.healed = Some(SECOND));
+    let pause_after = |counts| {
+        changed(fault("pause", "one"), |pause| {
+            pause.record.started = 2 * SECOND;
+            pause.ok_at_start = tally(counts);
+        })
+    };
+    let reason = "no read operation succeeded just before the pause faults";
+    let faults = [kill.clone(), pause_after([10; 3])];
+    assert_gap("kill,pause", &faults, reason, Remedy::Inject(request("pause")));
+    assert_eq!(gaps(&policy("kill,pause"), &[kill, pause_after([11; 3])]), []);
 }
 
 #[test]
