@@ -56,6 +56,7 @@ def first_screen_has_competing_leaders(page, directory):
 def one_click_plays_each_example(page, directory):
     with serving(directory, "models", "explore", "replication", "localhost:0") as address:
         page.goto(address)
+        expect(page.locator("#no-effect")).to_have_text("No step is taken yet.")
         page.locator("#round").click()
         expect(page.locator("#nodes td .entry")).to_have_text(["a", "a", "a"])
         # Followers learn of a decision with the next entry or heartbeat, which these bounds lack.

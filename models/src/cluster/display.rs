@@ -115,9 +115,9 @@ impl fmt::Display for Bounds {
                 write!(f, ", {} ticks", candidates.join(" or "))?;
             }
         } else if self.in_turn {
-            write!(f, ", led by {} in turn", candidates.join(", "))?;
+            write!(f, ", may elect {} in turn", candidates.join(", "))?;
         } else if candidates.len() < usize::from(self.nodes) {
-            write!(f, ", led by {}", candidates.join(" or "))?;
+            write!(f, ", may elect {}", candidates.join(" or "))?;
         }
         if self.snapshot_every > 0 {
             write!(f, ", snapshots")?;

@@ -312,7 +312,7 @@ impl State {
         }
         let (before, now) = (self.links.arrivals(), after.links.arrivals());
         let news = now.iter().filter(|sent| !before.contains(sent) && !sent.1);
-        lines.extend(news.map(|(envelope, _)| format!("in transit: {envelope}")));
+        lines.extend(news.map(|(envelope, _)| format!("can arrive next: {envelope}")));
         if let Some((pid, index)) = after.contradiction {
             let was = self.decided[index];
             let is = after.process(pid).map_or('?', |process| process.v_a[index]);

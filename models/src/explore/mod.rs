@@ -180,8 +180,9 @@ fn start(search: &Search) -> io::Result<SocketAddr> {
 
 /// Returns the status and the body of the reply. In HTTP 1.0, the body ends with the connection.
 fn ask(inner: SocketAddr, method: &str, url: &str) -> io::Result<(u16, Vec<u8>)> {
-    let (mut server, mut reply) = (TcpStream::connect(inner)?, Vec::new());
+    let mut server = TcpStream::connect(inner)?;
     server.write_all(format!("{method} {url} HTTP/1.0\r\nContent-Length: 0\r\n\r\n").as_bytes())?;
+    let mut reply = Vec::new();
     server.read_to_end(&mut reply)?;
     let status = reply
         .split(|byte| *byte == b' ')
