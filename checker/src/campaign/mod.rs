@@ -70,6 +70,7 @@ impl Campaign {
             running.check_nodes().map_err(|why| Error::WithCode(BAD_ARGUMENTS, why))?;
         }
         if let Some(tries) = self.shrink_tries {
+            omissions.iter().for_each(stdio::print_error);
             let stored = self.replay.as_deref().and_then(|dir| Results::read(dir).ok());
             let has_crashed = stored.is_some_and(|results| results.verdict == Verdict::Crashed);
             let wanted = if has_crashed { Verdict::Crashed } else { Verdict::Invalid };
@@ -87,9 +88,7 @@ impl Campaign {
         if !settings.has_impossible_fault() {
             stdio::print_error(output::introduction(&settings));
         }
-        for line in omissions {
-            stdio::print_error(line);
-        }
+        omissions.iter().for_each(stdio::print_error);
         self.print_seeds();
         let mut rows = jobs.run()?;
 

@@ -1,6 +1,7 @@
 //! The further output of a run on a running cluster: its keys, the outages, and what it has not tested.
 
 use std::io::{self, Write};
+use std::ops::Range;
 
 use quorate_systems::running::RunningSubject;
 
@@ -47,21 +48,14 @@ impl Output<'_> {
     /// The outages that the clients of a running cluster saw: those of writes, and then those of each node.
     pub(super) fn outages(&self) -> Option<Vec<Outage>> {
         self.settings.running.as_ref()?;
-        let of = |node: Option<u16>, outages: &Outages| {
-            outages.all().into_iter().map(move |time| Outage {
-                node,
-                from_ns: time.start,
-                to_ns: time.end,
-            })
-        };
         let availability = &self.record.load.availability;
-        let mut outages = Vec::from_iter(of(None, &availability.write_outages));
+        let mut outages = list(None, &availability.write_outages);
 
         // Only the client of Quorate distinguishes a follower from a node that does not answer.
         if self.policy.serving == Serving::EveryNode || !self.policy.has_foreign_client {
-            outages.extend(
-                availability.node_outages.iter().flat_map(|(node, all)| of(Some(*node), all)),
-            );
+            for (node, of_node) in &availability.node_outages {
+                outages.extend(list(Some(*node), of_node));
+            }
         }
         Some(outages)
     }
@@ -79,16 +73,12 @@ impl Output<'_> {
             }
         }
         for group in outages.chunk_by(|one, other| one.node == other.node) {
-            let describe = |outage: &Outage| {
-                format!(
-                    "{} from {}",
-                    seconds(outage.to_ns - outage.from_ns),
-                    seconds(outage.from_ns)
-                )
-            };
             let mut times = Vec::from_iter(group.iter().take(LISTED_MAX).map(describe));
             if group.len() > LISTED_MAX {
                 times.push(format!("and {} more", group.len() - LISTED_MAX));
+                if let Some(last) = group.last().filter(|last| !last.has_ended) {
+                    times.push(format!("the last one {}", describe(last)));
+                }
             }
             let part = group[0].node.map_or(String::from("all writes"), |node| format!("n{node}"));
             writeln!(out, "  outages of {part}: {}", times.join(", "))?;
@@ -104,5 +94,26 @@ impl Output<'_> {
             )?;
         }
         Ok(())
+    }
+}
+
+fn list(node: Option<u16>, outages: &Outages) -> Vec<Outage> {
+    let outage = |time: &Range<u64>, has_ended: bool| Outage {
+        node,
+        from_ns: time.start,
+        to_ns: time.end,
+        has_ended,
+    };
+    let mut all = Vec::from_iter(outages.ended().iter().map(|time| outage(time, true)));
+    all.extend(outages.unended().map(|time| outage(&time, false)));
+    all
+}
+
+fn describe(outage: &Outage) -> String {
+    let start = seconds(outage.from_ns);
+    if outage.has_ended {
+        format!("{} from {start}", seconds(outage.to_ns - outage.from_ns))
+    } else {
+        format!("from {start}, without an end during the load")
     }
 }

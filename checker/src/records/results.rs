@@ -56,6 +56,8 @@ pub struct Outage {
     pub node: Option<u16>,
     pub from_ns: u64,
     pub to_ns: u64,
+    /// If not, `to_ns` is the time of the last failure of the load.
+    pub has_ended: bool,
 }
 
 /// A waiver, and the findings of one rule and node to which it was applied.

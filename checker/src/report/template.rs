@@ -3,7 +3,7 @@
 //! Values, keys and logs may contain markup. The templates escape everything that they print,
 //! scripts get inert JSON (see `embedded.rs`), and scripts set only text, never HTML.
 
-use minijinja::{Environment, UndefinedBehavior, Value, escape_formatter};
+use minijinja::{Environment, HtmlEscape, UndefinedBehavior, Value, escape_formatter};
 
 use super::text::cut;
 use crate::explain::Duration;
@@ -43,9 +43,34 @@ pub(super) fn render(name: &str, variables: Value) -> String {
     environment.add_filter("latency", |us: Option<i64>| {
         us.map_or(String::from("–"), |us| Duration(i128::from(us) * 1_000).to_string())
     });
+    environment.add_filter("code", |text: &str| Value::from_safe_string(with_code(text)));
     environment.add_function("part", |name: &str, variables: Value| {
         Value::from_safe_string(render(name, variables))
     });
     let (_, source) = TEMPLATES.iter().find(|one| one.0 == name).expect("it is a template");
     environment.render_named_str(name, source, variables).expect("the template is valid")
+}
+
+/// Escapes a sentence, and shows each part between two backticks as code.
+fn with_code(sentence: &str) -> String {
+    let sentence = cut(sentence, CHARS_MAX);
+    let mut html = String::new();
+    let mut rest = sentence.as_str();
+    while let Some((before, after)) = rest.split_once('`')
+        && let Some((code, after)) = after.split_once('`')
+    {
+        html += &format!("{}<code>{}</code>", HtmlEscape(before), HtmlEscape(code));
+        rest = after;
+    }
+    html + &HtmlEscape(rest).to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn backticks_mark_code_and_markup_stays_text() {
+        assert_eq!(with_code("<a> `<b>` `c"), "&lt;a&gt; <code>&lt;b&gt;</code> `c");
+    }
 }

@@ -20,6 +20,9 @@ pub(super) struct Faults {
     groups: Vec<Vec<NodeId>>,
     /// Whether a quorum is a majority, and not all members.
     survives_minority: bool,
+    /// Whether the faults are commands for a running cluster. Such a command may take seconds to reach
+    /// its node, and successes in that time say nothing about the fault.
+    pub has_remote_commands: bool,
     /// The number that the recorder gave to each fault, by step of the schedule.
     numbers: BTreeMap<usize, usize>,
     /// The nodes and links that each active fault blocks, by step of the schedule.
@@ -48,6 +51,7 @@ impl Faults {
         Faults {
             groups,
             survives_minority,
+            has_remote_commands: false,
             numbers: BTreeMap::new(),
             active: BTreeMap::new(),
             started: Vec::new(),
@@ -117,6 +121,9 @@ impl Faults {
             EventKind::TookEffect => {
                 to.note(&format!("took effect: {fault}"));
                 to.fault_took_effect(self.numbers[&step], to.now_ns());
+                if self.has_remote_commands {
+                    to.reset_successes_during(self.numbers[&step]);
+                }
             }
             EventKind::Triggered(Triggered::Accepted) => {
                 to.note("the voters accepted entries from the old leader, which is now cut off");
@@ -161,6 +168,31 @@ fn has_quorum(members: &[NodeId], quorum: usize, active: &BTreeMap<usize, Blocke
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::faults::kinds::pause::PAUSE;
+    use crate::records::Settings;
+    use crate::workloads::{Completion, register};
+
+    #[test]
+    fn successes_before_a_remote_command_has_ended_do_not_count_for_its_fault() {
+        for (has_remote_commands, expected) in [(false, 2), (true, 1)] {
+            let dir = tempfile::tempdir().expect("a directory");
+            let recorder = Recorder::create(&dir.path().join("history")).expect("ours");
+            let script = Settings { nodes: 1, ..Settings::default() }.script();
+            let schedule = Schedule { steps: vec![script.step(PAUSE.into(), 0, 0)] };
+            let mut faults = Faults::new(vec![vec![NodeId(1)]], true);
+            faults.has_remote_commands = has_remote_commands;
+
+            let nodes = vec![NodeId(1)];
+            let started = EventKind::Started { nodes, links: Vec::new(), leader: None };
+            for kind in [started, EventKind::TookEffect] {
+                faults.record(Event { at_ms: 0, step: 0, kind }, &schedule, &script, &recorder);
+                let write = register::write(0, String::new());
+                recorder.invoke(0, &write);
+                recorder.complete(0, &write, &Completion::DONE);
+            }
+            assert_eq!(faults.injected(&recorder)[0].ok_during.sum(), expected);
+        }
+    }
 
     #[test]
     fn quorum_needs_working_nodes_and_links_in_both_directions() {

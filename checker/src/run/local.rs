@@ -14,13 +14,14 @@ use super::{FailedRun, budgets, disks, final_checks, load, seccomp};
 use crate::error::Error;
 use crate::interrupts::Interrupts;
 use crate::load::Recorder;
-use crate::nodes::Nodes;
 use crate::nodes::clocks::Library;
 use crate::nodes::subject::Site;
+use crate::nodes::{self, Nodes};
 use crate::plan::Policy;
 use crate::proxy::Proxy;
 use crate::records::{RunDir, Settings};
 use crate::stdio;
+use crate::verdict::BAD_ARGUMENTS;
 use crate::verdict::record::{CheckerPart, Fact, RunRecord};
 
 /// How long a fault waits at most for a rare call to a disk.
@@ -50,7 +51,15 @@ pub(super) fn perform(
     let profile = settings.profile();
     let policy = Policy::of(settings);
     let is_cancelled = |_, _: &str| interrupts.received() || meter.exceeded().is_some();
-    let start = || nodes.start_all_or_cancel(&is_cancelled).map_err(Error::Cluster);
+    let start = || {
+        nodes.start_all_or_cancel(&is_cancelled).map_err(|error| match error {
+            // As at the first contact with a running cluster.
+            nodes::Error::InitFailed(why) if policy.has_outside_faults => {
+                Error::WithCode(BAD_ARGUMENTS, why)
+            }
+            error => Error::Cluster(error),
+        })
+    };
     budgets::check_start(meter, budgets::enforce(meter, nodes, start))?;
 
     let history = dir.history();

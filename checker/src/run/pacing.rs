@@ -53,11 +53,13 @@ impl<'a> Pacing<'a> {
     pub fn new(context: &'a RunContext<'a>, is_over: &'a AtomicBool) -> Pacing<'a> {
         let RunContext { settings, nodes, profile, .. } = context;
         let recovery = Recovery::new(context, is_over);
+        let mut faults = Faults::new(nodes.system().groups(), profile.survives_minority);
+        faults.has_remote_commands = settings.running.is_some();
         Pacing {
             context,
             script: settings.script(),
             clock: ScheduleClock { set: Instant::now(), at_ms: 0, recovery },
-            faults: Faults::new(nodes.system().groups(), profile.survives_minority),
+            faults,
         }
     }
 

@@ -19,9 +19,14 @@ pub struct Outages {
 }
 
 impl Outages {
-    /// All outages, the earliest first.
-    pub fn all(&self) -> Vec<Range<u64>> {
-        self.ended.iter().cloned().chain(self.present.clone().filter(is_long)).collect()
+    /// The outages that a success has ended, the earliest first.
+    pub fn ended(&self) -> &[Range<u64>] {
+        &self.ended
+    }
+
+    /// The outage that no success has ended, until its latest failure.
+    pub fn unended(&self) -> Option<Range<u64>> {
+        self.present.clone().filter(is_long)
     }
 
     /// The start of the failures since the latest success, if there are any.
@@ -69,6 +74,7 @@ mod tests {
         ] {
             outages.add(ns(tenths), is_served);
         }
-        assert_eq!(outages.all(), [20..30, 40..50, 60..70].map(ns));
+        assert_eq!(outages.ended(), [20..30, 40..50].map(ns));
+        assert_eq!(outages.unended(), Some(ns(60..70)));
     }
 }

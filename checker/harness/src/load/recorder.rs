@@ -423,6 +423,11 @@ impl Recorder {
         self.records().tracker.confirm_fault(number, time_ns);
     }
 
+    /// Forgets the operations that have succeeded during the fault `number` so far.
+    pub fn reset_successes_during(&self, number: usize) {
+        self.records().faults[number].ok = Tally::default();
+    }
+
     /// Notes that a node has served a request outside the load.
     pub fn end_outage(&self, node: NodeId) {
         self.records().tracker.end_outage(node);
