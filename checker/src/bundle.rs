@@ -9,15 +9,20 @@ use crate::checking;
 use crate::error::Error;
 use crate::plan::DEFAULT_STORE;
 use crate::records::{self, Results, RunDir, Settings};
+use crate::scratch::Scratch;
 use crate::stdio;
 use crate::verdict::Verdict;
 
 mod contents;
+mod exact;
 
-use contents::{Contents, ISSUE};
+use contents::{Contents, ISSUE, RUN};
 
 /// The tries of each plan while the run is shrunk.
 const TRIES: u32 = 3;
+
+/// The command that replays a bundle, in its directory.
+const REPLAY: &str = "checker run --replay run";
 
 /// The most lines of an explanation in the text.
 const LINES_MAX: usize = 40;
@@ -69,20 +74,53 @@ pub fn write(
 
     let run = run.canonicalize().map_err(Error::file(&run))?;
     let settings = Settings::read(&run).map_err(Error::Bundle)?;
-    let results = Results::read(&run).map_err(Error::Bundle)?;
-    let contents = Contents::select(&run, &settings, included).map_err(Error::Bundle)?;
-    let listing = contents.listing();
-    let text = issue(&settings, &results, &RunDir::at(&run)) + "\n## Files\n\n" + &listing;
-    contents.write(&to, settings).map_err(Error::io("the bundle"))?;
+    let mut contents = Contents::select(&run, &settings, included).map_err(Error::Bundle)?;
+    let mut exactness = None;
+    let scratch = Scratch::create("checker-bundle-").map_err(Error::io("a temporary directory"))?;
+    if settings.deterministic.is_some() {
+        let system = contents.system(&settings);
+        let mut repeated =
+            Err(String::from("--include names files of the original run, which is therefore kept"));
+        if !contents.includes_files_of_run() {
+            repeated = exact::repeat(&run, system.clone(), verdict, scratch.path());
+            if repeated.is_err() && shrinks {
+                // A shrunk finding needs one of few orders.
+                repeated = exact::repeat(dir, system, verdict, scratch.path());
+            }
+        }
+        if let Ok(repeated) = &repeated {
+            contents.replace_run(repeated, &settings).map_err(Error::io("the bundle"))?;
+        }
+        exactness = Some(repeated.map(drop));
+    }
+
+    let settings = Settings::read(contents.run().path()).map_err(Error::Bundle)?;
+    let results = Results::read(contents.run().path()).map_err(Error::Bundle)?;
+    contents.write(&to, settings.clone()).map_err(Error::io("the bundle"))?;
+    let exactness =
+        exactness.map(|so_far| so_far.and_then(|()| exact::check(&to.join(RUN), scratch.path())));
+    let listing = contents.listing(&settings);
+    let is_exact = exactness.as_ref().map(Result::is_ok);
+    let text = issue(&settings, &results, contents.run(), is_exact) + "\n## Files\n\n" + &listing;
     fs::write(to.join(ISSUE), text).map_err(Error::file(&to))?;
 
+    let replayed = match exactness {
+        None => String::new(),
+        Some(Ok(())) => String::from("replayed the bundle: repeated exactly\n"),
+        Some(Err(why)) => format!(
+            "warning: the bundle does not repeat exactly: {why}. If a file is missing, add it with --include; \
+             if a variable is, name it in the field `env` of the description\n"
+        ),
+    };
     let to = to.display();
-    stdio::print(format_args!("{listing}\nwrote {to}; read {to}/{ISSUE} before you send it\n"))
-        .map_err(Error::io("standard output"))
+    stdio::print(format_args!(
+        "{listing}\n{replayed}wrote {to}; read {to}/{ISSUE} before you send it\n"
+    ))
+    .map_err(Error::io("standard output"))
 }
 
-/// The text for a bug tracker.
-fn issue(settings: &Settings, results: &Results, run: &RunDir) -> String {
+/// The text for a bug tracker. `is_exact`: for a deterministic run, whether its bundle has repeated it.
+fn issue(settings: &Settings, results: &Results, run: &RunDir, is_exact: Option<bool>) -> String {
     let label = records::Label::of(settings);
     let mut explanation = Vec::new();
     let checked = checking::check_file(&settings.checking(), &run.history(), "run/history.jsonl");
@@ -103,9 +141,12 @@ fn issue(settings: &Settings, results: &Results, run: &RunDir) -> String {
     let steps = Vec::from_iter(
         settings.schedule.steps.iter().map(|step| step.to_string().trim().to_string()),
     );
-    let repeats = match settings.deterministic {
-        Some(_) => {
+    let repeats = match is_exact {
+        Some(true) => {
             "The run is deterministic: with the same programs, the faults strike at the same calls."
+        }
+        Some(false) => {
+            "The run is deterministic, but a replay from this directory may take another course."
         }
         None => "The run depends on timing, so it may take several replays.",
     };
@@ -130,7 +171,7 @@ fn issue(settings: &Settings, results: &Results, run: &RunDir) -> String {
                 kernel.trim()
             ),
         ),
-        ("To repeat it", repeats, String::from("checker run --replay run  # in this directory")),
+        ("To repeat it", repeats, format!("{REPLAY}  # in this directory")),
     ] {
         // Indented, so that no text of the system can end the block.
         let code = Vec::from_iter(

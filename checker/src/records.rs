@@ -7,6 +7,7 @@
 //!                           record.json     the facts from which the verdict was decided
 //!                           results.json    the verdict and its reasons
 //!                           calls.bin       of a deterministic run: checkpoints of its calls
+//!                           description/    the user's description, and the files that it names
 //!                           report.html     the report for users
 //!                           nodes/N/        log, cluster file and data of node N, and the rate of
 //!                                           its clock, if the run could set clocks
@@ -111,6 +112,11 @@ impl RunDir {
     /// The path of the directory.
     pub fn path(&self) -> &Path {
         &self.0
+    }
+
+    /// The directory for a copy of the description and its files.
+    pub(crate) fn description(&self) -> PathBuf {
+        self.0.join("description")
     }
 
     /// The directory for the files of the nodes.

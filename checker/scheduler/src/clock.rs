@@ -2,6 +2,9 @@
 
 pub const SECOND: u64 = 1_000_000_000;
 pub const MILLISECOND: u64 = 1_000_000;
+/// The virtual time advances to the next multiple of this with each recorded call. So a few more readings
+/// of the clock between two calls, as for a line of a log, delay nothing.
+pub const CALL_NS: u64 = 1_000;
 /// A time that never comes.
 pub const NEVER: u64 = u64::MAX;
 

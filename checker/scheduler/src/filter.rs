@@ -1,93 +1,143 @@
-//! The system calls at which a thread stops, and the seccomp program that selects them. All others cannot
-//! wait, and return the same in each run.
+//! Compiles the seccomp programs that select the system calls at which a thread stops.
 
-use libc::{BPF_ABS, BPF_JEQ, BPF_JMP, BPF_JSET, BPF_K, BPF_LD, BPF_RET, BPF_W, sock_filter};
+use std::collections::BTreeSet;
 
-use crate::guest::MAGIC;
+use libc::{
+    BPF_ABS, BPF_ALU, BPF_AND, BPF_JEQ, BPF_JGE, BPF_JGT, BPF_JMP, BPF_K, BPF_LD, BPF_RET, BPF_W,
+    SECCOMP_RET_ALLOW, SECCOMP_RET_TRACE, sock_filter,
+};
 
+/// Positions in `struct seccomp_data`.
+const NUMBER: u32 = 0;
+const ARCHITECTURE: u32 = 4;
+const INSTRUCTION_POINTER: u32 = 8;
+const ARGUMENTS: u32 = 16;
+
+const X86_64: u32 = 0xc000_003e;
+
+/// A thread stops if either of its filters says so.
+pub struct Filters {
+    /// The filter of all processes.
+    pub of_all: Vec<sock_filter>,
+    /// The further filter of all processes but the guest, which spares the guest their stops.
+    pub of_programs: Vec<sock_filter>,
+}
+
+/// When a call stops its thread.
 #[derive(Clone, Copy)]
-enum When {
+pub enum When {
     Always,
-    /// Unless the argument at this position has this flag.
-    Without(u32, i32),
     /// If the argument at this position has one of these values.
-    Is(u32, &'static [i32]),
-    /// Unless the argument at this position is zero.
-    IsNotZero(u32),
-    /// Unless its sixth argument, which it does not use, is [`MAGIC`].
-    Unmarked,
+    OneOf(u32, &'static [i32]),
+    /// Unless all these tests hold.
+    Unless(&'static [Test]),
 }
 
-macro_rules! calls {
-    ($($name:ident $(: $when:expr)?),* $(,)?) => {
-        &[$((libc::$name, stringify!($name), [$($when,)? When::Always][0])),*]
-    };
+/// A test of some bits among 32 that describe a call.
+#[derive(Clone, Copy)]
+pub struct Test {
+    offset: u32,
+    mask: u32,
+    value: u32,
 }
 
-const CALLS: &[(i64, &str, When)] = calls![
-    SYS_futex, SYS_read: When::Unmarked, SYS_write: When::Unmarked,
-    SYS_epoll_wait, SYS_epoll_pwait: When::IsNotZero(3), SYS_epoll_pwait2, SYS_poll, SYS_ppoll,
-    SYS_select, SYS_pselect6, SYS_readv, SYS_writev, SYS_pread64, SYS_pwrite64, SYS_pwritev,
-    SYS_recvfrom: When::Without(3, libc::MSG_DONTWAIT), SYS_recvmsg: When::Without(2, libc::MSG_DONTWAIT), SYS_recvmmsg: When::Without(3, libc::MSG_DONTWAIT),
-    SYS_sendto: When::Without(3, libc::MSG_DONTWAIT), SYS_sendmsg: When::Without(2, libc::MSG_DONTWAIT), SYS_sendmmsg: When::Without(3, libc::MSG_DONTWAIT),
-    SYS_accept, SYS_accept4, SYS_connect, SYS_bind, SYS_sendfile, SYS_splice,
-    SYS_setsockopt: When::Is(2, &[libc::SO_KEEPALIVE, libc::TCP_USER_TIMEOUT]),
-    SYS_close, SYS_close_range, SYS_dup2, SYS_dup3, SYS_fallocate: When::Is(1, &[0]),
-    SYS_fsync, SYS_fdatasync, SYS_msync, SYS_sync, SYS_flock, SYS_semop, SYS_semtimedop,
-    SYS_fcntl: When::Is(1, &[libc::F_SETLKW, libc::F_OFD_SETLKW]),
-    SYS_nanosleep, SYS_clock_nanosleep, SYS_sched_yield, SYS_clock_gettime, SYS_gettimeofday, SYS_time,
-    SYS_alarm, SYS_setitimer, SYS_getitimer, SYS_timer_create, SYS_timer_settime, SYS_timer_gettime,
-    SYS_timer_getoverrun, SYS_timer_delete, SYS_timerfd_create, SYS_timerfd_settime, SYS_timerfd_gettime,
-    SYS_eventfd2, SYS_kill, SYS_tkill, SYS_tgkill, SYS_rt_sigqueueinfo, SYS_rt_tgsigqueueinfo,
-    SYS_pidfd_send_signal, SYS_pause, SYS_rt_sigsuspend, SYS_rt_sigtimedwait, SYS_signalfd, SYS_signalfd4,
-    SYS_restart_syscall, SYS_wait4: When::Without(2, libc::WNOHANG),
-    SYS_waitid, SYS_exit, SYS_exit_group, SYS_getrandom, SYS_times,
-    SYS_getrusage, SYS_sysinfo, SYS_getcpu, SYS_sched_getaffinity, SYS_sched_setaffinity, SYS_rseq,
-    SYS_futex_waitv, SYS_io_setup, SYS_io_uring_setup, SYS_prctl: When::Is(0, &[MAGIC as i32]),
-];
-
-/// The name of a selected call.
-pub fn name(number: i64) -> &'static str {
-    CALLS.iter().find(|call| call.0 == number).map_or("a call", |call| &call.1["SYS_".len()..])
+/// The bits `mask` of the argument at this position are `value`.
+pub const fn bits(position: u32, mask: i32, value: i32) -> Test {
+    Test { offset: ARGUMENTS + 8 * position, mask: mask as u32, value: value as u32 }
 }
 
-pub fn program() -> Vec<sock_filter> {
-    let op = |code: u32, k: u32, jt: usize, jf: usize| sock_filter {
-        code: code as u16,
-        jt: jt as u8,
-        jf: jf as u8,
-        k,
-    };
-    let load = |offset: u32| op(BPF_LD | BPF_W | BPF_ABS, offset, 0, 0);
-    let (allow, stop) =
-        (op(BPF_RET, libc::SECCOMP_RET_ALLOW, 0, 0), op(BPF_RET, libc::SECCOMP_RET_TRACE, 0, 0));
-    let argument = |position: u32| load(16 + 8 * position);
-    let unless =
-        |at, value| vec![argument(at), op(BPF_JMP | BPF_JEQ | BPF_K, value, 0, 1), allow, stop];
-    let mut program = vec![load(0)];
-    for &(number, _, when) in CALLS {
-        let body = match when {
-            When::Always => vec![stop],
-            When::Without(at, flag) => {
-                let test = op(BPF_JMP | BPF_JSET | BPF_K, flag as u32, 0, 1);
-                vec![argument(at), test, allow, stop]
-            }
-            When::IsNotZero(at) => unless(at, 0),
-            When::Unmarked => unless(5, MAGIC),
-            When::Is(at, values) => {
-                let test = |(n, value): (usize, &i32)| {
-                    op(BPF_JMP | BPF_JEQ | BPF_K, *value as u32, values.len() - n, 0)
-                };
-                [argument(at)]
-                    .into_iter()
-                    .chain(values.iter().enumerate().map(test))
-                    .chain([allow, stop])
-                    .collect()
-            }
-        };
-        program.push(op(BPF_JMP | BPF_JEQ | BPF_K, number as u32, 0, body.len()));
+pub const fn equals(position: u32, value: i32) -> Test {
+    bits(position, -1, value)
+}
+
+pub const fn lacks(position: u32, flags: i32) -> Test {
+    bits(position, flags, 0)
+}
+
+/// Two tests that the call is made by code in the 64 KiB from `address` on.
+pub const fn called_from(address: u64) -> [Test; 2] {
+    [
+        Test { offset: INSTRUCTION_POINTER, mask: 0xffff_0000, value: address as u32 },
+        Test { offset: INSTRUCTION_POINTER + 4, mask: u32::MAX, value: (address >> 32) as u32 },
+    ]
+}
+
+pub fn instruction(code: u32, value: u32) -> sock_filter {
+    jump(code, value, 0, 0)
+}
+
+fn jump(code: u32, value: u32, if_true: usize, if_false: usize) -> sock_filter {
+    let distance = |count: usize| u8::try_from(count).expect("the tests of a call are short");
+    sock_filter { code: code as u16, jt: distance(if_true), jf: distance(if_false), k: value }
+}
+
+fn if_equal(value: u32, if_true: usize, if_false: usize) -> sock_filter {
+    jump(BPF_JMP | BPF_JEQ | BPF_K, value, if_true, if_false)
+}
+
+fn load(offset: u32) -> sock_filter {
+    instruction(BPF_LD | BPF_W | BPF_ABS, offset)
+}
+
+fn allow() -> sock_filter {
+    instruction(BPF_RET, SECCOMP_RET_ALLOW)
+}
+
+fn stop() -> sock_filter {
+    instruction(BPF_RET, SECCOMP_RET_TRACE)
+}
+
+/// A filter that stops only at the `selected` calls.
+pub fn selecting(selected: &[(i64, When)]) -> Vec<sock_filter> {
+    let mut program = start(selected);
+    program.push(allow());
+    program
+}
+
+/// A filter that stops at the `selected` calls, and at all others that are not `allowed`.
+pub fn allowing(selected: &[(i64, When)], allowed: &BTreeSet<i64>) -> Vec<sock_filter> {
+    let mut program = start(selected);
+    let numbers = Vec::from_iter(allowed.iter().map(|number| *number as u32));
+    for range in numbers.chunk_by(|one, next| one + 1 == *next) {
+        program.push(jump(BPF_JMP | BPF_JGE | BPF_K, range[0], 0, 2));
+        program.push(jump(BPF_JMP | BPF_JGT | BPF_K, range[range.len() - 1], 1, 0));
+        program.push(allow());
+    }
+    program.push(stop());
+    program
+}
+
+/// The instructions that decide about the `selected` calls. For others, they leave the number loaded.
+fn start(selected: &[(i64, When)]) -> Vec<sock_filter> {
+    // The calls of 32-bit programs have other numbers. Such a program gets a caveat when it is loaded.
+    let mut program = vec![load(ARCHITECTURE), if_equal(X86_64, 1, 0), allow(), load(NUMBER)];
+    for (number, when) in selected {
+        let body = decide(*when);
+        program.push(if_equal(*number as u32, 0, body.len()));
         program.extend(body);
     }
-    program.push(allow);
     program
+}
+
+fn decide(when: When) -> Vec<sock_filter> {
+    let mut body = Vec::new();
+    match when {
+        When::Always => return vec![stop()],
+        When::OneOf(position, values) => {
+            body.push(load(ARGUMENTS + 8 * position));
+            for (index, value) in values.iter().enumerate() {
+                body.push(if_equal(*value as u32, values.len() - index, 0));
+            }
+        }
+        When::Unless(tests) => {
+            for (index, test) in tests.iter().enumerate() {
+                let later_instructions = 3 * (tests.len() - index - 1);
+                body.push(load(test.offset));
+                body.push(instruction(BPF_ALU | BPF_AND | BPF_K, test.mask));
+                body.push(if_equal(test.value, 0, later_instructions + 1));
+            }
+        }
+    }
+    body.extend([allow(), stop()]);
+    body
 }

@@ -26,7 +26,10 @@ macro_rules! requests {
         pub(crate) enum Request { $($name),* }
 
         impl Request {
-            pub const ALL: &[Request] = &[$(Request::$name),*];
+            #[cfg(target_arch = "x86_64")]
+            pub fn with_number(number: u64) -> Option<Request> {
+                [$(Request::$name),*].get(number as usize).copied()
+            }
         }
     };
 }
@@ -50,11 +53,20 @@ requests!(
     Freeze,
     GetHalt,
     TakeCount,
-    EndSoon
+    EndSoon,
+    MarkLog,
+    MarkLogCopier
 );
 
+impl Request {
+    /// Whether any process may send it, and not only the guest.
+    pub fn is_for_any_process(self) -> bool {
+        matches!(self, Request::MarkLog | Request::MarkLogCopier)
+    }
+}
+
 fn ask(request: Request, arguments: [u64; 3], buffer: &mut [u8]) -> i64 {
-    if request != Request::Connect && !is_scheduled() {
+    if request != Request::Connect && !request.is_for_any_process() && !is_scheduled() {
         return -1;
     }
     std::cfg_select! {
@@ -156,6 +168,18 @@ pub fn await_free_threads() {
 /// until that thread is killed.
 pub fn suspend_caller(time: Option<Duration>) {
     tell(Request::Suspend, [time.map_or(u64::MAX, |time| time.as_nanos() as u64), 0, 0]);
+}
+
+/// Declares a file or a pipe to be a log. Writes to it take no virtual time, and do not change the order
+/// of threads, so a program with further lines in its log still has the same run. Any process may call it.
+pub fn mark_log(log: BorrowedFd<'_>) {
+    tell(Request::MarkLog, [log.as_raw_fd() as u64, 0, 0]);
+}
+
+/// Declares that this thread only copies from a log. It then runs as soon as it can, outside the order of
+/// the other threads. Any process may call it.
+pub fn mark_log_copier() {
+    tell(Request::MarkLogCopier, [0; 3]);
 }
 
 /// Makes this moment time zero of messages, traces and [`Options::stop_at_ns`](crate::Options::stop_at_ns).

@@ -1,8 +1,8 @@
 //! Runs a tree of unmodified Linux programs one thread at a time, in virtual time, so that a seed repeats
 //! a run. This crate knows no system, fault or workload. It serves `checker`, and may change in any release.
 //!
-//! It is not a library for users. The loop that runs the threads is in `world/mod.rs`, and `calls`
-//! handles their system calls.
+//! It is not a library for users. `turns.rs` has the loop that runs the threads, `calls` handles their
+//! system calls, and `world` has the state of both. Each depends only on the later ones.
 //!
 //! ```text
 //!   scheduler      traces the system calls that wait, or that read a clock or randomness
@@ -13,6 +13,7 @@
 //! the next deadline. All other calls go to the real kernel, so every run is a real execution: if the
 //! scheduler loses control, only the promise to repeat is lost, and [`Summary::caveats`] says why.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io;
 use std::process::Command;
@@ -38,6 +39,8 @@ mod record;
 #[cfg(target_arch = "x86_64")]
 mod sys;
 #[cfg(target_arch = "x86_64")]
+mod turns;
+#[cfg(target_arch = "x86_64")]
 mod vdso;
 #[cfg(target_arch = "x86_64")]
 mod world;
@@ -58,6 +61,8 @@ pub struct Options {
     pub stop_at_ns: Option<u64>,
     /// The real time that one virtual second may take. See [`guest::halt`].
     pub stall_max: Option<Duration>,
+    /// Is called about once in a real second, until the scheduler halts the run or hangs.
+    pub heartbeat: Option<fn()>,
 }
 
 /// What happened in a run.
@@ -83,8 +88,34 @@ pub struct Summary {
     pub caveats: Vec<String>,
     /// The features that programs asked for and did not get, each with its remedy.
     pub refusals: Vec<String>,
+    /// Those caveats that may also have made a sound program fail or wait.
+    pub limits: Vec<Limit>,
+    /// After a [halt](guest::halt): the threads that took the most real time before it.
+    pub busiest: Vec<String>,
     /// The paths of all programs that ran.
     pub programs: Vec<String>,
+    /// The paths of the files of this machine that programs have read, and not changed.
+    pub files: Vec<String>,
+    /// How often the nodes have stopped at each of the [`handled_calls`].
+    pub counts: BTreeMap<String, u64>,
+}
+
+/// Something that the scheduler could not imitate.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Limit {
+    /// The time since [`guest::mark_origin`], or zero if it was earlier.
+    pub time_ns: u64,
+    /// The thread, the cause and the remedy.
+    pub what: String,
+}
+
+/// The names of the system calls that have a handler.
+pub fn handled_calls() -> Vec<&'static str> {
+    std::cfg_select! {
+        target_arch = "x86_64" => { calls::table::HANDLED.iter().map(|entry| entry.name()).collect() }
+        _ => { Vec::new() }
+    }
 }
 
 /// A process of a frozen run.
@@ -104,7 +135,7 @@ pub struct Frozen {
 /// process. Fails with the cause and the remedy if this machine does not allow it.
 pub fn run(guest: Command, options: Options) -> io::Result<Summary> {
     std::cfg_select! {
-        target_arch = "x86_64" => { world::World::start(guest, options)?.run() }
+        target_arch = "x86_64" => { turns::run(guest, options) }
         _ => {
             drop((guest, options));
             Err(io::Error::other("deterministic runs need an x86-64 processor; leave out --deterministic"))

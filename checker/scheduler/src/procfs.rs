@@ -5,6 +5,7 @@ use std::fs;
 use fastrand::Rng;
 
 use crate::clock::SECOND;
+use crate::isolation::Device;
 use crate::sys::Tid;
 
 /// The file `status` of a thread.
@@ -40,6 +41,15 @@ pub fn activity(tid: Tid) -> Option<(char, u64)> {
     let fields: Vec<&str> = stat.rsplit_once(") ")?.1.split(' ').collect();
     let ticks = |at: usize| fields.get(at)?.parse::<u64>().ok();
     Some((fields[0].chars().next()?, ticks(11)? + ticks(12)?))
+}
+
+/// The device and the type of the newest file system that a thread sees.
+pub fn latest_mount(tid: Tid) -> Option<(Device, String)> {
+    let mounts = fs::read(format!("/proc/{tid}/mountinfo")).ok()?;
+    let mounts = String::from_utf8_lossy(&mounts);
+    let (place, file_system) = mounts.lines().last()?.split_once(" - ")?;
+    let (major, minor) = place.split(' ').nth(2)?.split_once(':')?;
+    Some(((major.parse().ok()?, minor.parse().ok()?), file_system.split(' ').next()?.to_string()))
 }
 
 /// The virtual memory of the machine, in kB.

@@ -137,14 +137,44 @@ pub fn write(tid: Tid, address: u64, bytes: &[u8]) -> bool {
     result.is_ok_and(|count| count == bytes.len() as i64)
 }
 
+/// Sends a signal to one process.
 pub fn kill(pid: Tid, signal: i32) {
+    assert!(pid > 0, "other numbers name many processes");
     // SAFETY: no memory is involved. An error means that the process has ended.
     let _ = unsafe { raw(libc::SYS_kill, [pid as u64, signal as u64, 0, 0, 0, 0]) };
 }
 
-/// Sends a signal with this `siginfo_t` to a process, or to one of its threads.
-pub fn queue_signal(pid: Tid, tid: Option<Tid>, signal: i32, info: &[u8; 128]) {
-    let (pid, signal, info) = (pid as u64, signal as u64, info.as_ptr() as u64);
+/// Kills all other processes of the PID namespace. Fails without an effect unless this process is
+/// process 1 of a namespace that was created for the run: elsewhere, they would be the user's processes.
+pub fn kill_all_others() -> io::Result<()> {
+    crate::isolation::check_own_namespace()?;
+    // SAFETY: no memory is involved. An error means that there is no other process.
+    let _ = unsafe { raw(libc::SYS_kill, [-1_i64 as u64, libc::SIGKILL as u64, 0, 0, 0, 0]) };
+    Ok(())
+}
+
+/// A `siginfo_t`, as 32 integers.
+#[derive(Clone, Copy)]
+#[repr(C, align(8))]
+pub struct SignalInfo([i32; 32]);
+
+impl SignalInfo {
+    pub fn of_timer(signal: i32, timer_id: i32, overruns: i32, value: u64) -> SignalInfo {
+        let mut fields = [0; 32];
+        let (low, high) = (value as i32, (value >> 32) as i32);
+        fields[..8].copy_from_slice(&[signal, 0, libc::SI_TIMER, 0, timer_id, overruns, low, high]);
+        SignalInfo(fields)
+    }
+
+    /// `None` unless a timer has sent the signal.
+    pub fn timer_id(&self) -> Option<i32> {
+        (self.0[2] == libc::SI_TIMER).then_some(self.0[4])
+    }
+}
+
+/// Sends a signal to a process, or to one of its threads.
+pub fn queue_signal(pid: Tid, tid: Option<Tid>, info: &SignalInfo) {
+    let (pid, signal, info) = (pid as u64, info.0[0] as u64, std::ptr::from_ref(info) as u64);
     // SAFETY: the kernel only reads the 128 bytes. An error means that the receiver has ended.
     let _ = unsafe {
         match tid {
@@ -152,6 +182,65 @@ pub fn queue_signal(pid: Tid, tid: Option<Tid>, signal: i32, info: &[u8; 128]) {
             None => raw(libc::SYS_rt_sigqueueinfo, [pid, signal, info, 0, 0, 0]),
         }
     };
+}
+
+/// The first signals that wait for a stopped thread, or for its whole process if `is_shared`.
+pub fn queued_signals(tid: Tid, is_shared: bool) -> Vec<SignalInfo> {
+    const COUNT_MAX: usize = 64;
+    let mut signals = vec![SignalInfo([0; 32]); COUNT_MAX];
+    let request =
+        libc::ptrace_peeksiginfo_args { off: 0, flags: is_shared.into(), nr: COUNT_MAX as i32 };
+    // SAFETY: the kernel reads `request`, and writes at most `COUNT_MAX` structs of 128 bytes.
+    let count = unsafe {
+        libc::ptrace(libc::PTRACE_PEEKSIGINFO, tid, &raw const request, signals.as_mut_ptr())
+    };
+    signals.truncate(count.max(0) as usize);
+    signals
+}
+
+/// The signals that a stopped thread blocks.
+pub fn signal_mask(tid: Tid) -> u64 {
+    let mut mask = 0_u64;
+    // SAFETY: the kernel writes the 8 bytes of `mask`.
+    unsafe { libc::ptrace(libc::PTRACE_GETSIGMASK, tid, 8_usize, &raw mut mask) };
+    mask
+}
+
+pub fn set_signal_mask(tid: Tid, mask: u64) {
+    // SAFETY: the kernel only reads the 8 bytes of `mask`.
+    unsafe { libc::ptrace(libc::PTRACE_SETSIGMASK, tid, 8_usize, &raw const mask) };
+}
+
+/// The value of an option of a socket that is an integer; `None` for another file.
+pub fn socket_option(socket: BorrowedFd<'_>, level: i32, name: i32) -> Option<i32> {
+    let mut value = 0_i32;
+    let mut size_bytes = 4;
+    // SAFETY: the kernel writes at most `size_bytes` into `value`, and then its size.
+    let result = unsafe {
+        libc::getsockopt(
+            socket.as_raw_fd(),
+            level,
+            name,
+            (&raw mut value).cast(),
+            &raw mut size_bytes,
+        )
+    };
+    (result == 0).then_some(value)
+}
+
+/// Lets `program` choose among the sockets that share a port with this one.
+pub fn attach_port_selector(
+    socket: BorrowedFd<'_>,
+    program: &[libc::sock_filter],
+) -> io::Result<i64> {
+    let program =
+        libc::sock_fprog { len: program.len() as u16, filter: program.as_ptr().cast_mut() };
+    let (level, name) = (libc::SOL_SOCKET as u64, libc::SO_ATTACH_REUSEPORT_CBPF as u64);
+    let (address, size_bytes) = (&raw const program as u64, size_of_val(&program) as u64);
+    // SAFETY: the kernel only reads the program.
+    unsafe {
+        raw(libc::SYS_setsockopt, [socket.as_raw_fd() as u64, level, name, address, size_bytes, 0])
+    }
 }
 
 /// Sends a request to the scheduler, which may fill `buffer`.
@@ -328,7 +417,7 @@ std::arch::global_asm!(
     "mov [rdi + r11], al; inc r11; jmp 2b",
     "3: pop rdx; mov rax, rsi; add qword ptr [rsp], 2; ret",
     ".balign 128",
-    // recvmmsg and recvfrom, with their flags in r10. 0x40 is MSG_DONTWAIT, which the filter lets pass.
+    // recvmmsg and recvfrom, with their flags in r10. 0x40 is MSG_DONTWAIT. The filter lets these calls pass.
     "call 7f; mov eax, 299; jmp 2f",
     ".balign 128",
     "call 7f; mov eax, 45",

@@ -16,6 +16,10 @@ use crate::sys::{self, Registers, Status, Tid};
 pub const ADDRESS: u64 = 0x7fff_9000_0000;
 /// The address of a `timespec` of zero in every program.
 pub const NO_TIME: u64 = ADDRESS + 32;
+/// The address of 128 bytes for the arguments of a call that the scheduler lets a thread make.
+pub const SCRATCH: u64 = ADDRESS + 64;
+/// The position in the page of the filter for programs, as a `sock_fprog` and its instructions.
+const FILTER_OFFSET: u64 = 256;
 const PAGE_BYTES: u64 = 4096;
 
 /// The virtual time that one reading takes, so that a loop that waits for a time ends.
@@ -41,7 +45,8 @@ pub struct Page {
 }
 
 impl Page {
-    pub fn create(seed: u64) -> io::Result<Page> {
+    /// `program_filter`: see [`Page::install`].
+    pub fn create(seed: u64, program_filter: &[libc::sock_filter]) -> io::Result<Page> {
         let unknown = || {
             io::Error::other("the vDSO of this kernel has an unknown format; use another kernel")
         };
@@ -53,6 +58,7 @@ impl Page {
             File::options().read(true).write(true).create(true).truncate(true).open(CLOCK_FILE)?;
         file.set_permissions(fs::Permissions::from_mode(0o666))?;
         file.write_all_at(&image, PAGE_BYTES)?;
+        file.write_all_at(&filter_bytes(program_filter), FILTER_OFFSET)?;
         let size_bytes = PAGE_BYTES + image.len() as u64;
         let words = sys::share(&file)?;
         words[6].store(seed, Relaxed);
@@ -107,7 +113,8 @@ impl Page {
 
     /// Gives the clock to a thread that has just loaded a program, and replaces the random bytes of its loader.
     /// A program that cannot map the page gets no vDSO, and so reads the time by system calls.
-    pub fn install(&self, tid: Tid, random: [u8; 16]) -> Option<()> {
+    /// `adds_filter`: whether the thread also installs the filter for programs.
+    pub fn install(&self, tid: Tid, random: [u8; 16], adds_filter: bool) -> Option<()> {
         step(tid)?;
         let saved = sys::registers(tid);
         let word = |address: u64| {
@@ -125,6 +132,16 @@ impl Page {
                 sys::write(tid, value, &random);
             } else if key == libc::AT_SYSINFO_EHDR {
                 let is_mapped = self.map(tid, &saved, value + self.syscall_at).is_some();
+                if is_mapped && adds_filter {
+                    let (option, mode) =
+                        (libc::PR_SET_SECCOMP as u64, libc::SECCOMP_MODE_FILTER.into());
+                    self.make_call(
+                        tid,
+                        &saved,
+                        libc::SYS_prctl,
+                        [option, mode, ADDRESS + FILTER_OFFSET, 0, 0],
+                    );
+                }
                 let pair =
                     if is_mapped { [key, ADDRESS + PAGE_BYTES] } else { [libc::AT_IGNORE, 0] };
                 sys::write(tid, at, pair.map(u64::to_le_bytes).as_flattened());
@@ -134,17 +151,31 @@ impl Page {
         Some(())
     }
 
+    /// Lets a thread that has stopped at a signal call `sigaction`. The caller must restore its registers.
+    pub fn set_signal_action(&self, tid: Tid, saved: &Registers, signal: i32, action: [u64; 4]) {
+        if !sys::write(tid, SCRATCH, action.map(u64::to_le_bytes).as_flattened()) {
+            return;
+        }
+        let mask = sys::signal_mask(tid);
+        sys::set_signal_mask(tid, u64::MAX);
+        self.make_call(tid, saved, libc::SYS_rt_sigaction, [signal as u64, SCRATCH, 0, 8, 0]);
+        sys::set_signal_mask(tid, mask);
+    }
+
+    /// As [`make_call`], in a thread that has mapped the file.
+    fn make_call(
+        &self,
+        tid: Tid,
+        saved: &Registers,
+        number: i64,
+        arguments: [u64; 5],
+    ) -> Option<u64> {
+        make_call(tid, saved, ADDRESS + PAGE_BYTES + self.syscall_at, number, arguments)
+    }
+
     /// Lets the thread map the file. `syscall`: the address of such an instruction.
     fn map(&self, tid: Tid, saved: &Registers, syscall: u64) -> Option<()> {
-        let call = |number: i64, [rdi, rsi, rdx, r10, r8]: [u64; 5]| {
-            let (rip, rax) = (syscall, number as u64);
-            sys::set_registers(
-                tid,
-                &Registers { rip, rax, rdi, rsi, rdx, r10, r8, r9: 0, ..*saved },
-            );
-            step(tid).and_then(|()| step(tid))?;
-            Some(sys::registers(tid).rax).filter(|result| *result as i64 >= 0)
-        };
+        let call = |number, arguments| make_call(tid, saved, syscall, number, arguments);
         // Lets `cpuid` trap, where the processor can do that, so that it can hide `rdrand`.
         call(libc::SYS_arch_prctl, [sys::ARCH_SET_CPUID, 0, 0, 0, 0]);
         let path = saved.rsp - 256;
@@ -156,6 +187,36 @@ impl Page {
         call(libc::SYS_close, [file, 0, 0, 0, 0]);
         mapped.map(drop)
     }
+}
+
+/// Lets a stopped thread make a system call, and returns its result unless that is an error. `syscall`:
+/// the address of such an instruction.
+fn make_call(
+    tid: Tid,
+    saved: &Registers,
+    syscall: u64,
+    number: i64,
+    arguments: [u64; 5],
+) -> Option<u64> {
+    let [rdi, rsi, rdx, r10, r8] = arguments;
+    let registers =
+        Registers { rip: syscall, rax: number as u64, rdi, rsi, rdx, r10, r8, r9: 0, ..*saved };
+    sys::set_registers(tid, &registers);
+    step(tid)?;
+    step(tid)?;
+    Some(sys::registers(tid).rax).filter(|result| *result as i64 >= 0)
+}
+
+/// A filter in the form that the kernel takes at [`FILTER_OFFSET`].
+fn filter_bytes(filter: &[libc::sock_filter]) -> Vec<u8> {
+    const HEAD_BYTES: u64 = 16;
+    let head = [filter.len() as u64, ADDRESS + FILTER_OFFSET + HEAD_BYTES];
+    let mut bytes = head.map(u64::to_le_bytes).concat();
+    for libc::sock_filter { code, jt, jf, k } in filter {
+        bytes.extend([&code.to_le_bytes()[..], &[*jt, *jf], &k.to_le_bytes()].concat());
+    }
+    assert!(FILTER_OFFSET + bytes.len() as u64 <= PAGE_BYTES, "the filter fits into the page");
+    bytes
 }
 
 /// Lets a thread run to the start or the end of a call. A signal that arrives meanwhile stays pending.

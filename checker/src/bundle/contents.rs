@@ -6,7 +6,7 @@ use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use quorate_systems::described::{Omission, READABLE_BY_ALL, Selection, UNPACKED};
+use quorate_systems::described::{Omission, READABLE_BY_ALL, Selection, Source, UNPACKED};
 use quorate_terminal::printable::printable;
 
 use crate::checking::typed;
@@ -29,6 +29,7 @@ pub struct Contents {
     /// The files that are copied from the run.
     copied: Vec<PathBuf>,
     omitted: BTreeMap<PathBuf, Omission>,
+    includes_files_of_run: bool,
 }
 
 impl Contents {
@@ -42,7 +43,14 @@ impl Contents {
             |path: &&Path| path.strip_prefix(RUN).is_ok_and(|name| dir.join(name).exists());
         let (of_run, of_description): (Vec<&Path>, Vec<&Path>) =
             included.iter().map(PathBuf::as_path).partition(is_of_run);
-        let description = match (&settings.system, of_description.first()) {
+        let stored = RunDir::at(dir).description();
+        let system = settings.system.as_ref().map(|system| match system.own_directory() {
+            Some(original) if !original.is_dir() && stored.is_dir() => {
+                system.with_files_from(&stored)
+            }
+            _ => system.clone(),
+        });
+        let description = match (&system, of_description.first()) {
             (Some(system), _) => system.select_files(&of_description),
             (None, Some(path)) => Err(*path),
             (None, None) => Ok(Selection::default()),
@@ -54,19 +62,46 @@ impl Contents {
         })?;
 
         let omitted = description.omitted.iter().map(|(name, why)| (name.into(), *why)).collect();
-        let mut contents =
-            Contents { run: RunDir::at(dir), description, copied: Vec::new(), omitted };
+        let mut contents = Contents {
+            run: RunDir::at(dir),
+            description,
+            copied: Vec::new(),
+            omitted,
+            includes_files_of_run: !of_run.is_empty(),
+        };
         contents
             .select_from_run(settings, &of_run)
             .map_err(|error| records::Error::malformed(dir, error.to_string()))?;
         Ok(contents)
     }
 
+    pub fn run(&self) -> &RunDir {
+        &self.run
+    }
+
+    /// Whether `--include` names a part of the run.
+    pub fn includes_files_of_run(&self) -> bool {
+        self.includes_files_of_run
+    }
+
+    /// The system of `settings`, with the files of the bundle inside it.
+    pub fn system(&self, settings: &Settings) -> Option<Source> {
+        settings.system.as_ref().map(|system| system.portable(&self.description))
+    }
+
+    /// Takes the files of another run of the same test, in `dir`.
+    pub fn replace_run(&mut self, dir: &Path, settings: &Settings) -> io::Result<()> {
+        self.run = RunDir::at(dir);
+        self.copied.clear();
+        self.omitted.retain(|path, _| !path.starts_with(RUN));
+        self.select_from_run(settings, &[])
+    }
+
     fn select_from_run(&mut self, settings: &Settings, included: &[&Path]) -> io::Result<()> {
         let root = self.run.path();
         let nodes = self.run.nodes();
-        // The first two may have all files of an earlier bundle.
-        let mut unwanted = vec![root.join(TEST), nodes.join(UNPACKED)];
+        // These have the files of the description, perhaps with all of an earlier bundle.
+        let mut unwanted = vec![root.join(TEST), nodes.join(UNPACKED), self.run.description()];
         unwanted.extend(settings.ids().into_iter().map(|id| crate::nodes::data(&nodes, id)));
         // The calls of a replay show the data of all files that it has read or written.
         if !included.contains(&&*Path::new(RUN).join(TRACE)) {
@@ -117,12 +152,12 @@ impl Contents {
                 fs::write(prepare(name)?, text).map_err(located(name))?;
             }
         }
-        let system = settings.system.as_ref().map(|system| system.portable(&self.description));
+        let system = self.system(&settings);
         RunDir::at(&to.join(RUN)).write_settings(&Settings { system, ..settings })
     }
 
     /// Returns the files of the bundle and those that it leaves out, as indented lists of Markdown.
-    pub fn listing(&self) -> String {
+    pub fn listing(&self, settings: &Settings) -> String {
         let mut files = BTreeSet::from([ISSUE.into(), Path::new(RUN).join(TEST)]);
         files.extend(self.description.files.keys().map(PathBuf::from));
         files.extend(self.copied.iter().cloned());
@@ -133,6 +168,15 @@ impl Contents {
         }
         if !self.description.files.is_empty() {
             text += "\nrun/test.json has a second copy of the description and its files.\n";
+        }
+        if let Some(values) =
+            settings.deterministic.as_ref().and_then(|mode| mode.environment.as_ref())
+        {
+            let names = Vec::from_iter(values.keys().map(String::as_str)).join(", ");
+            text += &format!(
+                "\nrun/test.json has the values of these variables: {}.\n",
+                printable(&names)
+            );
         }
         if !self.omitted.is_empty() {
             text += "\nThese files are left out. To add one, repeat `checker bundle` with `--include PATH`:\n\n";

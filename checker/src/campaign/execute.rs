@@ -4,7 +4,7 @@ use crate::error::Error;
 use crate::interrupts::Interrupts;
 use crate::output::{self, Output};
 use crate::plan::Policy;
-use crate::records::{Disks, Results, RunDir, Settings};
+use crate::records::{self, Disks, Results, RunDir, Settings};
 use crate::run::{self, FailedRun, Frozen, PerformedRun};
 use crate::verdict::record::{CheckerPart, Fact, RunRecord};
 use crate::verdict::{HistoryVerdict, Verdict, decide};
@@ -59,9 +59,7 @@ pub(super) fn execute(
     is_latest: bool,
 ) -> Result<FinishedRun, Error> {
     let mut clocks = None;
-    let is_exact_replay =
-        settings.deterministic.as_ref().is_some_and(|mode| mode.repeats.is_some());
-    if !is_exact_replay {
+    if !settings.deterministic.as_ref().is_some_and(|mode| mode.is_complete) {
         clocks = settings.complete(&settings.ids(), || doctor::probe().disks)?;
         settings.complete_schedule();
     }
@@ -73,6 +71,7 @@ pub(super) fn execute(
         stdio::print_error(output::announce_own_data(&running));
     }
     let dir = RunDir::create(&settings.store, &settings.name()).map_err(Error::io("the store"))?;
+    store_description(&settings, &dir)?;
 
     let performed = run::perform(&mut settings, &dir, clocks, interrupts, is_latest);
 
@@ -88,6 +87,17 @@ pub(super) fn execute(
             Err(conclude_failure(&settings, &dir, &record, error))
         }
         Err(FailedRun { error, record: None }) => Err(error),
+    }
+}
+
+/// Lets the run be replayed where the directory of its description is missing.
+fn store_description(settings: &Settings, dir: &RunDir) -> Result<(), Error> {
+    match (&settings.stored_description, &settings.system) {
+        (Some(stored), _) => {
+            records::copy(stored, &dir.description()).map_err(Error::io("the store"))
+        }
+        (None, Some(system)) => Ok(system.store_files(&dir.description())?),
+        (None, None) => Ok(()),
     }
 }
 

@@ -21,6 +21,9 @@ use crate::verdict::Verdict;
 /// After this many consecutive runs without a verdict, further ones would probably fail, too.
 const FAILURES_MAX: usize = 3;
 
+/// However short `--for` is, the first deterministic seed of each job gets this much real time.
+const FIRST_SEED_GRACE: Duration = Duration::from_secs(15);
+
 /// Interval at which the progress is printed if there is no terminal.
 const PRINT_INTERVAL: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -118,6 +121,8 @@ impl<'a> Jobs<'a> {
         while let Some((index, mut settings)) = self.take_seed() {
             if let Some(mode) = &mut settings.deterministic {
                 mode.turn += job;
+                let grace = if index < self.count { FIRST_SEED_GRACE } else { Duration::ZERO };
+                mode.deadline = self.campaign.budget.map(|time| self.started + time.max(grace));
             }
             if self.is_in_foreground() {
                 print_start(&settings);

@@ -14,6 +14,7 @@ mod causes;
 mod execute;
 mod jobs;
 mod junit;
+mod orders;
 mod row;
 mod seeds;
 mod shrink;
@@ -23,6 +24,7 @@ mod worker;
 use execute::execute;
 use jobs::Jobs;
 use junit::Junit;
+pub(crate) use orders::{find_again, replay_quietly};
 use row::{Row, State};
 pub(crate) use seeds::{Seeds, Shard};
 pub(crate) use shrink::{shrink, shrink_to};
@@ -40,7 +42,7 @@ pub struct Campaign {
     pub shrink_tries: Option<u32>,
     /// The seeds of the runs; `None` for a single run, which has no table.
     pub seeds: Option<Seeds>,
-    /// The time after which no further seed starts.
+    /// The time after which no further seed starts, and at which deterministic ones are given up.
     pub budget: Option<std::time::Duration>,
     /// Number of seeds that run at the same time; `None` for the usual number.
     pub jobs: Option<usize>,
@@ -106,6 +108,11 @@ impl Campaign {
 
         if self.is_search() || self.budget.is_some() {
             rows.retain(Row::has_run);
+        }
+        if rows.is_empty() && !interrupts.received() {
+            stdio::print_error(
+                "checker: no seed ended in time; raise --for, or lower --rate or --time-limit",
+            );
         }
         match report::write_list(&settings.store) {
             Ok(page) => stdio::print_error(format_args!("list of all runs: {}", page.display())),

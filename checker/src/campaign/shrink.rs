@@ -170,6 +170,7 @@ impl Search<'_> {
         if let Some(mode) = &mut settings.deterministic {
             mode.order += u64::from(number - 1);
             mode.repeats = None;
+            mode.is_complete = false;
             settings.stop_at_first = false;
             settings.ends_at_violation = true;
             settings.is_replay = true;

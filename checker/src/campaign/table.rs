@@ -26,7 +26,8 @@ impl Table<'_> {
 
     /// The verdict on the campaign; `None` if a failed run prevents one.
     fn verdict(&self) -> Option<Verdict> {
-        let least = if self.is_interrupted { Verdict::Vacuous } else { Verdict::Valid };
+        let is_incomplete = self.is_interrupted || self.rows.is_empty();
+        let least = if is_incomplete { Verdict::Vacuous } else { Verdict::Valid };
         let worst = self.rows.iter().filter_map(Row::verdict).fold(least, Verdict::max);
         (worst >= Verdict::Invalid || !self.rows.iter().any(Row::has_failed)).then_some(worst)
     }

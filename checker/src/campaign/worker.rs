@@ -14,7 +14,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::execute::execute;
+use super::orders::execute_and_confirm;
 use super::row::{Finished, State};
 use crate::error::Error;
 use crate::interrupts::Interrupts;
@@ -64,7 +64,7 @@ pub(super) fn run_here(
     interrupts: &Interrupts,
 ) -> SeedResult {
     let executed =
-        panic::catch_unwind(AssertUnwindSafe(|| execute(settings.clone(), interrupts, true)));
+        panic::catch_unwind(AssertUnwindSafe(|| execute_and_confirm(settings, interrupts)));
     let run = match executed {
         Ok(Ok(run)) => run,
         Ok(Err(error)) => return error.into(),

@@ -20,7 +20,8 @@ pub(super) struct CampaignLine {
           value_parser = clap::value_parser!(u32).range(1..=i64::from(SEEDS_MAX)))]
     pub seeds: Option<u32>,
 
-    /// Run seeds from --seed on for this long, as in 30m; with --seeds, at most that many
+    /// Run seeds from --seed on for this long, as in 30m; with --seeds, at most that many. A deterministic
+    /// seed that is still running then is given up
     #[arg(long = "for", value_name = "TIME", conflicts_with = "replay",
           value_parser = super::determinism::budget)]
     pub budget: Option<std::time::Duration>,

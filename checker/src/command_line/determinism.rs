@@ -16,6 +16,11 @@ pub(super) struct DeterminismLine {
     #[arg(long)]
     pub deterministic: bool,
 
+    /// Give the programs only PATH, HOME, LANG, TZ and the variables that the description names, and store
+    /// these, so that the run repeats in any environment
+    #[arg(long, requires = "deterministic", conflicts_with = "replay")]
+    pub clean_env: bool,
+
     /// Freeze the nodes of a replay at this time of its history, until Enter or SIGINT; in seconds, or as in 1500ms
     #[arg(long, value_name = "TIME", allow_negative_numbers = true, conflicts_with = "shrink", value_parser = |text: &str| seconds(text, 0.0..=YEAR_S))]
     stop_at: Option<Duration>,

@@ -267,6 +267,13 @@ impl RunLine {
             settings.workload = workload(self.workload.as_deref(), &settings).map_err(unusable)?;
             let selected = self.select_nodes_and_faults(&mut settings, given).map_err(unusable)?;
             settings = self.drawn(settings, selected)?;
+            let values = self
+                .determinism
+                .clean_env
+                .then(|| crate::run::deterministic::clean_values(&settings));
+            if let Some(mode) = &mut settings.deterministic {
+                mode.environment = values;
+            }
         }
         let replay = self.replay;
         let shrink_tries = self.shrink.then_some(self.tries);

@@ -139,6 +139,7 @@ impl Output<'_> {
 fn doubt(finding: &Finding) -> Option<String> {
     let why = match &finding.waiver.as_ref()?.basis.fact {
         Fact::InexactFault { limit } => format!("here {limit}"),
+        Fact::PacketsDropped { what } | Fact::SchedulerLimit { what } => what.clone(),
         Fact::CommandFailed { error } => format!("the cause may be a command of a fault: {error}"),
         Fact::ClusterOfUser => String::from(
             "a fault from outside the checker may be the cause; heal your faults before the load ends",

@@ -13,6 +13,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
+use quorate_terminal::printable::printable;
 use serde::Deserialize;
 use serde_json::Value as Json;
 
@@ -20,7 +21,7 @@ use crate::described::VALUE_BYTES_MAX;
 use crate::error::Error;
 use crate::faults::{Clock, Needs, Step};
 use crate::load::BACKGROUND_PROCESSES;
-use crate::records::{self, Determinism, Disks, Settings};
+use crate::records::{self, Calls, Determinism, Disks, RunDir, Settings};
 use crate::workloads::{Generator, Operation, Origin};
 
 /// The fields of an invocation that a replay needs.
@@ -43,7 +44,15 @@ impl Settings {
             Some(stored_mode) => {
                 let Determinism { stop_at, trace, .. } = deterministic.unwrap_or_default();
                 let repeats = Some(dir.to_path_buf());
-                let deterministic = Some(Determinism { repeats, stop_at, trace, ..stored_mode });
+                let mut mode =
+                    Determinism { repeats, stop_at, trace, is_complete: true, ..stored_mode };
+                // Checkers that run side by side should not all take the first processor.
+                mode.turn = std::process::id() as usize;
+                if let Some(calls) = Calls::read(dir) {
+                    mode.variables = Some(calls.environment.into_keys().collect());
+                    mode.programs = calls.programs;
+                }
+                let deterministic = Some(mode);
                 let stop_at_first = stop_at_first || stored.stop_at_first;
                 let node_bin = node_bin.or(stored.node_bin.clone());
                 Settings { stop_at_first, store, node_bin, deterministic, ..stored }
@@ -68,6 +77,7 @@ impl Settings {
         // This machine decides, and not that of the stored run.
         settings.without_sandbox = false;
         settings.budget_options.clone_from(&self.budget_options);
+        settings.find_description(dir)?;
         let checked = settings.subject().check().and_then(|()| check(&settings));
         let checked = checked.and_then(|()| settings.phases.check(settings.keys));
         checked.map_err(|why| {
@@ -86,6 +96,29 @@ impl Settings {
             starts: settings.read_starts(dir).map_err(Error::Replay)?.into(),
             ..settings
         })
+    }
+
+    /// If the directory of the description is gone, takes its files from the run in `dir`.
+    pub(crate) fn find_description(&mut self, dir: &Path) -> Result<(), Error> {
+        let Some(system) = &self.system else { return Ok(()) };
+        let Some(original) = system.own_directory().filter(|original| !original.is_dir()) else {
+            return Ok(());
+        };
+        let stored = RunDir::at(dir).description();
+        if !stored.is_dir() {
+            let why = format!(
+                "the directory of its description, {}, is missing; put the description's files there",
+                printable(&original.to_string_lossy())
+            );
+            return Err(Error::Replay(records::Error::malformed(dir, why)));
+        }
+        if self.deterministic.is_some() {
+            // The run then finds them at their old path, so that it can repeat.
+            self.stored_description = Some(stored);
+        } else {
+            self.system = Some(system.with_files_from(&stored));
+        }
+        Ok(())
     }
 
     /// Returns the start times of the operations of each client. Ignores an incomplete last line,

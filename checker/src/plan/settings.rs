@@ -214,6 +214,9 @@ impl Settings {
 
     /// Returns the command that replays the run whose results are in `dir`.
     pub fn replay_command(&self, dir: &RunDir) -> String {
+        if let Some(command) = &self.stated_replay {
+            return command.clone();
+        }
         let path = |path: &Path| quorate_terminal::quoted(&path.to_string_lossy());
         let mut command = format!("checker run --replay {}", path(dir.path()));
         if self.store != Path::new(DEFAULT_STORE) {

@@ -1,8 +1,8 @@
 //! What a deterministic run stores beyond other runs.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
@@ -18,13 +18,27 @@ pub const TRACE: &str = "calls.txt";
 /// The settings of a deterministic run: the field `deterministic` of `test.json`.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Determinism {
-    /// Selects one of the orders of threads for the seed. Only `--shrink` tries others than 0.
+    /// Selects one of the orders of threads for the seed. A new run has 0.
     pub order: u64,
     /// The time of day at the start, in seconds since 1970.
     pub date_s: u64,
     /// Whether clock faults change the monotonic clock, whatever the system.
     pub sets_monotonic_clock: bool,
-    /// The run that this one must repeat. Its settings are complete.
+    /// With `--clean-env`: the variables of the run, except for secret ones.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub environment: Option<BTreeMap<String, String>>,
+    /// If the settings are those of an earlier run: its [`Calls::environment`] and [`Calls::programs`].
+    #[serde(skip)]
+    pub variables: Option<BTreeSet<String>>,
+    #[serde(skip)]
+    pub programs: BTreeMap<String, String>,
+    /// Whether the settings are those with which an earlier run started, and so need no further draw.
+    #[serde(skip)]
+    pub is_complete: bool,
+    /// The real time at which the run is given up.
+    #[serde(skip)]
+    pub deadline: Option<Instant>,
+    /// The run that this one must repeat.
     #[serde(skip)]
     pub repeats: Option<PathBuf>,
     /// The time in the history at which to freeze the nodes.
@@ -55,6 +69,12 @@ pub struct Calls {
     pub difference: Option<String>,
     /// A hash of each program that ran, by its path.
     pub programs: BTreeMap<String, String>,
+    /// Two bytes of a hash of each other file of the machine that a program read, by its path.
+    #[serde(default)]
+    pub files: BTreeMap<String, String>,
+    /// How often the nodes made each system call that the scheduler handles.
+    #[serde(default)]
+    pub counts: BTreeMap<String, u64>,
     /// Two bytes of a hash of each variable of the environment, by its name.
     pub environment: BTreeMap<String, String>,
 }

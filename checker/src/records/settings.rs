@@ -131,6 +131,12 @@ pub struct Settings {
     /// Whether the run only tests if a violation shows, and so gets no further faults.
     #[serde(default)]
     pub is_shrinking: bool,
+    /// The copy of the description's files in an earlier run, if their own directory no longer exists.
+    #[serde(skip)]
+    pub stored_description: Option<PathBuf>,
+    /// The command that replays the run, if its directory will be moved.
+    #[serde(skip)]
+    pub stated_replay: Option<String>,
     /// Directory for the results of all runs.
     #[serde(skip)]
     pub store: PathBuf,

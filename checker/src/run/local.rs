@@ -185,6 +185,11 @@ fn complete_record(context: &RunContext<'_>, record: &mut RunRecord) {
         facts.add_at(0, Fact::ClientUnreliable);
     }
 
+    if let Some(what) = quorate_lab::internal::dropped_packets() {
+        // The time of the loss is unknown.
+        facts.add_at(0, Fact::PacketsDropped { what });
+    }
+
     record.started_at = Some(recorder.started_at());
     record.ended_ns = recorder.now_ns();
     record.events = facts.events();

@@ -164,6 +164,14 @@ pub(crate) enum Fact {
     FinalChecksInterrupted,
 
     // The checker.
+    /// In a deterministic run, the kernel has dropped packets that only a timer of TCP would repeat.
+    PacketsDropped {
+        what: String,
+    },
+    /// The scheduler could not imitate something, so a sound program may fail or be late.
+    SchedulerLimit {
+        what: String,
+    },
     CheckerFailed {
         part: CheckerPart,
         error: String,

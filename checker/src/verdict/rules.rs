@@ -144,6 +144,8 @@ pub(super) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Optio
         | Fact::DiskFailed { .. }
         | Fact::DiskRecovered { .. }
         | Fact::InexactFault { .. }
+        | Fact::PacketsDropped { .. }
+        | Fact::SchedulerLimit { .. }
         | Fact::ViolationSeen
         | Fact::NodesFrozen
         | Fact::LoadExtended

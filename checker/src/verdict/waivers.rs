@@ -23,7 +23,7 @@ pub(crate) struct Waiver {
 }
 
 /// The first one that applies to a finding is used.
-pub(super) static ALL: [Waiver; 6] = [
+pub(super) static ALL: [Waiver; 7] = [
     Waiver {
         name: "disk-failure",
         rules: Some(&[NODE_EXITED, NODE_SILENT, FINAL_READ_FAILED, FINAL_WRITE_FAILED]),
@@ -50,6 +50,18 @@ pub(super) static ALL: [Waiver; 6] = [
         rules: None,
         verdict: Some(Verdict::Unknown),
         starts: |fact, _| matches!(fact, Fact::InexactFault { .. }),
+        ends: never,
+    },
+    Waiver {
+        name: "scheduler-limit",
+        rules: None,
+        verdict: Some(Verdict::Unknown),
+        starts: |fact, finding| match fact {
+            Fact::PacketsDropped { .. } => true,
+            // A delay cannot excuse a wrong result.
+            Fact::SchedulerLimit { .. } => finding.rule.verdict == Verdict::Crashed,
+            _ => false,
+        },
         ends: never,
     },
     Waiver {

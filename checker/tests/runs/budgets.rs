@@ -121,6 +121,7 @@ fn busy_deterministic_run_ends_by_its_budget_or_one_interrupt() {
     let Some(project) = project(STORE, "busy") else { return };
     let ended = project.checker(&format!("{RUN} --deterministic --budget stall=1"));
     assert_unknown(&project, ended, "one virtual second took over 1 s");
+    assert!(project.read("store/latest/results.json").contains("The busiest threads: n1, thread "));
 
     let marker = project.dir.join("runaway.py.started");
     // On a busy machine, the first run has ended before it has created the file.

@@ -12,6 +12,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
+use std::os::fd::AsFd;
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::{Child, Command, ExitStatus, Stdio};
@@ -227,6 +228,7 @@ impl<S: System + ?Sized> Nodes<S> {
         let log = files::log(&self.dir, id);
         let log_file =
             File::options().create(true).append(true).open(&log).map_err(failed(&log))?;
+        guest::mark_log(log_file.as_fd());
         if let Some(library) = &self.library {
             let file = files::clock(&self.dir, id);
             let percent = clock.as_ref().map_or(TRUE_PERCENT, Clock::percent);

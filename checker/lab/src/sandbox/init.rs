@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 use std::io::{self, BufRead, BufReader, PipeReader, Read, Write};
+use std::os::fd::AsFd;
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
 use std::sync::mpsc::{self, Sender};
@@ -10,6 +11,7 @@ use std::thread;
 use std::time::{Duration, SystemTime};
 use std::{fs, process};
 
+use quorate_scheduler::guest;
 use rustix::io::Errno;
 use rustix::mount::{MountFlags, mount};
 use rustix::process::{WaitOptions, getpid, set_child_subreaper, wait};
@@ -78,6 +80,7 @@ fn run_commands(commands: &[String], before_exit: fn()) -> io::Result<u8> {
     let mut started = BTreeSet::new();
     for pair in commands.chunks_exact(2) {
         let (output, write) = io::pipe()?;
+        guest::mark_log(write.as_fd());
         let mut shell = Command::new("sh");
         shell.args(["-c", &pair[1]]).stdin(Stdio::null()).stdout(write.try_clone()?).stderr(write);
         shell.envs(std::env::var_os(PRELOAD).map(|library| ("LD_PRELOAD", library)));
@@ -90,6 +93,7 @@ fn run_commands(commands: &[String], before_exit: fn()) -> io::Result<u8> {
         let name = if commands.len() > 2 { format!("{}: ", pair[0]) } else { String::new() };
         let is_open: Sender<()> = is_open.clone();
         thread::spawn(move || {
+            guest::mark_log_copier();
             copy_output(output, &name, limit_bytes.unwrap_or(u64::MAX));
             drop(is_open);
         });

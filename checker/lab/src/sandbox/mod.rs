@@ -42,7 +42,7 @@ mod link;
 pub(crate) mod obstacles;
 mod seccomp;
 pub(crate) mod supervisor;
-mod tcp_timers;
+pub(crate) mod tcp_timers;
 
 pub use error::Error;
 pub use init::{SUBCOMMAND, become_init};

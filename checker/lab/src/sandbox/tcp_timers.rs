@@ -1,12 +1,14 @@
 //! Sets up the network of a host so that nothing in it depends on real time: TCP never waits for a timer, and
 //! its windows and buffers have fixed sizes.
 
-use std::fs;
+use std::fs::{self, File};
 use std::io;
 use std::net::Ipv4Addr;
 use std::os::fd::AsFd;
+use std::sync::Mutex;
 
 use super::link::{NAME, NEW_LINK, index, request};
+use crate::lock::lock;
 
 /// Files below `/proc/sys/net`, with their values.
 const SETTINGS: [(&str, &str); 15] = [
@@ -27,6 +29,40 @@ const SETTINGS: [(&str, &str); 15] = [
     ("ipv4/icmp_ratemask", "0"),
 ];
 
+/// The kernel's counters of the TCP packets that a receiver has dropped. Only a timer would repeat these.
+const DROP_COUNTERS: [&str; 7] = [
+    "ListenOverflows",
+    "TCPReqQFullDrop",
+    "TCPBacklogDrop",
+    "TCPRcvQDrop",
+    "TCPOFODrop",
+    "TCPZeroWindowDrop",
+    "RcvPruned",
+];
+
+/// The address of each host that was configured, and its open file with these counters.
+static STATISTICS: Mutex<Vec<(Ipv4Addr, File)>> = Mutex::new(Vec::new());
+
+/// A sentence if the kernel of a host has dropped TCP packets. Call it once, at the end of a run.
+pub fn dropped_packets() -> Option<String> {
+    std::mem::take(&mut *lock(&STATISTICS)).into_iter().find_map(|(address, file)| {
+        let (name, count) = first_drop_counter(&io::read_to_string(file).ok()?)?;
+        Some(format!(
+            "the kernel of {address} dropped TCP packets ({name} {count}), which a deterministic run does not \
+             send again; try the same test in real time"
+        ))
+    })
+}
+
+/// Reads the text of `/proc/net/netstat`, whose first two lines are the names and the values for TCP.
+fn first_drop_counter(text: &str) -> Option<(&'static str, u64)> {
+    let mut lines = text.lines().map(str::split_whitespace);
+    lines.next()?.zip(lines.next()?).find_map(|(name, value)| {
+        let name = DROP_COUNTERS.into_iter().find(|counter| *counter == name)?;
+        Some((name, value.parse().ok().filter(|count| *count > 0)?))
+    })
+}
+
 /// Call it on the host, when its devices are up. `address`: that of the host.
 pub(super) fn configure(address: Ipv4Addr) -> io::Result<()> {
     const MTU: u16 = 4;
@@ -34,9 +70,10 @@ pub(super) fn configure(address: Ipv4Addr) -> io::Result<()> {
     for (name, value) in SETTINGS {
         fs::write(format!("/proc/sys/net/{name}"), value)?;
     }
+    lock(&STATISTICS).push((address, File::open("/proc/thread-self/net/netstat")?));
     // Its addresses would be random. The file is missing in a kernel without IPv6.
     let ipv6 = format!("/proc/sys/net/ipv6/conf/{NAME}/disable_ipv6");
-    if let Ok(file) = fs::File::options().write(true).open(ipv6) {
+    if let Ok(file) = File::options().write(true).open(ipv6) {
         // Linux repeats this call while any other program changes a network, so it must not be recorded.
         quorate_scheduler::guest::write_freely(file.as_fd(), b"1")?;
     }

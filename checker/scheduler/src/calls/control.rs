@@ -1,98 +1,106 @@
-//! Serves the requests of [`guest`](crate::guest), and the calls of its free threads.
+//! Serves the requests of [`guest`](crate::guest).
 
-use super::{Action, Call, fail};
+use libc::{EAGAIN, EBADF, EFAULT, EHOSTUNREACH};
+
+use super::{Action, Outcome};
 use crate::clock::{MILLISECOND, SECOND};
 use crate::guest::Request;
-use crate::sys::{self, Tid};
-use crate::world::World;
+use crate::world::{Address, Call, Descriptor, Fd, World};
 
-fn request(call: &Call) -> Option<Request> {
-    Request::ALL.get(call.arguments[1] as usize).copied().filter(|_| call.number == libc::SYS_prctl)
+/// The largest IP packet.
+const PACKET_BYTES_MAX: usize = 1 << 16;
+
+pub(super) fn request(world: &mut World, call: &mut Call) -> Outcome {
+    let (_, number, first, second, third): (u64, u64, u64, u64, u64) = call.arguments();
+    let is_guest = world.threads[&call.tid].pid == world.guest;
+    let request =
+        Request::with_number(number).filter(|request| is_guest || request.is_for_any_process());
+    let Some(request) = request else { return Ok(Action::Pass) };
+
+    let copy =
+        |world: &World, fd: u64| world.descriptors(call.tid).copy(fd as Fd).map_err(|_| EBADF);
+    match request {
+        Request::Connect | Request::Suspend => {}
+        Request::SetGroup => {
+            add_clock(world, first as u16);
+            world.thread_mut(call.tid).group_of_children = first as u16;
+        }
+        Request::SetRate => set_clock_rate(world, first as u16, second, third),
+        Request::SetOffset => set_time_of_day(world, first as u16, second as i64),
+        Request::Attach => world.network.hosts.push((first as u32, copy(world, second)?)),
+        Request::SetWakeUpFd => world.network.wake_up_fd = Some(copy(world, first)?),
+        Request::Divert => {
+            // What was sent before must not be affected.
+            world.network.forward(vec![true; world.network.hosts.len()]);
+            world.network.diverted.insert((first as u32, second as u32));
+        }
+        Request::Restore if !world.network.packets.is_empty() => return Err(EAGAIN.into()),
+        Request::Restore => drop(world.network.diverted.remove(&(first as u32, second as u32))),
+        Request::TakePacket => return take_packet(world, call, first, second as usize),
+        Request::PutPacket => {
+            let packet =
+                call.read_bytes(first, PACKET_BYTES_MAX.min(second as usize)).ok_or(EFAULT)?;
+            world.network.deliver(&packet).ok_or(EHOSTUNREACH)?;
+        }
+        Request::FreeNext => world.thread_mut(call.tid).frees_next = true,
+        Request::AwaitFree => world.await_free_threads(),
+        Request::MarkOrigin => world.origin = Some(world.now),
+        Request::MarkLog => {
+            let inode = match world.descriptors(call.tid).get(first as Fd).ok_or(EBADF)? {
+                Descriptor::Stream(stream) => Some(stream.inode),
+                file => file.stored_inode(),
+            };
+            world.inodes.logs.extend(inode);
+        }
+        Request::MarkLogCopier => world.thread_mut(call.tid).copies_log = true,
+        Request::EndRecord => world.record.end(),
+        Request::GetHalt => {
+            return Ok(Action::Reply(world.real_time.halt.map_or(0, |halt| halt as i64)));
+        }
+        Request::TakeCount => {
+            return Ok(Action::Reply(std::mem::take(&mut world.network.datagrams)));
+        }
+        Request::EndSoon => world.real_time.start_ending(),
+        Request::Freeze => {
+            world.is_frozen = true;
+            return Ok(Action::Done);
+        }
+    }
+    Ok(Action::Reply(0))
 }
 
-impl World {
-    pub(super) fn control(&mut self, call: &Call) -> Action {
-        let Some(request) = request(call).filter(|_| self.threads[&call.tid].pid == self.guest)
-        else {
-            return Action::Pass;
-        };
-        let [_, _, first, second, third, _] = call.arguments;
-        let link = (first as u32, second as u32);
-        match request {
-            Request::Connect | Request::Suspend => {}
-            Request::SetGroup | Request::SetRate | Request::SetOffset => {
-                let group = first as u16;
-                self.clocks.resize(self.clocks.len().max(usize::from(group) + 1), self.clocks[0]);
-                let (clock, date) =
-                    (&mut self.clocks[usize::from(group)], self.date_s * SECOND + self.now);
-                match request {
-                    Request::SetRate => clock.set_rate(self.now, second, third),
-                    Request::SetOffset => clock.set_time_of_day(
-                        self.now,
-                        date.wrapping_add(second.wrapping_mul(MILLISECOND)),
-                    ),
-                    _ => self.thread_mut(call.tid).group_of_children = group,
-                }
-                let waiting = self.threads.iter().filter(|(_, it)| it.group == group && it.waits());
-                for tid in waiting.map(|(tid, _)| *tid).collect::<Vec<Tid>>() {
-                    self.set_due(tid);
-                }
-            }
-            Request::Attach => {
-                self.network.hosts.extend(self.copy(call, second).map(|tun| (first as u32, tun)))
-            }
-            Request::SetWakeUpFd => self.network.wake_up_fd = self.copy(call, first),
-            Request::Divert => {
-                // What was sent before must not be affected.
-                self.network.forward(vec![true; self.network.hosts.len()]);
-                self.network.diverted.insert(link);
-            }
-            Request::Restore if !self.network.packets.is_empty() => return fail(libc::EAGAIN),
-            Request::Restore => drop(self.network.diverted.remove(&link)),
-            Request::TakePacket => {
-                let Some(packet) = self.network.packets.pop_front() else {
-                    return fail(libc::EAGAIN);
-                };
-                let packet = &packet[..packet.len().min(second as usize)];
-                sys::write(call.tid, first, packet);
-                return Action::Reply(packet.len() as i64);
-            }
-            Request::PutPacket => {
-                let packet = call.bytes(first, second.min(1 << 16) as usize);
-                if self.network.deliver(&packet).is_none() {
-                    return fail(libc::EHOSTUNREACH);
-                }
-            }
-            Request::FreeNext => self.thread_mut(call.tid).frees_next = true,
-            Request::AwaitFree => self.await_free_threads(),
-            Request::MarkOrigin => self.origin = Some(self.now),
-            Request::EndRecord => self.record.end(),
-            Request::GetHalt => {
-                return Action::Reply(self.progress.halt.map_or(0, |halt| halt as i64));
-            }
-            Request::TakeCount => {
-                return Action::Reply(std::mem::take(&mut self.network.datagrams));
-            }
-            Request::EndSoon => self.progress.start_ending(),
-            Request::Freeze => {
-                self.is_frozen = true;
-                return Action::Done;
-            }
-        }
-        Action::Reply(0)
-    }
+fn take_packet(world: &mut World, call: &Call, buffer: Address, room_bytes: usize) -> Outcome {
+    let mut packet = world.network.packets.pop_front().ok_or(EAGAIN)?;
+    packet.truncate(room_bytes);
+    call.write_bytes(buffer, &packet);
+    Ok(Action::Reply(packet.len() as i64))
+}
 
-    /// Prepares the call of a free thread, which the kernel then executes.
-    pub fn serve_free(&mut self, tid: Tid, call: &Call) {
-        let is_wake = call.arguments[1] as i32 & libc::FUTEX_CMD_MASK == libc::FUTEX_WAKE;
-        if request(call) == Some(Request::Suspend) {
-            self.suspend_running(call.arguments[2]);
-        } else if request(call) == Some(Request::EndSoon) {
-            self.progress.start_ending();
-        } else if call.number == libc::SYS_futex && is_wake && self.threads.contains_key(&tid) {
-            self.wake_futex(call, call.arguments[0], u32::MAX);
-        } else if self.threads.contains_key(&tid) {
-            self.forget_closed(call);
-        }
+/// Gives a new group the clock of the guest.
+fn add_clock(world: &mut World, group: u16) {
+    let count = world.clocks.len().max(usize::from(group) + 1);
+    world.clocks.resize(count, world.clocks[0]);
+}
+
+fn set_clock_rate(world: &mut World, group: u16, percent: u64, jump_ns: u64) {
+    add_clock(world, group);
+    world.clocks[usize::from(group)].set_rate(world.now, percent, jump_ns);
+    update_waits(world, group);
+}
+
+fn set_time_of_day(world: &mut World, group: u16, offset_ms: i64) {
+    add_clock(world, group);
+    let true_time = world.date_s * SECOND + world.now;
+    let time = true_time.wrapping_add_signed(offset_ms.wrapping_mul(MILLISECOND as i64));
+    world.clocks[usize::from(group)].set_time_of_day(world.now, time);
+    update_waits(world, group);
+}
+
+/// Moves the ends of the waits of a group after a change of its clock.
+fn update_waits(world: &mut World, group: u16) {
+    let waiting =
+        world.threads.iter().filter(|(_, thread)| thread.group == group && thread.waits());
+    for tid in Vec::from_iter(waiting.map(|(tid, _)| *tid)) {
+        world.set_due(tid);
     }
 }

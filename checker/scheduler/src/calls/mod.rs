@@ -1,44 +1,52 @@
 //! Serves the system calls at which threads stop. A call reaches the kernel only when it cannot wait there.
 //!
-//! A handler looks at the present state, and either ends the call or lets the thread wait. Whenever the thread
-//! wakes, the handler runs again.
+//! A handler ends its call or lets the thread wait. Whenever the thread wakes, the handler runs again.
+//! Handlers do not predict whether a call would wait: they [`attempt`] a form of it that cannot, and
+//! wait only after `EAGAIN`. [`table`] lists all handlers. Each has a program in
+//! `checker/tests/runs/conformance` that must print the same with and without the scheduler.
 
-use libc::*;
+use crate::clock::{CALL_NS, Deadline, MILLISECOND, NEVER};
+use crate::sys::{self, Registers};
+use crate::world::{Call, Descriptor, State, Stop, Topic, World};
 
-use crate::clock::{Deadline, NEVER, SECOND};
-use crate::filter;
-use crate::sys::{self, Registers, Tid};
-use crate::world::{State, Stop, World};
-
+mod aio;
+mod buffers;
+mod children;
 mod control;
+mod file_changes;
+mod file_status;
 mod files;
 mod futex;
 mod locks;
 mod machine;
 mod polls;
+mod safe;
 mod signals;
+mod sleeps;
+mod socket_options;
 mod sockets;
+mod streams;
+pub mod table;
 mod timers;
 
-pub use timers::Timer;
-
-/// The virtual time that a call takes.
-const CALL_NS: u64 = 1_000;
+use table::Kind;
 
 /// The most bytes of one call that enter the record.
 const RECORDED_BYTES_MAX: usize = 16 << 10;
 
-/// A system call that has not returned yet.
-pub struct Call {
-    tid: Tid,
-    number: i64,
-    arguments: [u64; 6],
-    registers: Registers,
-    is_recorded: bool,
-    /// Set when the call first waits.
-    pub deadline: Option<Deadline>,
-    /// How far the call has got; the meaning depends on its handler.
-    progress: usize,
+/// The pause before a further attempt starts at a millisecond, and doubles up to this often.
+const DOUBLINGS_MAX: u32 = 5;
+
+/// What a call means for the order of threads.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Effect {
+    /// It is recorded, takes virtual time, counts towards the turn, and may be stalled.
+    Shared,
+    /// It writes to a log, and is only recorded.
+    Log,
+    /// It leaves no trace. The number of such calls may depend on the machine, as for the files that a
+    /// program reads at its start, and they affect others only through later calls.
+    Private,
 }
 
 /// What happens to a call.
@@ -49,217 +57,242 @@ enum Action {
     Reply(i64),
     /// The thread waits, at most until the deadline of the call.
     Wait(State),
-    /// The thread continues at this true time.
+    /// The thread waits for something that no event announces, and so tries again after a pause.
+    Retry,
+    /// The thread continues at this true time, whatever happens until then.
     Stall(u64),
-    /// The handler has ended the call, or lost the thread.
+    /// The handler has ended the call.
     Done,
 }
 
-fn fail(error: i32) -> Action {
-    Action::Reply(-i64::from(error))
+/// Why a handler ends early.
+enum Abort {
+    /// The call fails with this error, without the kernel. Only for a thread at the start of its call.
+    Error(i32),
+    /// The thread is no longer in its call: it was killed, or handles a signal and repeats the call later.
+    Lost,
 }
 
-impl Call {
-    pub fn new(tid: Tid, it: Registers) -> Call {
-        let (number, arguments) =
-            (it.orig_rax as i64, [it.rdi, it.rsi, it.rdx, it.r10, it.r8, it.r9]);
-        Call {
-            tid,
-            number,
-            arguments,
-            registers: it,
-            is_recorded: false,
-            deadline: None,
-            progress: 0,
-        }
-    }
-
-    /// Reads words from the memory of the thread; zeros if the address is wrong.
-    fn words<const N: usize>(&self, address: u64) -> [u64; N] {
-        let mut bytes = [[0; 8]; N];
-        sys::read(self.tid, address, bytes.as_flattened_mut());
-        bytes.map(u64::from_le_bytes)
-    }
-
-    fn bytes(&self, address: u64, count: usize) -> Vec<u8> {
-        let mut bytes = vec![0; count];
-        sys::read(self.tid, address, &mut bytes);
-        bytes
-    }
-
-    /// Writes words, unless the address is null.
-    fn put(&self, address: u64, words: &[u64]) {
-        if address != 0 {
-            sys::write(
-                self.tid,
-                address,
-                &words.iter().flat_map(|it| it.to_le_bytes()).collect::<Vec<u8>>(),
-            );
-        }
-    }
-
-    /// Reads a `timespec`, or a `timeval` if `unit_ns` is 1,000. A null pointer means never.
-    fn duration(&self, address: u64, unit_ns: u64) -> u64 {
-        if address == 0 { NEVER } else { nanoseconds(self.words(address), unit_ns) }
-    }
-
-    /// Makes the call return `result` when the thread resumes.
-    fn skip(&self, result: i64) {
-        sys::set_registers(
-            self.tid,
-            &Registers { orig_rax: u64::MAX, rax: result as u64, ..self.registers },
-        );
+impl From<i32> for Abort {
+    fn from(error: i32) -> Abort {
+        Abort::Error(error)
     }
 }
 
-fn nanoseconds([seconds, part]: [u64; 2], unit_ns: u64) -> u64 {
-    seconds.saturating_mul(SECOND).saturating_add(part.saturating_mul(unit_ns))
+type Outcome = Result<Action, Abort>;
+
+/// The result with which the kernel reports an error.
+const fn error(code: i32) -> i64 {
+    -(code as i64)
 }
 
-/// The words of a `timespec`, or of a `timeval` if `unit_ns` is 1,000.
-fn split(time: u64, unit_ns: u64) -> [u64; 2] {
-    [time / SECOND, time % SECOND / unit_ns]
+const WOULD_BLOCK: i64 = error(libc::EAGAIN);
+
+pub fn effect(world: &World, call: &Call) -> Effect {
+    if world.threads[&call.tid].copies_log {
+        return Effect::Private;
+    }
+    let descriptor = || world.descriptors(call.tid).get(call.fd());
+    match table::find(call.number).map(|entry| entry.kind) {
+        None | Some(Kind::Private) => Effect::Private,
+        Some(Kind::Shared | Kind::SharedOnFile) => Effect::Shared,
+        Some(Kind::Read) => match descriptor() {
+            Some(Descriptor::Stream(_)) => Effect::Shared,
+            _ => Effect::Private,
+        },
+        Some(Kind::Write) => {
+            let inode = match descriptor() {
+                Some(Descriptor::Stream(stream)) => Some(stream.inode),
+                other => other.and_then(|file| file.stored_inode()),
+            };
+            let is_log = inode.is_some_and(|inode| world.inodes.logs.contains(&inode));
+            if is_log { Effect::Log } else { Effect::Shared }
+        }
+    }
 }
 
-#[expect(non_upper_case_globals, reason = "the names of libc")]
-impl World {
-    /// Handles the call at which a thread has stopped, and lets it run to its next stop unless it waits.
-    pub fn serve(&mut self, tid: Tid, mut call: Call) {
-        let action = self.begin(&mut call).unwrap_or_else(|| self.handle(&mut call));
-        match action {
-            Action::Pass => drop(self.resume(tid, false)),
-            Action::Reply(result) => {
-                call.skip(result);
-                self.resume(tid, false);
-            }
-            Action::Wait(state) => {
-                let thread = self.thread_mut(tid);
-                (thread.state, thread.call, thread.busy_calls, thread.yields) =
-                    (state, Some(call), 0, 0);
-                self.set_due(tid);
-            }
-            Action::Stall(until) => {
-                self.thread_mut(tid).call = Some(call);
-                self.thread_mut(tid).stall(until);
-            }
-            Action::Done => {}
+/// Handles the call at which a thread has stopped, and lets it run to its next stop unless it waits.
+pub fn serve(world: &mut World, mut call: Call, effect: Effect) {
+    let tid = call.tid;
+    let is_new = !std::mem::replace(&mut call.has_started, true);
+    let outcome = match is_new.then(|| start(world, &call, effect)).flatten() {
+        Some(until) => Ok(Action::Stall(until)),
+        None => match table::find(call.number) {
+            Some(entry) => (entry.handler)(world, &mut call),
+            None => Ok(unmodelled(world, &call, &safe::describe(call.number))),
+        },
+    };
+
+    match outcome {
+        Ok(Action::Pass) => drop(world.resume(tid, false)),
+        Ok(Action::Reply(result)) => reply(world, &call, result),
+        Err(Abort::Error(code)) => reply(world, &call, error(code)),
+        Ok(Action::Wait(state)) => {
+            call.retry_at = NEVER;
+            wait(world, call, state);
         }
+        Ok(Action::Retry) => {
+            call.retry_at = world.now + (MILLISECOND << call.retries.min(DOUBLINGS_MAX));
+            call.retries += 1;
+            wait(world, call, State::Asleep);
+        }
+        Ok(Action::Stall(until)) => {
+            let thread = world.thread_mut(tid);
+            thread.call = Some(call);
+            thread.stall(until);
+        }
+        Ok(Action::Done) | Err(Abort::Lost) => {}
+    }
+}
+
+fn reply(world: &mut World, call: &Call, result: i64) {
+    call.skip(result);
+    world.resume(call.tid, false);
+}
+
+fn wait(world: &mut World, call: Call, state: State) {
+    let tid = call.tid;
+    let thread = world.thread_mut(tid);
+    thread.state = state;
+    thread.call = Some(call);
+    thread.yields = 0;
+    world.set_due(tid);
+}
+
+/// Counts and records a new call. Returns the true time until which it is stalled, if it is.
+fn start(world: &mut World, call: &Call, effect: Effect) -> Option<u64> {
+    let group = world.threads[&call.tid].group;
+    if group != 0
+        && let Some(entry) = table::find(call.number)
+    {
+        *world.counts.entry(entry.name()).or_default() += 1;
+    }
+    if effect == Effect::Shared {
+        world.now = (world.now / CALL_NS + 1) * CALL_NS;
+        world.calls += 1;
+        world.thread_mut(call.tid).calls += 1;
+    }
+    if effect != Effect::Private {
+        record(world, call);
     }
 
-    /// Records a new call, and draws whether it is stalled. Reading and closing files leave no trace: their number may
-    /// depend on the machine, and they can affect others only through later calls.
-    fn begin(&mut self, call: &mut Call) -> Option<Action> {
-        if std::mem::replace(&mut call.is_recorded, true) {
-            return None;
-        }
-        if let Some(action) = self.use_own_file(call) {
-            return Some(action);
-        }
-        let (tid, number) = (call.tid, call.number);
-        (self.now, self.tickets) = (self.now + CALL_NS, self.tickets + 1);
-        let bytes = files::written(call, 0, RECORDED_BYTES_MAX).unwrap_or_default();
-        let has_file = !bytes.is_empty() || files::has_file(number);
-        let file = has_file.then_some(call.arguments[0] as i32);
-        // The free threads of the guest close files at any time, so the numbers of its new ones may differ.
-        let recorded_file = file.filter(|_| self.threads[&tid].pid != self.guest).unwrap_or(0);
-        let mut record = std::mem::take(&mut self.record);
-        record.add(&[tid as u64, number as u64, self.now, recorded_file as u64], &bytes, || {
-            let file = file.map_or(String::new(), |fd| format!(" fd {fd}"));
-            format!("{}: {}{file}", self.place(tid), filter::name(number))
-        });
-        self.record = record;
-        self.count_busy(tid);
-        let thread = self.thread_mut(tid);
-        thread.calls += 1;
-        if !thread.is_ready() {
-            return Some(Action::Stall(thread.due));
-        }
-        let group = thread.group;
-        self.stalls.draw(group, self.now).map(|time| Action::Stall(self.now + time))
+    world.charge(call.tid, 1);
+    let thread = &world.threads[&call.tid];
+    if !thread.is_ready() {
+        return Some(thread.due);
     }
-
-    fn handle(&mut self, call: &mut Call) -> Action {
-        match call.number {
-            SYS_futex => self.futex(call),
-            SYS_read | SYS_readv | SYS_recvfrom | SYS_recvmsg | SYS_recvmmsg | SYS_accept
-            | SYS_accept4 => self.receive(call),
-            SYS_write | SYS_writev | SYS_sendto | SYS_sendmsg | SYS_sendmmsg => self.send(call),
-            SYS_sendfile | SYS_splice => self.splice(call),
-            SYS_fsync | SYS_fdatasync | SYS_msync | SYS_sync => self.sync(call),
-            SYS_epoll_wait | SYS_epoll_pwait | SYS_epoll_pwait2 => self.epoll(call),
-            SYS_poll | SYS_ppoll => self.poll(call),
-            SYS_select | SYS_pselect6 => self.select(call),
-            SYS_connect => self.connect(call),
-            SYS_bind => self.bind(call),
-            SYS_setsockopt => sockets::set_option(call),
-            SYS_flock | SYS_fcntl | SYS_semop | SYS_semtimedop => self.lock(call),
-            SYS_nanosleep | SYS_clock_nanosleep => self.sleep(call),
-            SYS_sched_yield => self.yield_now(call),
-            SYS_alarm | SYS_setitimer | SYS_getitimer => self.alarm(call),
-            SYS_timer_create | SYS_timerfd_create | SYS_eventfd2 => self.create_timer(call),
-            SYS_timer_settime | SYS_timer_gettime | SYS_timer_getoverrun | SYS_timer_delete
-            | SYS_timerfd_settime | SYS_timerfd_gettime => self.use_timer(call),
-            SYS_kill
-            | SYS_tkill
-            | SYS_tgkill
-            | SYS_rt_sigqueueinfo
-            | SYS_rt_tgsigqueueinfo
-            | SYS_pidfd_send_signal => self.send_signal(call),
-            SYS_pause | SYS_rt_sigsuspend | SYS_rt_sigtimedwait => self.await_signal(call),
-            SYS_signalfd | SYS_signalfd4 => self.open_signalfd(call),
-            SYS_restart_syscall => fail(EINTR),
-            SYS_wait4 | SYS_waitid => self.await_child(call),
-            SYS_exit | SYS_exit_group => self.exit(call),
-            SYS_prctl => self.control(call),
-            _ => self.machine(call),
-        }
+    if effect != Effect::Shared {
+        return None;
     }
+    world.stalls.draw(group, world.now).map(|time| world.now + time)
+}
 
-    /// Gives a call its deadline, if it has none yet. Returns whether that has passed.
-    fn has_expired(&self, call: &mut Call, deadline: impl FnOnce(&Call) -> Deadline) -> bool {
-        let deadline = call.deadline.unwrap_or_else(|| deadline(call));
-        call.deadline = Some(deadline);
-        self.clock_of(call.tid).left(self.now, deadline) == 0
+fn record(world: &mut World, call: &Call) {
+    let entry = table::find(call.number).expect("other calls are private");
+    let bytes = match entry.kind {
+        Kind::Write => buffers::written(call, RECORDED_BYTES_MAX),
+        _ => Vec::new(),
+    };
+    let fd = (entry.kind != Kind::Shared).then_some(call.fd());
+    // The free threads of the guest close files at any time, so the numbers of its new ones may differ.
+    let is_of_guest = world.threads[&call.tid].pid == world.guest;
+    let recorded_fd = if is_of_guest { 0 } else { fd.unwrap_or(0) };
+
+    let mut record = std::mem::take(&mut world.record);
+    record.add(
+        &[call.tid as u64, call.number as u64, world.now, recorded_fd as u64],
+        &bytes,
+        || {
+            let file = fd.map_or(String::new(), |fd| format!(" fd {fd}"));
+            format!("{}: {}{file}", world.place(call.tid), entry.name())
+        },
+    );
+    world.record = record;
+}
+
+/// Lets the kernel execute a call whose result may differ from run to run. `what`: its name in a sentence.
+fn unmodelled(world: &mut World, call: &Call, what: &str) -> Action {
+    let why = format!(
+        "a program used {what}, which deterministic runs do not model; \
+         use a setting of the program that avoids it"
+    );
+    if call.number == libc::SYS_ptrace {
+        // It fails, because each process is traced already.
+        world.add_limit(Topic::Call(call.number), call.tid, &why);
+    } else {
+        world.add_caveat(Topic::Call(call.number), call.tid, &why);
     }
+    Action::Pass
+}
 
-    /// As [`World::has_expired`], for a call that waits for a duration.
-    fn has_timed_out(&self, call: &mut Call, duration: impl FnOnce(&Call) -> u64) -> bool {
-        self.has_expired(call, |call| self.clock_of(call.tid).after(self.now, duration(call)))
-    }
+/// Gives a call its deadline, if it has none yet. Returns the time that is left.
+fn time_until(
+    world: &World,
+    call: &mut Call,
+    deadline: impl FnOnce(&Call) -> Result<Deadline, i32>,
+) -> Result<u64, i32> {
+    let deadline = call.deadline.map_or_else(|| deadline(call), Ok)?;
+    call.deadline = Some(deadline);
+    Ok(world.clock_of(call.tid).left(world.now, deadline))
+}
 
-    /// Lets the kernel execute another form of a call, which cannot wait. Returns its result, or `None` if the
-    /// thread is lost. Then call [`finish`] or [`World::retry`].
-    fn attempt(
-        &mut self,
-        call: &Call,
-        number: i64,
-        [rdi, rsi, rdx, r10, r8, r9]: [u64; 6],
-    ) -> Option<i64> {
+/// As [`time_until`], for a call that waits for a duration.
+fn time_left(
+    world: &World,
+    call: &mut Call,
+    duration: impl FnOnce(&Call) -> Result<u64, i32>,
+) -> Result<u64, i32> {
+    time_until(world, call, |call| Ok(world.clock_of(call.tid).after(world.now, duration(call)?)))
+}
+
+/// Lets the kernel execute a call in place of the one at which the thread has stopped, and returns its
+/// result. Then call [`finish`] or [`rewind`].
+fn attempt(world: &mut World, call: &Call, number: i64, arguments: [u64; 6]) -> Result<i64, Abort> {
+    if (number, arguments) != (call.number, call.raw) {
+        let [rdi, rsi, rdx, r10, r8, r9] = arguments;
         let orig_rax = number as u64;
-        sys::set_registers(
-            call.tid,
-            &Registers { orig_rax, rdi, rsi, rdx, r10, r8, r9, ..call.registers },
-        );
-        (self.resume(call.tid, true) == Stop::Return).then(|| sys::registers(call.tid).rax as i64)
+        let registers = Registers { orig_rax, rdi, rsi, rdx, r10, r8, r9, ..call.registers };
+        sys::set_registers(call.tid, &registers);
     }
-
-    /// After an attempt, puts the thread back to the start of its call, and then does `action`.
-    fn retry(&mut self, call: &Call, action: Action) -> Action {
-        let Registers { rip, rsp, orig_rax, .. } = call.registers;
-        sys::set_registers(call.tid, &Registers { rip: rip - 2, rax: orig_rax, ..call.registers });
-        if self.resume(call.tid, false) != Stop::Call {
-            return Action::Done;
-        }
-        // Otherwise it is in the handler of a signal, and repeats the call afterwards.
-        let is_same = |it: &mut Call| (it.registers.rip, it.registers.rsp) == (rip, rsp);
-        self.thread_mut(call.tid).call.take_if(is_same).map_or(Action::Done, |_| action)
+    match world.resume(call.tid, true) {
+        Stop::Return => Ok(sys::registers(call.tid).rax as i64),
+        _ => Err(Abort::Lost),
     }
 }
 
-/// Ends a call with the result of its attempt.
-fn finish(call: &Call, result: Option<i64>) -> Action {
-    if let Some(result) = result {
-        sys::set_registers(call.tid, &Registers { rax: result as u64, ..call.registers });
+/// Lets the kernel execute a call as it is, and returns its result. The call has then ended.
+fn execute(world: &mut World, call: &Call) -> Result<i64, Abort> {
+    attempt(world, call, call.number, call.raw)
+}
+
+/// After an attempt, ends a call with this result.
+fn finish(call: &Call, result: i64) -> Outcome {
+    sys::set_registers(call.tid, &Registers { rax: result as u64, ..call.registers });
+    Ok(Action::Done)
+}
+
+/// After an attempt, puts the thread back to the start of its call.
+fn rewind(world: &mut World, call: &Call) -> Result<(), Abort> {
+    const SYSCALL_BYTES: u64 = 2;
+    let Registers { rip, rsp, orig_rax, .. } = call.registers;
+    let registers = Registers { rip: rip - SYSCALL_BYTES, rax: orig_rax, ..call.registers };
+    sys::set_registers(call.tid, &registers);
+
+    // After the handler of a signal, the thread would start its call again. That would hide the
+    // interruption, and repeat the part that is done.
+    let defers_signals = call.transferred() > 0 || world.threads[&call.tid].is_signalled;
+    let mask = defers_signals.then(|| sys::signal_mask(call.tid));
+    if mask.is_some() {
+        sys::set_signal_mask(call.tid, u64::MAX);
     }
-    Action::Done
+    let stop = world.resume(call.tid, false);
+    if let Some(mask) = mask {
+        sys::set_signal_mask(call.tid, mask);
+    }
+
+    if stop != Stop::Call {
+        return Err(Abort::Lost);
+    }
+    let is_same = |other: &mut Call| (other.registers.rip, other.registers.rsp) == (rip, rsp);
+    world.thread_mut(call.tid).call.take_if(is_same).map(drop).ok_or(Abort::Lost)
 }

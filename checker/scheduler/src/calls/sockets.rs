@@ -1,94 +1,94 @@
 //! Connections, and the ports that the kernel would draw at random.
 
 use std::net::{IpAddr, SocketAddr, SocketAddrV6};
-use std::ops::Range;
-use std::os::fd::OwnedFd;
+use std::os::fd::AsFd;
 
+use libc::{EALREADY, EINPROGRESS, SO_PROTOCOL, SOL_SOCKET};
 use rustix::event::PollFlags;
-use rustix::io::Errno;
-use rustix::net::sockopt::socket_error;
-use rustix::net::{bind, connect, getsockname};
 
-use super::files::{blocks, is_ready, without_blocking};
-use super::{Action, Call, fail};
-use crate::world::World;
-
-const PORTS: Range<u64> = 32_768..61_000;
-
-/// The timers behind keepalive and `TCP_USER_TIMEOUT` run in real time, so these options are ignored.
-pub(super) fn set_option(call: &Call) -> Action {
-    match (call.arguments[1] as i32, call.arguments[2] as i32) {
-        (libc::SOL_SOCKET, libc::SO_KEEPALIVE) | (libc::SOL_TCP, libc::TCP_USER_TIMEOUT) => {
-            Action::Reply(0)
-        }
-        _ => Action::Pass,
-    }
-}
+use super::socket_options::is_tcp;
+use super::streams::{blocks, has_timed_out, wait_for, without_blocking};
+use super::{Abort, Action, Outcome, WOULD_BLOCK, attempt, error, execute, finish, rewind};
+use crate::sys;
+use crate::world::{Address, Call, Fd, State, World};
 
 /// The address in the second argument, if it is one of the internet.
-fn address(call: &Call) -> Option<SocketAddr> {
-    let bytes = call.bytes(call.arguments[1], (call.arguments[2] as u32).min(28) as usize);
+fn internet_address(call: &Call) -> Option<SocketAddr> {
+    let (_, address, size_bytes): (Fd, Address, u32) = call.arguments();
+    let bytes =
+        call.read_bytes(address, size_of::<libc::sockaddr_in6>().min(size_bytes as usize))?;
     let [low, high, port @ ..] = *bytes.first_chunk::<4>()?;
     let port = u16::from_be_bytes(port);
     match u16::from_le_bytes([low, high]).into() {
         libc::AF_INET => Some((IpAddr::from(*bytes[4..].first_chunk::<4>()?), port).into()),
-        libc::AF_INET6 => Some(
-            SocketAddrV6::new((*bytes.get(8..)?.first_chunk::<16>()?).into(), port, 0, 0).into(),
-        ),
+        libc::AF_INET6 => {
+            let host = *bytes.get(8..)?.first_chunk::<16>()?;
+            Some(SocketAddrV6::new(host.into(), port, 0, 0).into())
+        }
         _ => None,
     }
 }
 
-fn result(result: Result<(), Errno>) -> Action {
-    result.map_or_else(|error| fail(error.raw_os_error()), |()| Action::Reply(0))
+pub(super) fn bind(world: &mut World, call: &mut Call) -> Outcome {
+    let socket = world.descriptors(call.tid).stream(call.fd());
+    let Some((socket, address)) = socket.zip(internet_address(call)) else {
+        return Ok(Action::Pass);
+    };
+    let action = if address.port() == 0 {
+        world.sockets.bind_next(&socket, address).map_err(|error| error.raw_os_error())?;
+        Action::Reply(0)
+    } else if execute(world, call)? == 0 {
+        Action::Done
+    } else {
+        return Ok(Action::Done);
+    };
+    if sys::socket_option(socket.as_fd(), SOL_SOCKET, SO_PROTOCOL) == Some(libc::IPPROTO_UDP) {
+        world.sockets.share_port(world.threads[&call.tid].group, &socket);
+    }
+    Ok(action)
 }
 
-impl World {
-    pub(super) fn bind(&mut self, call: &Call) -> Action {
-        match address(call).filter(|it| it.port() == 0).zip(self.stream(call, call.arguments[0])) {
-            Some((address, socket)) => result(self.bind_next(&socket, address)),
-            None => Action::Pass,
-        }
+/// TCP drops a connection that exceeds the backlog, and repeats it by a timer. So each listener gets the
+/// largest backlog.
+pub(super) fn listen(world: &mut World, call: &mut Call) -> Outcome {
+    let socket = world.descriptors(call.tid).stream(call.fd());
+    let Some(socket) = socket.filter(is_tcp) else { return Ok(Action::Pass) };
+    world.sockets.choose_port(&socket);
+    let result = attempt(world, call, call.number, call.with(1, i32::MAX as u64))?;
+    if result == 0 {
+        world.sockets.share_port(world.threads[&call.tid].group, &socket);
+    }
+    finish(call, result)
+}
+
+pub(super) fn connect(world: &mut World, call: &mut Call) -> Outcome {
+    let Some(socket) = world.descriptors(call.tid).stream(call.fd()) else {
+        return Ok(Action::Pass);
+    };
+    if internet_address(call).is_some() {
+        world.sockets.choose_port(&socket);
+    }
+    if !blocks(&socket) {
+        return Ok(Action::Pass);
     }
 
-    pub(super) fn connect(&mut self, call: &mut Call) -> Action {
-        let Some((to, socket)) = address(call).zip(self.stream(call, call.arguments[0])) else {
-            return Action::Pass;
-        };
-        if call.progress == 0 {
-            self.choose_port(&socket);
-            if !blocks(&socket) {
-                return Action::Pass;
-            }
-            match without_blocking(&socket, || connect(&socket, &to)) {
-                Err(Errno::INPROGRESS | Errno::ALREADY) => call.progress = 1,
-                ended => return result(ended),
-            }
-        }
-        if !is_ready(&socket, PollFlags::OUT) {
-            return self.await_stream(call, socket, PollFlags::OUT);
-        }
-        result(socket_error(&socket).flatten())
+    // On a socket that is connecting, a further call returns the result of the first one.
+    let result = without_blocking(&socket, || execute(world, call))?;
+    if result == WOULD_BLOCK && !is_tcp(&socket) {
+        // The backlog of a Unix socket is full.
+        rewind(world, call)?;
+        return wait_for(world, call, &socket, PollFlags::OUT);
+    }
+    if result != error(EINPROGRESS) && result != error(EALREADY) {
+        return Ok(Action::Done);
     }
 
-    /// Gives a socket of the internet a port, unless it has one.
-    pub(super) fn choose_port(&mut self, socket: &OwnedFd) {
-        let own = getsockname(socket).ok().and_then(|it| SocketAddr::try_from(it).ok());
-        if let Some(own) = own.filter(|own| own.port() == 0) {
-            // After an error, the call that needs the port reports one.
-            let _ = self.bind_next(socket, own);
-        }
+    rewind(world, call)?;
+    if has_timed_out(world, call, &socket, PollFlags::OUT) {
+        return Err(Abort::Error(EINPROGRESS));
     }
-
-    fn bind_next(&mut self, socket: &OwnedFd, mut address: SocketAddr) -> Result<(), Errno> {
-        for _ in PORTS {
-            self.ports += 1;
-            address.set_port((PORTS.start + self.ports % (PORTS.end - PORTS.start)) as u16);
-            match bind(socket, &address) {
-                Err(Errno::ADDRINUSE) => {}
-                bound => return bound,
-            }
-        }
-        Err(Errno::ADDRINUSE)
+    if world.is_interrupted(call.tid, None) {
+        return Ok(Action::Pass);
     }
+    Ok(Action::Wait(State::Files(vec![(socket, PollFlags::OUT)])))
 }

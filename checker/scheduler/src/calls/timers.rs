@@ -1,253 +1,226 @@
-//! Sleeps and timers, in virtual time. A timerfd is an eventfd, to which the scheduler writes.
+//! The calls that create, set and read timers. `world/timers.rs` fires them.
 
 #![expect(non_upper_case_globals, reason = "the names of libc")]
 
 use libc::*;
 use rustix::event::PollFlags;
 
-use super::files::is_ready;
-use super::machine::is_time_of_day;
-use super::{Action, Call, fail, finish, nanoseconds, split};
-use crate::clock::{Deadline, MILLISECOND, NEVER, SECOND};
-use crate::sys::{self, Tid};
-use crate::world::{State, World};
+use super::machine::{counts_work, is_clock, is_time_of_day};
+use super::{Action, Outcome, attempt, finish};
+use crate::clock::{Deadline, NEVER, SECOND};
+use crate::world::{Address, Call, Fd, NULL, Notification, TimeFormat, TimerId, World};
 
-/// How a process names a timer.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Name {
-    /// That of `alarm` and `setitimer`.
-    Alarm,
-    Posix(i32),
-    File(i32),
+/// The setting of a timer, as in an `itimerspec`. A time of zero means that it is not set.
+#[derive(Clone, Copy, Default)]
+struct Setting {
+    interval_ns: u64,
+    time_ns: u64,
 }
 
-pub struct Timer {
-    pub pid: Tid,
-    name: Name,
-    clock: i32,
-    deadline: Deadline,
-    interval: u64,
-    /// Its signal, the value of that, and the thread that gets it.
-    signal: Option<(i32, u64, Option<Tid>)>,
-}
-
-impl Timer {
-    fn new(pid: Tid, name: Name, clock: i32, signal: Option<(i32, u64, Option<Tid>)>) -> Timer {
-        Timer { pid, name, clock, deadline: Deadline::NEVER, interval: 0, signal }
+impl Setting {
+    fn read(call: &Call, address: Address, format: TimeFormat) -> Result<Setting, i32> {
+        let [interval_s, interval_part, time_s, time_part] =
+            call.read_words(address).ok_or(EFAULT)?;
+        Ok(Setting {
+            interval_ns: format.nanoseconds([interval_s, interval_part])?,
+            time_ns: format.nanoseconds([time_s, time_part])?,
+        })
     }
 
-    pub fn survives_exec(&self, pid: Tid) -> bool {
-        self.pid != pid || !matches!(self.name, Name::Posix(_))
+    fn write(self, call: &Call, address: Address, format: TimeFormat) -> Result<(), i32> {
+        let words = [format.words(self.interval_ns), format.words(self.time_ns)];
+        call.write_words(address, words.as_flattened()).then_some(()).ok_or(EFAULT)
     }
 }
 
-impl World {
-    pub(super) fn sleep(&mut self, call: &mut Call) -> Action {
-        let [clock, flags, time, left] = match call.arguments {
-            [time, left, ..] if call.number == SYS_nanosleep => {
-                [CLOCK_MONOTONIC as u64, 0, time, left]
-            }
-            [clock, flags, time, left, ..] => [clock, flags, time, left],
-        };
-        let is_absolute = flags as i32 & TIMER_ABSTIME != 0;
-        let is_over = if is_absolute {
-            let is_time_of_day = is_time_of_day(clock as i32);
-            self.has_expired(call, |call| Deadline { time: call.duration(time, 1), is_time_of_day })
-        } else {
-            self.has_timed_out(call, |call| call.duration(time, 1))
-        };
-        if is_over {
-            return Action::Reply(0);
-        }
-        if !self.is_interrupted(call.tid, None) {
-            return Action::Wait(State::Asleep);
-        }
-        if let Some(deadline) = call.deadline.filter(|_| !is_absolute) {
-            call.put(left, &split(self.clock_of(call.tid).left(self.now, deadline), 1));
-        }
-        fail(EINTR)
-    }
+fn setting_of(world: &World, position: usize) -> Setting {
+    // A timer that is due, but has not fired yet, must not look as if it were not set.
+    const LEFT_NS_MIN: u64 = 1_000;
+    let timer = &world.timers[position];
+    let left_ns = world.clock_of_timer(timer).left(world.now, timer.deadline);
+    let time_ns = if timer.deadline.time == NEVER { 0 } else { left_ns.max(LEFT_NS_MIN) };
+    Setting { interval_ns: timer.interval_ns, time_ns }
+}
 
-    /// A thread that yields again and again waits for something, so it sleeps ever longer.
-    pub(super) fn yield_now(&mut self, call: &mut Call) -> Action {
-        if std::mem::replace(&mut call.progress, 1) == 1 {
-            return Action::Reply(0);
-        }
-        let thread = self.thread_mut(call.tid);
-        thread.yields += 1;
-        let time = (1_000 << thread.yields.min(10)).min(MILLISECOND);
-        Action::Stall(self.now + time)
-    }
+fn set(world: &mut World, position: usize, setting: Setting, is_absolute: bool) {
+    let clock = world.clock_of_timer(&world.timers[position]);
+    let timer = &mut world.timers[position];
+    timer.interval_ns = setting.interval_ns;
+    timer.deadline = if setting.time_ns == 0 || counts_work(timer.clock_id) {
+        Deadline::NEVER
+    } else if is_absolute {
+        Deadline { time: setting.time_ns, is_time_of_day: is_time_of_day(timer.clock_id) }
+    } else {
+        clock.after(world.now, setting.time_ns)
+    };
+}
 
-    pub(super) fn alarm(&mut self, call: &Call) -> Action {
-        let ([which, new, old, ..], pid) = (call.arguments, self.threads[&call.tid].pid);
-        let at = self.timer(call, Name::Alarm).unwrap_or_else(|| {
-            self.timers.push(Timer::new(
-                pid,
-                Name::Alarm,
-                CLOCK_MONOTONIC,
-                Some((SIGALRM, 0, None)),
-            ));
-            self.timers.len() - 1
-        });
-        let [interval, left] = self.setting(at);
-        if call.number == SYS_alarm {
-            self.set_timer(at, [0, u64::from(which as u32) * SECOND], false);
-            return Action::Reply(left.div_ceil(SECOND) as i64);
-        }
-        let old = if call.number == SYS_getitimer { new } else { old };
-        // The others count processor time, which never passes.
-        let is_real = which as i32 == ITIMER_REAL;
-        call.put(
-            old,
-            [interval, left]
-                .map(|time| split(if is_real { time } else { 0 }, 1_000))
-                .as_flattened(),
-        );
-        if is_real && call.number == SYS_setitimer {
-            let [a, b, c, d] = call.words(new);
-            self.set_timer(at, [[a, b], [c, d]].map(|time| nanoseconds(time, 1_000)), false);
-        }
-        Action::Reply(0)
-    }
+/// The position of the timer of `alarm`, which is added at its first use.
+fn alarm_timer(world: &mut World, call: &Call) -> usize {
+    let signal = Notification::Signal { signal: SIGALRM, value: 0, thread: None };
+    world
+        .find_timer(call.tid, TimerId::Alarm)
+        .unwrap_or_else(|| world.add_timer(call.tid, TimerId::Alarm, CLOCK_MONOTONIC, signal))
+}
 
-    pub(super) fn create_timer(&mut self, call: &Call) -> Action {
-        let ([clock, second, third, ..], pid) = (call.arguments, self.threads[&call.tid].pid);
-        if call.number == SYS_timer_create {
-            let id = (0..).find(|id| self.timer(call, Name::Posix(*id)).is_none()).unwrap_or(0);
-            let signal = match call.words(second) {
-                _ if second == 0 => Some((SIGALRM, id as u64, None)),
-                [_, how, _] if (how >> 32) as i32 == SIGEV_NONE => None,
-                [value, how, thread] => {
-                    let is_aimed = (how >> 32) as i32 & SIGEV_THREAD_ID != 0;
-                    Some((
-                        how as i32,
-                        value,
-                        is_aimed.then(|| self.named(call, thread as i32)).flatten(),
-                    ))
-                }
-            };
-            self.timers.push(Timer::new(pid, Name::Posix(id), clock as i32, signal));
-            sys::write(call.tid, third, &id.to_le_bytes());
-            return Action::Reply(0);
-        }
-        let is_timer = call.number == SYS_timerfd_create;
-        if !is_timer
-            && !self.timers.iter().any(|it| it.pid == pid && matches!(it.name, Name::File(_)))
-        {
-            return Action::Pass;
-        }
-        let result = self.attempt(
-            call,
-            SYS_eventfd2,
-            [if is_timer { 0 } else { clock }, second, 0, 0, 0, 0],
-        );
-        if let Some(name) = result.filter(|fd| *fd >= 0).map(|fd| Name::File(fd as i32)) {
-            // A timer with this number has been closed.
-            self.timers.retain(|timer| (timer.pid, timer.name) != (pid, name));
-            self.timers.extend(is_timer.then(|| Timer::new(pid, name, clock as i32, None)));
-        }
-        finish(call, result)
-    }
+pub(super) fn alarm(world: &mut World, call: &mut Call) -> Outcome {
+    let (seconds,): (u32,) = call.arguments();
+    let position = alarm_timer(world, call);
+    let left_ns = setting_of(world, position).time_ns;
+    set(world, position, Setting { interval_ns: 0, time_ns: u64::from(seconds) * SECOND }, false);
+    // Linux rounds to the nearest second, but never down to zero.
+    let left_s = ((left_ns + SECOND / 2) / SECOND).max(u64::from(left_ns > 0));
+    Ok(Action::Reply(left_s as i64))
+}
 
-    pub(super) fn use_timer(&mut self, call: &Call) -> Action {
-        let [id, second, new, old, ..] = call.arguments;
-        let is_file = matches!(call.number, SYS_timerfd_settime | SYS_timerfd_gettime);
-        let Some(at) =
-            self.timer(call, if is_file { Name::File(id as i32) } else { Name::Posix(id as i32) })
-        else {
-            return fail(EINVAL);
-        };
-        let setting = self.setting(at).map(|time| split(time, 1));
-        match call.number {
-            SYS_timer_delete => drop(self.timers.remove(at)),
-            SYS_timer_gettime | SYS_timerfd_gettime => call.put(second, setting.as_flattened()),
-            SYS_timer_settime | SYS_timerfd_settime => {
-                call.put(old, setting.as_flattened());
-                let [a, b, c, d] = call.words(new);
-                self.set_timer(
-                    at,
-                    [[a, b], [c, d]].map(|time| nanoseconds(time, 1)),
-                    second as i32 & TIMER_ABSTIME != 0,
-                );
-                if let Some(file) = is_file
-                    .then(|| self.stream(call, id))
-                    .flatten()
-                    .filter(|it| is_ready(it, PollFlags::IN))
-                {
-                    let _ = rustix::io::read(file, &mut [0; 8]);
-                }
-            }
-            _ => {}
-        }
-        Action::Reply(0)
+/// `None` for the timers that count processor time, which never passes.
+fn interval_timer(world: &mut World, call: &Call, which: i32) -> Result<Option<usize>, i32> {
+    match which {
+        ITIMER_REAL => Ok(Some(alarm_timer(world, call))),
+        ITIMER_VIRTUAL | ITIMER_PROF => Ok(None),
+        _ => Err(EINVAL),
     }
+}
 
-    fn timer(&self, call: &Call, name: Name) -> Option<usize> {
-        let pid = self.threads[&call.tid].pid;
-        self.timers.iter().position(|timer| (timer.pid, timer.name) == (pid, name))
-    }
+pub(super) fn getitimer(world: &mut World, call: &mut Call) -> Outcome {
+    let (which, current): (i32, Address) = call.arguments();
+    let setting = interval_timer(world, call, which)?.map(|position| setting_of(world, position));
+    setting.unwrap_or_default().write(call, current, TimeFormat::Timeval)?;
+    Ok(Action::Reply(0))
+}
 
-    /// The interval of a timer, and the time that is left; zero if it is not set.
-    fn setting(&self, at: usize) -> [u64; 2] {
-        let Timer { pid, deadline, interval, .. } = self.timers[at];
-        [
-            interval,
-            if deadline.time == NEVER {
-                0
-            } else {
-                self.clock_of(pid).left(self.now, deadline).max(1_000)
-            },
-        ]
+pub(super) fn setitimer(world: &mut World, call: &mut Call) -> Outcome {
+    let (which, new, old): (i32, Address, Address) = call.arguments();
+    let new = if new == NULL {
+        Setting::default()
+    } else {
+        Setting::read(call, new, TimeFormat::Timeval)?
+    };
+    let mut previous = Setting::default();
+    if let Some(position) = interval_timer(world, call, which)? {
+        previous = setting_of(world, position);
+        set(world, position, new, false);
     }
+    if old != NULL {
+        previous.write(call, old, TimeFormat::Timeval)?;
+    }
+    Ok(Action::Reply(0))
+}
 
-    fn set_timer(&mut self, at: usize, [interval, time]: [u64; 2], is_absolute: bool) {
-        let clock = self.clock_of(self.timers[at].pid);
-        let timer = &mut self.timers[at];
-        let counts_work = timer.clock < 0
-            || matches!(timer.clock, CLOCK_PROCESS_CPUTIME_ID | CLOCK_THREAD_CPUTIME_ID);
-        timer.interval = interval;
-        timer.deadline = match is_absolute {
-            _ if time == 0 || counts_work => Deadline::NEVER,
-            true => Deadline { time, is_time_of_day: is_time_of_day(timer.clock) },
-            false => clock.after(self.now, time),
-        };
+pub(super) fn timer_create(world: &mut World, call: &mut Call) -> Outcome {
+    let (clock_id, event, result): (i32, Address, Address) = call.arguments();
+    if !is_clock(clock_id) {
+        return Err(EINVAL.into());
     }
+    let is_unused = |id: &i32| world.find_timer(call.tid, TimerId::Posix(*id)).is_none();
+    let id = (0..).find(is_unused).expect("a process has few timers");
+    let notification = if event == NULL {
+        Notification::Signal { signal: SIGALRM, value: id as u64, thread: None }
+    } else {
+        read_notification(world, call, event)?
+    };
+    if !call.write_bytes(result, &id.to_le_bytes()) {
+        return Err(EFAULT.into());
+    }
+    world.add_timer(call.tid, TimerId::Posix(id), clock_id, notification);
+    Ok(Action::Reply(0))
+}
 
-    /// The true time at which the next timer fires.
-    pub fn first_timer(&self) -> u64 {
-        self.timers
-            .iter()
-            .map(|timer| self.clock_of(timer.pid).due(self.now, timer.deadline))
-            .min()
-            .unwrap_or(NEVER)
-    }
+/// Reads a `struct sigevent`.
+fn read_notification(world: &World, call: &Call, event: Address) -> Result<Notification, i32> {
+    let [value, signal_and_method, thread_id] = call.read_words(event).ok_or(EFAULT)?;
+    let signal = signal_and_method as i32;
+    let method = (signal_and_method >> 32) as i32;
+    let thread = match method {
+        SIGEV_NONE => return Ok(Notification::None),
+        _ if !(1..=64).contains(&signal) => return Err(EINVAL),
+        SIGEV_THREAD_ID => Some(world.thread_with_id(call.tid, thread_id as i32).ok_or(EINVAL)?),
+        _ => None,
+    };
+    Ok(Notification::Signal { signal, value, thread })
+}
 
-    pub fn fire_timers(&mut self) {
-        for at in 0..self.timers.len() {
-            let Timer { pid, name, deadline, interval, signal, .. } = self.timers[at];
-            let time = self.clock_of(pid).read(self.now, deadline.is_time_of_day);
-            let Some(late) = time.checked_sub(deadline.time) else { continue };
-            let count = 1 + late.checked_div(interval).unwrap_or(0);
-            let next = deadline.time.saturating_add(count.saturating_mul(interval));
-            self.timers[at].deadline.time = if interval == 0 { NEVER } else { next };
-            if let Name::File(fd) = name {
-                let link = std::fs::read_link(format!("/proc/{pid}/fd/{fd}")).unwrap_or_default();
-                match (link.as_os_str() == "anon_inode:[eventfd]")
-                    .then(|| self.processes[&pid].descriptors.copy(fd as u32))
-                {
-                    Some(Ok(file)) => drop(rustix::io::write(file, &count.to_le_bytes())),
-                    _ => self.timers[at].deadline = Deadline::NEVER,
-                }
-            } else if let Some((signal, value, thread)) = signal {
-                let mut info = [0; 128];
-                info[..4].copy_from_slice(&signal.to_le_bytes());
-                info[8..12].copy_from_slice(&SI_TIMER.to_le_bytes());
-                info[24..32].copy_from_slice(&value.to_le_bytes());
-                sys::queue_signal(pid, thread, signal, &info);
-                self.signalled(pid, thread);
-                self.next = thread.or(Some(pid));
-            }
-        }
+pub(super) fn timerfd_create(world: &mut World, call: &mut Call) -> Outcome {
+    let (clock_id, flags): (i32, i32) = call.arguments();
+    if ![CLOCK_MONOTONIC, CLOCK_REALTIME, CLOCK_BOOTTIME].contains(&clock_id)
+        || flags & !(TFD_CLOEXEC | TFD_NONBLOCK) != 0
+    {
+        return Err(EINVAL.into());
     }
+    world.has_timer_files = true;
+    let result = attempt(world, call, SYS_eventfd2, [0, flags as u64, 0, 0, 0, 0])?;
+    if let Some(id) = adopt_eventfd(world, call, result) {
+        world.add_timer(call.tid, id, clock_id, Notification::File(result as Fd));
+    }
+    finish(call, result)
+}
+
+pub(super) fn eventfd(world: &mut World, call: &mut Call) -> Outcome {
+    if !world.has_timer_files {
+        return Ok(Action::Pass);
+    }
+    let result = super::execute(world, call)?;
+    adopt_eventfd(world, call, result);
+    Ok(Action::Done)
+}
+
+/// Returns the id of a new eventfd. Removes a closed timer that had the same one.
+fn adopt_eventfd(world: &mut World, call: &Call, result: i64) -> Option<TimerId> {
+    let id = TimerId::File(world.descriptors(call.tid).eventfd_id(result as Fd)?);
+    world.timers.retain(|timer| timer.id != id);
+    Some(id)
+}
+
+/// The position of the timer in the first argument.
+fn named_timer(world: &World, call: &Call) -> Result<usize, i32> {
+    let (id,): (i32,) = call.arguments();
+    let id = if matches!(call.number, SYS_timerfd_settime | SYS_timerfd_gettime) {
+        let descriptors = world.descriptors(call.tid);
+        descriptors.get(id).ok_or(EBADF)?;
+        TimerId::File(descriptors.eventfd_id(id).ok_or(EINVAL)?)
+    } else {
+        TimerId::Posix(id)
+    };
+    world.find_timer(call.tid, id).ok_or(EINVAL)
+}
+
+/// `timer_settime` and `timerfd_settime`.
+pub(super) fn settime(world: &mut World, call: &mut Call) -> Outcome {
+    let (fd, flags, new, old): (Fd, i32, Address, Address) = call.arguments();
+    let new = Setting::read(call, new, TimeFormat::Timespec)?;
+    let position = named_timer(world, call)?;
+    let previous = setting_of(world, position);
+    set(world, position, new, flags & TIMER_ABSTIME != 0);
+
+    if world.timers[position].is_file()
+        && let Some(file) = world.descriptors(call.tid).stream(fd)
+        && file.is_ready(PollFlags::IN)
+    {
+        // This discards the earlier expirations, and cannot fail on an eventfd that is ready.
+        let _ = rustix::io::read(file, &mut [0; 8]);
+    }
+    if old != NULL {
+        previous.write(call, old, TimeFormat::Timespec)?;
+    }
+    Ok(Action::Reply(0))
+}
+
+/// `timer_gettime` and `timerfd_gettime`.
+pub(super) fn gettime(world: &mut World, call: &mut Call) -> Outcome {
+    let (_, current): (i32, Address) = call.arguments();
+    setting_of(world, named_timer(world, call)?).write(call, current, TimeFormat::Timespec)?;
+    Ok(Action::Reply(0))
+}
+
+/// Returns the overruns of the signal that was delivered last.
+pub(super) fn timer_getoverrun(world: &mut World, call: &mut Call) -> Outcome {
+    let timer = &world.timers[named_timer(world, call)?];
+    let overruns = if timer.has_queued_signal() { timer.earlier_overruns } else { timer.overruns };
+    Ok(Action::Reply(overruns.min(i32::MAX as u64) as i64))
+}
+
+pub(super) fn timer_delete(world: &mut World, call: &mut Call) -> Outcome {
+    let position = named_timer(world, call)?;
+    world.timers.remove(position);
+    Ok(Action::Reply(0))
 }

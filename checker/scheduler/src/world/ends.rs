@@ -1,7 +1,7 @@
 //! The ends of threads and processes. The kernel tears a process down in real time, so the scheduler waits
 //! for each end, and kills processes one after another.
 
-use super::{State, World};
+use super::{State, Topic, World};
 use crate::procfs;
 use crate::sys::{self, Tid};
 
@@ -10,13 +10,18 @@ impl World {
     pub fn kill(&mut self, pid: Tid) {
         self.kill_namespace(pid);
         if self.processes.contains_key(&pid) {
-            // Copies of its files would keep them open.
-            self.threads
-                .values_mut()
-                .filter(|it| it.pid == pid && it.waits())
-                .for_each(|it| it.wake());
+            self.end_waits(pid);
             sys::kill(pid, libc::SIGKILL);
             self.wait_until(|world| !world.processes.contains_key(&pid));
+        }
+    }
+
+    /// Prepares the end of a process. Its waits have copies of its files, which would keep these open.
+    pub fn end_waits(&mut self, pid: Tid) {
+        for thread in self.threads.values_mut() {
+            if thread.pid == pid && thread.waits() {
+                thread.wake();
+            }
         }
     }
 
@@ -53,9 +58,8 @@ impl World {
         }
         self.thread_mut(tid).state = State::Zombie;
         self.wake_changed_futexes();
-        let (place, why) =
-            (self.place(tid), "the first thread of a process has ended before the others");
-        self.caveats.entry("zombie").or_insert(format!("{place}: {why}; let it wait for them"));
+        let why = "the first thread of a process has ended before the others; let it wait for them";
+        self.add_caveat(Topic::Zombie, tid, why);
     }
 
     /// Removes a thread that has ended, and wakes those that wait for that.
@@ -67,7 +71,8 @@ impl World {
         }
         let Some(process) = self.processes.remove(&tid) else { return };
         self.threads.retain(|_, thread| thread.pid != tid);
-        self.timers.retain(|timer| timer.pid != tid);
+        self.timers.retain(|timer| timer.pid != tid || timer.is_file());
+        self.work.forget(tid);
         self.release_vfork(tid);
         if tid == self.guest {
             self.exit = Some(code);
@@ -92,10 +97,5 @@ impl World {
             .values_mut()
             .filter(|it| matches!(it.state, State::Vfork(of) if of == child));
         parents.for_each(|parent| parent.wake());
-    }
-
-    /// Stops or continues a process, as SIGSTOP and SIGCONT would.
-    pub fn set_paused(&mut self, pid: Tid, is_paused: bool) {
-        self.processes.entry(pid).and_modify(|process| process.is_paused = is_paused);
     }
 }

@@ -1,4 +1,5 @@
-//! The state of a run, and the loop that gives threads their turns.
+//! The state of a run: its threads, clocks, files and network. It knows which thread can run next, but
+//! no handler of a system call.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -8,30 +9,46 @@ use fastrand::Rng;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-use crate::calls::Timer;
 use crate::clock::{Clock, MILLISECOND, NEVER, SECOND};
+use crate::filter::Filters;
 use crate::network::Network;
 use crate::record::Record;
 use crate::sys::{self, Tid};
 use crate::vdso::Page;
-use crate::{Frozen, Options, Summary, filter, procfs};
+use crate::{Frozen, Options, Summary, isolation, procfs};
 
+mod call;
 mod descriptors;
 mod ends;
-mod progress;
+mod free;
+mod futexes;
+mod inodes;
+mod instructions;
+mod real_time;
+mod remarks;
+mod signals;
+mod sockets;
 mod stalls;
 mod tasks;
+mod timers;
 mod tracer;
 mod watchdog;
+mod work;
 
-pub use descriptors::{Descriptor, Stream};
-use progress::Progress;
+pub use call::{Address, Call, Fd, NULL, Progress, TimeFormat};
+pub use descriptors::{Descriptor, Descriptors, Stream};
+pub use futexes::{FutexWait, FutexWake, futex_word};
+pub use inodes::{Inode, Inodes, Times};
+use real_time::RealTime;
+use remarks::Remarks;
+pub use remarks::Topic;
+pub use signals::Change;
+use sockets::Sockets;
 use stalls::Stalls;
 pub use tasks::{Process, State, Thread};
+pub use timers::{Notification, Timer, TimerId};
 pub use tracer::Stop;
-
-/// The most calls in one turn of a thread.
-const TURN_MAX: u32 = 40;
+use work::{Account, Work};
 
 const FORBIDDEN: &str = "in Docker, add --cap-add SYS_PTRACE --security-opt seccomp=unconfined; elsewhere, \
      use Linux 5.9 or later, with kernel.yama.ptrace_scope at most 2, and no debugger around the checker";
@@ -48,26 +65,34 @@ pub struct World {
     /// By group.
     pub clocks: Vec<Clock>,
     pub timers: Vec<Timer>,
+    /// Whether any process has ever created a timerfd.
+    pub has_timer_files: bool,
+    pub inodes: Inodes,
+    pub sockets: Sockets,
     pub network: Network,
     pub record: Record,
     /// The random numbers of programs, and those of the scheduler.
     pub entropy: Rng,
     pub choices: Rng,
     pub stalls: Stalls,
-    pub progress: Progress,
+    pub real_time: RealTime,
     /// The thread that must have the next turn.
     pub next: Option<Tid>,
-    /// Counts waits, ports and timers, to order or name them.
-    pub tickets: u64,
-    pub ports: u64,
+    /// Number of the calls so far that count towards a turn.
+    pub calls: u64,
     /// Counts the steps of threads. Between two steps, a ready file stays ready.
     pub steps: u64,
+    /// See [`Summary::counts`].
+    pub counts: BTreeMap<&'static str, u64>,
     pub is_frozen: bool,
-    /// See [`Summary`]. Only the first of each kind is kept.
-    pub caveats: BTreeMap<&'static str, String>,
-    pub refusals: BTreeMap<&'static str, String>,
+    work: Work,
+    remarks: Remarks,
+    /// See [`Summary::busiest`].
+    busiest: Vec<String>,
     stop_at_ns: Option<u64>,
+    heartbeat: Option<fn()>,
     page: Page,
+    leaves: instructions::Leaves,
     tracer: tracer::Tracer,
     programs: BTreeSet<String>,
     /// The end of the guest.
@@ -75,20 +100,27 @@ pub struct World {
 }
 
 impl World {
-    pub fn start(command: Command, options: Options) -> io::Result<World> {
-        let Options { seed, date_s, expected, trace, stop_at_ns, stall_max } = options;
+    pub fn start(command: Command, options: Options, filters: &Filters) -> io::Result<World> {
+        let Options { seed, date_s, expected, trace, stop_at_ns, stall_max, heartbeat } = options;
+        isolation::check_own_namespace()?;
         let mut choices = Rng::with_seed(seed);
-        let page = Page::create(choices.u64(..))?;
+        let page = Page::create(choices.u64(..), &filters.of_programs)?;
+        let mut inodes = Inodes::new(isolation::real_start_ns(), date_s);
+        for device in isolation::own_devices() {
+            inodes.mount(device, false);
+        }
+
         let forbidden = |error: io::Error| {
             io::Error::other(format!("this machine forbids ptrace ({error}); {FORBIDDEN}"))
         };
-        let guest = sys::spawn(command, &filter::program()).map_err(forbidden)?;
+        let guest = sys::spawn(command, &filters.of_all).map_err(forbidden)?;
         // This process has a copy of each stream of the run.
         let files = getrlimit(Resource::Nofile);
         setrlimit(Resource::Nofile, Rlimit { current: files.maximum, ..files })?;
         let process =
             Process::new(guest, 0, Vec::new()).map_err(|error| forbidden(error.into()))?;
         process.descriptors.copy(0).map_err(|error| forbidden(error.into()))?;
+
         let mut world = World {
             now: 0,
             origin: None,
@@ -98,21 +130,27 @@ impl World {
             processes: [(guest, process)].into(),
             clocks: vec![Clock::new(date_s * SECOND)],
             timers: Vec::new(),
+            has_timer_files: false,
+            inodes,
+            sockets: Sockets::default(),
             network: Network::default(),
             record: Record::new(expected, trace),
             entropy: choices.fork(),
             stalls: Stalls::new(choices.fork()),
             choices,
-            progress: Progress::new(stall_max),
+            real_time: RealTime::new(stall_max),
             next: None,
-            tickets: 0,
-            ports: 0,
+            calls: 0,
             steps: 0,
+            counts: BTreeMap::new(),
             is_frozen: false,
-            caveats: BTreeMap::new(),
-            refusals: BTreeMap::new(),
+            work: Work::default(),
+            remarks: Remarks::default(),
+            busiest: Vec::new(),
             stop_at_ns,
+            heartbeat,
             page,
+            leaves: Default::default(),
             tracer: Default::default(),
             programs: BTreeSet::new(),
             exit: None,
@@ -127,24 +165,23 @@ impl World {
         }
     }
 
-    pub fn run(mut self) -> io::Result<Summary> {
-        sys::trap_instructions(true);
-        while self.exit.is_none() && !self.is_frozen {
-            self.watch_input();
-            if std::mem::take(&mut self.progress.is_kill_due) {
-                self.halt();
-            }
-            if let Some(tid) = self.choose().inspect_err(|_| sys::trap_instructions(false))? {
-                self.take_turn(tid);
-            }
-        }
-        sys::trap_instructions(false);
+    pub fn is_over(&self) -> bool {
+        self.exit.is_some() || self.is_frozen
+    }
+
+    /// Ends all processes, or leaves them stopped if the run is frozen.
+    pub fn finish(mut self) -> io::Result<Summary> {
+        sys::start_ticks(std::time::Duration::ZERO);
         let frozen = self.is_frozen.then(|| self.freeze());
         if frozen.is_none() {
             self.record.end();
-            sys::kill(-1, libc::SIGKILL);
+            sys::kill_all_others()?;
         }
-        sys::start_ticks(std::time::Duration::ZERO);
+
+        let read_files = self.inodes.read_files.iter();
+        let unchanged = read_files.filter(|(inode, _)| !self.inodes.has_changed(**inode));
+        let files =
+            BTreeSet::from_iter(unchanged.map(|(_, path)| path.to_string_lossy().into_owned()));
         Ok(Summary {
             exit_code: self.exit.flatten(),
             frozen,
@@ -153,66 +190,83 @@ impl World {
             checkpoints: self.record.checkpoints,
             virtual_ns: self.now,
             difference: self.record.difference,
-            caveats: self.caveats.into_values().collect(),
-            refusals: self.refusals.into_values().collect(),
+            caveats: self.remarks.caveats.into_values().collect(),
+            refusals: self.remarks.refusals.into_values().collect(),
+            limits: self.remarks.limits.into_values().collect(),
+            busiest: self.busiest,
+            files: files.difference(&self.programs).cloned().collect(),
             programs: self.programs.into_iter().collect(),
+            counts: self.counts.iter().map(|(name, count)| (name.to_string(), *count)).collect(),
         })
     }
 
-    /// Lets a thread run until it waits, or has made a drawn number of calls.
-    fn take_turn(&mut self, tid: Tid) {
-        let end = self.tickets + u64::from(self.choices.u32(1..=TURN_MAX));
-        while self.tickets < end && self.next.is_none() && !self.is_frozen && self.may_run(tid) {
-            match self.thread_mut(tid).call.take() {
-                Some(call) => self.serve(tid, call),
-                None => drop(self.resume(tid, false)),
-            }
-            self.steps += 1;
+    pub fn may_run(&self, tid: Tid) -> bool {
+        let is_free_to_run =
+            |thread: &Thread| thread.is_ready() && !self.processes[&thread.pid].is_paused;
+        self.threads.get(&tid).is_some_and(is_free_to_run)
+    }
+
+    /// Draws a thread that can run. If there is none, advances the time. After `None`, call it again
+    /// unless the run is over.
+    pub fn choose(&mut self) -> io::Result<Option<Tid>> {
+        self.watch_input();
+        if std::mem::take(&mut self.real_time.is_kill_due) {
+            self.halt();
         }
-    }
-
-    fn may_run(&self, tid: Tid) -> bool {
-        self.threads.get(&tid).is_some_and(|it| it.is_ready() && !self.processes[&it.pid].is_paused)
-    }
-
-    /// Draws a thread that can run. If there is none, advances the time.
-    fn choose(&mut self) -> io::Result<Option<Tid>> {
         self.collect_strays();
         self.fire_timers();
         self.poll_files();
-        let stop = self
-            .origin
-            .zip(self.stop_at_ns)
-            .map_or(NEVER, |(origin, at)| origin.saturating_add(at));
+
+        let stop = self.origin.zip(self.stop_at_ns);
+        let stop = stop.map_or(NEVER, |(origin, at)| origin.saturating_add(at));
         loop {
             if self.now >= stop {
                 self.is_frozen = true;
                 return Ok(None);
             }
-            let (mut ready, mut first) = (Vec::new(), NEVER);
-            for (tid, thread) in &mut self.threads {
-                if thread.due <= self.now {
-                    thread.wake();
-                }
-                first = first.min(thread.due);
-                if thread.is_ready() && !self.processes[&thread.pid].is_paused {
-                    ready.push(*tid);
-                }
-            }
-            let next = self.next.take().filter(|next| ready.contains(next));
-            if let Some(tid) = next.or_else(|| self.choices.choice(ready)) {
+            let (ready, first_due) = self.ready_threads();
+            if let Some(tid) = self.draw(&ready) {
                 return Ok(Some(tid));
             }
-            let timer = self.first_timer();
-            match first.min(timer) {
+            if self.collect_file_signals() {
+                continue;
+            }
+
+            let first_timer = self.first_timer();
+            match first_due.min(first_timer) {
                 NEVER if self.has_outsiders() => return Ok(None),
                 NEVER => return Err(io::Error::other("all threads wait for each other")),
                 due => self.now = due.min(stop).max(self.now),
             }
-            if timer <= self.now {
+            if first_timer <= self.now {
                 return Ok(None);
             }
         }
+    }
+
+    /// Wakes the threads whose time has come. Returns those that can run, and the earliest true time at
+    /// which another one wakes.
+    fn ready_threads(&mut self) -> (Vec<Tid>, u64) {
+        let mut ready = Vec::new();
+        let mut first_due = NEVER;
+        for (tid, thread) in &mut self.threads {
+            if thread.due <= self.now {
+                thread.wake();
+            }
+            first_due = first_due.min(thread.due);
+            if thread.is_ready() && !self.processes[&thread.pid].is_paused {
+                ready.push(*tid);
+            }
+        }
+        (ready, first_due)
+    }
+
+    fn draw(&mut self, ready: &[Tid]) -> Option<Tid> {
+        if let Some(copier) = ready.iter().find(|tid| self.threads[tid].copies_log) {
+            return Some(*copier);
+        }
+        let next = self.next.take().filter(|next| ready.contains(next));
+        next.or_else(|| self.choices.choice(ready).copied())
     }
 
     /// Forwards packets, and wakes the threads whose files are ready.
@@ -233,7 +287,8 @@ impl World {
     /// Whether each host has packets, if that is asked, and the threads that wait for a file that is ready.
     fn ready_files(&self, asks_hosts: bool) -> (Vec<bool>, Vec<Tid>) {
         let hosts = if asks_hosts { &self.network.hosts[..] } else { &[] };
-        let (mut files, mut owners) = (Vec::with_capacity(48), Vec::with_capacity(48));
+        let mut files = Vec::with_capacity(48);
+        let mut owners = Vec::with_capacity(48);
         files.extend(hosts.iter().map(|(_, tun)| PollFd::new(tun, PollFlags::IN)));
         for (tid, thread) in &self.threads {
             if let State::Files(own) = &thread.state {
@@ -252,23 +307,32 @@ impl World {
         self.threads[&tid].seen_ready == Some(self.steps)
     }
 
+    /// Counts calls of a thread against the limit of [`work`], and stalls the thread if that is exceeded.
+    pub fn charge(&mut self, tid: Tid, calls: u64) {
+        let Thread { pid, group, copies_log, .. } = self.threads[&tid];
+        if pid == self.guest || copies_log {
+            return;
+        }
+        let account = if group == 0 { Account::Process(pid) } else { Account::Node(group) };
+        if let Some(until) = self.work.charge(account, calls, self.now) {
+            self.thread_mut(tid).stall(until);
+        }
+    }
+
     /// Stops the processes of all groups but the first, and lets go of them.
     fn freeze(&mut self) -> Vec<Frozen> {
         let mut frozen = Vec::new();
         for (&pid, process) in &self.processes {
             let group = self.threads[&pid].group;
-            if group != 0 && process.inits.last() != Some(&pid) {
-                sys::kill(pid, libc::SIGSTOP);
-                self.threads
-                    .iter()
-                    .filter(|(_, it)| it.pid == pid)
-                    .for_each(|(tid, _)| sys::detach(*tid));
-                frozen.push(Frozen {
-                    group,
-                    pid,
-                    name: procfs::Status::of(pid).field("Name").to_string(),
-                });
+            if group == 0 || process.inits.last() == Some(&pid) {
+                continue;
             }
+            sys::kill(pid, libc::SIGSTOP);
+            for (tid, _) in self.threads.iter().filter(|(_, thread)| thread.pid == pid) {
+                sys::detach(*tid);
+            }
+            let name = procfs::Status::of(pid).field("Name").to_string();
+            frozen.push(Frozen { group, pid, name });
         }
         frozen
     }
@@ -281,32 +345,31 @@ impl World {
         &self.processes[&self.threads[&tid].pid]
     }
 
+    pub fn process_mut(&mut self, tid: Tid) -> &mut Process {
+        self.processes.get_mut(&self.threads[&tid].pid).expect("each thread has a process")
+    }
+
+    pub fn descriptors(&self, tid: Tid) -> &Descriptors {
+        &self.process_of(tid).descriptors
+    }
+
     pub fn clock_of(&self, tid: Tid) -> Clock {
         self.clocks[usize::from(self.threads[&tid].group)]
     }
 
-    /// Sets the time at which a waiting thread wakes. As in Linux, timers fire a little late, and so together.
-    pub fn set_due(&mut self, tid: Tid) {
-        let (clock, now) = (self.clock_of(tid), self.now);
-        let thread = self.thread_mut(tid);
-        let due = thread.call.as_ref().and_then(|call| call.deadline).map(|it| clock.due(now, it));
-        thread.due = due.and_then(|due| due.checked_next_multiple_of(MILLISECOND)).unwrap_or(NEVER);
+    /// The time of day that a thread reads, in nanoseconds since 1970.
+    pub fn time_of_day(&self, tid: Tid) -> u64 {
+        self.clock_of(tid).read(self.now, true)
     }
 
-    /// The time, the group and the name of a thread, in words.
-    pub fn place(&self, tid: Tid) -> String {
-        let thread = &self.threads[&tid];
-        let time = match self.origin {
-            Some(origin) => format!("{:.6} s", (self.now - origin) as f64 / 1e9),
-            None => format!("{:.6} s of the start-up", self.now as f64 / 1e9),
-        };
-        let group =
-            if thread.group == 0 { String::from("checker") } else { format!("n{}", thread.group) };
-        let name = std::fs::read(format!("/proc/{tid}/comm")).unwrap_or_default();
-        format!(
-            "at {time}, {group}, thread {} ({})",
-            thread.ids.last().unwrap_or(&tid),
-            name.trim_ascii().escape_ascii()
-        )
+    /// Sets the time at which a waiting thread wakes. As in Linux, timers fire a little late, and so together.
+    pub fn set_due(&mut self, tid: Tid) {
+        let clock = self.clock_of(tid);
+        let now = self.now;
+        let thread = self.thread_mut(tid);
+        let Some(call) = &thread.call else { return };
+        let timeout = call.deadline.map_or(NEVER, |deadline| clock.due(now, deadline));
+        thread.due =
+            timeout.min(call.retry_at).checked_next_multiple_of(MILLISECOND).unwrap_or(NEVER);
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use fastrand::Rng;
 
-use crate::clock::MILLISECOND;
+use crate::clock::{CALL_NS, MILLISECOND};
 
 /// The shortest stall, and how often it may be doubled: to 20 ms.
 const SHORTEST: u64 = 10_000;
@@ -34,7 +34,7 @@ impl Stalls {
             return None;
         }
         let longest = SHORTEST << self.random.u32(..=DOUBLINGS_MAX);
-        let time = self.random.u64(longest / 2..=longest);
+        let time = self.random.u64(longest / 2..=longest).next_multiple_of(CALL_NS);
         let earned = self.earned.entry(group).or_default();
         let later = now.max(*earned) + time * PARTS;
         (later <= now + BURST * PARTS).then(|| *earned = later).map(|()| time)
@@ -42,7 +42,7 @@ impl Stalls {
 
     /// Draws the time that a sync takes.
     pub fn sync(&mut self) -> u64 {
-        self.random.u64(MILLISECOND / 10..2 * MILLISECOND)
+        self.random.u64(MILLISECOND / 10..2 * MILLISECOND).next_multiple_of(CALL_NS)
     }
 }
 

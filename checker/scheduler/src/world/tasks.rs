@@ -3,7 +3,8 @@
 use rustix::event::PollFlags;
 
 use super::descriptors::{Descriptors, Stream};
-use crate::calls::Call;
+use super::instructions::SignalAction;
+use super::{Call, Change, FutexWait};
 use crate::clock::NEVER;
 use crate::sys::Tid;
 
@@ -12,16 +13,12 @@ use crate::sys::Tid;
 pub enum State {
     Ready,
     Asleep,
-    Futex {
-        address: u64,
-        expected: u32,
-        is_shared: bool,
-        bits: u32,
-        ticket: u64,
-    },
+    Futex(FutexWait),
     /// It waits for one of these copies of its files.
     Files(Vec<(Stream, PollFlags)>),
-    /// It waits for the end of a process.
+    /// It waits for the events of Linux AIO.
+    Completions,
+    /// It waits for a change of a child process.
     Child,
     /// It continues only at `Thread::due`.
     Stalled,
@@ -53,9 +50,10 @@ pub struct Thread {
     pub seen_ready: Option<u64>,
     /// Whether a signal may be pending for it.
     pub is_signalled: bool,
-    /// Numbers of its calls: in all, and since it last waited.
+    /// See [`mark_log_copier`](crate::guest::mark_log_copier).
+    pub copies_log: bool,
+    /// Number of its recorded calls.
     pub calls: u64,
-    pub busy_calls: u32,
     /// How often in a row it has yielded, and how often it was preempted.
     pub yields: u32,
     pub preemptions: u32,
@@ -66,7 +64,15 @@ pub struct Process {
     /// Process 1 of each of its namespaces below that of the scheduler, from the outermost.
     pub inits: Vec<Tid>,
     pub is_paused: bool,
+    /// Its latest stop or continuation, until its parent has waited for that.
+    pub unreported: Option<Change>,
     pub has_signalfd: bool,
+    /// If it owns a file, and so may get SIGIO: the signals that were last seen to be pending.
+    pub file_signals: Option<u64>,
+    /// Its action for SIGSEGV, unless that is the default.
+    pub segv_action: Option<SignalAction>,
+    /// Whether it has the filter for programs, which it cannot lose.
+    pub has_program_filter: bool,
     pub descriptors: Descriptors,
 }
 
@@ -84,7 +90,7 @@ impl Thread {
             seen_ready: None,
             is_signalled: false,
             calls: 0,
-            busy_calls: 0,
+            copies_log: false,
             yields: 0,
             preemptions: 0,
         }
@@ -104,7 +110,10 @@ impl Thread {
 
     /// Whether it waits in a call that a signal can end.
     pub fn waits(&self) -> bool {
-        matches!(self.state, State::Asleep | State::Futex { .. } | State::Files(_) | State::Child)
+        matches!(
+            self.state,
+            State::Asleep | State::Futex(_) | State::Files(_) | State::Completions | State::Child
+        )
     }
 
     /// Whether it is in a stop of ptrace.
@@ -116,6 +125,16 @@ impl Thread {
 impl Process {
     pub fn new(pid: Tid, parent: Tid, inits: Vec<Tid>) -> rustix::io::Result<Process> {
         let descriptors = Descriptors::of(pid)?;
-        Ok(Process { parent, inits, is_paused: false, has_signalfd: false, descriptors })
+        Ok(Process {
+            parent,
+            inits,
+            is_paused: false,
+            unreported: None,
+            has_signalfd: false,
+            file_signals: None,
+            segv_action: None,
+            has_program_filter: false,
+            descriptors,
+        })
     }
 }

@@ -1,11 +1,11 @@
 //! Lets one thread run to its next stop, and follows new threads and programs.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 use std::fs;
 
 use super::watchdog::Watch;
-use super::{Process, State, Thread, World};
-use crate::calls::Call;
+use super::work::CALLS_PER_PROGRAM;
+use super::{Call, Process, State, Thread, TimerId, Topic, World};
 use crate::clock::NEVER;
 use crate::procfs;
 use crate::sys::{self, Status, Tid};
@@ -37,17 +37,19 @@ pub struct Tracer {
     has_free: bool,
     /// Whether the next thread to run ends its process.
     ends_process: bool,
-    /// The replies to `cpuid`.
-    leaves: HashMap<(u32, u32), [u32; 4]>,
+    /// The thread that runs, or that ran last.
+    pub latest: Tid,
 }
 
 impl World {
     /// Lets a stopped thread run until it stops again. `until_return`: also at the end of its call.
     pub fn resume(&mut self, tid: Tid, until_return: bool) -> Stop {
-        let (pid, mut watch) = (self.threads[&tid].pid, Watch::default());
+        let Thread { pid, copies_log, .. } = self.threads[&tid];
+        let mut watch = Watch::default();
         let ends = std::mem::take(&mut self.tracer.ends_process);
         self.show_clock(tid);
         self.tracer.running = Some((tid, until_return));
+        self.tracer.latest = tid;
         sys::resume(tid, until_return, 0);
         // To wait for one thread is faster. But it may depend on a free thread, or end only after others.
         let mut awaited = if self.tracer.has_free || ends { -1 } else { tid };
@@ -69,7 +71,10 @@ impl World {
             }
         };
         self.tracer.running = None;
-        self.now += self.page.take_readings() * READING_NS;
+        let readings = self.page.take_readings();
+        if !copies_log {
+            self.now += readings * READING_NS;
+        }
         if let Some(time) = self.tracer.suspension.take()
             && let Some(thread) = self.threads.get_mut(&tid)
         {
@@ -142,7 +147,7 @@ impl World {
             (Some(State::Free), _) => {
                 let stop = self.arrive(tid, status);
                 if let Some(call) = self.threads.get_mut(&tid).and_then(|it| it.call.take()) {
-                    self.serve_free(tid, &call);
+                    self.prepare_free_call(&call);
                 }
                 if stop.is_some_and(|stop| stop != Stop::Gone) {
                     sys::resume(tid, false, 0);
@@ -193,19 +198,6 @@ impl World {
         self.threads.values().any(|thread| matches!(thread.state, State::Outside))
     }
 
-    /// Waits until all free threads wait inside the kernel.
-    pub fn await_free_threads(&mut self) {
-        let is_busy = |(tid, thread): (&Tid, &Thread)| {
-            matches!(thread.state, State::Free)
-                && procfs::activity(*tid).is_none_or(|(state, _)| state != 'S')
-        };
-        while self.threads.iter().any(is_busy) {
-            std::thread::yield_now();
-            self.take_changes();
-            self.watch_input();
-        }
-    }
-
     /// Enters the thread or process that `tid` has started.
     fn adopt(&mut self, tid: Tid, is_vfork: bool) {
         let Some(child) = sys::event_number(tid) else { return };
@@ -220,13 +212,15 @@ impl World {
             (parent.state, parent.due) = (State::Vfork(child), NEVER);
         }
         if pid == child {
-            let Process { inits, has_signalfd, .. } = &self.processes[&parent_pid];
-            let mut inits = inits.clone();
+            let parent = &self.processes[&parent_pid];
+            let mut inits = parent.inits.clone();
             if ids.len() > inits.len() + 1 {
                 inits.push(child);
             }
             let Ok(mut process) = Process::new(child, parent_pid, inits) else { return };
-            process.has_signalfd = *has_signalfd;
+            process.has_signalfd = parent.has_signalfd;
+            process.segv_action = parent.segv_action;
+            process.has_program_filter = parent.has_program_filter;
             self.processes.insert(child, process);
         }
         let state = match (is_free, has_stopped) {
@@ -247,7 +241,7 @@ impl World {
 
     fn executed(&mut self, pid: Tid) -> Stop {
         self.threads.retain(|tid, thread| thread.pid != pid || *tid == pid);
-        self.timers.retain(|timer| timer.survives_exec(pid));
+        self.timers.retain(|timer| timer.pid != pid || !matches!(timer.id, TimerId::Posix(_)));
         self.processes[&pid].descriptors.forget(0..=u32::MAX);
         let thread = self.thread_mut(pid);
         (thread.state, thread.due, thread.call) = (State::Ready, NEVER, None);
@@ -255,52 +249,15 @@ impl World {
         self.programs.extend(
             fs::read_link(format!("/proc/{pid}/exe")).map(|it| it.to_string_lossy().into_owned()),
         );
-        if self.page.install(pid, self.entropy.u128(..).to_le_bytes()).is_none() {
-            let place = self.place(pid);
-            let why = format!(
-                "{place}: a program did not take the virtual clock; use a 64-bit build of it"
-            );
-            self.caveats.entry("clock").or_insert(why);
+        let is_guest = pid == self.guest;
+        let process = self.process_mut(pid);
+        process.segv_action.take_if(|action| action[0] != libc::SIG_IGN as u64);
+        let adds_filter = !is_guest && !std::mem::replace(&mut process.has_program_filter, true);
+        if self.page.install(pid, self.entropy.u128(..).to_le_bytes(), adds_filter).is_none() {
+            let why = "a program did not take the virtual clock; use a 64-bit build of it";
+            self.add_limit(Topic::NoClock, pid, why);
         }
+        self.charge(pid, CALLS_PER_PROGRAM);
         Stop::Elsewhere
-    }
-
-    /// Executes the instruction that has trapped, if it reads the cycle counter or the features of the processor.
-    fn emulate_instruction(&mut self, tid: Tid) -> bool {
-        const RDRAND: u32 = 1 << 30;
-        const RDSEED: u32 = 1 << 18;
-        const RDPID: u32 = 1 << 22;
-        let (mut it, mut code) = (sys::registers(tid), [0; 3]);
-        sys::read(tid, it.rip, &mut code);
-        match code {
-            [0x0f, 0x31, _] | [0x0f, 0x01, 0xf9] => {
-                self.now += (self.page.take_readings() + 1) * READING_NS;
-                let cycles = self.clock_of(tid).monotonic(self.now);
-                (it.rax, it.rdx) = (cycles & 0xffff_ffff, cycles >> 32);
-                (it.rip, it.rcx) =
-                    if code[1] == 0x31 { (it.rip + 2, it.rcx) } else { (it.rip + 3, 0) };
-                self.count_busy(tid);
-            }
-            [0x0f, 0xa2, _] => {
-                let leaf = (it.rax as u32, it.rcx as u32);
-                let [a, b, c, d] = *self.tracer.leaves.entry(leaf).or_insert_with(|| {
-                    sys::trap_instructions(false);
-                    let it = std::arch::x86_64::__cpuid_count(leaf.0, leaf.1);
-                    sys::trap_instructions(true);
-                    // Leaves 1, 11 and 31 have the number of the processor.
-                    match leaf {
-                        (1, _) => [it.eax, it.ebx & 0xff_ffff, it.ecx & !RDRAND, it.edx],
-                        (7, 0) => [it.eax, it.ebx & !RDSEED, it.ecx & !RDPID, it.edx],
-                        (11 | 31, _) => [it.eax, it.ebx, it.ecx, 0],
-                        _ => [it.eax, it.ebx, it.ecx, it.edx],
-                    }
-                });
-                (it.rax, it.rbx, it.rcx, it.rdx, it.rip) =
-                    (a.into(), b.into(), c.into(), d.into(), it.rip + 2);
-            }
-            _ => return false,
-        }
-        sys::set_registers(tid, &it);
-        true
     }
 }

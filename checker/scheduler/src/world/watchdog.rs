@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
-use super::{State, World};
+use super::{State, Topic, World};
 use crate::clock::MILLISECOND;
 use crate::procfs;
 use crate::sys::{self, Tid};
@@ -18,9 +18,11 @@ const COMPUTING_MAX: u64 = 500;
 const WAITING_MAX: u64 = 200;
 const AGAIN: u64 = 2;
 
-/// After this many calls without a wait, a thread sleeps at each further hundredth. So a loop that polls lets
-/// the time pass.
-const BUSY_CALLS_MAX: u32 = 5_000;
+/// The ticks between two calls of [`Options::heartbeat`](crate::Options::heartbeat).
+const HEARTBEAT_TICKS: u64 = 100;
+
+/// The most threads that the reason of a halt names.
+const BUSIEST_MAX: usize = 3;
 
 /// What the watchdog has seen of a thread since its last stop.
 #[derive(Default)]
@@ -35,57 +37,56 @@ impl World {
     /// so that the run must continue without it.
     pub(super) fn gives_up(&mut self, tid: Tid, watch: &mut Watch) -> bool {
         self.watch_input();
-        if self.progress.is_kill_due {
+        if self.real_time.is_kill_due {
             self.suspend_running(MILLISECOND);
         }
         watch.ticks += 1;
-        let Some((state, ticks)) = Some(tid).filter(|_| watch.ticks > 1).and_then(procfs::activity)
-        else {
+        if watch.ticks == 1 {
             return false;
-        };
-        let computed = ticks - *watch.first_processor_ticks.get_or_insert(ticks);
+        }
+        let Some((state, processor_ticks)) = procfs::activity(tid) else { return false };
+
+        let computed_ticks =
+            processor_ticks - *watch.first_processor_ticks.get_or_insert(processor_ticks);
         let preemptions = self.threads[&tid].preemptions;
-        if state == 'R' && computed >= if preemptions > 0 { AGAIN } else { COMPUTING_MAX } {
+        let computing_max = if preemptions > 0 { AGAIN } else { COMPUTING_MAX };
+        if state == 'R' && computed_ticks >= computing_max {
             let why = "a thread ran for 5 s without a system call, and was preempted; let its loop yield or sleep";
-            let place = self.place(tid);
-            self.caveats.entry("spin").or_insert(format!("{place}: {why}"));
+            self.add_limit(Topic::Spin, tid, why);
             self.thread_mut(tid).preemptions += 1;
             self.suspend_running(MILLISECOND << preemptions.min(10));
         }
-        let mut free = self.threads.iter().filter(|(_, it)| matches!(it.state, State::Free));
+
+        let mut free =
+            self.threads.iter().filter(|(_, thread)| matches!(thread.state, State::Free));
         let is_served =
             free.any(|(tid, _)| procfs::activity(*tid).is_some_and(|(state, _)| state != 'S'));
         watch.waiting_ticks = if state == 'S' && !is_served { watch.waiting_ticks + 1 } else { 0 };
-        if watch.waiting_ticks < if self.caveats.contains_key("wait") { AGAIN } else { WAITING_MAX }
-        {
+        let has_waited_before = self.remarks.caveats.contains_key(&Topic::RealWait);
+        if watch.waiting_ticks < if has_waited_before { AGAIN } else { WAITING_MAX } {
             return false;
         }
         let call = std::fs::read_to_string(format!("/proc/{tid}/syscall")).unwrap_or_default();
-        let (place, number) = (self.place(tid), call.split(' ').next().unwrap_or_default());
-        self.caveats.entry("wait").or_insert(format!(
-            "{place}: system call {number} waited in real time, which the scheduler cannot control; \
-             use a setting of the program that avoids it"
-        ));
+        let why = format!(
+            "system call {} waited in real time, which the scheduler cannot control; \
+             use a setting of the program that avoids it",
+            call.split(' ').next().unwrap_or_default()
+        );
+        self.add_limit(Topic::RealWait, tid, &why);
         true
     }
 
-    /// Counts a step of a thread that did not wait.
-    pub fn count_busy(&mut self, tid: Tid) {
-        let now = self.now;
-        let thread = self.thread_mut(tid);
-        thread.busy_calls += 1;
-        if thread.busy_calls > BUSY_CALLS_MAX
-            && thread.busy_calls.is_multiple_of(100)
-            && thread.is_ready()
-        {
-            thread.stall(now + u64::from(thread.busy_calls / BUSY_CALLS_MAX).min(10) * MILLISECOND);
-        }
-    }
-
-    /// Kills all processes but the guest: see [`progress`](super::progress).
+    /// Kills all processes but the guest: see [`real_time`](super::real_time).
     pub(super) fn halt(&mut self) {
+        if self.busiest.is_empty() {
+            let mut threads = Vec::from_iter(&self.real_time.ticks_by_thread);
+            threads.retain(|(tid, _)| self.threads.contains_key(tid));
+            threads.sort_by_key(|(_, ticks)| std::cmp::Reverse(**ticks));
+            self.busiest =
+                threads.iter().take(BUSIEST_MAX).map(|(tid, _)| self.name(**tid)).collect();
+        }
         let why = "its programs were killed at a limit of real time";
-        self.caveats.insert("halt", String::from(why));
+        self.remarks.caveats.insert(Topic::Halt, String::from(why));
         while let Some(pid) = self.processes.keys().copied().find(|pid| *pid != self.guest) {
             self.kill(pid);
         }
@@ -96,7 +97,13 @@ impl World {
         if !sys::has_ticked() {
             return;
         }
-        self.progress.tick(self.now, self.origin.is_none());
+        self.real_time.tick(self.now, self.origin.is_none(), self.tracer.latest);
+        if let Some(heartbeat) = self.heartbeat
+            && self.real_time.halt.is_none()
+            && self.real_time.ticks.is_multiple_of(HEARTBEAT_TICKS)
+        {
+            heartbeat();
+        }
 
         let input = std::io::stdin();
         if poll(&mut [PollFd::new(&input, PollFlags::IN)], Some(&Timespec::default())) != Ok(1) {
@@ -105,10 +112,9 @@ impl World {
         if rustix::io::read(&input, &mut [0]) == Ok(0) {
             std::process::exit(1);
         }
-        self.caveats
-            .entry("interrupt")
-            .or_insert_with(|| String::from("it was interrupted; run it to its end"));
-        self.progress.start_ending();
+        let why = "it was interrupted; run it to its end";
+        self.remarks.caveats.insert(Topic::Interrupt, String::from(why));
+        self.real_time.start_ending();
         sys::kill(self.guest, libc::SIGINT);
         self.signalled(self.guest, None);
     }

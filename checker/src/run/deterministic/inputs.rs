@@ -1,8 +1,9 @@
-//! What a deterministic run depends on beside its settings: its programs and its environment.
+//! What a deterministic run depends on beside its settings: its programs, the files that these read, and
+//! its environment.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ffi::OsString;
 use std::fs::{self, File};
+use std::path::Path;
 use std::sync::Mutex;
 use std::time::SystemTime;
 
@@ -12,47 +13,17 @@ use quorate_terminal::printable::printable;
 
 use crate::records::Calls;
 
-/// Variables that describe a shell, a terminal or a login, and the beginnings of the names of more. A run does
-/// not get them, so that it repeats in another terminal.
-const OF_SESSION: [&str; 11] = [
-    "_",
-    "PWD",
-    "OLDPWD",
-    "SHLVL",
-    "TMPDIR",
-    "DISPLAY",
-    "COLORTERM",
-    "COLUMNS",
-    "LINES",
-    "STY",
-    "LS_COLORS",
-];
-const SESSION_PREFIXES: [&str; 15] = [
-    "TERM", "TMUX", "SSH_", "XDG_", "DBUS_", "WINDOW", "WAYLAND_", "VSCODE_", "VTE_", "GNOME_",
-    "KONSOLE_", "GPG_", "GITHUB_", "RUNNER_", "CI_",
-];
+/// The digits of the hash of a program, and of that of another file, which may be a short secret.
+pub(super) const PROGRAM_DIGITS: usize = 16;
+pub(super) const FILE_DIGITS: usize = 4;
 
-/// The variables that the guest gets.
-pub(super) fn environment() -> BTreeMap<OsString, OsString> {
-    let is_of_session = |name: &str| {
-        OF_SESSION.contains(&name) || SESSION_PREFIXES.iter().any(|it| name.starts_with(it))
-    };
-    std::env::vars_os().filter(|(name, _)| !is_of_session(&name.to_string_lossy())).collect()
-}
+/// The most changed files that a sentence names.
+const NAMED_MAX: usize = 3;
 
-/// Short, because the values may be secret.
-pub(super) fn environment_hashes() -> BTreeMap<String, String> {
-    let hash = |value: OsString| blake3::hash(value.as_encoded_bytes()).to_hex()[..4].to_string();
-    environment()
-        .into_iter()
-        .map(|(name, value)| (name.to_string_lossy().into_owned(), hash(value)))
-        .collect()
-}
-
-/// The hash of each program, except those that the run has written itself.
-pub(super) fn programs(paths: &[String]) -> BTreeMap<String, String> {
+/// The hash of each file, except those that the run has written itself.
+pub(super) fn hashes(paths: &[String], digits: usize) -> BTreeMap<String, String> {
     let own = paths.iter().filter(|path| !path.starts_with(DIR));
-    own.filter_map(|path| Some((path.clone(), hash(path)?))).collect()
+    own.filter_map(|path| Some((path.clone(), hash(path)?[..digits].to_string()))).collect()
 }
 
 fn hash(path: &str) -> Option<String> {
@@ -62,7 +33,7 @@ fn hash(path: &str) -> Option<String> {
     if !known.contains_key(&key) {
         let mut hasher = blake3::Hasher::new();
         std::io::copy(&mut File::open(path).ok()?, &mut HashInput(&mut hasher)).ok()?;
-        known.insert(key.clone(), hasher.finalize().to_hex()[..16].to_string());
+        known.insert(key.clone(), hasher.finalize().to_hex()[..PROGRAM_DIGITS].to_string());
     }
     known.get(&key).cloned()
 }
@@ -80,35 +51,52 @@ impl std::io::Write for HashInput<'_> {
     }
 }
 
-/// A line for each program that differs from the one of an earlier run.
-pub(super) fn changed_programs(earlier: &Calls) -> Vec<String> {
-    let changed = earlier.programs.iter().filter(|(path, then)| hash(path).as_ref() != Some(then));
-    let line = |(path, _): (&String, _)| {
-        format!(
-            "{} has changed since that run, so the replay may differ; to repeat it, use the same build",
-            printable(path)
-        )
+/// Names the programs and files that differ from those of an earlier run, as in `a and b have changed`.
+pub(crate) fn changed_files(earlier: &Calls) -> Option<String> {
+    let has_changed = |(path, then): &(&String, &String)| match hash(path) {
+        Some(now) => !now.starts_with(then.as_str()),
+        // The files of a description that has moved come from the stored run.
+        None => Path::new(path).parent().is_some_and(Path::is_dir),
     };
-    changed.map(line).collect()
+    let changed = earlier.programs.iter().chain(&earlier.files).filter(has_changed);
+    let paths = Vec::from_iter(changed.map(|(path, _)| printable(path).to_string()));
+    Some(match paths.len() {
+        0 => return None,
+        1 => format!("{} has changed", paths[0]),
+        2..=NAMED_MAX => format!("{} have changed", paths.join(", ")),
+        count => {
+            format!("{} and {} more have changed", paths[..NAMED_MAX].join(", "), count - NAMED_MAX)
+        }
+    })
+}
+
+/// A line if a program or a file differs from that of an earlier run.
+pub(super) fn warning(earlier: &Calls) -> Option<String> {
+    let change = changed_files(earlier)?;
+    Some(format!(
+        "{change} since that run, so the replay may differ; to repeat it, use the same build"
+    ))
 }
 
 /// What is known to differ from an earlier run, or why that could not be repeated.
-pub(super) fn likely_cause(earlier: &Calls) -> Option<String> {
-    let (now, then) = (environment_hashes(), &earlier.environment);
-    let names: BTreeSet<&String> =
-        now.keys().chain(then.keys()).filter(|name| now.get(*name) != then.get(*name)).collect();
-    let names: Vec<&str> = names.into_iter().map(String::as_str).collect();
-    let variables = format!(
-        "these variables differ from that run: {}; set them as they were",
-        printable(&names.join(", "))
-    );
-    let caveat = earlier
-        .caveats
-        .first()
-        .map(|caveat| format!("that run was not exact: {}", printable(caveat)));
-    changed_programs(earlier)
-        .into_iter()
-        .next()
+pub(super) fn likely_cause(earlier: &Calls, replay: &Calls) -> Option<String> {
+    let caveat = earlier.caveats.first();
+    let caveat = caveat.map(|caveat| format!("that run was not exact: {}", printable(caveat)));
+    warning(earlier)
         .or(caveat)
-        .or((!names.is_empty()).then_some(variables))
+        .or_else(|| changed_variables(&earlier.environment, &replay.environment))
+}
+
+fn changed_variables(
+    then: &BTreeMap<String, String>,
+    now: &BTreeMap<String, String>,
+) -> Option<String> {
+    let names = now.keys().chain(then.keys()).filter(|name| now.get(*name) != then.get(*name));
+    let names = Vec::from_iter(BTreeSet::from_iter(names.map(String::as_str)));
+    (!names.is_empty()).then(|| {
+        format!(
+            "these variables differ from that run: {}; set them as they were, or find the bug again with --clean-env",
+            printable(&names.join(", "))
+        )
+    })
 }

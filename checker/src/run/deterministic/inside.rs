@@ -12,7 +12,8 @@ use quorate_scheduler::{Options, Summary, guest};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::inputs;
+use super::watchdog::{HEARTBEAT, RUN_OVER};
+use crate::described::Source;
 use crate::error::Error;
 use crate::interrupts::Interrupts;
 use crate::records::{CHECKPOINTS, HISTORY, LEADERS, RunDir, Settings, copy};
@@ -41,6 +42,9 @@ pub struct ScheduleLine {
     trace: Option<PathBuf>,
     #[arg(long)]
     stop_at_ns: Option<u64>,
+    /// Whether to show the stored files of the description in their original directory, which is missing.
+    #[arg(long)]
+    restore_description: bool,
     /// The directory of the run. Without one, only tests whether the machine allows such runs.
     dir: Option<PathBuf>,
 }
@@ -111,10 +115,17 @@ fn run(line: &ScheduleLine) -> io::Result<Ended> {
     options.expected = line.repeats.as_ref().and_then(|dir| fs::read(dir.join(CHECKPOINTS)).ok());
     options.trace = line.trace.as_ref().map(File::create).transpose()?;
     options.stop_at_ns = line.stop_at_ns;
+    options.heartbeat = Some(|| print_byte(HEARTBEAT));
     let settings = line.dir.as_deref().map(Settings::read).transpose().map_err(io::Error::other)?;
     isolation::prepare()
         .map_err(|error| io::Error::other(crate::sandbox::Error::Namespaces(error).to_string()))?;
-    if let Some(settings) = settings {
+    if let Some((settings, dir)) = settings.zip(line.dir.as_deref()) {
+        if line.restore_description
+            && let Some(original) = settings.system.as_ref().and_then(Source::own_directory)
+        {
+            isolation::create_anywhere(original).map_err(located(original))?;
+            copy(&RunDir::at(dir).description(), original).map_err(located(original))?;
+        }
         let own = settings.deterministic.clone().unwrap_or_default();
         options.seed = settings.seed ^ own.order.rotate_right(16);
         options.date_s = own.date_s;
@@ -128,9 +139,10 @@ fn run(line: &ScheduleLine) -> io::Result<Ended> {
         })?;
     }
     let log = File::create(inside.join(LOG))?;
-    command.arg(GUEST).env_clear().envs(inputs::environment());
+    command.arg(GUEST);
     command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
     let summary = quorate_scheduler::run(command, options)?;
+    print_byte(RUN_OVER);
     if let Some(dir) = &line.dir {
         fs::write(dir.join(CHECKPOINTS), &summary.checkpoints).map_err(located(dir))?;
         for name in
@@ -147,6 +159,11 @@ fn run(line: &ScheduleLine) -> io::Result<Ended> {
         log: String::from_utf8_lossy(&fs::read(inside.join(LOG))?).into_owned(),
         obstacle: fs::read_to_string(inside.join(OBSTACLE)).ok(),
     })
+}
+
+fn print_byte(byte: u8) {
+    // After an error, the checker has ended, and this process follows.
+    let _ = rustix::io::write(io::stdout(), &[byte]);
 }
 
 /// Runs `checker guest`. Without the settings of a run, only starts a process on a host.

@@ -8,11 +8,10 @@
 //! The guest has its files in memory, at the same path in each run. They are copied to the store at its end.
 
 use std::fs;
-use std::io::{self, BufRead, BufReader, Read, Write};
+use std::io;
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
-use std::sync::mpsc::{self, RecvTimeoutError};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use quorate_scheduler::Summary;
 use quorate_scheduler::isolation::DIR;
@@ -20,17 +19,24 @@ use quorate_scheduler::isolation::DIR;
 use super::{FailedRun, PerformedRun};
 use crate::error::Error;
 use crate::interrupts::Interrupts;
+use crate::nodes;
 use crate::records::{Calls, Determinism, RunDir, Settings};
-use crate::verdict::record::RunRecord;
+use crate::verdict::record::{Event, Fact, RunRecord};
 use crate::verdict::{BAD_ARGUMENTS, CHECKER_FAILED};
 
+mod environment;
 mod frozen;
 mod inputs;
 mod inside;
+mod watchdog;
 
+use environment::Environment;
+pub(crate) use environment::clean_values;
 pub(crate) use frozen::Frozen;
+pub(crate) use inputs::changed_files;
 use inside::{Ended, Seen};
 pub use inside::{GUEST, SCHEDULE, ScheduleLine, guest, probe, schedule};
+use watchdog::Waited;
 
 /// The default time of day at the start: 15 January 2027.
 pub const DATE_S: u64 = 1_799_971_200;
@@ -54,25 +60,29 @@ pub(super) fn perform(
 ) -> Result<PerformedRun, FailedRun> {
     let own = settings.deterministic.clone().unwrap_or_default();
     let earlier = own.repeats.as_deref().and_then(Calls::read);
-    for change in earlier.iter().flat_map(inputs::changed_programs) {
-        settings.remark(change);
+    if let Some(warning) = earlier.as_ref().and_then(inputs::warning) {
+        settings.remark(warning);
     }
     dir.write_settings(settings).map_err(Error::io("the store"))?;
 
     let started = Instant::now();
-    let (scheduler, Ended { summary, seen, log, .. }) =
-        run(&own, dir, interrupts).map_err(|error| {
-            // Nothing has run.
-            let _ = dir.clone().remove();
-            FailedRun { error, record: None }
+    let variables = environment::of(settings);
+    let (scheduler, Ended { summary, mut seen, log, .. }) =
+        run(settings, &variables, dir, interrupts).inspect_err(|failed| {
+            if failed.record.is_none() {
+                let _ = dir.clone().remove();
+            }
         })?;
-    let calls = calls(&summary, started.elapsed().as_secs_f64(), earlier.as_ref());
+    let calls = calls(&summary, &variables, started.elapsed().as_secs_f64(), earlier.as_ref());
     for line in log.lines().map(String::from).chain(summary.refusals.iter().cloned()) {
         settings.remark(line);
     }
     let cause = other_node_program(settings, &own)
-        .or_else(|| earlier.as_ref().and_then(inputs::likely_cause))
+        .or_else(|| inputs::likely_cause(earlier.as_ref()?, &calls))
         .or(calls.caveats.first().cloned());
+    if let Some(seen) = &mut seen {
+        add_limits(seen, &summary);
+    }
 
     let mut frozen = summary
         .frozen
@@ -112,6 +122,27 @@ pub(super) fn perform(
     })
 }
 
+/// Adds what only the scheduler knows to the result of the guest.
+fn add_limits(seen: &mut Seen, summary: &Summary) {
+    let Some(record) = &mut seen.record else { return };
+    for limit in &summary.limits {
+        let fact = Fact::SchedulerLimit { what: limit.what.clone() };
+        record.events.push(Event { time_ns: limit.time_ns, fact });
+    }
+    if summary.busiest.is_empty() {
+        return;
+    }
+    let busiest = format!(". The busiest threads: {}", summary.busiest.join("; "));
+    for event in &mut record.events {
+        if let Fact::BudgetExceeded { what } = &mut event.fact {
+            if let Some((_, message)) = seen.error.as_mut().filter(|(_, message)| message == what) {
+                *message += &busiest;
+            }
+            *what += &busiest;
+        }
+    }
+}
+
 /// Unpacks the result of the guest, and adds the version of the system to `settings`.
 fn record_of(
     seen: Option<Seen>,
@@ -142,18 +173,57 @@ fn other_node_program(settings: &Settings, own: &Determinism) -> Option<String> 
     (stored.node_bin != settings.node_bin).then(|| sentence.to_string())
 }
 
-/// Runs the scheduler, and passes an interrupt on to it.
+/// Runs the scheduler. A failure without a record has left nothing in `dir`.
 fn run(
-    own: &Determinism,
+    settings: &Settings,
+    variables: &Environment,
     dir: &RunDir,
     interrupts: &Interrupts,
-) -> Result<(Scheduler, Ended), Error> {
-    let failed = Error::io("the scheduler");
-    let mut command = Command::new(std::env::current_exe().map_err(&failed)?);
+) -> Result<(Scheduler, Ended), FailedRun> {
+    let before_run = |error| FailedRun { error, record: None };
+    let failed = |error| before_run(Error::io("the scheduler")(error));
+    let mut command = command(settings, dir).map_err(before_run)?;
+    let mut scheduler = Scheduler(command.env_clear().envs(variables).spawn().map_err(failed)?);
+
+    let line = match watchdog::wait(&mut scheduler.0, settings, dir, interrupts).map_err(failed)? {
+        Waited::Line(line) => line,
+        Waited::Late => return Err(before_run(nodes::Error::Cancelled.into())),
+        Waited::Killed(silence) => {
+            let what = format!(
+                "the virtual time stood still for {} s, so the run was killed; see the logs in {}",
+                silence.as_secs(),
+                dir.nodes().display()
+            );
+            let mut record = RunRecord::default();
+            record.add_at_end(Fact::BudgetExceeded { what: what.clone() });
+            return Err(FailedRun {
+                error: Error::Unscheduled(what),
+                record: Some(Box::new(record)),
+            });
+        }
+    };
+    // Messages name files by their paths in the guest.
+    let path = serde_json::json!(dir.path().to_string_lossy()).to_string();
+    let ended: Result<Ended, String> =
+        serde_json::from_str(&line.replace(DIR, &path[1..path.len() - 1])).map_err(|_| {
+            failed(io::Error::other(
+                "it has ended without a result; please report the message above",
+            ))
+        })?;
+    Ok((scheduler, ended.map_err(|why| before_run(Error::Unscheduled(why)))?))
+}
+
+/// The command `checker schedule` for a run.
+fn command(settings: &Settings, dir: &RunDir) -> Result<Command, Error> {
+    let own = settings.deterministic.as_ref().expect("the run is deterministic");
+    let mut command = Command::new(std::env::current_exe().map_err(Error::io("the scheduler"))?);
     command.arg(SCHEDULE).arg(format!("--turn={}", own.turn));
     command.args(own.stop_at.map(|time| format!("--stop-at-ns={}", time.as_nanos())));
     if let Some(earlier) = &own.repeats {
         command.arg("--repeats").arg(earlier);
+    }
+    if settings.stored_description.is_some() {
+        command.arg("--restore-description");
     }
     if let Some(file) = trace_file(own, dir) {
         let unwritable = |error| {
@@ -165,31 +235,7 @@ fn run(
     }
     // Ctrl-C must reach only the checker.
     command.arg("--").arg(dir.path()).process_group(0).stdin(Stdio::piped()).stdout(Stdio::piped());
-    let mut scheduler = Scheduler(command.spawn().map_err(&failed)?);
-    let (mut output, (send, line)) =
-        (BufReader::new(scheduler.0.stdout.take().expect("it is piped")), mpsc::channel());
-    let read = move || send.send(output.by_ref().lines().next());
-    std::thread::Builder::new().spawn(read).map_err(&failed)?;
-    let mut is_told = false;
-    let line = loop {
-        match line.recv_timeout(Duration::from_millis(50)) {
-            Err(RecvTimeoutError::Timeout) if interrupts.received() && !is_told => {
-                is_told =
-                    scheduler.0.stdin.as_ref().is_some_and(|mut input| input.write(&[0]).is_ok());
-            }
-            Err(RecvTimeoutError::Timeout) => {}
-            line => break line.ok().flatten().and_then(Result::ok).unwrap_or_default(),
-        }
-    };
-    // Messages name files by their paths in the guest.
-    let path = serde_json::json!(dir.path().to_string_lossy()).to_string();
-    let ended: Result<Ended, String> =
-        serde_json::from_str(&line.replace(DIR, &path[1..path.len() - 1])).map_err(|_| {
-            failed(io::Error::other(
-                "it has ended without a result; please report the message above",
-            ))
-        })?;
-    Ok((scheduler, ended.map_err(Error::Unscheduled)?))
+    Ok(command)
 }
 
 fn trace_file(own: &Determinism, dir: &RunDir) -> Option<std::path::PathBuf> {
@@ -198,7 +244,12 @@ fn trace_file(own: &Determinism, dir: &RunDir) -> Option<std::path::PathBuf> {
     })
 }
 
-fn calls(summary: &Summary, real_s: f64, earlier: Option<&Calls>) -> Calls {
+fn calls(
+    summary: &Summary,
+    variables: &Environment,
+    real_s: f64,
+    earlier: Option<&Calls>,
+) -> Calls {
     let hash = format!("{:016x}", summary.hash);
     Calls {
         calls: summary.calls,
@@ -208,8 +259,10 @@ fn calls(summary: &Summary, real_s: f64, earlier: Option<&Calls>) -> Calls {
         repeated: earlier.map(|it| (it.calls, &it.hash) == (summary.calls, &hash)),
         hash,
         difference: summary.difference.clone(),
-        programs: inputs::programs(&summary.programs),
-        environment: inputs::environment_hashes(),
+        programs: inputs::hashes(&summary.programs, inputs::PROGRAM_DIGITS),
+        files: inputs::hashes(&summary.files, inputs::FILE_DIGITS),
+        counts: summary.counts.clone(),
+        environment: environment::hashes(variables),
     }
 }
 

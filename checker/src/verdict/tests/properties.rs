@@ -88,6 +88,8 @@ fn add_doubt(record: &mut RunRecord, time_ns: u64, random: &mut Rng) {
         Fact::ClusterOfUser,
         Fact::BudgetExceeded { what: String::new() },
         Fact::InexactFault { limit: String::new() },
+        Fact::PacketsDropped { what: String::new() },
+        Fact::SchedulerLimit { what: String::new() },
         Fact::CommandFailed { error: String::new() },
     ];
     let event = Event { time_ns, fact: random.choice(doubts).expect("a fact") };

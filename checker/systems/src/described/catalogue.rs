@@ -80,24 +80,30 @@ impl Source {
             return Ok(self.here().to_string());
         }
         let dir = dir.canonicalize().map_err(Error::io(dir))?.join(UNPACKED);
-        fs::create_dir_all(&dir).map_err(Error::io(&dir))?;
-        for (name, text) in &self.companions {
-            let file = dir.join(name);
-            // The names of a replay come from a file.
-            let written = match !super::portable::is_below(name) {
-                true => {
-                    Err(io::Error::other("expected a path below the directory of the description"))
-                }
-                false => file
-                    .parent()
-                    .map_or(Ok(()), fs::create_dir_all)
-                    .and_then(|()| fs::write(&file, text))
-                    .and_then(|()| fs::set_permissions(&file, fs::Permissions::from_mode(0o755))),
-            };
-            written.map_err(Error::io(&file))?;
-        }
+        write_files(&dir, &self.companions)?;
         Ok(dir.to_string_lossy().into_owned())
     }
+}
+
+/// Writes the files of a description, by their names, into `dir`.
+pub(super) fn write_files(dir: &Path, files: &BTreeMap<String, String>) -> Result<(), Error> {
+    fs::create_dir_all(dir).map_err(Error::io(dir))?;
+    for (name, text) in files {
+        let file = dir.join(name);
+        let write = || {
+            // The names of a replay come from a file.
+            if !super::portable::is_below(name) {
+                return Err(io::Error::other(
+                    "expected a path below the directory of the description",
+                ));
+            }
+            fs::create_dir_all(file.parent().unwrap_or(dir))?;
+            fs::write(&file, text)?;
+            fs::set_permissions(&file, fs::Permissions::from_mode(0o755))
+        };
+        write().map_err(Error::io(&file))?;
+    }
+    Ok(())
 }
 
 #[cfg(test)]

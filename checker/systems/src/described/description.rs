@@ -87,6 +87,9 @@ pub(super) struct Description {
     /// Further directories with programs. A name may contain `*`.
     #[serde(default)]
     pub path: Vec<Spanned<String>>,
+    /// The environment variables that its programs need, beside those that its commands use.
+    #[serde(default)]
+    pub env: Vec<String>,
     #[serde(default)]
     pub files: BTreeMap<String, Spanned<String>>,
     pub setup: Option<Spanned<String>>,

@@ -1,10 +1,11 @@
 //! Selects the files that a description needs, so that it can be published and run on another machine.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
 use super::{Source, catalogue};
+use crate::nodes::Error;
 
 mod privacy;
 mod references;
@@ -67,6 +68,31 @@ impl Source {
     /// Returns the same system with the selected files inside it, and no others.
     pub fn portable(&self, selection: &Selection) -> Source {
         Source { companions: selection.files.clone(), here: PathBuf::from("/"), ..self.clone() }
+    }
+
+    /// The directory of the description, unless its files are inside it.
+    pub fn own_directory(&self) -> Option<&Path> {
+        (!self.has_files_inside()).then_some(&self.here)
+    }
+
+    /// Returns the same system with the files that [`Source::store_files`] has written to `dir` inside it.
+    pub fn with_files_from(&self, dir: &Path) -> Source {
+        let stored = Source { here: dir.to_path_buf(), ..self.clone() };
+        self.portable(&stored.select_files(&[]).unwrap_or_default())
+    }
+
+    /// Writes the selected files to the new directory `dir`, unless they are inside the description.
+    pub fn store_files(&self, dir: &Path) -> Result<(), Error> {
+        if self.has_files_inside() {
+            return Ok(());
+        }
+        catalogue::write_files(dir, &self.select_files(&[]).unwrap_or_default().files)
+    }
+
+    /// The environment variables in the field `env`, and those that a command or a setting uses as `$NAME`.
+    pub fn variables(&self) -> BTreeSet<String> {
+        let texts = self.set.values().chain([&self.text]);
+        texts.flat_map(|text| references::variables(text)).chain(self.checked().env).collect()
     }
 
     fn declared_files(&self) -> Vec<String> {

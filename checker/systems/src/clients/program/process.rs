@@ -2,6 +2,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Read, Write};
+use std::os::fd::AsFd;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, ChildStdout, Stdio};
@@ -10,6 +11,7 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError, SyncSender};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use quorate_scheduler::guest;
 use rustix::io::ioctl_fionread;
 use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process_group, waitid};
 use serde_json::Value as Json;
@@ -73,6 +75,8 @@ impl Process {
         meter.watch(Watched::ClientErrors(Arc::downgrade(&errors)));
         fs::remove_file(&own)?;
         let log = File::options().create(true).append(true).open(log)?;
+        guest::mark_log(stderr.as_fd());
+        guest::mark_log(log.as_fd());
         let mut child =
             command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(stderr).spawn()?;
         let input = child.stdin.take().expect("it is piped");

@@ -47,6 +47,15 @@ pub fn in_command(text: &str) -> Vec<String> {
     names
 }
 
+/// The names in `$NAME` and `${NAME}`, outside comments.
+pub fn variables(text: &str) -> Vec<String> {
+    let uses = text.lines().flat_map(|line| without_comment(line).split('$').skip(1));
+    let names = uses.filter_map(|rest| {
+        rest.trim_start_matches('{').split(|c: char| !c.is_ascii_alphanumeric() && c != '_').next()
+    });
+    names.filter(|name| !name.is_empty()).map(String::from).collect()
+}
+
 /// The source files that the file `name` with this `text` imports or, as a shell script, runs.
 pub fn imported(name: &str, text: &str) -> Vec<String> {
     let interpreter = text.lines().next().and_then(|line| line.strip_prefix("#!")).unwrap_or("");

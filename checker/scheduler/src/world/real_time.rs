@@ -3,11 +3,13 @@
 //! At the limit, the scheduler kills all processes but the guest. The guest then runs at full
 //! speed, learns the reason from [`halt`](crate::guest::halt), and writes its results.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::watchdog::TICK;
 use crate::clock::SECOND;
 use crate::guest::Halt;
+use crate::sys::Tid;
 
 /// Programs compute most while they start. The limit is then this many times as long.
 const START_FACTOR: u32 = 3;
@@ -18,13 +20,17 @@ const ENDING_MAX: Duration = Duration::from_secs(10);
 
 /// Real time is counted in ticks, so that the time in which the scheduler is stopped does not count.
 #[derive(Default)]
-pub struct Progress {
+pub struct RealTime {
     /// See [`Options::stall_max`](crate::Options::stall_max).
     stall_max: Option<Duration>,
     /// The current virtual second, and the real time that it has taken.
     second: u64,
     spent: Duration,
     was_starting: bool,
+    /// For each thread, the ticks of that second at which it had the turn.
+    pub ticks_by_thread: BTreeMap<Tid, u64>,
+    /// Number of all ticks.
+    pub ticks: u64,
     /// The real time since an interrupt or the latest halt.
     ending: Option<Duration>,
     pub halt: Option<Halt>,
@@ -32,9 +38,9 @@ pub struct Progress {
     pub is_kill_due: bool,
 }
 
-impl Progress {
-    pub fn new(stall_max: Option<Duration>) -> Progress {
-        Progress { stall_max, ..Progress::default() }
+impl RealTime {
+    pub fn new(stall_max: Option<Duration>) -> RealTime {
+        RealTime { stall_max, ..RealTime::default() }
     }
 
     /// Records that the run is to end soon.
@@ -43,14 +49,17 @@ impl Progress {
         self.ending = Some(Duration::ZERO);
     }
 
-    /// Counts one tick of real time. `now`: the virtual time in nanoseconds.
-    pub fn tick(&mut self, now: u64, is_starting: bool) {
+    /// Counts one tick of real time. `now`: the virtual time in nanoseconds. `running`: the thread that has the turn.
+    pub fn tick(&mut self, now: u64, is_starting: bool, running: Tid) {
         // The time of the start must not count against the lower limit of the load.
         if now / SECOND != self.second || is_starting != self.was_starting {
             self.was_starting = is_starting;
             self.second = now / SECOND;
             self.spent = Duration::ZERO;
+            self.ticks_by_thread.clear();
         }
+        self.ticks += 1;
+        *self.ticks_by_thread.entry(running).or_default() += 1;
         self.spent += TICK;
         self.ending = self.ending.map(|ending| ending + TICK);
 
@@ -74,12 +83,12 @@ mod tests {
 
     #[test]
     fn load_has_its_whole_limit_after_a_slow_start() {
-        let mut progress = Progress::new(Some(2 * TICK));
+        let mut real_time = RealTime::new(Some(2 * TICK));
         for is_starting in [true, true, true, true, false, false] {
-            progress.tick(0, is_starting);
+            real_time.tick(0, is_starting, 1);
         }
-        assert_eq!(progress.halt, None);
-        progress.tick(0, false);
-        assert_eq!(progress.halt, Some(Halt::Stalled));
+        assert_eq!(real_time.halt, None);
+        real_time.tick(0, false, 1);
+        assert_eq!(real_time.halt, Some(Halt::Stalled));
     }
 }

@@ -1,0 +1,71 @@
+//! What a run tells its user about the limits of the scheduler. Only the first remark of each kind is kept.
+
+use std::collections::BTreeMap;
+
+use super::World;
+use crate::Limit;
+use crate::sys::Tid;
+
+/// The kind of a remark.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Topic {
+    Spin,
+    RealWait,
+    NoClock,
+    Zombie,
+    /// A system call, by its number, that is not modelled with these arguments or at all.
+    Call(i64),
+    Halt,
+    Interrupt,
+}
+
+/// See [`Summary`](crate::Summary).
+#[derive(Default)]
+pub struct Remarks {
+    pub caveats: BTreeMap<Topic, String>,
+    pub refusals: BTreeMap<Topic, String>,
+    pub limits: BTreeMap<Topic, Limit>,
+}
+
+impl World {
+    /// Notes why the run may not repeat.
+    pub fn add_caveat(&mut self, topic: Topic, tid: Tid, why: &str) {
+        if !self.remarks.caveats.contains_key(&topic) {
+            self.remarks.caveats.insert(topic, format!("{}: {why}", self.place(tid)));
+        }
+    }
+
+    /// As [`World::add_caveat`], if a sound program may also fail or be late because of it.
+    pub fn add_limit(&mut self, topic: Topic, tid: Tid, why: &str) {
+        self.add_caveat(topic, tid, why);
+        let time_ns = self.now - self.origin.unwrap_or(self.now);
+        let what = &self.remarks.caveats[&topic];
+        self.remarks.limits.entry(topic).or_insert_with(|| Limit { time_ns, what: what.clone() });
+    }
+
+    /// Notes that a program did not get a feature that an old kernel would lack, too.
+    pub fn add_refusal(&mut self, topic: Topic, tid: Tid, why: &str) {
+        if !self.remarks.refusals.contains_key(&topic) {
+            self.remarks.refusals.insert(topic, format!("{}: {why}", self.place(tid)));
+        }
+    }
+
+    /// The time, the group and the name of a thread, in words.
+    pub fn place(&self, tid: Tid) -> String {
+        let time = match self.origin {
+            Some(origin) => format!("{:.6} s", (self.now - origin) as f64 / 1e9),
+            None => format!("{:.6} s of the start-up", self.now as f64 / 1e9),
+        };
+        format!("at {time}, {}", self.name(tid))
+    }
+
+    /// The group and the name of a thread, in words.
+    pub(super) fn name(&self, tid: Tid) -> String {
+        let thread = &self.threads[&tid];
+        let group =
+            if thread.group == 0 { String::from("checker") } else { format!("n{}", thread.group) };
+        let name = std::fs::read(format!("/proc/{tid}/comm")).unwrap_or_default();
+        let id = thread.ids.last().unwrap_or(&tid);
+        format!("{group}, thread {id} ({})", name.trim_ascii().escape_ascii())
+    }
+}

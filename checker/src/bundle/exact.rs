@@ -1,0 +1,61 @@
+//! Makes the bundle of a deterministic run repeat for its reader. The original run had the user's variables
+//! and directory, so the finding is repeated with only what the bundle contains.
+
+use std::path::{Path, PathBuf};
+
+use crate::campaign::{find_again, replay_quietly};
+use crate::described::Source;
+use crate::error::Error;
+use crate::records::Settings;
+use crate::run::deterministic;
+use crate::verdict::Verdict;
+
+/// The most orders of threads with which a finding is tried in its new environment.
+const ORDERS_MAX: u64 = 20;
+
+/// Repeats the finding of the run in `dir` in a clean environment, with `system` in place of its own.
+/// Returns the directory of the new run in `store`. Fails with the reason.
+pub(super) fn repeat(
+    dir: &Path,
+    system: Option<Source>,
+    verdict: Verdict,
+    store: &Path,
+) -> Result<PathBuf, String> {
+    let mut settings = replaying(dir, store).map_err(|error| error.to_string())?;
+    settings.system = system;
+    settings.stored_description = None;
+    settings.stated_replay = Some(super::REPLAY.to_string());
+    let values = deterministic::clean_values(&settings);
+    let mode = settings.deterministic.as_mut().expect("the run is deterministic");
+    mode.environment.get_or_insert(values);
+
+    match find_again(&settings, verdict, ORDERS_MAX) {
+        Ok(Some(dir)) => Ok(dir),
+        Ok(None) => Err(format!(
+            "with only the files of the bundle and a clean environment, none of {ORDERS_MAX} orders of threads is {}",
+            verdict.name()
+        )),
+        Err(error) => Err(format!(
+            "with only the files of the bundle and a clean environment, the run fails: {}",
+            error.to_string().lines().next().unwrap_or_default()
+        )),
+    }
+}
+
+/// Replays the run of a bundle, which is in `dir`. Fails with the reason unless it repeats exactly.
+pub(super) fn check(dir: &Path, store: &Path) -> Result<(), String> {
+    let calls =
+        replaying(dir, store).and_then(replay_quietly).map_err(|error| error.to_string())?;
+    match calls {
+        Some(calls) if calls.repeated == Some(true) => Ok(()),
+        Some(calls) if !calls.caveats.is_empty() => {
+            Err(format!("its replay differs: {}", calls.caveats[0]))
+        }
+        // The call that differs may show the contents of a private file.
+        _ => Err(format!("its replay differs; to see where, run `{}` in it", super::REPLAY)),
+    }
+}
+
+fn replaying(dir: &Path, store: &Path) -> Result<Settings, Error> {
+    Settings { store: store.to_path_buf(), ..Settings::default() }.replaying(dir)
+}

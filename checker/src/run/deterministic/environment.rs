@@ -1,0 +1,125 @@
+//! The environment variables of a deterministic run. Even an unused variable can change a run, because
+//! it changes how a program uses its memory.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::env;
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+
+use quorate_systems::described::Omission;
+
+use crate::records::Settings;
+
+pub(super) type Environment = BTreeMap<OsString, OsString>;
+
+/// Variables that describe a shell, a terminal or a login, and the beginnings of the names of more. A run does
+/// not get them, so that it repeats in another terminal.
+const OF_SESSION: [&str; 11] = [
+    "_",
+    "PWD",
+    "OLDPWD",
+    "SHLVL",
+    "TMPDIR",
+    "DISPLAY",
+    "COLORTERM",
+    "COLUMNS",
+    "LINES",
+    "STY",
+    "LS_COLORS",
+];
+const SESSION_PREFIXES: [&str; 15] = [
+    "TERM", "TMUX", "SSH_", "XDG_", "DBUS_", "WINDOW", "WAYLAND_", "VSCODE_", "VTE_", "GNOME_",
+    "KONSOLE_", "GPG_", "GITHUB_", "RUNNER_", "CI_",
+];
+
+/// The variables that every run has, unless its user has set them.
+const DEFAULTS: [(&str, &str); 2] = [
+    // Otherwise the first run of a program would write files that its replay finds.
+    ("PYTHONDONTWRITEBYTECODE", "1"),
+    // The leak check of AddressSanitizer needs ptrace, which the scheduler already uses.
+    ("LSAN_OPTIONS", "detect_leaks=0"),
+];
+
+/// A clean environment takes these variables from the user, and has these others with fixed values.
+const KEPT: [&str; 2] = ["HOME", "PATH"];
+const FIXED: [(&str, &str); 2] = [("LANG", "C.UTF-8"), ("TZ", "UTC")];
+
+/// The values that a run with `--clean-env` stores.
+pub(crate) fn clean_values(settings: &Settings) -> BTreeMap<String, String> {
+    let mut values =
+        BTreeMap::from(FIXED.map(|(name, value)| (name.to_string(), value.to_string())));
+    for name in named_variables(settings).into_iter().chain(KEPT.map(String::from)) {
+        if !is_secret(&name)
+            && let Ok(value) = env::var(&name)
+        {
+            values.insert(name, value);
+        }
+    }
+    values
+}
+
+/// The variables that the guest of a run gets.
+pub(super) fn of(settings: &Settings) -> Environment {
+    let mode = settings.deterministic.clone().unwrap_or_default();
+    let mut variables =
+        Environment::from_iter(DEFAULTS.map(|(name, value)| (name.into(), value.into())));
+    let of_user = env::vars_os().filter(|(name, _)| !is_of_session(&name.to_string_lossy()));
+
+    let Some(stored) = mode.environment else {
+        let is_kept = |name: &OsString| {
+            mode.variables.as_ref().is_none_or(|names| names.contains(&*name.to_string_lossy()))
+        };
+        variables.extend(of_user.filter(|(name, _)| is_kept(name)));
+        return variables;
+    };
+    let secrets =
+        Vec::from_iter(named_variables(settings).into_iter().filter(|name| is_secret(name)));
+    variables
+        .extend(of_user.filter(|(name, _)| secrets.iter().any(|secret| name == secret.as_str())));
+    for (name, value) in stored {
+        let is_usable = match name.as_str() {
+            "HOME" => Path::new(&value).is_dir(),
+            "PATH" => finds_same_programs(&value, &mode.programs),
+            _ => true,
+        };
+        let own = if is_usable { None } else { env::var_os(&name) };
+        variables.insert(name.into(), own.unwrap_or(value.into()));
+    }
+    variables
+}
+
+/// Two bytes of a hash of each value, so that no secret is stored.
+pub(super) fn hashes(variables: &Environment) -> BTreeMap<String, String> {
+    let hash = |value: &OsString| blake3::hash(value.as_encoded_bytes()).to_hex()[..4].to_string();
+    variables
+        .iter()
+        .map(|(name, value)| (name.to_string_lossy().into_owned(), hash(value)))
+        .collect()
+}
+
+fn is_of_session(name: &str) -> bool {
+    OF_SESSION.contains(&name) || SESSION_PREFIXES.iter().any(|prefix| name.starts_with(prefix))
+}
+
+fn is_secret(name: &str) -> bool {
+    Omission::of_name(Path::new(name)) == Some(Omission::Secret)
+}
+
+fn named_variables(settings: &Settings) -> BTreeSet<String> {
+    let mut names = settings.system.as_ref().map(|system| system.variables()).unwrap_or_default();
+    names.retain(|name| !is_of_session(name));
+    names
+}
+
+/// Whether a stored `PATH` leads to those `programs` of a run that the user's own would find. If not, the
+/// user has them elsewhere, or wants to test another build.
+fn finds_same_programs(stored_path: &str, programs: &BTreeMap<String, String>) -> bool {
+    let own_path = env::var_os("PATH").unwrap_or_default();
+    let find = |path: &OsString, name: &Path| -> Option<PathBuf> {
+        env::split_paths(path).find_map(|dir| dir.join(name).canonicalize().ok())
+    };
+    programs.keys().filter_map(|program| Path::new(program).file_name()).all(|name| {
+        let own = find(&own_path, Path::new(name));
+        own.is_none() || own == find(&stored_path.into(), Path::new(name))
+    })
+}

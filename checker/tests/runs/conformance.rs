@@ -1,0 +1,122 @@
+//! The scheduler against Linux: the programs in `conformance/` run on a node, in real and in virtual time,
+//! and must print the same. `CASES="NAME ..."` selects some of them.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use serde_json::Value as Json;
+
+use super::machine::{self, Feature};
+use super::{read_json, shared, text};
+
+const SOURCES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/runs/conformance");
+
+const RUN: &str =
+    "run db.toml --nemesis none --time-limit 1 --rate 100 --keys 1 --concurrency 1 --seed";
+
+/// A sound store whose node runs a command before its start.
+const DESCRIPTION: &str = r#"
+run = "exec 'STORE' --insecure --listen-client-urls http://{{ip}}:2379 --advertise-client-urls http://{{ip}}:2379"
+client = "etcd"
+nodes = 1
+setup = "{{set.setup}}"
+set.setup = "true"
+"#;
+
+fn sources() -> Vec<PathBuf> {
+    let files =
+        fs::read_dir(SOURCES).expect("the sources").map(|entry| entry.expect("a file").path());
+    let mut sources =
+        Vec::from_iter(files.filter(|file| file.extension().is_some_and(|end| end == "c")));
+    sources.sort();
+    sources
+}
+
+/// A directory with the description, and with the program `cases` from these sources.
+fn project(sources: &[PathBuf]) -> Option<tempfile::TempDir> {
+    if !machine::has(Feature::Scheduler) {
+        return None;
+    }
+    let store = shared::program("quorate-etcd");
+    super::turns::wait_for_turn();
+    let dir = tempfile::tempdir().expect("a directory");
+    let description = DESCRIPTION.replace("STORE", store.to_str().expect("a plain path"));
+    fs::write(dir.path().join("db.toml"), description).expect("ours");
+
+    let mut compiler = Command::new("cc");
+    compiler.args(["-O1", "-pthread", "-Wall", "-Wno-unused-result", "-o", "cases"]).args(sources);
+    let compiled =
+        compiler.arg("-lrt").current_dir(&dir).output().expect("cc has linked this test");
+    assert!(compiled.status.success(), "{}", text(&compiled));
+    Some(dir)
+}
+
+/// Runs the checker, expects a valid run, and returns its output.
+fn checker(dir: &Path, line: &str, setup: Option<&str>) -> String {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_checker"));
+    command.args(line.split(' ')).args(setup.map(|setup| format!("--set=setup={setup}")));
+    let output = command.current_dir(dir).output().expect("it runs");
+    assert!(output.status.success(), "{line}: {}", text(&output));
+    text(&output)
+}
+
+/// Runs all cases in both modes, and compares them. Returns the record of the deterministic run.
+fn compare(dir: &Path, options: &str) -> Json {
+    let seed = std::env::var("SEED").unwrap_or(String::from("1"));
+    println!("SEED={seed}");
+    let cases = std::env::var("CASES").unwrap_or_default();
+    let run = |variables: &str, mode: &str| {
+        let output = dir.join("output");
+        let setup =
+            format!("{variables} '{}/cases' {cases} >'{}'", dir.display(), output.display());
+        let said = checker(dir, &format!("{RUN} {seed}{options}{mode}"), Some(&setup));
+        assert!(!said.contains("may not repeat"), "{said}");
+        fs::read_to_string(output).expect("the cases have run")
+    };
+    let real = run("", "");
+    let scheduled = run("IS_VIRTUAL=1", " --deterministic");
+
+    assert!(real.starts_with("case ") && !real.contains("unfinished "), "{real}");
+    let pairs = real.split("\n\n").zip(scheduled.split("\n\n"));
+    let different = pairs.filter(|(real, scheduled)| real != scheduled);
+    let different =
+        different.map(|(real, scheduled)| format!("Linux: {real}\nscheduler: {scheduled}\n"));
+    let different = String::from_iter(different);
+    assert!(real == scheduled, "{different}");
+
+    let record = read_json(&dir.join("store/latest/results.json"))["deterministic"].take();
+    let said = checker(dir, "run --replay store/latest", None);
+    assert!(said.contains("repeated exactly"), "{said}");
+    record
+}
+
+#[test]
+fn each_handled_call_has_the_results_of_linux_and_repeats() {
+    let Some(dir) = project(&sources()) else { return };
+    let record = compare(dir.path(), "");
+    if std::env::var_os("CASES").is_some() {
+        return;
+    }
+
+    // The other programs of a node make some of the calls, too. So a case must also name each.
+    let code =
+        String::from_iter(sources().iter().map(|file| fs::read_to_string(file).expect("text")));
+    let words = Vec::from_iter(code.split(|c: char| !c.is_ascii_alphanumeric() && c != '_'));
+    let mut untested = quorate_scheduler::handled_calls();
+    untested.retain(|name| {
+        let is_named = words.iter().any(|word| word.trim_start_matches("SYS_") == *name);
+        !is_named || record["counts"][name].is_null()
+    });
+    assert_eq!(untested, [""; 0], "these handlers have no case");
+}
+
+#[test]
+fn calls_have_the_results_of_linux_on_a_simulated_disk() {
+    if !machine::has(Feature::Disk) {
+        return;
+    }
+    let names = ["main.c", "files.c", "locks.c"];
+    let Some(dir) = project(&names.map(|name| Path::new(SOURCES).join(name))) else { return };
+    compare(dir.path(), " --disk ext4");
+}

@@ -1,0 +1,48 @@
+"""A store with a file for each key. Its argument selects what else it does, separated by commas."""
+
+import json
+import os
+import socket
+import sys
+import threading
+from pathlib import Path
+
+HABITS = sys.argv[1].split(",")
+DRAWN = os.urandom(4).hex()
+FORGETS = "forgets" in HABITS
+
+
+def echo(end: socket.socket) -> None:
+    while True:
+        end.send(end.recv(9))
+
+
+print("drawn", DRAWN, "with", sorted(os.environ), file=sys.stderr)
+if "echoes" in HABITS:
+    ends = socket.socketpair()
+    ends[0].send(b"again")
+    for end in ends:
+        threading.Thread(target=echo, args=[end]).start()
+if "overflows" in HABITS:
+    listener = socket.create_server(("127.0.0.1", 0))
+    for _ in range(4_200):
+        with socket.socket() as client:
+            client.setblocking(False)
+            client.connect_ex(listener.getsockname())
+if "asks" in HABITS:
+    os.sched_rr_get_interval(0)
+if "waits" in HABITS and not os.path.exists("fifo"):
+    os.mkfifo("fifo")
+    threading.Thread(target=open, args=["fifo"]).start()
+
+for count, line in enumerate(sys.stdin):
+    request = json.loads(line)
+    key, value = request["value"]
+    if request["f"] == "write" and not FORGETS:
+        Path(key).write_text(value)
+    if request["f"] == "read":
+        value = Path(key).read_text() if Path(key).exists() else None
+    if "exits" in HABITS and count == 30:
+        os._exit(1)
+    # LOG
+    print(json.dumps({"id": request["id"], "type": "ok", "value": [key, value]}), flush=True)

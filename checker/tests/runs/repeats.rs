@@ -1,0 +1,160 @@
+//! A deterministic finding repeats elsewhere, and a replay does not take a new order for a repair.
+
+use std::fs;
+use std::process::Command;
+
+use super::descriptions::Project;
+use super::machine::{self, Feature};
+use super::{read_json, text};
+
+pub const STORE: &str = include_str!("descriptions/moody.py");
+
+const DESCRIPTION: &str = "store = ['PYTHON', '-S', 'moody.py', '{{set.habits}}']
+    operations = ['read', 'write']
+    setup = 'test \"$COLOUR$DB_PASSWORD\" != wrong'
+    env = ['SHAPE']
+    set.habits = 'none'";
+
+pub const RUN: &str =
+    "run db.toml --deterministic --seed 1 --nemesis none --rate 60 --keys 1 --concurrency 3";
+
+pub fn project() -> Option<Project> {
+    if !machine::has(Feature::Scheduler) {
+        return None;
+    }
+    let project = Project::new()?;
+    project.write("moody.py", STORE);
+    project.describe(&[DESCRIPTION]);
+    Some(project)
+}
+
+#[track_caller]
+pub fn expect(project: &Project, variables: &str, line: &str, code: i32, parts: &[&str]) -> String {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_checker"));
+    command.envs(variables.split(' ').filter_map(|variable| variable.split_once('=')));
+    let output = command.args(line.split(' ')).current_dir(&project.dir).output().expect("it runs");
+    let said = text(&output);
+    assert_eq!(output.status.code(), Some(code), "{line}: {said}");
+    assert!(parts.iter().all(|part| said.contains(part)), "{parts:?}: {said}");
+    said
+}
+
+fn find(project: &Project, variables: &str, options: &str) {
+    expect(
+        project,
+        variables,
+        &format!("{RUN} --time-limit 1 --set habits=forgets{options}"),
+        1,
+        &[],
+    );
+}
+
+const REPLAY: &str = "run --replay store/latest";
+const EXACT: &[&str] = &["\n  repeated exactly\n"];
+
+#[test]
+fn replay_drops_the_variables_that_its_run_did_not_have() {
+    let Some(project) = project() else { return };
+    find(&project, "EARLIER=private-value", "");
+    assert!(project.read("store/latest/nodes/1/node.log").contains("'EARLIER'"));
+    expect(&project, "EARLIER=private-value LATER=1", REPLAY, 1, EXACT);
+    expect(&project, "", REPLAY, 1, &["these variables differ from that run: EARLIER;"]);
+    for file in ["test.json", "results.json"] {
+        assert!(!project.read(&format!("store/latest/{file}")).contains("private-value"));
+    }
+}
+
+#[test]
+fn clean_environment_has_and_stores_only_named_variables() {
+    let Some(project) = project() else { return };
+    find(
+        &project,
+        "OTHER=private-value COLOUR=red SHAPE=round DB_PASSWORD=private-value",
+        " --clean-env",
+    );
+    let log = project.read("store/latest/nodes/1/node.log");
+    assert!(
+        log.contains("'DB_PASSWORD'") && log.contains("'SHAPE'") && !log.contains("OTHER"),
+        "{log}"
+    );
+    let test = read_json(&project.dir.join("store/latest/test.json"));
+    let stored = test["deterministic"]["environment"].as_object().expect("a map");
+    assert_eq!(Vec::from_iter(stored.keys()), ["COLOUR", "HOME", "LANG", "PATH", "SHAPE", "TZ"]);
+    expect(&project, "COLOUR=wrong HOME=/ DB_PASSWORD=another", REPLAY, 1, EXACT);
+}
+
+#[test]
+fn run_and_bundle_repeat_without_the_directory_of_the_description() {
+    let Some(mut project) = project() else { return };
+    find(&project, "EARLIER=1", "");
+    let said = "replayed the bundle: repeated exactly";
+    expect(&project, "EARLIER=1", "bundle store/latest --no-shrink --to bundle", 0, &[said]);
+    assert!(project.read("bundle/run/results.json").contains("\"checker run --replay run\""));
+
+    let moved = project.dir.with_file_name("moved");
+    fs::rename(&project.dir, &moved).expect("ours");
+    project.dir = moved;
+    fs::remove_file(project.dir.join("moody.py")).expect("ours");
+    expect(&project, "EARLIER=1", REPLAY, 1, EXACT);
+    expect(&project, "", "bundle store/latest --no-shrink --to again", 0, &[said]);
+    expect(&project, "LATER=1", "run --replay bundle/run --store other", 1, EXACT);
+
+    // Not even the first part of this path exists.
+    let mut test = read_json(&project.dir.join("store/latest/test.json"));
+    test["system"]["here"] = "/missing-on-this-machine/project".into();
+    project.write("store/latest/test.json", &test.to_string());
+    expect(&project, "EARLIER=1", REPLAY, 1, &["invalid · "]);
+
+    test.as_object_mut().expect("a map").remove("deterministic");
+    project.write("store/latest/test.json", &test.to_string());
+    fs::write(project.dir.join("store/latest/history.jsonl"), "").expect("ours");
+    fs::remove_dir_all(project.dir.join("store/latest/description")).expect("ours");
+    let said = expect(&project, "", REPLAY, 254, &["/missing-on-this-machine/project, is missing"]);
+    assert_eq!(said.lines().count(), 1, "{said}");
+}
+
+#[test]
+fn bundle_that_does_not_repeat_says_so() {
+    let Some(project) = project() else { return };
+    project.write("moody.py", &STORE.replace("\"forgets\" in HABITS", "os.environ[\"FORGETS\"]"));
+    find(&project, "FORGETS=1", "");
+    let warning = "warning: the bundle does not repeat exactly";
+    let said =
+        expect(&project, "FORGETS=1", "bundle store/latest --no-shrink --to bundle", 0, &[warning]);
+    assert!(!said.contains("repeated exactly"), "{said}");
+    assert!(project.read("bundle/ISSUE.md").contains("may take another course"));
+}
+
+#[test]
+fn further_log_lines_do_not_change_the_history() {
+    let Some(project) = project() else { return };
+    let logging = STORE.replace("# LOG", "print(__import__('time').time(), line, file=sys.stderr)");
+    for seed in 1..=3 {
+        let line = format!("{RUN} --time-limit 3").replace("--seed 1", &format!("--seed {seed}"));
+        let histories = [STORE, &logging].map(|store| {
+            project.write("moody.py", store);
+            expect(&project, "", &line, 0, &[]);
+            project.read("store/latest/history.jsonl")
+        });
+        assert!(project.read("store/latest/nodes/1/node.log").contains("\"invoke\""));
+        assert!(histories[0] == histories[1], "seed {seed}");
+    }
+}
+
+#[test]
+fn valid_replay_of_a_changed_script_tries_further_orders() {
+    let Some(project) = project() else { return };
+    find(&project, "", "");
+    let log = project.read("store/latest/nodes/1/node.log");
+    let drawn =
+        log.split("drawn ").nth(1).and_then(|rest| rest.split(' ').next()).expect("its first line");
+
+    // This change hides the bug only in the order of the first run.
+    project
+        .write("moody.py", &STORE.replace("\"forgets\" in HABITS", &format!("DRAWN != '{drawn}'")));
+    let said = expect(&project, "", REPLAY, 1, &["not repaired: ", "moody.py has changed"]);
+    assert!(said.starts_with("invalid · "), "{said}");
+
+    project.write("moody.py", &STORE.replace("\"forgets\" in HABITS", "False"));
+    expect(&project, "", REPLAY, 0, &["no finding in 11 orders of threads, of which 11 valid"]);
+}

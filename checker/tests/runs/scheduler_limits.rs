@@ -1,0 +1,74 @@
+//! Every deterministic run ends, and a limit of the scheduler is never the verdict on the system.
+
+use std::fs;
+use std::process::{Command, Stdio};
+
+use rustix::process::{Pid, Signal, kill_process};
+
+use super::repeats::{RUN, expect, project};
+use super::{eventually, text};
+
+fn run(habits: &str, code: i32, parts: &[&str]) {
+    let Some(project) = project() else { return };
+    let line = format!("{RUN} --time-limit 1 --budget stall=3600 --set habits={habits}");
+    expect(&project, "", &line, code, parts);
+}
+
+#[test]
+fn threads_that_answer_each_other_without_a_pause_get_a_verdict() {
+    run("echoes,forgets", 1, &["invalid · "]);
+}
+
+#[test]
+fn call_without_a_model_leaves_a_caveat_and_excuses_nothing() {
+    run("asks,exits", 4, &["may not repeat: ", " n1, thread ", "system call with the number 148"]);
+}
+
+#[test]
+fn dropped_packets_excuse_everything() {
+    run("overflows,forgets", 2, &["the verdict would be invalid", "ListenOverflows"]);
+}
+
+#[test]
+fn wait_in_real_time_excuses_a_crash_but_no_wrong_result() {
+    run("waits,exits", 2, &["the verdict would be crashed", "waited in real time"]);
+    run("waits,forgets", 1, &["waited in real time"]);
+}
+
+#[test]
+fn campaign_gives_up_its_seeds_when_its_time_is_over() {
+    let Some(project) = project() else { return };
+    let line = format!("{RUN} --time-limit 20h --for 1s --jobs 1");
+    expect(&project, "", &line, 3, &["no seed ended in time", "vacuous · 0 seeds"]);
+    assert!(!project.dir.join("store/db-calm").exists());
+}
+
+#[test]
+fn one_signal_ends_a_scheduler_that_hangs_and_saves_the_logs() {
+    let Some(project) = project() else { return };
+    let mut command = Command::new(env!("CARGO_BIN_EXE_checker"));
+    command.args(RUN.split(' ')).args(["--time-limit", "20h"]).current_dir(&project.dir);
+    let checker = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("it runs");
+
+    let child_of = |pid: i32| {
+        fs::read_to_string(format!("/proc/{pid}/task/{pid}/children"))
+            .ok()?
+            .trim()
+            .parse::<i32>()
+            .ok()
+    };
+    let scheduler = eventually("the store has started", || {
+        let scheduler = child_of(child_of(checker.id() as i32)?)?;
+        let log =
+            fs::read(format!("/proc/{scheduler}/root/tmp/checker-run/nodes/1/node.log")).ok()?;
+        Pid::from_raw(scheduler).filter(|_| !log.is_empty())
+    });
+    kill_process(scheduler, Signal::STOP).expect("it is our descendant");
+    kill_process(Pid::from_child(&checker), Signal::TERM).expect("it is our child");
+
+    let output = checker.wait_with_output().expect("it ends");
+    let said = text(&output);
+    assert!(output.status.code() == Some(2) && said.contains("virtual time stood still"), "{said}");
+    let logs = said.rsplit_once("see the logs in ").expect("their place").1.trim();
+    assert!(project.read(&format!("{logs}/1/node.log")).contains("drawn "));
+}
