@@ -11,6 +11,11 @@ pub const NEVER: u64 = u64::MAX;
 /// The monotonic clock at the start. Programs subtract from it.
 const UPTIME: u64 = 1_000 * SECOND;
 
+/// The time at the end of a call that begins at `now`.
+pub fn after_call(now: u64) -> u64 {
+    (now / CALL_NS + 1) * CALL_NS
+}
+
 #[derive(Clone, Copy, Debug)]
 pub struct Clock {
     /// The true time of the last change, and the monotonic clock then.

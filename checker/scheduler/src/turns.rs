@@ -4,6 +4,7 @@ use std::io;
 use std::process::Command;
 
 use crate::calls::{self, Effect};
+use crate::clock::after_call;
 use crate::sys::{self, Tid};
 use crate::world::World;
 use crate::{Options, Summary};
@@ -44,12 +45,16 @@ fn take_turn(world: &mut World, tid: Tid) {
             // A turn ends only before a call that counts, so that the others cannot change the order.
             if effect == Effect::Shared && world.calls >= end {
                 world.thread_mut(tid).call = Some(call);
-                return;
+                break;
             }
             calls::serve(world, call, effect);
         } else {
             world.resume(tid, false);
         }
         world.steps += 1;
+    }
+    if !copies_log {
+        // The next thread must not see how often this one has read the clock.
+        world.now = after_call(world.now);
     }
 }

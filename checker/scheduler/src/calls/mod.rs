@@ -5,7 +5,7 @@
 //! wait only after `EAGAIN`. [`table`] lists all handlers. Each has a program in
 //! `checker/tests/runs/conformance` that must print the same with and without the scheduler.
 
-use crate::clock::{CALL_NS, Deadline, MILLISECOND, NEVER};
+use crate::clock::{Deadline, MILLISECOND, NEVER, after_call};
 use crate::sys::{self, Registers};
 use crate::world::{Call, Descriptor, State, Stop, Topic, World};
 
@@ -168,7 +168,7 @@ fn start(world: &mut World, call: &Call, effect: Effect) -> Option<u64> {
         *world.counts.entry(entry.name()).or_default() += 1;
     }
     if effect == Effect::Shared {
-        world.now = (world.now / CALL_NS + 1) * CALL_NS;
+        world.now = after_call(world.now);
         world.calls += 1;
         world.thread_mut(call.tid).calls += 1;
     }
