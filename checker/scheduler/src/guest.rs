@@ -40,11 +40,9 @@ requests!(
     SetRate,
     SetOffset,
     Attach,
-    SetWakeUpFd,
+    SetPacketSocket,
     Divert,
     Restore,
-    TakePacket,
-    PutPacket,
     FreeNext,
     AwaitFree,
     Suspend,
@@ -65,18 +63,18 @@ impl Request {
     }
 }
 
-fn ask(request: Request, arguments: [u64; 3], buffer: &mut [u8]) -> i64 {
+fn ask(request: Request, arguments: [u64; 3]) -> i64 {
     if request != Request::Connect && !request.is_for_any_process() && !is_scheduled() {
         return -1;
     }
     std::cfg_select! {
-        target_arch = "x86_64" => { crate::sys::ask(request as u64, arguments, buffer) }
-        _ => { let _ = (arguments, buffer); -1 }
+        target_arch = "x86_64" => { crate::sys::ask(request as u64, arguments) }
+        _ => { let _ = arguments; -1 }
     }
 }
 
 fn tell(request: Request, arguments: [u64; 3]) -> bool {
-    ask(request, arguments, &mut []) == 0
+    ask(request, arguments) == 0
 }
 
 /// Looks for a scheduler. Returns whether this process is its guest.
@@ -111,30 +109,21 @@ pub fn attach(address: Ipv4Addr, tun: BorrowedFd<'_>) {
     tell(Request::Attach, [address.to_bits().into(), tun.as_raw_fd() as u64, 0]);
 }
 
-/// Sets the eventfd that signals packets for [`take_packet`].
-pub fn set_wake_up_fd(wake_up_fd: BorrowedFd<'_>) {
-    tell(Request::SetWakeUpFd, [wake_up_fd.as_raw_fd() as u64, 0, 0]);
+/// Sets the nonblocking pair of sockets through which the scheduler sends diverted packets, one in each
+/// message. Use [`read_freely`] for them, and [`write_freely`] to deliver one to its TUN device: their
+/// headers have numbers that the kernel draws, which must not enter the record.
+pub fn set_packet_socket(sender: BorrowedFd<'_>, receiver: BorrowedFd<'_>) {
+    tell(Request::SetPacketSocket, [sender.as_raw_fd() as u64, receiver.as_raw_fd() as u64, 0]);
 }
 
-/// Keeps the packets from one host to another for [`take_packet`], instead of forwarding them.
+/// Sends the packets from one host to another to the guest, instead of forwarding them.
 pub fn divert(from: Ipv4Addr, to: Ipv4Addr) {
     tell(Request::Divert, [from.to_bits().into(), to.to_bits().into(), 0]);
 }
 
-/// Ends [`divert`]. Returns `false` without effect while packets wait to be taken.
+/// Ends [`divert`]. Returns `false` without effect while the guest has unread packets.
 pub fn restore(from: Ipv4Addr, to: Ipv4Addr) -> bool {
     tell(Request::Restore, [from.to_bits().into(), to.to_bits().into(), 0])
-}
-
-/// Moves the oldest diverted packet into `buffer`. Returns its size.
-pub fn take_packet(buffer: &mut [u8]) -> Option<usize> {
-    ask(Request::TakePacket, [0; 3], buffer).try_into().ok()
-}
-
-/// Delivers a packet to its host. A write to the TUN device would enter the record, with the numbers that the
-/// kernel draws for each header. Returns whether the host has got it.
-pub fn put_packet(packet: &[u8]) -> bool {
-    tell(Request::PutPacket, [packet.as_ptr() as u64, packet.len() as u64, 0])
 }
 
 /// Lets the next thread that this one starts run freely, beside the scheduled threads. That is for a server on
@@ -143,7 +132,7 @@ pub fn free_next_thread() {
     tell(Request::FreeNext, [0; 3]);
 }
 
-/// Reads as usual. In a free thread, it saves a stop.
+/// Reads without a stop and without a record. Unless the thread is free, the file must not block.
 pub fn read_freely(file: BorrowedFd<'_>, buffer: &mut [u8]) -> io::Result<usize> {
     std::cfg_select! {
         target_arch = "x86_64" => { crate::sys::read_unfiltered(file, buffer) }
@@ -151,7 +140,7 @@ pub fn read_freely(file: BorrowedFd<'_>, buffer: &mut [u8]) -> io::Result<usize>
     }
 }
 
-/// Writes as usual. In a free thread, it saves a stop.
+/// Writes as [`read_freely`] reads.
 pub fn write_freely(file: BorrowedFd<'_>, bytes: &[u8]) -> io::Result<usize> {
     std::cfg_select! {
         target_arch = "x86_64" => { crate::sys::write_unfiltered(file, bytes) }
@@ -189,7 +178,7 @@ pub fn mark_origin() {
 
 /// Whether the run has taken too much real time. The guest should then end.
 pub fn halt() -> Option<Halt> {
-    let reply = ask(Request::GetHalt, [0; 3], &mut []);
+    let reply = ask(Request::GetHalt, [0; 3]);
     [Halt::Stalled, Halt::Interrupted].into_iter().find(|halt| *halt as i64 == reply)
 }
 
@@ -200,7 +189,7 @@ pub fn end_soon() {
 
 /// Returns the number of UDP packets between hosts since the previous call.
 pub fn take_datagram_count() -> u64 {
-    ask(Request::TakeCount, [0; 3], &mut []).try_into().unwrap_or(0)
+    ask(Request::TakeCount, [0; 3]).try_into().unwrap_or(0)
 }
 
 /// Leaves all later calls out of the record.

@@ -4,7 +4,7 @@
 use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::os::fd::OwnedFd;
 
-use rustix::io::{read, write};
+use rustix::io::{ioctl_fionread, read, write};
 
 type Address = u32;
 
@@ -12,9 +12,10 @@ type Address = u32;
 pub struct Network {
     pub hosts: Vec<(Address, OwnedFd)>,
     pub diverted: BTreeSet<(Address, Address)>,
-    /// The packets for the guest, and the eventfd that tells it so.
-    pub packets: VecDeque<Vec<u8>>,
-    pub wake_up_fd: Option<OwnedFd>,
+    /// See [`set_packet_socket`](crate::guest::set_packet_socket).
+    pub packet_socket: Option<PacketSocket>,
+    /// The packets for the guest for which that socket has no room yet.
+    packets: VecDeque<Vec<u8>>,
     /// See [`take_datagram_count`](crate::guest::take_datagram_count).
     pub datagrams: i64,
     /// The sequence number of the last SYN, by addresses and ports.
@@ -22,7 +23,27 @@ pub struct Network {
     buffer: Vec<u8>,
 }
 
+/// Copies of both ends of a pair of sockets.
+pub struct PacketSocket {
+    pub sender: OwnedFd,
+    pub receiver: OwnedFd,
+}
+
 impl Network {
+    /// Whether the guest has diverted packets that it has not read yet.
+    pub fn has_unread_packets(&self) -> bool {
+        let is_unread = |socket: &PacketSocket| ioctl_fionread(&socket.receiver) != Ok(0);
+        !self.packets.is_empty() || self.packet_socket.as_ref().is_some_and(is_unread)
+    }
+
+    /// Sends the guest as many diverted packets as fit into its socket.
+    pub fn flush(&mut self) {
+        let Some(socket) = &self.packet_socket else { return };
+        while self.packets.front().is_some_and(|packet| write(&socket.sender, packet).is_ok()) {
+            self.packets.pop_front();
+        }
+    }
+
     /// Forwards packets, and the replies of the kernels to them, until there are none. `ready`: whether each
     /// host may have packets. The order does not depend on hosts that have none.
     pub fn forward(&mut self, mut ready: Vec<bool>) {
@@ -37,6 +58,7 @@ impl Network {
             ready[from] = false;
         }
         self.buffer = buffer;
+        self.flush();
     }
 
     /// Returns the position of the host that has got the packet.
@@ -49,15 +71,12 @@ impl Network {
         if !self.diverted.contains(&(from, to)) {
             return self.deliver(packet);
         }
-        if self.packets.is_empty() {
-            write(self.wake_up_fd.as_ref()?, &1_u64.to_ne_bytes()).ok()?;
-        }
         self.packets.push_back(packet.to_vec());
         None
     }
 
     /// Gives a packet to its host. Returns the position of that.
-    pub fn deliver(&self, packet: &[u8]) -> Option<usize> {
+    fn deliver(&self, packet: &[u8]) -> Option<usize> {
         let (_, at) = self.destination(packet)?;
         write(&self.hosts[at].1, packet).ok().map(|_| at)
     }

@@ -243,11 +243,9 @@ pub fn attach_port_selector(
     }
 }
 
-/// Sends a request to the scheduler, which may fill `buffer`.
-pub fn ask(request: u64, [a, b, c]: [u64; 3], buffer: &mut [u8]) -> i64 {
-    let (a, b) =
-        if buffer.is_empty() { (a, b) } else { (buffer.as_mut_ptr() as u64, buffer.len() as u64) };
-    // SAFETY: Linux refuses this option. The scheduler writes only into `buffer`.
+/// Sends a request to the scheduler.
+pub fn ask(request: u64, [a, b, c]: [u64; 3]) -> i64 {
+    // SAFETY: Linux refuses this option, and the scheduler changes no memory for it.
     unsafe { raw(libc::SYS_prctl, [MAGIC.into(), request, a, b, c, 0]) }.unwrap_or(-1)
 }
 

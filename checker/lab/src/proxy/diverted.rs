@@ -16,7 +16,7 @@ use mio::event::Event;
 use mio::unix::SourceFd;
 use mio::{Interest, Registry, Token};
 use quorate_scheduler::guest;
-use rustix::event::{EventfdFlags, eventfd};
+use rustix::net::{AddressFamily, SocketFlags, SocketType, socketpair};
 
 use super::devices::Device;
 use super::link::Link;
@@ -34,8 +34,8 @@ type Connection = (Link, [u8; 4]);
 
 pub(super) struct Diverted {
     devices: Vec<Device>,
-    /// Readable when the scheduler has packets.
-    _wake_up_fd: OwnedFd,
+    /// The socket at which the diverted packets arrive.
+    packets: OwnedFd,
     /// The packets that are not delivered yet.
     connections: RefCell<BTreeMap<Connection, VecDeque<Segment>>>,
     count: usize,
@@ -55,18 +55,20 @@ struct Segment {
 
 impl Diverted {
     pub fn new(registry: &Registry, devices: Vec<Device>) -> io::Result<Diverted> {
-        let wake_up_fd = eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK)?;
+        let flags = SocketFlags::CLOEXEC | SocketFlags::NONBLOCK;
+        let (sender, packets) =
+            socketpair(AddressFamily::UNIX, SocketType::SEQPACKET, flags, None)?;
         registry.register(
-            &mut SourceFd(&wake_up_fd.as_raw_fd()),
+            &mut SourceFd(&packets.as_raw_fd()),
             Token(WAKER.0 + 1),
             Interest::READABLE,
         )?;
-        guest::set_wake_up_fd(wake_up_fd.as_fd());
+        guest::set_packet_socket(sender.as_fd(), packets.as_fd());
         for device in &devices {
             guest::attach(device.address, device.tun.as_fd());
         }
         let (connections, buffer) = (RefCell::default(), vec![0; PACKET_BYTES_MAX]);
-        Ok(Diverted { devices, _wake_up_fd: wake_up_fd, connections, count: 0, due: None, buffer })
+        Ok(Diverted { devices, packets, connections, count: 0, due: None, buffer })
     }
 
     fn take(&mut self, packet: &[u8], links: &mut Links, switch: &mut Switch) -> Option<()> {
@@ -83,6 +85,13 @@ impl Diverted {
         let segment = Segment { route, sent: packet.to_vec(), arrived: None, due: None };
         self.connections.get_mut().entry((link, ports)).or_default().push_back(segment);
         Some(())
+    }
+
+    /// Returns whether the host of a packet has got it.
+    fn deliver(&self, packet: &[u8]) -> bool {
+        let host =
+            self.devices.iter().find(|device| Some(device.address) == packet::destination(packet));
+        host.is_some_and(|host| guest::write_freely(host.tun.as_fd(), packet).is_ok())
     }
 
     /// Sends new packets through the switch, and those that are due again. A cut link keeps them until it heals.
@@ -116,7 +125,7 @@ impl Adapter for Diverted {
 
     fn receive(&mut self, links: &mut Links, switch: &mut Switch) {
         let mut buffer = std::mem::take(&mut self.buffer);
-        while let Some(size_bytes) = guest::take_packet(&mut buffer) {
+        while let Ok(size_bytes @ 1..) = guest::read_freely(self.packets.as_fd(), &mut buffer) {
             self.take(&buffer[..size_bytes], links, switch);
         }
         self.buffer = buffer;
@@ -141,7 +150,7 @@ impl Adapter for Diverted {
 
     fn send(&self, route: Route, bytes: &[u8]) -> bool {
         if route.by == DATAGRAM {
-            return guest::put_packet(bytes);
+            return self.deliver(bytes);
         }
         for segments in self.connections.borrow_mut().values_mut() {
             let Ok(at) = segments.binary_search_by_key(&route.by, |segment| segment.route.by)
@@ -157,10 +166,10 @@ impl Adapter for Diverted {
                 && let Some(Segment { sent, arrived: Some(arrived), .. }) =
                     segments.drain(..=next).next_back()
             {
-                guest::put_packet(&arrived);
+                self.deliver(&arrived);
                 if packet::is_reset(&arrived) && !packet::is_reset(&sent) {
                     // Its sender would repeat it, and learn of the reset from the reply.
-                    guest::put_packet(&sent);
+                    self.deliver(&sent);
                 }
             }
         }

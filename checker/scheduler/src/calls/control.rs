@@ -1,14 +1,12 @@
 //! Serves the requests of [`guest`](crate::guest).
 
-use libc::{EAGAIN, EBADF, EFAULT, EHOSTUNREACH};
+use libc::{EAGAIN, EBADF};
 
 use super::{Action, Outcome};
 use crate::clock::{MILLISECOND, SECOND};
 use crate::guest::Request;
-use crate::world::{Address, Call, Descriptor, Fd, World};
-
-/// The largest IP packet.
-const PACKET_BYTES_MAX: usize = 1 << 16;
+use crate::network::PacketSocket;
+use crate::world::{Call, Descriptor, Fd, World};
 
 pub(super) fn request(world: &mut World, call: &mut Call) -> Outcome {
     let (_, number, first, second, third): (u64, u64, u64, u64, u64) = call.arguments();
@@ -28,20 +26,18 @@ pub(super) fn request(world: &mut World, call: &mut Call) -> Outcome {
         Request::SetRate => set_clock_rate(world, first as u16, second, third),
         Request::SetOffset => set_time_of_day(world, first as u16, second as i64),
         Request::Attach => world.network.hosts.push((first as u32, copy(world, second)?)),
-        Request::SetWakeUpFd => world.network.wake_up_fd = Some(copy(world, first)?),
+        Request::SetPacketSocket => {
+            let socket =
+                PacketSocket { sender: copy(world, first)?, receiver: copy(world, second)? };
+            world.network.packet_socket = Some(socket);
+        }
         Request::Divert => {
             // What was sent before must not be affected.
             world.network.forward(vec![true; world.network.hosts.len()]);
             world.network.diverted.insert((first as u32, second as u32));
         }
-        Request::Restore if !world.network.packets.is_empty() => return Err(EAGAIN.into()),
+        Request::Restore if world.network.has_unread_packets() => return Err(EAGAIN.into()),
         Request::Restore => drop(world.network.diverted.remove(&(first as u32, second as u32))),
-        Request::TakePacket => return take_packet(world, call, first, second as usize),
-        Request::PutPacket => {
-            let packet =
-                call.read_bytes(first, PACKET_BYTES_MAX.min(second as usize)).ok_or(EFAULT)?;
-            world.network.deliver(&packet).ok_or(EHOSTUNREACH)?;
-        }
         Request::FreeNext => world.thread_mut(call.tid).frees_next = true,
         Request::AwaitFree => world.await_free_threads(),
         Request::MarkOrigin => world.origin = Some(world.now),
@@ -67,13 +63,6 @@ pub(super) fn request(world: &mut World, call: &mut Call) -> Outcome {
         }
     }
     Ok(Action::Reply(0))
-}
-
-fn take_packet(world: &mut World, call: &Call, buffer: Address, room_bytes: usize) -> Outcome {
-    let mut packet = world.network.packets.pop_front().ok_or(EAGAIN)?;
-    packet.truncate(room_bytes);
-    call.write_bytes(buffer, &packet);
-    Ok(Action::Reply(packet.len() as i64))
 }
 
 /// Gives a new group the clock of the guest.

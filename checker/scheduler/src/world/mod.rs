@@ -271,6 +271,7 @@ impl World {
 
     /// Forwards packets, and wakes the threads whose files are ready.
     fn poll_files(&mut self) {
+        self.network.flush();
         let (hosts, mut woken) = self.ready_files(true);
         if hosts.contains(&true) {
             self.network.forward(hosts);

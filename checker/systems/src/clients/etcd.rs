@@ -6,7 +6,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use serde_json::{Value as Json, json};
 
-use super::{Connection, Target, has_fencing, http};
+use super::{Connection, Settings, Target, has_fencing};
 use crate::workloads::{Completion, Operation, register};
 
 mod endpoint;
@@ -16,11 +16,13 @@ mod members;
 mod protobuf;
 mod queue;
 mod running;
+mod status;
 mod transactions;
 mod watch;
 
 use endpoint::Endpoint;
 pub(crate) use members::Rejoin;
+use status::status;
 
 pub(super) const CLIENT: super::BuiltIn = super::BuiltIn {
     name: "etcd",
@@ -77,9 +79,8 @@ type Performed = Result<Completion, Completion>;
 
 impl Etcd {
     fn new(&Target { address, timeout, set, prefix }: &Target<'_>) -> Etcd {
-        let is_grpc = set.get("transport").is_some_and(|transport| transport == "grpc");
         Etcd {
-            endpoint: Endpoint::new(address, is_grpc),
+            endpoint: Endpoint::new(address, uses_grpc(set)),
             timeout,
             is_serializable: set.get("reads").is_some_and(|reads| reads == "serializable"),
             requests_progress: set.get("progress").is_none_or(|progress| progress != "off"),
@@ -136,9 +137,8 @@ impl Etcd {
     }
 }
 
-fn status(&Target { address, timeout, .. }: &Target<'_>) -> Option<Json> {
-    let reply = http::request(address, "POST", "/v3/maintenance/status", "{}", timeout).ok()?;
-    serde_json::from_slice(&reply.body).ok()
+fn uses_grpc(set: &Settings) -> bool {
+    set.get("transport").is_some_and(|transport| transport == "grpc")
 }
 
 /// The request to read the key `name`. `may_be_old`: whether the node may return its own copy.

@@ -95,7 +95,8 @@ impl Connection {
         Ok(connection)
     }
 
-    fn open(address: SocketAddr, timeout: Duration) -> io::Result<Connection> {
+    /// Opens a connection that is not shared.
+    pub fn open(address: SocketAddr, timeout: Duration) -> io::Result<Connection> {
         let socket = TcpStream::connect_timeout(&address, timeout)?;
         socket.set_nodelay(true)?;
         socket.set_write_timeout(Some(WRITE_TIMEOUT))?;

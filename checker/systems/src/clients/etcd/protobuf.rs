@@ -78,6 +78,12 @@ const WATCHED: Fields = &[
     ("events", 11, List(&[("type", 1, Names(&["PUT", "DELETE"])), ("kv", 2, Message(PAIR))])),
 ];
 
+const STATUS: Fields = &[
+    ("header", 1, Message(&[("member_id", 2, Number)])),
+    ("leader", 4, Number),
+    ("raftTerm", 6, Number),
+];
+
 const METHODS: &[Method] = &[
     method("/v3/kv/range", "/etcdserverpb.KV/Range", RANGE, FOUND),
     method("/v3/kv/put", "/etcdserverpb.KV/Put", PUT, &[HEADER]),
@@ -92,6 +98,7 @@ const METHODS: &[Method] = &[
     ),
     method("/v3/lock/lock", "/v3lockpb.Lock/Lock", LOCK, &[("key", 2, Bytes)]),
     method("/v3/lock/unlock", "/v3lockpb.Lock/Unlock", &[KEY], &[]),
+    method(super::status::PATH, "/etcdserverpb.Maintenance/Status", &[], STATUS),
     method("/v3/watch", "/etcdserverpb.Watch/Watch", WATCH, WATCHED),
 ];
 

@@ -17,6 +17,7 @@ use serde_json::{Value as Json, json};
 use crate::text::printable;
 use crate::workloads::{Completion, Operation};
 
+mod fork_server;
 mod mistakes;
 mod pool;
 mod process;

@@ -1,21 +1,24 @@
 //! The OS process of a client program: its input, its output and its standard error.
 
 use std::fs::{self, File};
-use std::io::{self, BufRead, BufReader, Read, Write};
+use std::io::{self, BufRead, BufReader, PipeReader, PipeWriter, Read, Write};
 use std::os::fd::AsFd;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
-use std::process::{Child, ChildStdin, ChildStdout, Stdio};
 use std::sync::Arc;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, SyncSender};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use quorate_scheduler::guest;
-use rustix::io::ioctl_fionread;
-use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process_group, waitid};
+use rustix::io::{Errno, ioctl_fionread};
+use rustix::process::{
+    Pid, Signal, WaitId, WaitIdOptions, WaitOptions, kill_process, kill_process_group, waitid,
+    waitpid,
+};
 use serde_json::Value as Json;
 
+use super::fork_server;
 use crate::budget::{Meter, Size, Watched};
 use crate::guard;
 use crate::text::printable;
@@ -49,8 +52,9 @@ pub(super) enum Output {
 
 /// A running program, which is killed on drop with all processes that it has started.
 pub(super) struct Process {
-    child: Child,
-    input: ChildStdin,
+    /// A child of this process, which leads its own process group.
+    pid: Pid,
+    input: PipeWriter,
     /// The size of the latest request.
     request_bytes: u64,
     output: Receiver<Output>,
@@ -63,11 +67,8 @@ pub(super) struct Process {
 }
 
 impl Process {
-    pub fn start(Launch { words, dir, variables, log, meter }: &Launch) -> io::Result<Process> {
-        let mut command = guard::command(Path::new(&words[0]))?;
-        command.args(&words[1..]).current_dir(dir).envs(variables.iter().cloned());
-        // Ctrl-C must reach only the checker.
-        command.process_group(0);
+    pub fn start(launch: &Launch) -> io::Result<Process> {
+        let Launch { log, meter, .. } = launch;
         // A file, because a pipe could block the program. Programs may use its directory.
         let own = log.with_extension(format!("{:x}.log", fastrand::u64(..)));
         let stderr = File::options().create_new(true).append(true).open(&own)?;
@@ -77,13 +78,16 @@ impl Process {
         let log = File::options().create(true).append(true).open(log)?;
         guest::mark_log(stderr.as_fd());
         guest::mark_log(log.as_fd());
-        let mut child =
-            command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(stderr).spawn()?;
-        let input = child.stdin.take().expect("it is piped");
-        let stdout = child.stdout.take().expect("it is piped");
+        let (stdin, input) = io::pipe()?;
+        let (replies, stdout) = io::pipe()?;
+        let pid = match fork_server::start(launch, [stdin.as_fd(), stdout.as_fd(), stderr.as_fd()])
+        {
+            Some(pid) => pid,
+            None => spawn(launch, stdin, stdout, stderr)?,
+        };
         let (send, output) = mpsc::sync_channel(4);
         let process = Process {
-            child,
+            pid,
             input,
             request_bytes: 0,
             output,
@@ -94,7 +98,7 @@ impl Process {
         };
         let line_bytes = meter.budgets().line_bytes;
         // The thread ends with the program.
-        thread::Builder::new().spawn(move || read_lines(stdout, line_bytes, &send))?;
+        thread::Builder::new().spawn(move || read_lines(replies, line_bytes, &send))?;
         Ok(process)
     }
 
@@ -117,7 +121,7 @@ impl Process {
         const POLL_INTERVAL: Duration = Duration::from_millis(250);
         loop {
             if let Some(exceeded) = self.meter.exceeded() {
-                let _ = kill_process_group(Pid::from_child(&self.child), Signal::KILL);
+                let _ = kill_process_group(self.pid, Signal::KILL);
                 return Err(exceeded.to_string());
             }
             let left = deadline.saturating_duration_since(Instant::now());
@@ -145,7 +149,7 @@ impl Process {
         let deadline = Instant::now() + END;
         let options = WaitIdOptions::EXITED | WaitIdOptions::NOHANG | WaitIdOptions::NOWAIT;
         while Instant::now() < deadline {
-            if let Some(status) = waitid(WaitId::Pid(Pid::from_child(&self.child)), options).ok()? {
+            if let Some(status) = waitid(WaitId::Pid(self.pid), options).ok()? {
                 let code = status.exit_status().map(|code| format!("exit code {code}"));
                 return code.or(status.terminating_signal().map(|n| format!("signal {n}")));
             }
@@ -171,13 +175,22 @@ impl Drop for Process {
     fn drop(&mut self) {
         // A script may have started the real client, which must not send anything later. Errors mean
         // that the processes have ended.
-        let _ = kill_process_group(Pid::from_child(&self.child), Signal::KILL);
-        let _ = self.child.kill();
-        let _ = self.child.wait();
+        let _ = kill_process_group(self.pid, Signal::KILL);
+        let _ = kill_process(self.pid, Signal::KILL);
+        while waitpid(Some(self.pid), WaitOptions::empty()).err() == Some(Errno::INTR) {}
     }
 }
 
-fn read_lines(stdout: ChildStdout, line_bytes: u64, send: &SyncSender<Output>) {
+fn spawn(launch: &Launch, stdin: PipeReader, stdout: PipeWriter, stderr: File) -> io::Result<Pid> {
+    let Launch { words, dir, variables, .. } = launch;
+    let mut command = guard::command(Path::new(&words[0]))?;
+    command.args(&words[1..]).current_dir(dir).envs(variables.iter().cloned());
+    // Ctrl-C must reach only the checker.
+    command.process_group(0);
+    Ok(Pid::from_child(&command.stdin(stdin).stdout(stdout).stderr(stderr).spawn()?))
+}
+
+fn read_lines(stdout: PipeReader, line_bytes: u64, send: &SyncSender<Output>) {
     let mut stdout = BufReader::new(stdout);
     loop {
         let mut line = Vec::new();

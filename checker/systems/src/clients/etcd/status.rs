@@ -1,0 +1,54 @@
+//! Asks a node of etcd for its status.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use serde_json::{Value as Json, json};
+
+use super::endpoint::Error;
+use super::grpc::Call;
+use crate::clients::{Target, http, http2};
+
+pub(super) const PATH: &str = "/v3/maintenance/status";
+
+thread_local! {
+    /// This thread's own connection to each node. A timeout on that of the clients would replace it.
+    static CONNECTIONS: RefCell<BTreeMap<SocketAddr, Arc<http2::Connection>>> = RefCell::default();
+}
+
+/// `None` if the node does not reply in time.
+pub(super) fn status(&Target { address, timeout, set, .. }: &Target<'_>) -> Option<Json> {
+    // In virtual time, a new connection to the gateway for each request would be a fifth of the work of a run.
+    if quorate_scheduler::guest::is_scheduled() && super::uses_grpc(set) {
+        return through_kept_connection(address, timeout);
+    }
+    let reply = http::request(address, "POST", PATH, "{}", timeout).ok()?;
+    serde_json::from_slice(&reply.body).ok()
+}
+
+fn through_kept_connection(address: SocketAddr, timeout: Duration) -> Option<Json> {
+    let kept = CONNECTIONS.with_borrow_mut(|connections| connections.remove(&address));
+    // An error on the kept connection may only mean that the node was restarted.
+    let (connection, status) = match kept.map(|kept| (request(&kept, timeout), kept)) {
+        Some((Ok(status), kept)) => (kept, status?),
+        Some((Err(_), _)) | None => {
+            let connection = Arc::new(http2::Connection::open(address, timeout).ok()?);
+            let status = request(&connection, timeout).ok()??;
+            (connection, status)
+        }
+    };
+    CONNECTIONS.with_borrow_mut(|connections| connections.insert(address, connection));
+    Some(status)
+}
+
+/// `Ok(None)` after the timeout.
+fn request(connection: &Arc<http2::Connection>, timeout: Duration) -> Result<Option<Json>, Error> {
+    let not_sent = |error: std::io::Error| Error::NotSent(error.to_string());
+    let deadline = Instant::now() + timeout;
+    let mut call = Call::start(connection, PATH, None).map_err(not_sent)?;
+    call.send(&json!({}), true, deadline).map_err(not_sent)?;
+    call.receive(deadline)
+}
