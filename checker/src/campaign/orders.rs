@@ -54,6 +54,7 @@ pub(super) fn execute_and_confirm(
     ));
     let tries = try_orders(settings, 1..FURTHER_ORDERS + 1, Verdict::is_accusation, interrupts)?;
     if let Some(mut found) = tries.found {
+        found.dir.make_latest(&settings.store).map_err(Error::io("the store"))?;
         replay.dir.remove().map_err(Error::io("the store"))?;
         found.headline += &format!(
             "  not repaired: {change}; the first order of threads was valid, but order {} is not\n",

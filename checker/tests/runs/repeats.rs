@@ -12,7 +12,7 @@ pub const STORE: &str = include_str!("descriptions/moody.py");
 const DESCRIPTION: &str = "store = ['PYTHON', '-S', 'moody.py', '{{set.habits}}']
     operations = ['read', 'write']
     setup = 'test \"$COLOUR$DB_PASSWORD\" != wrong'
-    env = ['SHAPE']
+    env = ['WINDOW_SIZE']
     set.habits = 'none'";
 
 pub const RUN: &str =
@@ -69,17 +69,20 @@ fn clean_environment_has_and_stores_only_named_variables() {
     let Some(project) = project() else { return };
     find(
         &project,
-        "OTHER=private-value COLOUR=red SHAPE=round DB_PASSWORD=private-value",
+        "OTHER=private-value COLOUR=red WINDOW_SIZE=round DB_PASSWORD=private-value",
         " --clean-env",
     );
     let log = project.read("store/latest/nodes/1/node.log");
     assert!(
-        log.contains("'DB_PASSWORD'") && log.contains("'SHAPE'") && !log.contains("OTHER"),
+        log.contains("'DB_PASSWORD'") && log.contains("'WINDOW_SIZE'") && !log.contains("OTHER"),
         "{log}"
     );
     let test = read_json(&project.dir.join("store/latest/test.json"));
     let stored = test["deterministic"]["environment"].as_object().expect("a map");
-    assert_eq!(Vec::from_iter(stored.keys()), ["COLOUR", "HOME", "LANG", "PATH", "SHAPE", "TZ"]);
+    assert_eq!(
+        Vec::from_iter(stored.keys()),
+        ["COLOUR", "HOME", "LANG", "PATH", "TZ", "WINDOW_SIZE"]
+    );
     expect(&project, "COLOUR=wrong HOME=/ DB_PASSWORD=another", REPLAY, 1, EXACT);
 }
 
@@ -129,7 +132,7 @@ fn bundle_that_does_not_repeat_says_so() {
 fn further_log_lines_do_not_change_the_history() {
     let Some(project) = project() else { return };
     let logging = STORE.replace("# LOG", "print(__import__('time').time(), line, file=sys.stderr)");
-    for seed in 1..=3 {
+    for seed in 1..=5 {
         let line = format!("{RUN} --time-limit 3").replace("--seed 1", &format!("--seed {seed}"));
         let histories = [STORE, &logging].map(|store| {
             project.write("moody.py", store);
@@ -137,7 +140,9 @@ fn further_log_lines_do_not_change_the_history() {
             project.read("store/latest/history.jsonl")
         });
         assert!(project.read("store/latest/nodes/1/node.log").contains("\"invoke\""));
-        assert!(histories[0] == histories[1], "seed {seed}");
+        let difference =
+            histories[0].lines().zip(histories[1].lines()).find(|(one, other)| one != other);
+        assert!(histories[0] == histories[1], "seed {seed}: {difference:?}");
     }
 }
 
@@ -154,7 +159,43 @@ fn valid_replay_of_a_changed_script_tries_further_orders() {
         .write("moody.py", &STORE.replace("\"forgets\" in HABITS", &format!("DRAWN != '{drawn}'")));
     let said = expect(&project, "", REPLAY, 1, &["not repaired: ", "moody.py has changed"]);
     assert!(said.starts_with("invalid · "), "{said}");
+    let latest_log = project.read("store/latest/nodes/1/node.log");
+    assert!(!latest_log.contains(drawn), "the new finding is the latest run");
 
     project.write("moody.py", &STORE.replace("\"forgets\" in HABITS", "False"));
     expect(&project, "", REPLAY, 0, &["no finding in 11 orders of threads, of which 11 valid"]);
+}
+
+#[test]
+fn python_clients_share_their_imports_unless_these_depend_on_the_instance() {
+    let Some(project) = project() else { return };
+    fs::create_dir(project.dir.join("installed")).expect("ours");
+    let variables = "PYTHONPATH=installed";
+    project.write("client.py", &format!("import library\n{STORE}"));
+    project.describe(&["run = \"exec 'PYTHON' -S -m http.server 8000\"
+        port = 8000
+        nodes = 1
+        client = ['PYTHON', '-S', 'client.py', 'forgets']
+        operations = ['read', 'write']"]);
+
+    for (library, is_shared) in [
+        ("", true),
+        ("import os; NODE = os.environ['NODE']", false),
+        ("FILE = open('/dev/null')", false),
+    ] {
+        project.write(
+            "installed/library.py",
+            &format!("import os; os.write(2, b'imported\\n')\n{library}"),
+        );
+        expect(&project, variables, &format!("{RUN} --time-limit 1"), 1, &["invalid · "]);
+        let log = project.read("store/latest/nodes/clients.log");
+        let instances = log.matches("drawn ").count();
+        assert!(instances >= 3, "{log}");
+        assert_eq!(
+            log.matches("imported").count(),
+            if is_shared { 1 } else { instances + 1 },
+            "{log}"
+        );
+        expect(&project, variables, REPLAY, 1, EXACT);
+    }
 }

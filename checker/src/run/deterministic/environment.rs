@@ -12,8 +12,8 @@ use crate::records::Settings;
 
 pub(super) type Environment = BTreeMap<OsString, OsString>;
 
-/// Variables that describe a shell, a terminal or a login, and the beginnings of the names of more. A run does
-/// not get them, so that it repeats in another terminal.
+/// Variables that describe a shell, a terminal or a login, and the beginnings of the names of more. A run gets
+/// them only if the field `env` lists them, so that it repeats in another terminal.
 const OF_SESSION: [&str; 11] = [
     "_",
     "PWD",
@@ -63,7 +63,11 @@ pub(super) fn of(settings: &Settings) -> Environment {
     let mode = settings.deterministic.clone().unwrap_or_default();
     let mut variables =
         Environment::from_iter(DEFAULTS.map(|(name, value)| (name.into(), value.into())));
-    let of_user = env::vars_os().filter(|(name, _)| !is_of_session(&name.to_string_lossy()));
+    let named = named_variables(settings);
+    let of_user = env::vars_os().filter(|(name, _)| {
+        let name = name.to_string_lossy();
+        !is_of_session(&name) || named.contains(&*name)
+    });
 
     let Some(stored) = mode.environment else {
         let is_kept = |name: &OsString| {
@@ -72,8 +76,7 @@ pub(super) fn of(settings: &Settings) -> Environment {
         variables.extend(of_user.filter(|(name, _)| is_kept(name)));
         return variables;
     };
-    let secrets =
-        Vec::from_iter(named_variables(settings).into_iter().filter(|name| is_secret(name)));
+    let secrets = Vec::from_iter(named.iter().filter(|name| is_secret(name)));
     variables
         .extend(of_user.filter(|(name, _)| secrets.iter().any(|secret| name == secret.as_str())));
     for (name, value) in stored {
@@ -106,8 +109,10 @@ fn is_secret(name: &str) -> bool {
 }
 
 fn named_variables(settings: &Settings) -> BTreeSet<String> {
-    let mut names = settings.system.as_ref().map(|system| system.variables()).unwrap_or_default();
+    let Some(system) = &settings.system else { return BTreeSet::new() };
+    let mut names = system.used_variables();
     names.retain(|name| !is_of_session(name));
+    names.extend(system.listed_variables());
     names
 }
 

@@ -89,10 +89,15 @@ impl Source {
         catalogue::write_files(dir, &self.select_files(&[]).unwrap_or_default().files)
     }
 
-    /// The environment variables in the field `env`, and those that a command or a setting uses as `$NAME`.
-    pub fn variables(&self) -> BTreeSet<String> {
+    /// The environment variables in the field `env`.
+    pub fn listed_variables(&self) -> BTreeSet<String> {
+        BTreeSet::from_iter(self.checked().env)
+    }
+
+    /// The environment variables that a command or a setting uses as `$NAME`.
+    pub fn used_variables(&self) -> BTreeSet<String> {
         let texts = self.set.values().chain([&self.text]);
-        texts.flat_map(|text| references::variables(text)).chain(self.checked().env).collect()
+        texts.flat_map(|text| references::variables(text)).collect()
     }
 
     fn declared_files(&self) -> Vec<String> {
