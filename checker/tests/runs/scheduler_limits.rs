@@ -20,6 +20,11 @@ fn threads_that_answer_each_other_without_a_pause_get_a_verdict() {
 }
 
 #[test]
+fn node_that_polls_is_named() {
+    run("polls", 4, &[" n1, thread ", "look for a loop that polls", "n1 stopped answering"]);
+}
+
+#[test]
 fn call_without_a_model_leaves_a_caveat_and_excuses_nothing() {
     run("asks,exits", 4, &["may not repeat: ", " n1, thread ", "system call with the number 148"]);
 }

@@ -47,16 +47,25 @@ pub(super) fn io_submit(world: &mut World, call: &mut Call) -> Outcome {
     {
         world.let_others_run();
     }
+    wake_waiters(world, call);
+    Ok(Action::Done)
+}
 
-    let Some(pid) = world.threads.get(&call.tid).map(|thread| thread.pid) else {
-        return Ok(Action::Done);
-    };
+/// A thread that waits for events of this context gets `EINVAL`.
+pub(super) fn io_destroy(world: &mut World, call: &mut Call) -> Outcome {
+    execute(world, call)?;
+    wake_waiters(world, call);
+    Ok(Action::Done)
+}
+
+/// Lets the threads of the caller's process look at their contexts again.
+fn wake_waiters(world: &mut World, call: &Call) {
+    let Some(pid) = world.threads.get(&call.tid).map(|thread| thread.pid) else { return };
     for thread in world.threads.values_mut().filter(|thread| thread.pid == pid) {
         if matches!(thread.state, State::Completions) {
             thread.wake();
         }
     }
-    Ok(Action::Done)
 }
 
 pub(super) fn io_getevents(world: &mut World, call: &mut Call) -> Outcome {

@@ -23,7 +23,7 @@ pub(super) const SAFE: &[i64] = &[
     SYS_fsetxattr, SYS_getxattr, SYS_lgetxattr, SYS_fgetxattr, SYS_listxattr, SYS_llistxattr,
     SYS_flistxattr, SYS_removexattr, SYS_lremovexattr, SYS_fremovexattr, SYS_inotify_init,
     SYS_inotify_init1, SYS_inotify_add_watch, SYS_inotify_rm_watch, SYS_epoll_create, SYS_epoll_create1,
-    SYS_epoll_ctl, SYS_io_setup, SYS_io_destroy, SYS_io_cancel, SYS_umount2, SYS_chroot, SYS_pivot_root,
+    SYS_epoll_ctl, SYS_io_setup, SYS_io_cancel, SYS_umount2, SYS_chroot, SYS_pivot_root,
     // Sockets, semaphores and queues.
     SYS_socket, SYS_socketpair, SYS_shutdown, SYS_getsockname, SYS_getpeername, SYS_semget, SYS_semctl,
     SYS_msgget, SYS_msgctl,

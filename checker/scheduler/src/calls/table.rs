@@ -154,6 +154,7 @@ pub const HANDLED: &[Entry] = table! {
         SYS_exit => children::exit,
         SYS_exit_group => children::exit_group,
         SYS_io_submit => aio::io_submit,
+        SYS_io_destroy => aio::io_destroy,
         SYS_io_getevents => aio::io_getevents,
         SYS_clock_gettime => machine::clock_gettime,
         SYS_gettimeofday => machine::gettimeofday,

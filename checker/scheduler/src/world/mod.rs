@@ -317,6 +317,11 @@ impl World {
         let account = if group == 0 { Account::Process(pid) } else { Account::Node(group) };
         if let Some(until) = self.work.charge(account, calls, self.now) {
             self.thread_mut(tid).stall(until);
+            if self.work.is_busy(account) {
+                let why = "a program makes system calls without a pause, and is slowed to 20,000 in a \
+                           virtual second; look for a loop that polls or floods, or lower --rate";
+                self.add_refusal(Topic::Busy, tid, why);
+            }
         }
     }
 

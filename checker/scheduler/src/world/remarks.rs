@@ -13,6 +13,7 @@ pub enum Topic {
     RealWait,
     NoClock,
     Zombie,
+    Busy,
     /// A system call, by its number, that is not modelled with these arguments or at all.
     Call(i64),
     Halt,
@@ -43,7 +44,7 @@ impl World {
         self.remarks.limits.entry(topic).or_insert_with(|| Limit { time_ns, what: what.clone() });
     }
 
-    /// Notes that a program did not get a feature that an old kernel would lack, too.
+    /// Notes that a program did not get a feature or a speed that an old machine would lack, too.
     pub fn add_refusal(&mut self, topic: Topic, tid: Tid, why: &str) {
         if !self.remarks.refusals.contains_key(&topic) {
             self.remarks.refusals.insert(topic, format!("{}: {why}", self.place(tid)));

@@ -187,3 +187,15 @@ CASE(linux_aio_completes_requests) {
     SHOW(events[0].res * 10 + events[1].res);
     SHOW(syscall(SYS_io_submit, 8, 1, (struct iocb *[]){&sync}));
 }
+
+CASE(io_destroy_ends_a_wait_for_completions) {
+    struct io_event events[4];
+    void *count;
+    SHOW(syscall(SYS_io_setup, 8, &context));
+    pthread_t thread = start_thread(await_completions, events);
+    pause_ms(20);
+    SHOW(syscall(SYS_io_destroy, context));
+    pthread_join(thread, &count);
+    SHOW((long)count < 0);
+    SHOW(syscall(SYS_io_destroy, context));
+}

@@ -44,5 +44,7 @@ for count, line in enumerate(sys.stdin):
         value = Path(key).read_text() if Path(key).exists() else None
     if "exits" in HABITS and count == 30:
         os._exit(1)
+    while "polls" in HABITS and count == 30 and not os.path.exists("flag"):
+        pass
     # LOG
     print(json.dumps({"id": request["id"], "type": "ok", "value": [key, value]}), flush=True)
