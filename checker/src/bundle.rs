@@ -16,7 +16,8 @@ use crate::verdict::Verdict;
 mod contents;
 mod exact;
 
-use contents::{Contents, ISSUE, RUN};
+pub(crate) use contents::ISSUE;
+use contents::{Contents, RUN};
 
 /// The tries of each plan while the run is shrunk.
 const TRIES: u32 = 3;

@@ -111,7 +111,7 @@ impl Campaign {
         }
         if rows.is_empty() && !interrupts.received() {
             stdio::print_error(
-                "checker: no seed ended in time; raise --for, or lower --rate or --time-limit",
+                "checker: no seed ended in time; raise --for, or lower --rate or --time-limit. If a node may be stuck, run without --for, which names it",
             );
         }
         match report::write_list(&settings.store) {

@@ -63,7 +63,7 @@ pub(super) fn execute_and_confirm(
         return Ok(found);
     }
     replay.headline += &format!(
-        "  no finding in {} of threads, of which {} valid, since {change}; to try other faults, too, use --seeds or --for\n",
+        "  no finding in {} of threads, of which {} valid; {change}. To try other faults, too, use --seeds or --for\n",
         counted(tries.others + 1, "order"),
         tries.valid + 1
     );

@@ -17,6 +17,7 @@ use quorate_terminal::printable::printable;
 use serde::Deserialize;
 use serde_json::Value as Json;
 
+use crate::bundle::ISSUE;
 use crate::described::VALUE_BYTES_MAX;
 use crate::error::Error;
 use crate::faults::{Clock, Needs, Step};
@@ -50,7 +51,8 @@ impl Settings {
                 mode.turn = std::process::id() as usize;
                 if let Some(calls) = Calls::read(dir) {
                     mode.variables = Some(calls.environment.into_keys().collect());
-                    mode.programs = calls.programs;
+                    mode.programs =
+                        calls.programs.into_keys().chain(calls.files.into_keys()).collect();
                 }
                 let deterministic = Some(mode);
                 let stop_at_first = stop_at_first || stored.stop_at_first;
@@ -78,6 +80,7 @@ impl Settings {
         settings.without_sandbox = false;
         settings.budget_options.clone_from(&self.budget_options);
         settings.find_description(dir)?;
+        settings.take_edits_of_bundle(dir);
         let checked = settings.subject().check().and_then(|()| check(&settings));
         let checked = checked.and_then(|()| settings.phases.check(settings.keys));
         checked.map_err(|why| {
@@ -112,6 +115,14 @@ impl Settings {
             );
             return Err(Error::Replay(records::Error::malformed(dir, why)));
         }
+        self.remark(
+            printable(&format!(
+                "{} is missing, so the replay uses the copies of its files in {}",
+                original.display(),
+                stored.display()
+            ))
+            .to_string(),
+        );
         if self.deterministic.is_some() {
             // The run then finds them at their old path, so that it can repeat.
             self.stored_description = Some(stored);
@@ -119,6 +130,18 @@ impl Settings {
             self.system = Some(system.with_files_from(&stored));
         }
         Ok(())
+    }
+
+    /// If `dir` is the run of a bundle, uses the scripts that its recipient has edited beside it.
+    fn take_edits_of_bundle(&mut self, dir: &Path) {
+        let bundle = dir.join("..");
+        let Some(system) = self.system.as_mut().filter(|_| bundle.join(ISSUE).is_file()) else {
+            return;
+        };
+        for name in system.take_edits_from(&bundle) {
+            let name = printable(&name);
+            self.remark(format!("{name} has changed in the bundle; the replay uses the new text"));
+        }
     }
 
     /// Returns the start times of the operations of each client. Ignores an incomplete last line,

@@ -27,11 +27,12 @@ pub struct Determinism {
     /// With `--clean-env`: the variables of the run, except for secret ones.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub environment: Option<BTreeMap<String, String>>,
-    /// If the settings are those of an earlier run: its [`Calls::environment`] and [`Calls::programs`].
+    /// If the settings are those of an earlier run: the names in its [`Calls::environment`], and the paths in
+    /// its [`Calls::programs`] and [`Calls::files`], among which are its scripts.
     #[serde(skip)]
     pub variables: Option<BTreeSet<String>>,
     #[serde(skip)]
-    pub programs: BTreeMap<String, String>,
+    pub programs: BTreeSet<String>,
     /// Whether the settings are those with which an earlier run started, and so need no further draw.
     #[serde(skip)]
     pub is_complete: bool,

@@ -182,6 +182,12 @@ impl Settings {
         serde_json::from_value(test).map_err(|error| Error::malformed(&file, error))
     }
 
+    /// The version of the checker that has made the run in `dir`, unless it is this one.
+    pub(crate) fn other_version(dir: &Path) -> Option<String> {
+        let test: Json = read(&dir.join(TEST)).ok()?;
+        test["version"].as_str().filter(|version| *version != VERSION).map(String::from)
+    }
+
     /// The contents of [`TEST`].
     pub fn json(&self) -> Json {
         let mut json = serde_json::to_value(self).expect("all keys are text");

@@ -1,6 +1,7 @@
 //! A deterministic finding repeats elsewhere, and a replay does not take a new order for a repair.
 
-use std::fs;
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 
 use super::descriptions::Project;
@@ -98,9 +99,19 @@ fn run_and_bundle_repeat_without_the_directory_of_the_description() {
     fs::rename(&project.dir, &moved).expect("ours");
     project.dir = moved;
     fs::remove_file(project.dir.join("moody.py")).expect("ours");
-    expect(&project, "EARLIER=1", REPLAY, 1, EXACT);
+    expect(
+        &project,
+        "EARLIER=1",
+        REPLAY,
+        1,
+        &[EXACT[0], "the replay uses the copies of its files"],
+    );
     expect(&project, "", "bundle store/latest --no-shrink --to again", 0, &[said]);
     expect(&project, "LATER=1", "run --replay bundle/run --store other", 1, EXACT);
+
+    project.write("bundle/moody.py", &STORE.replace("\"forgets\" in HABITS", "False"));
+    let said = ["moody.py has changed in the bundle", "no finding in 11 orders"];
+    expect(&project, "", "run --replay bundle/run --store other", 0, &said);
 
     // Not even the first part of this path exists.
     let mut test = read_json(&project.dir.join("store/latest/test.json"));
@@ -114,6 +125,30 @@ fn run_and_bundle_repeat_without_the_directory_of_the_description() {
     fs::remove_dir_all(project.dir.join("store/latest/description")).expect("ours");
     let said = expect(&project, "", REPLAY, 254, &["/missing-on-this-machine/project, is missing"]);
     assert_eq!(said.lines().count(), 1, "{said}");
+}
+
+#[test]
+fn clean_replay_finds_its_scripts_in_the_path_of_its_user_and_names_another_release() {
+    let Some(project) = project() else { return };
+    let python = &project.python;
+    let scripts = tempfile::tempdir().expect("a directory");
+    let path_with = |dir: &str, habits: &str| {
+        let dir = scripts.path().join(dir);
+        fs::create_dir(&dir).expect("ours");
+        let store = STORE.replace("sys.argv[1]", &format!("'{habits}'"));
+        fs::write(dir.join("my-store"), format!("#!{python} -S\n{store}")).expect("ours");
+        fs::set_permissions(dir.join("my-store"), Permissions::from_mode(0o755)).expect("ours");
+        format!("PATH={}:/usr/bin:/bin", dir.display())
+    };
+    project.describe(&["store = ['my-store']\noperations = ['read', 'write']\nset.habits = ''"]);
+    find(&project, &path_with("first", "forgets"), " --clean-env");
+    expect(&project, &path_with("copy-with-a-longer-name", "forgets"), REPLAY, 1, EXACT);
+
+    let mut test = read_json(&project.dir.join("store/latest/test.json"));
+    test["version"] = "0.3.0".into();
+    project.write("store/latest/test.json", &test.to_string());
+    let said = ["no finding in 11 orders", "checker 0.3.0 made that run"];
+    expect(&project, &path_with("repaired", "none"), REPLAY, 0, &said);
 }
 
 #[test]

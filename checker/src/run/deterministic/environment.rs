@@ -3,11 +3,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::env;
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 
 use quorate_systems::described::Omission;
 
+use super::inputs;
 use crate::records::Settings;
 
 pub(super) type Environment = BTreeMap<OsString, OsString>;
@@ -117,14 +118,24 @@ fn named_variables(settings: &Settings) -> BTreeSet<String> {
 }
 
 /// Whether a stored `PATH` leads to those `programs` of a run that the user's own would find. If not, the
-/// user has them elsewhere, or wants to test another build.
-fn finds_same_programs(stored_path: &str, programs: &BTreeMap<String, String>) -> bool {
+/// user has them elsewhere, or wants to test another build. The checker itself is not searched there.
+fn finds_same_programs(stored_path: &str, programs: &BTreeSet<String>) -> bool {
     let own_path = env::var_os("PATH").unwrap_or_default();
-    let find = |path: &OsString, name: &Path| -> Option<PathBuf> {
-        env::split_paths(path).find_map(|dir| dir.join(name).canonicalize().ok())
+    let checker = env::current_exe().unwrap_or_default();
+    let find = |path: &OsStr, name: &OsStr| -> Option<PathBuf> {
+        let mut files = env::split_paths(path).map(|dir| dir.join(name));
+        let file = files.find(|file| file.is_file())?;
+        Some(file.parent()?.canonicalize().ok()?.join(name))
     };
-    programs.keys().filter_map(|program| Path::new(program).file_name()).all(|name| {
-        let own = find(&own_path, Path::new(name));
-        own.is_none() || own == find(&stored_path.into(), Path::new(name))
+    let names = programs.iter().filter_map(|program| Path::new(program).file_name());
+    names.filter(|name| Some(*name) != checker.file_name()).all(|name| {
+        let Some(own) = find(&own_path, name) else { return true };
+        find(stored_path.as_ref(), name).is_some_and(|stored| is_same_program(&stored, &own))
     })
+}
+
+/// A link may act in another way than its target, as the Python of a virtual environment does.
+fn is_same_program(one: &Path, other: &Path) -> bool {
+    let has_link = one.is_symlink() || other.is_symlink();
+    one == other || (!has_link && inputs::hash(one) == inputs::hash(other))
 }

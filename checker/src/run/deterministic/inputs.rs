@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::time::SystemTime;
 
@@ -26,9 +26,10 @@ pub(super) fn hashes(paths: &[String], digits: usize) -> BTreeMap<String, String
     own.filter_map(|path| Some((path.clone(), hash(path)?[..digits].to_string()))).collect()
 }
 
-fn hash(path: &str) -> Option<String> {
-    static KNOWN: Mutex<BTreeMap<(String, SystemTime), String>> = Mutex::new(BTreeMap::new());
-    let key = (path.to_string(), fs::metadata(path).and_then(|file| file.modified()).ok()?);
+pub(super) fn hash(path: impl AsRef<Path>) -> Option<String> {
+    static KNOWN: Mutex<BTreeMap<(PathBuf, SystemTime), String>> = Mutex::new(BTreeMap::new());
+    let path = path.as_ref();
+    let key = (path.to_path_buf(), fs::metadata(path).and_then(|file| file.modified()).ok()?);
     let mut known = lock(&KNOWN);
     if !known.contains_key(&key) {
         let mut hasher = blake3::Hasher::new();
@@ -84,7 +85,28 @@ pub(super) fn likely_cause(earlier: &Calls, replay: &Calls) -> Option<String> {
     let caveat = caveat.map(|caveat| format!("that run was not exact: {}", printable(caveat)));
     warning(earlier)
         .or(caveat)
+        .or_else(|| moved_program(earlier, replay))
         .or_else(|| changed_variables(&earlier.environment, &replay.environment))
+}
+
+/// Names a program that a replay has taken from another path than its run. A copy of the checker is as
+/// good as the original.
+fn moved_program(earlier: &Calls, replay: &Calls) -> Option<String> {
+    let checker = std::env::current_exe().unwrap_or_default();
+    let mut new = replay.programs.iter().filter(|(path, _)| !earlier.programs.contains_key(*path));
+    new.find_map(|(path, hash)| {
+        let name = Path::new(path).file_name();
+        let (old_path, old_hash) =
+            earlier.programs.iter().find(|(old, _)| Path::new(old).file_name() == name)?;
+        let sentence = if hash != old_hash {
+            format!("{path} is another build than {old_path} of that run; to repeat it, use the same build")
+        } else if Path::new(path) != checker {
+            format!("{path} was at {old_path} in that run; to repeat it, install it there")
+        } else {
+            return None;
+        };
+        Some(printable(&sentence).to_string())
+    })
 }
 
 fn changed_variables(
@@ -95,7 +117,7 @@ fn changed_variables(
     let names = Vec::from_iter(BTreeSet::from_iter(names.map(String::as_str)));
     (!names.is_empty()).then(|| {
         format!(
-            "these variables differ from that run: {}; set them as they were, or find the bug again with --clean-env",
+            "these variables differ from that run: {}; set them as they were",
             printable(&names.join(", "))
         )
     })

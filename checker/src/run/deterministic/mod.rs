@@ -77,7 +77,8 @@ pub(super) fn perform(
     for line in log.lines().map(String::from).chain(summary.refusals.iter().cloned()) {
         settings.remark(line);
     }
-    let cause = other_node_program(settings, &own)
+    let cause = other_release(&own)
+        .or_else(|| other_node_program(settings, &own))
         .or_else(|| inputs::likely_cause(earlier.as_ref()?, &calls))
         .or(calls.caveats.first().cloned());
     if let Some(seen) = &mut seen {
@@ -162,6 +163,15 @@ fn record_of(
             Err(Error::WithCode(CHECKER_FAILED, message).into())
         }
     }
+}
+
+/// A sentence if another release of the checker has made the run that this one must repeat.
+fn other_release(own: &Determinism) -> Option<String> {
+    let version = Settings::other_version(own.repeats.as_deref()?)?;
+    Some(format!(
+        "checker {} made that run, so only its operations and faults are replayed; to repeat it exactly, use that release",
+        version.escape_debug()
+    ))
 }
 
 /// A sentence if a replay has another `--node-bin` than its run. The path of a program is one of its

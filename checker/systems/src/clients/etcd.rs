@@ -184,6 +184,7 @@ fn value(found: &Json) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::clients::http;
     use crate::workloads::set::SET;
 
     /// The completion that the client derives from a reply of etcd 3.4.

@@ -81,6 +81,26 @@ impl Source {
         self.portable(&stored.select_files(&[]).unwrap_or_default())
     }
 
+    /// Replaces the files inside this system by those in `dir` that differ, except for the description
+    /// itself. Returns their names.
+    pub fn take_edits_from(&mut self, dir: &Path) -> Vec<String> {
+        let description = format!("{}.toml", self.short_name());
+        let beside = Source {
+            here: dir.to_path_buf(),
+            companions: BTreeMap::new(),
+            name: String::new(),
+            ..self.clone()
+        };
+        let mut edited = Vec::new();
+        for (name, text) in self.companions.iter_mut().filter(|(name, _)| **name != description) {
+            if let Some(new) = beside.text_of(name).filter(|new| new != text) {
+                *text = new;
+                edited.push(name.clone());
+            }
+        }
+        edited
+    }
+
     /// Writes the selected files to the new directory `dir`, unless they are inside the description.
     pub fn store_files(&self, dir: &Path) -> Result<(), Error> {
         if self.has_files_inside() {
