@@ -139,7 +139,7 @@ fn report_has_verdict_commands_counterexample_faults_and_logs_in_this_order() {
     has_in_order(
         &page,
         &[
-            "<span class=\"word\">invalid</span> key k: stale read: process 2&#x27;s `read k` returned a",
+            "<span class=\"word\">invalid</span> key k: stale read: process 2&#x27;s <code>read k</code> returned a",
             "checker run --replay it",
             "checker run --seed 7",
             "Counterexample",
@@ -334,7 +334,7 @@ fn report_names_system_version_settings_and_nodes() {
     let page = page(dir.path());
     let header = ["<b>etcd</b> · etcd Version: 3.4 · workload register", "flags=&#x27;&lt;i&gt;"];
     let rest = ["reads=linearizable", "</header>", "<td>–</td>", "<td>n3</td>", "kill leader: n1"];
-    has_in_order(&page, &[&["`read k` on n3 returned a"], &header[..], &rest].concat());
+    has_in_order(&page, &[&["<code>read k</code> on n3 returned a"], &header[..], &rest].concat());
     let run = embedded(&page);
     assert_eq!(
         (&run["operations"]["node"], &run["violation_us"]),
