@@ -65,6 +65,11 @@ pub fn resume(tid: Tid, until_return: bool, signal: i32) {
     let _ = control(request, tid, signal as u64);
 }
 
+/// Lets a stopped thread execute one instruction. It then stops with `SIGTRAP`.
+pub fn step(tid: Tid) {
+    let _ = control(libc::PTRACE_SINGLESTEP, tid, 0);
+}
+
 /// Makes a running thread stop before it executes more of its program.
 pub fn interrupt(tid: Tid) {
     let _ = control(libc::PTRACE_INTERRUPT, tid, 0);

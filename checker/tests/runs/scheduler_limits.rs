@@ -77,3 +77,19 @@ fn one_signal_ends_a_scheduler_that_hangs_and_saves_the_logs() {
     let logs = said.rsplit_once("see the logs in ").expect("their place").1.trim();
     assert!(project.read(&format!("{logs}/1/node.log")).contains("drawn "));
 }
+
+#[test]
+fn spinning_thread_is_preempted_at_the_same_place_in_a_replay() {
+    let Some(project) = project() else { return };
+    project.write("spin.c", include_str!("descriptions/spin.c"));
+    let mut compiler = Command::new("cc");
+    compiler.args(["-O1", "-pthread", "-o", "spin", "spin.c"]).current_dir(&project.dir);
+    assert!(compiler.status().expect("cc has linked this test").success());
+    project.describe(&["store = ['PYTHON', '-S', 'moody.py', 'none']
+        operations = ['read', 'write']
+        setup = '{{here | quote}}/spin'"]);
+
+    let line = format!("{RUN} --time-limit 1 --budget stall=3600");
+    expect(&project, "", &line, 0, &["without a system call"]);
+    expect(&project, "", "run --replay store/latest", 0, &["repeated exactly"]);
+}

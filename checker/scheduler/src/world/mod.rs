@@ -24,6 +24,7 @@ mod free;
 mod futexes;
 mod inodes;
 mod instructions;
+mod preemption;
 mod real_time;
 mod remarks;
 mod signals;

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 
+use super::preemption::Preemption;
 use super::watchdog::Watch;
 use super::work::CALLS_PER_PROGRAM;
 use super::{Call, Process, State, Thread, TimerId, Topic, World};
@@ -10,6 +11,8 @@ use crate::clock::NEVER;
 use crate::procfs;
 use crate::sys::{self, Status, Tid};
 use crate::vdso::READING_NS;
+
+const STEPPED: Status = Status::Signal(libc::SIGTRAP);
 
 /// Where a thread has stopped.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -29,6 +32,8 @@ pub struct Tracer {
     running: Option<(Tid, bool)>,
     /// The time for which that thread is to wait after its call.
     suspension: Option<u64>,
+    /// Set while that thread is being preempted.
+    pub(super) preemption: Option<Preemption>,
     /// New threads that stopped before their parents reported them.
     early: BTreeSet<Tid>,
     /// Whether any thread may be starting, or outside.
@@ -57,6 +62,9 @@ impl World {
             match sys::wait(awaited, true) {
                 // A thread that loads a program takes the id of its process.
                 Some((who, status)) if who == tid || (who, status) == (pid, Status::Executed) => {
+                    if self.steps_on(who, status) {
+                        continue;
+                    }
                     if let Some(stop) = self.arrive(who, status) {
                         break stop;
                     }
@@ -71,6 +79,7 @@ impl World {
             }
         };
         self.tracer.running = None;
+        self.tracer.preemption = None;
         let readings = self.page.take_readings();
         if !copies_log {
             self.now += readings * READING_NS;
@@ -100,6 +109,22 @@ impl World {
         }
     }
 
+    /// Lets a thread that is being preempted execute one more instruction, if it must.
+    fn steps_on(&mut self, tid: Tid, status: Status) -> bool {
+        let Some(preemption) = &mut self.tracer.preemption else { return false };
+        let expected = if preemption.has_stepped() { STEPPED } else { Status::Paused };
+        let needs_step = status == expected && preemption.needs_step(&sys::registers(tid));
+        if needs_step {
+            sys::step(tid);
+        }
+        needs_step
+    }
+
+    fn is_stepping(&self, tid: Tid) -> bool {
+        tid == self.tracer.latest
+            && self.tracer.preemption.as_ref().is_some_and(Preemption::has_stepped)
+    }
+
     fn show_clock(&mut self, tid: Tid) {
         let clock = self.clock_of(tid);
         self.page.show(clock.monotonic(self.now), clock.scaled(READING_NS), clock.offset());
@@ -127,6 +152,7 @@ impl World {
             }
             Status::Executed => self.executed(tid),
             Status::Paused => Stop::Elsewhere,
+            STEPPED if self.is_stepping(tid) => Stop::Elsewhere,
             Status::Signal(libc::SIGSTOP) => {
                 self.set_paused(self.threads[&tid].pid, true);
                 Stop::Elsewhere

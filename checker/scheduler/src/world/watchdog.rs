@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
+use super::preemption::Preemption;
 use super::{State, Topic, World};
 use crate::clock::MILLISECOND;
 use crate::procfs;
@@ -50,10 +51,11 @@ impl World {
             processor_ticks - *watch.first_processor_ticks.get_or_insert(processor_ticks);
         let preemptions = self.threads[&tid].preemptions;
         let computing_max = if preemptions > 0 { AGAIN } else { COMPUTING_MAX };
-        if state == 'R' && computed_ticks >= computing_max {
+        if state == 'R' && computed_ticks >= computing_max && self.tracer.preemption.is_none() {
             let why = "a thread ran for 5 s without a system call, and was preempted; let its loop yield or sleep";
             self.add_limit(Topic::Spin, tid, why);
             self.thread_mut(tid).preemptions += 1;
+            self.tracer.preemption = Some(Preemption::new(preemptions.into()));
             self.suspend_running(MILLISECOND << preemptions.min(10));
         }
 
