@@ -42,8 +42,12 @@ const LINE_BYTES_MAX: u64 = 64 << 10;
 /// user without a name. This user has one on every system.
 const USER: u32 = 1;
 
-/// How long the last output of a command may take to arrive after its end.
+/// How long the last output of a command may take to arrive after its end, while other processes may
+/// keep that output open.
 const LAST_OUTPUT: Duration = Duration::from_millis(100);
+
+/// The same if no process is left, so that only a busy machine can delay the log.
+const COPYING_MAX: Duration = Duration::from_secs(5);
 
 /// Runs shell commands on the host `name` until the first of them ends. `commands`: the name and
 /// the text of each command in turn. Returns the exit code of the command that ended, or 128 plus
@@ -103,7 +107,8 @@ fn run_commands(commands: &[String], before_exit: fn()) -> io::Result<u8> {
         // Also waits for processes whose parent has ended.
         let Some((pid, status)) = wait(WaitOptions::empty())? else { continue };
         if started.contains(&(pid.as_raw_nonzero().get() as u32)) {
-            let _ = all_closed.recv_timeout(LAST_OUTPUT);
+            let is_last = wait(WaitOptions::NOHANG).is_err_and(|error| error == Errno::CHILD);
+            let _ = all_closed.recv_timeout(if is_last { COPYING_MAX } else { LAST_OUTPUT });
             let signal = || 128 + status.terminating_signal().unwrap_or(0);
             return Ok(status.exit_status().unwrap_or_else(signal) as u8);
         }
