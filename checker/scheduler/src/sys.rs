@@ -166,7 +166,8 @@ pub struct SignalInfo([i32; 32]);
 impl SignalInfo {
     pub fn of_timer(signal: i32, timer_id: i32, overruns: i32, value: u64) -> SignalInfo {
         let mut fields = [0; 32];
-        let (low, high) = (value as i32, (value >> 32) as i32);
+        let low = value as i32;
+        let high = (value >> 32) as i32;
         fields[..8].copy_from_slice(&[signal, 0, libc::SI_TIMER, 0, timer_id, overruns, low, high]);
         SignalInfo(fields)
     }
@@ -179,7 +180,9 @@ impl SignalInfo {
 
 /// Sends a signal to a process, or to one of its threads.
 pub fn queue_signal(pid: Tid, tid: Option<Tid>, info: &SignalInfo) {
-    let (pid, signal, info) = (pid as u64, info.0[0] as u64, std::ptr::from_ref(info) as u64);
+    let pid = pid as u64;
+    let signal = info.0[0] as u64;
+    let info = std::ptr::from_ref(info) as u64;
     // SAFETY: the kernel only reads the 128 bytes. An error means that the receiver has ended.
     let _ = unsafe {
         match tid {
@@ -240,8 +243,10 @@ pub fn attach_port_selector(
 ) -> io::Result<i64> {
     let program =
         libc::sock_fprog { len: program.len() as u16, filter: program.as_ptr().cast_mut() };
-    let (level, name) = (libc::SOL_SOCKET as u64, libc::SO_ATTACH_REUSEPORT_CBPF as u64);
-    let (address, size_bytes) = (&raw const program as u64, size_of_val(&program) as u64);
+    let level = libc::SOL_SOCKET as u64;
+    let name = libc::SO_ATTACH_REUSEPORT_CBPF as u64;
+    let address = &raw const program as u64;
+    let size_bytes = size_of_val(&program) as u64;
     // SAFETY: the kernel only reads the program.
     unsafe {
         raw(libc::SYS_setsockopt, [socket.as_raw_fd() as u64, level, name, address, size_bytes, 0])

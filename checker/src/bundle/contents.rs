@@ -44,11 +44,12 @@ impl Contents {
         let (of_run, of_description): (Vec<&Path>, Vec<&Path>) =
             included.iter().map(PathBuf::as_path).partition(is_of_run);
         let stored = RunDir::at(dir).description();
-        let system = settings.system.as_ref().map(|system| match system.own_directory() {
-            Some(original) if !original.is_dir() && stored.is_dir() => {
+        let system = settings.system.as_ref().map(|system| {
+            if system.missing_directory().is_some() && stored.is_dir() {
                 system.with_files_from(&stored)
+            } else {
+                system.clone()
             }
-            _ => system.clone(),
         });
         let description = match (&system, of_description.first()) {
             (Some(system), _) => system.select_files(&of_description),

@@ -102,9 +102,9 @@ impl Settings {
     }
 
     /// If the directory of the description is gone, takes its files from the run in `dir`.
-    pub(crate) fn find_description(&mut self, dir: &Path) -> Result<(), Error> {
+    fn find_description(&mut self, dir: &Path) -> Result<(), Error> {
         let Some(system) = &self.system else { return Ok(()) };
-        let Some(original) = system.own_directory().filter(|original| !original.is_dir()) else {
+        let Some(original) = system.missing_directory() else {
             return Ok(());
         };
         let stored = RunDir::at(dir).description();
@@ -135,9 +135,10 @@ impl Settings {
     /// If `dir` is the run of a bundle, uses the scripts that its recipient has edited beside it.
     fn take_edits_of_bundle(&mut self, dir: &Path) {
         let bundle = dir.join("..");
-        let Some(system) = self.system.as_mut().filter(|_| bundle.join(ISSUE).is_file()) else {
+        if !bundle.join(ISSUE).is_file() {
             return;
-        };
+        }
+        let Some(system) = &mut self.system else { return };
         for name in system.take_edits_from(&bundle) {
             let name = printable(&name);
             self.remark(format!("{name} has changed in the bundle; the replay uses the new text"));

@@ -3,6 +3,7 @@
 use std::fs;
 use std::process::{Command, Stdio};
 
+use quorate_scheduler::isolation::DIR;
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::repeats::{RUN, expect, project};
@@ -64,9 +65,8 @@ fn one_signal_ends_a_scheduler_that_hangs_and_saves_the_logs() {
     };
     let scheduler = eventually("the store has started", || {
         let scheduler = child_of(child_of(checker.id() as i32)?)?;
-        let log =
-            fs::read(format!("/proc/{scheduler}/root/tmp/checker-run/nodes/1/node.log")).ok()?;
-        Pid::from_raw(scheduler).filter(|_| !log.is_empty())
+        let log = fs::read(format!("/proc/{scheduler}/root{DIR}/nodes/1/node.log")).ok()?;
+        if log.is_empty() { None } else { Pid::from_raw(scheduler) }
     });
     kill_process(scheduler, Signal::STOP).expect("it is our descendant");
     kill_process(Pid::from_child(&checker), Signal::TERM).expect("it is our child");

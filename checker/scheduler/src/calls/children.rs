@@ -73,7 +73,10 @@ fn take_change(
     let own = world.threads[&call.tid].pid;
     let depth = world.process_of(call.tid).inits.len();
     for (pid, process) in &mut world.processes {
-        let Some(change) = process.unreported.filter(|_| process.parent == own) else { continue };
+        if process.parent != own {
+            continue;
+        }
+        let Some(change) = process.unreported else { continue };
         let id = *world.threads[pid].ids.get(depth)?;
         let flag = if change == Change::Stopped { WSTOPPED } else { WCONTINUED };
         if options & flag != 0 && only.is_none_or(|only| only == id) {

@@ -126,26 +126,44 @@ fn execute_and_change<T>(
     Ok(Action::Done)
 }
 
+/// Where a struct of the kernel has the times of a file.
+struct TimeOffsets {
+    created: Option<usize>,
+    accessed: usize,
+    modified: usize,
+    changed: usize,
+}
+
+fn change_times(world: &mut World, fields: &mut Fields, inode: Inode, offsets: &TimeOffsets) {
+    let real = Times {
+        created: offsets.created.map_or(0, |offset| fields.time(offset)),
+        accessed: fields.time(offsets.accessed),
+        modified: fields.time(offsets.modified),
+        changed: fields.time(offsets.changed),
+    };
+    let times = world.inodes.shown_times(inode, real);
+    if let Some(offset) = offsets.created {
+        fields.set_time(offset, times.created);
+    }
+    fields.set_time(offsets.accessed, times.accessed);
+    fields.set_time(offsets.modified, times.modified);
+    fields.set_time(offsets.changed, times.changed);
+}
+
 fn change_stat(world: &mut World, fields: &mut Fields) {
     const DEVICE: usize = offset_of!(libc::stat, st_dev);
     const NUMBER: usize = offset_of!(libc::stat, st_ino);
     const MODE: usize = offset_of!(libc::stat, st_mode);
-    const ACCESSED: usize = offset_of!(libc::stat, st_atime);
-    const MODIFIED: usize = offset_of!(libc::stat, st_mtime);
-    const CHANGED: usize = offset_of!(libc::stat, st_ctime);
+    const TIMES: TimeOffsets = TimeOffsets {
+        created: None,
+        accessed: offset_of!(libc::stat, st_atime),
+        modified: offset_of!(libc::stat, st_mtime),
+        changed: offset_of!(libc::stat, st_ctime),
+    };
 
     let device = fields.word(DEVICE);
     let inode = Inode { device: (major(device), minor(device)), number: fields.word(NUMBER) };
-    let real = Times {
-        created: 0,
-        accessed: fields.time(ACCESSED),
-        modified: fields.time(MODIFIED),
-        changed: fields.time(CHANGED),
-    };
-    let times = world.inodes.shown_times(inode, real);
-    fields.set_time(ACCESSED, times.accessed);
-    fields.set_time(MODIFIED, times.modified);
-    fields.set_time(CHANGED, times.changed);
+    change_times(world, fields, inode, &TIMES);
 
     let Inode { device: (major, minor), number } =
         world.inodes.shown_inode(inode, is_stream(fields.int(MODE)));
@@ -160,24 +178,16 @@ fn change_statx(world: &mut World, fields: &mut Fields) {
     const NUMBER: usize = offset_of!(Statx, stx_ino);
     const MODE: usize = offset_of!(Statx, stx_mode);
     const MOUNT: usize = offset_of!(Statx, stx_mnt_id);
-    const CREATED: usize = offset_of!(Statx, stx_btime);
-    const ACCESSED: usize = offset_of!(Statx, stx_atime);
-    const MODIFIED: usize = offset_of!(Statx, stx_mtime);
-    const CHANGED: usize = offset_of!(Statx, stx_ctime);
+    const TIMES: TimeOffsets = TimeOffsets {
+        created: Some(offset_of!(Statx, stx_btime)),
+        accessed: offset_of!(Statx, stx_atime),
+        modified: offset_of!(Statx, stx_mtime),
+        changed: offset_of!(Statx, stx_ctime),
+    };
 
     let inode =
         Inode { device: (fields.int(MAJOR), fields.int(MINOR)), number: fields.word(NUMBER) };
-    let real = Times {
-        created: fields.time(CREATED),
-        accessed: fields.time(ACCESSED),
-        modified: fields.time(MODIFIED),
-        changed: fields.time(CHANGED),
-    };
-    let times = world.inodes.shown_times(inode, real);
-    fields.set_time(CREATED, times.created);
-    fields.set_time(ACCESSED, times.accessed);
-    fields.set_time(MODIFIED, times.modified);
-    fields.set_time(CHANGED, times.changed);
+    change_times(world, fields, inode, &TIMES);
 
     let mode = u16::from_le_bytes(fields.get(MODE));
     let Inode { device: (major, minor), number } =

@@ -72,7 +72,7 @@ fn holder(world: &mut World, call: &Call) -> Result<Option<Tid>, Abort> {
     let (_, _, address): (Fd, i32, Address) = call.arguments();
     let request = call.read_bytes(address, size_of::<flock>()).ok_or(EFAULT)?;
     let result = attempt(world, call, SYS_fcntl, call.with(1, F_GETLK as u64))?;
-    let id = call.read_int(address + HOLDER_OFFSET).filter(|_| result == 0);
+    let id = if result == 0 { call.read_int(address + HOLDER_OFFSET) } else { None };
     call.write_bytes(address, &request);
     rewind(world, call)?;
     Ok(id.and_then(|id| world.thread_with_id(call.tid, id)))

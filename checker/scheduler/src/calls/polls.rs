@@ -58,9 +58,11 @@ pub(super) fn epoll_pwait2(world: &mut World, call: &mut Call) -> Outcome {
 fn epoll(world: &mut World, call: &mut Call, timeout: Timeout, mask: Address) -> Outcome {
     let (fd, _, events_max): (Fd, Address, i32) = call.arguments();
     let descriptors = world.descriptors(call.tid);
-    let epoll = descriptors.stream(fd).filter(|_| events_max > 0 && descriptors.is_epoll(fd));
     // The kernel refuses other arguments at once.
-    let Some(epoll) = epoll else { return Ok(Action::Pass) };
+    let Some(epoll) = descriptors.stream(fd) else { return Ok(Action::Pass) };
+    if events_max <= 0 || !descriptors.is_epoll(fd) {
+        return Ok(Action::Pass);
+    }
     let files = Some(vec![(epoll, PollFlags::IN)]);
     wait(world, call, Wait { files, timeout, mask, sets: Vec::new() })
 }

@@ -75,6 +75,11 @@ impl Source {
         (!self.has_files_inside()).then_some(&self.here)
     }
 
+    /// That directory, if this machine lacks it.
+    pub fn missing_directory(&self) -> Option<&Path> {
+        self.own_directory().filter(|dir| !dir.is_dir())
+    }
+
     /// Returns the same system with the files that [`Source::store_files`] has written to `dir` inside it.
     pub fn with_files_from(&self, dir: &Path) -> Source {
         let stored = Source { here: dir.to_path_buf(), ..self.clone() };
