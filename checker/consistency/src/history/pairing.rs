@@ -381,7 +381,7 @@ impl Pairs<'_> {
         let what = match event.value {
             Datum::Nil => event.function.to_string(),
             // The format of `checker run`: `pause minority: n1`, `healed: pause minority: n1`.
-            Datum::String(text) if text.split(' ').any(|word| word == event.function) => {
+            Datum::String(text) if text.split([' ', ':']).any(|word| word == event.function) => {
                 text.to_string()
             }
             Datum::String(text) | Datum::Other(text) => format!("{} {text}", event.function),

@@ -14,6 +14,7 @@ mod keep_alive;
 mod postgres;
 pub(crate) mod program;
 mod redis;
+mod timed;
 
 pub(crate) use etcd::Rejoin;
 pub(crate) use quorate_harness::internal::client::{Access, Client, Connect, Connection, Roaming};

@@ -6,6 +6,7 @@
 use std::io::{self, BufReader, Read, Write};
 use std::net::TcpStream;
 
+use super::timed::TimedStream;
 use super::{Connection, Target, has_fencing};
 use crate::workloads::{Completion, Operation};
 
@@ -24,7 +25,7 @@ pub(super) const CLIENT: super::BuiltIn = super::BuiltIn {
 /// A connection to a server. The description creates the tables: each element of a set is a row of
 /// `elements`, each of a queue one of `queue`, and all other values are rows of `kv`.
 pub(crate) struct Postgres {
-    stream: BufReader<TcpStream>,
+    stream: BufReader<TimedStream>,
     /// The isolation level of transactions, such as `serializable`.
     isolation: String,
     /// Whether locks return tokens.
@@ -54,9 +55,7 @@ impl Postgres {
     fn connect(&Target { address, timeout, set, prefix }: &Target<'_>) -> io::Result<Postgres> {
         /// Version 3.0 of the protocol.
         const VERSION: i32 = 3 << 16;
-        let stream = TcpStream::connect_timeout(&address, timeout)?;
-        stream.set_nodelay(true)?;
-        stream.set_read_timeout(Some(timeout))?;
+        let stream = TimedStream::new(TcpStream::connect_timeout(&address, timeout)?, timeout)?;
         let mut start = VERSION.to_be_bytes().to_vec();
         let parameters =
             prefix.map_or(vec![("user", String::from("postgres"))], running::parameters);

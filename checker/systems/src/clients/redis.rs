@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use quorate_client::wire::NodeId;
 
+use super::timed::TimedStream;
 use super::{Connection, Target, has_fencing};
 use crate::workloads::{Completion, Operation};
 
@@ -52,7 +53,7 @@ struct Master {
 }
 
 /// A connection to a server or a Sentinel.
-pub(crate) struct Redis(BufReader<TcpStream>);
+pub(crate) struct Redis(BufReader<TimedStream>);
 
 /// A reply of the protocol RESP 2.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -121,9 +122,7 @@ impl Redis {
         let stream = TcpStream::connect_timeout(&address, timeout);
         let stream =
             stream.map_err(|error| io::Error::new(error.kind(), format!("{address}: {error}")))?;
-        stream.set_nodelay(true)?;
-        stream.set_read_timeout(Some(timeout))?;
-        Ok(Redis(BufReader::new(stream)))
+        Ok(Redis(BufReader::new(TimedStream::new(stream, timeout)?)))
     }
 
     fn call(&mut self, words: &[&str]) -> io::Result<Reply> {
