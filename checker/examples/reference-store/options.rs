@@ -56,6 +56,8 @@ pub enum Switch {
     AppendsAfterErrors,
     /// Bug: a compaction overwrites the only copy of the data
     CompactsInPlace,
+    /// Bug: a compaction removes the log, syncs the directory, and only then writes the new log
+    RemovesFirst,
     /// Bug: an incomplete last record keeps the store from starting
     TrustsItsTail,
     /// Bug: a compaction replaces the manifest without syncing its contents

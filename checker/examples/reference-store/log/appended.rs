@@ -52,6 +52,10 @@ impl Log for Appended {
             return Ok(());
         }
 
+        if self.options.has(Switch::RemovesFirst) {
+            fs::remove_file(LOG)?;
+            sync_directory()?;
+        }
         let name = if self.options.has(Switch::CompactsInPlace) { LOG } else { "new" };
         self.file = write_log(name, values)?;
         self.records = 0;

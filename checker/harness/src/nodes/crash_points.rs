@@ -47,9 +47,10 @@ impl CrashPoint {
     }
 
     /// The inverse of the share of power losses that this class gets. A power loss before a sync can leave
-    /// every state that one at an earlier write can, and does the most harm where old data is overwritten.
+    /// every state that one at an earlier write can, and does the most harm where old data is overwritten
+    /// or removed.
     fn power_loss_weight(&self) -> u64 {
-        if self.seen.can_tear {
+        if self.seen.can_tear || self.seen.follows_removal {
             1
         } else if self.seen.is_sync {
             2
@@ -90,6 +91,7 @@ impl CrashPoints {
         point.seen.may_fail |= seen.may_fail;
         point.seen.is_sync |= seen.is_sync;
         point.seen.can_tear |= seen.can_tear;
+        point.seen.follows_removal |= seen.follows_removal;
         point
     }
 

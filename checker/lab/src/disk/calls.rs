@@ -8,6 +8,9 @@ use serde::{Deserialize, Serialize};
 /// After this many different files, further ones count as one. Some programs draw their names.
 const FILES_MAX: usize = 48;
 
+/// Separates the name of a class from the earlier call that is its further context.
+pub(super) const SINCE: &str = ", since ";
+
 /// What a call does.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Verb {
@@ -47,6 +50,9 @@ pub struct Seen {
     /// Whether they sync data that was written over older data.
     #[serde(default)]
     pub can_tear: bool,
+    /// Whether a file was removed, and no data has been synced since. Its replacement may not be durable yet.
+    #[serde(default)]
+    pub follows_removal: bool,
 }
 
 /// Counts the calls of one disk by their classes.
@@ -56,6 +62,8 @@ pub(super) struct Classes {
     pub is_starting: bool,
     /// The previous call, with the pattern of its path.
     previous: Option<(Verb, String)>,
+    /// The pattern of the latest file that was removed, until the contents of some file are synced.
+    removed: Option<String>,
     files: BTreeSet<String>,
 }
 
@@ -84,6 +92,7 @@ impl Classes {
     pub fn start(&mut self) {
         self.is_starting = true;
         self.previous = None;
+        self.removed = None;
     }
 
     /// Counts a call, and returns its class.
@@ -99,7 +108,16 @@ impl Classes {
             None => String::from("the start"),
         };
         let in_place = if call.can_tear { ", in place" } else { "" };
-        let class = format!("{} {file} after {before}{in_place}", call.verb.name());
+        let mut class = format!("{} {file} after {before}{in_place}", call.verb.name());
+        let follows_removal = self.removed.is_some() && call.verb != Verb::Remove;
+        if follows_removal && let Some(removed) = &self.removed {
+            class += &format!("{SINCE}remove {removed}");
+        }
+        match call.verb {
+            Verb::Remove => self.removed = Some(file.clone()),
+            Verb::Sync if call.may_fail => self.removed = None,
+            _ => {}
+        }
         // The sync that ends the rewriting of a file must differ from that of an ordinary write.
         let is_filling = |(verb, path): &(Verb, String)| *verb != Verb::Sync && *path == file;
         if call.verb != Verb::Write || !self.previous.as_ref().is_some_and(is_filling) {
@@ -115,6 +133,7 @@ impl Classes {
         seen.may_fail = call.may_fail;
         seen.is_sync = call.verb == Verb::Sync;
         seen.can_tear = call.can_tear;
+        seen.follows_removal = follows_removal;
         class
     }
 }
@@ -161,6 +180,21 @@ mod tests {
         );
         assert_eq!(classes.seen["write log after resize log"].running, 2);
         assert!(classes.seen[&found[1]].is_sync && !classes.seen[&found[0]].is_sync);
+    }
+
+    #[test]
+    fn calls_between_a_removal_and_the_next_sync_of_data_have_classes_of_their_own() {
+        let mut classes = Classes::default();
+        let sync_directory = Call { may_fail: false, ..Call::new(Verb::Sync, ".") };
+        let [remove, create, write, sync] = [Verb::Remove, Verb::Create, Verb::Write, Verb::Sync]
+            .map(|verb| Call::new(verb, "log"));
+        let calls = [&remove, &sync_directory, &create, &write, &sync, &write];
+        let found = calls.map(|call| classes.count(call));
+        assert_eq!(found[4], "sync log after create log, since remove log");
+        assert_eq!(
+            found.map(|class| classes.seen[&class].follows_removal),
+            [false, true, true, true, true, false]
+        );
     }
 
     #[test]

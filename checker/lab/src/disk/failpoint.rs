@@ -8,9 +8,14 @@ use std::time::{Duration, Instant};
 use quorate_scheduler::guest;
 
 use super::Disk;
+use super::calls::SINCE;
+use crate::lock::lock;
 
 /// How often a wait for a call checks whether it is still useful.
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);
+
+/// How often a wait in virtual time looks for a caught call. The program stays at that call meanwhile.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The calls that a failpoint catches.
 #[derive(Clone, Debug)]
@@ -60,7 +65,8 @@ impl Failpoint {
     pub fn catches(&mut self, class: &str, has_work: bool) -> bool {
         let catches = match &mut self.wanted {
             Wanted::Sync => has_work,
-            Wanted::Class(wanted) => wanted == class,
+            // The stored runs of earlier releases name classes without their further context.
+            Wanted::Class(wanted) => wanted == class || class.split(SINCE).next() == Some(wanted),
             Wanted::Except { classes, .. } if classes.contains(class) => false,
             Wanted::Except { skipped: 0, .. } => true,
             Wanted::Except { skipped, .. } => {
@@ -93,9 +99,9 @@ pub fn catch(
 
     let deadline = Instant::now() + timeout;
     let mut checked = Instant::now();
-    while Instant::now() < deadline && disks.iter().all(|disk| disk.caught().is_none()) {
+    while Instant::now() < deadline && !has_any_caught(disks) {
         if guest::is_scheduled() {
-            thread::sleep(Duration::from_millis(5));
+            thread::sleep(POLL_INTERVAL.min(deadline.saturating_duration_since(Instant::now())));
         } else {
             // The loop sees what has happened.
             let _ = notified.recv_timeout(CHECK_INTERVAL);
@@ -110,5 +116,26 @@ pub fn catch(
 
     for disk in disks {
         disk.state().failpoint = None;
+    }
+}
+
+/// Waits only once for the servers of the disks, which in a deterministic run takes long.
+fn has_any_caught(disks: &[&Disk]) -> bool {
+    guest::await_free_threads();
+    disks.iter().any(|disk| lock(&disk.shared.state).caught.is_some())
+}
+
+/// Stops each disk at its next sync, and waits up to `timeout` for the first. Then waits for `grace`, in
+/// which the other disks may stop too, and the messages that their programs sent before the sync arrive.
+pub fn stall_syncs(disks: &[&Disk], timeout: Duration, grace: Duration) {
+    let failpoint = (&Wanted::Sync, Effect::Stop);
+    catch(disks, failpoint, timeout, || (), || true);
+
+    let end = Instant::now() + grace;
+    let mut running = disks.to_vec();
+    while let Some(left) = end.checked_duration_since(Instant::now()).filter(|left| !left.is_zero())
+    {
+        running.retain(|disk| disk.caught().is_none());
+        catch(&running, failpoint, left, || (), || true);
     }
 }

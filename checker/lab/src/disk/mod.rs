@@ -213,6 +213,7 @@ impl Disk {
     pub fn prepare_start(&self) -> io::Result<()> {
         let mut state = self.state();
         state.classes.start();
+        state.caught = None;
         if !state.files.has_dropped_data() {
             return Ok(());
         }
