@@ -2,7 +2,9 @@
 
 #![allow(missing_docs, reason = "its modules repeat documented ones")]
 
+pub use crate::proxy::late::{Late, Lateness};
 pub use crate::proxy::observer::Secrets;
+pub use crate::proxy::traffic::MessageEvent;
 pub use crate::proxy::transport::Transport;
 pub use crate::sandbox::clock::check_time;
 pub use crate::sandbox::obstacles::{obstacle_to_disks, obstacles_to_hosts};
@@ -15,7 +17,7 @@ pub mod budget {
 
 pub mod disk {
     pub use crate::disk::calls::Seen;
-    pub use crate::disk::failpoint::{Caught, Effect, Wanted, catch};
+    pub use crate::disk::failpoint::{Caught, Effect, Wanted, catch, stall_syncs};
     pub use crate::disk::loss::{Image, Rules, Undone};
 }
 

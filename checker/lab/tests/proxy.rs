@@ -4,6 +4,7 @@ use std::net::{SocketAddr, UdpSocket};
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
+use quorate_lab::internal::{Late, Lateness, MessageEvent};
 use quorate_lab::proxy::{Counts, Endpoint, Link, LinkFaults, Proxy};
 
 /// For actions that take milliseconds on an idle machine.
@@ -313,4 +314,63 @@ fn all_datagrams_are_counted_and_healing_ends_all_faults() {
     rig.send(b"healed");
     while receive(&rig.b).0 != b"healed" {}
     assert_eq!(rig.proxy.link_faults(Link::between(A, B)), LinkFaults::NONE);
+}
+
+/// Waits until the link from a to b has received this many datagrams.
+fn await_received(rig: &Rig, count: u64) {
+    let deadline = Instant::now() + TIMEOUT;
+    while rig.counts().received < count {
+        assert!(Instant::now() < deadline, "{:?}", rig.counts());
+        std::thread::yield_now();
+    }
+}
+
+#[test]
+fn holding_cut_delivers_its_datagrams_in_order_when_it_heals() {
+    let rig = Rig::new(1);
+    rig.proxy.set_with_holding(Link::between(A, B), LinkFaults::CUT, true);
+    rig.send(b"first");
+    rig.send(b"second");
+    await_received(&rig, 2);
+    assert!(is_silent(&rig.b));
+    rig.proxy.heal();
+    assert_eq!([receive(&rig.b).0, receive(&rig.b).0], [&b"first"[..], b"second"]);
+}
+
+#[test]
+fn late_messages_pass_a_later_cut_and_all_arrive_when_lateness_ends() {
+    const HOUR_MS: u32 = 3_600_000;
+    let rig = Rig::new(1);
+    let always =
+        Lateness { latency_ms: 0, ordinary: 1000, notable: 1000, delay_ms: HOUR_MS, release_ms: 1 };
+    rig.proxy.set_lateness(Late::Original, Some(always));
+    (0..40).for_each(|number| rig.send(&numbered(number)));
+    await_received(&rig, 40);
+    assert!(is_silent(&rig.b));
+
+    rig.proxy.set(Link::between(A, B), LinkFaults::CUT);
+    rig.proxy.note_fault();
+    let mut arrived = vec![receive(&rig.b).0];
+    assert!(rig.counts().passed < 40);
+
+    rig.proxy.set_lateness(Late::Original, None);
+    arrived.extend((1..40).map(|_| receive(&rig.b).0));
+    arrived.sort();
+    assert_eq!(arrived, Vec::from_iter((0..40).map(numbered)));
+}
+
+#[test]
+fn fault_of_a_trigger_affects_exactly_the_messages_after_the_counted_ones() {
+    let rig = Rig::new(1);
+    rig.proxy.watch_messages(TIMEOUT);
+    rig.proxy.set_message_trigger(MessageEvent::Request, 2, false);
+    (0..3).for_each(|number| rig.send(&numbered(number)));
+    assert!(rig.proxy.await_message_trigger(TIMEOUT));
+    assert_eq!(rig.proxy.triggering_node(), Some(A));
+
+    rig.proxy.set(Link::between(A, B), LinkFaults::CUT);
+    rig.proxy.note_fault();
+    let counts = rig.settled(3);
+    assert_eq!((counts.passed, counts.cut), (2, 1));
+    assert_eq!([receive(&rig.b).0, receive(&rig.b).0], [numbered(0), numbered(1)]);
 }

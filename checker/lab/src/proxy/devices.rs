@@ -12,8 +12,9 @@ use mio::unix::SourceFd;
 use mio::{Interest, Registry, Token};
 
 use super::link::{Endpoint, Link};
+use super::links::Links;
 use super::packet::{self, PACKET_BYTES_MAX, destination, tcp_ports};
-use super::switch::{Adapter, Links, Route, Switch, TURN_MAX, WAKER};
+use super::switch::{Adapter, Content, Route, Switch, TURN_MAX, WAKER};
 
 /// A host of a sandbox.
 pub struct Device {
@@ -112,6 +113,10 @@ impl Adapter for Devices {
             }
         }
         self.buffer = buffer;
+    }
+
+    fn content(&self, packet: &[u8]) -> Content {
+        packet::content(packet)
     }
 
     fn payload<'a>(&self, packet: &'a [u8]) -> &'a [u8] {

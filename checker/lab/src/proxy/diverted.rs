@@ -20,8 +20,9 @@ use rustix::net::{AddressFamily, SocketFlags, SocketType, socketpair};
 
 use super::devices::Device;
 use super::link::Link;
+use super::links::Links;
 use super::packet::{self, PACKET_BYTES_MAX};
-use super::switch::{Adapter, Links, Route, Switch, WAKER};
+use super::switch::{Adapter, Content, Route, Switch, WAKER};
 
 /// The time after which a lost packet is sent again, as Linux does at the earliest.
 const RETRANSMISSION: Duration = Duration::from_millis(200);
@@ -51,6 +52,8 @@ struct Segment {
     arrived: Option<Vec<u8>>,
     /// When to send it through the switch next.
     due: Option<Instant>,
+    /// Whether the switch will deliver it late. It is not sent again, because that would undo the delay.
+    is_late: bool,
 }
 
 impl Diverted {
@@ -82,7 +85,8 @@ impl Diverted {
         };
         self.count += 1;
         let route = Route { by: Token(self.count), ..route };
-        let segment = Segment { route, sent: packet.to_vec(), arrived: None, due: None };
+        let segment =
+            Segment { route, sent: packet.to_vec(), arrived: None, due: None, is_late: false };
         self.connections.get_mut().entry((link, ports)).or_default().push_back(segment);
         Some(())
     }
@@ -96,23 +100,40 @@ impl Diverted {
 
     /// Sends new packets through the switch, and those that are due again. A cut link keeps them until it heals.
     fn transmit(&mut self, links: &mut Links, switch: &mut Switch) {
-        let (now, mut sent, mut next) = (Instant::now(), Vec::new(), None);
-        for ((link, _), segments) in self.connections.get_mut() {
-            let faults = links.link_faults(*link);
+        let now = Instant::now();
+        let mut sent = Vec::new();
+        for (connection, segments) in self.connections.get_mut() {
+            let faults = links.link_faults(connection.0);
             let delay =
                 Duration::from_millis(u64::from(faults.delay_ms) + u64::from(faults.jitter_ms));
-            for segment in segments.iter_mut().filter(|segment| segment.arrived.is_none()) {
+            for segment in segments.iter_mut().filter(|segment| segment.may_be_lost()) {
                 if segment.due.is_none_or(|due| due <= now && !faults.cut) {
                     segment.due = Some(if faults.cut { now } else { now + delay + RETRANSMISSION });
-                    sent.push(((*link, segment.route), segment.sent.clone()));
+                    sent.push((*connection, segment.route, segment.sent.clone()));
                 }
-                next = next.into_iter().chain(segment.due.filter(|_| !faults.cut)).min();
             }
         }
-        self.due = next;
-        for (way, packet) in sent {
-            switch.forward(links, self, way, &packet);
+
+        for (connection, route, packet) in sent {
+            let is_late = switch.forward(links, self, (connection.0, route), &packet);
+            let mut segments =
+                self.connections.get_mut().get_mut(&connection).into_iter().flatten();
+            if is_late && let Some(segment) = segments.rfind(|segment| segment.route == route) {
+                segment.is_late = true;
+            }
         }
+
+        let connections = self.connections.get_mut().iter();
+        let uncut = connections.filter(|((link, _), _)| !links.link_faults(*link).cut);
+        let unsure =
+            uncut.flat_map(|(_, segments)| segments).filter(|segment| segment.may_be_lost());
+        self.due = unsure.filter_map(|segment| segment.due).min();
+    }
+}
+
+impl Segment {
+    fn may_be_lost(&self) -> bool {
+        self.arrived.is_none() && !self.is_late
     }
 }
 
@@ -137,6 +158,10 @@ impl Adapter for Diverted {
             connections.clear();
         }
         links.restore(|link| connections.keys().all(|(other, _)| *other != link));
+    }
+
+    fn content(&self, packet: &[u8]) -> Content {
+        packet::content(packet)
     }
 
     fn payload<'a>(&self, packet: &'a [u8]) -> &'a [u8] {

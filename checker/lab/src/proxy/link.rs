@@ -33,6 +33,14 @@ impl Link {
         Link { from: self.to, to: self.from }
     }
 
+    /// The sender and the receiver, if both are nodes.
+    pub(super) fn nodes(self) -> Option<(NodeId, NodeId)> {
+        match (self.from, self.to) {
+            (Endpoint::Node(from), Endpoint::Node(to)) => Some((from, to)),
+            _ => None,
+        }
+    }
+
     /// Whether the node is one of the endpoints.
     pub fn has_end(self, node: NodeId) -> bool {
         [self.from, self.to].contains(&Endpoint::Node(node))

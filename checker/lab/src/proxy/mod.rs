@@ -22,12 +22,17 @@
 
 mod devices;
 mod diverted;
+pub(crate) mod late;
 mod link;
 mod link_faults;
+mod links;
+mod message_trigger;
 pub(crate) mod observer;
 mod packet;
+mod peers;
 mod sockets;
 mod switch;
+pub(crate) mod traffic;
 pub(crate) mod transport;
 mod vote_trigger;
 
@@ -48,10 +53,11 @@ use diverted::Diverted;
 pub use link::{Endpoint, Link};
 use link_faults::Edits;
 pub use link_faults::{Counts, LinkFaults, OVERTAKEN_MAX};
+use links::Links;
 pub(crate) use observer::Secrets;
 use quorate_scheduler::guest;
 use sockets::Sockets;
-use switch::{Adapter, Links, WAKER};
+use switch::{Adapter, WAKER};
 use transport::{Transport, TransportAdapter};
 pub use vote_trigger::Triggered;
 use vote_trigger::VoteTrigger;
@@ -194,6 +200,7 @@ impl Proxy {
     pub fn heal(&self) {
         self.change(|links| {
             links.vote_trigger = None;
+            links.peers.heal();
             for link in links.links().collect::<Vec<Link>>() {
                 links.set(link, LinkFaults::NONE);
             }
@@ -202,6 +209,10 @@ impl Proxy {
 
     fn change(&self, change: impl FnOnce(&mut Links)) {
         change(&mut self.lock_links());
+        self.wake();
+    }
+
+    fn wake(&self) {
         // Packets may wait for this. Without the wake-up, they continue with the next one.
         let _ = self.waker.wake();
     }

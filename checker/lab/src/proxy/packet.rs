@@ -5,6 +5,7 @@ use std::net::Ipv4Addr;
 use fastrand::Rng;
 
 use super::link_faults::Edits;
+use super::switch::Content;
 
 /// Larger than the largest packet.
 pub(super) const PACKET_BYTES_MAX: usize = 1 << 16;
@@ -19,6 +20,18 @@ pub(super) fn source(packet: &[u8]) -> Option<Ipv4Addr> {
 /// Empty unless the packet is a UDP datagram.
 pub(super) fn udp_payload(packet: &[u8]) -> &[u8] {
     packet.get(header(packet) + 8..).filter(|_| packet[9] == UDP).unwrap_or_default()
+}
+
+pub(super) fn content(packet: &[u8]) -> Content {
+    let segment = packet.get(header(packet)..).unwrap_or_default();
+    if packet[9] != TCP {
+        return Content::Message { size_bytes: segment.len(), is_of_stream: false };
+    }
+    let header_bytes = segment.get(12).map_or(segment.len(), |offset| usize::from(offset >> 4) * 4);
+    match segment.len().saturating_sub(header_bytes) {
+        0 => Content::Control,
+        size_bytes => Content::Message { size_bytes, is_of_stream: true },
+    }
 }
 
 /// Whether a TCP packet resets its connection.

@@ -12,7 +12,8 @@ use quorate_client::wire::NodeId;
 use socket2::SockRef;
 
 use super::link::{Endpoint, Link};
-use super::switch::{Adapter, Links, Route, Switch, TURN_MAX, WAKER};
+use super::links::Links;
+use super::switch::{Adapter, Route, Switch, TURN_MAX, WAKER};
 
 /// Requested size of the receive buffer of a socket. The kernel may use less.
 const BUFFER_BYTES: usize = 4 << 20;

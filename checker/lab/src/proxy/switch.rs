@@ -4,22 +4,19 @@
 //! datagrams between addresses of this machine, [`Devices`](super::devices::Devices) for IP packets
 //! between namespaces, and [`Diverted`](super::diverted::Diverted) for those of a deterministic run.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::SocketAddr;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-use fastrand::Rng;
 use mio::event::Event;
 use mio::{Events, Poll, Token};
-use quorate_scheduler::guest;
 
-use super::link::{Endpoint, Link};
-use super::link_faults::{Counts, Datagram, Delivery, Edits, HELD_MAX, LinkFaults, LinkState};
-use super::observer::Observer;
-use super::vote_trigger::VoteTrigger;
-use crate::budget::Meter;
+use super::late::{Arrival, Late, Message};
+use super::link::Link;
+use super::link_faults::{Datagram, Delivery, HELD_MAX, LinkFaults};
+use super::links::Links;
 
 /// The event that wakes the thread, so that it can stop.
 pub(super) const WAKER: Token = Token(0);
@@ -29,8 +26,6 @@ pub(super) const TURN_MAX: usize = 64;
 /// Maximum number of waiting datagrams on all links.
 const WAITING_MAX: usize = 1 << 16;
 
-type LinkId = usize;
-
 /// The way on which a datagram leaves the proxy.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Route {
@@ -38,6 +33,22 @@ pub(super) struct Route {
     pub by: Token,
     /// The receiver.
     pub to: SocketAddr,
+}
+
+/// What a datagram carries.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Content {
+    /// Bytes of a program. `is_of_stream`: whether they belong to a TCP connection.
+    Message { size_bytes: usize, is_of_stream: bool },
+    /// Nothing but the control of a TCP connection, such as an acknowledgement.
+    Control,
+}
+
+/// A datagram that waits in the switch. A copy does not count as passed.
+pub(super) struct Packet {
+    link: Link,
+    datagram: Datagram<Route>,
+    is_copy: bool,
 }
 
 /// Receives and sends datagrams.
@@ -49,6 +60,10 @@ pub(super) trait Adapter {
     fn timeout(&self) -> Option<Duration>;
     /// Receives datagrams in turns, and passes each to the switch.
     fn receive(&mut self, links: &mut Links, switch: &mut Switch);
+    /// Classifies a datagram.
+    fn content(&self, bytes: &[u8]) -> Content {
+        Content::Message { size_bytes: bytes.len(), is_of_stream: false }
+    }
     /// Returns the part of a datagram that its sender wrote.
     fn payload<'a>(&self, bytes: &'a [u8]) -> &'a [u8] {
         bytes
@@ -61,121 +76,34 @@ pub(super) trait Adapter {
     fn send(&self, route: Route, bytes: &[u8]) -> bool;
 }
 
-/// The links of a proxy, with their states.
-pub(super) struct Links {
-    numbers: BTreeMap<Link, LinkId>,
-    states: Vec<LinkState<Route>>,
-    pub vote_trigger: Option<VoteTrigger>,
-    pub observer: Observer,
-    pub meter: Meter,
-    /// In a deterministic run: the address of each endpoint, and the links that pass through the switch.
-    pub scheduled: BTreeMap<Endpoint, Ipv4Addr>,
-    diverted: BTreeSet<Link>,
-    /// Set to end the thread of the proxy.
-    pub is_stopped: bool,
-}
-
-impl Links {
-    /// Links every endpoint with every node in both directions. Clients have no links to clients.
-    pub fn new(ends: &[Endpoint], seed: u64, edits: Edits) -> Links {
-        let is_node = |end: Endpoint| matches!(end, Endpoint::Node(_));
-        let pairs = ends.iter().flat_map(|from| ends.iter().map(|to| (*from, *to)));
-        let pairs = pairs.filter(|(from, to)| from != to && (is_node(*from) || is_node(*to)));
-        let links = pairs.map(|(from, to)| Link { from, to });
-        let numbers: BTreeMap<Link, LinkId> = links.zip(0..).collect();
-        let mut random = Rng::with_seed(seed);
-        let states = numbers.iter().map(|_| LinkState::new(random.fork(), edits)).collect();
-        Links {
-            numbers,
-            states,
-            vote_trigger: None,
-            observer: Observer::default(),
-            meter: Meter::default(),
-            scheduled: BTreeMap::new(),
-            diverted: BTreeSet::new(),
-            is_stopped: false,
-        }
-    }
-
-    pub fn links(&self) -> impl Iterator<Item = Link> {
-        self.numbers.keys().copied()
-    }
-
-    pub fn set(&mut self, link: Link, link_faults: LinkFaults) {
-        self.states[self.numbers[&link]].set(link_faults);
-        if link_faults != LinkFaults::NONE {
-            self.divert(link);
-        }
-    }
-
-    pub fn set_vote_trigger(&mut self, vote_trigger: VoteTrigger) {
-        self.vote_trigger = Some(vote_trigger);
-        for link in self.links().collect::<Vec<Link>>() {
-            self.divert(link);
-        }
-    }
-
-    fn divert(&mut self, link: Link) {
-        if !self.scheduled.is_empty() && self.diverted.insert(link) {
-            guest::divert(self.scheduled[&link.from], self.scheduled[&link.to]);
-        }
-    }
-
-    /// Gives the links without faults back to the scheduler, if they have no packets on their way.
-    pub fn restore(&mut self, is_empty: impl Fn(Link) -> bool) {
-        let mut diverted = std::mem::take(&mut self.diverted);
-        diverted.retain(|link| {
-            let is_needed =
-                self.vote_trigger.is_some() || self.link_faults(*link) != LinkFaults::NONE;
-            is_needed
-                || !is_empty(*link)
-                || !guest::restore(self.scheduled[&link.from], self.scheduled[&link.to])
-        });
-        self.diverted = diverted;
-    }
-
-    pub fn set_edits(&mut self, edits: Edits) {
-        self.states.iter_mut().for_each(|state| state.edits = edits);
-    }
-
-    pub fn link_faults(&self, link: Link) -> LinkFaults {
-        self.states[self.numbers[&link]].link_faults
-    }
-
-    pub fn counters(&self) -> BTreeMap<Link, Counts> {
-        self.numbers.iter().map(|(link, id)| (*link, self.states[*id].counts)).collect()
-    }
-
-    /// Whether the vote trigger waits for this datagram. If so, cuts the opposite link. The caller
-    /// must forward the datagram, and then cut `link`.
-    fn is_awaited(&mut self, link: Link, bytes: &[u8]) -> bool {
-        let is_cut = self.link_faults(link).cut;
-        let Some(vote_trigger) = self.vote_trigger.as_mut().filter(|_| !is_cut) else {
-            return false;
-        };
-        let is_awaited = vote_trigger.takes(link, self.observer.votes(link, bytes));
-        if is_awaited {
-            self.set(link.back(), LinkFaults::CUT);
-        }
-        is_awaited
-    }
-}
-
-/// A datagram that is delayed, or the number of one that its [`LinkState`] holds back.
 enum Waiting {
-    Datagram { datagram: Datagram<Route>, is_copy: bool },
-    Held { number: u64 },
+    /// A datagram that its link delays. A cut drops it.
+    Delayed(Packet),
+    /// A late message, which a cut does not drop.
+    Late(Packet),
+    /// The number of a datagram that this link holds back, so that others overtake it.
+    Overtaken(Link, u64),
+}
+
+/// A datagram that has not passed its link yet, and that may be a message between nodes.
+struct Held {
+    datagram: Datagram<Route>,
+    message: Option<Message>,
 }
 
 /// Forwards datagrams, and keeps those that are not due yet.
 #[derive(Default)]
 pub(super) struct Switch {
     /// The waiting datagrams, ordered by due time, then by arrival.
-    waiting: BTreeMap<(Instant, u64), (LinkId, Waiting)>,
-    /// The size of the delayed datagrams.
+    waiting: BTreeMap<(Instant, u64), Waiting>,
+    /// The datagrams that wait for the end of a cut, or for the fault of a trigger, oldest first.
+    held: BTreeMap<Link, Vec<Held>>,
+    /// The size of the delayed, late and held datagrams.
     waiting_bytes: usize,
     /// Number of datagrams that have waited so far.
     count: u64,
+    /// Whether `waiting` may contain late messages.
+    has_late: bool,
 }
 
 /// Forwards datagrams until [`Links::is_stopped`] is set.
@@ -193,6 +121,8 @@ pub(super) fn run(mut poll: Poll, links: &Mutex<Links>, mut adapter: impl Adapte
         if links.is_stopped {
             break;
         }
+        switch.release_held(&mut links, &adapter);
+        switch.release_late(&mut links);
         adapter.receive(&mut links, &mut switch);
         switch.depart(&mut links, &adapter);
     }
@@ -205,56 +135,173 @@ impl Switch {
         Some(due.saturating_duration_since(Instant::now()))
     }
 
-    /// Forwards a datagram, now or later, unless the faults of its link drop it.
+    /// Forwards a datagram, now or later, unless the faults of its link drop it. Returns whether it has
+    /// become a late message, which is certain to arrive.
     pub fn forward(
         &mut self,
         links: &mut Links,
         adapter: &impl Adapter,
         (link, route): (Link, Route),
         bytes: &[u8],
-    ) {
+    ) -> bool {
         if adapter.is_counted(bytes) {
             links.meter.count_messages(1);
         }
-        let id = links.numbers[&link];
         if links.is_awaited(link, adapter.payload(bytes)) {
-            links.states[id].counts.received += 1;
-            send(adapter, &mut links.states[id], route, bytes, false);
-            return links.set(link, LinkFaults::CUT);
+            links.state(link).counts.received += 1;
+            send_unless_cut(adapter, links, (link, route), bytes, false);
+            links.set(link, LinkFaults::CUT);
+            return false;
         }
-        if links.states[id].pass(route, bytes) {
-            send(adapter, &mut links.states[id], route, bytes, false);
-            return;
+
+        let (message, passes_trigger) = links.peers.see(link, adapter.content(bytes));
+        let is_held_by_cut = links.peers.is_holding(link) && links.link_faults(link).cut;
+        if is_held_by_cut {
+            let counts = &mut links.state(link).counts;
+            counts.received += 1;
+            counts.cut += 1;
         }
+        if passes_trigger && !is_held_by_cut {
+            return self.pass_link(links, adapter, (link, route), bytes, message);
+        }
+
+        if self.has_room(links) {
+            self.waiting_bytes += bytes.len();
+            let datagram = Datagram { route, bytes: bytes.to_vec() };
+            self.held.entry(link).or_default().push(Held { datagram, message });
+        }
+        false
+    }
+
+    /// Applies the faults of its link to a datagram, which may be a `message` between nodes. Returns
+    /// whether it has become a late message.
+    fn pass_link(
+        &mut self,
+        links: &mut Links,
+        adapter: &impl Adapter,
+        (link, route): (Link, Route),
+        bytes: &[u8],
+        mut message: Option<Message>,
+    ) -> bool {
+        if !links.peers.late.is_active() {
+            message = None;
+        }
+        if message.is_none() && links.state(link).pass(route, bytes) {
+            send_unless_cut(adapter, links, (link, route), bytes, false);
+            return false;
+        }
+
         let mut deliveries = Vec::new();
-        links.states[id].take(route, bytes, &mut deliveries);
+        links.state(link).take(route, bytes, &mut deliveries);
+        let mut is_late = false;
         for delivery in deliveries {
             match delivery {
-                Delivery::Send { datagram, after, is_copy } if after.is_zero() => {
-                    let Datagram { route, bytes } = datagram;
-                    send(adapter, &mut links.states[id], route, &bytes, is_copy);
-                }
-                Delivery::Send { datagram, is_copy, .. }
-                    if self.waiting.len() >= WAITING_MAX
-                        || !links.meter.allows_queue(self.waiting_bytes) =>
-                {
-                    drop(datagram);
-                    links.states[id].counts.crowded += u64::from(!is_copy);
-                }
                 Delivery::Send { datagram, after, is_copy } => {
-                    self.waiting_bytes += datagram.bytes.len();
-                    self.wait(id, Instant::now() + after, Waiting::Datagram { datagram, is_copy });
+                    let is_own = !is_copy && datagram.route == route;
+                    let packet = Packet { link, datagram, is_copy };
+                    match message {
+                        Some(message) if is_own && self.has_room(links) => {
+                            is_late = self.draw_lateness(links, adapter, packet, after, message);
+                        }
+                        _ => self.send_after(links, adapter, packet, after),
+                    }
                 }
-                Delivery::Hold { number } => {
-                    self.wait(id, Instant::now() + HELD_MAX, Waiting::Held { number });
-                }
+                Delivery::Hold { number } => self.wait(HELD_MAX, Waiting::Overtaken(link, number)),
+            }
+        }
+        is_late
+    }
+
+    /// Sends a message that its link delays by `after`, and perhaps a late copy. Returns whether the
+    /// message itself is late.
+    fn draw_lateness(
+        &mut self,
+        links: &mut Links,
+        adapter: &impl Adapter,
+        packet: Packet,
+        after: Duration,
+        message: Message,
+    ) -> bool {
+        if let Some(arrival) = links.peers.late.draw(Late::Copy, message) {
+            let copy =
+                Packet { link: packet.link, datagram: packet.datagram.clone(), is_copy: true };
+            self.send_late(links, copy, after, arrival);
+        }
+        match links.peers.late.draw(Late::Original, message) {
+            None | Some(Arrival::After(Duration::ZERO)) => {
+                self.send_after(links, adapter, packet, after);
+                false
+            }
+            Some(arrival) => {
+                self.send_late(links, packet, after, arrival);
+                true
             }
         }
     }
 
-    fn wait(&mut self, id: LinkId, due: Instant, waiting: Waiting) {
+    fn send_late(&mut self, links: &mut Links, packet: Packet, after: Duration, arrival: Arrival) {
+        self.waiting_bytes += packet.datagram.bytes.len();
+        self.has_late = true;
+        match arrival {
+            Arrival::After(delay) => self.wait(after + delay, Waiting::Late(packet)),
+            Arrival::AfterFault => links.peers.late.await_fault(packet),
+        }
+    }
+
+    fn send_after(
+        &mut self,
+        links: &mut Links,
+        adapter: &impl Adapter,
+        packet: Packet,
+        after: Duration,
+    ) {
+        let Packet { link, ref datagram, is_copy } = packet;
+        if after.is_zero() {
+            send_unless_cut(adapter, links, (link, datagram.route), &datagram.bytes, is_copy);
+        } else if self.has_room(links) {
+            self.waiting_bytes += datagram.bytes.len();
+            self.wait(after, Waiting::Delayed(packet));
+        } else {
+            links.state(link).counts.crowded += u64::from(!is_copy);
+        }
+    }
+
+    fn has_room(&self, links: &Links) -> bool {
+        self.waiting.len() < WAITING_MAX && links.meter.allows_queue(self.waiting_bytes)
+    }
+
+    fn wait(&mut self, time: Duration, waiting: Waiting) {
         self.count += 1;
-        self.waiting.insert((due, self.count), (id, waiting));
+        self.waiting.insert((Instant::now() + time, self.count), waiting);
+    }
+
+    /// Passes on the datagrams that nothing holds any more. Those of a trigger meet the fault that it has
+    /// started.
+    fn release_held(&mut self, links: &mut Links, adapter: &impl Adapter) {
+        let is_free = |link: &Link, _: &mut Vec<_>| {
+            let is_held_by_cut = links.peers.is_holding(*link) && links.link_faults(*link).cut;
+            !is_held_by_cut && !links.peers.awaits_nemesis(*link)
+        };
+        for (link, datagrams) in Vec::from_iter(self.held.extract_if(.., is_free)) {
+            for Held { datagram: Datagram { route, bytes }, message } in datagrams {
+                self.waiting_bytes -= bytes.len();
+                self.pass_link(links, adapter, (link, route), &bytes, message);
+            }
+        }
+    }
+
+    /// Takes the late messages that no longer wait for a fault. When lateness is healed, all are due at
+    /// once, so that none disturbs the recovery.
+    fn release_late(&mut self, links: &mut Links) {
+        if !links.peers.late.is_active() && std::mem::take(&mut self.has_late) {
+            let is_late = |_: &_, waiting: &mut Waiting| matches!(waiting, Waiting::Late(_));
+            for (_, waiting) in Vec::from_iter(self.waiting.extract_if(.., is_late)) {
+                self.wait(Duration::ZERO, waiting);
+            }
+        }
+        for (delay, packet) in links.peers.late.take_released() {
+            self.wait(delay, Waiting::Late(packet));
+        }
     }
 
     /// Forwards the waiting datagrams that are due.
@@ -263,16 +310,18 @@ impl Switch {
             if first.key().0 > Instant::now() {
                 break;
             }
-            let (id, waiting) = first.remove();
-            let link = &mut links.states[id];
-            match waiting {
-                Waiting::Datagram { datagram, is_copy } => {
-                    self.waiting_bytes -= datagram.bytes.len();
-                    send(adapter, link, datagram.route, &datagram.bytes, is_copy);
+            match first.remove() {
+                Waiting::Delayed(Packet { link, datagram: Datagram { route, bytes }, is_copy }) => {
+                    self.waiting_bytes -= bytes.len();
+                    send_unless_cut(adapter, links, (link, route), &bytes, is_copy);
                 }
-                Waiting::Held { number } => {
-                    if let Some(datagram) = link.release(number) {
-                        send(adapter, link, datagram.route, &datagram.bytes, false);
+                Waiting::Late(Packet { link, datagram: Datagram { route, bytes }, is_copy }) => {
+                    self.waiting_bytes -= bytes.len();
+                    send(adapter, links, (link, route), &bytes, is_copy);
+                }
+                Waiting::Overtaken(link, number) => {
+                    if let Some(Datagram { route, bytes }) = links.state(link).release(number) {
+                        send_unless_cut(adapter, links, (link, route), &bytes, false);
                     }
                 }
             }
@@ -280,19 +329,31 @@ impl Switch {
     }
 }
 
-fn send(
+fn send_unless_cut(
     adapter: &impl Adapter,
-    link: &mut LinkState<Route>,
-    route: Route,
+    links: &mut Links,
+    (link, route): (Link, Route),
     bytes: &[u8],
     is_copy: bool,
 ) {
-    let sent = !link.link_faults.cut && adapter.send(route, bytes);
-    let counts = &mut link.counts;
-    match (is_copy, sent, link.link_faults.cut) {
-        (true, _, _) => {}
-        (false, true, _) => counts.passed += 1,
-        (false, false, true) => counts.cut += 1,
-        (false, false, false) => counts.crowded += 1,
+    if links.link_faults(link).cut {
+        links.state(link).counts.cut += u64::from(!is_copy);
+    } else {
+        send(adapter, links, (link, route), bytes, is_copy);
+    }
+}
+
+fn send(
+    adapter: &impl Adapter,
+    links: &mut Links,
+    (link, route): (Link, Route),
+    bytes: &[u8],
+    is_copy: bool,
+) {
+    if adapter.send(route, bytes) {
+        links.peers.see_delivery(link, adapter.content(bytes));
+        links.state(link).counts.passed += u64::from(!is_copy);
+    } else {
+        links.state(link).counts.crowded += u64::from(!is_copy);
     }
 }

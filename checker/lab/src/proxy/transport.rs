@@ -8,7 +8,8 @@ use mio::event::Event;
 use quorate_client::wire::NodeId;
 
 use super::link::Link;
-use super::switch::{Adapter, Links, Route, Switch, WAKER};
+use super::links::Links;
+use super::switch::{Adapter, Route, Switch, WAKER};
 
 /// Receives and delivers the messages of nodes. Only the thread of the proxy calls it.
 pub trait Transport: Send + 'static {

@@ -1,0 +1,199 @@
+//! Late messages between nodes. Unlike the datagrams that a link delays, they arrive even if their link is
+//! cut meanwhile, and some wait for a later fault. So a message of one election can arrive in another.
+
+use std::time::Duration;
+
+use fastrand::Rng;
+use serde::{Deserialize, Serialize};
+
+/// The share of late messages that wait for a fault, and the share of those that each fault releases.
+const AWAITING_FAULT: f64 = 0.7;
+const RELEASED_BY_FAULT: f64 = 0.4;
+
+/// The most messages that wait for a fault. Further ones wait for a time. Notable ones have twice the room.
+const AWAITING_MAX: usize = 64;
+
+/// A late packet of TCP also holds up all later ones, so ordinary ones are picked this much less often.
+const STREAM_DIVISOR: f64 = 20.0;
+
+/// How the messages between nodes are late. Each delay is drawn on a logarithmic scale, up to its limit.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Lateness {
+    /// The longest latency of a message that is not late.
+    pub latency_ms: u32,
+    /// Probability, per mille, that an ordinary message is late.
+    pub ordinary: u16,
+    /// The same for a message that is a [`MessageEvent`](super::traffic::MessageEvent).
+    pub notable: u16,
+    /// The longest delay of a late message that waits for no fault.
+    pub delay_ms: u32,
+    /// The longest time from a fault to the arrival of a message that it releases.
+    pub release_ms: u32,
+}
+
+/// What arrives late.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Late {
+    /// The message itself.
+    Original,
+    /// A second copy of a datagram.
+    Copy,
+}
+
+/// A message, as far as it decides its delay.
+#[derive(Clone, Copy)]
+pub(super) struct Message {
+    pub is_notable: bool,
+    pub is_of_stream: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Arrival {
+    After(Duration),
+    /// Pass it to [`LateMessages::await_fault`].
+    AfterFault,
+}
+
+/// Decides the delays, and keeps the messages of the type `M` that wait for a fault.
+pub(super) struct LateMessages<M> {
+    /// The settings and the number of affected messages, by [`Late`].
+    settings: [Option<Lateness>; 2],
+    affected: [u64; 2],
+    random: Rng,
+    awaiting: Vec<M>,
+    /// The messages that no longer wait for a fault, each with its remaining delay.
+    released: Vec<(Duration, M)>,
+}
+
+impl<M> LateMessages<M> {
+    pub fn new(random: Rng) -> LateMessages<M> {
+        LateMessages {
+            settings: [None; 2],
+            affected: [0; 2],
+            random,
+            awaiting: Vec::new(),
+            released: Vec::new(),
+        }
+    }
+
+    pub fn is_active(&self) -> bool {
+        self.settings.iter().any(Option::is_some)
+    }
+
+    /// When nothing is late any more, all messages are released.
+    pub fn set(&mut self, late: Late, lateness: Option<Lateness>) {
+        self.settings[late as usize] = lateness;
+        if !self.is_active() {
+            self.released.extend(self.awaiting.drain(..).map(|message| (Duration::ZERO, message)));
+        }
+    }
+
+    /// Number of messages that were delayed or copied so far.
+    pub fn affected(&self, late: Late) -> u64 {
+        self.affected[late as usize]
+    }
+
+    /// Draws when a message or its copy arrives. `None`: the message has no delay, or no copy.
+    pub fn draw(&mut self, late: Late, message: Message) -> Option<Arrival> {
+        let lateness = self.settings[late as usize]?;
+        if late == Late::Copy && message.is_of_stream {
+            return None;
+        }
+        let per_mille = match message {
+            Message { is_notable: true, .. } => f64::from(lateness.notable),
+            Message { is_of_stream: true, .. } => f64::from(lateness.ordinary) / STREAM_DIVISOR,
+            Message { .. } => f64::from(lateness.ordinary),
+        };
+
+        let arrival = if self.random.f64() * 1000.0 < per_mille {
+            let room = if message.is_notable { 2 * AWAITING_MAX } else { AWAITING_MAX };
+            if self.awaiting.len() < room && self.random.f64() < AWAITING_FAULT {
+                Arrival::AfterFault
+            } else {
+                Arrival::After(delay(&mut self.random, lateness.delay_ms))
+            }
+        } else if late == Late::Original {
+            Arrival::After(delay(&mut self.random, lateness.latency_ms))
+        } else {
+            return None;
+        };
+        self.affected[late as usize] += u64::from(arrival != Arrival::After(Duration::ZERO));
+        Some(arrival)
+    }
+
+    pub fn await_fault(&mut self, message: M) {
+        self.awaiting.push(message);
+    }
+
+    /// Releases some of the messages that wait for a fault.
+    pub fn release_some(&mut self) {
+        let Some(Lateness { release_ms, .. }) = self.settings.into_iter().flatten().next() else {
+            return;
+        };
+        for message in std::mem::take(&mut self.awaiting) {
+            if self.random.f64() < RELEASED_BY_FAULT {
+                self.released.push((delay(&mut self.random, release_ms), message));
+            } else {
+                self.awaiting.push(message);
+            }
+        }
+    }
+
+    /// Removes and returns the released messages, each with its remaining delay.
+    pub fn take_released(&mut self) -> Vec<(Duration, M)> {
+        std::mem::take(&mut self.released)
+    }
+}
+
+/// Draws a time between a fiftieth of `longest_ms` and all of it.
+fn delay(random: &mut Rng, longest_ms: u32) -> Duration {
+    Duration::from_millis(longest_ms.into()).div_f64(50f64.powf(random.f64()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const LATENESS: Lateness =
+        Lateness { latency_ms: 10, ordinary: 100, notable: 1000, delay_ms: 5000, release_ms: 300 };
+
+    fn late_messages(late: Late) -> LateMessages<u32> {
+        let mut messages = LateMessages::new(Rng::with_seed(1));
+        messages.set(late, Some(LATENESS));
+        messages
+    }
+
+    #[test]
+    fn notable_messages_are_late_most_often_and_streams_get_no_copies() {
+        let count = |late, is_notable, is_of_stream| {
+            let mut messages = late_messages(late);
+            let arrivals = (0..10_000)
+                .filter_map(|_| messages.draw(late, Message { is_notable, is_of_stream }));
+            let is_late = |arrival: &Arrival| match arrival {
+                Arrival::After(delay) => *delay > Duration::from_millis(10),
+                Arrival::AfterFault => true,
+            };
+            arrivals.filter(is_late).count()
+        };
+        assert_eq!(count(Late::Original, true, true), 10_000);
+        assert!((900..1_100).contains(&count(Late::Copy, false, false)));
+        assert!((25..100).contains(&count(Late::Original, false, true)));
+        assert_eq!(count(Late::Copy, true, true), 0);
+    }
+
+    #[test]
+    fn fault_releases_some_messages_and_the_end_all_others() {
+        let mut messages = late_messages(Late::Original);
+        (0..50).for_each(|number| messages.await_fault(number));
+        assert_eq!(messages.take_released(), []);
+        messages.release_some();
+        let first = messages.take_released();
+        assert!((10..30).contains(&first.len()), "{first:?}");
+        assert!(first.iter().all(|(delay, _)| (6..=300).contains(&delay.as_millis())));
+
+        messages.set(Late::Original, None);
+        let rest = messages.take_released();
+        assert!(rest.iter().all(|(delay, _)| delay.is_zero()));
+        assert_eq!(first.len() + rest.len(), 50);
+    }
+}
