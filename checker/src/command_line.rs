@@ -19,12 +19,14 @@ mod maelstrom;
 mod manual;
 mod run_line;
 mod running_cluster;
+mod search_line;
 mod stop;
 mod verifying;
 
 pub use given::Given;
 pub use maelstrom::{MaelstromLine, lacking_command};
 use run_line::RunLine;
+use search_line::SearchLine;
 pub use stop::Stop;
 use stop::unusable;
 pub(crate) use stop::usage;
@@ -82,6 +84,8 @@ struct Line {
 #[derive(Subcommand)]
 pub enum Command {
     Run(Box<RunLine>),
+
+    Search(Box<SearchLine>),
 
     /// Test a node with the command line of Maelstrom
     ///
@@ -240,13 +244,17 @@ pub(crate) mod tests {
 
     /// Parses the options of `checker run`. Fails with the exit code.
     pub fn campaign(options: &str) -> Result<crate::campaign::Campaign, u8> {
-        let words = ["checker", "run"].into_iter().chain(options.split_whitespace());
-        match parse(words.map(OsString::from)).map_err(|stop| stop.code())? {
-            (Command::Run(line), given) => {
-                line.campaign(&given).map_err(|it| Stop::from(it).code())
-            }
-            _ => unreachable!("the subcommand is run"),
-        }
+        campaign_of("run", options)
+    }
+
+    pub fn campaign_of(subcommand: &str, options: &str) -> Result<crate::campaign::Campaign, u8> {
+        let words = ["checker", subcommand].into_iter().chain(options.split_whitespace());
+        let campaign = match parse(words.map(OsString::from)).map_err(|stop| stop.code())? {
+            (Command::Run(line), given) => line.campaign(&given),
+            (Command::Search(line), given) => line.campaign(&given),
+            _ => unreachable!("the subcommand has a campaign"),
+        };
+        campaign.map_err(|error| Stop::from(error).code())
     }
 
     #[test]

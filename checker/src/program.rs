@@ -36,6 +36,7 @@ fn run(command: Command, given: Given) -> Result<u8, Stop> {
     Ok(match command {
         Command::Verify(line) => code(verifier::verify(&line.settings(&given)?), failed),
         Command::Run(line) => perform(&line.campaign(&given)?),
+        Command::Search(line) => perform(&line.campaign(&given)?),
         Command::Maelstrom(MaelstromLine::Test(line)) => perform(&line.campaign(&given)?),
         Command::Maelstrom(MaelstromLine::Demo) => return Err(command_line::lacking_command()),
         Command::Serve(options) | Command::Maelstrom(MaelstromLine::Serve(options)) => {

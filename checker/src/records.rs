@@ -21,7 +21,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
 use quorate_client::wire::NodeId;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::stdio::located;
 
@@ -39,7 +39,7 @@ pub(crate) use disks::{Disks, PowerLoss};
 pub use error::Error;
 pub(crate) use label::Label;
 pub(crate) use results::{Outage, RESULTS, Results, UsedWaiver};
-pub(crate) use settings::{AsMaelstrom, Settings, TEST};
+pub(crate) use settings::{AsMaelstrom, SearchSeed, Settings, TEST};
 
 // Names of further files in the directory of a run.
 pub(crate) const HISTORY: &str = "history.jsonl";
@@ -48,7 +48,7 @@ const RECORD: &str = "record.json";
 pub(crate) const REPORT: &str = "report.html";
 
 /// The directory of one run.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct RunDir(PathBuf);
 
 impl RunDir {

@@ -73,11 +73,12 @@ waiting='^(runs|cluster|manual|kv|server|etcd)-'
 build() { # build [VARIABLE=VALUE...]: builds everything, and lists the directory and the path of each test program
     env "$@" cargo test --quiet --locked --workspace --profile "$profile" --no-run --all-targets \
         --message-format json-render-diagnostics >"$logs/built"
-    grep '"test":true},"features"' "$logs/built" | grep -vE '"kind":\["(bench|example)"' |
+    grep '"test":true},"features"' "$logs/built" | grep -vE '"kind":\["bench"' |
         sed -nE 's|.*"manifest_path":"([^"]*)/Cargo.toml".*"executable":"([^"]*)".*|\1\t\2|p' |
         sort >"$logs/tests"
     # The command above builds examples only as tests.
-    env "$@" cargo build --quiet --locked --workspace --profile "$profile" --example maelstrom-node --example reference-store
+    env "$@" cargo build --quiet --locked --workspace --profile "$profile" \
+        --example maelstrom-node --example reference-store --example raft-store
     [ -s "$logs/tests" ]
 }
 

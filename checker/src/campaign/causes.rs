@@ -41,15 +41,19 @@ fn findings(rows: &[Row]) -> String {
     let worst = causes.values().next().and_then(|rows| rows[0].finished());
     let mut text = worst.map(|run| run.text.clone()).unwrap_or_default();
     for rows in causes.values() {
-        let first = rows[0];
-        text += &format!(
-            "\n{} in {}, first in {}: {}\n  replay: {}\n",
-            first.word(),
-            counted(rows.len() as u64, "seed"),
-            first.seed,
-            first.reason().unwrap_or_default(),
-            first.replay()
-        );
+        text += &paragraph(rows[0], rows.len() as u64);
     }
     text
+}
+
+/// Describes a cause that `count` seeds share, after an empty line.
+pub(super) fn paragraph(first: &Row, count: u64) -> String {
+    format!(
+        "\n{} in {}, first in {}: {}\n  replay: {}\n",
+        first.word(),
+        counted(count, "seed"),
+        first.seed,
+        first.reason().unwrap_or_default(),
+        first.replay()
+    )
 }

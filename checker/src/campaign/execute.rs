@@ -6,7 +6,7 @@ use crate::output::{self, Output};
 use crate::plan::Policy;
 use crate::records::{self, Disks, Results, RunDir, Settings};
 use crate::run::{self, FailedRun, Frozen, PerformedRun};
-use crate::verdict::record::{CheckerPart, Fact, RunRecord};
+use crate::verdict::record::{CheckerPart, Fact, LoadRecord, RunRecord};
 use crate::verdict::{HistoryVerdict, Verdict, decide};
 use crate::{checking, clean, doctor, report, stdio};
 
@@ -26,6 +26,9 @@ pub(super) struct FinishedRun {
     /// A reason why a deterministic run may not repeat.
     pub caveat: Option<String>,
     pub disks: Disks,
+    pub load: LoadRecord,
+    /// Number of starts of nodes.
+    pub starts: u64,
     /// The nodes, if they were frozen after a violation for a debugger.
     pub frozen: Option<Frozen>,
 }
@@ -130,10 +133,12 @@ fn conclude(
     let results = output.results();
     output.write_files(&results, run.calls.as_ref()).map_err(Error::io("the store"))?;
     let mut details = output.details(&checked);
-    match report::write(dir.path(), &checked) {
-        Ok(file) => details += &format!("  report: {}\n", file.display()),
-        // The verdict stands without a report.
-        Err(error) => stdio::print_error(format_args!("checker: no report: {error}")),
+    if outcome.verdict != Verdict::Valid || !settings.is_new_search_seed() {
+        match report::write(dir.path(), &checked) {
+            Ok(file) => details += &format!("  report: {}\n", file.display()),
+            // The verdict stands without a report.
+            Err(error) => stdio::print_error(format_args!("checker: no report: {error}")),
+        }
     }
 
     Ok(FinishedRun {
@@ -146,6 +151,8 @@ fn conclude(
         details,
         caveat: run.calls.as_ref().and_then(|calls| calls.caveats.first().cloned()),
         disks: record.disks.clone(),
+        load: record.load.clone(),
+        starts: record.starts,
         frozen,
     })
 }

@@ -8,8 +8,9 @@ use quorate_lab::internal::lock::lock;
 use quorate_terminal::counted;
 
 use super::junit::Junit;
-use super::row::{Row, State};
-use super::{Campaign, hold, print_start, worker};
+use super::row::{Finished, Row, State};
+use super::search::Search;
+use super::{Campaign, Seeds, hold, print_start, worker};
 use crate::error::Error;
 use crate::interrupts::Interrupts;
 use crate::nodes::CrashPoints;
@@ -32,7 +33,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 pub(super) struct Jobs<'a> {
     campaign: &'a Campaign,
     settings: &'a Settings,
-    junit: Option<Junit<'a>>,
+    junit: Option<&'a Junit<'a>>,
     interrupts: &'a Interrupts,
     started: Instant,
     /// Number of jobs.
@@ -42,9 +43,10 @@ pub(super) struct Jobs<'a> {
 
 #[derive(Default)]
 struct Progress {
-    /// One row for each seed, ascending.
+    /// One row for each seed, ascending. A search has none: it keeps only its findings.
     rows: Vec<Row>,
-    /// The index of the next row to start.
+    search: Option<Search>,
+    /// The index of the next seed to start.
     next: usize,
     /// The counts of all seeds so far.
     crash_points: CrashPoints,
@@ -57,13 +59,17 @@ impl<'a> Jobs<'a> {
     pub fn new(
         campaign: &'a Campaign,
         settings: &'a Settings,
-        junit: Option<Junit<'a>>,
+        junit: Option<&'a Junit<'a>>,
         interrupts: &'a Interrupts,
     ) -> Jobs<'a> {
-        let seeds = campaign.seeds.map_or(vec![settings.seed], |seeds| seeds.of_shard().collect());
-        // Runs in real time disturb each other.
+        let seeds = match campaign.seeds {
+            Some(_) if campaign.search.is_some() => Vec::new(),
+            Some(seeds) => seeds.of_shard().collect(),
+            None => vec![settings.seed],
+        };
+        // Runs in real time disturb each other, unless their load is as light as in a search.
         let cores = thread::available_parallelism().map_or(1, usize::from);
-        let usual_count = if settings.deterministic.is_some() { cores } else { 1 };
+        let usual_count = if campaign.has_many_seeds() { cores } else { 1 };
         let progress = Progress {
             rows: seeds.iter().map(|seed| Row::planned(settings, *seed)).collect(),
             crash_points: settings.crash_selection.earlier.clone(),
@@ -75,7 +81,7 @@ impl<'a> Jobs<'a> {
             junit,
             interrupts,
             started: Instant::now(),
-            count: campaign.jobs.unwrap_or(usual_count).min(seeds.len()),
+            count: campaign.jobs.unwrap_or(usual_count).min(campaign.seeds.map_or(1, Seeds::count)),
             progress: Mutex::new(progress),
         }
     }
@@ -98,9 +104,21 @@ impl<'a> Jobs<'a> {
         Ok(std::mem::take(&mut lock(&self.progress).rows))
     }
 
+    /// Runs the seeds of a search, and adds them to it.
+    pub fn run_search(self, search: Search) -> Result<Search, Error> {
+        lock(&self.progress).search = Some(search);
+        self.work_in_threads()?;
+        Ok(lock(&self.progress).search.take().expect("it was set above"))
+    }
+
+    /// The time at which the first deterministic run of a job is given up.
+    pub fn first_deadline(&self) -> Option<Instant> {
+        self.campaign.budget.map(|time| self.started + time.max(FIRST_SEED_GRACE))
+    }
+
     /// Whether the runs have the terminal for themselves, one after the other.
     fn is_in_foreground(&self) -> bool {
-        self.count == 1 && !self.campaign.is_search()
+        self.count == 1 && !self.campaign.has_many_seeds()
     }
 
     fn work_in_threads(&self) -> Result<(), Error> {
@@ -108,7 +126,7 @@ impl<'a> Jobs<'a> {
             let work = |job| self.work(job).inspect_err(|_| lock(&self.progress).is_over = true);
             let threads: Vec<_> =
                 (0..self.count).map(|job| scope.spawn(move || work(job))).collect();
-            if self.campaign.is_search() {
+            if self.campaign.has_many_seeds() {
                 self.show_progress(|| threads.iter().all(|thread| thread.is_finished()));
             }
             threads
@@ -121,26 +139,35 @@ impl<'a> Jobs<'a> {
         while let Some((index, mut settings)) = self.take_seed() {
             if let Some(mode) = &mut settings.deterministic {
                 mode.turn += job;
-                let grace = if index < self.count { FIRST_SEED_GRACE } else { Duration::ZERO };
-                mode.deadline = self.campaign.budget.map(|time| self.started + time.max(grace));
+                let usual = self.campaign.budget.map(|time| self.started + time);
+                mode.deadline = if index < self.count { self.first_deadline() } else { usual };
             }
             if self.is_in_foreground() {
                 print_start(&settings);
             }
 
             let started = Instant::now();
-            let result = if self.count > 1 && settings.deterministic.is_none() {
-                worker::run_in_process(&settings, self.campaign.keeps_data, self.interrupts)
-            } else {
+            let result = if self.is_in_foreground() {
                 worker::run_here(&settings, self.campaign.keeps_data, self.interrupts)
+            } else {
+                worker::run_beside_others(&settings, self.campaign.keeps_data, self.interrupts)
             };
+            let planned = Row::planned(&settings, settings.seed);
+            let row = Row { took: started.elapsed(), state: result.state, ..planned };
 
             let mut progress = lock(&self.progress);
             progress.crash_points.add(&result.crash_points);
-            progress.rows[index].took = started.elapsed();
-            self.finish_seed(&mut progress, index, result.state);
+            let is_counted = self.finish_seed(&mut progress, &row.state);
+            match &mut progress.search {
+                Some(search) if is_counted => search.add(row, result.coverage),
+                Some(_) => row.finished().into_iter().for_each(Finished::remove),
+                None if is_counted => progress.rows[index] = row,
+                None => {}
+            }
             self.save(&progress).map_err(Error::io("--junit"))?;
-            self.announce(&progress.rows, index).map_err(Error::io("standard output"))?;
+            if !self.campaign.has_many_seeds() {
+                self.announce(&progress.rows, index).map_err(Error::io("standard output"))?;
+            }
             drop(progress);
 
             if self.is_in_foreground() {
@@ -158,35 +185,42 @@ impl<'a> Jobs<'a> {
         if index > 0 && (progress.is_over || is_late || self.interrupts.received()) {
             return None;
         }
-        let mut settings = self.settings.with_seed(progress.rows.get(index)?.seed);
+        let mut settings = match &progress.search {
+            Some(search) => search.plan.seed(self.campaign.seeds?.at(index)?),
+            None => self.settings.with_seed(progress.rows.get(index)?.seed),
+        };
         settings.crash_selection.earlier.clone_from(&progress.crash_points);
         progress.next += 1;
         Some((index, settings))
     }
 
-    fn finish_seed(&self, progress: &mut Progress, index: usize, state: State) {
-        let is_finding = matches!(&state, State::Finished(run) if run.verdict.is_accusation());
-        if self.campaign.is_search() && self.interrupts.received() && !is_finding {
+    /// Decides whether further seeds may start. Returns whether this one counts.
+    fn finish_seed(&self, progress: &mut Progress, state: &State) -> bool {
+        let is_finding = matches!(state, State::Finished(run) if run.verdict.is_accusation());
+        if self.campaign.has_many_seeds() && self.interrupts.received() && !is_finding {
             // The interrupt has cut the run short, so it would only add a cause to the list.
-            return;
+            return false;
         }
         if let State::Failed { is_fatal, .. } = state {
             progress.consecutive_failures += 1;
-            progress.is_over |= is_fatal || progress.consecutive_failures >= FAILURES_MAX;
+            progress.is_over |= *is_fatal || progress.consecutive_failures >= FAILURES_MAX;
         } else {
             progress.consecutive_failures = 0;
             progress.is_over |= is_finding && self.settings.stop_at_first;
         }
-        let is_valid = matches!(&state, State::Finished(run) if run.verdict == Verdict::Valid);
+        let is_valid = matches!(state, State::Finished(run) if run.verdict == Verdict::Valid);
         if self.settings.running.is_some() && !self.settings.nemesis.is_empty() && !is_valid {
             // The cluster may still be broken, and further faults would add to that.
             progress.is_over = true;
         }
-        progress.rows[index].state = state;
+        true
     }
 
     fn save(&self, progress: &Progress) -> std::io::Result<()> {
-        let Some(junit) = &self.junit else { return Ok(()) };
+        let Some(junit) = self.junit else { return Ok(()) };
+        if let Some(search) = &progress.search {
+            return search.save(junit);
+        }
         // With a limit of time, it is not known which seeds will run.
         let listed =
             if self.campaign.budget.is_some() { progress.next } else { progress.rows.len() };
@@ -198,7 +232,6 @@ impl<'a> Jobs<'a> {
     fn announce(&self, rows: &[Row], index: usize) -> std::io::Result<()> {
         let is_single = self.campaign.seeds.is_none();
         match &rows[index].state {
-            _ if self.campaign.is_search() => {}
             State::Finished(run) if is_single => stdio::print(with_colour(&run.text))?,
             State::Finished(run) => {
                 let mut line = format!("{} · run {}", run.verdict.name(), index + 1);
@@ -221,17 +254,11 @@ impl<'a> Jobs<'a> {
 
     /// Shows a line on a terminal until `is_done`. Elsewhere, prints it from time to time.
     fn show_progress(&self, is_done: impl Fn() -> bool) {
-        let seeds = lock(&self.progress).rows.len() as u64;
+        let seeds = self.campaign.seeds.map_or(1, Seeds::count) as u64;
         let line = StatusLine::new(self.campaign.budget.unwrap_or(Duration::from_millis(seeds)));
         let mut printed = Instant::now();
         while !is_done() {
-            let progress = lock(&self.progress);
-            let started = &progress.rows[..progress.next];
-            let done = started.iter().filter(|row| row.has_run()).count() as u64;
-            let valid =
-                started.iter().filter(|row| row.verdict() == Some(Verdict::Valid)).count() as u64;
-            drop(progress);
-
+            let (done, valid) = lock(&self.progress).counts();
             let elapsed = self.started.elapsed();
             let text = || {
                 format!(
@@ -251,5 +278,18 @@ impl<'a> Jobs<'a> {
             thread::sleep(POLL_INTERVAL);
         }
         line.clear();
+    }
+}
+
+impl Progress {
+    /// Numbers of the seeds that have ended, and of the valid ones.
+    fn counts(&self) -> (u64, u64) {
+        if let Some(search) = &self.search {
+            return search.counts();
+        }
+        let started = &self.rows[..self.next];
+        let done = started.iter().filter(|row| row.has_run()).count();
+        let valid = started.iter().filter(|row| row.verdict() == Some(Verdict::Valid)).count();
+        (done as u64, valid as u64)
     }
 }

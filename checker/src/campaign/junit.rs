@@ -26,7 +26,7 @@ pub(super) struct Junit<'a> {
 /// A run as a test case.
 #[derive(Serialize)]
 struct Case<'a> {
-    seed: u64,
+    name: String,
     seconds: String,
     /// The element that marks the case as not passed; `None` if it passed.
     element: Option<&'static str>,
@@ -37,7 +37,8 @@ struct Case<'a> {
 }
 
 impl<'a> Junit<'a> {
-    pub fn new(file: &'a Path, settings: &Settings, label: &Label) -> Junit<'a> {
+    pub fn new(file: &'a Path, settings: &Settings) -> Junit<'a> {
+        let label = Label::of(settings);
         let kinds = Kind::join(&settings.nemesis, ",");
         let kinds = if kinds.is_empty() { "no faults" } else { &kinds };
         Junit { file, name: format!("{label} · {kinds}") }
@@ -45,14 +46,35 @@ impl<'a> Junit<'a> {
 
     /// Replaces the file, and creates its directory. Errors contain the path.
     pub fn write(&self, rows: &[Row]) -> io::Result<()> {
+        self.replace(&self.xml(rows, None))
+    }
+
+    /// As [`Junit::write`], with a further case for the coverage of a search, which fails if it has a `gap`.
+    /// A single vacuous seed does not fail a search, and so has no case.
+    pub fn write_search(&self, rows: &[Row], gap: Option<&str>, coverage: &str) -> io::Result<()> {
+        let mut rows = rows.to_vec();
+        rows.retain(|row| row.verdict() != Some(Verdict::Vacuous));
+        let case = Case {
+            name: String::from("coverage"),
+            seconds: String::from("0"),
+            element: gap.map(|_| "error"),
+            verdict: Verdict::Vacuous.name(),
+            message: format!("vacuous: {}", gap.unwrap_or_default()),
+            text: coverage.to_string(),
+            replay: "",
+        };
+        self.replace(&self.xml(&rows, Some(case)))
+    }
+
+    fn replace(&self, xml: &str) -> io::Result<()> {
         if let Some(dir) = self.file.parent() {
             fs::create_dir_all(dir).map_err(located(self.file))?;
         }
-        replace_file(self.file, &self.xml(rows))
+        replace_file(self.file, xml)
     }
 
-    fn xml(&self, rows: &[Row]) -> String {
-        let cases: Vec<Case<'_>> = rows.iter().map(Case::of).collect();
+    fn xml(&self, rows: &[Row], last: Option<Case<'_>>) -> String {
+        let cases: Vec<Case<'_>> = rows.iter().map(Case::of).chain(last).collect();
         let count = |name| cases.iter().filter(|case| case.element == Some(name)).count();
         let seconds = rows.iter().map(|row| row.took).sum::<Duration>().as_secs_f64();
         let variables = context! {
@@ -95,7 +117,8 @@ impl Case<'_> {
         let verdict = row.word();
         let message = row.reason().map_or(verdict.into(), |reason| format!("{verdict}: {reason}"));
         let seconds = format!("{:.3}", row.took.as_secs_f64());
-        Case { seed: row.seed, seconds, element, verdict, message, text, replay: row.replay() }
+        let name = format!("seed {}", row.seed);
+        Case { name, seconds, element, verdict, message, text, replay: row.replay() }
     }
 }
 
@@ -110,7 +133,7 @@ mod tests {
         let states = states.map(State::from).into_iter().chain([error, State::NotRun]);
         let rows: Vec<Row> =
             (1..).zip(states).map(|(seed, state)| Row::made(seed, state)).collect();
-        let xml = Junit { file: Path::new(""), name: String::from("x='<\"'") }.xml(&rows);
+        let xml = Junit { file: Path::new(""), name: String::from("x='<\"'") }.xml(&rows, None);
         for part in [
             r#"<testsuite name="x=&#x27;&lt;&quot;&#x27;" tests="6" failures="2" errors="2" skipped="1""#,
             r#"<failure type="invalid" message="invalid">"#,

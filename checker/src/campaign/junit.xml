@@ -2,9 +2,9 @@
 <testsuites name="checker" tests="{{ cases | length }}" failures="{{ failures }}" errors="{{ errors }}" time="{{ seconds }}">
   <testsuite name="{{ name }}" tests="{{ cases | length }}" failures="{{ failures }}" errors="{{ errors }}" skipped="{{ skipped }}" time="{{ seconds }}">
   {%- for case in cases %}
-    <testcase classname="{{ name }}" name="seed {{ case.seed }}" time="{{ case.seconds }}">
+    <testcase classname="{{ name }}" name="{{ case.name }}" time="{{ case.seconds }}">
     {%- if case.element is none %}
-      <system-out>{{ case.text }}  replay: {{ case.replay }}</system-out>
+      <system-out>{{ case.text }}{% if case.replay %}  replay: {{ case.replay }}{% endif %}</system-out>
     {%- elif case.element == "skipped" %}
       <skipped message="{{ case.message }}: {{ case.replay }}"/>
     {%- else %}

@@ -1,4 +1,4 @@
-//! `checker run` on the command line: one run, many seeds, or the runs that shrink a finding.
+//! The runs of one command line: one run, many seeds, a search, or the runs that shrink a finding.
 //! Start with `execute.rs`, which takes one run from its plan to its output.
 
 use std::path::PathBuf;
@@ -16,6 +16,7 @@ mod jobs;
 mod junit;
 mod orders;
 mod row;
+mod search;
 mod seeds;
 mod shrink;
 mod table;
@@ -26,6 +27,7 @@ use jobs::Jobs;
 use junit::Junit;
 pub(crate) use orders::{find_again, replay_quietly};
 use row::{Row, State};
+pub(crate) use search::SearchOptions;
 pub(crate) use seeds::{Seeds, Shard};
 pub(crate) use shrink::{shrink, shrink_to};
 use table::Table;
@@ -38,7 +40,7 @@ pub struct Campaign {
     pub settings: Settings,
     /// The run to repeat. Then `settings` has only the options that `--replay` allows.
     pub replay: Option<PathBuf>,
-    /// The `--tries` of a search for the smallest set of faults, which keeps only a run with the same verdict.
+    /// The `--tries` of `--shrink`, which keeps only a run with the same verdict.
     pub shrink_tries: Option<u32>,
     /// The seeds of the runs; `None` for a single run, which has no table.
     pub seeds: Option<Seeds>,
@@ -50,12 +52,17 @@ pub struct Campaign {
     pub junit: Option<PathBuf>,
     /// Whether valid runs keep the data directories of their nodes.
     pub keeps_data: bool,
+    /// Present for `checker search`, which also has `seeds`.
+    pub search: Option<SearchOptions>,
 }
 
 impl Campaign {
     /// Performs all runs, prints their results, and returns the exit code. Fails if the arguments
     /// are wrong, or if a single run has no verdict. Needs the main thread, like [`run_once`].
     pub fn run(&self) -> Result<u8, Error> {
+        if let (Some(options), Some(seeds)) = (&self.search, self.seeds) {
+            return search::run(self, options, seeds);
+        }
         let mut settings = self.settings.clone();
         let omissions = match &self.replay {
             Some(dir) => {
@@ -80,9 +87,9 @@ impl Campaign {
         }
 
         let label = Label::of(&settings);
-        let junit = self.junit.as_deref().map(|file| Junit::new(file, &settings, &label));
+        let junit = self.junit.as_deref().map(|file| Junit::new(file, &settings));
         let interrupts = Interrupts::watch().map_err(Error::io("signals"))?;
-        let jobs = Jobs::new(self, &settings, junit, &interrupts);
+        let jobs = Jobs::new(self, &settings, junit.as_ref(), &interrupts);
         if let Err(error) = jobs.save_plan() {
             let message = format!("--junit {error}; give a file that can be written");
             return Err(Error::WithCode(BAD_ARGUMENTS, message));
@@ -106,7 +113,7 @@ impl Campaign {
             _ => {}
         }
 
-        if self.is_search() || self.budget.is_some() {
+        if self.has_many_seeds() || self.budget.is_some() {
             rows.retain(Row::has_run);
         }
         if rows.is_empty() && !interrupts.received() {
@@ -119,20 +126,20 @@ impl Campaign {
             Err(error) => stdio::print_error(format_args!("checker: no list of the runs: {error}")),
         }
         let table = Table { label: &label, rows: &rows, is_interrupted: interrupts.received() };
-        let text = if self.is_search() { causes::describe(&table) } else { table.to_string() };
+        let text = if self.has_many_seeds() { causes::describe(&table) } else { table.to_string() };
         stdio::print(output::with_colour(&text)).map_err(Error::io("standard output"))?;
         Ok(table.code())
     }
 
-    /// Whether the campaign has deterministic seeds. They are too many to print each one.
-    fn is_search(&self) -> bool {
-        self.seeds.is_some() && self.settings.deterministic.is_some()
+    /// Whether the campaign is a search, or has deterministic seeds. They are too many to print each one.
+    fn has_many_seeds(&self) -> bool {
+        self.search.is_some() || (self.seeds.is_some() && self.settings.deterministic.is_some())
     }
 
     fn print_seeds(&self) {
         let Some(seeds) = self.seeds else { return };
         let Some(time) = self.budget else { return stdio::print_error(seeds) };
-        let first = seeds.of_shard().next().expect("a shard has a seed");
+        let first = seeds.first();
         stdio::print_error(format_args!(
             "search from seed {first} for {}",
             humantime::format_duration(time)

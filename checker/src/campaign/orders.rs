@@ -32,7 +32,7 @@ pub(super) fn execute_and_confirm(
     settings: &Settings,
     interrupts: &Interrupts,
 ) -> Result<FinishedRun, Error> {
-    let mut replay = execute(settings.clone(), interrupts, true)?;
+    let mut replay = execute(settings.clone(), interrupts, !settings.is_new_search_seed())?;
     let Some(original) = settings.deterministic.as_ref().and_then(|mode| mode.repeats.as_deref())
     else {
         return Ok(replay);
@@ -82,10 +82,13 @@ pub(crate) fn find_again(
     Ok(tries.found.map(|run| run.dir.path().to_path_buf()))
 }
 
-/// Replays a deterministic run without any output. Returns the record of the replay's calls.
+/// Replays a deterministic run without any output, and removes the replay. Returns the record of its calls.
 pub(crate) fn replay_quietly(settings: Settings) -> Result<Option<Calls>, Error> {
     let interrupts = Interrupts::watch().map_err(Error::io("signals"))?;
-    Ok(Calls::read(execute(settings, &interrupts, false)?.dir.path()))
+    let dir = execute(settings, &interrupts, false)?.dir;
+    let calls = Calls::read(dir.path());
+    dir.remove().map_err(Error::io("the store"))?;
+    Ok(calls)
 }
 
 /// Runs the complete `settings` with the orders that follow their own by these `steps`, until a verdict

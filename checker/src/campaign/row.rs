@@ -5,7 +5,8 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::execute::FinishedRun;
-use crate::records::Settings;
+use crate::records::{RunDir, Settings};
+use crate::stdio;
 use crate::verdict::Verdict;
 
 /// One run of a campaign.
@@ -44,6 +45,7 @@ pub(super) struct Finished {
     pub cause: Option<String>,
     /// A reason why a deterministic run may not repeat.
     pub caveat: Option<String>,
+    pub dir: RunDir,
     pub replay: String,
     /// All that a single run prints.
     pub text: String,
@@ -59,8 +61,16 @@ impl Finished {
             reason: run.main_reason.clone(),
             cause: run.cause.clone(),
             caveat: run.caveat.clone(),
+            dir: run.dir.clone(),
             replay: run.results.replay.clone(),
             text: format!("{}{}", run.headline, run.details),
+        }
+    }
+
+    /// Removes the directory of the run. Prints a failure.
+    pub fn remove(&self) {
+        if let Err(error) = self.dir.clone().remove() {
+            stdio::print_error(format_args!("checker: a run remains in the store: {error}"));
         }
     }
 }
@@ -143,6 +153,7 @@ impl From<Verdict> for State {
             reason: None,
             cause: None,
             caveat: None,
+            dir: RunDir::at(std::path::Path::new("")),
             replay,
             text,
         })

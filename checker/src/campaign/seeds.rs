@@ -41,10 +41,25 @@ impl Seeds {
         }
     }
 
-    /// The seeds of this shard, ascending; at least one. Shards take turns.
+    /// The seeds of this shard, ascending; at least one.
     pub fn of_shard(self) -> impl Iterator<Item = u64> {
-        let offsets = (self.shard.number - 1..self.count).step_by(self.shard.count as usize);
-        offsets.map(move |offset| self.first + u64::from(offset))
+        (0..).map_while(move |index| self.at(index))
+    }
+
+    /// The seed of this shard with this index, if it has so many. Shards take turns.
+    pub fn at(self, index: usize) -> Option<u64> {
+        let offset = index as u64 * u64::from(self.shard.count) + u64::from(self.shard.number - 1);
+        (offset < self.count.into()).then(|| self.first + offset)
+    }
+
+    /// The first seed of this shard.
+    pub fn first(self) -> u64 {
+        self.at(0).expect("a shard has a seed")
+    }
+
+    /// Number of the seeds of this shard.
+    pub fn count(self) -> usize {
+        (self.count - (self.shard.number - 1)).div_ceil(self.shard.count) as usize
     }
 }
 
@@ -56,7 +71,7 @@ impl fmt::Display for Seeds {
             self.first,
             self.first + u64::from(self.count - 1)
         )?;
-        let (Shard { number, count }, own) = (self.shard, self.of_shard().count() as u64);
+        let (Shard { number, count }, own) = (self.shard, self.count() as u64);
         match self.shard {
             WHOLE => Ok(()),
             _ => write!(f, "; shard {number}/{count} has {}", counted(own, "seed")),

@@ -3,17 +3,18 @@
 //! Repeats the run without half of its faults, then without ever smaller parts (delta debugging).
 //! Each plan is tried until it shows a violation or the number of tries is reached, because the
 //! same plan does not always give the same result. Any invalid verdict counts, since a plan with
-//! another violation is also useful. The load is also made shorter, before and after the search.
+//! another violation is also useful. The load is also made shorter, before and after that.
 //!
 //! A deterministic run repeats, so each try of a plan has another order of threads. The result then always shows
-//! its violation. Such a search also removes clients.
+//! its violation. Its clients are also reduced.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use quorate_consistency::internal::smallest::smallest;
 use quorate_terminal::counted;
 
 use super::execute::{FinishedRun, execute};
+use super::row::Finished;
 use crate::error::Error;
 use crate::faults::{Schedule, Step};
 use crate::interrupts::Interrupts;
@@ -23,6 +24,9 @@ use crate::verdict::Verdict;
 
 /// How long the load continues after a violation, so that pending operations can complete.
 const MARGIN: Duration = Duration::from_secs(1);
+
+/// The tries of each plan for the finding of a search.
+const FINDING_TRIES: u32 = 3;
 
 /// Searches for the smallest set of faults, prints the result and returns the verdict:
 /// vacuous if no try was invalid. Call it only from the main thread, like [`super::run_once`].
@@ -34,39 +38,47 @@ pub fn shrink(settings: Settings, tries: u32) -> Result<Verdict, Error> {
 /// As [`shrink`], for runs with the verdict `wanted`.
 pub fn shrink_to(wanted: Verdict, settings: Settings, tries: u32) -> Result<Verdict, Error> {
     let interrupts = Interrupts::watch().map_err(Error::io("signals"))?;
-    let mut search = Search {
-        wanted,
-        clients: settings.concurrency,
-        settings,
-        interrupts: &interrupts,
-        tries,
-        count: 0,
-        smallest: None,
-    };
+    let mut shrinker = Shrinker::new(wanted, settings, &interrupts, tries);
     // An error, such as a full disk, must not discard earlier results.
-    let searched = search.search();
-    let Some(smallest) = search.smallest.take() else {
-        searched?;
+    let shrunk = shrinker.shrink();
+    let Some(smallest) = shrinker.smallest.take() else {
+        shrunk?;
         let printed = stdio::print(format_args!(
             "no violation in {}, so there is nothing to shrink\n  \
              a rare violation may need more --tries\n",
-            counted(search.count.into(), "try")
+            counted(shrinker.count.into(), "try")
         ));
         printed.map_err(Error::io("standard output"))?;
         return Ok(Verdict::Vacuous);
     };
-    if let Err(error) = searched {
+    if let Err(error) = shrunk {
         stdio::print_error(format_args!("checker: {error}"));
     }
-    search.print(&smallest)?;
+    stdio::print(shrinker.conclude(&smallest)?).map_err(Error::io("standard output"))?;
     Ok(wanted)
 }
 
-struct Search<'a> {
+/// As [`shrink_to`], without output, and for about `time` at most. Returns the smallest run with the verdict.
+pub(super) fn shrink_finding(
+    wanted: Verdict,
+    settings: Settings,
+    time: Duration,
+    interrupts: &Interrupts,
+) -> Result<Option<Finished>, Error> {
+    let mut shrinker = Shrinker::new(wanted, settings, interrupts, FINDING_TRIES);
+    shrinker.deadline = Some(Instant::now() + time);
+    let shrunk = shrinker.shrink();
+    let Some(smallest) = shrinker.smallest.take() else { return shrunk.map(|()| None) };
+    Ok(Some(Finished { text: shrinker.conclude(&smallest)?, ..Finished::of(&smallest.run) }))
+}
+
+struct Shrinker<'a> {
     wanted: Verdict,
     settings: Settings,
     interrupts: &'a Interrupts,
     tries: u32,
+    /// For the finding of a search: the time after which no run starts. Then the runs are not printed.
+    deadline: Option<Instant>,
     /// Number of runs so far.
     count: u32,
     /// Number of clients in the next run.
@@ -85,8 +97,31 @@ struct Reproduction {
     times: u32,
 }
 
-impl Search<'_> {
-    fn search(&mut self) -> Result<(), Error> {
+impl<'a> Shrinker<'a> {
+    fn new(
+        wanted: Verdict,
+        settings: Settings,
+        interrupts: &'a Interrupts,
+        tries: u32,
+    ) -> Shrinker<'a> {
+        let clients = settings.concurrency;
+        Shrinker {
+            wanted,
+            settings,
+            interrupts,
+            tries,
+            deadline: None,
+            count: 0,
+            clients,
+            smallest: None,
+        }
+    }
+
+    fn is_late(&self) -> bool {
+        self.deadline.is_some_and(|deadline| Instant::now() >= deadline)
+    }
+
+    fn shrink(&mut self) -> Result<(), Error> {
         let all = self.all().to_vec();
         if !self.shows(&all, self.settings.time_limit())? {
             return Ok(());
@@ -155,14 +190,14 @@ impl Search<'_> {
         Ok(false)
     }
 
-    /// Runs the plan once. Returns `None` after an interrupt.
+    /// Runs the plan once. Returns `None` after an interrupt or the deadline.
     fn attempt(
         &mut self,
         steps: &[Step],
         time_limit: Duration,
         number: u32,
     ) -> Result<Option<FinishedRun>, Error> {
-        if self.interrupts.received() {
+        if self.interrupts.received() || self.is_late() {
             return Ok(None);
         }
         self.count += 1;
@@ -181,6 +216,9 @@ impl Search<'_> {
         }
         let mut run = execute(settings, self.interrupts, false)?;
         run.frozen = None;
+        if self.deadline.is_some() {
+            return Ok(Some(run));
+        }
 
         let mut clients = String::new();
         if self.clients < self.settings.concurrency {
@@ -205,9 +243,6 @@ impl Search<'_> {
         settings.time_limit_ms = time_limit.as_millis() as u64;
         // One violation is enough, and no user inspects the nodes.
         settings.stop_at_first = true;
-        settings.nemesis = steps.iter().map(|step| step.fault.kind()).collect();
-        settings.nemesis.sort();
-        settings.nemesis.dedup();
         // A fault must hit the same crash point, whichever others are left.
         if let Some(smallest) = &self.smallest
             && !smallest.run.disks.hits.is_empty()
@@ -216,7 +251,7 @@ impl Search<'_> {
         }
         // Kills hit calls only on simulated disks.
         settings.disk = settings.disk.or(self.settings.has_disks().then(Default::default));
-        settings.schedule = Schedule { steps: steps.to_vec() };
+        settings.set_schedule(Schedule { steps: steps.to_vec() });
         settings
     }
 
@@ -265,7 +300,8 @@ impl Search<'_> {
         Ok(())
     }
 
-    fn print(&self, smallest: &Reproduction) -> Result<(), Error> {
+    /// Links `latest` to the smallest run, and returns its description.
+    fn conclude(&self, smallest: &Reproduction) -> Result<String, Error> {
         let Reproduction { steps, time_limit, clients, run, tries, times } = smallest;
         let shows = match self.settings.deterministic {
             Some(_) => {
@@ -285,11 +321,14 @@ impl Search<'_> {
         );
         if self.interrupts.received() {
             text += "  interrupted: a smaller set may exist\n";
+        } else if self.is_late() {
+            text +=
+                "  out of time: a smaller set may exist; to go on, add --shrink to the replay\n";
         }
         for step in steps {
             text += &format!("  needed: {}\n", step.to_string().trim_start());
         }
-        stdio::print(text + &run.details).map_err(Error::io("standard output"))
+        Ok(text + &run.details)
     }
 }
 
@@ -310,8 +349,13 @@ mod tests {
     #[test]
     fn fault_beyond_the_end_is_shortened() {
         let fault: crate::faults::Fault = serde_json::from_str("\"restart-all\"").expect("a fault");
-        let step =
-            |at_ms, heal_ms| Step { at_ms, heal_ms, fault: fault.clone(), order: Vec::new() };
+        let step = |at_ms, heal_ms| Step {
+            at_ms,
+            heal_ms,
+            fault: fault.clone(),
+            order: Vec::new(),
+            trigger: None,
+        };
         let cut = until(&[step(0, 100), step(50, 300), step(200, 300)], 200);
         assert_eq!(cut, vec![step(0, 100), step(50, 200)]);
     }

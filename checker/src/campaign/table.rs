@@ -26,10 +26,7 @@ impl Table<'_> {
 
     /// The verdict on the campaign; `None` if a failed run prevents one.
     fn verdict(&self) -> Option<Verdict> {
-        let is_incomplete = self.is_interrupted || self.rows.is_empty();
-        let least = if is_incomplete { Verdict::Vacuous } else { Verdict::Valid };
-        let worst = self.rows.iter().filter_map(Row::verdict).fold(least, Verdict::max);
-        (worst >= Verdict::Invalid || !self.rows.iter().any(Row::has_failed)).then_some(worst)
+        worst_verdict(self.rows, self.is_interrupted || self.rows.is_empty())
     }
 
     /// The last line of the table.
@@ -50,6 +47,13 @@ impl Table<'_> {
         let count = |word| self.rows.iter().filter(|row| row.word() == word).count();
         Vec::from_iter(words.into_iter().map(|word| format!("{} {word}", count(word)))).join(", ")
     }
+}
+
+/// The verdict on these runs together; `None` if a failed run prevents one.
+pub(super) fn worst_verdict(rows: &[Row], is_incomplete: bool) -> Option<Verdict> {
+    let least = if is_incomplete { Verdict::Vacuous } else { Verdict::Valid };
+    let worst = rows.iter().filter_map(Row::verdict).fold(least, Verdict::max);
+    (worst >= Verdict::Invalid || !rows.iter().any(Row::has_failed)).then_some(worst)
 }
 
 impl fmt::Display for Table<'_> {

@@ -16,6 +16,7 @@ use serde_json::json;
 
 use super::orders::execute_and_confirm;
 use super::row::{Finished, State};
+use super::search::SeedCoverage;
 use crate::error::Error;
 use crate::interrupts::Interrupts;
 use crate::nodes::{self, CrashPoints};
@@ -39,6 +40,8 @@ pub struct WorkerLine {
 pub(super) struct SeedResult {
     pub state: State,
     pub crash_points: CrashPoints,
+    /// Only in a search.
+    pub coverage: Option<SeedCoverage>,
     #[serde(skip)]
     pub frozen: Option<Frozen>,
 }
@@ -53,7 +56,7 @@ impl From<Error> for SeedResult {
                 is_fatal: is_fatal(&error),
             },
         };
-        SeedResult { state, crash_points: CrashPoints::default(), frozen: None }
+        SeedResult { state, crash_points: CrashPoints::default(), coverage: None, frozen: None }
     }
 }
 
@@ -79,17 +82,27 @@ pub(super) fn run_here(
     }
     SeedResult {
         state: State::Finished(Finished::of(&run)),
+        coverage: settings.is_new_search_seed().then(|| SeedCoverage::of(&run, settings)),
         crash_points: run.disks.crash_points,
         frozen: run.frozen,
     }
 }
 
-/// As [`run_here`], in a new process that ends with the calling thread.
-pub(super) fn run_in_process(
+/// As [`run_here`], in any thread.
+pub(super) fn run_beside_others(
     settings: &Settings,
     keeps_data: bool,
     interrupts: &Interrupts,
 ) -> SeedResult {
+    if settings.deterministic.is_some() {
+        run_here(settings, keeps_data, interrupts)
+    } else {
+        run_in_process(settings, keeps_data, interrupts)
+    }
+}
+
+/// As [`run_here`], in a new process that ends with the calling thread.
+fn run_in_process(settings: &Settings, keeps_data: bool, interrupts: &Interrupts) -> SeedResult {
     let result = spawn_and_wait(settings, keeps_data, interrupts).and_then(|output| {
         for line in String::from_utf8_lossy(&output.stderr).lines() {
             stdio::print_error(format_args!("seed {}: {line}", settings.seed));

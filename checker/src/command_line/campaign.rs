@@ -9,7 +9,7 @@ use crate::campaign::Campaign;
 use crate::campaign::{Seeds, Shard};
 
 const SEEDS_MAX: u32 = 100_000;
-const JOBS_MAX: i64 = 1_024;
+pub(super) const JOBS_MAX: i64 = 1_024;
 
 #[derive(Args, Clone)]
 #[command(next_help_heading = "Continuous integration")]

@@ -4,6 +4,7 @@ pub(super) const CHECKER: &str = "\
 Examples:
   checker run                       test Quorate for 30 seconds
   checker run etcd                  test another built-in system
+  checker search etcd               hunt for its bugs for five minutes
   checker new mydb                  describe your own system
   checker verify history.edn        check a history that another tool recorded
   checker maelstrom test -w echo --bin ./node     test a node for Maelstrom
@@ -46,6 +47,19 @@ Manual:
   docs/reference/faults.md     kinds of faults
   docs/reference/workloads.md  the operations of each workload
   docs/reference/verdicts.md   the rules for each verdict
+
+";
+
+pub(super) const SEARCH: &str = "\
+Examples:
+  checker search
+  checker search etcd --for 20m
+  checker search mydb.toml --for 10m --shard 1/4 --junit junit.xml
+  checker search maelstrom --set program=./node --workload lin-kv
+
+Manual:
+  docs/tasks/search.md       the output, findings, what a search covers
+  docs/reference/storms.md   the faults of a search
 
 ";
 

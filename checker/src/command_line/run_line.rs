@@ -79,13 +79,13 @@ pub struct RunLine {
     /// [default: without --rate and --keys, one more client writes values up to the limit of the system]
     #[arg(long, value_name = "SIZE", value_parser = load::value_size)]
     #[arg(help_heading = LOAD)]
-    value_size: Option<RangeInclusive<usize>>,
+    pub(super) value_size: Option<RangeInclusive<usize>>,
 
     /// Simulate the disks, whatever the faults, with these rules for a power loss: strict, or the milder
     /// ext4 [default: strict, if a fault needs disks]
     #[arg(long, value_name = "RULES", value_parser = load::rules)]
     #[arg(help_heading = LOAD)]
-    disk: Option<Rules>,
+    pub(super) disk: Option<Rules>,
 
     #[arg(help = format!(
         "Kinds of faults: a list of {}, and the faults of the description; or none; or all, which leaves out those that this machine or \
@@ -106,7 +106,7 @@ pub struct RunLine {
     #[arg(long, visible_alias = "groups", value_name = "N",
           value_parser = clap::value_parser!(u32).range(1..=64))]
     #[arg(help_heading = OF_QUORATE)]
-    partitions: Option<u32>,
+    pub(super) partitions: Option<u32>,
 
     /// Seed of the operations and the faults [default: $CHECKER_SEED, or random; it is printed]
     #[arg(long, value_name = "SEED")]
@@ -141,7 +141,7 @@ pub struct RunLine {
     /// The program of a node [default: `quorate-node` beside this program, or on PATH]
     #[arg(long, value_name = "PROGRAM")]
     #[arg(help_heading = OF_QUORATE)]
-    node_bin: Option<PathBuf>,
+    pub(super) node_bin: Option<PathBuf>,
 
     /// End the load at the first violation, and freeze the nodes for a debugger
     ///
@@ -150,7 +150,7 @@ pub struct RunLine {
     /// you press Enter or Ctrl-C; otherwise they end at once.
     #[arg(long, conflicts_with = "shrink")]
     #[arg(help_heading = FINDINGS)]
-    stop_at_first: bool,
+    pub(super) stop_at_first: bool,
 
     // The heading of these options applies to all that follow, so they come last.
     #[command(flatten)]
@@ -209,7 +209,7 @@ pub(super) fn concurrency(text: &str) -> Result<Concurrency, String> {
     Ok(if is_each { Concurrency::EachNode(number) } else { Concurrency::Total(number) })
 }
 
-fn workloads() -> PossibleValuesParser {
+pub(super) fn workloads() -> PossibleValuesParser {
     Workload::all().map(|it| PossibleValue::new(it.name).help(it.help)).into()
 }
 

@@ -78,6 +78,7 @@ pub fn checker(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, St
         | Command::Bundle { .. }
         | Command::Clean { .. }
         | Command::Maelstrom(_)
+        | Command::Search(_)
         | Command::Serve(_) => None,
     };
     Ok(plan.ok_or_else(|| usage("these options need the program `checker`"))?)

@@ -1,6 +1,7 @@
 //! The first line of a run, which states what it tests.
 
 use std::path::Path;
+use std::time::Duration;
 
 use quorate_terminal::counted;
 use quorate_terminal::printable::printable;
@@ -23,6 +24,17 @@ pub(crate) fn introduction(settings: &Settings) -> String {
     text
 }
 
+/// The first line of a search, whose faults are all possible. `budget`: its time, if that is limited.
+pub(crate) fn search_introduction(base: &Settings, first: u64, budget: Option<Duration>) -> String {
+    let system = Label::of(base).system;
+    let time = budget.map(|time| format!(" for {}", humantime::format_duration(time)));
+    format!(
+        "searching {system} from seed {first}{} · {}",
+        time.unwrap_or_default(),
+        named_faults(base)
+    )
+}
+
 fn nodes(settings: &Settings) -> String {
     let count = settings.nodes.into();
     let Some(cluster) = &settings.running else {
@@ -37,6 +49,10 @@ fn faults(settings: &Settings) -> String {
     if settings.is_all {
         return String::from("faults: all that the system and this machine allow");
     }
+    named_faults(settings)
+}
+
+fn named_faults(settings: &Settings) -> String {
     let requests = settings.nemesis.iter().flat_map(|kind| settings.requests_of(*kind));
     let names = Vec::from_iter(requests.map(|request| request.to_string()));
     if names.is_empty() {
@@ -51,7 +67,7 @@ fn duration(settings: &Settings) -> String {
     let is_exact = settings.as_maelstrom.is_some() || settings.nemesis.is_empty();
     format!(
         "{} s{}{}",
-        settings.time_limit().as_secs_f64(),
+        settings.time_limit_ms as f64 / 1000.0,
         if is_exact { "" } else { " or more" },
         if settings.deterministic.is_some() { ", in virtual time" } else { "" }
     )

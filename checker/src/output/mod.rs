@@ -20,7 +20,7 @@ mod tests;
 mod text;
 
 pub(crate) use colour::{coloured, with_colour};
-pub(crate) use introduction::introduction;
+pub(crate) use introduction::{introduction, search_introduction};
 pub(crate) use running_cluster::{announce_own_data, clean_command, not_tested};
 pub(crate) use status_line::{StatusLine, load_state};
 

@@ -31,6 +31,8 @@ pub(crate) struct Policy {
     pub availability_min: Option<f64>,
     /// Whether the load ends at its time limit, whatever it has covered.
     pub has_fixed_length: bool,
+    /// Whether the run is a seed of a search, which as a whole must cover the faults and the functions.
+    pub is_search_seed: bool,
     /// Whether the first fault waits for a successful write, before which it could lose nothing.
     pub awaits_first_write: bool,
     /// Whether each client stays at its node. Otherwise only every second one does.
@@ -110,6 +112,7 @@ impl Policy {
             recovery_timeout: RECOVERY_TIMEOUT.max(start_timeout) + profile.failover,
             availability_min: settings.maelstrom().and_then(|options| options.availability),
             has_fixed_length: is_maelstrom_test,
+            is_search_seed: settings.search.is_some(),
             awaits_first_write: !is_maelstrom_test
                 && (workload.final_read.is_some() || !has_maelstrom_nodes),
             pins_all_clients: has_maelstrom_nodes,

@@ -237,6 +237,9 @@ fn check(test: &Settings) -> Result<(), String> {
             test.workload.name
         ));
     }
+    if test.search.as_ref().is_some_and(|search| !(1..=STEP_MS_MAX).contains(&search.failover_ms)) {
+        return Err(format!("expected a failover_ms from 1 to {STEP_MS_MAX}"));
+    }
     let is_too_large = |size: &usize| *size > VALUE_BYTES_MAX as usize;
     let has_wrong_sizes = test
         .value_bytes
@@ -255,7 +258,7 @@ fn check(test: &Settings) -> Result<(), String> {
 }
 
 fn check_step(test: &Settings, step: &Step, last_ms: u64) -> Result<(), String> {
-    let Step { at_ms, heal_ms, fault, order } = step;
+    let Step { at_ms, heal_ms, fault, order, trigger } = step;
     let mut nodes = order.clone();
     nodes.sort();
     let ids = test.ids();
@@ -269,6 +272,9 @@ fn check_step(test: &Settings, step: &Step, last_ms: u64) -> Result<(), String> 
     }
     if *heal_ms > STEP_MS_MAX {
         return Err(format!("heal_ms is {heal_ms}; expected a number up to {STEP_MS_MAX}"));
+    }
+    if trigger.is_some_and(|trigger| trigger.timeout_ms > STEP_MS_MAX) {
+        return Err(format!("expected a timeout_ms up to {STEP_MS_MAX}"));
     }
     let kind = fault.kind();
     if test.nodes == 1 && kind.nodes_min > 1 {

@@ -13,7 +13,7 @@ impl Settings {
     /// Adds chosen faults to the drawn schedule of a new run: an opening before it, or else the missing
     /// faults after it. Raises the time limit if they need more time.
     pub(crate) fn complete_schedule(&mut self) {
-        if self.is_replay {
+        if self.is_replay || self.search.is_some() {
             return;
         }
         let requests: Vec<FaultRequest> = self.requests().collect();
@@ -28,7 +28,7 @@ impl Settings {
             return;
         }
 
-        // An opening can fill a whole run, and then a search would try the same faults with every seed.
+        // An opening can fill a whole run, and then a campaign would try the same faults with every seed.
         let has_opening = self.has_opening && (self.deterministic.is_none() || self.seed % 2 == 1);
         let mut chosen = Schedule::default();
         let mut drawn = self.schedule.clone();
@@ -84,6 +84,11 @@ impl Settings {
     fn partitions_for_maelstrom(&self) -> [FaultRequest; 2] {
         let shape = if self.nodes > 3 && self.seed % 2 == 1 { Shape::Halves } else { Shape::One };
         [FaultRequest { kind: PARTITION, aim: Some(Aim::Links(shape)) }, PARTITION.into()]
+    }
+
+    /// Whether the faults are those of a [`Storm`](faults::Storm).
+    pub(crate) fn has_storm(&self) -> bool {
+        self.schedule.steps.iter().any(|step| step.trigger.is_some())
     }
 
     /// Whether a step waits until the system has recovered.

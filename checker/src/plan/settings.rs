@@ -15,7 +15,7 @@ use quorate_systems::running::RunningSubject;
 use crate::checking;
 use crate::described::Source;
 use crate::error::Error;
-use crate::faults::{self, Kind, Needs};
+use crate::faults::{self, Kind, Needs, Schedule};
 use crate::history::Keyed;
 use crate::nodes::clocks::Library;
 use crate::nodes::subject::{Profile, Subject};
@@ -67,7 +67,7 @@ impl Settings {
         disks: impl FnOnce() -> Result<(), String>,
     ) -> Result<Option<Library>, Error> {
         let library = self.select_faults(disks)?;
-        if !self.is_replay {
+        if !self.is_replay && self.search.is_none() {
             self.schedule = faults::draw(self.seed, &self.options(ids));
         }
         let promise = self.profile().promises.remove(self.workload.name);
@@ -75,7 +75,21 @@ impl Settings {
         Ok(library)
     }
 
-    /// Prints a line about the test. The many runs of a deterministic search print each line only once.
+    /// Replaces the faults, and sets the kinds to theirs.
+    pub(crate) fn set_schedule(&mut self, schedule: Schedule) {
+        self.nemesis = schedule.steps.iter().map(|step| step.fault.kind()).collect();
+        self.nemesis.sort();
+        self.nemesis.dedup();
+        self.schedule = schedule;
+    }
+
+    /// Whether the run is a seed of a search, and no replay of one. Most such runs are removed at once.
+    pub(crate) fn is_new_search_seed(&self) -> bool {
+        let repeats = self.deterministic.as_ref().is_some_and(|mode| mode.repeats.is_some());
+        self.search.is_some() && !self.is_replay && !repeats
+    }
+
+    /// Prints a line about the test. The many runs of a deterministic campaign print each line only once.
     pub(crate) fn remark(&self, line: String) {
         static PRINTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
         if self.deterministic.is_none() || lock(&PRINTED).insert(line.clone()) {
@@ -149,6 +163,11 @@ impl Settings {
         }
     }
 
+    /// The limit on the rate of the clients that only read, if they have their own.
+    pub(crate) fn reader_rate_limit(&self) -> Option<RateLimit> {
+        Some(RateLimit::new(self.search.as_ref()?.reader_rate?))
+    }
+
     /// Whether the nodes need disks that the checker simulates.
     pub fn has_disks(&self) -> bool {
         self.disk.is_some() || self.nemesis.iter().any(|kind| kind.needs == Needs::Disks)
@@ -202,6 +221,7 @@ impl Settings {
             return self.workload.name.to_string();
         }
         let faults = match self.nemesis.len() {
+            _ if self.search.is_some() => String::from("search"),
             _ if self.is_all => String::from("all"),
             // The user may cause faults.
             0 if self.running.is_some() => String::from("running"),
@@ -242,6 +262,9 @@ impl Settings {
             Generator::of(self.workload, self.seed, client, self.keys, is_pinned(client));
         if self.has_deletes() {
             generator = generator.with_deletes();
+        }
+        if self.reader_rate_limit().is_some() {
+            generator = generator.preferring_writes();
         }
         if self.functions().contains(&"cas") { generator } else { generator.without_cas() }
     }

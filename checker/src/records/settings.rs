@@ -24,8 +24,8 @@ pub const TEST: &str = "test.json";
 /// The format of the files of a run, which [`TEST`] contains. Raise it only if an earlier program would
 /// misread them, and keep reading the earlier formats. A run without the number has format 1.
 /// Format 2 is for workloads that are not basic; format 3 is for those of Maelstrom; format 4 is for running
-/// clusters; other runs are written in format 1.
-const FORMAT: u64 = 4;
+/// clusters; format 5 is for the seeds of a search; other runs are written in format 1.
+const FORMAT: u64 = 5;
 
 /// The version of this program, which [`TEST`] contains for information.
 const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -116,6 +116,9 @@ pub struct Settings {
     /// Present if the run follows the rules of `maelstrom test`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub as_maelstrom: Option<AsMaelstrom>,
+    /// Present if the run is a seed of `checker search`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub search: Option<SearchSeed>,
     /// The settings of the scheduler; `None` for a run in real time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deterministic: Option<Determinism>,
@@ -155,6 +158,18 @@ pub struct AsMaelstrom {
     pub rate: f64,
 }
 
+/// A run whose faults a search has drawn. It is never extended, because only the whole search must cover them.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct SearchSeed {
+    /// The time in which the system replaces its leader, as the search has measured it.
+    pub failover_ms: u64,
+    /// Operations per second of the clients that only read, if they do not share [`Settings::rate`]. The others then
+    /// mostly write.
+    pub reader_rate: Option<u32>,
+    /// The times of the schedule between its storms, at which every node must serve again.
+    pub calms_ms: Vec<u64>,
+}
+
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }
@@ -192,7 +207,8 @@ impl Settings {
     pub fn json(&self) -> Json {
         let mut json = serde_json::to_value(self).expect("all keys are text");
         json["format"] = match self.workload {
-            _ if self.running.is_some() => FORMAT.into(),
+            _ if self.search.is_some() => FORMAT.into(),
+            _ if self.running.is_some() => 4.into(),
             workload if workload.is_basic => 1.into(),
             workload if !workload.is_of_maelstrom() => 2.into(),
             _ => 3.into(),

@@ -46,11 +46,15 @@ pub(super) fn run(
         started: Instant::now(),
         is_over,
     };
+    let reader_rate_limit = settings.reader_rate_limit();
+    let of_readers =
+        Shared { rate_limit: reader_rate_limit.as_ref().unwrap_or(shared.rate_limit), ..shared };
 
     let record = thread::scope(|scope| {
         let end_of_load = EndOnDrop(is_over);
-        let clients =
-            clients.spawn(scope, context, &shared).map_err(Error::io("a client's thread"))?;
+        let clients = clients
+            .spawn(scope, context, &shared, &of_readers)
+            .map_err(Error::io("a client's thread"))?;
         let monitor = thread::Builder::new().spawn_scoped(scope, || {
             let _end_of_load = EndOnDrop(is_over);
             monitor::watch(context, interrupts, is_over, alarms);
@@ -135,14 +139,17 @@ impl Clients {
         scope: &'scope Scope<'scope, '_>,
         context: &'scope RunContext<'_>,
         shared: &'scope Shared<'_>,
+        of_readers: &'scope Shared<'_>,
     ) -> io::Result<Vec<ClientThread<'scope>>> {
-        let RunContext { settings, recorder, sizes, .. } = context;
+        let RunContext { settings, policy, recorder, sizes, .. } = context;
         let mut threads = Vec::new();
         for (number, client) in self.regular.into_iter().enumerate() {
             let starts = settings.starts.get(number).map_or(&[][..], Vec::as_slice);
             let generator =
                 settings.generator(number).in_phases(&settings.phases, recorder.started(), starts);
             let load = ClientLoad { number, generator, starts };
+            let shared =
+                if is_pinned(number) && !policy.pins_all_clients { of_readers } else { shared };
             let run = move || load::run_client(load, client, shared);
             threads.push(thread::Builder::new().spawn_scoped(scope, run)?);
         }
@@ -184,8 +191,10 @@ fn join_client(context: &RunContext<'_>, client: ClientThread<'_>) {
 
 /// Prints the faults and the values that the load has left out.
 fn print_omissions(context: &RunContext<'_>, record: &LoadRecord) {
-    for (kind, why) in coverage::left_out(context.policy, record) {
-        stdio::print_error(format_args!("leaving out {kind} faults: {why}"));
+    if !context.policy.is_search_seed {
+        for (kind, why) in coverage::left_out(context.policy, record) {
+            stdio::print_error(format_args!("leaving out {kind} faults: {why}"));
+        }
     }
     if let Some((size_bytes, why)) = context.sizes.refusal() {
         let setting = if context.settings.value_bytes.is_some() {

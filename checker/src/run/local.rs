@@ -157,7 +157,10 @@ fn test(
     let RunContext { policy, nodes, recorder, history, .. } = context;
     let leaders_failed = Error::io("the record of leaders");
     let observer = if policy.observes_leaders {
-        Some(Observer::start(nodes, recorder.started(), &dir.leaders()).map_err(&leaders_failed)?)
+        Some(
+            Observer::start(nodes, recorder.started(), &dir.leaders(), policy.is_search_seed)
+                .map_err(&leaders_failed)?,
+        )
     } else {
         None
     };
@@ -195,6 +198,7 @@ fn complete_record(context: &RunContext<'_>, record: &mut RunRecord) {
     record.events = facts.events();
     record.totals = recorder.totals();
     record.ok = recorder.totals().ok;
+    record.starts = nodes.start_count();
     record.last_error = recorder.last_error();
     record.client_mistakes = nodes.system().client_mistakes();
     record.lost_by_clients = nodes.system().operations_lost_by_clients();

@@ -14,6 +14,8 @@ use crate::stdio;
 use crate::verdict::record::Fact;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// Each poll costs as much as an operation, and a storm has few of those.
+const POLL_INTERVAL_IN_STORM: Duration = Duration::from_millis(200);
 const ALARM_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Interval at which the state of a run is printed if there is no terminal.
@@ -52,7 +54,7 @@ pub(super) fn watch(
             searched = Instant::now();
             alarms.search(context);
         }
-        thread::sleep(POLL_INTERVAL);
+        thread::sleep(if settings.has_storm() { POLL_INTERVAL_IN_STORM } else { POLL_INTERVAL });
 
         if violation.is_none()
             && let Some(sentence) = early_check.poll(recorder)

@@ -26,6 +26,8 @@ use crate::nodes::{Nodes, Replica, StatusReader};
 const LOOK: Duration = Duration::from_millis(100);
 /// The same in virtual time. At a low rate, these requests would be half of the work of a run.
 const LOOK_SCHEDULED: Duration = Duration::from_millis(300);
+/// The same in a search, whose rates are lower still.
+const LOOK_IN_SEARCH: Duration = Duration::from_secs(1);
 
 /// Observes the nodes until it is finished or dropped.
 pub(super) struct Observer {
@@ -37,13 +39,25 @@ pub(super) struct Observer {
 impl Observer {
     /// Starts to record the claims of `nodes` in `file`. `started`: the start of the run. Fails if
     /// the file, a socket or a thread cannot be created.
-    pub fn start(nodes: &Nodes, started: Instant, file: &Path) -> io::Result<Observer> {
+    pub fn start(
+        nodes: &Nodes,
+        started: Instant,
+        file: &Path,
+        is_search: bool,
+    ) -> io::Result<Observer> {
+        let look = if is_search {
+            LOOK_IN_SEARCH
+        } else if quorate_scheduler::guest::is_scheduled() {
+            LOOK_SCHEDULED
+        } else {
+            LOOK
+        };
         let file = Arc::new(File::create(file)?);
         let mut observer = Observer { is_over: Arc::default(), threads: Vec::new() };
         for id in nodes.ids() {
             let (status, file) = (nodes.system().status_reader()?, file.clone());
             let is_over = observer.is_over.clone();
-            let watch = move || watch(id, status, started, &file, &is_over);
+            let watch = move || watch(id, status, started, look, &file, &is_over);
             observer.threads.push(thread::Builder::new().spawn(watch)?);
         }
         Ok(observer)
@@ -67,11 +81,11 @@ fn watch(
     id: NodeId,
     mut status: StatusReader,
     started: Instant,
+    look: Duration,
     file: &File,
     is_over: &AtomicBool,
 ) -> io::Result<()> {
     let mut known = Known::default();
-    let look = if quorate_scheduler::guest::is_scheduled() { LOOK_SCHEDULED } else { LOOK };
     while !is_over.load(Ordering::Relaxed) {
         let requested = Instant::now();
         let reply = status(id);

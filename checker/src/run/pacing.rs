@@ -14,6 +14,8 @@ use super::recovery::{POLL_INTERVAL, Recovery};
 use crate::faults::{
     self, Event, EventKind, Fault, FaultRequest, GAP_MS, Idle, RunClock, Schedule, Script, Step,
 };
+use crate::load::Recorder;
+use crate::records::SearchSeed;
 use crate::verdict::coverage::{self, Remedy};
 use crate::verdict::record::{Fact, LoadRecord};
 
@@ -47,18 +49,19 @@ struct ScheduleClock<'a> {
     set: Instant,
     at_ms: u64,
     recovery: Recovery<'a>,
+    recorder: &'a Recorder,
 }
 
 impl<'a> Pacing<'a> {
     pub fn new(context: &'a RunContext<'a>, is_over: &'a AtomicBool) -> Pacing<'a> {
-        let RunContext { settings, nodes, profile, .. } = context;
+        let RunContext { settings, nodes, profile, recorder, .. } = context;
         let recovery = Recovery::new(context, is_over);
         let mut faults = Faults::new(nodes.system().groups(), profile.survives_minority);
         faults.has_remote_commands = settings.running.is_some();
         Pacing {
             context,
             script: settings.script(),
-            clock: ScheduleClock { set: Instant::now(), at_ms: 0, recovery },
+            clock: ScheduleClock { set: Instant::now(), at_ms: 0, recovery, recorder },
             faults,
         }
     }
@@ -78,9 +81,14 @@ impl<'a> Pacing<'a> {
         }
 
         self.clock.set_to(0);
-        let has_reached_limit =
-            self.follow_schedule()? && self.clock.wait_until(settings.time_limit_ms);
-        if has_reached_limit && !policy.has_fixed_length && !settings.is_shrinking {
+        let may_continue = match &settings.search {
+            Some(search) => self.follow_storms(search)?,
+            None => self.follow_schedule()?,
+        };
+        let has_reached_limit = may_continue && self.clock.wait_until(settings.time_limit_ms);
+        let may_extend =
+            !policy.has_fixed_length && !policy.is_search_seed && !settings.is_shrinking;
+        if has_reached_limit && may_extend {
             self.extend()?;
         }
         if !policy.has_fixed_length
@@ -132,6 +140,38 @@ impl<'a> Pacing<'a> {
             let steps = next..next + drawn.max(1);
             next = steps.end;
             self.execute(&schedule, steps)?;
+        }
+        Ok(true)
+    }
+
+    /// Executes the steps of a search. Between two storms, the system must recover, because the next one
+    /// could cure a node that is stuck. Returns whether the load may continue.
+    fn follow_storms(&mut self, search: &SearchSeed) -> io::Result<bool> {
+        let RunContext { settings, proxy, .. } = self.context;
+        let schedule = &settings.schedule;
+        let mut next = 0;
+        for calm_ms in search.calms_ms.iter().copied().chain([u64::MAX]) {
+            let steps = next..schedule.steps.partition_point(|step| step.at_ms < calm_ms);
+            if steps.is_empty() {
+                continue;
+            }
+            if next > 0 {
+                let at_ms = schedule.steps[next].at_ms;
+                if !self.clock.wait_until(at_ms) || !self.clock.recovery.await_every_node() {
+                    return Ok(false);
+                }
+                self.clock.set_to(at_ms);
+            }
+            if settings.has_storm() {
+                // Longer than the interval of heartbeats, and shorter than the silence that starts an election.
+                proxy.watch_messages(Duration::from_millis(search.failover_ms) * 2 / 5);
+            }
+
+            next = steps.end;
+            self.execute(schedule, steps.clone())?;
+            // However long the faults have waited, the calm after them has its full length.
+            self.clock
+                .set_to(schedule.steps[steps].iter().map(|step| step.heal_ms).max().unwrap_or(0));
         }
         Ok(true)
     }
@@ -269,5 +309,9 @@ impl RunClock for ScheduleClock<'_> {
     fn wait_until(&mut self, at_ms: u64) -> bool {
         let after = Duration::from_millis(at_ms.saturating_sub(self.at_ms));
         self.recovery.sleep_until(self.set + after)
+    }
+
+    fn await_write(&mut self, timeout: Duration) -> bool {
+        self.recorder.await_write(timeout)
     }
 }

@@ -128,6 +128,15 @@ impl<'a> Recovery<'a> {
         has_recovered
     }
 
+    /// Waits until every node serves again. Returns whether the load continues.
+    pub fn await_every_node(&self) -> bool {
+        if self.trusts_readiness.get() {
+            self.await_readiness();
+        }
+        self.await_end_of_outages();
+        !self.is_over() && !self.context.has_seen_violation()
+    }
+
     /// Waits until each present outage has ended, or is recorded as a failure.
     pub fn await_end_of_outages(&self) {
         let started_ns = self.context.recorder.now_ns();

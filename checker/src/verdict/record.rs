@@ -24,6 +24,9 @@ pub(crate) struct RunRecord {
     pub ok: Tally,
     /// Number of successful final reads.
     pub final_reads: u64,
+    /// Number of starts of nodes, including the first ones.
+    #[serde(default)]
+    pub starts: u64,
     pub last_error: Option<String>,
     pub client_mistakes: Vec<Mistake>,
     /// Number of operations that are indeterminate because of these mistakes.

@@ -122,7 +122,7 @@ fn stopped_nodes_are_free_for_a_debugger_and_end_with_the_checker() {
 }
 
 #[test]
-fn search_groups_its_findings_and_the_shrunk_run_repeats() {
+fn campaign_groups_its_findings_and_the_shrunk_run_repeats() {
     let Some(store) = store() else { return };
     let program = forgetful_node(store.path());
     let options = "--deterministic --seed 1 --seeds 2 --rate 50 --keys 2 --nemesis restart-all --nemesis-interval 1";

@@ -39,6 +39,7 @@ mod replay;
 mod running_cluster;
 mod sandboxed;
 mod scheduler_limits;
+mod search;
 #[path = "../shared/mod.rs"]
 mod shared;
 mod smoke;

@@ -32,7 +32,16 @@ pub fn program(name: &str) -> PathBuf {
 #[allow(dead_code, reason = "not every test program runs an example")]
 pub fn example(name: &str) -> PathBuf {
     static BUILT: Once = Once::new();
-    BUILT.call_once(|| build(&["--example", "maelstrom-node", "--example", "reference-store"]));
+    BUILT.call_once(|| {
+        build(&[
+            "--example",
+            "maelstrom-node",
+            "--example",
+            "reference-store",
+            "--example",
+            "raft-store",
+        ])
+    });
     Path::new(env!("CARGO_BIN_EXE_checker")).with_file_name("examples").join(name)
 }
 

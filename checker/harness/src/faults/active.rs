@@ -11,6 +11,8 @@ use super::cluster::{Cluster, EventKind};
 use super::controls::{Controls, CrashRequest};
 use super::injection::{Hold, Injection};
 use super::kind::Kind;
+use super::schedule::Step;
+use super::trigger::Trigger;
 use crate::proxy::{Counts, Link, LinkFaults, Proxy};
 
 /// The faults of each affected link.
@@ -35,6 +37,9 @@ pub(super) struct Extent {
     pub heal_ms: u64,
     /// Number of affected nodes or requests so far. The nemesis adds the affected datagrams.
     pub affected: u64,
+    /// The trigger of its step.
+    pub trigger: Option<Trigger>,
+    holds_packets: bool,
     links: Links,
     /// The counters of all links at the last change of `links`.
     before: BTreeMap<Link, Counts>,
@@ -58,18 +63,19 @@ pub(super) struct Scene<'a> {
 }
 
 impl Extent {
-    /// Creates the extent of a fault of the first `count` nodes of `order`, without link faults.
-    pub fn new(order: Vec<NodeId>, count: usize, at_ms: u64, heal_ms: u64) -> Extent {
-        let (affected, links, before, datagrams) = Default::default();
+    /// Creates the extent of a step that starts now at the first nodes of `order`, without link faults.
+    pub fn new(step: &Step, order: Vec<NodeId>, now_ms: u64) -> Extent {
         Extent {
-            nodes: order[..count].to_vec(),
+            nodes: order[..step.fault.target().of(order.len())].to_vec(),
             order,
-            at_ms,
-            heal_ms,
-            affected,
-            links,
-            before,
-            datagrams,
+            at_ms: step.at_ms,
+            heal_ms: now_ms + step.heal_ms.saturating_sub(step.at_ms),
+            affected: 0,
+            trigger: step.trigger,
+            holds_packets: step.fault.traits().holds_packets,
+            links: Links::new(),
+            before: BTreeMap::new(),
+            datagrams: 0,
         }
     }
 
@@ -177,8 +183,14 @@ impl Scene<'_> {
     pub fn apply(&self, links: &[Link]) {
         for link in links {
             let extents = self.others.iter().map(|other| &other.extent).chain([&*self.own]);
-            let link_faults = extents.filter_map(|extent| extent.links.get(link));
-            self.proxy.set(*link, link_faults.fold(LinkFaults::NONE, |all, one| all.and(*one)));
+            let mut combined = LinkFaults::NONE;
+            let mut drops_packets = false;
+            for extent in extents {
+                let link_faults = extent.links.get(link).copied().unwrap_or_default();
+                combined = combined.and(link_faults);
+                drops_packets |= link_faults.cut && !extent.holds_packets;
+            }
+            self.proxy.set_with_holding(*link, combined, combined.cut && !drops_packets);
         }
     }
 }

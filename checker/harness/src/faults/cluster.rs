@@ -1,6 +1,7 @@
 //! What the nemesis acts on, and what it reports.
 
 use std::io;
+use std::time::Duration;
 
 use quorate_client::wire::NodeId;
 
@@ -70,6 +71,11 @@ pub trait RunClock {
     fn now_ms(&self) -> u64;
     /// Waits until `at_ms`. Returns `false` if the load ends before that.
     fn wait_until(&mut self, at_ms: u64) -> bool;
+    /// Waits for the next successful write, at most for `timeout`. Returns whether there was one.
+    #[doc(hidden)]
+    fn await_write(&mut self, _timeout: Duration) -> bool {
+        true
+    }
 }
 
 /// An event of one step of the plan.

@@ -1,6 +1,7 @@
 //! What faults need beyond the released interface of a [`Cluster`](super::Cluster).
 
 use std::io;
+use std::time::Duration;
 
 use quorate_client::wire::NodeId;
 
@@ -33,6 +34,9 @@ pub trait Controls {
     /// Waits until one of these nodes reaches the crash point that was hit least, and stops it there. The
     /// nodes must then be killed. Returns at once if they have no simulated disks.
     fn stop_at_call(&self, nodes: &[NodeId], request: CrashRequest);
+    /// Stops each of these nodes at its next sync. Waits up to `timeout` for the first, and then for `grace`.
+    /// The nodes must then lose power.
+    fn stall_syncs(&self, nodes: &[NodeId], timeout: Duration, grace: Duration);
     /// May start these nodes, and stop one at a crash point of its recovery. Returns whether it has stopped one.
     fn stop_in_recovery(&self, nodes: &[NodeId], request: CrashRequest) -> io::Result<bool>;
     /// Lets one write or sync of these nodes fail. Returns the number of failed calls.

@@ -8,8 +8,10 @@ use quorate_client::wire::NodeId;
 
 use super::active::{ActiveFault, Extent, Links, Others, Scene};
 use super::cluster::{Cluster, Event, EventKind, RunClock};
+use super::controls::Controls;
 use super::injection::Injection;
 use super::schedule::{Schedule, Step};
+use super::trigger::Trigger;
 use crate::proxy::{Link, Proxy};
 
 /// How long a fault waits for a leader, or for readings of clocks.
@@ -28,7 +30,8 @@ pub fn execute(
     events: &mut dyn FnMut(Event),
 ) -> io::Result<()> {
     let (active, next, steps) = (Vec::new(), steps.start, &schedule.steps[..steps.end]);
-    let mut nemesis = Nemesis { steps, cluster, proxy, clock, events, active, is_muted: false };
+    let mut nemesis =
+        Nemesis { steps, cluster, proxy, clock, events, active, stood_ms: 0, is_muted: false };
     let ran = nemesis.run(next);
     ran.and(nemesis.heal_all())
 }
@@ -40,6 +43,8 @@ struct Nemesis<'a> {
     clock: &'a mut dyn RunClock,
     events: &'a mut dyn FnMut(Event),
     active: Vec<ActiveFault>,
+    /// For how long the clock of the schedule has stood still, while steps waited for their triggers.
+    stood_ms: u64,
     /// Whether events are no longer reported, because of a panic.
     is_muted: bool,
 }
@@ -48,10 +53,10 @@ impl Nemesis<'_> {
     /// Executes the steps from the position `next` on.
     fn run(&mut self, mut next: usize) -> io::Result<()> {
         loop {
-            let now_ms = self.clock.now_ms();
+            let now_ms = self.now_ms();
             self.heal_due(now_ms)?;
             for at in 0..self.active.len() {
-                self.call(at, self.clock.now_ms(), |fault, scene| fault.tick(scene))?;
+                self.call(at, self.now_ms(), |fault, scene| fault.tick(scene))?;
             }
             while let Some(step) = self.steps.get(next).filter(|step| step.at_ms <= now_ms) {
                 if !self.start(next, step, now_ms)? {
@@ -61,10 +66,15 @@ impl Nemesis<'_> {
             }
             self.report_effects();
             let Some(until_ms) = self.next_ms(next, now_ms) else { return Ok(()) };
-            if !self.clock.wait_until(until_ms) {
+            if !self.clock.wait_until(until_ms + self.stood_ms) {
                 return Ok(());
             }
         }
+    }
+
+    /// The time of the schedule.
+    fn now_ms(&self) -> u64 {
+        self.clock.now_ms() - self.stood_ms
     }
 
     /// Returns the time of the next action; `None` if the plan is finished. `next`: the position of
@@ -75,7 +85,9 @@ impl Nemesis<'_> {
             false => now_ms + CHECK_MS,
         });
         let of = |active: &ActiveFault| {
-            let is_unconfirmed = !active.took_effect || !active.injection.unconfirmed().is_empty();
+            // A storm wakes the nemesis often enough.
+            let is_unseen = !active.took_effect && active.extent.trigger.is_none();
+            let is_unconfirmed = is_unseen || !active.injection.unconfirmed().is_empty();
             let check_ms = is_unconfirmed.then_some(now_ms + CHECK_MS);
             [Some(active.extent.heal_ms), active.injection.due_ms(now_ms), check_ms]
         };
@@ -85,42 +97,91 @@ impl Nemesis<'_> {
     /// Starts a step. `number`: its position in the plan. Returns `false` if the step must wait for
     /// a target, for readings of clocks, or for the end of another fault.
     fn start(&mut self, number: usize, step: &Step, now_ms: u64) -> io::Result<bool> {
-        let (injection, others) = (step.fault.injection(), Others(&self.active, &[]));
-        let wants_leader = step.fault.wants_leader();
-        let leader = wants_leader.then(|| self.cluster.leader(number)).flatten();
-        let leader = leader.filter(|leader| others.let_work(*leader));
-        // Wait while all nodes are down, because they will be restarted. A leader may not appear at
-        // all, so the wait for one is limited.
-        let are_all_down = !step.order.iter().any(|node| others.let_work(*node));
-        let has_no_leader = wants_leader && leader.is_none();
+        if let Some(trigger) = step.trigger {
+            return self.start_after(trigger, number, step, now_ms);
+        }
+        let injection = step.fault.injection();
+        let others = Others(&self.active, &[]);
         // A killed node would never show the effect of another fault, so wait until it does.
         let mut unconfirmed = self.active.iter().flat_map(|other| other.injection.unconfirmed());
         let hides_effect =
             injection.traits().ends_nodes && unconfirmed.any(|node| others.let_work(*node));
+        // A leader may not appear at all, so the wait for one is limited.
+        let wants_leader = step.fault.wants_leader();
+        let leader = if wants_leader { self.working_leader(number) } else { None };
+        let has_no_leader = wants_leader && leader.is_none();
         let is_too_early = (has_no_leader || hides_effect) && now_ms < step.at_ms + AIM_MS;
+        if is_too_early || self.is_blocked(step, &*injection) {
+            return Ok(false);
+        }
+
+        let extent = Extent::new(step, self.order(step, &*injection, leader), now_ms);
+        let active = ActiveFault { step: number, injection, extent, took_effect: false };
+        self.inject(active, leader, now_ms)?;
+        // Waiting for a sync or for the clock of a new node must not shorten the fault.
+        let waited_ms = self.now_ms() - now_ms;
+        self.active.last_mut().expect("it has started").extent.heal_ms += waited_ms;
+        Ok(true)
+    }
+
+    /// As [`Nemesis::start`], for a step with a trigger. The clock of the schedule stands still meanwhile.
+    fn start_after(
+        &mut self,
+        trigger: Trigger,
+        number: usize,
+        step: &Step,
+        now_ms: u64,
+    ) -> io::Result<bool> {
+        let injection = step.fault.injection();
+        if self.is_blocked(step, &*injection) {
+            return Ok(false);
+        }
+        let preferred = trigger.wait(self.proxy, self.clock);
+        if !self.clock.wait_until(0) {
+            return Ok(false);
+        }
+        let leader = if step.fault.names_leader() { self.working_leader(number) } else { None };
+
+        let extent = Extent::new(step, self.order(step, &*injection, leader.or(preferred)), now_ms);
+        let active = ActiveFault { step: number, injection, extent, took_effect: false };
+        self.inject(active, leader, now_ms)?;
+        self.proxy.note_fault();
+        self.stood_ms += self.now_ms() - now_ms;
+        Ok(true)
+    }
+
+    fn working_leader(&mut self, step: usize) -> Option<NodeId> {
+        self.cluster.leader(step).filter(|leader| Others(&self.active, &[]).let_work(*leader))
+    }
+
+    /// Whether a step must wait for the end of another fault, or of a start.
+    fn is_blocked(&self, step: &Step, injection: &dyn Injection) -> bool {
+        let others = Others(&self.active, &[]);
         let controls = self.cluster.controls();
+        // Nodes that are down will be restarted.
+        let are_all_down = !step.order.iter().any(|node| others.let_work(*node));
         let is_excluded = others.iter().any(|other| {
             injection.is_exclusive(controls) || other.injection.is_exclusive(controls)
         });
         // A node that is ended before it has served would never be tested.
         let is_premature =
-            injection.traits().ends_nodes && controls.is_some_and(|it| it.is_starting());
-        if are_all_down || injection.collides(others) || is_too_early || is_excluded || is_premature
-        {
-            return Ok(false);
-        }
+            injection.traits().ends_nodes && controls.is_some_and(Controls::is_starting);
+        are_all_down || injection.collides(others) || is_excluded || is_premature
+    }
+
+    /// All nodes, with the targets of a step first. `first`: the node that it is aimed at, if any.
+    fn order(&self, step: &Step, injection: &dyn Injection, first: Option<NodeId>) -> Vec<NodeId> {
+        let others = Others(&self.active, &[]);
         let mut order = step.order.clone();
         // Prefer nodes that work: a fault has no effect on a node that is already down.
         order.sort_by_key(|node| (!others.let_work(*node), !injection.suits(*node, others)));
-        if let Some(at) = order.iter().position(|node| Some(*node) == leader) {
+        if let Some(at) =
+            order.iter().position(|node| Some(*node) == first && others.let_work(*node))
+        {
             order[..=at].rotate_right(1);
         }
-        order.sort_by_key(|node| !injection.may_affect(*node, controls));
-        let count = step.fault.target().of(order.len());
-        let extent =
-            Extent::new(order, count, step.at_ms, now_ms + step.heal_ms.saturating_sub(step.at_ms));
-        let active = ActiveFault { step: number, injection, extent, took_effect: false };
-        self.inject(active, leader, now_ms).map(|()| true)
+        order.sort_by_key(|node| !injection.may_affect(*node, self.cluster.controls()));
+        order
     }
 
     /// Reports the start of a fault, and applies it to its links and nodes.
@@ -145,10 +206,7 @@ impl Nemesis<'_> {
         self.call(at, now_ms, |fault, scene| {
             scene.set_links(first);
             fault.start(scene)
-        })?;
-        // Waiting for a sync or for the clock of a new node must not shorten the fault.
-        self.active[at].extent.heal_ms += self.clock.now_ms() - now_ms;
-        Ok(())
+        })
     }
 
     /// Heals the faults whose time is over, unless they linger.
@@ -183,8 +241,9 @@ impl Nemesis<'_> {
         self.report_effects();
         // Removed first, so that a panic while it is healed does not repeat on drop.
         let mut healed = self.active.remove(at);
+        let now_ms = self.now_ms();
         let (cluster, proxy, others) = (&mut *self.cluster, self.proxy, Others(&self.active, &[]));
-        let (now_ms, own, events) = (self.clock.now_ms(), &mut healed.extent, Vec::new());
+        let (own, events) = (&mut healed.extent, Vec::new());
         let mut scene = Scene { cluster, proxy, now_ms, own, others, events };
         scene.set_links(Links::new());
         let result = healed.injection.heal(&mut scene);
@@ -196,7 +255,7 @@ impl Nemesis<'_> {
 
     /// Reports faults that took effect since the last check.
     fn report_effects(&mut self) {
-        let now_ms = self.clock.now_ms();
+        let now_ms = self.now_ms();
         for at in 0..self.active.len() {
             self.call(at, now_ms, |fault, scene| fault.observe(scene));
         }
@@ -230,7 +289,7 @@ impl Nemesis<'_> {
     }
 
     fn report(&mut self, step: usize, kind: EventKind) {
-        let at_ms = self.clock.now_ms();
+        let at_ms = self.now_ms();
         if !self.is_muted {
             (self.events)(Event { at_ms, step, kind });
         }

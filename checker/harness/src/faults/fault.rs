@@ -12,6 +12,7 @@ use super::aim::{Aim, Shape, Target};
 use super::injection::{Blocks, Clock, Injection, Traits};
 use super::kind::{Aims, Kind};
 use super::kinds::{ALL, own};
+use super::request::FaultRequest;
 use crate::proxy::Link;
 
 /// A fault of the cluster. Invariant: its kind can build it.
@@ -103,6 +104,11 @@ impl Fault {
             Some(Aim::Links(shape)) => shape.wants_leader(),
             _ => self.target() == Target::Leader,
         }
+    }
+
+    /// Whether the fault is aimed at the leader itself, and not only placed around it.
+    pub(super) fn names_leader(&self) -> bool {
+        FaultRequest { kind: self.kind, aim: self.aim }.names_leader()
     }
 
     /// Returns the same fault, but aimed at a random node if it is aimed at the leader.

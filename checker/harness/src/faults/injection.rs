@@ -131,6 +131,8 @@ pub(super) struct Traits {
     pub ends_nodes: bool,
     /// Whether its cut links describe the fault better than its nodes do.
     pub isolates: bool,
+    /// Whether its cut links keep their packets, instead of dropping them.
+    pub holds_packets: bool,
     /// How long before its end the fault may release its nodes.
     pub releases_early_ms: u64,
     pub clock: Option<Clock>,

@@ -19,6 +19,8 @@ mod request;
 mod schedule;
 mod script;
 mod shapes;
+mod storm;
+mod trigger;
 
 pub use aim::{Aim, Shape, Target};
 pub use cluster::{Cluster, Event, EventKind, RunClock};
@@ -32,3 +34,5 @@ pub use request::{FaultRequest, aim};
 pub(crate) use schedule::numbers;
 pub use schedule::{Schedule, Step};
 pub use script::{GAP_MS, Script};
+pub use storm::{Pace, Storm, choose_weighted, draw_logarithmic, draw_weighted};
+pub use trigger::{Cause, Trigger};

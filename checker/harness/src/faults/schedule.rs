@@ -6,6 +6,7 @@ use quorate_client::wire::NodeId;
 use serde::{Deserialize, Serialize};
 
 use super::fault::Fault;
+use super::trigger::Trigger;
 
 /// A schedule of faults, ascending by `at_ms`.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -30,6 +31,9 @@ pub struct Step {
     /// current leader is moved to the front when the fault starts.
     #[serde(with = "numbers")]
     pub order: Vec<NodeId>,
+    /// In a storm: the event that the fault waits for, from `at_ms` on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trigger: Option<Trigger>,
 }
 
 impl Step {
@@ -47,12 +51,25 @@ impl Schedule {
     pub fn end_ms(&self) -> u64 {
         self.steps.iter().map(|step| step.heal_ms).max().unwrap_or(0)
     }
+
+    /// Adds the steps of a schedule that starts at `start_ms`, which is after all own steps.
+    pub fn append(&mut self, later: Schedule, start_ms: u64) {
+        let shifted = |step: Step| Step {
+            at_ms: step.at_ms + start_ms,
+            heal_ms: step.heal_ms + start_ms,
+            ..step
+        };
+        self.steps.extend(later.steps.into_iter().map(shifted));
+    }
 }
 
 impl Display for Step {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let seconds = |ms: u64| format!("{}.{:03}", ms / 1000, ms % 1000);
         write!(f, "{:>8} to {:>8} s  {}", seconds(self.at_ms), seconds(self.heal_ms), self.fault)?;
+        if let Some(trigger) = &self.trigger {
+            trigger.fmt(f)?;
+        }
         let order = self.order.iter().map(|node| node.0.to_string());
         write!(f, "  (nodes {})", order.collect::<Vec<_>>().join(" "))
     }

@@ -117,7 +117,7 @@ impl Script {
         order.rotate_left(turn % self.options.nodes.len());
         let is_short = fault.traits().is_short && !self.durations_ms.contains_key(&fault.kind());
         let lasts_ms = if is_short { SHORT_MS } else { self.long_ms(&fault) };
-        Step { at_ms, heal_ms: at_ms + lasts_ms, fault, order }
+        Step { at_ms, heal_ms: at_ms + lasts_ms, fault, order, trigger: None }
     }
 
     /// How long `fault` must last so that operations can succeed during it.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
-use std::sync::{Mutex, MutexGuard};
+use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
 use quorate_client::wire::NodeId;
@@ -25,6 +25,8 @@ pub struct Recorder {
     /// The same moment by the system clock, which nodes use in their logs.
     started_at: SystemTime,
     records: Mutex<Records>,
+    /// Is notified of a successful write, if [`Records::is_write_awaited`].
+    write_succeeded: Condvar,
 }
 
 /// Processes of the final reads have numbers from here on, above those of the load.
@@ -49,6 +51,8 @@ struct Records {
     quorum_since: Option<u64>,
     /// Time of the latest successful write; zero if there was none.
     written: u64,
+    /// Whether a thread waits for the next one. A needless notification would cost a system call.
+    is_write_awaited: bool,
     /// Keys with a successful write or compare-and-set.
     written_keys: BTreeSet<usize>,
     /// See [`Recorder::last_error`].
@@ -181,13 +185,19 @@ impl Recorder {
             open: Vec::new(),
             quorum_since: Some(0),
             written: 0,
+            is_write_awaited: false,
             written_keys: BTreeSet::new(),
             last_error: None,
             tracker: Tracker::default(),
             failed: None,
         };
         let (started, started_at) = (Instant::now(), SystemTime::now());
-        Ok(Recorder { started, started_at, records: Mutex::new(records) })
+        Ok(Recorder {
+            started,
+            started_at,
+            records: Mutex::new(records),
+            write_succeeded: Condvar::new(),
+        })
     }
 
     /// Start of the run: the zero of all times.
@@ -318,6 +328,17 @@ impl Recorder {
 
 #[doc(hidden)]
 impl Recorder {
+    /// Waits for the next successful write, at most for `timeout`. Returns whether there was one.
+    pub fn await_write(&self, timeout: Duration) -> bool {
+        let mut records = self.records();
+        records.is_write_awaited = true;
+        let waited = self
+            .write_succeeded
+            .wait_timeout_while(records, timeout, |records| records.is_write_awaited);
+        let (mut records, _) = waited.unwrap_or_else(PoisonError::into_inner);
+        !std::mem::take(&mut records.is_write_awaited)
+    }
+
     /// Records an invocation. Call it before the operation is sent.
     pub fn invoke(&self, process: u64, operation: &Operation) {
         let (function, value) = (operation.function.name, operation.invoked());
@@ -364,6 +385,9 @@ impl Recorder {
         let Completion::Ok(result) = completion else { return };
         if is_write {
             records.write_succeeded(time);
+            if std::mem::take(&mut records.is_write_awaited) {
+                self.write_succeeded.notify_all();
+            }
             records.written_keys.extend(written_keys);
         }
         drop(records);

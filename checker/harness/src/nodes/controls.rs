@@ -1,10 +1,10 @@
 //! The faults of real nodes that concern their disks, their starts, and the commands of a description.
 
 use std::io;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
-use quorate_lab::internal::disk::Effect;
+use quorate_lab::internal::disk::{Effect, stall_syncs};
 
 use super::state::Until;
 use super::{NodeEvent, Nodes, System};
@@ -20,6 +20,11 @@ impl<S: System + ?Sized> Controls for Nodes<S> {
 
     fn stop_at_call(&self, nodes: &[NodeId], request: CrashRequest) {
         self.hit_call(nodes, request, Effect::Stop);
+    }
+
+    fn stall_syncs(&self, nodes: &[NodeId], timeout: Duration, grace: Duration) {
+        stall_syncs(&self.disks(nodes), timeout, grace);
+        lock(&self.crashes).is_aimed = true;
     }
 
     fn stop_in_recovery(&self, nodes: &[NodeId], request: CrashRequest) -> io::Result<bool> {

@@ -95,6 +95,8 @@ struct Node {
     child: Option<Child>,
     /// The clock of its latest process, if clocks can be set.
     clock: Option<Clock>,
+    /// Number of its starts.
+    starts: u64,
 }
 
 impl Node {
@@ -202,6 +204,7 @@ impl<S: System + ?Sized> Nodes<S> {
             }
 
             node.child = Some(self.spawn(id, command()?, &mut node.clock)?);
+            node.starts += 1;
             node.state.start(Instant::now(), self.is_disk_full(id));
             Ok(())
         })

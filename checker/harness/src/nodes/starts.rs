@@ -38,6 +38,12 @@ impl<S: System + ?Sized> Nodes<S> {
         }
     }
 
+    /// Number of the starts of all nodes so far.
+    #[doc(hidden)]
+    pub fn start_count(&self) -> u64 {
+        self.ids().into_iter().map(|id| self.with_node(id, |node| node.starts)).sum()
+    }
+
     pub(super) fn start_timeout(&self) -> Duration {
         self.system.start_timeout().unwrap_or(START_TIMEOUT)
     }

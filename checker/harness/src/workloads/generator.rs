@@ -106,6 +106,8 @@ pub(super) struct Draws {
     pub(super) is_pinned: bool,
     /// Whether writes take the place of compare-and-sets.
     pub(super) lacks_cas: bool,
+    /// Whether a client that may write seldom reads.
+    pub(super) prefers_writes: bool,
     /// Number of values written so far.
     pub(super) count: u64,
 }
@@ -125,8 +127,16 @@ impl Generator {
         let mut of_seed = fastrand::Rng::with_seed(seed);
         let seed = of_seed.u64(..) ^ (client as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15);
         let random = fastrand::Rng::with_seed(seed);
-        let draws =
-            Draws { random, client, keys, phase: None, is_pinned, lacks_cas: false, count: 0 };
+        let draws = Draws {
+            random,
+            client,
+            keys,
+            phase: None,
+            is_pinned,
+            lacks_cas: false,
+            prefers_writes: false,
+            count: 0,
+        };
         Generator { workload, draws, phases: None, starts: Vec::new().into_iter(), deletes: None }
     }
 
@@ -142,6 +152,12 @@ impl Generator {
         if !self.draws.is_pinned {
             self.deletes = Deletes::of_client(self.draws.client);
         }
+        self
+    }
+
+    /// Returns the same generator with few reads, unless its client is pinned.
+    pub fn preferring_writes(mut self) -> Generator {
+        self.draws.prefers_writes = true;
         self
     }
 
@@ -186,7 +202,13 @@ impl Draws {
 
     /// Draws an element to add to a list or set. `None`: the client reads it instead.
     pub(super) fn element(&mut self) -> Option<String> {
-        (!self.is_pinned && self.random.bool()).then(|| self.new_value())
+        let is_write = !self.is_pinned && (self.random.bool() || self.replaces_read());
+        is_write.then(|| self.new_value())
+    }
+
+    /// Draws whether a write takes the place of a read that was drawn.
+    pub(super) fn replaces_read(&mut self) -> bool {
+        self.prefers_writes && self.random.u8(..4) > 0
     }
 
     /// Returns a value that is unique among all clients.

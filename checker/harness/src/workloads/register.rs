@@ -58,7 +58,7 @@ pub fn swap(cas: &Operation) -> (Option<&str>, &str) {
 
 fn next(draws: &mut Draws, seen_values: &SeenValues) -> Operation {
     let (key, choice) = (draws.key(), draws.random.u8(..10));
-    if draws.is_pinned || choice < 4 {
+    if draws.is_pinned || (choice < 4 && !draws.replaces_read()) {
         return read(key);
     }
     let new = draws.new_value();

@@ -18,7 +18,7 @@ pub(crate) use aims::needs_failover;
 pub(crate) use kinds::{absent_function, left_out};
 
 /// The least number of successes of each function, and of operations that overlap.
-const OK_MIN: u64 = 5;
+pub(crate) const OK_MIN: u64 = 5;
 
 /// A load of fixed length may have this many mismatches of a function without a success. In
 /// Maelstrom's `lin-kv`, one compare-and-set in five finds its value, so 40 fail in 1 of 7,500 runs.
@@ -68,6 +68,9 @@ pub(super) fn gaps(policy: &Policy, record: &RunRecord) -> Vec<Gap> {
 
 /// Returns what a load lacks, in the order in which the gaps are best closed.
 pub(crate) fn load_gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
+    if policy.is_search_seed {
+        return Vec::from_iter(no_write(policy, load));
+    }
     let mut gaps = Vec::from_iter(few_successes(policy, load));
     // If too few operations succeed at all, that explains every other shortage.
     let has_successes = gaps.is_empty();
@@ -82,6 +85,15 @@ pub(crate) fn load_gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
     }
     gaps.extend(unwritten_keys(policy, load));
     gaps
+}
+
+/// Without a write, the faults of a load had nothing to lose.
+fn no_write(policy: &Policy, load: &LoadRecord) -> Option<Gap> {
+    if !policy.awaits_first_write || load.availability.writes.served > 0 {
+        return None;
+    }
+    let reason = String::from("no write of the load succeeded");
+    Some(Gap { rule: FEW_SUCCESSES, reason, remedy: Remedy::None })
 }
 
 fn few_successes(policy: &Policy, load: &LoadRecord) -> Option<Gap> {

@@ -336,6 +336,11 @@ impl Source {
         self.checked().store.is_some()
     }
 
+    /// Whether each client is a process of its own.
+    pub fn has_client_program(&self) -> bool {
+        matches!(self.checked().client, ClientName::Program(_))
+    }
+
     /// The rules of its disks, if every run is to simulate them.
     pub fn disk(&self) -> Option<Rules> {
         let Description { disk, store, .. } = self.checked();

@@ -1,6 +1,7 @@
 //! Faults that end nodes, and restart them to heal.
 
 use std::io;
+use std::time::Duration;
 
 use super::Target::{All, Leader};
 use super::voters::{self, KillVoters};
@@ -72,6 +73,12 @@ impl Injection for Kill {
     }
 
     fn await_moment(&mut self, scene: &mut Scene<'_>) {
+        if let Some(trigger) = scene.own.trigger {
+            if self.kind == POWER_LOSS {
+                stall_syncs(scene, Duration::from_millis(trigger.timeout_ms));
+            }
+            return;
+        }
         let running = scene.running();
         match scene.cluster.controls() {
             Some(_) if self.kind == MEMORY => {}
@@ -103,6 +110,7 @@ impl Injection for Kill {
         let request = scene.crash_request(self.kind);
         if let Some(controls) = scene.cluster.controls()
             && is_first
+            && scene.own.trigger.is_none()
             && self.kind != MEMORY
             && nodes == scene.working()
             && controls.stop_in_recovery(&nodes, request)?
@@ -118,5 +126,17 @@ impl Injection for Kill {
 
     fn heal(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
         scene.restart()
+    }
+}
+
+/// Holds the nodes at their next sync, so that all they have sent before it rests on unsynced data. If all
+/// nodes lose power, the first one is spared: as the leader, it must go on to answer its clients.
+fn stall_syncs(scene: &Scene<'_>, timeout: Duration) {
+    let mut nodes = scene.running();
+    if nodes.len() > 1 && scene.own.nodes == scene.own.order {
+        nodes.remove(0);
+    }
+    if let Some(controls) = scene.cluster.controls() {
+        controls.stall_syncs(&nodes, timeout, timeout / 12);
     }
 }

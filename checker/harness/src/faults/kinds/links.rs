@@ -1,19 +1,21 @@
 //! Faults of the datagrams on all links from and to some nodes, including those of clients.
 
 use fastrand::Rng;
+use quorate_lab::internal::Late;
 use serde::{Deserialize, Serialize};
 
 use super::Target::{All, Leader};
 use super::{Aims, Bag, Blocks, Fault, Injection, Kind, Links, Needs, Options, Row, Scene};
-use super::{Supply, Traits};
+use super::{Supply, Traits, late};
 use crate::proxy::{Link, LinkFaults};
 
 /// Datagrams are dropped, often several in a row.
 pub const LOSS: Kind = Kind(&row("loss"));
 /// Datagrams are delayed.
-pub const DELAY: Kind = Kind(&row("delay"));
+pub const DELAY: Kind = Kind(&Row { variants: &[VARIANT, late::OF_MESSAGES], ..row("delay") });
 /// Datagrams arrive twice, or again much later.
-pub const DUPLICATE: Kind = Kind(&row("duplicate"));
+pub const DUPLICATE: Kind =
+    Kind(&Row { variants: &[VARIANT, late::OF_COPIES], ..row("duplicate") });
 /// Datagrams arrive out of order.
 pub const REORDER: Kind = Kind(&row("reorder"));
 /// Datagrams are changed or truncated.
@@ -24,6 +26,9 @@ pub const RESET: Kind = Kind(&Row {
     repeat: |fault| with_resets_of_at_least(fault, REPEATED_RESET_MIN),
     ..row("reset")
 });
+
+/// The name under which these faults are stored.
+const VARIANT: &str = "weather";
 
 /// The highest probability, per mille, with which a chosen fault loses or corrupts a packet. With
 /// more, TCP backs off until no operation succeeds.
@@ -37,13 +42,21 @@ const REPEATED_RESET_MIN: u16 = 50;
 const fn row(name: &'static str) -> Row {
     Row {
         aims: Aims::revealing(&[All, Leader]),
-        variants: &["weather"],
+        variants: &[VARIANT],
         draw,
         choose: moderate,
-        ..Row::new(name, |fault| match fault.parameters::<FaultyLinks>()? {
+        ..Row::new(name, build)
+    }
+}
+
+fn build(fault: &Fault) -> Result<Box<dyn Injection>, String> {
+    match fault.variant {
+        late::OF_MESSAGES => late::build(fault, Late::Original),
+        late::OF_COPIES => late::build(fault, Late::Copy),
+        _ => match fault.parameters::<FaultyLinks>()? {
             links if links.kind == fault.kind() => Ok(Box::new(links)),
             links => Err(format!("{} is not a link fault", links.kind)),
-        })
+        },
     }
 }
 

@@ -4,6 +4,7 @@ pub mod clock;
 pub mod cpu;
 pub mod disk;
 pub mod kill;
+pub(super) mod late;
 pub mod links;
 pub mod member;
 pub mod own;

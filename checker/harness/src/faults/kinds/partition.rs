@@ -10,21 +10,28 @@ use crate::proxy::Link;
 pub const PARTITION: Kind = Kind(&Row {
     nodes_min: 2,
     aims: Aims::Links,
+    variants: &["partition", HOLD],
     draw: |kind, options| {
         let shapes: &[Shape] = if options.nodes.len() < 3 { &OF_TWO_NODES } else { &Shape::ALL };
         in_turn(shapes.iter().map(|shape| Fault::new(kind).at(*shape)).collect())
     },
     ..Row::new("partition", |fault| match fault.aim {
-        Some(Aim::Links(shape)) => Ok(Box::new(Partition { shape, later: None })),
+        Some(Aim::Links(shape)) => {
+            Ok(Box::new(Partition { shape, holds: fault.variant == HOLD, later: None }))
+        }
         _ => Err(String::from("partition needs a shape")),
     })
 });
+
+/// The variant whose links keep their packets, and deliver them when they heal. Only a storm has it.
+pub(in crate::faults) const HOLD: &str = "hold";
 
 /// With two nodes, each shape is equivalent to one of these.
 const OF_TWO_NODES: [Shape; 3] = [Shape::Leader, Shape::OneWayIn, Shape::OneWayOut];
 
 struct Partition {
     shape: Shape,
+    holds: bool,
     /// The start of the second phase, and the links that it cuts.
     later: Option<(u64, Vec<Link>)>,
 }
@@ -35,7 +42,16 @@ impl Injection for Partition {
     }
 
     fn traits(&self) -> Traits {
-        Traits { blocks: Blocks::Links, isolates: true, ..Traits::default() }
+        Traits {
+            blocks: Blocks::Links,
+            isolates: true,
+            holds_packets: self.holds,
+            ..Traits::default()
+        }
+    }
+
+    fn detail(&self) -> String {
+        String::from(if self.holds { ", packets held" } else { "" })
     }
 
     fn aim(&mut self, scene: &Scene<'_>) -> Links {

@@ -12,7 +12,7 @@ use super::{cut_off, few, in_turn};
 /// Nodes are paused. A suspended leader is drawn twice as often as the others, because only this
 /// fault finds a leader that answers reads without confirming its leadership.
 pub const PAUSE: Kind = Kind(&Row {
-    variants: &["pause", "suspend"],
+    variants: &["pause", SUSPEND],
     draw: |kind, options| {
         let nodes = options.nodes.len();
         let pauses = few(nodes).into_iter().chain([Target::All]).map(|it| Fault::new(kind).at(it));
@@ -20,16 +20,18 @@ pub const PAUSE: Kind = Kind(&Row {
     },
     choose: |fault, options| if options.nodes.len() > 1 { suspension() } else { fault },
     ..Row::new("pause", |fault| {
-        Ok(Box::new(Pause { suspends: fault.variant == "suspend", resume_ms: None }))
+        Ok(Box::new(Pause { suspends: fault.variant == SUSPEND, resume_ms: None }))
     })
 });
+
+pub(in crate::faults) const SUSPEND: &str = "suspend";
 
 /// How long a suspended node stays cut off after it resumes: long enough to serve some reads, and
 /// then to detect by timeout that it no longer leads.
 const CUT_AFTER_RESUME_MS: u64 = 300;
 
 fn suspension() -> Fault {
-    Fault::new(PAUSE).named("suspend").at(Target::Leader)
+    Fault::new(PAUSE).named(SUSPEND).at(Target::Leader)
 }
 
 struct Pause {

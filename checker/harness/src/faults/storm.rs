@@ -1,0 +1,351 @@
+//! Draws a storm: many short faults, each of which meets a cluster that has not recovered from the last one.
+//! Bugs of consensus need such sequences.
+//!
+//! Each storm has its own few kinds of faults, events and rates, because a bug that needs the same fault three
+//! times in a row hides in an even mix (Groce et al., Swarm Testing, ISSTA 2012). All times are multiples of the
+//! system's failover time. `scripts/bench-search.py` measures the effect of a change.
+
+use std::ops::RangeInclusive;
+
+use fastrand::Rng;
+use quorate_lab::internal::{Late, Lateness, MessageEvent};
+
+use super::aim::{Shape, Target};
+use super::draw::Options;
+use super::fault::Fault;
+use super::kind::{Kind, Needs};
+use super::kinds::disk::SLOW;
+use super::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
+use super::kinds::late;
+use super::kinds::links::{DELAY, DUPLICATE};
+use super::kinds::partition::{self, PARTITION};
+use super::kinds::pause::{self, PAUSE};
+use super::request::{FaultRequest, aim};
+use super::schedule::{Schedule, Step};
+use super::trigger::{Cause, Trigger};
+
+/// The kinds that change who leads, with their weights.
+const MAIN_KINDS: [(Kind, f64); 5] =
+    [(PARTITION, 9.0), (KILL, 1.7), (POWER_LOSS, 1.4), (PAUSE, 0.5), (RESTART_ALL, 0.3)];
+
+/// The weight of each other kind, in a storm that follows the clock.
+const OTHER_WEIGHT: f64 = 0.3;
+
+/// The shapes of partitions with their weights. Two nodes have only the first three.
+const SHAPES: [(Shape, f64); 8] = [
+    (Shape::One, 2.0),
+    (Shape::OneWayIn, 1.0),
+    (Shape::OneWayOut, 1.0),
+    (Shape::Minority, 10.0),
+    (Shape::QuorumLoss, 0.6),
+    (Shape::Bridge, 0.3),
+    (Shape::Chained, 0.3),
+    (Shape::MajoritiesRing, 0.3),
+];
+
+const EVENTS: [MessageEvent; 4] =
+    [MessageEvent::Request, MessageEvent::Reply, MessageEvent::FollowUp, MessageEvent::UnusualSize];
+
+/// A fault that lasts until a later one is healed this long after that has started. Starts are further apart.
+const OVERLAP_MS: u64 = 3;
+const GAP_MS_MIN: u64 = 5;
+
+/// What starts the faults of a storm.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Pace {
+    /// Most faults wait for a write or a message, and last until a later one starts.
+    Events,
+    /// The faults follow the clock, in bursts.
+    Clock,
+}
+
+/// Constraints of a storm.
+pub struct Storm<'a> {
+    /// The kinds to choose from, the nodes, and the approximate duration. The interval is the failover time.
+    pub options: &'a Options,
+    /// The faults that it must have, with their aims.
+    pub requests: &'a [FaultRequest],
+    /// What starts its faults.
+    pub pace: Pace,
+    /// Whether messages may be late or held.
+    pub has_late_messages: bool,
+    /// Whether it chooses a few of the kinds. Otherwise each fault is drawn from all.
+    pub has_few_kinds: bool,
+}
+
+impl Storm<'_> {
+    /// Whether a storm can have faults of this kind. The others need a cluster that has recovered.
+    pub fn allows(kind: Kind) -> bool {
+        matches!(kind.needs, Needs::Nothing | Needs::Clocks | Needs::Tcp | Needs::Checksums)
+            || [POWER_LOSS, SLOW].contains(&kind)
+    }
+
+    /// Draws the schedule, which depends only on `random` and these constraints. Some kind must be allowed.
+    pub fn draw(&self, random: &mut Rng) -> Schedule {
+        let kinds = self.draw_kinds(random);
+        let mut schedule = Schedule {
+            steps: match self.pace {
+                Pace::Events => self.steps_after_events(&kinds, random),
+                Pace::Clock => self.steps_by_clock(&kinds, random),
+            },
+        };
+        aim(&mut schedule, self.requests);
+
+        if self.has_late_messages {
+            let heal_ms = schedule.end_ms();
+            let faults = self.draw_late_messages(&kinds, random);
+            let steps =
+                faults.into_iter().map(|fault| self.step(0..=heal_ms, fault, Cause::Time, random));
+            schedule.steps.splice(..0, steps);
+        }
+        schedule
+    }
+
+    /// Returns the faults that measure the failover time: each takes the busiest node out for `lasts_ms`.
+    pub fn survey(&self, lasts_ms: u64, random: &mut Rng) -> Schedule {
+        let mut faults = vec![
+            Fault::new(KILL).at(Target::One),
+            Fault::new(PARTITION).at(Shape::One),
+            Fault::new(PAUSE).at(Target::One),
+        ];
+        faults.retain(|fault| self.options.kinds.contains(&fault.kind()));
+
+        let mut schedule = Schedule::default();
+        for fault in faults.iter().cycle().take(3) {
+            let at_ms = schedule.end_ms() + lasts_ms / 3;
+            let mut step = self.step(at_ms..=at_ms + lasts_ms, fault.clone(), Cause::Time, random);
+            step.trigger = Some(Trigger {
+                after: Cause::Writes(3),
+                timeout_ms: lasts_ms,
+                prefers_busiest: true,
+            });
+            schedule.steps.push(step);
+        }
+        schedule
+    }
+
+    /// The kinds of this storm. One that is listed twice is drawn twice as often.
+    fn draw_kinds(&self, random: &mut Rng) -> Vec<Kind> {
+        let has_main_kind = MAIN_KINDS.iter().any(|(kind, _)| self.options.kinds.contains(kind));
+        let other_weight =
+            if self.pace == Pace::Events && has_main_kind { 0.0 } else { OTHER_WEIGHT };
+        let weighted = |kind: &Kind| {
+            let main = MAIN_KINDS.into_iter().find(|(main, _)| main == kind);
+            main.unwrap_or((*kind, other_weight))
+        };
+        let allowed = self.options.kinds.iter().filter(|kind| Storm::allows(**kind));
+        let weights = Vec::from_iter(allowed.map(weighted));
+
+        let count = if self.has_few_kinds { random.usize(2..=5) } else { 100 };
+        let mut kinds = Vec::from_iter((0..count).map(|_| draw_weighted(random, &weights)));
+        for FaultRequest { kind, .. } in self.requests {
+            if !kinds.contains(kind) && weights.iter().any(|(allowed, _)| allowed == kind) {
+                kinds.push(*kind);
+            }
+        }
+        kinds
+    }
+
+    fn steps_after_events(&self, kinds: &[Kind], random: &mut Rng) -> Vec<Step> {
+        let write_share = 0.5 + 0.5 * random.f64();
+        let message_share = 0.6 + 0.4 * random.f64();
+        let longer_share = 0.4 * random.f64();
+        let gap_ms = self.failovers(random, 0.2..=1.2);
+        let events = [(); 3].map(|()| EVENTS[random.usize(..EVENTS.len())]);
+
+        let count = (self.options.time_limit_ms / self.options.interval_ms).max(1) as usize;
+        let mut steps: Vec<Step> = Vec::new();
+        // The steps that last until a later one starts, each with the number of that.
+        let mut open: Vec<(usize, usize)> = Vec::new();
+        let mut at_ms = 0;
+        for number in 0..count {
+            let fault = self.draw_fault(kinds[random.usize(..kinds.len())], random);
+            // Two faults together may leave no quorum, and then no write would end the wait.
+            let cause = if open.len() < 2 && random.f64() < write_share {
+                Cause::Writes(draw_logarithmic(random, 1.0..=5.0) as u16)
+            } else if self.may_follow_message(&fault) && random.f64() < message_share {
+                draw_message(&fault, events[random.usize(..events.len())], random)
+            } else {
+                at_ms += random.u64(..=2 * gap_ms);
+                Cause::Time
+            };
+            at_ms += GAP_MS_MIN + random.u64(..=self.options.interval_ms / 10);
+            for (earlier, _) in open.extract_if(.., |(_, until)| *until == number) {
+                steps[earlier].heal_ms = at_ms + OVERLAP_MS;
+            }
+
+            let lasts_ms = self.draw_moment(&fault, random);
+            let heal_ms = at_ms + lasts_ms.unwrap_or(self.options.interval_ms);
+            steps.push(self.step(at_ms..=heal_ms, fault, cause, random));
+            match lasts_ms {
+                Some(lasts_ms) => at_ms += lasts_ms,
+                None => open.push((number, number + 1 + usize::from(random.f64() < longer_share))),
+            }
+        }
+        for (last, _) in open {
+            steps[last].heal_ms = at_ms + self.options.interval_ms;
+        }
+        steps
+    }
+
+    fn steps_by_clock(&self, kinds: &[Kind], random: &mut Rng) -> Vec<Step> {
+        /// The share of the gaps that end a burst, and how much longer they are.
+        const LONG_GAPS: f64 = 0.25;
+        const LONG_GAP_FACTOR: u64 = 4;
+
+        let gap_ms = self.failovers(random, 0.8..=3.5);
+        let usual_ms = self.failovers(random, 1.0..=3.5);
+        let mut steps = Vec::new();
+        let mut at_ms = GAP_MS_MIN;
+        while steps.is_empty() || at_ms < self.options.time_limit_ms {
+            let fault = self.draw_fault(kinds[random.usize(..kinds.len())], random);
+            let long_ms = (usual_ms as f64 * draw_logarithmic(random, 0.4..=2.5)) as u64;
+            let lasts_ms = self.draw_moment(&fault, random).unwrap_or(long_ms.max(1));
+            steps.push(self.step(at_ms..=at_ms + lasts_ms, fault, Cause::Time, random));
+
+            let factor = if random.f64() < LONG_GAPS { LONG_GAP_FACTOR } else { 1 };
+            at_ms += GAP_MS_MIN + random.u64(..=factor * gap_ms);
+        }
+        steps
+    }
+
+    fn draw_fault(&self, kind: Kind, random: &mut Rng) -> Fault {
+        let plain = Fault::new(kind);
+        if kind == PARTITION {
+            let shapes = if self.options.nodes.len() < 3 { &SHAPES[..3] } else { &SHAPES };
+            let holds = self.has_late_messages && random.u8(..3) == 0;
+            let fault = if holds { plain.named(partition::HOLD) } else { plain };
+            fault.at(draw_weighted(random, shapes))
+        } else if kind == KILL {
+            plain.at(if random.u8(..3) == 0 { Target::Minority } else { Target::One })
+        } else if kind == POWER_LOSS {
+            plain.at(if random.u8(..4) == 0 { Target::One } else { Target::All })
+        } else if kind == PAUSE {
+            let is_cut_off = self.options.nodes.len() > 1 && random.bool();
+            if is_cut_off { plain.named(pause::SUSPEND) } else { plain }.at(Target::One)
+        } else {
+            (kind.draw)(kind, self.options)(random).without_leader()
+        }
+    }
+
+    /// The duration of a fault that is over in a moment, such as a restart. `None` for a longer fault.
+    fn draw_moment(&self, fault: &Fault, random: &mut Rng) -> Option<u64> {
+        let stops_all = fault.traits().ends_nodes && fault.target() == Target::All;
+        if stops_all || (fault.traits().ends_nodes && random.f64() < 0.7) {
+            Some(self.failovers(random, 0.003..=0.1))
+        } else if random.f64() < 0.1 {
+            Some(self.failovers(random, 0.1..=1.0))
+        } else {
+            None
+        }
+    }
+
+    /// A power loss waits for a sync instead, and a fault with a requested aim must keep that.
+    fn may_follow_message(&self, fault: &Fault) -> bool {
+        let is_aimed =
+            |request: &FaultRequest| request.kind == fault.kind() && request.aim.is_some();
+        self.options.nodes.len() > 1
+            && fault.kind() != POWER_LOSS
+            && !self.requests.iter().any(is_aimed)
+    }
+
+    fn draw_late_messages(&self, kinds: &[Kind], random: &mut Rng) -> Vec<Fault> {
+        let per_mille =
+            |random: &mut Rng, shares| (1000.0 * draw_logarithmic(random, shares)) as u16;
+        // Many late messages slow a cluster down, and so a storm that waits for its writes.
+        let (latency_share, messages, copies) = match self.pace {
+            Pace::Events => (0.7, 0.0005..=0.01, 0.003..=0.15),
+            Pace::Clock => (1.0, 0.002..=0.1, 0.2..=0.7),
+        };
+        let has_latency = random.f64() < latency_share;
+        let of_messages = Lateness {
+            latency_ms: if has_latency { self.failovers(random, 0.01..=0.3) as u32 } else { 0 },
+            ordinary: per_mille(random, messages),
+            notable: random.u16(..250),
+            delay_ms: self.failovers(random, 1.0..=15.0) as u32,
+            release_ms: self.options.interval_ms as u32,
+        };
+        let of_copies = Lateness {
+            latency_ms: 0,
+            ordinary: per_mille(random, copies),
+            notable: random.u16(550..=1000),
+            ..of_messages
+        };
+
+        // A late message can give a node back what a power loss has taken, and so hide the loss.
+        let share = if kinds.contains(&POWER_LOSS) { 0.35 } else { 0.9 };
+        let mut faults = Vec::new();
+        for (kind, late, lateness) in
+            [(DELAY, Late::Original, of_messages), (DUPLICATE, Late::Copy, of_copies)]
+        {
+            if self.options.nodes.len() > 1
+                && self.options.kinds.contains(&kind)
+                && random.f64() < share
+            {
+                faults.push(late::fault(late, lateness));
+            }
+        }
+        faults
+    }
+
+    fn step(
+        &self,
+        time_ms: RangeInclusive<u64>,
+        fault: Fault,
+        after: Cause,
+        random: &mut Rng,
+    ) -> Step {
+        let mut order = self.options.nodes.clone();
+        random.shuffle(&mut order);
+        // A message of an election comes within about one failover time. A write needs its end, too.
+        let failovers = if matches!(after, Cause::Message { .. }) { 2 } else { 3 };
+        let trigger = Trigger {
+            after,
+            timeout_ms: failovers * self.options.interval_ms,
+            prefers_busiest: matches!(after, Cause::Message { .. }) || random.f64() < 0.8,
+        };
+        Step {
+            at_ms: *time_ms.start(),
+            heal_ms: *time_ms.end(),
+            fault,
+            order,
+            trigger: Some(trigger),
+        }
+    }
+
+    /// Draws a multiple of the failover time. Returns it in milliseconds, and at least one.
+    fn failovers(&self, random: &mut Rng, factors: RangeInclusive<f64>) -> u64 {
+        ((self.options.interval_ms as f64 * draw_logarithmic(random, factors)) as u64).max(1)
+    }
+}
+
+fn draw_message(fault: &Fault, event: MessageEvent, random: &mut Rng) -> Cause {
+    let passing = draw_logarithmic(random, 1.0..=10.0) as u16;
+    if fault.traits().ends_nodes {
+        // The node must forget something that it has sent.
+        return Cause::Message { event, passing: passing.div_ceil(3), at_once: true };
+    }
+    Cause::Message { event, passing: passing - 1, at_once: random.bool() }
+}
+
+/// Draws a number so that each order of magnitude is equally likely.
+pub fn draw_logarithmic(random: &mut Rng, range: RangeInclusive<f64>) -> f64 {
+    range.start() * (range.end() / range.start()).powf(random.f64())
+}
+
+/// Draws one of `choices`, each with its weight. Some weight must be positive.
+pub fn draw_weighted<T: Copy>(random: &mut Rng, choices: &[(T, f64)]) -> T {
+    choose_weighted(random.f64(), choices)
+}
+
+/// As [`draw_weighted`], with a given number from 0 to below 1 in place of a random one.
+pub fn choose_weighted<T: Copy>(position: f64, choices: &[(T, f64)]) -> T {
+    let mut left = position * choices.iter().map(|(_, weight)| weight).sum::<f64>();
+    for (choice, weight) in choices {
+        left -= weight;
+        if left < 0.0 {
+            return *choice;
+        }
+    }
+    choices.iter().rfind(|(_, weight)| *weight > 0.0).expect("some weight is positive").0
+}

@@ -1,0 +1,160 @@
+//! The first runs of a search. They find out whether the system starts and repeats, how fast it replaces
+//! its leader, and whether it works with five nodes. Each omission gets one line, and the search goes on.
+
+use std::time::Instant;
+
+use super::Search;
+use crate::campaign::orders::replay_quietly;
+use crate::campaign::row::{Finished, Row, State};
+use crate::campaign::worker;
+use crate::error::Error;
+use crate::faults::Needs;
+use crate::interrupts::Interrupts;
+use crate::records::{Results, Settings};
+use crate::run::deterministic;
+use crate::verdict::Verdict;
+use crate::{doctor, stdio};
+
+/// A shorter outage is one pause of the load, and no failover.
+const FAILOVER_MS_MIN: u64 = 100;
+
+/// Leaves out what this machine and the system lack. Fails if the user has named any of it.
+pub(super) fn fit_machine(mut base: Settings) -> Result<Settings, Error> {
+    if let Err(why) = deterministic::probe() {
+        stdio::print_error(format_args!(
+            "searching in real time, which is slower and does not repeat exactly: {why}"
+        ));
+        base.deterministic = None;
+        base.fit_machine(doctor::probe).iter().for_each(stdio::print_error);
+        if doctor::probe().hosts.is_err() {
+            let named = base.named_kinds();
+            let needs_sandbox = [Needs::Processes, Needs::Clocks];
+            base.nemesis
+                .retain(|kind| !needs_sandbox.contains(&kind.needs) || named.contains(kind));
+        }
+    }
+    base.select_faults(|| doctor::probe().disks)?;
+    Ok(base)
+}
+
+pub(super) struct Survey<'a> {
+    pub interrupts: &'a Interrupts,
+    /// The time at which a deterministic run is given up.
+    pub deadline: Option<Instant>,
+}
+
+impl Survey<'_> {
+    /// Completes the plan of a search. Returns whether its seeds should run. Fails if an option is wrong.
+    pub fn run(&self, search: &mut Search) -> Result<bool, Error> {
+        let settings = search.plan.survey();
+        let row = self.perform(settings.clone());
+        let survey = match &row.state {
+            State::Finished(run) => run.clone(),
+            State::Failed { error, exit_code, is_fatal: true } => {
+                return Err(Error::WithCode(*exit_code, error.clone()));
+            }
+            State::Failed { error, .. } => {
+                stdio::print_error(format_args!("checker: the system does not start: {error}"));
+                return Ok(false);
+            }
+            State::NotRun => {
+                if !self.interrupts.received() {
+                    stdio::print_error(
+                        "checker: not even the first run ended in time; raise --for",
+                    );
+                }
+                return Ok(false);
+            }
+        };
+        let is_finding = survey.verdict.is_accusation();
+        if is_finding {
+            search.add(row, None);
+            if search.plan.base.stop_at_first {
+                return Ok(false);
+            }
+        }
+
+        if !settings.schedule.steps.is_empty() {
+            search.plan.failover_ms = measure_failover(&survey);
+        }
+        if settings.nodes > 1 && !settings.profile().finds_leader {
+            stdio::print_error(
+                "the description names no leader, so elections are not counted; faults aim at the busiest node",
+            );
+        }
+        let five = if search.plan.wants_five_nodes() { self.try_five_nodes(search) } else { None };
+        search.plan.has_five_nodes = five.is_some();
+        self.check_repetition(five.as_ref().unwrap_or(&survey), &settings);
+
+        five.iter().for_each(Finished::remove);
+        if !is_finding {
+            survey.remove();
+        }
+        Ok(!self.interrupts.received())
+    }
+
+    fn perform(&self, mut settings: Settings) -> Row {
+        if let Some(mode) = &mut settings.deterministic {
+            mode.deadline = self.deadline;
+        }
+        let started = Instant::now();
+        let state = worker::run_beside_others(&settings, false, self.interrupts).state;
+        Row { state, took: started.elapsed(), ..Row::planned(&settings, settings.seed) }
+    }
+
+    /// Returns the valid run of five nodes without faults, if there is one.
+    fn try_five_nodes(&self, search: &Search) -> Option<Finished> {
+        let row = self.perform(search.plan.trial(5));
+        if row.verdict() == Some(Verdict::Valid) {
+            return row.finished().cloned();
+        }
+        if row.has_run() && !self.interrupts.received() {
+            stdio::print_error(format_args!(
+                "leaving out five nodes: without faults, their run was {}; `checker run` with --nodes 5 shows why",
+                row.word()
+            ));
+        }
+        row.finished().into_iter().for_each(Finished::remove);
+        None
+    }
+
+    fn check_repetition(&self, run: &Finished, settings: &Settings) {
+        if settings.deterministic.is_none() || self.interrupts.received() {
+            return;
+        }
+        let options = Settings { store: settings.store.clone(), ..Settings::default() };
+        let Ok(mut replay) = options.replaying(run.dir.path()) else { return };
+        if let Some(mode) = &mut replay.deterministic {
+            mode.deadline = self.deadline;
+        }
+        let Ok(Some(calls)) = replay_quietly(replay) else { return };
+        if calls.repeated == Some(false) && !self.interrupts.received() {
+            let difference = calls.difference.map(|call| format!("the first difference is {call}"));
+            let cause = calls.caveats.into_iter().next().or(difference);
+            stdio::print_error(format_args!(
+                "the system does not repeat, so a finding may not show again in its replay: {}",
+                cause.as_deref().unwrap_or("its calls differ")
+            ));
+        }
+    }
+}
+
+/// The median time without a write, during those faults in which writes began to succeed again.
+fn measure_failover(survey: &Finished) -> Option<u64> {
+    let faults = Results::read(survey.dir.path()).ok()?.faults;
+    let survived = faults.iter().filter(|fault| {
+        fault.healed.is_some_and(|healed| fault.started + fault.write_outage_ns < healed)
+    });
+    let mut outages_ms = Vec::from_iter(survived.map(|fault| fault.write_outage_ns / 1_000_000));
+    outages_ms.sort_unstable();
+
+    let Some(median_ms) = outages_ms.get(outages_ms.len().saturating_sub(1) / 2) else {
+        stdio::print_error(
+            "no failover was seen, so faults are not scaled to it; if the system has one, raise `failover` in its description",
+        );
+        return None;
+    };
+    let failover_ms = FAILOVER_MS_MIN.max(*median_ms);
+    stdio::print_error(format_args!("faults are scaled to a failover of {failover_ms} ms"));
+    Some(failover_ms)
+}

@@ -1,0 +1,200 @@
+//! The command line of `checker search`. It becomes that of a deterministic run with all faults.
+
+use std::ops::RangeInclusive;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+use quorate_lab::internal::disk::Rules;
+use quorate_terminal::duration::seconds;
+
+use super::campaign::{CampaignLine, JOBS_MAX};
+use super::run_line::{Concurrency, RunLine, concurrency, workloads};
+use super::{Given, determinism, load, manual, typed, unusable};
+use crate::campaign::{Campaign, SearchOptions, Seeds, Shard};
+use crate::described::Source;
+use crate::plan::{BudgetOption, Fixed, Technique};
+
+const USUAL_TIME: Duration = Duration::from_secs(300);
+
+/// Headings of `--help`. The common options have none, and so come first.
+const FIXED: &str = "What the seeds would vary";
+const OTHER: &str = "Other options of `checker run`";
+
+/// Hunt for bugs, with many short tests that all differ
+///
+/// Runs deterministic seeds on all cores, for five minutes. Each seed has its own nodes, load and faults. The
+/// faults are short, follow elections and writes, and make messages late. The first finding of each cause is
+/// replayed and shrunk. Of the other seeds, only counts remain. Needs no option.
+#[derive(Args)]
+#[command(after_long_help = [manual::SEARCH, manual::CODES].concat())]
+pub struct SearchLine {
+    #[arg(help = format!(
+        "The system to test: {}, or the path of a description, such as mydb.toml [default: Quorate]",
+        Source::built_in_names()
+    ))]
+    #[arg(value_name = "SYSTEM")]
+    system: Option<String>,
+
+    /// A setting of the description; may be repeated
+    #[arg(long, value_name = "NAME=VALUE", requires = "system")]
+    set: Vec<String>,
+
+    /// Run seeds for this long, as in 30m; shrinking comes on top [default: 5m, unless --seeds is given]
+    #[arg(long = "for", value_name = "TIME", value_parser = determinism::budget)]
+    budget: Option<Duration>,
+
+    /// The first seed [default: $CHECKER_SEED, or random; it is printed]
+    #[arg(long, value_name = "SEED")]
+    seed: Option<u64>,
+
+    /// Run at most N seeds
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    seeds: Option<u32>,
+
+    /// Run only part I of N of the seeds, as in 1/4. Without --seed, the first seed is 1, so that all parts agree
+    #[arg(long, value_name = "I/N")]
+    shard: Option<Shard>,
+
+    /// Run this many seeds at the same time [default: one for each core]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=JOBS_MAX))]
+    jobs: Option<u16>,
+
+    /// Start no further seed after the first finding
+    #[arg(long)]
+    stop_at_first: bool,
+
+    /// Neither replay nor shrink the findings
+    #[arg(long)]
+    no_shrink: bool,
+
+    /// The directory for the runs with a finding
+    #[arg(long, value_name = "DIR", default_value = crate::plan::DEFAULT_STORE)]
+    store: PathBuf,
+
+    /// Write JUnit XML to this file, with a test case for each kept finding, and one for the coverage
+    #[arg(long, value_name = "FILE")]
+    junit: Option<PathBuf>,
+
+    /// Kinds of faults, as for `checker run`. Late messages need delay and duplicate [default: all]
+    #[arg(long, value_name = "KINDS", help_heading = FIXED)]
+    nemesis: Vec<String>,
+
+    /// Number of nodes
+    #[arg(long, value_name = "N", help_heading = FIXED, value_parser = clap::value_parser!(u16).range(1..=32))]
+    nodes: Option<u16>,
+
+    /// The operations of the clients
+    #[arg(long, value_name = "WORKLOAD", help_heading = FIXED, value_parser = workloads(), hide_possible_values = true)]
+    workload: Option<String>,
+
+    /// Number of concurrent clients, or clients per node, as in 2n
+    #[arg(long, value_name = "C", help_heading = FIXED, value_parser = concurrency)]
+    concurrency: Option<Concurrency>,
+
+    /// Operations per second over all clients; 0 means no limit
+    #[arg(long, value_name = "R", help_heading = FIXED)]
+    rate: Option<u32>,
+
+    /// Number of keys in use at a time
+    #[arg(long, value_name = "K", help_heading = FIXED, value_parser = clap::value_parser!(u64).range(1..=100_000))]
+    keys: Option<u64>,
+
+    /// Pad every value to this many bytes, as in 64k, or to sizes as in 100..1m; 0 means no large values
+    #[arg(long, value_name = "SIZE", help_heading = FIXED, value_parser = load::value_size)]
+    value_size: Option<RangeInclusive<usize>>,
+
+    /// Approximate duration of the faults of each seed, in seconds or as in 1m
+    #[arg(long, value_name = "TIME", help_heading = FIXED, value_parser = |text: &str| seconds(text, 1.0..=3_600.0))]
+    time_limit: Option<Duration>,
+
+    /// Simulate the disks in all seeds, with these rules for a power loss: strict, or the milder ext4
+    #[arg(long, value_name = "RULES", help_heading = OTHER, value_parser = load::rules)]
+    disk: Option<Rules>,
+
+    /// Change a limit at which a seed ends as unknown, as in disk=8g; may be repeated
+    #[arg(id = "budgets", long = "budget", value_name = "NAME=VALUE", help_heading = OTHER, value_delimiter = ',')]
+    budgets: Vec<BudgetOption>,
+
+    /// Of Quorate: number of replication groups that share the keys [default: 1]
+    #[arg(long, visible_alias = "groups", value_name = "N", help_heading = OTHER,
+          value_parser = clap::value_parser!(u32).range(1..=64))]
+    partitions: Option<u32>,
+
+    /// Of Quorate: the program of a node [default: `quorate-node` beside this program, or on PATH]
+    #[arg(long, value_name = "PROGRAM", help_heading = OTHER)]
+    node_bin: Option<PathBuf>,
+
+    /// For the benchmark of the search: leave out these techniques
+    #[arg(long, value_delimiter = ',', hide = true)]
+    without: Vec<Technique>,
+}
+
+impl SearchLine {
+    /// Returns the search to perform.
+    pub fn campaign(self, given: &Given) -> Result<Campaign, clap::Error> {
+        let mut campaign = self.run_line().campaign(&Given::default())?;
+        let first = campaign.settings.seed;
+        campaign.settings.command = self.command(first, given);
+
+        let unlimited = (u64::MAX - first).saturating_add(1).min(u32::MAX.into()) as u32;
+        let seeds = Seeds::new(first, self.seeds.unwrap_or(unlimited), self.shard);
+        let fixed = Fixed {
+            nodes: self.nodes.is_some(),
+            workload: self.workload.is_some(),
+            keys: self.keys.is_some(),
+            rate: self.rate.is_some(),
+            concurrency: self.concurrency.is_some(),
+            value_size: self.value_size.is_some(),
+            time_limit: self.time_limit.is_some(),
+        };
+        Ok(Campaign {
+            seeds: Some(seeds.map_err(unusable)?),
+            budget: if self.seeds.is_some() {
+                self.budget
+            } else {
+                self.budget.or(Some(USUAL_TIME))
+            },
+            jobs: self.jobs.map(usize::from),
+            junit: self.junit,
+            search: Some(SearchOptions { fixed, omitted: self.without, shrinks: !self.no_shrink }),
+            ..campaign
+        })
+    }
+
+    fn run_line(&self) -> RunLine {
+        let mut line = RunLine::empty();
+        line.system.clone_from(&self.system);
+        line.set.clone_from(&self.set);
+        line.seed = self.seed.or(self.shard.map(|_| 1));
+        line.stop_at_first = self.stop_at_first;
+        line.store.clone_from(&self.store);
+        line.nemesis =
+            if self.nemesis.is_empty() { vec![String::from("all")] } else { self.nemesis.clone() };
+        line.nodes = self.nodes;
+        line.workload.clone_from(&self.workload);
+        line.concurrency = self.concurrency;
+        line.rate = self.rate;
+        line.keys = self.keys;
+        line.value_size.clone_from(&self.value_size);
+        line.time_limit = self.time_limit;
+        line.disk = self.disk;
+        line.budgets.clone_from(&self.budgets);
+        line.partitions = self.partitions;
+        line.node_bin.clone_from(&self.node_bin);
+        line.determinism.deterministic = true;
+        line.determinism.clean_env = true;
+        line
+    }
+
+    /// The command that runs only this seed.
+    fn command(&self, seed: u64, given: &Given) -> String {
+        let mut words = vec![String::from("checker search")];
+        words.extend(self.system.as_deref().map(typed));
+        words.push(format!("--seed {seed} --seeds 1"));
+        words.extend(
+            given.without(&[&["seed", "stop-at-first"], &CampaignLine::OF_ALL_RUNS[..]].concat()),
+        );
+        words.join(" ")
+    }
+}
