@@ -14,12 +14,15 @@
 #                   25 minutes.
 #   soak [MINUTES]  --nemesis all at full load, in runs of ten minutes; by default for an hour. Also
 #                   prints the memory of the nodes over time.
+#   search [MINUTES]
+#                   `checker search` on quorate-node and quorate-etcd, on all cores; by default for 20 minutes.
+#                   Each finding is shrunk, and repeats exactly.
 #   deterministic [MINUTES]
-#                   Searches quorate-node and quorate-etcd in virtual time, with --nemesis all, on all cores;
-#                   by default for 20 minutes. Each finding repeats exactly.
+#                   Long runs of quorate-node and quorate-etcd in virtual time, with --nemesis all, on all
+#                   cores; by default for 20 minutes. Each finding repeats exactly.
 # Environment:
 #   BIN           directory with installed programs. By default the script builds them: as demo.sh does, and
-#                 with optimisation for all, soak and deterministic
+#                 with optimisation for all, soak, search and deterministic
 #   SECONDS_EACH  duration of each run; the default depends on KIND
 #   SEED          seed of the first run, which each further run increments; random by default
 #   STORE         directory for the results, relative to the clone; by default store/chaos-KIND-TIME
@@ -27,8 +30,8 @@
 # the others. The table shows the results so far. Exits with the worst exit code of all runs.
 set -euo pipefail
 case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
-[[ $* =~ ^(kill|pause|partition|network|member|all|(soak|deterministic)( [1-9][0-9]*)?)$ ]] || {
-    echo "chaos.sh: unexpected arguments '$*'; usage: chaos.sh kill|pause|partition|network|member|all, or soak|deterministic [MINUTES]" >&2
+[[ $* =~ ^(kill|pause|partition|network|member|all|(soak|search|deterministic)( [1-9][0-9]*)?)$ ]] || {
+    echo "chaos.sh: unexpected arguments '$*'; usage: chaos.sh kill|pause|partition|network|member|all, or soak|search|deterministic [MINUTES]" >&2
     exit 254
 }
 [[ ${BIN:-/} == /* ]] || BIN=$PWD/$BIN
@@ -41,8 +44,8 @@ refuse() {
 [[ ${SEED:-1} =~ ^(0|[1-9][0-9]*)$ ]] || refuse "SEED is '$SEED'; expected a number such as 42"
 
 profile=demo packages=(-p node -p checker)
-[[ ! $1 =~ ^(all|soak|deterministic)$ ]] || profile=release
-[ "$1" != deterministic ] || packages+=(-p quorate-etcd)
+[[ ! $1 =~ ^(all|soak|search|deterministic)$ ]] || profile=release
+[[ ! $1 =~ ^(search|deterministic)$ ]] || packages+=(-p quorate-etcd)
 bin=${BIN:-${CARGO_TARGET_DIR:-$PWD/target}/$profile}
 if [ -z "${BIN-}" ]; then
     command -v cargo >/dev/null ||
@@ -67,6 +70,8 @@ if [[ $1 =~ ^(member|all|soak)$ ]] && ! works 'power losses'; then
 fi
 if [ "$1" = deterministic ]; then
     works 'runs that repeat exactly' || refuse "deterministic runs do not work here; $checker doctor names the remedy"
+fi
+if [[ $1 =~ ^(search|deterministic)$ ]]; then
     [ -x "$bin/quorate-etcd" ] || command -v quorate-etcd >/dev/null || refuse "quorate-etcd is missing; install it into $bin"
 fi
 
@@ -90,6 +95,19 @@ table() { # prints the table, and exits with the worst exit code of all runs
     local code=0
     "$checker" summary "$store" || code=$?
     exit "${failed:-$code}"
+}
+
+campaigns() { # campaigns MINUTES SUBCOMMAND OPTIONS SYSTEM...: shares the time among the systems, and exits with the worst code
+    local seconds=$(($1 * 60 / ($# - 3))) worst=0 code system
+    for system in "${@:4}"; do
+        code=0
+        # shellcheck disable=SC2086
+        "$checker" "$2" $system $3 --store "$store" --seed "$seed" --for "${seconds}s" || code=$?
+        # A violation matters most.
+        [[ $worst -eq 1 || $code -eq 0 ]] || worst=$code
+        [ -z "$stopped" ] || break
+    done
+    exit "$worst"
 }
 
 memory() { # prints, once a minute, the time since the start and the resident memory of each node
@@ -160,18 +178,11 @@ case $1 in
             done
         done
         ;;
+    search)
+        campaigns "${2:-20}" search '' '' quorate-etcd 'quorate-etcd --workload lock' 'quorate-etcd --workload watch'
+        ;;
     deterministic)
-        worst=0
-        for system in '' 'quorate-etcd --workload append' 'quorate-etcd --workload lock' 'quorate-etcd --workload watch'; do
-            code=0
-            # shellcheck disable=SC2086
-            "$checker" run $system --deterministic --store "$store" --seed "$seed" --for $((${2:-20} * 15))s \
-                --rate 30 --nemesis all || code=$?
-            # A violation matters most.
-            [[ $worst -eq 1 || $code -eq 0 ]] || worst=$code
-            [ -z "$stopped" ] || break
-        done
-        exit "$worst"
+        campaigns "${2:-20}" run '--deterministic --rate 30 --nemesis all' '' 'quorate-etcd --workload '{append,lock,watch}
         ;;
     soak)
         if command -v pgrep >/dev/null; then
