@@ -8,7 +8,7 @@ use crate::records::{self, Disks, Results, RunDir, Settings};
 use crate::run::{self, FailedRun, Frozen, PerformedRun};
 use crate::verdict::record::{CheckerPart, Fact, LoadRecord, RunRecord};
 use crate::verdict::{HistoryVerdict, Verdict, decide};
-use crate::{checking, clean, doctor, report, stdio};
+use crate::{checking, clean, doctor, nodes, report, stdio};
 
 pub(super) struct FinishedRun {
     pub dir: RunDir,
@@ -86,6 +86,11 @@ pub(super) fn execute(
             });
             conclude_failure(&settings, &dir, &run.record, error)
         }),
+        Err(_) if settings.is_new_search_seed() && interrupts.received() => {
+            // If this fails, only an unfinished run remains.
+            let _ = dir.remove();
+            Err(nodes::Error::Cancelled.into())
+        }
         Err(FailedRun { error, record: Some(record) }) => {
             Err(conclude_failure(&settings, &dir, &record, error))
         }

@@ -10,6 +10,7 @@ use quorate_terminal::counted;
 use super::junit::Junit;
 use super::row::{Finished, Row, State};
 use super::search::Search;
+use super::worker::SeedResult;
 use super::{Campaign, Seeds, hold, print_start, worker};
 use crate::error::Error;
 use crate::interrupts::Interrupts;
@@ -147,11 +148,7 @@ impl<'a> Jobs<'a> {
             }
 
             let started = Instant::now();
-            let result = if self.is_in_foreground() {
-                worker::run_here(&settings, self.campaign.keeps_data, self.interrupts)
-            } else {
-                worker::run_beside_others(&settings, self.campaign.keeps_data, self.interrupts)
-            };
+            let result = self.run_seed(&mut settings);
             let planned = Row::planned(&settings, settings.seed);
             let row = Row { took: started.elapsed(), state: result.state, ..planned };
 
@@ -177,6 +174,30 @@ impl<'a> Jobs<'a> {
         Ok(())
     }
 
+    fn run_seed(&self, settings: &mut Settings) -> SeedResult {
+        let Campaign { keeps_data, .. } = *self.campaign;
+        if self.is_in_foreground() {
+            return worker::run_here(settings, keeps_data, self.interrupts);
+        }
+        let started = Instant::now();
+        let result = worker::run_beside_others(settings, keeps_data, self.interrupts);
+
+        let is_abandoned = matches!(result.state, State::NotRun) && !self.interrupts.received();
+        let may_hang = lock(&self.progress)
+            .search
+            .as_ref()
+            .is_some_and(|search| search.may_hang(started.elapsed()));
+        match &mut settings.deterministic {
+            Some(mode) if is_abandoned && may_hang => mode.deadline = None,
+            _ => return result,
+        }
+        stdio::print_error(format_args!(
+            "seed {} may hang, so it runs again, to its end",
+            settings.seed
+        ));
+        worker::run_here(settings, keeps_data, self.interrupts)
+    }
+
     /// The index and the settings of the next seed, if another one may start.
     fn take_seed(&self) -> Option<(usize, Settings)> {
         let mut progress = lock(&self.progress);
@@ -186,6 +207,7 @@ impl<'a> Jobs<'a> {
             return None;
         }
         let mut settings = match &progress.search {
+            Some(search) if search.has_failed_often() => return None,
             Some(search) => search.plan.seed(self.campaign.seeds?.at(index)?),
             None => self.settings.with_seed(progress.rows.get(index)?.seed),
         };

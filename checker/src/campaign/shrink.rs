@@ -169,7 +169,10 @@ impl<'a> Shrinker<'a> {
     fn shows(&mut self, steps: &[Step], time_limit: Duration) -> Result<bool, Error> {
         for number in 1..=self.tries {
             let Some(run) = self.attempt(steps, time_limit, number)? else { return Ok(false) };
-            if run.results.verdict != self.wanted {
+            // A search lists its findings by cause.
+            let has_other_cause = self.deadline.is_some()
+                && self.smallest.as_ref().is_some_and(|smallest| smallest.run.cause != run.cause);
+            if run.results.verdict != self.wanted || has_other_cause {
                 discard(run)?;
                 continue;
             }
@@ -309,14 +312,22 @@ impl<'a> Shrinker<'a> {
             }
             None => format!("shows in {times} of {}", counted((*tries).into(), "try")),
         };
+        let mut load = String::new();
+        // The time limit of a storm does not count its waits.
+        if !self.settings.has_storm() {
+            let original = self.settings.time_limit();
+            load = format!(
+                " · {:.1} of {:.1} s of load",
+                time_limit.as_secs_f64(),
+                original.as_secs_f64()
+            );
+        }
         run.dir.make_latest(&self.settings.store).map_err(Error::io("the store"))?;
         let mut text = format!(
-            "{} · {} of {} needed · {shows} · {:.1} of {:.1} s of load\n  replay: {}\n",
+            "{} · {} of {} needed · {shows}{load}\n  replay: {}\n",
             self.wanted.name(),
             steps.len(),
             counted(self.all().len() as u64, "fault"),
-            time_limit.as_secs_f64(),
-            self.settings.time_limit().as_secs_f64(),
             self.settings.replay_command(&run.dir),
         );
         if self.interrupts.received() {
@@ -325,7 +336,14 @@ impl<'a> Shrinker<'a> {
             text +=
                 "  out of time: a smaller set may exist; to go on, add --shrink to the replay\n";
         }
-        for step in steps {
+        for (index, mut step) in steps.iter().cloned().enumerate() {
+            if step.trigger.is_some()
+                && let Some(fault) = run.results.faults.get(index)
+            {
+                // The times of the history, which also count the waits for triggers.
+                step.at_ms = fault.started / 1_000_000;
+                step.heal_ms = fault.healed.unwrap_or(fault.started) / 1_000_000;
+            }
             text += &format!("  needed: {}\n", step.to_string().trim_start());
         }
         Ok(text + &run.details)

@@ -82,7 +82,9 @@ enum Style {
 impl SearchPlan {
     /// Whether five nodes would test more than the usual three.
     pub fn wants_five_nodes(&self) -> bool {
-        let is_cluster = self.base.nodes == 3 && self.base.profile().survives_minority;
+        let profile = self.base.profile();
+        let are_alike = profile.client_nodes.is_none();
+        let is_cluster = self.base.nodes == 3 && profile.survives_minority && are_alike;
         is_cluster && !self.fixed.nodes && self.uses(Technique::Variety)
     }
 
@@ -397,7 +399,7 @@ mod tests {
         let campaign = campaign_of("search", &format!("{options} --seed {first}")).expect(options);
         let search = campaign.search.expect("it is a search");
         let mut base = campaign.settings;
-        base.select_faults(|| Ok(())).expect("the faults are possible");
+        base.select_faults_of_search(|| Ok(())).expect("the faults are possible");
         let mut plan = SearchPlan {
             base,
             fixed: search.fixed,
@@ -437,9 +439,22 @@ mod tests {
     fn named_kinds_keep_their_aims_and_no_other_kind_occurs() {
         for seed in seeds("etcd --nemesis kill:leader,partition", 1) {
             assert!(seed.nemesis.iter().all(|kind| [KILL, PARTITION].contains(kind)));
+            assert!(!seed.json().to_string().contains("\"hold\""), "that is a delay");
             let mut kills = seed.schedule.steps.iter().filter(|step| step.fault.kind() == KILL);
             assert!(kills.all(|step| step.fault.aim() == Some(Aim::Nodes(Target::Leader))));
         }
+    }
+
+    #[test]
+    fn fault_of_a_description_occurs_only_in_its_workloads() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let file = dir.path().join("own.toml");
+        let text = "run = 'true'\nclient = 'redis'\nworkloads = ['register', 'set']\n\
+                    [faults.compact]\nrun = 'true'\nworkloads = ['register']";
+        std::fs::write(&file, text).expect("ours");
+        let mut seeds = seeds(&format!("{} --nemesis compact", file.display()), 1);
+        seeds.retain(|seed| !seed.nemesis.is_empty());
+        assert_eq!(distinct(&seeds, |seed| seed.workload.name), ["register"].into());
     }
 
     #[test]

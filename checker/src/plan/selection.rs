@@ -1,5 +1,7 @@
 //! Selects the kinds of faults that the system and this machine support, and draws their schedule.
 
+use std::collections::BTreeMap;
+
 use quorate_client::wire::NodeId;
 
 use crate::error::Error;
@@ -35,12 +37,52 @@ impl Settings {
         disks: impl FnOnce() -> Result<(), String>,
     ) -> Result<Option<Library>, Error> {
         let library = if self.sets_rates() { Library::find() } else { None };
+        let omitted = self.omit_impossible_faults(library.is_some(), disks)?;
+        if self.as_maelstrom.is_none() {
+            for (kind, why) in omitted {
+                self.remark(format!("leaving out {kind} faults: {why}"));
+            }
+        } else if !omitted.is_empty() {
+            // The reasons name settings that this command line lacks.
+            let kinds =
+                Kind::join(&Vec::from_iter(omitted.into_iter().map(|(kind, _)| kind)), ", ");
+            self.remark(format!("leaving out faults that a sound node may not survive: {kinds}"));
+        }
+        if let Some(warning) = self.unfairness() {
+            self.remark(warning.to_string());
+        }
+        Ok(library)
+    }
+
+    /// As [`Settings::select_faults`], with one line for each reason.
+    pub(crate) fn select_faults_of_search(
+        &mut self,
+        disks: impl FnOnce() -> Result<(), String>,
+    ) -> Result<(), Error> {
+        let has_library = self.sets_rates() && Library::find().is_some();
+        let mut by_reason: BTreeMap<String, Vec<Kind>> = BTreeMap::new();
+        for (kind, why) in self.omit_impossible_faults(has_library, disks)? {
+            by_reason.entry(why).or_default().push(kind);
+        }
+        for (why, kinds) in by_reason {
+            self.remark(format!("leaving out {} faults: {why}", Kind::join(&kinds, ", ")));
+        }
+        Ok(())
+    }
+
+    /// Removes and returns the kinds that only `all` has requested, and that the run cannot or should not
+    /// have, each with the reason. Fails if another kind is impossible.
+    fn omit_impossible_faults(
+        &mut self,
+        has_library: bool,
+        disks: impl FnOnce() -> Result<(), String>,
+    ) -> Result<Vec<(Kind, String)>, Error> {
         // If disks were requested by name, the attempt to mount them reports what is missing.
         let disk_obstacle = if self.is_all && self.has_disks() { disks().err() } else { None };
 
-        let mut spared = Vec::new();
+        let mut omitted = Vec::new();
         for kind in self.nemesis.clone() {
-            let refusal = self.refusal(kind, library.is_some());
+            let refusal = self.refusal(kind, has_library);
             if self.is_required(kind) {
                 match refusal {
                     Some(why) => return Err(Error::Impossible(kind, why)),
@@ -52,24 +94,12 @@ impl Settings {
             if why.is_none() && kind.needs == Needs::Disks {
                 why.clone_from(&disk_obstacle);
             }
-            let Some(why) = why else { continue };
-            if self.as_maelstrom.is_some() {
-                // The reasons name settings that this command line lacks.
-                spared.push(kind.name);
-            } else {
-                self.remark(format!("leaving out {kind} faults: {why}"));
+            if let Some(why) = why {
+                omitted.push((kind, why));
+                self.nemesis.retain(|other| *other != kind);
             }
-            self.nemesis.retain(|other| *other != kind);
         }
-
-        if !spared.is_empty() {
-            let kinds = spared.join(", ");
-            self.remark(format!("leaving out faults that a sound node may not survive: {kinds}"));
-        }
-        if let Some(warning) = self.unfairness() {
-            self.remark(warning.to_string());
-        }
-        Ok(library)
+        Ok(omitted)
     }
 
     /// Returns the reason why `all` does not include a kind that is possible.

@@ -171,3 +171,25 @@ fn search_goes_on_without_a_leader_five_nodes_or_repetition() {
         assert_eq!(said.matches(part).count(), 1, "{part}: {said}");
     }
 }
+
+#[test]
+fn search_in_which_no_fault_has_an_effect_is_vacuous_even_if_none_was_named() {
+    let Some(store) = store() else { return };
+    let unfair = "kill,pause,partition,loss,delay,duplicate,reorder,reset,clock,restart-all,power-loss,\
+                  disk-full,disk-slow,disk-error,cpu,memory";
+    let change = |text| format!("unfair = '{unfair}'\n{text}\n[faults.nothing]\nrun = 'false'\n");
+    let file = changed_raft(store.path(), change);
+    let said =
+        ran(&["search", &file], "--seed 1 --seeds 2 --time-limit 2 --nodes 3", store.path(), 3);
+    assert!(said.contains("not covered: no fault had an effect"), "{said}");
+}
+
+#[test]
+fn clock_faults_reach_nodes_for_maelstrom() {
+    let Some(store) = store() else { return };
+    let program = format!("program={}", shared::example("maelstrom-node").display());
+    let options =
+        "--set arguments=echo --workload echo --seed 1 --seeds 2 --time-limit 2 --nemesis clock";
+    let said = ran(&["search", "maelstrom", "--set", &program], options, store.path(), 0);
+    assert!(said.contains("valid · 2 seeds: 2 valid"), "{said}");
+}

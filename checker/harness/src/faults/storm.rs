@@ -213,7 +213,8 @@ impl Storm<'_> {
         let plain = Fault::new(kind);
         if kind == PARTITION {
             let shapes = if self.options.nodes.len() < 3 { &SHAPES[..3] } else { &SHAPES };
-            let holds = self.has_late_messages && random.u8(..3) == 0;
+            let may_hold = self.has_late_messages && self.options.kinds.contains(&DELAY);
+            let holds = random.u8(..3) == 0 && may_hold;
             let fault = if holds { plain.named(partition::HOLD) } else { plain };
             fault.at(draw_weighted(random, shapes))
         } else if kind == KILL {

@@ -150,7 +150,7 @@ impl<S: System + ?Sized> faults::Cluster for &Nodes<S> {
     }
 
     fn set_time(&mut self, id: NodeId, offset_ms: i64) -> io::Result<u64> {
-        if self.system.host(id).is_none() {
+        if self.system.host(id).is_none() && !guest::is_scheduled() {
             return Err(io::Error::other("the time of day can be set only in a sandbox"));
         }
         self.with_node(id, |node| {

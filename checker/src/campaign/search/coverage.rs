@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::behaviour;
 use crate::campaign::execute::FinishedRun;
-use crate::faults::kinds::{kill::KILL, partition::PARTITION, pause::PAUSE};
+use crate::faults::kinds::{kill::KILL, kill::POWER_LOSS, partition::PARTITION, pause::PAUSE};
 use crate::faults::{Idle, Kind};
 use crate::load::Tally;
 use crate::nodes::CrashPoints;
@@ -23,11 +23,14 @@ const BEHAVIOURS_MAX: usize = 100_000;
 /// What one seed has covered.
 #[derive(Serialize, Deserialize)]
 pub(in crate::campaign) struct SeedCoverage {
+    pub nodes: u16,
     /// The functions of its load, each with its successes.
     successes: BTreeMap<String, u64>,
     overlapping: u64,
     /// The kind of each fault that had an effect.
     faults: Vec<Kind>,
+    /// Whether the nodes may need no messages to each other, and have sent none.
+    needs_no_links: bool,
     /// `None` if the system names no leader.
     elections: Option<u64>,
     restarts: u64,
@@ -43,6 +46,7 @@ pub(super) struct Coverage {
     successes: BTreeMap<String, u64>,
     overlapping: u64,
     faults: BTreeMap<Kind, u64>,
+    needs_links: bool,
     elections: Option<u64>,
     restarts: u64,
     crash_points: CrashPoints,
@@ -62,11 +66,14 @@ impl SeedCoverage {
 
         let has_leader = settings.nodes > 1 && settings.profile().finds_leader;
         let claims = fs::read_to_string(run.dir.leaders()).unwrap_or_default();
+        let later_claims = claims.matches(r#""leads":true"#).skip(1).count();
         SeedCoverage {
+            nodes: settings.nodes,
             successes: successes.collect(),
             overlapping: run.load.availability.overlapping,
             faults: effective.map(|fault| fault.kind).collect(),
-            elections: has_leader.then(|| claims.matches(r#""leads":true"#).count() as u64),
+            needs_no_links: settings.workload.is_of_maelstrom() && run.load.are_links_unused,
+            elections: has_leader.then(|| later_claims as u64),
             restarts: run.starts.saturating_sub(settings.nodes.into()),
             behaviours: behaviour::of_run(&run.dir, settings, &run.disks.crash_points),
             crash_points: run.disks.crash_points.clone(),
@@ -81,6 +88,7 @@ impl Coverage {
             *self.elections.get_or_insert(0) += elections;
         }
         self.restarts += seed.restarts;
+        self.needs_links |= !seed.needs_no_links;
         self.crash_points.add(&seed.crash_points);
         if !seed.behaviours.is_subset(&self.behaviours) {
             self.seeds_until_newest = self.seeds;
@@ -114,10 +122,31 @@ impl Coverage {
             ));
         }
 
+        let usual =
+            if base.nodes == 1 { vec![KILL, POWER_LOSS] } else { vec![KILL, PAUSE, PARTITION] };
         let mut required = base.named_kinds();
-        required.extend(base.nemesis.iter().filter(|kind| [KILL, PAUSE, PARTITION].contains(kind)));
-        let kind = required.into_iter().find(|kind| !self.faults.contains_key(kind))?;
-        Some(format!("no {kind} fault had an effect in a valid seed; search for longer"))
+        let is_testable =
+            |kind: &Kind| base.nemesis.contains(kind) && (*kind != PARTITION || self.needs_links);
+        required.extend(usual.into_iter().filter(is_testable));
+        let missing = required.into_iter().find(|kind| !self.faults.contains_key(kind));
+        let what = match missing {
+            Some(kind) => format!("{kind} fault"),
+            None if self.faults.is_empty() && !base.nemesis.is_empty() => String::from("fault"),
+            None => return None,
+        };
+        Some(format!(
+            "no {what} had an effect in a valid seed; search for longer, or change --nemesis"
+        ))
+    }
+
+    /// A line with those of `kinds` that never had an effect in a valid seed; empty if all had one.
+    pub fn untested(&self, kinds: &[Kind]) -> String {
+        let mut kinds = kinds.to_vec();
+        kinds.retain(|kind| !self.faults.contains_key(kind));
+        if kinds.is_empty() || self.faults.is_empty() {
+            return String::new();
+        }
+        format!("  not drawn, or without an effect: {}\n", Kind::join(&kinds, ", "))
     }
 }
 
@@ -131,10 +160,13 @@ impl Display for Coverage {
         if let Some(elections) = self.elections {
             write!(f, " · at least {}", counted(elections, "election"))?;
         }
-        let points = self.crash_points.0.values();
-        let hit = points.clone().filter(|point| point.hits() > 0).count();
-        let points = counted(points.count() as u64, "crash point");
-        writeln!(f, " · {} · {hit} of {points} hit", counted(self.restarts, "restart"))?;
+        write!(f, " · {}", counted(self.restarts, "restart"))?;
+        if !self.crash_points.is_empty() {
+            let points = &self.crash_points.0;
+            let hit = points.values().filter(|point| point.hits() > 0).count();
+            write!(f, " · {hit} of {} hit", counted(points.len() as u64, "crash point"))?;
+        }
+        writeln!(f)?;
 
         let lists = [
             ("faults with an effect", Vec::from_iter(self.faults.iter().map(numbered))),

@@ -33,12 +33,13 @@ struct Cause {
     count: u64,
     /// Never empty.
     rows: Vec<Row>,
-    /// What the replay of the first row has shown, unless it has repeated.
-    remark: Option<String>,
+    /// Further lines about the first row.
+    remarks: Vec<String>,
 }
 
 impl Findings {
-    pub fn add(&mut self, row: Row) {
+    /// `remark`: a line that follows the row, if that is the first of its cause.
+    pub fn add(&mut self, row: Row, remark: Option<String>) {
         let mut is_kept = false;
         if row.verdict() == Some(Verdict::Valid) {
             self.valid += 1;
@@ -46,6 +47,9 @@ impl Findings {
             let name = row.finished().and_then(|run| run.cause.clone());
             let cause = self.causes.entry((Reverse(row.verdict()), name)).or_default();
             cause.count += 1;
+            if cause.rows.is_empty() {
+                cause.remarks.extend(remark);
+            }
             is_kept = cause.rows.len() < KEPT_MAX;
             if is_kept {
                 cause.rows.push(row.clone());
@@ -64,10 +68,10 @@ impl Findings {
         self.valid
     }
 
-    pub fn vacuous(&self) -> u64 {
-        let vacuous =
-            self.causes.iter().filter(|((verdict, _), _)| verdict.0 == Some(Verdict::Vacuous));
-        vacuous.map(|(_, cause)| cause.count).sum()
+    /// Number of the seeds with this verdict, other than valid. `None`: without a verdict.
+    pub fn count_of(&self, verdict: Option<Verdict>) -> u64 {
+        let causes = self.causes.iter().filter(|((Reverse(own), _), _)| *own == verdict);
+        causes.map(|(_, cause)| cause.count).sum()
     }
 
     /// The kept seeds, the worst first.
@@ -95,7 +99,9 @@ impl Findings {
             let is_accusation = cause.rows[0].verdict().is_some_and(Verdict::is_accusation);
             if is_accusation && !interrupts.received() {
                 let shrunk = cause.shrink(base, interrupts);
-                cause.remark = shrunk.unwrap_or_else(|error| Some(format!("not shrunk: {error}")));
+                cause
+                    .remarks
+                    .extend(shrunk.unwrap_or_else(|error| Some(format!("not shrunk: {error}"))));
             }
         }
     }
@@ -135,7 +141,7 @@ impl Display for Findings {
         }
         for cause in self.causes.values() {
             f.write_str(&causes::paragraph(&cause.rows[0], cause.count))?;
-            if let Some(remark) = &cause.remark {
+            for remark in &cause.remarks {
                 writeln!(f, "  {remark}")?;
             }
         }

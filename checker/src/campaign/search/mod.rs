@@ -6,6 +6,7 @@
 //! ```
 
 use std::fmt::Write;
+use std::time::Duration;
 
 use quorate_terminal::counted;
 
@@ -31,6 +32,12 @@ pub(super) use coverage::SeedCoverage;
 use findings::Findings;
 use survey::Survey;
 
+/// A seed may hang if it has run this many times as long as any other.
+const HANG_FACTOR: u32 = 4;
+
+/// A search ends after this many seeds without a verdict, whose directories remain.
+const FAILED_MAX: u64 = 10;
+
 /// The options of `checker search` that `checker run` lacks.
 #[derive(Clone, Debug)]
 pub(crate) struct SearchOptions {
@@ -44,6 +51,10 @@ pub(super) struct Search {
     pub plan: SearchPlan,
     findings: Findings,
     coverage: Coverage,
+    /// The reason why no seed has run, if there is one.
+    obstacle: Option<String>,
+    /// The time of the slowest seed that has ended.
+    longest: Duration,
 }
 
 /// Performs a search, prints its results, and returns the exit code.
@@ -53,7 +64,13 @@ pub(super) fn run(campaign: &Campaign, options: &SearchOptions, seeds: Seeds) ->
     let base = survey::fit_machine(campaign.settings.clone())?;
     let plan =
         SearchPlan { base: base.clone(), fixed, omitted, failover_ms: None, has_five_nodes: false };
-    let mut search = Search { plan, findings: Findings::default(), coverage: Coverage::default() };
+    let mut search = Search {
+        plan,
+        findings: Findings::default(),
+        coverage: Coverage::default(),
+        obstacle: None,
+        longest: Duration::ZERO,
+    };
 
     let junit = campaign.junit.as_deref().map(|file| Junit::new(file, &base));
     if let Some(Err(error)) = junit.as_ref().map(|junit| search.save(junit)) {
@@ -80,10 +97,32 @@ pub(super) fn run(campaign: &Campaign, options: &SearchOptions, seeds: Seeds) ->
 impl Search {
     /// Counts a seed, and removes its directory unless it is one of the first of a finding.
     pub fn add(&mut self, row: Row, coverage: Option<SeedCoverage>) {
+        let mut remark = None;
         if let Some(coverage) = coverage {
+            if coverage.nodes > self.plan.base.nodes
+                && row.verdict().is_some_and(Verdict::is_accusation)
+            {
+                let nodes = self.plan.base.nodes;
+                remark = Some(format!(
+                    "this seed has {} nodes; if the description is only for {nodes}, add --nodes {nodes}",
+                    coverage.nodes
+                ));
+            }
             self.coverage.add(coverage, row.verdict());
         }
-        self.findings.add(row);
+        if row.has_run() {
+            self.longest = self.longest.max(row.took);
+        }
+        self.findings.add(row, remark);
+    }
+
+    /// Whether a seed that is unfinished after `time` may hang, and so must not be abandoned.
+    pub fn may_hang(&self, time: Duration) -> bool {
+        !self.longest.is_zero() && time > HANG_FACTOR * self.longest
+    }
+
+    pub fn has_failed_often(&self) -> bool {
+        self.findings.count_of(None) >= FAILED_MAX
     }
 
     /// Numbers of the seeds that have ended, and of the valid ones.
@@ -98,8 +137,10 @@ impl Search {
 
     /// What the whole search lacks to be valid. Single seeds may prove little, but not most of them.
     fn gap(&self) -> Option<String> {
-        let vacuous = self.findings.vacuous();
-        if self.findings.valid() == 0 {
+        let vacuous = self.findings.count_of(Some(Verdict::Vacuous));
+        if self.obstacle.is_some() {
+            self.obstacle.clone()
+        } else if self.findings.valid() == 0 {
             Some(String::from("no seed was valid"))
         } else if vacuous > self.findings.valid() {
             Some(format!("most seeds were vacuous: {vacuous} of {}", self.findings.count()))
@@ -127,6 +168,7 @@ impl Search {
         }
 
         let mut text = format!("{}\n{}", self.findings, self.coverage);
+        text += &self.coverage.untested(&base.nemesis);
         if let (Some(gap), Some(Verdict::Vacuous)) = (gap, verdict) {
             writeln!(text, "not covered: {gap}").expect("it is in memory");
         }

@@ -1,7 +1,9 @@
 //! The first runs of a search. They find out whether the system starts and repeats, how fast it replaces
 //! its leader, and whether it works with five nodes. Each omission gets one line, and the search goes on.
 
-use std::time::Instant;
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread;
+use std::time::{Duration, Instant};
 
 use super::Search;
 use crate::campaign::orders::replay_quietly;
@@ -18,6 +20,11 @@ use crate::{doctor, stdio};
 /// A shorter outage is one pause of the load, and no failover.
 const FAILOVER_MS_MIN: u64 = 100;
 
+/// The real time after which the first run counts as slow.
+const SLOW: Duration = Duration::from_secs(20);
+const SLOW_HINT: &str =
+    "A node that polls without a pause slows virtual time; Ctrl-C names such a node";
+
 /// Leaves out what this machine and the system lack. Fails if the user has named any of it.
 pub(super) fn fit_machine(mut base: Settings) -> Result<Settings, Error> {
     if let Err(why) = deterministic::probe() {
@@ -33,7 +40,7 @@ pub(super) fn fit_machine(mut base: Settings) -> Result<Settings, Error> {
                 .retain(|kind| !needs_sandbox.contains(&kind.needs) || named.contains(kind));
         }
     }
-    base.select_faults(|| doctor::probe().disks)?;
+    base.select_faults_of_search(|| doctor::probe().disks)?;
     Ok(base)
 }
 
@@ -47,34 +54,34 @@ impl Survey<'_> {
     /// Completes the plan of a search. Returns whether its seeds should run. Fails if an option is wrong.
     pub fn run(&self, search: &mut Search) -> Result<bool, Error> {
         let settings = search.plan.survey();
-        let row = self.perform(settings.clone());
+        let row = with_hint_if_slow(|| self.perform(settings.clone()));
         let survey = match &row.state {
             State::Finished(run) => run.clone(),
+            _ if self.interrupts.received() => return Ok(false),
             State::Failed { error, exit_code, is_fatal: true } => {
                 return Err(Error::WithCode(*exit_code, error.clone()));
             }
             State::Failed { error, .. } => {
-                stdio::print_error(format_args!("checker: the system does not start: {error}"));
+                search.obstacle = Some(format!("the system does not start: {error}"));
                 return Ok(false);
             }
             State::NotRun => {
-                if !self.interrupts.received() {
-                    stdio::print_error(
-                        "checker: not even the first run ended in time; raise --for",
-                    );
-                }
+                search.obstacle =
+                    Some(format!("not even the first run ended in time; raise --for. {SLOW_HINT}"));
                 return Ok(false);
             }
         };
         let is_finding = survey.verdict.is_accusation();
         if is_finding {
-            search.add(row, None);
+            let remark =
+                "this is no seed of the search, but the run with which every search starts";
+            search.findings.add(row, Some(remark.to_string()));
             if search.plan.base.stop_at_first {
                 return Ok(false);
             }
         }
 
-        if !settings.schedule.steps.is_empty() {
+        if !settings.schedule.steps.is_empty() && !self.interrupts.received() {
             search.plan.failover_ms = measure_failover(&survey);
         }
         if settings.nodes > 1 && !settings.profile().finds_leader {
@@ -139,7 +146,19 @@ impl Survey<'_> {
     }
 }
 
-/// The median time without a write, during those faults in which writes began to succeed again.
+fn with_hint_if_slow<T>(perform: impl FnOnce() -> T) -> T {
+    thread::scope(|scope| {
+        let (_is_running, ended) = mpsc::channel::<()>();
+        scope.spawn(move || {
+            if ended.recv_timeout(SLOW) == Err(RecvTimeoutError::Timeout) {
+                stdio::print_error(format_args!("the first run has not ended yet. {SLOW_HINT}"));
+            }
+        });
+        perform()
+    })
+}
+
+/// The median time without a write during the faults, if writes began to succeed again in most of them.
 fn measure_failover(survey: &Finished) -> Option<u64> {
     let faults = Results::read(survey.dir.path()).ok()?.faults;
     let survived = faults.iter().filter(|fault| {
@@ -148,7 +167,7 @@ fn measure_failover(survey: &Finished) -> Option<u64> {
     let mut outages_ms = Vec::from_iter(survived.map(|fault| fault.write_outage_ns / 1_000_000));
     outages_ms.sort_unstable();
 
-    let Some(median_ms) = outages_ms.get(outages_ms.len().saturating_sub(1) / 2) else {
+    let Some(median_ms) = outages_ms.get(faults.len() / 2) else {
         stdio::print_error(
             "no failover was seen, so faults are not scaled to it; if the system has one, raise `failover` in its description",
         );

@@ -108,6 +108,9 @@ pub(super) fn perform(
         dir.make_latest(&settings.store).map_err(Error::io("the store"))?;
     }
     let record = record.inspect_err(|_| {
+        if settings.is_new_search_seed() && interrupts.received() {
+            return;
+        }
         for caveat in &calls.caveats {
             settings.remark(format!("may not repeat: {caveat}"));
         }
