@@ -252,7 +252,7 @@ impl SearchPlan {
             // Operations take most of the processor time, and a few suffice to follow an election. Snapshots
             // and compactions need many.
             let rates = if follows_events { 10.0..=30.0 } else { 30.0..=70.0 };
-            let factor = (clients_per_node as f64).sqrt();
+            let factor = if nodes > 1 { (clients_per_node as f64).sqrt() } else { 1.0 };
             settings.rate = (factor * draw_logarithmic(random, rates)) as u32;
             if random.f64() < if follows_events { 0.85 } else { 0.5 } {
                 let rate = (u64::from(nodes) * 600 / self.failover_ms()).max(2) as u32;

@@ -30,6 +30,9 @@ const CALL_TIMEOUT_MAX: Duration = Duration::from_secs(8);
 /// The same for a single node without a time limit, where the disk is all that there is to test.
 const CALL_TIMEOUT_ALONE: Duration = Duration::from_secs(20);
 
+/// The same in a search, whose later seeds can try again.
+const CALL_TIMEOUT_ALONE_IN_SEARCH: Duration = Duration::from_secs(4);
+
 /// Running nodes with their network. They end on drop.
 pub(crate) struct Cluster {
     pub nodes: Nodes,
@@ -137,7 +140,9 @@ fn install(
     for disk in nodes.ids().into_iter().filter_map(|id| nodes.disk(id)) {
         disk.set_rules(settings.disk.unwrap_or_default());
     }
-    let call_timeout = if settings.nodes == 1 && settings.ends_at_violation {
+    let call_timeout = if settings.nodes == 1 && settings.search.is_some() {
+        CALL_TIMEOUT_ALONE_IN_SEARCH
+    } else if settings.nodes == 1 && settings.ends_at_violation {
         CALL_TIMEOUT_ALONE
     } else {
         Duration::from_millis(settings.nemesis_interval_ms).min(CALL_TIMEOUT_MAX)
