@@ -206,7 +206,8 @@ impl SearchPlan {
         weighted.filter(|(_, weight)| *weight > 0.0).collect()
     }
 
-    /// The styles with their numbers of nodes, and their weights. Five nodes cost twice as much as three.
+    /// The styles with their numbers of nodes, and their weights. The two paces find about as many bugs,
+    /// but not the same ones. Five nodes cost twice as much as three.
     fn styles(&self) -> Vec<((Style, u16), f64)> {
         let nodes = self.base.nodes;
         if self.storm_kinds().is_empty() {
@@ -220,10 +221,10 @@ impl SearchPlan {
         let pace = if self.uses(Technique::Triggers) { Pace::Events } else { Pace::Clock };
         let more_nodes = if self.has_five_nodes { 5 } else { nodes };
         vec![
-            ((Style::Storm(pace), nodes), 52.0),
-            ((Style::Storm(pace), more_nodes), 16.0),
-            ((Style::Storm(Pace::Clock), nodes), 19.0),
-            ((Style::Storm(Pace::Clock), more_nodes), 1.0),
+            ((Style::Storm(pace), nodes), 37.0),
+            ((Style::Storm(pace), more_nodes), 13.0),
+            ((Style::Storm(Pace::Clock), nodes), 33.0),
+            ((Style::Storm(Pace::Clock), more_nodes), 5.0),
             ((Style::Spaced, nodes), spaced),
         ]
     }
