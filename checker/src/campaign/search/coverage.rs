@@ -73,7 +73,7 @@ impl SeedCoverage {
             overlapping: run.load.availability.overlapping,
             faults: effective.map(|fault| fault.kind).collect(),
             needs_no_links: settings.workload.is_of_maelstrom() && run.load.are_links_unused,
-            elections: has_leader.then(|| later_claims as u64),
+            elections: has_leader.then_some(later_claims as u64),
             restarts: run.starts.saturating_sub(settings.nodes.into()),
             behaviours: behaviour::of_run(&run.dir, settings, &run.disks.crash_points),
             crash_points: run.disks.crash_points.clone(),
