@@ -78,7 +78,7 @@ fn search_without_a_finding_keeps_no_run_and_says_what_it_covered() {
     for part in [
         "failover of ",
         "covered: 3 seeds · at least ",
-        " restarts · ",
+        " restarts",
         "new behaviour: ",
         "valid · 3 seeds: 3 valid",
     ] {
@@ -151,23 +151,19 @@ fn system_that_does_not_start_leaves_the_search_vacuous() {
 }
 
 #[test]
-fn search_goes_on_without_a_leader_five_nodes_or_repetition() {
+fn search_goes_on_without_five_nodes_or_repetition() {
     let Some(store) = store() else { return };
     // Each start writes more than the last one did, and a fourth node fails.
     let start =
         "test {{number}} -le 3 || exit; echo >>{{here}}/starts; wc {{here}}/starts >id; exec ";
-    let file = changed_raft(store.path(), |text| {
-        let lines = text.lines().filter(|line| !line.starts_with("leader"));
-        lines.map(|line| line.replace("exec ", start) + "\n").collect()
-    });
+    let file = changed_raft(store.path(), |text| text.replace("exec ", start));
     let said = ran(
         &["search", &file],
         "--seed 1 --seeds 2 --time-limit 2 --nemesis partition",
         store.path(),
         0,
     );
-    for part in ["names no leader", "leaving out five nodes", "does not repeat", "valid · 2 seeds"]
-    {
+    for part in ["leaving out five nodes", "does not repeat", "valid · 2 seeds"] {
         assert_eq!(said.matches(part).count(), 1, "{part}: {said}");
     }
 }
@@ -185,11 +181,14 @@ fn search_in_which_no_fault_has_an_effect_is_vacuous_even_if_none_was_named() {
 }
 
 #[test]
-fn clock_faults_reach_nodes_for_maelstrom() {
+fn nodes_for_maelstrom_need_no_leader_and_get_clock_faults() {
     let Some(store) = store() else { return };
     let program = format!("program={}", shared::example("maelstrom-node").display());
     let options =
         "--set arguments=echo --workload echo --seed 1 --seeds 2 --time-limit 2 --nemesis clock";
     let said = ran(&["search", "maelstrom", "--set", &program], options, store.path(), 0);
-    assert!(said.contains("valid · 2 seeds: 2 valid"), "{said}");
+    assert!(
+        said.contains("names no leader") && said.contains("valid · 2 seeds: 2 valid"),
+        "{said}"
+    );
 }
