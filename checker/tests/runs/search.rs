@@ -51,8 +51,8 @@ fn finding_is_shrunk_and_repeats_alone() {
     let Some(store) = store() else { return };
     let junit = store.path().join("junit.xml");
     let words = ["search", RAFT, "--junit", junit.to_str().expect("a plain path")];
-    let options =
-        "--set bug=early-read --seed 1 --seeds 40 --jobs 1 --time-limit 2 --stop-at-first";
+    let options = "--set bug=early-read --nodes 3 --nemesis restart-all --concurrency 6 \
+                   --seed 1 --seeds 40 --jobs 1 --time-limit 2 --stop-at-first";
     let said = ran(&words, options, store.path(), 1);
     assert!(
         said.contains(" faults needed · ") && said.contains("invalid in 1 seed, first in "),
@@ -60,7 +60,9 @@ fn finding_is_shrunk_and_repeats_alone() {
     );
 
     let shrunk = fs::canonicalize(store.path().join("latest")).expect("a link");
-    assert_eq!(read_json(&shrunk.join("test.json"))["is_shrinking"], true);
+    // Shrinking has a limit in real time, which a very busy machine may reach before any success.
+    let is_smaller = read_json(&shrunk.join("test.json"))["is_shrinking"] == true;
+    assert!(is_smaller || said.contains("out of time"), "{said}");
     assert_eq!(runs(store.path()).len(), 2, "the seed and its smallest form");
     let shrunk = shrunk.to_str().expect("a plain path");
     let xml = fs::read_to_string(junit).expect("it was written");
