@@ -74,7 +74,7 @@ fn run(options: &Options) -> io::Result<Infallible> {
         TransportKind::Tcp => Box::new(Tcp::bind(me, peers)?),
     };
 
-    let config = Config { me, nodes, bug: options.bug, tells: options.tell };
+    let config = Config { me, nodes, bug: options.bug, logs_bug: options.tell };
     let mut raft = Raft::start(Linux::new(transport), config);
     raft.host.clients.listen(SocketAddr::new(options.addresses[me], CLIENT_PORT))?;
 

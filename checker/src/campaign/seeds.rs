@@ -46,7 +46,7 @@ impl Seeds {
         (0..).map_while(move |index| self.at(index))
     }
 
-    /// The seed of this shard with this index, if it has so many. Shards take turns.
+    /// The seed of this shard with this index, if there is one. Shards take turns.
     pub fn at(self, index: usize) -> Option<u64> {
         let offset = index as u64 * u64::from(self.shard.count) + u64::from(self.shard.number - 1);
         (offset < self.count.into()).then(|| self.first + offset)

@@ -67,6 +67,8 @@ pub(super) fn shrink_finding(
 ) -> Result<Option<Finished>, Error> {
     let mut shrinker = Shrinker::new(wanted, settings, interrupts, FINDING_TRIES);
     shrinker.deadline = Some(Instant::now() + time);
+    shrinker.prints_runs = false;
+    shrinker.keeps_cause = true;
     let shrunk = shrinker.shrink();
     let Some(smallest) = shrinker.smallest.take() else { return shrunk.map(|()| None) };
     Ok(Some(Finished { text: shrinker.conclude(&smallest)?, ..Finished::of(&smallest.run) }))
@@ -77,8 +79,11 @@ struct Shrinker<'a> {
     settings: Settings,
     interrupts: &'a Interrupts,
     tries: u32,
-    /// For the finding of a search: the time after which no run starts. Then the runs are not printed.
+    /// The time after which no run starts.
     deadline: Option<Instant>,
+    prints_runs: bool,
+    /// Whether a smaller run counts only if it has the same cause.
+    keeps_cause: bool,
     /// Number of runs so far.
     count: u32,
     /// Number of clients in the next run.
@@ -111,6 +116,8 @@ impl<'a> Shrinker<'a> {
             interrupts,
             tries,
             deadline: None,
+            prints_runs: true,
+            keeps_cause: false,
             count: 0,
             clients,
             smallest: None,
@@ -169,8 +176,7 @@ impl<'a> Shrinker<'a> {
     fn shows(&mut self, steps: &[Step], time_limit: Duration) -> Result<bool, Error> {
         for number in 1..=self.tries {
             let Some(run) = self.attempt(steps, time_limit, number)? else { return Ok(false) };
-            // A search lists its findings by cause.
-            let has_other_cause = self.deadline.is_some()
+            let has_other_cause = self.keeps_cause
                 && self.smallest.as_ref().is_some_and(|smallest| smallest.run.cause != run.cause);
             if run.results.verdict != self.wanted || has_other_cause {
                 discard(run)?;
@@ -219,7 +225,7 @@ impl<'a> Shrinker<'a> {
         }
         let mut run = execute(settings, self.interrupts, false)?;
         run.frozen = None;
-        if self.deadline.is_some() {
+        if !self.prints_runs {
             return Ok(Some(run));
         }
 

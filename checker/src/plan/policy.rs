@@ -188,9 +188,7 @@ impl LoadRequirements {
             |request| script.allows_operations(request, profile.survives_minority);
 
         let steps = &settings.schedule.steps;
-        let mut kinds: Vec<Kind> = steps.iter().map(|step| step.fault.kind()).collect();
-        kinds.sort();
-        kinds.dedup();
+        let kinds = settings.schedule.kinds();
         let requests = kinds
             .iter()
             .flat_map(|kind| settings.requests_of(*kind))

@@ -195,11 +195,12 @@ impl SearchPlan {
 
     /// The kinds that gain from the spaced style, with their weights.
     fn spaced_kinds(&self) -> Vec<(Kind, f64)> {
+        let storm_kinds = self.storm_kinds();
         let weight = |kind: Kind| match kind {
             _ if kind == POWER_LOSS => 4.0,
             _ if kind == KILL || kind.needs == Needs::Members => 2.0,
             _ if [ERROR, FULL, MEMORY].contains(&kind) => 0.6,
-            _ if !self.storm_kinds().contains(&kind) => 1.0,
+            _ if !storm_kinds.contains(&kind) => 1.0,
             _ => 0.0,
         };
         let weighted = self.base.nemesis.iter().map(|kind| (*kind, weight(*kind)));

@@ -77,9 +77,7 @@ impl Settings {
 
     /// Replaces the faults, and sets the kinds to theirs.
     pub(crate) fn set_schedule(&mut self, schedule: Schedule) {
-        self.nemesis = schedule.steps.iter().map(|step| step.fault.kind()).collect();
-        self.nemesis.sort();
-        self.nemesis.dedup();
+        self.nemesis = schedule.kinds();
         self.schedule = schedule;
     }
 
@@ -263,7 +261,7 @@ impl Settings {
         if self.has_deletes() {
             generator = generator.with_deletes();
         }
-        if self.reader_rate_limit().is_some() {
+        if self.search.as_ref().is_some_and(|search| search.reader_rate.is_some()) {
             generator = generator.preferring_writes();
         }
         if self.functions().contains(&"cas") { generator } else { generator.without_cas() }

@@ -38,7 +38,7 @@ pub struct Config {
     pub nodes: usize,
     pub bug: Bug,
     /// Whether to log `planted: BUG` whenever the bug makes a difference.
-    pub tells: bool,
+    pub logs_bug: bool,
 }
 
 /// One node. All roles share the fields, because some bugs are about state that outlives its role.
@@ -187,7 +187,7 @@ impl<H: Host> Raft<H> {
     /// in its condition, after the tests for whether the bug would make a difference.
     fn has_bug(&mut self, bug: Bug) -> bool {
         let is_on = self.config.bug == bug;
-        if is_on && self.config.tells {
+        if is_on && self.config.logs_bug {
             self.host.say(&format!("planted: {bug}"));
         }
         is_on

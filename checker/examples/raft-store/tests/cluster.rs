@@ -99,7 +99,7 @@ impl Cluster {
     }
 
     fn start(&mut self, me: NodeId, host: FakeHost) {
-        let config = Config { me, nodes: self.nodes.len(), bug: self.bug, tells: false };
+        let config = Config { me, nodes: self.nodes.len(), bug: self.bug, logs_bug: false };
         self.nodes[me] = panic::catch_unwind(|| Raft::start(host, config)).ok();
     }
 

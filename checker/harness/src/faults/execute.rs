@@ -242,9 +242,14 @@ impl Nemesis<'_> {
         // Removed first, so that a panic while it is healed does not repeat on drop.
         let mut healed = self.active.remove(at);
         let now_ms = self.now_ms();
-        let (cluster, proxy, others) = (&mut *self.cluster, self.proxy, Others(&self.active, &[]));
-        let (own, events) = (&mut healed.extent, Vec::new());
-        let mut scene = Scene { cluster, proxy, now_ms, own, others, events };
+        let mut scene = Scene {
+            cluster: &mut *self.cluster,
+            proxy: self.proxy,
+            now_ms,
+            own: &mut healed.extent,
+            others: Others(&self.active, &[]),
+            events: Vec::new(),
+        };
         scene.set_links(Links::new());
         let result = healed.injection.heal(&mut scene);
         scene.events.into_iter().for_each(|kind| self.report(healed.step, kind));

@@ -1,11 +1,13 @@
 //! The schedule of faults: their times, their effects and the affected nodes.
 
+use std::collections::BTreeSet;
 use std::fmt::{self, Display};
 
 use quorate_client::wire::NodeId;
 use serde::{Deserialize, Serialize};
 
 use super::fault::Fault;
+use super::kind::Kind;
 use super::trigger::Trigger;
 
 /// A schedule of faults, ascending by `at_ms`.
@@ -50,6 +52,12 @@ impl Schedule {
     /// The time at which the last fault is healed; zero without faults.
     pub fn end_ms(&self) -> u64 {
         self.steps.iter().map(|step| step.heal_ms).max().unwrap_or(0)
+    }
+
+    /// The kinds of its faults, ascending.
+    pub fn kinds(&self) -> Vec<Kind> {
+        let kinds = BTreeSet::from_iter(self.steps.iter().map(|step| step.fault.kind()));
+        Vec::from_iter(kinds)
     }
 
     /// Adds the steps of a schedule that starts at `start_ms`, which is after all own steps.

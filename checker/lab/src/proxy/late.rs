@@ -13,7 +13,7 @@ const RELEASED_BY_FAULT: f64 = 0.4;
 /// The most messages that wait for a fault. Further ones wait for a time. Notable ones have twice the room.
 const AWAITING_MAX: usize = 64;
 
-/// A late packet of TCP also holds up all later ones, so ordinary ones are picked this much less often.
+/// A late packet of TCP also delays all later ones, so ordinary ones are picked this much less often.
 const STREAM_DIVISOR: f64 = 20.0;
 
 /// How the messages between nodes are late. Each delay is drawn on a logarithmic scale, up to its limit.

@@ -110,13 +110,18 @@ impl Links {
         self.states.iter().map(|(link, state)| (*link, state.counts)).collect()
     }
 
+    /// Whether a link is cut by a partition that keeps its packets for later.
+    pub fn is_held_by_cut(&self, link: Link) -> bool {
+        self.peers.is_holding(link) && self.link_faults(link).cut
+    }
+
     /// Whether the vote trigger waits for this datagram. If so, cuts the opposite link. The caller
     /// must forward the datagram, and then cut `link`.
     pub fn is_awaited(&mut self, link: Link, bytes: &[u8]) -> bool {
-        let is_cut = self.link_faults(link).cut;
-        let Some(vote_trigger) = self.vote_trigger.as_mut().filter(|_| !is_cut) else {
+        if self.link_faults(link).cut {
             return false;
-        };
+        }
+        let Some(vote_trigger) = self.vote_trigger.as_mut() else { return false };
         let is_awaited = vote_trigger.takes(link, self.observer.votes(link, bytes));
         if is_awaited {
             self.set(link.back(), LinkFaults::CUT);

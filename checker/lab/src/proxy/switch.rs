@@ -155,7 +155,7 @@ impl Switch {
         }
 
         let (message, passes_trigger) = links.peers.see(link, adapter.content(bytes));
-        let is_held_by_cut = links.peers.is_holding(link) && links.link_faults(link).cut;
+        let is_held_by_cut = links.is_held_by_cut(link);
         if is_held_by_cut {
             let counts = &mut links.state(link).counts;
             counts.received += 1;
@@ -279,8 +279,7 @@ impl Switch {
     /// started.
     fn release_held(&mut self, links: &mut Links, adapter: &impl Adapter) {
         let is_free = |link: &Link, _: &mut Vec<_>| {
-            let is_held_by_cut = links.peers.is_holding(*link) && links.link_faults(*link).cut;
-            !is_held_by_cut && !links.peers.awaits_nemesis(*link)
+            !links.is_held_by_cut(*link) && !links.peers.awaits_nemesis(*link)
         };
         for (link, datagrams) in Vec::from_iter(self.held.extract_if(.., is_free)) {
             for Held { datagram: Datagram { route, bytes }, message } in datagrams {

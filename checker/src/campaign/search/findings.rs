@@ -17,7 +17,7 @@ use crate::verdict::Verdict;
 /// Number of the seeds of each cause whose files are kept.
 const KEPT_MAX: usize = 3;
 
-/// The shrinking of a finding ends after this time, or after that of so many runs of its seed.
+/// The shrinking of a finding ends after this time, or after that of this many runs of its seed.
 const SHRINK_TIME_MIN: Duration = Duration::from_secs(45);
 const SHRINK_RUNS_MIN: u32 = 10;
 

@@ -22,8 +22,7 @@ const FAILOVER_MS_MIN: u64 = 100;
 
 /// The real time after which the first run counts as slow.
 const SLOW: Duration = Duration::from_secs(20);
-const SLOW_HINT: &str =
-    "A node that polls without a pause slows virtual time; Ctrl-C names such a node";
+const SLOW_HINT: &str = "A node that polls without a pause slows virtual time; Ctrl-C during `checker run --deterministic` names it";
 
 /// Leaves out what this machine and the system lack. Fails if the user has named any of it.
 pub(super) fn fit_machine(mut base: Settings) -> Result<Settings, Error> {
@@ -73,8 +72,7 @@ impl Survey<'_> {
         };
         let is_finding = survey.verdict.is_accusation();
         if is_finding {
-            let remark =
-                "this is no seed of the search, but the run with which every search starts";
+            let remark = "this run measures the system before the first seed of every search";
             search.findings.add(row, Some(remark.to_string()));
             if search.plan.base.stop_at_first {
                 return Ok(false);
@@ -93,7 +91,9 @@ impl Survey<'_> {
         search.plan.has_five_nodes = five.is_some();
         self.check_repetition(five.as_ref().unwrap_or(&survey), &settings);
 
-        five.iter().for_each(Finished::remove);
+        if let Some(five) = five {
+            five.remove();
+        }
         if !is_finding {
             survey.remove();
         }
@@ -121,7 +121,9 @@ impl Survey<'_> {
                 row.word()
             ));
         }
-        row.finished().into_iter().for_each(Finished::remove);
+        if let Some(run) = row.finished() {
+            run.remove();
+        }
         None
     }
 
