@@ -2,6 +2,10 @@
 
 #![allow(missing_docs, reason = "its modules repeat documented ones")]
 
+pub mod assertions {
+    pub use crate::assertions::*;
+}
+
 pub mod client {
     pub use crate::client::*;
 }

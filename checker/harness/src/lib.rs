@@ -12,6 +12,7 @@
 //! - [`recorder`]: writes the history.
 
 // The checker itself uses these modules. They may change in any release.
+mod assertions;
 mod client;
 mod faults;
 #[doc(hidden)]

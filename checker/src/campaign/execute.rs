@@ -17,7 +17,7 @@ pub(super) struct FinishedRun {
     pub main_reason: Option<String>,
     /// A name that runs with the same kind of failure share.
     pub cause: Option<String>,
-    /// When the first violation becomes visible in the history, in nanoseconds from its start.
+    /// When the first violation becomes visible, in nanoseconds from the start of the history.
     pub shows_at_ns: Option<u64>,
     /// Text with the verdict and the command to repeat the run.
     pub headline: String,
@@ -119,7 +119,8 @@ fn conclude(
     let name = history.to_string_lossy();
     let checked =
         checking::check_file(&settings.checking(), &history, &name).map_err(Error::History)?;
-    if settings.stop_at_first && checked.verdict == Verdict::Invalid {
+    let own_failure_ns = run.record.own_failure_ns();
+    if settings.stop_at_first && (checked.verdict == Verdict::Invalid || own_failure_ns.is_some()) {
         // The last replies or the final reads may have shown the violation.
         run.freeze();
     }
@@ -151,7 +152,7 @@ fn conclude(
         results,
         main_reason: output.main_reason(),
         cause: output.cause(),
-        shows_at_ns,
+        shows_at_ns: shows_at_ns.into_iter().chain(own_failure_ns).min(),
         headline: output.headline(&checked) + &run.remarks,
         details,
         caveat: run.calls.as_ref().and_then(|calls| calls.caveats.first().cloned()),

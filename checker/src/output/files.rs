@@ -35,6 +35,7 @@ impl Output<'_> {
             replicas_compared: record.has(&Fact::ReplicasCompared),
             faults: record.fault_records(),
             outages: self.outages(),
+            assertions: record.assertions.clone(),
             history: checked
                 .map_or(Json::Null, |checked| checking::json::line(&settings.checking(), checked)),
         }

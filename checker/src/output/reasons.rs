@@ -27,6 +27,7 @@ impl Output<'_> {
                 self.checked.and_then(|checked| checked.first_violation_kind()).unwrap_or_default()
             }
             Evidence::Fact(Fact::NodeExited { status, .. }) => status.clone(),
+            Evidence::Fact(Fact::AssertionFailed { assertion, .. }) => assertion.id.clone(),
             _ => String::new(),
         };
         Some(format!("{} {detail}", finding.rule.name))

@@ -1,6 +1,7 @@
 //! The sentence for each finding.
 
 use super::{Output, seconds};
+use crate::assertions::Assertion;
 use crate::verdict::coverage::{Gap, Remedy};
 use crate::verdict::record::{CheckerPart, Fact, FinalFailure, InjectedFault};
 use crate::verdict::rules::{self, FEW_SUCCESSES, KIND_UNTESTED};
@@ -62,6 +63,20 @@ impl Output<'_> {
             Fact::Alarm { node, line } => {
                 format!("n{node} reported an error that must not happen: {line}")
             }
+            Fact::AssertionFailed { assertion, reporter, details } => {
+                let Assertion { message, kind, place, .. } = assertion;
+                let place = if place.is_empty() { String::new() } else { format!(" in {place}") };
+                let details = if details.is_empty() {
+                    String::new()
+                } else {
+                    format!("; details: {details}")
+                };
+                let time = seconds(finding.time_ns);
+                format!(
+                    "assertion failed: {message} ({}{place}), reported by {reporter} at {time}{details}",
+                    kind.name()
+                )
+            }
             Fact::CommandFailed { error } => format!("the load ended early, because {error}"),
             Fact::MemberChangeUnfinished { node } => {
                 format!(
@@ -106,6 +121,7 @@ impl Output<'_> {
             }
             Fact::NodeNotReady { error: text, .. }
             | Fact::ProtocolError { error: text }
+            | Fact::AssertionUnreadable { error: text }
             | Fact::BudgetExceeded { what: text }
             | Fact::ReplicasDiffer { detail: text }
             | Fact::ReplicasLag { detail: text } => text.clone(),

@@ -49,6 +49,7 @@ impl Output<'_> {
         let write = |out: &mut Vec<u8>| {
             self.write_reasons(out, checked)?;
             self.write_operations(out, checked)?;
+            self.write_assertions(out)?;
             self.write_faults(out)?;
             self.write_coverage(out)?;
             self.write_running_cluster(out)?;
@@ -111,6 +112,19 @@ impl Output<'_> {
             writeln!(out, "  last error of a client: {}", printable(error))?;
         }
         Ok(())
+    }
+
+    fn write_assertions(&self, out: &mut Vec<u8>) -> io::Result<()> {
+        let all = &self.record.assertions;
+        if all.is_empty() {
+            return Ok(());
+        }
+        let failed = all.iter().filter(|record| record.failed_ns.is_some()).count();
+        let passed =
+            all.iter().filter(|record| record.failed_ns.is_none() && record.passed_ns.is_some());
+        let passed = passed.count();
+        let unreached = all.len() - failed - passed;
+        writeln!(out, "  assertions: {failed} failed, {passed} passed, {unreached} not reached")
     }
 
     fn write_faults(&self, out: &mut Vec<u8>) -> io::Result<()> {

@@ -8,6 +8,7 @@ use serde_json::Value as Json;
 use super::error::{Error, read};
 use crate::load::{FaultRecord, Tally, Totals};
 use crate::verdict::Verdict;
+use crate::verdict::record::AssertionRecord;
 
 pub const RESULTS: &str = "results.json";
 
@@ -45,6 +46,9 @@ pub struct Results {
     /// In a running cluster: the outages that clients saw.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outages: Option<Vec<Outage>>,
+    /// The assertions that programs have reported.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) assertions: Vec<AssertionRecord>,
     /// The verdict on the history, as `checker verify --json` prints it.
     pub history: Json,
 }

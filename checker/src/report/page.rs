@@ -84,6 +84,7 @@ impl Contents<'_> {
             faults => Serde(faults),
             faults_more => results.faults.len() - faults.len(),
             diagram => Serde(diagram),
+            assertions => Serde(&results.assertions),
             crash_points => Serde(&disks.crash_points),
             power_losses => Serde(&disks.power_losses),
             logs => Serde(&self.logs),

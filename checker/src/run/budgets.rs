@@ -9,6 +9,7 @@ use std::time::Duration;
 use quorate_lab::internal::budget::{FILE_BYTES, Meter, Watched};
 use quorate_scheduler::isolation;
 
+use crate::assertions::Assertions;
 use crate::error::Error;
 use crate::nodes::{self, Nodes};
 use crate::records::{RunDir, Settings};
@@ -31,9 +32,11 @@ pub(super) fn meter(settings: &Settings, dir: &RunDir) -> Meter {
 }
 
 /// Runs `phase`, and kills all nodes as soon as a budget is exceeded. A thread does that, because a
-/// phase may wait for many seconds, in which a node could fill the machine's disk.
+/// phase may wait for many seconds, in which a node could fill the machine's disk. It also reads the
+/// assertions, which count against a budget.
 pub(super) fn enforce<T>(
     meter: &Meter,
+    assertions: &Assertions,
     nodes: &Nodes,
     phase: impl FnOnce() -> Result<T, Error>,
 ) -> Result<T, Error> {
@@ -41,6 +44,7 @@ pub(super) fn enforce<T>(
         let (_is_running, ended) = mpsc::channel::<()>();
         let watch = move || {
             while ended.recv_timeout(POLL_INTERVAL) == Err(RecvTimeoutError::Timeout) {
+                assertions.poll();
                 if meter.poll().is_some() {
                     kill_all(nodes);
                 }
@@ -75,8 +79,8 @@ pub(super) fn create_limited_dirs(settings: &Settings, dir: &RunDir) -> io::Resu
         isolation::create_limited(path, size_bytes, size_bytes / FILE_BYTES)
     };
 
-    // The standard error of client programs is here twice.
-    create(&dir.nodes(), budgets.log_bytes.saturating_mul(2))?;
+    // The standard error of client programs is here twice, beside the assertions.
+    create(&dir.nodes(), budgets.log_bytes.saturating_mul(3))?;
     // A simulated disk is copied here at the end, and so is its state after one power loss.
     let copies = if settings.has_disks() { 2 } else { 1 };
     let node_bytes = budgets.disk_bytes.saturating_mul(copies).saturating_add(budgets.log_bytes);

@@ -11,6 +11,7 @@ use quorate_client::wire::NodeId;
 use quorate_lab::internal::budget::Meter;
 
 use super::facts::Facts;
+use crate::assertions::Assertions;
 use crate::client::{Access, Client};
 use crate::load::{Padded, Recorder, Sizes};
 use crate::nodes::Nodes;
@@ -29,6 +30,7 @@ pub(super) struct RunContext<'a> {
     pub recorder: &'a Recorder,
     pub facts: &'a Facts,
     pub meter: &'a Meter,
+    pub assertions: &'a Assertions,
     /// Path of the history that `recorder` writes.
     pub history: &'a Path,
     pub sizes: &'a Arc<Sizes>,

@@ -1,16 +1,19 @@
 //! Performs a run in this process, from the start of the nodes to its record.
 
+use std::fs::File;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use quorate_lab::internal::budget::Meter;
 
 use super::alarms::Alarms;
+use super::assertions::add_to_record;
 use super::context::RunContext;
 use super::facts::Facts;
 use super::observer::Observer;
 use super::{FailedRun, budgets, disks, final_checks, load, seccomp};
+use crate::assertions::Assertions;
 use crate::error::Error;
 use crate::interrupts::Interrupts;
 use crate::load::Recorder;
@@ -49,7 +52,10 @@ pub(super) fn perform(
     is_latest: bool,
 ) -> Result<(RunRecord, Cluster), FailedRun> {
     let meter = &budgets::meter(settings, dir);
-    let cluster = budgets::check_start(meter, install(settings, dir, meter, clocks, is_latest))?;
+    let assertions =
+        &Assertions::new(&dir.nodes(), meter.clone()).map_err(Error::io("the store"))?;
+    let installed = install(settings, dir, meter, assertions, clocks, is_latest);
+    let cluster = budgets::check_start(meter, installed)?;
     let nodes = &cluster.nodes;
     let profile = settings.profile();
     let policy = Policy::of(settings);
@@ -63,7 +69,10 @@ pub(super) fn perform(
             error => Error::Cluster(error),
         })
     };
-    budgets::check_start(meter, budgets::enforce(meter, nodes, start))?;
+    let started = budgets::enforce(meter, assertions, nodes, start);
+    if let Err(error) = budgets::check_start(meter, started) {
+        return record_failed_start(error, assertions, dir).map(|record| (record, cluster));
+    }
 
     let history = dir.history();
     let recorder = Arc::new(Recorder::create(&history).map_err(Error::file(&history))?);
@@ -83,15 +92,19 @@ pub(super) fn perform(
         recorder: &recorder,
         facts: &facts,
         meter,
+        assertions,
         history: &history,
         sizes: &Arc::default(),
         has_failure: &AtomicBool::new(false),
     };
 
     let mut record = RunRecord::default();
-    let tested = budgets::enforce(meter, nodes, || test(&context, dir, interrupts, &mut record));
+    let tested =
+        budgets::enforce(meter, assertions, nodes, || test(&context, dir, interrupts, &mut record));
+    let reported = assertions.finish();
     context.check_aborted();
     complete_record(&context, &mut record);
+    add_to_record(reported, &mut record);
     if let Err(error) = tested {
         record.add_at_end(Fact::CheckerFailed {
             part: CheckerPart::Records,
@@ -103,11 +116,30 @@ pub(super) fn perform(
     Ok((record, cluster))
 }
 
+/// Returns the record of a run without operations, if an assertion has failed before `error` ended the start.
+fn record_failed_start(
+    error: Error,
+    assertions: &Assertions,
+    dir: &RunDir,
+) -> Result<RunRecord, FailedRun> {
+    let reported = assertions.finish();
+    if assertions.failed().is_none() {
+        return Err(error.into());
+    }
+    let history = dir.history();
+    File::create(&history).map_err(Error::file(&history))?;
+    let mut record = RunRecord::of_failed_start(error.to_string(), true);
+    record.started_at = Some(SystemTime::now());
+    add_to_record(reported, &mut record);
+    Ok(record)
+}
+
 /// Creates the hosts, the disks and the files of the nodes, and stores the settings.
 fn install(
     settings: &mut Settings,
     dir: &RunDir,
     meter: &Meter,
+    assertions: &Assertions,
     clocks: Option<Library>,
     is_latest: bool,
 ) -> Result<Cluster, Error> {
@@ -121,6 +153,7 @@ fn install(
         seed: settings.seed,
         workload: settings.workload.name.to_string(),
         meter: meter.clone(),
+        assertions: assertions.clone(),
     };
     let installed = settings.subject().install(&site).map_err(Error::from);
     if installed.as_ref().is_err_and(Error::is_refusal) {
@@ -132,7 +165,8 @@ fn install(
     let (system, proxy) = installed?;
     proxy.set_meter(meter.clone());
 
-    let nodes = <Nodes>::new(system, site.dir, clocks);
+    let mut nodes = <Nodes>::new(system, site.dir, clocks);
+    nodes.collect_assertions(site.assertions);
     settings.system_version = nodes.system().version().map(String::from);
     dir.write_settings(settings).map_err(Error::io("the store"))?;
 

@@ -15,6 +15,7 @@ use crate::nodes::clocks::Library;
 use crate::records::{RunDir, Settings};
 
 mod alarms;
+mod assertions;
 mod budgets;
 mod context;
 mod cuts;

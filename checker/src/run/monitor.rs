@@ -4,6 +4,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use quorate_terminal::printable::printable;
+
 use super::alarms::Alarms;
 use super::context::RunContext;
 use super::early::EarlyCheck;
@@ -57,8 +59,7 @@ pub(super) fn watch(
         thread::sleep(if settings.has_storm() { POLL_INTERVAL_IN_STORM } else { POLL_INTERVAL });
 
         if violation.is_none()
-            && let Some(sentence) = early_check.poll(recorder)
-            && !context.has_unreliable_client()
+            && let Some(sentence) = find_violation(context, &mut early_check)
         {
             report_violation(context, &line, &sentence);
             violation = Some(sentence);
@@ -71,6 +72,15 @@ pub(super) fn watch(
     if let Some(sentence) = overload.sentence(processors) {
         facts.add(Fact::MachineOverloaded { sentence });
     }
+}
+
+/// A violation that has shown so far, in one sentence.
+fn find_violation(context: &RunContext<'_>, early_check: &mut EarlyCheck) -> Option<String> {
+    if let Some(assertion) = context.assertions.failed() {
+        return Some(format!("assertion failed: {}", printable(&assertion.message)));
+    }
+    let sentence = early_check.poll(context.recorder)?;
+    (!context.has_unreliable_client()).then_some(sentence)
 }
 
 fn must_end(context: &RunContext<'_>) -> bool {

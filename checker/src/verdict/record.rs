@@ -5,6 +5,7 @@ use std::time::SystemTime;
 
 use serde::{Deserialize, Serialize};
 
+use crate::assertions::Assertion;
 use crate::client::Mistake;
 use crate::faults::{Fault, Kind};
 use crate::load::{Availability, FaultRecord, Tally, Totals, WritesDuringFault};
@@ -33,6 +34,17 @@ pub(crate) struct RunRecord {
     pub lost_by_clients: u64,
     pub disks: Disks,
     pub messages: Option<Messages>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub assertions: Vec<AssertionRecord>,
+}
+
+/// An assertion that a program has reported, with the times of its first pass and its first failure.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct AssertionRecord {
+    #[serde(flatten)]
+    pub assertion: Assertion,
+    pub passed_ns: Option<u64>,
+    pub failed_ns: Option<u64>,
 }
 
 /// A fact with its time.
@@ -99,6 +111,18 @@ pub(crate) enum Fact {
         what: String,
     },
 
+    // The checks of the user.
+    /// `reporter`: the program, as in `n2`. `details`: JSON, or empty.
+    AssertionFailed {
+        assertion: Assertion,
+        reporter: String,
+        details: String,
+    },
+    /// A line of assertions is malformed, and so may hide a failure.
+    AssertionUnreadable {
+        error: String,
+    },
+
     // The faults.
     DiskFailed {
         node: u16,
@@ -120,7 +144,7 @@ pub(crate) enum Fact {
     },
 
     // The load.
-    /// The check of the history so far found a violation.
+    /// The check of the history so far found a violation, or a check of the user has failed.
     ViolationSeen,
     NodesFrozen,
     /// No operation of this function succeeded before the next fault was due, so the faults stopped.
@@ -259,6 +283,13 @@ impl RunRecord {
     /// The time at which a fact was first recorded.
     pub fn time_of(&self, fact: &Fact) -> Option<u64> {
         self.events.iter().find(|event| event.fact == *fact).map(|event| event.time_ns)
+    }
+
+    /// The time at which a check of the user first failed.
+    pub fn own_failure_ns(&self) -> Option<u64> {
+        let failures =
+            self.events.iter().filter(|event| matches!(event.fact, Fact::AssertionFailed { .. }));
+        failures.map(|event| event.time_ns).min()
     }
 
     pub fn totals(&self) -> Totals {

@@ -33,6 +33,8 @@ rules! {
         "two replicas have applied the same number of entries, but their data differs";
     ALARM, "alarm", Invalid,
         "the log of a node contains a word of the description's `alarm`";
+    ASSERTION, "assertion", Invalid,
+        "a node, a client or a command reported a failed assertion";
     UNAVAILABLE, "unavailable", Invalid,
         "fewer operations succeeded than Maelstrom's `--availability` demands";
     NODE_EXITED, "node-exited", Crashed,
@@ -62,6 +64,8 @@ rules! {
     CLIENT_FAILED, "client-failed", Vacuous,
         "the client recorded wrong results, lacks a final operation, or caused the failures \
          itself";
+    ASSERTION_UNREADABLE, "assertion-unreadable", Vacuous,
+        "a line of assertions is malformed or too long, and so may hide a failure";
 
     // The minimum coverage.
     FEW_SUCCESSES, "few-successes", Vacuous,
@@ -87,7 +91,9 @@ rules! {
 pub(super) fn of_history(verdict: Verdict, record: &RunRecord) -> Option<Rule> {
     match verdict {
         // Nodes are frozen after a violation, which stays one whatever follows.
-        Verdict::Valid if record.has(&Fact::NodesFrozen) => Some(UNPROVEN),
+        Verdict::Valid if record.has(&Fact::NodesFrozen) && record.own_failure_ns().is_none() => {
+            Some(UNPROVEN)
+        }
         Verdict::Valid => None,
         Verdict::Vacuous => Some(FEW_SUCCESSES),
         Verdict::Unknown => Some(UNDECIDED),
@@ -102,6 +108,8 @@ pub(super) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Optio
         Fact::CheckerFailed { part: CheckerPart::Records, .. } => UNPROVEN,
         Fact::ReplicasDiffer { .. } => REPLICAS_DIFFER,
         Fact::Alarm { .. } => ALARM,
+        Fact::AssertionFailed { .. } => ASSERTION,
+        Fact::AssertionUnreadable { .. } => ASSERTION_UNREADABLE,
         Fact::NodeExited { .. } => NODE_EXITED,
 
         Fact::ClientUnreliable => CLIENT_FAILED,

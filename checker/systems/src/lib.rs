@@ -19,7 +19,7 @@ mod text;
 
 use quorate_consistency::transactions;
 use quorate_harness::internal::nodes::{self, subject};
-use quorate_harness::internal::{faults, workloads};
+use quorate_harness::internal::{assertions, faults, workloads};
 use quorate_lab::internal::{budget, lock, scratch};
 use quorate_lab::{disk, guard, proxy, sandbox};
 use quorate_terminal::stdio;

@@ -73,7 +73,7 @@ impl Cluster {
             without_sandbox: false,
             seed: 1,
             workload: String::new(),
-            meter: Default::default(),
+            ..Site::default()
         };
         let (quorate, proxy) = local.with_proxy(&site).expect("a new cluster");
         let (config, secret) = quorate.view(|_, own| own);

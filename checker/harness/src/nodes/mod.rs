@@ -24,6 +24,7 @@ use quorate_client::wire::NodeId;
 use quorate_scheduler::guest;
 use rustix::process::{Pid, Signal, kill_process_group};
 
+use crate::assertions::{AssertionFiles, Assertions};
 use crate::disk::Disk;
 use crate::faults::Kind;
 use crate::lock::lock;
@@ -86,6 +87,7 @@ pub struct Nodes<S: System + ?Sized = dyn System> {
     /// The kinds of faults whose harmless failure was printed.
     failed_kinds: Mutex<BTreeSet<Kind>>,
     listener: Mutex<Option<Listener>>,
+    assertions: Assertions,
 }
 
 /// One node. Invariant: it has a child exactly in the phases `Running` and `OutOfMemory`.
@@ -97,6 +99,8 @@ struct Node {
     clock: Option<Clock>,
     /// Number of its starts.
     starts: u64,
+    /// The files for the assertions of its latest start.
+    assertion_files: AssertionFiles,
 }
 
 impl Node {
@@ -149,7 +153,14 @@ impl<S: System + ?Sized> Nodes<S> {
             crashes: Mutex::default(),
             failed_kinds: Mutex::default(),
             listener: Mutex::default(),
+            assertions: Assertions::default(),
         }
+    }
+
+    /// Collects the assertions of all further starts.
+    #[doc(hidden)]
+    pub fn collect_assertions(&mut self, assertions: Assertions) {
+        self.assertions = assertions;
     }
 
     /// Sets the receiver of all further events.
@@ -203,7 +214,11 @@ impl<S: System + ?Sized> Nodes<S> {
                 return Ok(());
             }
 
-            node.child = Some(self.spawn(id, command()?, &mut node.clock)?);
+            let mut command = command()?;
+            let files = self.assertions.create_files(&format!("n{}", id.0));
+            node.assertion_files = files.map_err(Error::io(&self.dir))?;
+            command.envs(node.assertion_files.variables.iter().cloned());
+            node.child = Some(self.spawn(id, command, &mut node.clock)?);
             node.starts += 1;
             node.state.start(Instant::now(), self.is_disk_full(id));
             Ok(())

@@ -8,6 +8,7 @@ use std::{fmt, io};
 use quorate_lab::internal::budget::Meter;
 
 use super::System;
+use crate::assertions::Assertions;
 use crate::faults::{Clock, Kind};
 use crate::proxy::Proxy;
 use crate::workloads::Workload;
@@ -108,6 +109,8 @@ pub struct Site {
     pub workload: String,
     /// The budgets of the run.
     pub meter: Meter,
+    /// Collects the assertions of client programs.
+    pub assertions: Assertions,
 }
 
 /// The reason why a system was not installed.

@@ -66,6 +66,8 @@ pub enum Excess {
     Line(NodeId),
     /// The output of a command of the description.
     CommandOutput(NodeId),
+    /// The lines of assertions of all programs.
+    Assertions,
     /// The number of messages.
     Messages,
     /// The size of the waiting messages.
@@ -196,6 +198,9 @@ impl fmt::Display for Exceeded {
             }
             Excess::CommandOutput(NodeId(node)) => {
                 (format!("a command on n{node} has printed more than {line}"), "line=SIZE")
+            }
+            Excess::Assertions => {
+                (format!("the programs have written more than {log} of assertions"), "log=SIZE")
             }
             Excess::Messages => (
                 format!("the nodes have flooded the network with over {messages} messages"),

@@ -3,8 +3,9 @@
 
 use std::collections::BTreeSet;
 use std::io::{self, BufRead, BufReader, PipeReader, Read, Write};
-use std::os::fd::AsFd;
+use std::os::fd::{AsFd, AsRawFd};
 use std::os::unix::process::CommandExt;
+use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::mpsc::{self, Sender};
 use std::thread;
@@ -12,8 +13,9 @@ use std::time::{Duration, SystemTime};
 use std::{fs, process};
 
 use quorate_scheduler::guest;
+use rustix::fs::{Mode, OFlags, open};
 use rustix::io::Errno;
-use rustix::mount::{MountFlags, mount};
+use rustix::mount::{MountFlags, mount, mount_bind};
 use rustix::process::{WaitOptions, getpid, set_child_subreaper, wait};
 use rustix::system::sethostname;
 use rustix::thread::UnshareFlags;
@@ -34,6 +36,9 @@ pub(super) const OUTPUT_BYTES: &str = "CHECKER_OUTPUT_BYTES";
 
 /// The variable that is set if the host has no namespaces.
 pub(super) const WITHOUT_NAMESPACES: &str = "CHECKER_WITHOUT_NAMESPACES";
+
+/// The variable with the file to which Antithesis' SDKs write their assertions.
+pub const SDK_FILE_VARIABLE: &str = "ANTITHESIS_SDK_LOCAL_OUTPUT";
 
 /// A longer line of output becomes several lines of the log.
 const LINE_BYTES_MAX: u64 = 64 << 10;
@@ -134,7 +139,20 @@ fn isolate(name: &str) -> io::Result<()> {
     // Some programs refuse to start if the process number in their old lock file is in use. Each
     // namespace counts from 1, so start from another number.
     let _ = fs::write("/proc/sys/kernel/ns_last_pid", fastrand::u16(100..30_000).to_string());
+    if let Some(file) = std::env::var_os(SDK_FILE_VARIABLE) {
+        // After an error, all processes share one file.
+        let _ = separate_by_process(Path::new(&file));
+    }
     enter_user_namespace(user)
+}
+
+/// Makes `file` lead each process to another file beside it, which is named after the id of that process.
+/// The text of the link `/proc/self` is this id, and Linux resolves it where the link is mounted.
+fn separate_by_process(file: &Path) -> io::Result<()> {
+    fs::File::create_new(file)?;
+    let link =
+        open("/proc/self", OFlags::PATH | OFlags::NOFOLLOW | OFlags::CLOEXEC, Mode::empty())?;
+    Ok(mount_bind(format!("/proc/self/fd/{}", link.as_raw_fd()), file)?)
 }
 
 /// Copies the output of a command to standard error, each line with the time and a prefix. After

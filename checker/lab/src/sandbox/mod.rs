@@ -37,7 +37,7 @@ use crate::processes::{is_stopped, kill_descendants, processes_of};
 pub(crate) mod clock;
 mod deadlines;
 mod error;
-mod init;
+pub(crate) mod init;
 mod link;
 pub(crate) mod obstacles;
 mod seccomp;

@@ -108,6 +108,7 @@ impl Config {
             variables,
             log: self.dir.join(CLIENTS_LOG),
             meter: self.meter.clone(),
+            assertions: self.assertions.clone(),
         })
     }
 

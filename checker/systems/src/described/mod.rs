@@ -11,6 +11,7 @@ use std::time::Duration;
 use quorate_client::wire::NodeId;
 use quorate_harness::internal::client::Mistake;
 
+use crate::assertions::Assertions;
 use crate::budget::Meter;
 use crate::clients::program::Mistakes;
 use crate::clients::{Access, Client};
@@ -97,6 +98,7 @@ struct Config {
     /// The directory for the files of all nodes.
     dir: PathBuf,
     meter: Meter,
+    assertions: Assertions,
     /// Reports the first timeout of `leader`.
     leader_warning: Arc<Once>,
 }
@@ -156,7 +158,7 @@ impl Described {
 impl Config {
     /// Creates a configuration without hosts.
     fn new(source: &Source, site: &Site) -> Result<Config, nodes::Error> {
-        let Site { dir, nodes, workload, meter, .. } = site.clone();
+        let Site { dir, nodes, workload, meter, assertions, .. } = site.clone();
         let description = source.checked();
         let names = Names {
             nodes,
@@ -177,6 +179,7 @@ impl Config {
             running: None,
             dir,
             meter,
+            assertions,
             leader_warning: Arc::new(Once::new()),
         })
     }

@@ -46,6 +46,7 @@ fn try_workload(
         seed: 0,
         workload: name,
         meter: Meter::default(),
+        assertions: Default::default(),
     };
     let (system, proxy) =
         Maelstrom::install(options.clone(), &site).map_err(|error| error.to_string())?;

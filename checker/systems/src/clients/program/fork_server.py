@@ -13,7 +13,7 @@ import sys
 from typing import Any
 
 # The variables whose values differ among the instances.
-OF_INSTANCE = ("NODE", "OPERATION_TIMEOUT")
+OF_INSTANCE = ("NODE", "OPERATION_TIMEOUT", "ANTITHESIS_SDK_LOCAL_OUTPUT", "ANTITHESIS_OUTPUT_DIR")
 
 
 def first_imports(script: str) -> list[ast.stmt]:

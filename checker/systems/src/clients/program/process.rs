@@ -19,6 +19,7 @@ use rustix::process::{
 use serde_json::Value as Json;
 
 use super::fork_server;
+use crate::assertions::{AssertionFiles, Assertions};
 use crate::budget::{Meter, Size, Watched};
 use crate::guard;
 use crate::text::printable;
@@ -30,6 +31,7 @@ const COPIED_BYTES_MAX: u64 = 4 << 20;
 const END: Duration = Duration::from_secs(1);
 
 /// How to start a client program.
+#[derive(Clone)]
 pub(crate) struct Launch {
     /// The program and its arguments.
     pub words: Vec<String>,
@@ -40,6 +42,7 @@ pub(crate) struct Launch {
     /// The file to which the standard error of all client programs is appended.
     pub log: PathBuf,
     pub meter: Meter,
+    pub assertions: Assertions,
 }
 
 /// A piece of the standard output.
@@ -64,10 +67,14 @@ pub(super) struct Process {
     /// The last line of the standard error.
     last_error: Option<String>,
     meter: Meter,
+    _assertion_files: AssertionFiles,
 }
 
 impl Process {
     pub fn start(launch: &Launch) -> io::Result<Process> {
+        let assertion_files = launch.assertions.create_files("a client")?;
+        let variables = [&launch.variables[..], &assertion_files.variables].concat();
+        let launch = &Launch { variables, ..launch.clone() };
         let Launch { log, meter, .. } = launch;
         // A file, because a pipe could block the program. Programs may use its directory.
         let own = log.with_extension(format!("{:x}.log", fastrand::u64(..)));
@@ -95,6 +102,7 @@ impl Process {
             log,
             last_error: None,
             meter: meter.clone(),
+            _assertion_files: assertion_files,
         };
         let line_bytes = meter.budgets().line_bytes;
         // The thread ends with the program.

@@ -1,0 +1,143 @@
+//! The directory into which one start of a program writes its assertions, and the reading of its new lines.
+
+use std::collections::BTreeMap;
+use std::ffi::{OsStr, OsString};
+use std::fs::{self, File};
+use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
+
+/// The file of SDKs. In a sandbox, it leads each process to a file that is named after its id.
+pub(super) const OF_SDKS: &str = "process.jsonl";
+
+/// The file to which programs without an SDK append.
+const OF_OTHERS: &str = "sdk.jsonl";
+
+pub(super) struct Directory {
+    pub path: PathBuf,
+    /// The program, as in `n2` or `a client`.
+    pub reporter: String,
+    positions: BTreeMap<OsString, Position>,
+}
+
+/// How far a file was read.
+#[derive(Default)]
+struct Position {
+    bytes: u64,
+    lines: u64,
+    /// Whether the next bytes belong to a line that is too long.
+    is_skipping: bool,
+}
+
+pub(super) struct Line<'a> {
+    pub file: &'a Path,
+    pub number: u64,
+    /// The latest change of its file.
+    pub time: SystemTime,
+    /// `None` if it is too long.
+    pub bytes: Option<&'a [u8]>,
+    /// Whether the file ends within the line, as it may after a kill.
+    pub is_cut_off: bool,
+}
+
+/// The limits of one reading.
+pub(super) struct Limits {
+    pub line_bytes: u64,
+    /// Decreases with each byte that is read.
+    pub left_bytes: u64,
+}
+
+impl Directory {
+    pub fn new(path: PathBuf, reporter: String) -> Directory {
+        Directory { path, reporter, positions: BTreeMap::new() }
+    }
+
+    /// Passes each new line to `take`. `has_ended`: whether no more bytes will come.
+    pub fn read(&mut self, has_ended: bool, limits: &mut Limits, take: &mut dyn FnMut(Line<'_>)) {
+        for name in self.file_names() {
+            let file = self.path.join(&name);
+            let position = self.positions.entry(name).or_default();
+            // The program may have removed the file.
+            let _ = position.read(&file, has_ended, limits, take);
+        }
+    }
+
+    /// Removes the directory, unless it holds something. After an error, only empty files remain.
+    pub fn remove_if_empty(&self) {
+        for (name, position) in &self.positions {
+            if position.bytes == 0
+                && fs::metadata(self.path.join(name)).is_ok_and(|file| file.len() == 0)
+            {
+                let _ = fs::remove_file(self.path.join(name));
+            }
+        }
+        let _ = fs::remove_dir(&self.path);
+    }
+
+    /// Frees the space of the bytes that were not read.
+    pub fn discard_unread(&self) {
+        for (name, position) in &self.positions {
+            let file = File::options().write(true).open(self.path.join(name));
+            // After an error, only the space stays in use.
+            let _ = file.and_then(|file| file.set_len(position.bytes));
+        }
+    }
+
+    fn file_names(&self) -> Vec<OsString> {
+        let has_assertions = |name: &OsStr| {
+            name == OF_SDKS
+                || name == OF_OTHERS
+                || name.as_encoded_bytes().iter().all(u8::is_ascii_digit)
+        };
+        let entries = fs::read_dir(&self.path).into_iter().flatten().flatten();
+        let files = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_file()));
+        let mut names = Vec::from_iter(files.map(|entry| entry.file_name()));
+        names.retain(|name| has_assertions(name));
+        names.sort();
+        names
+    }
+}
+
+impl Position {
+    fn read(
+        &mut self,
+        file: &Path,
+        has_ended: bool,
+        limits: &mut Limits,
+        take: &mut dyn FnMut(Line<'_>),
+    ) -> io::Result<()> {
+        let metadata = fs::metadata(file)?;
+        if metadata.len() < self.bytes {
+            *self = Position::default();
+        }
+        if metadata.len() == self.bytes {
+            return Ok(());
+        }
+        let time = metadata.modified()?;
+        let mut input = File::open(file)?;
+        input.seek(SeekFrom::Start(self.bytes))?;
+        let mut input = BufReader::new(input.take(metadata.len() - self.bytes));
+
+        let mut bytes = Vec::new();
+        while limits.left_bytes > 0 {
+            bytes.clear();
+            let size_bytes =
+                (&mut input).take(limits.line_bytes).read_until(b'\n', &mut bytes)? as u64;
+            let is_whole = bytes.ends_with(b"\n");
+            let is_too_long = !is_whole && size_bytes == limits.line_bytes;
+            if size_bytes == 0 || !(is_whole || is_too_long || has_ended) {
+                break;
+            }
+
+            self.bytes += size_bytes;
+            limits.left_bytes = limits.left_bytes.saturating_sub(size_bytes);
+            if !self.is_skipping {
+                self.lines += 1;
+                let bytes = (!is_too_long).then_some(&bytes[..]);
+                take(Line { file, number: self.lines, time, bytes, is_cut_off: !is_whole });
+            }
+            self.is_skipping = is_too_long;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,287 @@
+//! Collects the assertions that nodes, clients and commands report as lines of JSON.
+//!
+//! Old SDKs empty their file when they start. So each start of a program gets a new directory, outside the
+//! simulated disk. In a sandbox, each of its processes even gets a file of its own.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, Weak};
+use std::time::{Duration, Instant, SystemTime};
+use std::{fs, io};
+
+use quorate_lab::internal::SDK_FILE_VARIABLE;
+use quorate_lab::internal::budget::{Excess, Meter, Size};
+use quorate_scheduler::guest;
+
+use crate::lock::lock;
+
+mod files;
+mod line;
+
+use files::{Directory, Limits, Line};
+use line::Evaluation;
+pub use line::{Assertion, AssertionKind};
+
+/// The directory below that of the nodes.
+const DIR: &str = "assertions";
+
+const DIRECTORY_VARIABLE: &str = "ANTITHESIS_OUTPUT_DIR";
+
+/// The most assertions of a run. Further ones count only if they are the first to fail.
+const ASSERTIONS_MAX: usize = 10_000;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(300);
+
+/// The interval in virtual time, until there is a first line. Most systems never write one, and each
+/// system call slows their runs.
+const FIRST_VIRTUAL_INTERVAL: Duration = Duration::from_secs(3);
+
+/// The assertions of one run. Clones share their state. The default collects none.
+#[derive(Clone, Default)]
+pub struct Assertions(Option<Arc<Mutex<Collector>>>);
+
+/// The files of one start of a program. They are read until this is dropped, and then once more.
+#[derive(Default)]
+pub struct AssertionFiles {
+    /// The environment variables that name them.
+    pub variables: Vec<(&'static str, String)>,
+    _in_use: Arc<()>,
+}
+
+/// All that was reported so far.
+#[derive(Clone, Debug, Default)]
+pub struct Reported {
+    /// By the id of the assertion.
+    pub assertions: BTreeMap<String, Evaluations>,
+    /// The first line that could not be read, with the remedy.
+    pub mistake: Option<String>,
+}
+
+/// The first pass and the first failure of an assertion.
+#[derive(Clone, Debug)]
+pub struct Evaluations {
+    /// The assertion.
+    pub assertion: Assertion,
+    /// When it passed.
+    pub passed: Option<SystemTime>,
+    /// Its failure.
+    pub failure: Option<Failure>,
+}
+
+/// The failure of an assertion.
+#[derive(Clone, Debug)]
+pub struct Failure {
+    /// A time at or soon after it.
+    pub time: SystemTime,
+    /// The program, as in `n2` or `a client`.
+    pub reporter: String,
+    /// JSON; empty if there are none.
+    pub details: String,
+}
+
+struct Collector {
+    dir: PathBuf,
+    meter: Meter,
+    limits: Limits,
+    /// Number of the starts of programs.
+    starts: u64,
+    open: Vec<(Directory, Weak<()>)>,
+    polled: Instant,
+    reported: Reported,
+}
+
+impl Assertions {
+    /// `nodes_dir`: the directory for the files of all nodes; must exist.
+    pub fn new(nodes_dir: &Path, meter: Meter) -> io::Result<Assertions> {
+        let budgets = meter.budgets();
+        Ok(Assertions(Some(Arc::new(Mutex::new(Collector {
+            dir: nodes_dir.canonicalize()?.join(DIR),
+            meter,
+            limits: Limits { line_bytes: budgets.line_bytes, left_bytes: budgets.log_bytes },
+            starts: 0,
+            open: Vec::new(),
+            polled: Instant::now(),
+            reported: Reported::default(),
+        })))))
+    }
+
+    /// Creates the files for a start of a program. `reporter`: its name in sentences.
+    pub fn create_files(&self, reporter: &str) -> io::Result<AssertionFiles> {
+        let Some(collector) = &self.0 else { return Ok(AssertionFiles::default()) };
+        let mut collector = lock(collector);
+        collector.starts += 1;
+        let name = reporter.rsplit(' ').next().unwrap_or_default();
+        let name: String = name.chars().take(50).collect();
+        let dir = collector.dir.join(format!("{}-{name}", collector.starts));
+        fs::create_dir_all(&dir)?;
+
+        let variables = vec![
+            (SDK_FILE_VARIABLE, dir.join(files::OF_SDKS).to_string_lossy().into_owned()),
+            (DIRECTORY_VARIABLE, dir.to_string_lossy().into_owned()),
+        ];
+        let in_use = Arc::new(());
+        collector.open.push((Directory::new(dir, reporter.to_string()), Arc::downgrade(&in_use)));
+        Ok(AssertionFiles { variables, _in_use: in_use })
+    }
+
+    /// Reads the new lines, unless the previous reading is recent.
+    pub fn poll(&self) {
+        let Some(collector) = &self.0 else { return };
+        let mut collector = lock(collector);
+        let is_unused = collector.limits.left_bytes == collector.meter.budgets().log_bytes;
+        let interval =
+            if is_unused && guest::is_scheduled() { FIRST_VIRTUAL_INTERVAL } else { POLL_INTERVAL };
+        if collector.polled.elapsed() >= interval {
+            collector.read(false);
+        }
+    }
+
+    /// An assertion that has failed so far.
+    pub fn failed(&self) -> Option<Assertion> {
+        let collector = lock(self.0.as_ref()?);
+        collector.reported.failed().map(|evaluations| evaluations.assertion.clone())
+    }
+
+    /// Reads all lines that are left, and removes the directories without any.
+    pub fn finish(&self) -> Reported {
+        let Some(collector) = &self.0 else { return Reported::default() };
+        let mut collector = lock(collector);
+        collector.read(true);
+        // Fails unless it is empty.
+        let _ = fs::remove_dir(&collector.dir);
+        collector.reported.clone()
+    }
+}
+
+impl std::fmt::Debug for Assertions {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("Assertions")
+    }
+}
+
+impl Collector {
+    fn read(&mut self, is_last_reading: bool) {
+        let Collector { open, limits, reported, meter, .. } = self;
+        let line_max = Size(limits.line_bytes);
+        open.retain_mut(|(directory, in_use)| {
+            let is_in_use = in_use.strong_count() > 0;
+            let has_ended = is_last_reading || !is_in_use;
+            let reporter = directory.reporter.clone();
+            directory
+                .read(has_ended, limits, &mut |line| reported.add(&line, &reporter, &line_max));
+            if limits.left_bytes == 0 {
+                meter.report(Excess::Assertions);
+                directory.discard_unread();
+            }
+            if has_ended {
+                directory.remove_if_empty();
+            }
+            !has_ended
+        });
+        self.polled = Instant::now();
+    }
+}
+
+impl Reported {
+    fn failed(&self) -> Option<&Evaluations> {
+        self.assertions.values().find(|evaluations| evaluations.failure.is_some())
+    }
+
+    fn add(&mut self, line: &Line<'_>, reporter: &str, line_max: &Size) {
+        let parsed = match line.bytes.map(line::parse) {
+            Some(Err(_)) if line.is_cut_off => return,
+            Some(parsed) => {
+                parsed.map_err(|why| format!("{why}; write one object of JSON on each line"))
+            }
+            None => Err(format!(
+                "it has over {line_max}; end each line, or raise the limit with --budget line=SIZE"
+            )),
+        };
+        match parsed {
+            Ok(Some((assertion, evaluation))) => {
+                self.evaluate(assertion, evaluation, line.time, reporter)
+            }
+            Ok(None) => {}
+            Err(why) => {
+                let Line { file, number, .. } = line;
+                let describe = || {
+                    format!(
+                        "{reporter} wrote an unreadable assertion in {}:{number}: {why}",
+                        file.display()
+                    )
+                };
+                self.mistake.get_or_insert_with(describe);
+            }
+        }
+    }
+
+    fn evaluate(
+        &mut self,
+        assertion: Assertion,
+        evaluation: Evaluation,
+        time: SystemTime,
+        reporter: &str,
+    ) {
+        if self.assertions.len() >= ASSERTIONS_MAX
+            && !self.assertions.contains_key(&assertion.id)
+            && (!matches!(evaluation, Evaluation::Failed(_)) || self.failed().is_some())
+        {
+            return;
+        }
+        let new = || Evaluations { assertion: assertion.clone(), passed: None, failure: None };
+        let known = self.assertions.entry(assertion.id.clone()).or_insert_with(new);
+        match evaluation {
+            Evaluation::Declared => {}
+            Evaluation::Passed => {
+                known.passed = Some(known.passed.map_or(time, |first| first.min(time)))
+            }
+            Evaluation::Failed(details) => {
+                if known.failure.as_ref().is_none_or(|first| time < first.time) {
+                    known.assertion = assertion;
+                    known.failure = Some(Failure { time, reporter: reporter.to_string(), details });
+                }
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_lab::internal::budget::Budgets;
+
+    use super::*;
+
+    const FAILED: &str = r#"{"antithesis_assert":{"message":"sorted","condition":false}}"#;
+
+    /// Lets one program write each of these texts to its file.
+    fn collect(texts: &[&str]) -> (Reported, Meter) {
+        let dir = tempfile::tempdir().expect("a directory");
+        let meter = Meter::new(Budgets { line_bytes: 100, log_bytes: 1_000, ..Budgets::default() });
+        let assertions = Assertions::new(dir.path(), meter.clone()).expect("it exists");
+        for text in texts {
+            let files = assertions.create_files("n1").expect("ours");
+            fs::write(&files.variables[0].1, text).expect("ours");
+        }
+        (assertions.finish(), meter)
+    }
+
+    #[test]
+    fn failure_survives_a_restart_a_broken_line_and_an_endless_one() {
+        let long = "x".repeat(250);
+        for (texts, mistake) in [
+            (&[FAILED, ""][..], None),
+            (&[&format!("{FAILED}\r\n\n{{\"cut")], None),
+            (&[&format!("{{\n{FAILED}\n")], Some("process.jsonl:1: it is not JSON")),
+            (&[&format!("\n{long}\n{FAILED}\n")], Some("process.jsonl:2: it has over 100 bytes")),
+        ] {
+            let (reported, meter) = collect(texts);
+            assert!(reported.failed().is_some() && meter.exceeded().is_none(), "{texts:?}");
+            assert_eq!(reported.mistake.is_some(), mistake.is_some(), "{reported:?}");
+            assert!(reported.mistake.unwrap_or_default().contains(mistake.unwrap_or_default()));
+        }
+
+        let (reported, meter) = collect(&[&format!("{FAILED}\n{}", long.repeat(10))]);
+        assert!(reported.failed().is_some());
+        assert_eq!(meter.exceeded().map(|exceeded| exceeded.excess), Some(Excess::Assertions));
+    }
+}
