@@ -208,6 +208,7 @@ mod tests {
         });
         let results = Results {
             outages: None,
+            commands: Vec::new(),
             assertions: Vec::new(),
             verdict,
             exit_code: verdict.code(),

@@ -21,7 +21,7 @@ use rustix::time::{ClockId, clock_gettime};
 pub const DIR: &str = "/tmp/checker-run";
 
 /// The file that every program maps, for its clock.
-pub(crate) const CLOCK_FILE: &str = "/tmp/.checker-clock";
+pub const CLOCK_FILE: &str = "/tmp/.checker-clock";
 
 /// The major and the minor number of a file system.
 pub(crate) type Device = (u32, u32);

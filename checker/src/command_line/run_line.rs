@@ -163,6 +163,10 @@ pub struct RunLine {
     pub(super) campaign: CampaignLine,
 }
 
+/// The defaults of a system without a client. Each of its operations starts a program.
+const CONCURRENCY_OF_COMMANDS: usize = 3;
+const RATE_OF_COMMANDS: u32 = 4;
+
 const NEMESIS: &str = "kill,pause,partition";
 const NEMESIS_EMBEDDED: &str = "kill,power-loss,disk-full,disk-error";
 
@@ -372,17 +376,19 @@ impl RunLine {
         if let Some(system) = system.as_ref().filter(|_| is_default) {
             nemesis.retain(|kind| kind.nodes_min <= nodes && !system.is_unfair(*kind));
         }
+        let (usual_concurrency, usual_rate) = if settings.workload.has_clients() {
+            (usize::from(2 * nodes).max(6), RATE)
+        } else {
+            (CONCURRENCY_OF_COMMANDS, RATE_OF_COMMANDS)
+        };
         let mut settings = Settings {
             time_limit_ms: time_limit.as_millis() as u64,
             concurrency: match self.concurrency {
                 Some(Concurrency::Total(number)) => number,
                 Some(Concurrency::EachNode(number)) => number * usize::from(nodes),
-                None => system
-                    .as_ref()
-                    .and_then(Source::concurrency)
-                    .unwrap_or(usize::from(2 * nodes).max(6)),
+                None => system.as_ref().and_then(Source::concurrency).unwrap_or(usual_concurrency),
             },
-            rate: self.rate.unwrap_or(RATE),
+            rate: self.rate.unwrap_or(usual_rate),
             keys: self.keys.map_or(KEYS, |keys| keys as usize),
             nemesis,
             nemesis_interval_ms: interval.as_millis() as u64,
@@ -393,7 +399,7 @@ impl RunLine {
             ends_at_violation: self.time_limit.is_none(),
             ..settings
         };
-        if self.rate.is_none() && self.keys.is_none() {
+        if self.rate.is_none() && self.keys.is_none() && settings.workload.has_clients() {
             settings.draw_phases();
         }
         load::choose_values(&mut settings, self.value_size.clone()).map_err(unusable)?;

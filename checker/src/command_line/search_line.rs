@@ -139,12 +139,13 @@ impl SearchLine {
 
         let unlimited = (u64::MAX - first).saturating_add(1).min(u32::MAX.into()) as u32;
         let seeds = Seeds::new(first, self.seeds.unwrap_or(unlimited), self.shard);
+        let has_only_commands = !campaign.settings.workload.has_clients();
         let fixed = Fixed {
             nodes: self.nodes.is_some(),
             workload: self.workload.is_some(),
             keys: self.keys.is_some(),
-            rate: self.rate.is_some(),
-            concurrency: self.concurrency.is_some(),
+            rate: self.rate.is_some() || has_only_commands,
+            concurrency: self.concurrency.is_some() || has_only_commands,
             value_size: self.value_size.is_some(),
             time_limit: self.time_limit.is_some(),
         };

@@ -36,6 +36,7 @@ impl Output<'_> {
             faults: record.fault_records(),
             outages: self.outages(),
             assertions: record.assertions.clone(),
+            commands: record.commands.clone(),
             history: checked
                 .map_or(Json::Null, |checked| checking::json::line(&settings.checking(), checked)),
         }

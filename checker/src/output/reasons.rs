@@ -28,6 +28,7 @@ impl Output<'_> {
             }
             Evidence::Fact(Fact::NodeExited { status, .. }) => status.clone(),
             Evidence::Fact(Fact::AssertionFailed { assertion, .. }) => assertion.id.clone(),
+            Evidence::Fact(Fact::TestCommandFailed { name, .. }) => name.clone(),
             _ => String::new(),
         };
         Some(format!("{} {detail}", finding.rule.name))

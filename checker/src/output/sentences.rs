@@ -2,6 +2,7 @@
 
 use super::{Output, seconds};
 use crate::assertions::Assertion;
+use crate::described::COMMANDS_LOG;
 use crate::verdict::coverage::{Gap, Remedy};
 use crate::verdict::record::{CheckerPart, Fact, FinalFailure, InjectedFault};
 use crate::verdict::rules::{self, FEW_SUCCESSES, KIND_UNTESTED};
@@ -77,6 +78,17 @@ impl Output<'_> {
                     kind.name()
                 )
             }
+            Fact::TestCommandFailed { name, status, .. } => {
+                format!("the command {name} failed at {}: {status}", seconds(finding.time_ns))
+            }
+            Fact::TestCommandNotStarted { name, error } => format!(
+                "the command {name} could not start a program: {error}; install it, or correct the command"
+            ),
+            Fact::TestCommandTimedOut { name, timeout_ms } => format!(
+                "the command {name} did not end within {} s without a fault, and was killed; if it needs \
+                 longer, raise `command_timeout`",
+                *timeout_ms as f64 / 1e3
+            ),
             Fact::CommandFailed { error } => format!("the load ended early, because {error}"),
             Fact::MemberChangeUnfinished { node } => {
                 format!(
@@ -216,8 +228,12 @@ impl Output<'_> {
         }
     }
 
-    /// The end of the log of the node that a finding is about.
+    /// The end of the log of the node or the command that a finding is about.
     pub(super) fn log_excerpt(&self, finding: &Finding) -> Option<String> {
+        if let Some(Fact::TestCommandFailed { output_tail, .. }) = finding.fact() {
+            let excerpt = format!("its last lines in nodes/{COMMANDS_LOG}:\n{output_tail}");
+            return (!output_tail.is_empty()).then_some(excerpt);
+        }
         let Evidence::Fact(
             Fact::NodeExited { node, log_tail, .. } | Fact::NodeSilent { node, log_tail, .. },
         ) = &finding.evidence

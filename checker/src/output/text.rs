@@ -10,9 +10,10 @@ use super::{Output, disks, maelstrom, seconds};
 use crate::checking::{self, CheckedFile};
 use crate::faults::Kind;
 use crate::load::Tally;
+use crate::nodes::CommandKind;
 use crate::nodes::subject::Serving;
 use crate::verdict::Verdict;
-use crate::verdict::record::{Fact, InjectedFault};
+use crate::verdict::record::{CommandRecord, Fact, InjectedFault};
 
 /// Shorter outages are not worth a line.
 const OUTAGE_NS_MIN: u64 = 1_000_000_000;
@@ -22,14 +23,20 @@ impl Output<'_> {
     pub fn headline(&self, checked: &CheckedFile<'_>) -> String {
         let Output { settings, dir, record, outcome, .. } = self;
         let mut text = format!(
-            "{} · {} of {} succeeded · {} · {} indeterminate · checked in {} ms\n",
+            "{} · {} of {} succeeded",
             outcome.verdict.name(),
             record.ok.sum(),
             counted(record.totals.invoked, "operation"),
-            counted(checked.keys() as u64, "key"),
-            record.totals.indeterminate,
-            checked.took.as_millis()
         );
+        if self.policy.has_client {
+            text += &format!(
+                " · {} · {} indeterminate · checked in {} ms",
+                counted(checked.keys() as u64, "key"),
+                record.totals.indeterminate,
+                checked.took.as_millis()
+            );
+        }
+        text += "\n";
         if outcome.verdict == Verdict::Valid {
             return text;
         }
@@ -48,7 +55,10 @@ impl Output<'_> {
     pub fn details(&self, checked: &CheckedFile<'_>) -> String {
         let write = |out: &mut Vec<u8>| {
             self.write_reasons(out, checked)?;
-            self.write_operations(out, checked)?;
+            if self.policy.has_client {
+                self.write_operations(out, checked)?;
+            }
+            self.write_commands(out)?;
             self.write_assertions(out)?;
             self.write_faults(out)?;
             self.write_coverage(out)?;
@@ -114,6 +124,25 @@ impl Output<'_> {
         Ok(())
     }
 
+    fn write_commands(&self, out: &mut Vec<u8>) -> io::Result<()> {
+        let commands = &self.record.commands;
+        let has_kill = commands.iter().any(|command| command.killed > 0);
+        for CommandRecord { name, kind, succeeded, failed, killed, .. } in commands {
+            let counts = [(succeeded, "succeeded"), (failed, "failed"), (killed, "killed")];
+            let counts = counts.iter().filter(|(count, _)| **count > 0);
+            let counts = Vec::from_iter(counts.map(|(count, word)| format!("{count} {word}")));
+            let text = match counts.join(", ") {
+                text if !text.is_empty() => text,
+                _ if *kind == CommandKind::Finally && has_kill => {
+                    String::from("not run, because a command was killed")
+                }
+                _ => String::from("not run"),
+            };
+            writeln!(out, "  {}: {text}", printable(name))?;
+        }
+        Ok(())
+    }
+
     fn write_assertions(&self, out: &mut Vec<u8>) -> io::Result<()> {
         let all = &self.record.assertions;
         if all.is_empty() {
@@ -163,7 +192,7 @@ impl Output<'_> {
     /// Writes what limits the meaning of the verdict.
     fn write_coverage(&self, out: &mut Vec<u8>) -> io::Result<()> {
         let availability = &self.record.load.availability;
-        if self.settings.concurrency == 1 {
+        if self.settings.concurrency == 1 && self.policy.has_client {
             writeln!(out, "  overlap: none, because the run has one client")?;
         } else if let Some(percent) =
             (100 * availability.overlapping).checked_div(availability.answered)
@@ -201,7 +230,9 @@ impl Output<'_> {
         let model = settings.checking().model.map(|model| format!(" --model {}", model.name()));
         let option = level.or(model).unwrap_or_default();
         let history = quoted(&dir.history().to_string_lossy());
-        writeln!(out, "  check again: checker verify{option} {history}")?;
+        if self.policy.has_client {
+            writeln!(out, "  check again: checker verify{option} {history}")?;
+        }
         writeln!(out, "  history, results and logs: {}", dir.path().display())
     }
 

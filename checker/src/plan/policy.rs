@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde::Serialize;
 
+use crate::described::Source;
 use crate::faults::kinds::disk::FULL;
 use crate::faults::kinds::kill::{KILL, POWER_LOSS};
 use crate::faults::{FaultRequest, Kind};
@@ -45,6 +46,8 @@ pub(crate) struct Policy {
     pub restarts_exited_nodes: bool,
     /// Whether the user's program is the only possible cause of a failed start.
     pub must_start: bool,
+    /// Whether clients make the load, and not only the user's own commands.
+    pub has_client: bool,
     /// Whether the client may lack a function of the workload, or fail single operations.
     pub has_foreign_client: bool,
     pub final_operations: FinalOperations,
@@ -81,6 +84,8 @@ pub(crate) struct LoadRequirements {
     pub unnamed: Vec<Kind>,
     /// Whether sound nodes may never send a message to each other.
     pub may_need_no_peers: bool,
+    /// Whether power losses come only between commands, when a sound store has synced all its writes.
+    pub may_lose_nothing: bool,
     /// Whether faults can be aimed at the leader.
     pub finds_leader: bool,
     pub needs_overlap: bool,
@@ -114,6 +119,7 @@ impl Policy {
             has_fixed_length: is_maelstrom_test,
             is_search_seed: settings.search.is_some(),
             awaits_first_write: !is_maelstrom_test
+                && workload.has_clients()
                 && (workload.final_read.is_some() || !has_maelstrom_nodes),
             pins_all_clients: has_maelstrom_nodes,
             reaches_any_leader: !has_maelstrom_nodes
@@ -121,6 +127,7 @@ impl Policy {
             observes_leaders: !has_maelstrom_nodes,
             restarts_exited_nodes: !has_maelstrom_nodes,
             must_start: is_maelstrom_test,
+            has_client: workload.has_clients(),
             has_foreign_client: settings.system.is_some(),
             final_operations: FinalOperations::of(settings),
             compares_replicas: profile.reports_digests,
@@ -173,7 +180,7 @@ impl FinalOperations {
         }
         match workload.final_read {
             Some(_) => FinalOperations::ReadsAndWrites,
-            None if workload.is_of_maelstrom() => FinalOperations::None,
+            None if workload.is_of_maelstrom() || !workload.has_clients() => FinalOperations::None,
             None => FinalOperations::Writes,
         }
     }
@@ -216,18 +223,21 @@ impl LoadRequirements {
             .retain(|name| workload.function(name).is_some_and(|function| function.may_be_refused));
 
         LoadRequirements {
-            functions: settings.functions(),
+            functions: if workload.has_clients() { settings.functions() } else { Vec::new() },
             conditional_functions,
             requests: requests.collect(),
             survivable: aimed.filter(is_survivable).collect(),
             wants_faults: !settings.nemesis.is_empty(),
             unnamed,
             may_need_no_peers: workload.is_of_maelstrom(),
+            may_lose_nothing: !workload.has_clients()
+                && settings.system.as_ref().is_some_and(Source::delays_faults),
             finds_leader: profile.finds_leader,
             // `maelstrom test` cannot wait for an overlap. Only its stores promise isolation.
             needs_overlap: settings.concurrency > 1
+                && workload.has_clients()
                 && (settings.as_maelstrom.is_none() || workload.final_read.is_some()),
-            needs_all_keys: !workload.is_of_maelstrom(),
+            needs_all_keys: !workload.is_of_maelstrom() && workload.has_clients(),
             awaits_all_keys: !settings.phases.is_empty(),
         }
     }

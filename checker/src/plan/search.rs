@@ -83,7 +83,8 @@ impl SearchPlan {
     /// Whether five nodes would test more than the usual three.
     pub fn wants_five_nodes(&self) -> bool {
         let profile = self.base.profile();
-        let are_alike = profile.client_nodes.is_none();
+        let are_alike = profile.client_nodes.is_none()
+            && !self.base.system.as_ref().is_some_and(Source::has_hostnames);
         let is_cluster = self.base.nodes == 3 && profile.survives_minority && are_alike;
         is_cluster && !self.fixed.nodes && self.uses(Technique::Variety)
     }

@@ -30,6 +30,10 @@ pub const DEFAULT_STORE: &str = "store";
 /// The most kinds of faults that the name of a run lists.
 const NAMED_KINDS_MAX: usize = 3;
 
+/// Beside clients: the most commands that run at the same time, and the mean pause after each.
+const LANES_BESIDE_CLIENTS: usize = 2;
+const PAUSE_BESIDE_CLIENTS: Duration = Duration::from_secs(1);
+
 impl Settings {
     /// Duration of the load.
     pub fn time_limit(&self) -> Duration {
@@ -247,6 +251,27 @@ impl Settings {
             command += " --stop-at-first";
         }
         command
+    }
+
+    /// The most of the user's own commands that run at the same time.
+    pub(crate) fn command_lanes(&self) -> usize {
+        if !self.workload.has_clients() {
+            self.concurrency
+        } else if self.system.as_ref().is_some_and(Source::has_commands) {
+            LANES_BESIDE_CLIENTS
+        } else {
+            0
+        }
+    }
+
+    /// The mean time from the end of a command to the start of the next one in its lane.
+    pub(crate) fn pause_between_commands(&self) -> Duration {
+        if self.workload.has_clients() {
+            return PAUSE_BESIDE_CLIENTS;
+        }
+        let lanes = Duration::from_secs(self.concurrency as u64);
+        // Without any pause, a lane whose node is down would spin.
+        lanes.checked_div(self.rate).unwrap_or_default().max(Duration::from_millis(5))
     }
 
     /// The number of the background client. It follows those of the final readers.

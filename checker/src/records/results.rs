@@ -8,7 +8,7 @@ use serde_json::Value as Json;
 use super::error::{Error, read};
 use crate::load::{FaultRecord, Tally, Totals};
 use crate::verdict::Verdict;
-use crate::verdict::record::AssertionRecord;
+use crate::verdict::record::{AssertionRecord, CommandRecord};
 
 pub const RESULTS: &str = "results.json";
 
@@ -49,6 +49,9 @@ pub struct Results {
     /// The assertions that programs have reported.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) assertions: Vec<AssertionRecord>,
+    /// The user's own commands.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) commands: Vec<CommandRecord>,
     /// The verdict on the history, as `checker verify --json` prints it.
     pub history: Json,
 }

@@ -9,7 +9,9 @@ use super::contents::{Contents, invoked_in};
 use super::leaders::Leaders;
 use super::operations::OperationTexts;
 use super::rates::Rates;
-use crate::load::{BACKGROUND_PROCESSES, CONTRADICTION_READERS, FINAL_READERS, FaultRecord};
+use crate::load::{
+    BACKGROUND_PROCESSES, COMMAND_PROCESSES, CONTRADICTION_READERS, FINAL_READERS, FaultRecord,
+};
 use crate::records::{Error, Settings};
 
 /// Returns the run as JSON. Escapes `<` as `\u003c`, because it can only occur in strings.
@@ -102,9 +104,17 @@ impl Band<'_> {
     }
 }
 
-/// Returns the names of the lanes: one lane per client, which may consist of several processes, and
-/// one per node for the final reads.
+/// Returns the names of the lanes: one lane per client, which may consist of several processes, one
+/// per node for the final reads, and those of the user's commands.
 fn lanes(test: &Settings) -> Vec<String> {
+    let commands = (0..test.command_lanes()).map(|lane| format!("commands {lane}"));
+    lanes_of_clients(test).into_iter().chain(commands).collect()
+}
+
+fn lanes_of_clients(test: &Settings) -> Vec<String> {
+    if !test.workload.has_clients() {
+        return Vec::new();
+    }
     let clients = (0..test.concurrency).map(|client| format!("client {client}"));
     let background = test.background_bytes_max.map(|_| String::from("background"));
     clients
@@ -118,6 +128,9 @@ fn lanes(test: &Settings) -> Vec<String> {
 fn lane(process: u64, test: &Settings) -> u64 {
     let process = process.checked_sub(CONTRADICTION_READERS).unwrap_or(process);
     match process.checked_sub(FINAL_READERS) {
+        None if process >= COMMAND_PROCESSES => {
+            lanes_of_clients(test).len() as u64 + process - COMMAND_PROCESSES
+        }
         None if process >= BACKGROUND_PROCESSES => test.concurrency as u64 + u64::from(test.nodes),
         None => process % test.concurrency.max(1) as u64,
         Some(reader) => test.concurrency as u64 + reader % u64::from(test.nodes.max(1)),

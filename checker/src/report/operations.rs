@@ -12,6 +12,7 @@ use serde_json::Value as Json;
 
 use crate::history::Shown;
 use crate::records::Error;
+use crate::workloads::commands::RUN_COMMAND;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Outcome {
@@ -201,6 +202,7 @@ impl OperationTexts {
             (Outcome::Ok, _) => String::from("ok"),
             (_, Some("mismatch")) => format!("mismatch, found {}", word(&error[1])),
             (_, Some("missing")) => String::from("mismatch, found nil"),
+            (Outcome::Fail, _) if name == RUN_COMMAND => reason(error),
             (Outcome::Fail, _) => format!("not executed: {}", reason(error)),
             (Outcome::Indeterminate, _) => format!("indeterminate: {}", reason(error)),
         };

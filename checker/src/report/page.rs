@@ -84,6 +84,8 @@ impl Contents<'_> {
             faults => Serde(faults),
             faults_more => results.faults.len() - faults.len(),
             diagram => Serde(diagram),
+            commands => Serde(&results.commands),
+            has_client => test.workload.has_clients(),
             assertions => Serde(&results.assertions),
             crash_points => Serde(&disks.crash_points),
             power_losses => Serde(&disks.power_losses),
@@ -112,6 +114,9 @@ fn headline(
     let why = why.or_else(|| checked.undecided().into_iter().next().map(|one| one.sentence));
     let sentence = match why {
         Some(why) => why,
+        None if verdict == Verdict::Valid && now == Verdict::Vacuous => {
+            String::from("no command and no assertion failed")
+        }
         None if verdict == Verdict::Valid => {
             let replicas = match results.replicas_compared {
                 true => ", and all replicas ended in the same state",

@@ -11,6 +11,7 @@ use quorate_client::wire::NodeId;
 use quorate_lab::internal::budget::Meter;
 
 use super::facts::Facts;
+use super::test_commands::CommandRunner;
 use crate::assertions::Assertions;
 use crate::client::{Access, Client};
 use crate::load::{Padded, Recorder, Sizes};
@@ -31,6 +32,7 @@ pub(super) struct RunContext<'a> {
     pub facts: &'a Facts,
     pub meter: &'a Meter,
     pub assertions: &'a Assertions,
+    pub commands: Option<&'a CommandRunner<'a>>,
     /// Path of the history that `recorder` writes.
     pub history: &'a Path,
     pub sizes: &'a Arc<Sizes>,

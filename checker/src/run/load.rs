@@ -65,6 +65,9 @@ pub(super) fn run(
         let mut pacing = Pacing::new(context, is_over);
         let injected = pacing.run();
         drop(end_of_load);
+        if let Some(commands) = context.commands {
+            commands.end_load();
+        }
         monitor.join().expect("the monitor does not panic");
 
         if let Err(error) = injected {
@@ -104,6 +107,9 @@ type ClientThread<'scope> = ScopedJoinHandle<'scope, io::Result<()>>;
 impl Clients {
     fn connect(context: &RunContext<'_>) -> io::Result<Clients> {
         let RunContext { settings, policy, nodes, .. } = context;
+        if !policy.has_client {
+            return Ok(Clients { regular: Vec::new(), background: None });
+        }
         let ids = nodes.ids();
 
         let mut regular = Vec::new();

@@ -12,8 +12,10 @@ use super::assertions::add_to_record;
 use super::context::RunContext;
 use super::facts::Facts;
 use super::observer::Observer;
+use super::test_commands::CommandRunner;
 use super::{FailedRun, budgets, disks, final_checks, load, seccomp};
 use crate::assertions::Assertions;
+use crate::described::COMMANDS_LOG;
 use crate::error::Error;
 use crate::interrupts::Interrupts;
 use crate::load::Recorder;
@@ -83,6 +85,8 @@ pub(super) fn perform(
     }
     let listener = facts.clone();
     nodes.set_listener(Box::new(move |event| listener.add_node_event(event)));
+    let log = dir.nodes().join(COMMANDS_LOG);
+    let commands = CommandRunner::new(settings, nodes, &recorder, &facts, assertions, log);
     let context = RunContext {
         settings,
         profile: &profile,
@@ -93,6 +97,7 @@ pub(super) fn perform(
         facts: &facts,
         meter,
         assertions,
+        commands: commands.as_ref(),
         history: &history,
         sizes: &Arc::default(),
         has_failure: &AtomicBool::new(false),
@@ -205,9 +210,21 @@ fn test(
     };
 
     let mut alarms = Alarms::new(context);
-    record.load = load::run(context, interrupts, &mut alarms)?;
-    if !nodes.is_frozen() && !recorder.has_failed() {
-        record.final_reads = final_checks::run(context, interrupts);
+    let mut run_load_and_final_checks = || {
+        record.load = load::run(context, interrupts, &mut alarms)?;
+        if !nodes.is_frozen() && !recorder.has_failed() {
+            record.final_reads = final_checks::run(context, interrupts);
+        }
+        Ok(())
+    };
+    match context.commands {
+        None => run_load_and_final_checks()?,
+        Some(commands) => {
+            if commands.run_first(&|| interrupts.received() || context.check_aborted()) {
+                commands.drive_during(run_load_and_final_checks)?;
+            }
+            record.commands = commands.records();
+        }
     }
     context.check_aborted();
     alarms.search(context);

@@ -37,6 +37,7 @@ mod performed;
 mod recorded;
 mod recovery;
 mod seccomp;
+mod test_commands;
 
 pub(crate) use hold::Frozen;
 pub(crate) use performed::{FailedRun, PerformedRun};

@@ -79,6 +79,9 @@ fn find_violation(context: &RunContext<'_>, early_check: &mut EarlyCheck) -> Opt
     if let Some(assertion) = context.assertions.failed() {
         return Some(format!("assertion failed: {}", printable(&assertion.message)));
     }
+    if context.facts.any(|fact| matches!(fact, Fact::TestCommandFailed { .. })) {
+        return Some(String::from("a command failed"));
+    }
     let sentence = early_check.poll(context.recorder)?;
     (!context.has_unreliable_client()).then_some(sentence)
 }
@@ -92,6 +95,7 @@ fn must_end(context: &RunContext<'_>) -> bool {
     has_shown_enough
         || context.check_aborted()
         || context.has_failure()
+        || context.facts.any(Fact::is_of_unfinished_command)
         || nodes.is_frozen()
         || !nodes.ended().is_empty()
         || !nodes.given_up().is_empty()

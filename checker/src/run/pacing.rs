@@ -258,6 +258,31 @@ impl<'a> Pacing<'a> {
     }
 
     fn execute(&mut self, schedule: &Schedule, steps: Range<usize>) -> io::Result<()> {
+        let Some(commands) = self.context.commands.filter(|commands| commands.delays_faults())
+        else {
+            return self.execute_on_time(schedule, steps);
+        };
+        if !self.context.policy.has_client {
+            // Nothing uses the disk while the commands pause.
+            self.context.nodes.stop_waiting_for_calls();
+        }
+        for step in steps {
+            let at_ms = schedule.steps[step].at_ms;
+            if !self.clock.wait_until(at_ms) {
+                break;
+            }
+            commands.pause(&|| self.clock.recovery.is_over());
+            if self.clock.recovery.is_over() {
+                break;
+            }
+            self.clock.set_to(at_ms);
+            self.execute_on_time(schedule, step..step + 1)?;
+            commands.resume();
+        }
+        Ok(())
+    }
+
+    fn execute_on_time(&mut self, schedule: &Schedule, steps: Range<usize>) -> io::Result<()> {
         let RunContext { mut nodes, proxy, recorder, .. } = *self.context;
         let context = self.context;
         let mut record_event = |event: Event| {

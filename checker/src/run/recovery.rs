@@ -228,7 +228,8 @@ impl<'a> Recovery<'a> {
         });
         Health {
             calm_since,
-            written,
+            // Without a client, only the readiness of a node shows that it serves.
+            written: if policy.has_client { written } else { Instant::now() },
             served: served.collect(),
             grace: DISK_GRACE + policy.failover,
         }
@@ -319,7 +320,7 @@ impl<'a> Recovery<'a> {
         }
     }
 
-    fn is_over(&self) -> bool {
+    pub fn is_over(&self) -> bool {
         self.is_over.load(Ordering::Relaxed) || self.context.has_failure()
     }
 }

@@ -43,6 +43,7 @@ fn is_over_budget(finding: &Finding) -> bool {
 
 fn has_ended_run(finding: &Finding) -> bool {
     finding.rule == UNPROVEN
+        || finding.fact().is_some_and(Fact::is_of_unfinished_command)
         || matches!(finding.fact(), Some(Fact::StartFailed { .. } | Fact::NodeGivenUp { .. }))
 }
 

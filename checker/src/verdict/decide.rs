@@ -55,7 +55,7 @@ pub(crate) fn decide(policy: &Policy, record: &RunRecord, history: HistoryVerdic
     };
     let mut findings = Vec::new();
 
-    if let Some(rule) = rules::of_history(history.verdict, record) {
+    if let Some(rule) = rules::of_history(history.verdict, policy, record) {
         let times = [history.violation_ns, record.time_of(&Fact::ViolationSeen)];
         let time_ns = times.into_iter().flatten().min().unwrap_or(record.ended_ns);
         findings.push(finding(rule, time_ns, Evidence::History));

@@ -9,7 +9,7 @@ use crate::assertions::Assertion;
 use crate::client::Mistake;
 use crate::faults::{Fault, Kind};
 use crate::load::{Availability, FaultRecord, Tally, Totals, WritesDuringFault};
-use crate::nodes::Messages;
+use crate::nodes::{CommandKind, Messages};
 use crate::records::Disks;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -36,6 +36,32 @@ pub(crate) struct RunRecord {
     pub messages: Option<Messages>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub assertions: Vec<AssertionRecord>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub commands: Vec<CommandRecord>,
+}
+
+/// How the runs of one of the user's commands have ended.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct CommandRecord {
+    pub name: String,
+    pub kind: CommandKind,
+    pub succeeded: u64,
+    pub failed: u64,
+    pub killed: u64,
+    pub latest_success_ns: Option<u64>,
+}
+
+impl CommandRecord {
+    pub fn new(name: &str, kind: CommandKind) -> CommandRecord {
+        CommandRecord {
+            name: name.to_string(),
+            kind,
+            succeeded: 0,
+            failed: 0,
+            killed: 0,
+            latest_success_ns: None,
+        }
+    }
 }
 
 /// An assertion that a program has reported, with the times of its first pass and its first failure.
@@ -122,6 +148,21 @@ pub(crate) enum Fact {
     AssertionUnreadable {
         error: String,
     },
+    TestCommandFailed {
+        name: String,
+        status: String,
+        output_tail: String,
+    },
+    /// The command, or a program that it needs, could not be started.
+    TestCommandNotStarted {
+        name: String,
+        error: String,
+    },
+    /// A command was killed, after this time without a fault.
+    TestCommandTimedOut {
+        name: String,
+        timeout_ms: u64,
+    },
 
     // The faults.
     DiskFailed {
@@ -203,6 +244,13 @@ pub(crate) enum Fact {
         part: CheckerPart,
         error: String,
     },
+}
+
+impl Fact {
+    /// Whether one of the user's commands has reached no result.
+    pub fn is_of_unfinished_command(&self) -> bool {
+        matches!(self, Fact::TestCommandNotStarted { .. } | Fact::TestCommandTimedOut { .. })
+    }
 }
 
 /// A final operation that failed in all its tries.
@@ -287,8 +335,9 @@ impl RunRecord {
 
     /// The time at which a check of the user first failed.
     pub fn own_failure_ns(&self) -> Option<u64> {
-        let failures =
-            self.events.iter().filter(|event| matches!(event.fact, Fact::AssertionFailed { .. }));
+        let failures = self.events.iter().filter(|event| {
+            matches!(event.fact, Fact::AssertionFailed { .. } | Fact::TestCommandFailed { .. })
+        });
         failures.map(|event| event.time_ns).min()
     }
 

@@ -35,6 +35,8 @@ rules! {
         "the log of a node contains a word of the description's `alarm`";
     ASSERTION, "assertion", Invalid,
         "a node, a client or a command reported a failed assertion";
+    COMMAND, "command", Invalid,
+        "a file of the description's `commands` ended with an exit code other than 0, 126 or 127";
     UNAVAILABLE, "unavailable", Invalid,
         "fewer operations succeeded than Maelstrom's `--availability` demands";
     NODE_EXITED, "node-exited", Crashed,
@@ -58,8 +60,10 @@ rules! {
         "the check of the history reached its limit on time or memory";
     BUDGET_EXCEEDED, "budget-exceeded", Unknown,
         "a node exceeded a budget of the run";
+    COMMAND_TIMEOUT, "command-timeout", Unknown,
+        "a file of the description's `commands` did not end within `command_timeout` without a fault";
     INCOMPLETE, "incomplete", Vacuous,
-        "the nodes did not start, a node stayed down, the faults stopped early, or the final \
+        "the nodes or a command did not start, a node stayed down, the faults stopped early, or the final \
          checks were cut short";
     CLIENT_FAILED, "client-failed", Vacuous,
         "the client recorded wrong results, lacks a final operation, or caused the failures \
@@ -88,13 +92,15 @@ rules! {
 }
 
 /// The rule for the verdict on the history.
-pub(super) fn of_history(verdict: Verdict, record: &RunRecord) -> Option<Rule> {
+pub(super) fn of_history(verdict: Verdict, policy: &Policy, record: &RunRecord) -> Option<Rule> {
     match verdict {
         // Nodes are frozen after a violation, which stays one whatever follows.
         Verdict::Valid if record.has(&Fact::NodesFrozen) && record.own_failure_ns().is_none() => {
             Some(UNPROVEN)
         }
         Verdict::Valid => None,
+        // The check of a history does not count commands.
+        Verdict::Vacuous if !policy.has_client => None,
         Verdict::Vacuous => Some(FEW_SUCCESSES),
         Verdict::Unknown => Some(UNDECIDED),
         Verdict::Invalid => Some(VIOLATION),
@@ -110,6 +116,8 @@ pub(super) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Optio
         Fact::Alarm { .. } => ALARM,
         Fact::AssertionFailed { .. } => ASSERTION,
         Fact::AssertionUnreadable { .. } => ASSERTION_UNREADABLE,
+        Fact::TestCommandFailed { .. } => COMMAND,
+        Fact::TestCommandTimedOut { .. } => COMMAND_TIMEOUT,
         Fact::NodeExited { .. } => NODE_EXITED,
 
         Fact::ClientUnreliable => CLIENT_FAILED,
@@ -144,6 +152,7 @@ pub(super) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Optio
         Fact::StartFailed { .. }
         | Fact::NodeGivenUp { .. }
         | Fact::CommandFailed { .. }
+        | Fact::TestCommandNotStarted { .. }
         | Fact::FunctionStalled { .. }
         | Fact::FinalChecksInterrupted
         | Fact::CheckerFailed { .. } => INCOMPLETE,

@@ -23,6 +23,9 @@ pub(super) struct Intake<'o> {
     counts: [usize; 2],
 }
 
+/// The function of the commands in a run of the checker. They check their own results.
+const RUN_COMMAND: &str = "run-command";
+
 impl Intake<'_> {
     pub fn new(pairing: &Pairing, skew: Option<Skew>) -> Intake<'_> {
         let mut order = Order::default();
@@ -40,6 +43,7 @@ impl Intake<'_> {
                 let why = "an event, but the lines before it have whole operations";
                 Err(ReadError::malformed(line, why))
             }
+            _ if event.function == RUN_COMMAND => Ok(()),
             _ => self.pair(line, event),
         }
     }
@@ -89,6 +93,9 @@ impl Intake<'_> {
     }
 
     fn take_timed(&mut self, line: u64, (event, time): Timed<'_>) -> Result<(), ReadError> {
+        if event.function == RUN_COMMAND {
+            return Ok(());
+        }
         if let Some(time) = time {
             let is_fault = event.process == Process::Nemesis;
             let refined = self.order.refine(time, is_fault, self.counts[usize::from(is_fault)]);

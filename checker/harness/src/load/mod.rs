@@ -24,7 +24,9 @@ pub use background::{BACKGROUND_KEYS, BACKGROUND_PROCESSES, Background};
 pub use values::{Padded, Sizes};
 
 pub use outages::{OUTAGE_NS_MIN, Outages};
-pub use recorder::{CONTRADICTION_READERS, FINAL_READERS, FaultRecord, Recorder, Tally, Totals};
+pub use recorder::{
+    COMMAND_PROCESSES, CONTRADICTION_READERS, FINAL_READERS, FaultRecord, Recorder, Tally, Totals,
+};
 
 /// The pause of a client whose only node does not lead. Its refusals would use up the rate.
 const NOT_LEADER_PAUSE: Duration = Duration::from_millis(200);

@@ -29,6 +29,9 @@ pub struct Recorder {
     write_succeeded: Condvar,
 }
 
+/// Processes of the user's own commands have numbers from here on, above those of the background client.
+pub const COMMAND_PROCESSES: u64 = 950_000_000;
+
 /// Processes of the final reads have numbers from here on, above those of the load.
 pub const FINAL_READERS: u64 = 1_000_000_000;
 

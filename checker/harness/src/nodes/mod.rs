@@ -45,6 +45,7 @@ mod state;
 pub mod subject;
 mod supervisor;
 mod system;
+mod test_commands;
 
 #[doc(hidden)]
 pub use change::MemberCalls;
@@ -61,6 +62,7 @@ pub use quorate_lab::clocks;
 use state::NodeState;
 pub use supervisor::Health;
 pub use system::{Messages, NotReady, Replica, Status, StatusReader, System, Traffic};
+pub use test_commands::{CommandKind, TestCommand, TestCommands};
 
 /// Interval between two checks of an expected condition.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
@@ -220,6 +222,9 @@ impl<S: System + ?Sized> Nodes<S> {
             command.envs(node.assertion_files.variables.iter().cloned());
             node.child = Some(self.spawn(id, command, &mut node.clock)?);
             node.starts += 1;
+            if let Some(host) = self.system.host(id) {
+                host.allow_jobs();
+            }
             node.state.start(Instant::now(), self.is_disk_full(id));
             Ok(())
         })
@@ -363,11 +368,16 @@ impl<S: System + ?Sized> Nodes<S> {
     }
 
     /// Takes the process of a node, to kill it; `None` if it does not run or the cluster is frozen.
-    /// A process that has exited stays for [`Nodes::ended`]: a kill must not hide a crash.
+    /// A process that has exited stays for [`Nodes::ended`]: a kill must not hide a crash. Kills the
+    /// commands that run on the node.
     fn take(&self, id: NodeId) -> Option<Child> {
-        self.with_node(id, |node| {
+        let child = self.with_node(id, |node| {
             if self.is_frozen() || node.live_child().is_none() { None } else { node.stop() }
-        })
+        })?;
+        if let Some(host) = self.system.host(id) {
+            host.kill_jobs();
+        }
+        Some(child)
     }
 
     /// The simulated disk of a node; `None` if it has none.

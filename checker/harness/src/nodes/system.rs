@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use quorate_client::wire::NodeId;
 
-use super::{MemberCalls, MemberCommands};
+use super::{MemberCalls, MemberCommands, TestCommands};
 use crate::client::{Access, Client, Mistake};
 use crate::faults::{self, Kind};
 use crate::proxy::Proxy;
@@ -69,6 +69,12 @@ pub trait System: Send + Sync {
     #[doc(hidden)]
     fn run_fault(&self, kind: Kind, _command: faults::Command, _id: NodeId) -> Result<(), String> {
         Err(format!("the system has no fault {kind}"))
+    }
+
+    /// The user's own commands, if there are any.
+    #[doc(hidden)]
+    fn test_commands(&self) -> Option<&TestCommands> {
+        None
     }
 
     /// How long all nodes may take to become ready; `None` for the usual time.

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 pub mod bank;
+pub mod commands;
 pub mod counter;
 mod deletes;
 mod generator;
@@ -29,7 +30,7 @@ pub use operation::{Completion, Function, Operation, Origin, Step, key_name, key
 pub use phases::Phases;
 pub use rate::RateLimit;
 
-/// All workloads, except those for [`maelstrom`].
+/// All workloads, except those for [`maelstrom`] and [`commands`].
 pub static ALL: &[&Workload] = &[
     &register::REGISTER,
     &transactions::APPEND,
@@ -138,14 +139,19 @@ impl Workload {
         Workload::all().find(|workload| workload.name == name)
     }
 
-    /// All workloads, also those of Maelstrom.
+    /// All workloads, also those of Maelstrom and of commands.
     pub fn all() -> impl Iterator<Item = &'static Workload> + Clone {
-        ALL.iter().chain(maelstrom::ALL).copied()
+        ALL.iter().chain(maelstrom::ALL).copied().chain([&commands::COMMANDS])
     }
 
     /// Whether it is for nodes that were written for Maelstrom.
     pub fn is_of_maelstrom(&self) -> bool {
         maelstrom::ALL.contains(&self)
+    }
+
+    /// Whether clients perform its operations, and not the user's own commands.
+    pub fn has_clients(&self) -> bool {
+        *self != commands::COMMANDS
     }
 
     /// Its function with this name.

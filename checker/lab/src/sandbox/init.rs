@@ -6,7 +6,7 @@ use std::io::{self, BufRead, BufReader, PipeReader, Read, Write};
 use std::os::fd::{AsFd, AsRawFd};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::sync::mpsc::{self, Sender};
 use std::thread;
 use std::time::{Duration, SystemTime};
@@ -21,7 +21,7 @@ use rustix::system::sethostname;
 use rustix::thread::UnshareFlags;
 
 use super::error::MaskedProc;
-use super::{enter_user_namespace, unshare};
+use super::{enter_user_namespace, root, unshare};
 use crate::processes::kill_descendants;
 
 /// The hidden subcommand of the checker that calls [`become_init`].
@@ -90,15 +90,18 @@ fn run_commands(commands: &[String], before_exit: fn()) -> io::Result<u8> {
     for pair in commands.chunks_exact(2) {
         let (output, write) = io::pipe()?;
         guest::mark_log(write.as_fd());
-        let mut shell = Command::new("sh");
-        shell.args(["-c", &pair[1]]).stdin(Stdio::null()).stdout(write.try_clone()?).stderr(write);
+        let mut shell = root::shell(&pair[1])?;
+        shell.stdin(Stdio::null()).stdout(write.try_clone()?).stderr(write);
         shell.envs(std::env::var_os(PRELOAD).map(|library| ("LD_PRELOAD", library)));
         shell.env_remove(OUTPUT_BYTES).env_remove(WITHOUT_NAMESPACES);
         if std::env::var_os(WITHOUT_NAMESPACES).is_some() {
             // If the checker ends while a process is paused, Linux sends SIGHUP to its whole group.
             shell.process_group(0);
         }
-        started.insert(shell.spawn()?.id());
+        let program = shell.get_program().display().to_string();
+        let child =
+            shell.spawn().map_err(|error| io::Error::other(format!("{program}: {error}")))?;
+        started.insert(child.id());
         let name = if commands.len() > 2 { format!("{}: ", pair[0]) } else { String::new() };
         let is_open: Sender<()> = is_open.clone();
         thread::spawn(move || {
@@ -120,7 +123,7 @@ fn run_commands(commands: &[String], before_exit: fn()) -> io::Result<u8> {
     }
 }
 
-/// Gives this process its own host name, `/proc` and shared memory. Then gives up all rights over
+/// Gives this process its own host name, `/proc`, shared memory and root. Then gives up all rights over
 /// the network of the host.
 fn isolate(name: &str) -> io::Result<()> {
     let user = match fs::read_to_string("/proc/self/uid_map")?.split_whitespace().nth(1) {
@@ -143,6 +146,7 @@ fn isolate(name: &str) -> io::Result<()> {
         // After an error, all processes share one file.
         let _ = separate_by_process(Path::new(&file));
     }
+    root::enter_if_given()?;
     enter_user_namespace(user)
 }
 

@@ -18,6 +18,7 @@ use std::os::fd::AsFd;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, Command, ExitStatus, Stdio};
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
@@ -38,14 +39,18 @@ pub(crate) mod clock;
 mod deadlines;
 mod error;
 pub(crate) mod init;
+pub(crate) mod jobs;
 mod link;
 pub(crate) mod obstacles;
+pub(crate) mod root;
 mod seccomp;
 pub(crate) mod supervisor;
 pub(crate) mod tcp_timers;
 
 pub use error::Error;
 pub use init::{SUBCOMMAND, become_init};
+use jobs::Jobs;
+use root::Root;
 use supervisor::Supervisor;
 
 const NODES_MAX: u8 = 32;
@@ -59,6 +64,10 @@ const PROXIED: [&str; 8] = ["all", "ftp", "grpc", "http", "https", "socks", "ws"
 /// The host of one node, with a network of its own.
 pub struct Host {
     node: u16,
+    name: String,
+    /// The root directory of its commands, if it is not that of the machine.
+    root: Option<Root>,
+    jobs: Mutex<Jobs>,
     /// The network namespace of the host, which exists as long as this file is open. `None` for a
     /// host without namespaces.
     network: Option<File>,
@@ -119,12 +128,26 @@ fn unshare(flags: UnshareFlags) -> io::Result<()> {
 /// Replaces `/etc/hosts`, for this process and its children, by a file with the names of all hosts.
 fn name_hosts() -> io::Result<()> {
     mount_change("/", MountPropagationFlags::PRIVATE | MountPropagationFlags::REC)?;
-    let nodes = (1..=NODES_MAX.into()).map(|node| format!("{} n{node}\n", address(node)));
-    let nodes: String = nodes.collect();
-    replace("/etc/hosts", &format!("127.0.0.1 localhost\n{} c\n{nodes}", clients_address()))?;
+    replace("/etc/hosts", &hosts_file(&[]))?;
     let sources = fs::read_to_string("/etc/nsswitch.conf").ok();
     let sources = sources.as_deref().and_then(with_hosts_file_first);
     sources.map_or(Ok(()), |sources| replace("/etc/nsswitch.conf", &sources))
+}
+
+/// Gives the first nodes further names, beside n1, n2 and so on. Call [`enter`] first.
+#[doc(hidden)]
+pub fn name_nodes(names: &[String]) -> Result<(), Error> {
+    // It is the copy that `enter` has mounted.
+    fs::write("/etc/hosts", hosts_file(names)).map_err(Error::Names)
+}
+
+fn hosts_file(names: &[String]) -> String {
+    let mut text = format!("127.0.0.1 localhost\n{} c\n", clients_address());
+    for node in 1..=NODES_MAX.into() {
+        let name = names.get(usize::from(node) - 1).map(|name| format!("{name} "));
+        text += &format!("{} {}n{node}\n", address(node), name.unwrap_or_default());
+    }
+    text
 }
 
 /// Changes the text of `nsswitch.conf` so that `/etc/hosts` is asked first: a service of this machine
@@ -180,7 +203,10 @@ impl Host {
         commands: impl Iterator<Item = (&'a str, &'a str)>,
     ) -> io::Result<Command> {
         let mut command = Command::new(std::env::current_exe()?);
-        command.arg(SUBCOMMAND).arg(format!("n{}", self.node)).arg("--");
+        command.arg(SUBCOMMAND).arg(&self.name).arg("--");
+        if let Some(root) = &self.root {
+            command.env(root::VARIABLE, serde_json::to_string(root)?);
+        }
         for (name, text) in commands {
             command.args([name, text]);
         }
@@ -233,11 +259,35 @@ impl Host {
     pub fn without_namespaces(node: u16) -> Host {
         Host {
             node,
+            name: format!("n{node}"),
+            root: None,
+            jobs: Mutex::default(),
             network: None,
             disk: None,
             sets_time: AtomicBool::new(false),
             meter: Meter::default(),
         }
+    }
+
+    /// The host of the clients, for commands that no fault affects. Call [`enter`] first.
+    pub fn of_clients(meter: Meter) -> Result<Host, Error> {
+        let network = File::open("/proc/thread-self/ns/net").map_err(Error::Namespaces)?;
+        Ok(Host {
+            name: String::from("c"),
+            network: Some(network),
+            meter,
+            ..Host::without_namespaces(0)
+        })
+    }
+
+    /// Sets the host name that its commands see.
+    pub fn set_name(&mut self, name: String) {
+        self.name = name;
+    }
+
+    /// Sets the root directory of its commands.
+    pub fn set_root(&mut self, root: Root) {
+        self.root = Some(root);
     }
 
     /// Prepares the kill of `init`, the first process of a node. Only in a namespace do all other

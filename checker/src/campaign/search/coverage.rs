@@ -116,7 +116,7 @@ impl Coverage {
                 "only {operations} succeeded; search for longer, or check the client"
             ));
         }
-        if base.concurrency > 1 && self.overlapping < OK_MIN {
+        if base.concurrency > 1 && base.workload.has_clients() && self.overlapping < OK_MIN {
             return Some(String::from(
                 "too few operations overlapped; raise --rate or --concurrency",
             ));

@@ -79,7 +79,10 @@ impl Survey<'_> {
             }
         }
 
-        if !settings.schedule.steps.is_empty() && !self.interrupts.received() {
+        if !settings.schedule.steps.is_empty()
+            && settings.workload.has_clients()
+            && !self.interrupts.received()
+        {
             search.plan.failover_ms = measure_failover(&survey);
         }
         if settings.nodes > 1 && !settings.profile().finds_leader {

@@ -1,5 +1,5 @@
 //! The final checks of a run: heal everything, restart the nodes, read every key at every node, write
-//! to the keys, and compare the replicas.
+//! to the keys, run the user's last commands, and compare the replicas.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -77,6 +77,9 @@ impl FinalChecks<'_> {
         }
         // Before the reads, so that they depend on the new disk.
         self.await_member_change();
+        if let Some(commands) = self.context.commands {
+            commands.end_running(&|| self.is_cancelled());
+        }
 
         if self.may_restart()
             && policy.final_operations.has_writes()
@@ -93,6 +96,9 @@ impl FinalChecks<'_> {
             FinalOperations::Writes => operations::write(self)?,
             FinalOperations::ReadsAndWrites => operations::read_and_write(self)?,
             FinalOperations::ReadsAfter(wait) => settled::read(self, wait)?,
+        }
+        if let Some(commands) = self.context.commands {
+            commands.run_last(&|| self.is_cancelled());
         }
         if policy.compares_replicas && nodes.given_up().is_empty() {
             replicas::compare(self);

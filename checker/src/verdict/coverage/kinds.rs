@@ -27,7 +27,11 @@ pub(super) fn gaps(policy: &Policy, load: &LoadRecord, has_successes: bool) -> V
     }
 
     let left_out = left_out(policy, load);
-    let is_required = |kind: Kind| left_out.iter().all(|(other, _)| *other != kind);
+    let is_required = |kind: Kind| {
+        let may_be_idle = policy.load.may_lose_nothing && kind.idle == Idle::Lossless;
+        let has_started = of_kind(kind, load).next().is_some();
+        !(may_be_idle && has_started) && left_out.iter().all(|(other, _)| *other != kind)
+    };
     let mut idle = idle_faults(policy, load);
     idle.retain(|injected| is_required(injected.fault.kind()));
 

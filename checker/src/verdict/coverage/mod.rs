@@ -11,6 +11,7 @@ use crate::plan::Policy;
 use crate::workloads::key_name;
 
 mod aims;
+mod commands;
 mod kinds;
 
 pub(super) use aims::fault_without_failover;
@@ -63,6 +64,7 @@ pub(crate) enum Remedy {
 pub(super) fn gaps(policy: &Policy, record: &RunRecord) -> Vec<Gap> {
     let mut gaps = load_gaps(policy, &record.load);
     gaps.extend(missing_final_checks(policy, record));
+    gaps.extend(commands::gap(policy, record));
     gaps
 }
 

@@ -36,7 +36,7 @@ impl Config {
         let connect = self.connect(timeout, mistakes.clone());
         let roaming = Roaming::new(connect, first, nodes, is_pinned);
         match self.description.client {
-            ClientName::BuiltIn(_) | ClientName::Store(_) => Box::new(roaming),
+            ClientName::BuiltIn(_) | ClientName::Store(_) | ClientName::None => Box::new(roaming),
             ClientName::Program(_) => Box::new(Started::new(roaming, self.probe())),
         }
     }
@@ -79,6 +79,7 @@ impl Config {
             ClientName::Store(_) => {
                 Ok(Box::new(Remote::connect(config.address(id), timeout, mistakes.clone())?))
             }
+            ClientName::None => Err(io::Error::other("the description has no client")),
             ClientName::Program(_) => pool.connect(id, || {
                 let launch = config.launch(id, timeout).map_err(io::Error::other)?;
                 Program::start(&launch, timeout, mistakes.clone())

@@ -53,6 +53,19 @@ pub(super) struct Description {
     /// Whether the nodes were written for Maelstrom. That replaces `run` and `client`.
     #[serde(default)]
     pub maelstrom: bool,
+    /// The directory with the user's own commands. They replace `client`, or run beside it.
+    #[serde(rename = "commands")]
+    pub test_commands: Option<Spanned<String>>,
+    /// Whether faults may kill the commands of an embedded store.
+    #[serde(default)]
+    pub kill_commands: bool,
+    /// The root directory of the commands of each node.
+    pub root: Option<Spanned<String>>,
+    /// A further path of the data directory, in that root.
+    pub volume: Option<String>,
+    /// The host names of the first nodes.
+    #[serde(default)]
+    pub hostnames: Vec<String>,
     #[serde(rename = "nodes")]
     stated_nodes: Option<u16>,
     #[serde(skip)]
@@ -145,6 +158,8 @@ pub(super) enum ClientName {
     Program(Vec<String>),
     /// The program of an embedded store, which runs on each node.
     Store(Vec<String>),
+    /// The field `commands` replaces it.
+    None,
 }
 
 impl<'de> Deserialize<'de> for ClientName {
@@ -306,7 +321,9 @@ impl Source {
         if description.maelstrom {
             Options::parse(&description.set, &self.cwd).map_err(|why| format!("{name}: {why}"))?;
         }
-        let checked = description.check().and_then(|()| description.check_workloads());
+        let checked = description.check_hosts().and_then(|()| description.check());
+        let checked = checked.and_then(|()| description.check_test_commands());
+        let checked = checked.and_then(|()| description.check_workloads());
         checked.map_err(|why| format!("{name}: {why}"))?;
         description.check_limits().map_err(|why| format!("{name}: {why}"))?;
         Ok(description)
@@ -333,7 +350,7 @@ impl Source {
 
     /// Whether the system is an embedded store.
     pub fn is_embedded(&self) -> bool {
-        self.checked().store.is_some()
+        self.checked().is_embedded()
     }
 
     /// Whether each client is a process of its own.
@@ -343,8 +360,13 @@ impl Source {
 
     /// The rules of its disks, if every run is to simulate them.
     pub fn disk(&self) -> Option<Rules> {
-        let Description { disk, store, .. } = self.checked();
-        disk.or(store.map(|_| Rules::default()))
+        let description = self.checked();
+        description.disk.or(description.is_embedded().then(Rules::default))
+    }
+
+    /// Whether the description names its hosts, and so is for a certain number of them.
+    pub fn has_hostnames(&self) -> bool {
+        !self.checked().hostnames.is_empty()
     }
 
     /// The settings that keep their defaults. Empty if the description is not valid.
@@ -356,11 +378,20 @@ impl Source {
 }
 
 impl Description {
-    /// Derives the fields that depend on `store`.
+    /// Derives the fields that depend on others.
     fn complete(&mut self) -> Result<(), String> {
-        self.nodes = self.stated_nodes.unwrap_or(if self.store.is_some() { 1 } else { 3 });
-        let Some(words) = self.store.clone() else { return Ok(()) };
         let has_client = !matches!(&self.client, ClientName::Program(words) if words.is_empty());
+        if !has_client && self.test_commands.is_some() {
+            self.client = ClientName::None;
+        }
+        let usual_nodes = match self.hostnames.len() {
+            0 if self.is_embedded() => 1,
+            0 => 3,
+            count => count.try_into().unwrap_or(u16::MAX),
+        };
+        self.nodes = self.stated_nodes.unwrap_or(usual_nodes);
+
+        let Some(words) = self.store.clone() else { return Ok(()) };
         if has_client || self.commands().next().is_some() || self.port.is_some() {
             return Err(String::from(
                 "store replaces run, processes, client and port; remove these",
@@ -375,6 +406,16 @@ impl Description {
         Ok(())
     }
 
+    pub fn has_store(&self) -> bool {
+        self.store.is_some()
+    }
+
+    /// Whether the system has no server: the program of `store` or the commands open its files.
+    pub fn is_embedded(&self) -> bool {
+        self.has_store()
+            || (matches!(self.client, ClientName::None) && self.commands().next().is_none())
+    }
+
     /// The commands of a node, by name.
     pub fn commands(&self) -> impl Iterator<Item = (&str, &str)> {
         let one = self.run.iter().map(|run| ("run", run.get_ref().as_str()));
@@ -387,6 +428,7 @@ impl Description {
             of_node.chain(self.promises.templates()).chain(&self.version).chain(&self.init);
         let of_node = of_node.chain(self.quorate.iter().map(|nodes| &nodes.join));
         let of_node = of_node.chain(self.faults.values().flat_map(OwnFault::templates));
+        let of_node = of_node.chain(&self.root).chain(&self.test_commands);
         of_node.chain(&self.path).chain(&self.setup).chain(&self.ready).chain(&self.leader)
     }
 
@@ -394,7 +436,7 @@ impl Description {
     /// `-e` may use braces in its own way, and is a template only if it is a valid one.
     pub fn client_words(&self) -> impl Iterator<Item = (&str, bool)> {
         let words = match &self.client {
-            ClientName::BuiltIn(_) => &[][..],
+            ClientName::BuiltIn(_) | ClientName::None => &[][..],
             ClientName::Program(words) | ClientName::Store(words) => words,
         };
         words.iter().enumerate().map(move |(at, word)| {
@@ -435,9 +477,7 @@ impl Description {
 
     /// Checks that the description can start a node. That of a running cluster need not.
     fn check_start(&self) -> Result<(), String> {
-        if self.store.is_none()
-            && !self.maelstrom
-            && self.run.is_some() != self.processes.is_empty()
+        if !self.is_embedded() && !self.maelstrom && self.run.is_some() != self.processes.is_empty()
         {
             return Err(
                 "expected either run = COMMAND, processes.NAME = COMMAND or store = [WORDS]; for a cluster that already runs, use --endpoints"
@@ -464,7 +504,7 @@ impl Description {
             ));
         }
         if !has_client && !self.maelstrom {
-            return Err(format!("client is missing; use {}", known_clients()));
+            return Err(format!("client is missing; use {}, or add commands", known_clients()));
         }
         if !(1..=32).contains(&self.nodes) {
             return Err(format!("nodes is {}; expected a number from 1 to 32", self.nodes));

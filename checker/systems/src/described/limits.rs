@@ -16,6 +16,7 @@ impl Source {
         let description = self.checked();
         let kinds = description.kinds("unfair", &description.unfair);
         kinds.expect("it was checked when it was read").contains(&kind)
+            || description.refusal_for_commands(kind).is_some()
     }
 
     /// The kinds of the field `fair`.

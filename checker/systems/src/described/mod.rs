@@ -20,6 +20,7 @@ use crate::faults::{self, Kind};
 use crate::lock::lock;
 use crate::nodes::{
     self, MemberCalls, MemberCommands, NotReady, Replica, Status, StatusReader, System,
+    TestCommands,
 };
 use crate::proxy::Proxy;
 use crate::quorate::Operator;
@@ -33,6 +34,7 @@ mod clients;
 mod commands;
 mod description;
 mod documented;
+mod hosts;
 mod limits;
 mod needs;
 mod new;
@@ -43,6 +45,7 @@ mod readiness;
 mod running;
 mod subject;
 mod template;
+mod test_commands;
 mod trial;
 mod without_sandbox;
 mod workloads;
@@ -62,6 +65,8 @@ pub use portable::{Omission, READABLE_BY_ALL, Selection};
 use readiness::Readiness;
 pub(crate) use running::RunningDescribed;
 use template::Names;
+#[doc(hidden)]
+pub use test_commands::COMMANDS_LOG;
 pub use trial::try_system;
 #[doc(hidden)]
 pub use trial::{TrialError, try_description};
@@ -81,6 +86,7 @@ pub struct Described {
     mistakes: Arc<Mistakes>,
     /// Present if the nodes are those of Quorate.
     operator: Option<Operator>,
+    test_commands: Option<TestCommands>,
 }
 
 /// A description with the values and the hosts of a run.
@@ -127,11 +133,14 @@ impl Described {
                 Proxy::without_links().map_err(nodes::Error::Socket)?,
             )
         } else {
-            let (hosts, proxy) = nodes::create_hosts(&ids, site)?;
-            (Config { hosts: hosts.into(), ..Config::new(source, site)? }, proxy)
+            let (mut hosts, proxy) = nodes::create_hosts(&ids, site)?;
+            let config = Config::new(source, site)?;
+            config.prepare_hosts(&mut hosts).map_err(nodes::Error::InitFailed)?;
+            (Config { hosts: hosts.into(), ..config }, proxy)
         };
         config.watch_output();
         config.check_client().map_err(nodes::Error::InitFailed)?;
+        let test_commands = config.test_commands().map_err(nodes::Error::InitFailed)?;
         ids.iter().try_for_each(|id| config.set_up(*id))?;
         // The machine was installed long before its first power loss.
         config.hosts.iter().filter_map(|host| host.disk.as_ref()).for_each(Disk::sync);
@@ -149,6 +158,7 @@ impl Described {
                 readiness: Mutex::default(),
                 mistakes: Arc::default(),
                 operator,
+                test_commands,
             },
             proxy,
         ))
@@ -163,6 +173,7 @@ impl Config {
         let names = Names {
             nodes,
             hosts: Vec::new(),
+            hostnames: description.hostnames.clone(),
             roles: description.roles.clone(),
             token: format!("{:016x}", fastrand::u64(..)),
             here: source.unpack(&dir)?,
@@ -200,7 +211,7 @@ impl Config {
                 let leads = (client.leads)(&self.target(id, STATUS_TIMEOUT));
                 leads.or((!self.description.serves(id.0)).then(Default::default))?
             }
-            (None, ClientName::Program(_) | ClientName::Store(_)) => (false, String::new()),
+            (None, _) => (false, String::new()),
         };
         Some(replica(leads, ballot))
     }
@@ -223,7 +234,7 @@ impl Config {
         }
         let port = match self.description.client {
             ClientName::BuiltIn(client) => client.port,
-            ClientName::Program(_) | ClientName::Store(_) => 0,
+            ClientName::Program(_) | ClientName::Store(_) | ClientName::None => 0,
         };
         (self.names.ip(id.0), self.description.port.unwrap_or(port)).into()
     }
@@ -252,6 +263,9 @@ impl System for Described {
         }
         if matches!(self.config.description.client, ClientName::Store(_)) {
             commands.push(("store", self.config.relay_command(id).map_err(io::Error::other)?));
+        } else if self.config.description.is_embedded() {
+            // The commands do all the work, but faults need a process to end.
+            commands.push(("idle", format!("exec sleep {}", i32::MAX)));
         }
         if commands.is_empty() {
             let (name, node) = (&self.config.name, id.0);
@@ -303,6 +317,10 @@ impl System for Described {
 
     fn run_fault(&self, kind: Kind, command: faults::Command, id: NodeId) -> Result<(), String> {
         self.config.run_fault(kind, command, id)
+    }
+
+    fn test_commands(&self) -> Option<&TestCommands> {
+        self.test_commands.as_ref()
     }
 
     fn start_timeout(&self) -> Option<Duration> {

@@ -63,19 +63,25 @@ impl Source {
         if let Some(options) = self.maelstrom() {
             crate::maelstrom::check_program(&options.program, &description.set["program"])?;
         }
+        self.check_test_commands(&self.names_before_run())?;
         self.meets(&description.needs)
     }
 
-    pub(super) fn meets(&self, needs: &[Need]) -> Result<(), String> {
+    fn names_before_run(&self) -> Names {
         let description = self.checked();
-        let names = Names {
+        Names {
             nodes: description.nodes,
             here: self.here().to_string(),
             cwd: self.cwd.to_string_lossy().into_owned(),
             beside: beside(),
             set: description.set.clone(),
             ..Names::default()
-        };
+        }
+    }
+
+    pub(super) fn meets(&self, needs: &[Need]) -> Result<(), String> {
+        let description = self.checked();
+        let names = self.names_before_run();
         let failed = |why: String| format!("{}: {why}", self.name);
         let mut missing = Vec::new();
         for need in needs {

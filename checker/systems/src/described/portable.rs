@@ -130,7 +130,7 @@ impl Source {
         let description = toml::from_str(text).expect("it was checked");
         let mut names = references::declared(&toml::Value::Table(description));
         names.extend(self.set.values().flat_map(|value| references::in_command(value)));
-        resolved("", names)
+        [resolved("", names), self.files_of_commands()].concat()
     }
 
     /// A replay may need these files, but only the user knows whether they are public.
@@ -204,7 +204,7 @@ fn resolved(origin: &str, names: Vec<String>) -> Vec<String> {
 }
 
 /// Removes `.` and `..` from a path. `None` if it leaves the directory at which it starts.
-fn normalized(path: &Path) -> Option<String> {
+pub(super) fn normalized(path: &Path) -> Option<String> {
     let mut parts = Vec::new();
     for part in path.components() {
         match part {

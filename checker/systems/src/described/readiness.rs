@@ -60,9 +60,10 @@ impl Readiness {
         }
         if description.serves(id.0) {
             check_port(config, id, self.has_served)?;
-            match description.only_leader_serves {
-                true => self.read_at_leader(config, id)?,
-                false => self.read(config, id)?,
+            match description.client {
+                ClientName::None => {}
+                _ if description.only_leader_serves => self.read_at_leader(config, id)?,
+                _ => self.read(config, id)?,
             }
         }
         if let Some(leader) = description.leader.as_ref().filter(|_| !self.has_served)

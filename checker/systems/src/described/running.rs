@@ -43,6 +43,11 @@ impl Source {
         if self.description()?.maelstrom || self.is_embedded() {
             return Err(format!("{name} has no server to connect to; leave --endpoints out"));
         }
+        if self.has_commands() {
+            return Err(format!(
+                "{name}: commands need nodes that the checker starts; remove the field, or leave --endpoints out"
+            ));
+        }
         if catalogue::find(name).is_some() && self.built_in_client().is_none() {
             return Err(format!(
                 "the client of {name} needs the ports and the setup of nodes that the checker starts; copy it \

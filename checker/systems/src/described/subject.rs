@@ -62,6 +62,7 @@ impl Subject for Source {
             Needs::Members => Some("changes only members of Quorate"),
             _ => None,
         };
+        let refusal = refusal.or(self.checked().refusal_for_commands(kind));
         let refusal = refusal.or(self.is_unfair(kind).then_some(unfair)).map(String::from);
         refusal.or_else(|| {
             (kind.needs == Needs::Commands).then(|| self.own_refusal(kind, workload, nodes))?

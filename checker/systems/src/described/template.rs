@@ -17,6 +17,8 @@ pub(super) struct Names {
     pub nodes: u16,
     /// The host name and the IP address of each node; empty in a sandbox, which has its own.
     pub hosts: Vec<(String, IpAddr)>,
+    /// The host names of the first nodes in a sandbox.
+    pub hostnames: Vec<String>,
     /// The role of each node. The last one is also that of all further nodes.
     pub roles: Vec<String>,
     /// A random word that is the same for all nodes, for example for the name of a cluster.
@@ -45,9 +47,11 @@ impl Names {
         (1..=self.nodes).map(|node| self.name(node)).collect()
     }
 
-    /// The host name of a node. In a sandbox, these are n1, n2 and so on.
+    /// The host name of a node. In a sandbox, these are n1, n2 and so on, unless the description has others.
     pub fn name(&self, node: u16) -> String {
-        self.hosts.get(usize::from(node) - 1).map_or(format!("n{node}"), |(name, _)| name.clone())
+        let index = usize::from(node) - 1;
+        let name = self.hosts.get(index).map(|(name, _)| name).or(self.hostnames.get(index));
+        name.cloned().unwrap_or_else(|| format!("n{node}"))
     }
 
     pub fn ip(&self, node: u16) -> IpAddr {

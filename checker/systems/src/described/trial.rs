@@ -16,6 +16,7 @@ use crate::proxy::Proxy;
 use crate::scratch::Scratch;
 use crate::stdio;
 use crate::subject::Site;
+use crate::text::printable;
 use crate::workloads::register::{self, REGISTER};
 use crate::workloads::{Completion, Operation, Workload};
 
@@ -142,6 +143,10 @@ impl Trial {
     }
 
     fn run(&self, source: &Source) -> Result<(), String> {
+        if let Some(commands) = self.nodes.system().test_commands() {
+            let names = Vec::from_iter(commands.all.iter().map(|command| printable(&command.name)));
+            report(&format!("commands, which `checker run` will run: {}", names.join(", ")))?;
+        }
         let workloads = source.workloads();
         // Each workload has its own key, because an object cannot change its type.
         for (key, &workload) in workloads.iter().enumerate() {
@@ -168,7 +173,8 @@ impl Trial {
             None => report("no leader is known, so no fault will be aimed at it: see `leader`")?,
         }
         self.check_running()?;
-        let patience = source.survives_minority().then(|| source.failover() + PATIENCE);
+        let patience = (source.survives_minority() && workloads[0].has_clients())
+            .then(|| source.failover() + PATIENCE);
         self.replace(leader.unwrap_or(NodeId(1)), workloads[0], patience)?;
         self.check_running()
     }

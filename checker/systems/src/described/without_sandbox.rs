@@ -22,7 +22,9 @@ impl Source {
         let has_port = self.port().is_some() || self.built_in_client().is_some();
         // The other built-in servers would serve all networks of the machine, without a password.
         let is_private = self.is_embedded() || self.text.contains("{{listen}}");
-        has_port && (is_private || catalogue::find(&self.name).is_none())
+        has_port
+            && !self.checked().needs_sandbox()
+            && (is_private || catalogue::find(&self.name).is_none())
     }
 }
 

@@ -129,6 +129,7 @@ impl Description {
             self.refusal(Workload::named(name).ok_or_else(unknown)?).map_or(Ok(()), Err)?;
         }
         match &self.workloads {
+            None if matches!(self.client, ClientName::None) => Ok(()),
             None if !self.maelstrom && self.refusal(Default::default()).is_some() => {
                 Err(String::from("operations must contain read and write"))
             }
@@ -142,7 +143,13 @@ impl Description {
     /// The reason why the client does not support a workload, and the remedy; `None` if it does.
     fn refusal(&self, workload: &Workload) -> Option<String> {
         let name = workload.name;
-        if self.maelstrom {
+        if matches!(self.client, ClientName::None) {
+            let refusal =
+                format!("the workload {name} needs a client; add one, or leave the workload out");
+            return workload.has_clients().then_some(refusal);
+        } else if !workload.has_clients() {
+            return Some(format!("the workload {name} needs the field commands, and no client"));
+        } else if self.maelstrom {
             let others = Vec::from_iter(maelstrom::ALL.iter().map(|it| it.name)).join(", ");
             let refusal = format!("Maelstrom lacks the workload {name}; use {others}");
             return (!workload.is_of_maelstrom()).then_some(refusal);
@@ -160,7 +167,7 @@ impl Description {
             }
             (Some(names), _) => names.iter().any(|listed| listed == name),
             (None, ClientName::BuiltIn(_)) => true,
-            (None, ClientName::Program(_) | ClientName::Store(_)) => workload.is_basic,
+            (None, _) => workload.is_basic,
         };
         if !is_listed {
             return Some(format!(

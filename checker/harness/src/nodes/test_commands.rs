@@ -1,0 +1,82 @@
+//! The user's own workload: a directory of commands, whose names start with the prefixes of Antithesis' test
+//! templates.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::sandbox::Host;
+
+/// The commands of a system, and how to run them.
+pub struct TestCommands {
+    /// Ascending by name.
+    pub all: Vec<TestCommand>,
+    /// The host of the clients; `None` if they run on the only node.
+    pub host: Option<Host>,
+    /// Their working directory.
+    pub dir: PathBuf,
+    /// Further environment variables.
+    pub variables: Vec<(&'static str, String)>,
+    /// How long the checker waits for the end of a command while no fault is active.
+    pub timeout: Duration,
+    /// Whether each fault waits until no command runs.
+    pub delay_faults: bool,
+}
+
+/// One executable file.
+pub struct TestCommand {
+    /// The name of the file.
+    pub name: String,
+    /// The meaning of its prefix.
+    pub kind: CommandKind,
+    /// The shell command that runs it.
+    pub shell: String,
+}
+
+/// When a command runs.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum CommandKind {
+    /// One of them, before the load.
+    First,
+    /// Repeatedly, beside other drivers.
+    ParallelDriver,
+    /// Repeatedly, without other drivers.
+    SerialDriver,
+    /// Once, as the only driver of its run.
+    SingletonDriver,
+    /// Repeatedly, beside any driver.
+    Anytime,
+    /// After the load, even if commands were killed.
+    Eventually,
+    /// After the load, unless a command was killed.
+    Finally,
+}
+
+impl CommandKind {
+    /// Each kind with the start of the names of its files.
+    pub const PREFIXES: [(CommandKind, &str); 7] = [
+        (CommandKind::First, "first_"),
+        (CommandKind::ParallelDriver, "parallel_driver_"),
+        (CommandKind::SerialDriver, "serial_driver_"),
+        (CommandKind::SingletonDriver, "singleton_driver_"),
+        (CommandKind::Anytime, "anytime_"),
+        (CommandKind::Eventually, "eventually_"),
+        (CommandKind::Finally, "finally_"),
+    ];
+
+    /// The kind of the file with this name.
+    pub fn of(name: &str) -> Option<CommandKind> {
+        let found = CommandKind::PREFIXES.iter().find(|(_, prefix)| name.starts_with(prefix));
+        found.map(|(kind, _)| *kind)
+    }
+
+    /// Whether such commands make the load.
+    pub fn is_driver(self) -> bool {
+        matches!(
+            self,
+            CommandKind::ParallelDriver | CommandKind::SerialDriver | CommandKind::SingletonDriver
+        )
+    }
+}

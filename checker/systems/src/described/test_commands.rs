@@ -1,0 +1,238 @@
+//! The field `commands`: finds and checks the files of that directory.
+
+use std::fs::{self, File};
+use std::io::Read;
+use std::path::Path;
+use std::time::Duration;
+
+use quorate_client::wire::NodeId;
+use rustix::fs::{Access, access};
+
+use super::description::{ClientName, Description};
+use super::template::{Names, quote_text};
+use super::{Config, Source};
+use crate::budget::Watched;
+use crate::faults::Kind;
+use crate::faults::kinds::kill::{KILL, POWER_LOSS};
+use crate::nodes::{CommandKind, TestCommand, TestCommands};
+use crate::sandbox::Host;
+use crate::text::printable;
+
+/// The start of the names of files that other commands use.
+const HELPER: &str = "helper_";
+
+/// The default of `command_timeout` for these commands.
+const TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The working directory of commands that run on the host of the clients, and the log of all commands.
+const WORKING_DIR: &str = "commands";
+#[doc(hidden)]
+pub const COMMANDS_LOG: &str = "commands.log";
+
+/// The most files of the directory that a run stores.
+const STORED_FILES_MAX: usize = 1_000;
+
+#[doc(hidden)]
+impl Source {
+    /// Whether the description has the field `commands`.
+    pub fn has_commands(&self) -> bool {
+        self.checked().test_commands.is_some()
+    }
+
+    /// Whether its commands run on its node, and faults come only between them.
+    pub fn delays_faults(&self) -> bool {
+        self.checked().delays_faults()
+    }
+}
+
+impl Source {
+    /// Fails if a file of the directory cannot be run.
+    pub(super) fn check_test_commands(&self, names: &Names) -> Result<(), String> {
+        // Files inside a description have no directory until a run writes them.
+        if self.own_directory().is_none_or(|dir| !dir.is_dir()) {
+            return Ok(());
+        }
+        self.checked().list_commands(names).map(drop).map_err(|why| format!("{}: {why}", self.name))
+    }
+
+    /// The files in and below the directory, relative to the description.
+    pub(super) fn files_of_commands(&self) -> Vec<String> {
+        let description = self.checked();
+        let names =
+            Names { nodes: 1, here: String::from("."), set: description.set, ..Names::default() };
+        let dir = description.test_commands.and_then(|dir| names.fill(dir.get_ref(), 1).ok());
+        let Some(dir) = dir.and_then(|dir| super::portable::normalized(Path::new(&dir))) else {
+            return Vec::new();
+        };
+        if self.own_directory().is_none() {
+            return self
+                .companions
+                .keys()
+                .filter(|name| Path::new(name).starts_with(&dir))
+                .cloned()
+                .collect();
+        }
+
+        let mut files = Vec::new();
+        let mut pending = vec![Path::new(&dir).to_path_buf()];
+        while let Some(current) = pending.pop().filter(|_| files.len() < STORED_FILES_MAX) {
+            for entry in fs::read_dir(self.here.join(&current)).into_iter().flatten().flatten() {
+                let name = entry.file_name().to_string_lossy().into_owned();
+                // Beside a description, there may be anything, such as the store.
+                let is_unrelated = current.as_os_str().is_empty()
+                    && CommandKind::of(&name).is_none()
+                    && !name.starts_with(HELPER);
+                if is_unrelated || name == "__pycache__" {
+                    continue;
+                }
+                if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
+                    pending.push(current.join(name));
+                } else {
+                    files.push(current.join(name).to_string_lossy().into_owned());
+                }
+            }
+        }
+        files
+    }
+}
+
+impl Description {
+    /// Checks the fields `commands` and `kill_commands`.
+    pub(super) fn check_test_commands(&self) -> Result<(), String> {
+        if self.kill_commands && !self.runs_commands_on_node() {
+            return Err(String::from(
+                "kill_commands needs commands that run on the node of an embedded store; remove it",
+            ));
+        }
+        if self.runs_commands_on_node() && self.nodes > 1 {
+            return Err(String::from(
+                "commands of an embedded store need one node; remove nodes, or add run",
+            ));
+        }
+        let needs_test = matches!(self.client, ClientName::None) && !self.is_embedded();
+        if needs_test && self.port.is_none() && self.ready.is_none() {
+            return Err(String::from(
+                "without a client, the checker cannot see when a node serves; add port or ready",
+            ));
+        }
+        Ok(())
+    }
+
+    /// The reason why faults of this kind would test nothing, or would make sound commands fail.
+    pub(super) fn refusal_for_commands(&self, kind: Kind) -> Option<&'static str> {
+        if !self.is_embedded() || self.has_store() || kind == POWER_LOSS {
+            None
+        } else if kind != KILL {
+            Some("without a node to affect, `commands` allows only power-loss and kill")
+        } else if self.kill_commands {
+            None
+        } else {
+            Some("faults spare the commands; to kill these, add `kill_commands = true`")
+        }
+    }
+
+    fn runs_commands_on_node(&self) -> bool {
+        self.test_commands.is_some() && self.is_embedded()
+    }
+
+    fn delays_faults(&self) -> bool {
+        self.runs_commands_on_node() && !self.kill_commands
+    }
+
+    /// The commands, ascending by name; none without the field.
+    fn list_commands(&self, names: &Names) -> Result<Vec<TestCommand>, String> {
+        let Some(template) = &self.test_commands else { return Ok(Vec::new()) };
+        let dir = Path::new(&names.here).join(names.fill(template.get_ref(), 1)?);
+        let shown = printable(dir.display().to_string());
+        let entries = fs::read_dir(&dir).map_err(|error| {
+            format!("commands: {shown}: {error}; name a directory with commands")
+        })?;
+
+        let mut commands = Vec::new();
+        for file in entries.flatten().map(|entry| entry.path()).filter(|path| !path.is_dir()) {
+            let name = file.file_name().unwrap_or_default().to_string_lossy().into_owned();
+            let Some(kind) = CommandKind::of(&name) else { continue };
+            // Editors and patches leave such copies.
+            if ["~", ".orig", ".bak"].iter().any(|end| name.ends_with(end)) {
+                continue;
+            }
+            check_executable(&file).map_err(|why| {
+                format!("commands: {}: {why}", printable(file.display().to_string()))
+            })?;
+            let shell =
+                self.with_path(names, 1, format!("exec {}", quote_text(&file.to_string_lossy())))?;
+            commands.push(TestCommand { name, kind, shell });
+        }
+        commands.sort_by(|one, other| one.name.cmp(&other.name));
+
+        if commands.is_empty() {
+            let prefixes = CommandKind::PREFIXES.map(|(_, prefix)| prefix).join(", ");
+            return Err(format!(
+                "commands: {shown} has none; start the names of its files with one of {prefixes}"
+            ));
+        }
+        if matches!(self.client, ClientName::None)
+            && !commands.iter().any(|command| command.kind.is_driver())
+        {
+            return Err(format!(
+                "commands: {shown} has no driver, so nothing would use the system; add a parallel_driver_ file, or a client"
+            ));
+        }
+        Ok(commands)
+    }
+}
+
+impl Config {
+    /// The commands of the run, if the description has any. Call it in the sandbox.
+    pub(super) fn test_commands(&self) -> Result<Option<TestCommands>, String> {
+        let description = &self.description;
+        let all = description
+            .list_commands(&self.names)
+            .map_err(|why| format!("{}: {why}", self.name))?;
+        if all.is_empty() {
+            return Ok(None);
+        }
+        self.meter.watch(Watched::ClientLog(self.dir.join(COMMANDS_LOG)));
+
+        let mut host = None;
+        let mut dir = self.data(NodeId(1));
+        if !description.runs_commands_on_node() {
+            dir = self.dir.join(WORKING_DIR);
+            fs::create_dir_all(&dir).map_err(|error| format!("{}: {error}", dir.display()))?;
+            host = Some(Host::of_clients(self.meter.clone()).map_err(|error| error.to_string())?);
+        }
+        let settings = serde_json::to_string(&description.set).expect("all keys are text");
+        Ok(Some(TestCommands {
+            all,
+            host,
+            dir,
+            variables: vec![("NODES", self.names.names().join(",")), ("SETTINGS", settings)],
+            timeout: description.command_timeout().unwrap_or(TIMEOUT),
+            delay_faults: description.delays_faults(),
+        }))
+    }
+}
+
+/// Fails with the cause and the remedy if Linux would not start the file.
+fn check_executable(file: &Path) -> Result<(), String> {
+    let mut start = Vec::new();
+    File::open(file)
+        .and_then(|file| file.take(256).read_to_end(&mut start))
+        .map_err(|error| format!("{error}; correct or remove it"))?;
+    if access(file, Access::EXEC_OK).is_err() {
+        return Err(format!(
+            "it is not executable; run `chmod +x` on it, or start its name with {HELPER}"
+        ));
+    }
+
+    let first_line = start.split(|byte| *byte == b'\n').next().unwrap_or_default();
+    let has_mark = ["\u{feff}".as_bytes(), b"\xff\xfe", b"\xfe\xff"]
+        .iter()
+        .any(|mark| start.starts_with(mark));
+    if has_mark || (first_line.starts_with(b"#!") && first_line.ends_with(b"\r")) {
+        return Err(String::from(
+            "Linux cannot start a script with a byte order mark or Windows' line ends; run `dos2unix` on it",
+        ));
+    }
+    Ok(())
+}
