@@ -10,8 +10,11 @@ use crate::run::Frozen;
 use crate::verdict::{BAD_ARGUMENTS, Verdict};
 use crate::{doctor, nodes, output, report, stdio};
 
+mod behaviour;
 mod causes;
+mod coverage;
 mod execute;
+mod findings;
 mod jobs;
 mod junit;
 mod orders;

@@ -14,9 +14,9 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use super::coverage::SeedCoverage;
 use super::orders::execute_and_confirm;
 use super::row::{Finished, State};
-use super::search::SeedCoverage;
 use crate::error::Error;
 use crate::interrupts::Interrupts;
 use crate::nodes::{self, CrashPoints};

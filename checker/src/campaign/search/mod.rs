@@ -10,6 +10,8 @@ use std::time::Duration;
 
 use quorate_terminal::counted;
 
+use super::coverage::{Coverage, SeedCoverage};
+use super::findings::Findings;
 use super::jobs::Jobs;
 use super::junit::Junit;
 use super::row::{Row, State};
@@ -22,14 +24,8 @@ use crate::records::Settings;
 use crate::verdict::{BAD_ARGUMENTS, CHECKER_FAILED, Verdict};
 use crate::{output, report, stdio};
 
-mod behaviour;
-mod coverage;
-mod findings;
 mod survey;
 
-use coverage::Coverage;
-pub(super) use coverage::SeedCoverage;
-use findings::Findings;
 use survey::Survey;
 
 /// A seed may hang if it has run this many times as long as any other.
