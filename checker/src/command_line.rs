@@ -8,7 +8,7 @@ use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand};
 use crate::checking::typed;
 use crate::described::Source;
 use crate::run::deterministic;
-use crate::{benchmark, guard, sandbox, serve};
+use crate::{benchmark, guard, sandbox, serve, summary};
 
 mod campaign;
 mod determinism;
@@ -129,16 +129,8 @@ pub enum Command {
         dir: PathBuf,
     },
 
-    /// Print a table of past runs
-    ///
-    /// Prints one line for each run in the directory, and the cost of each kind of fault: the
-    /// number of faults, and the median and the maximum of the write outages.
     #[command(after_long_help = manual::SUMMARY)]
-    Summary {
-        /// The store, or a directory in the store
-        #[arg(value_name = "DIR", default_value = crate::plan::DEFAULT_STORE)]
-        dir: PathBuf,
-    },
+    Summary(summary::Options),
 
     Serve(serve::Options),
 

@@ -44,7 +44,7 @@ fn run(command: Command, given: Given) -> Result<u8, Stop> {
         }
         Command::Bench(plan) => code(benchmark::run(&plan), error::Error::code),
         Command::Report { dir } => code(report::print(&dir), records::Error::code),
-        Command::Summary { dir } => code(summary::print(&dir), records::Error::code),
+        Command::Summary(options) => code(summary::run(&options), records::Error::code),
         Command::New { name } => code(done(write_new(&name)), failed),
         Command::Try(line) => try_system(&line.source()?),
         Command::Bundle { run, to, no_shrink, include } => {

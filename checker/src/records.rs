@@ -12,6 +12,7 @@
 //!                           nodes/N/        log, cluster file and data of node N, and the rate of
 //!                                           its clock, if the run could set clocks
 //!   store/latest            link to the newest of these directories
+//!   store/campaign-*.jsonl  the journal of a campaign: see `campaign/journal.rs`
 //! ```
 
 use std::fs;
@@ -57,9 +58,7 @@ impl RunDir {
         fs::create_dir_all(store.join(name)).map_err(located(store))?;
         let mut time = SystemTime::now();
         loop {
-            let text = humantime::format_rfc3339_millis(time).to_string();
-            // Like Jepsen: without colons, which have a meaning in some tools.
-            let dir = store.join(name).join(text.replace([':', '-'], ""));
+            let dir = store.join(name).join(time_in_name(time));
             match fs::create_dir(&dir) {
                 // Two runs never share a directory, even if they are shards that start at once.
                 Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
@@ -156,6 +155,11 @@ impl RunDir {
     }
 }
 
+/// A time in the name of a file. Like Jepsen's, it has no colons, which have a meaning in some tools.
+pub(crate) fn time_in_name(time: SystemTime) -> String {
+    humantime::format_rfc3339_millis(time).to_string().replace([':', '-'], "")
+}
+
 /// Writes a file so that neither a kill nor a full disk leaves half of it. Errors contain the path.
 pub(crate) fn replace_file(file: &Path, contents: &str) -> io::Result<()> {
     let write_in_place = || fs::write(file, contents).map_err(located(file));
@@ -164,7 +168,7 @@ pub(crate) fn replace_file(file: &Path, contents: &str) -> io::Result<()> {
         return write_in_place();
     }
 
-    let new = file.with_added_extension(format!("{}.new", std::process::id()));
+    let new = file.with_added_extension(format!("{:08x}.new", fastrand::u32(..)));
     let Err(error) = fs::write(&new, contents).and_then(|()| fs::rename(&new, file)) else {
         return Ok(());
     };

@@ -1,4 +1,4 @@
-//! `checker serve`: a list of the runs in a store, and their files, for a browser.
+//! `checker serve`: a list of the runs in a store, its summary, and their files, for a browser.
 
 use std::fs::File;
 use std::io;
@@ -10,7 +10,7 @@ use percent_encoding::percent_decode_str;
 use quorate_client::internal::{AddressError, address_argument};
 use tiny_http::{Header, Request, Response, Server};
 
-use crate::{report, stdio};
+use crate::{report, stdio, summary};
 
 /// Show past runs and their reports in a browser
 #[derive(Args)]
@@ -64,10 +64,13 @@ fn respond(request: Request, store: &Path, is_private: bool) -> io::Result<()> {
         return request.respond(refusal(403, "open this page at 127.0.0.1 or localhost\n"));
     }
     let path = request.url().split('?').next().unwrap_or_default().trim_start_matches('/');
-    if path.is_empty() {
-        return request.respond(
-            Response::from_string(report::list_runs(store)).with_header(of_type("text/html")),
-        );
+    let page = match path {
+        "" | report::INDEX => Some(report::list_runs(store, true)),
+        summary::PAGE => summary::page(store).ok(),
+        _ => None,
+    };
+    if let Some(page) = page {
+        return request.respond(Response::from_string(page).with_header(of_type("text/html")));
     }
     let file = store.join(&*percent_decode_str(path).decode_utf8_lossy()).canonicalize().ok();
     let file = file.filter(|file| file.starts_with(store) && file.is_file());

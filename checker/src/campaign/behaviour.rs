@@ -44,7 +44,7 @@ fn shape(line: &[u8]) -> u64 {
     hash(Vec::from_iter(plain.take(WORDS_MAX)))
 }
 
-fn hash(value: impl Hash) -> u64 {
+pub(super) fn hash(value: impl Hash) -> u64 {
     let mut hasher = DefaultHasher::new();
     value.hash(&mut hasher);
     hasher.finish()

@@ -1,67 +1,86 @@
-//! The seeds of a search that were not valid, grouped by their cause. The first few of each cause are kept.
+//! The seeds of a campaign that were not valid, grouped by their cause. The first few of each cause are kept.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
-use std::time::Duration;
 
-use crate::campaign::causes;
-use crate::campaign::row::{Row, State};
-use crate::campaign::shrink::shrink_finding;
-use crate::error::Error;
-use crate::interrupts::Interrupts;
-use crate::records::Settings;
-use crate::stdio;
+use quorate_terminal::counted;
+use quorate_terminal::printable::printable;
+
+use super::row::{Finished, Row};
 use crate::verdict::Verdict;
 
-/// Number of the seeds of each cause whose files are kept.
+/// Number of the seeds of each cause that are kept.
 const KEPT_MAX: usize = 3;
 
-/// The shrinking of a finding ends after this time, or after that of this many runs of its seed.
-const SHRINK_TIME_MIN: Duration = Duration::from_secs(45);
-const SHRINK_RUNS_MIN: u32 = 10;
+/// Further causes count as one for each verdict. An assertion may have a new message in each seed.
+const CAUSES_MAX: usize = 50;
+
+/// The verdict and the name of a cause. The worst is the least, and runs without a verdict come last.
+type Key = (Reverse<Option<Verdict>>, Option<String>);
 
 #[derive(Default)]
-pub(super) struct Findings {
+pub(crate) struct Findings {
     valid: u64,
-    /// The worst first. Runs without a verdict come last.
-    causes: BTreeMap<(Reverse<Option<Verdict>>, Option<String>), Cause>,
+    causes: BTreeMap<Key, Cause>,
 }
 
 #[derive(Default)]
-struct Cause {
-    count: u64,
-    /// Never empty.
-    rows: Vec<Row>,
-    /// Further lines about the first row.
-    remarks: Vec<String>,
+pub(crate) struct Cause {
+    /// Number of its seeds.
+    pub count: u64,
+    /// The first seeds; never empty.
+    pub rows: Vec<Row>,
+    /// The smallest run that shrinking has found.
+    pub shrunk: Option<Row>,
+    /// Whether a search has tried to shrink it.
+    pub was_replayed: bool,
+    /// Further lines about it.
+    pub remarks: Vec<String>,
 }
 
 impl Findings {
+    /// Whether [`Findings::add`] would keep this row.
+    pub fn keeps(&self, row: &Row) -> bool {
+        row.verdict() != Some(Verdict::Valid)
+            && self.causes.get(&self.key(row)).is_none_or(|cause| cause.rows.len() < KEPT_MAX)
+    }
+
     /// `remark`: a line that follows the row, if that is the first of its cause.
-    pub fn add(&mut self, row: Row, remark: Option<String>) {
-        let mut is_kept = false;
+    pub fn add(&mut self, row: &Row, remark: Option<String>) {
         if row.verdict() == Some(Verdict::Valid) {
             self.valid += 1;
-        } else if row.has_run() {
-            let name = row.finished().and_then(|run| run.cause.clone());
-            let cause = self.causes.entry((Reverse(row.verdict()), name)).or_default();
-            cause.count += 1;
-            if cause.rows.is_empty() {
-                cause.remarks.extend(remark);
-            }
-            is_kept = cause.rows.len() < KEPT_MAX;
-            if is_kept {
-                cause.rows.push(row.clone());
-            }
+            return;
         }
-        if !is_kept && let Some(run) = row.finished() {
-            run.remove();
+        let cause = self.causes.entry(self.key(row)).or_default();
+        cause.count += 1;
+        if cause.rows.is_empty() {
+            cause.remarks.extend(remark);
+        }
+        if cause.rows.len() < KEPT_MAX {
+            cause.rows.push(row.clone());
         }
     }
 
+    /// Adds the result of shrinking a seed: its smallest run, or the seed itself with a remark.
+    pub fn add_shrunk(&mut self, row: Row, remark: Option<String>) {
+        let key = self.key(&row);
+        let Some(cause) = self.causes.get_mut(&key) else { return };
+        cause.was_replayed = true;
+        match remark {
+            Some(remark) if cause.remarks.contains(&remark) => {}
+            Some(remark) => cause.remarks.push(remark),
+            None => cause.shrunk = cause.shrunk.take().into_iter().chain([row]).min_by_key(size),
+        }
+    }
+
+    /// The worst first.
+    pub fn causes(&self) -> impl Iterator<Item = &Cause> {
+        self.causes.values()
+    }
+
     pub fn count(&self) -> u64 {
-        self.valid + self.causes.values().map(|cause| cause.count).sum::<u64>()
+        self.valid + self.causes().map(|cause| cause.count).sum::<u64>()
     }
 
     pub fn valid(&self) -> u64 {
@@ -70,79 +89,71 @@ impl Findings {
 
     /// Number of the seeds with this verdict, other than valid. `None`: without a verdict.
     pub fn count_of(&self, verdict: Option<Verdict>) -> u64 {
-        let causes = self.causes.iter().filter(|((Reverse(own), _), _)| *own == verdict);
-        causes.map(|(_, cause)| cause.count).sum()
+        let causes = self.causes().filter(|cause| cause.rows[0].verdict() == verdict);
+        causes.map(|cause| cause.count).sum()
     }
 
-    /// The kept seeds, the worst first.
+    /// The run that stands for the worst cause.
+    pub fn worst(&self) -> Option<&Finished> {
+        self.causes().next()?.shown().finished()
+    }
+
+    /// The kept seeds, the worst first. The smallest run of a cause takes the place of its first seed.
     pub fn rows(&self) -> Vec<Row> {
-        self.causes.values().flat_map(|cause| cause.rows.clone()).collect()
+        let of_cause =
+            |cause: &Cause| [std::slice::from_ref(cause.shown()), &cause.rows[1..]].concat();
+        self.causes().flat_map(of_cause).collect()
     }
 
-    /// The numbers of seeds by verdict, after a colon: `: 2 valid, 1 invalid`.
-    pub fn totals(&self) -> String {
-        let mut totals = vec![("valid", self.valid)];
-        for cause in self.causes.values() {
-            match totals.last_mut() {
-                Some((word, count)) if *word == cause.rows[0].word() => *count += cause.count,
-                _ => totals.push((cause.rows[0].word(), cause.count)),
-            }
-        }
-        totals.retain(|(_, count)| *count > 0);
-        let parts = Vec::from_iter(totals.iter().map(|(word, count)| format!("{count} {word}")));
-        if parts.is_empty() { String::new() } else { format!(": {}", parts.join(", ")) }
+    /// The word of each verdict, with the number of its seeds. A word may come several times.
+    pub fn counts(&self) -> impl Iterator<Item = (&'static str, u64)> {
+        let others = self.causes().map(|cause| (cause.rows[0].word(), cause.count));
+        [(Verdict::Valid.name(), self.valid)].into_iter().chain(others)
     }
 
-    /// Replays and shrinks the first seed of each accusation. Its row then shows the smallest run.
-    pub fn shrink(&mut self, base: &Settings, interrupts: &Interrupts) {
-        for cause in self.causes.values_mut() {
-            let is_accusation = cause.rows[0].verdict().is_some_and(Verdict::is_accusation);
-            if is_accusation && !interrupts.received() {
-                let shrunk = cause.shrink(base, interrupts);
-                cause
-                    .remarks
-                    .extend(shrunk.unwrap_or_else(|error| Some(format!("not shrunk: {error}"))));
-            }
+    fn key(&self, row: &Row) -> Key {
+        let key = (Reverse(row.verdict()), row.finished().and_then(|run| run.cause.clone()));
+        if self.causes.len() < CAUSES_MAX || self.causes.contains_key(&key) {
+            key
+        } else {
+            (key.0, None)
         }
     }
 }
 
 impl Cause {
-    /// Returns a remark if the finding has not repeated.
-    fn shrink(
-        &mut self,
-        base: &Settings,
-        interrupts: &Interrupts,
-    ) -> Result<Option<String>, Error> {
-        let Row { seed, took, state: State::Finished(run), .. } = &mut self.rows[0] else {
-            return Ok(None);
-        };
-        let time = SHRINK_TIME_MIN.max(*took * SHRINK_RUNS_MIN);
-        stdio::print_error(format_args!("shrinking seed {seed}, for up to {} s", time.as_secs()));
+    /// The shrunk run, or else the first seed.
+    pub fn shown(&self) -> &Row {
+        self.shrunk.as_ref().unwrap_or(&self.rows[0])
+    }
 
-        let Settings { store, node_bin, budget_options, .. } = base.clone();
-        let options = Settings { store, node_bin, budget_options, ..Settings::default() };
-        let replay = options.replaying(run.dir.path())?;
-        let Some(smallest) = shrink_finding(run.verdict, replay, time, interrupts)? else {
-            return Ok((!interrupts.received())
-                .then(|| String::from("it did not show again in its replays")));
-        };
-        *run = smallest;
-        Ok(None)
+    /// The shrunk run, or else the kept seed with the fewest faults.
+    pub fn smallest(&self) -> &Row {
+        self.shrunk.iter().chain(&self.rows).min_by_key(|row| size(row)).expect("a cause has a row")
     }
 }
 
-/// The whole output of the worst seed, and then a paragraph for each cause.
+fn size(row: &Row) -> Option<(usize, u64)> {
+    row.finished().map(|run| (run.faults.1, run.operations))
+}
+
+/// A paragraph for each cause, after an empty line.
 impl Display for Findings {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let worst = self.causes.values().next().and_then(|cause| cause.rows[0].finished());
-        if let Some(run) = worst.filter(|run| run.verdict.is_accusation()) {
-            f.write_str(&run.text)?;
-        }
-        for cause in self.causes.values() {
-            f.write_str(&causes::paragraph(&cause.rows[0], cause.count))?;
+        for cause in self.causes() {
+            let shown = cause.shown();
+            let reason = shown.reason().unwrap_or_default();
+            let seeds = counted(cause.count, "seed");
+            writeln!(
+                f,
+                "\n{} in {seeds}, first in {}: {}",
+                shown.word(),
+                cause.rows[0].seed,
+                printable(&reason)
+            )?;
+            writeln!(f, "  replay: {}", printable(shown.replay()))?;
             for remark in &cause.remarks {
-                writeln!(f, "  {remark}")?;
+                writeln!(f, "  {}", printable(remark))?;
             }
         }
         Ok(())

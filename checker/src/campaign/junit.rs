@@ -9,6 +9,7 @@ use minijinja::value::Serde;
 use minijinja::{Environment, UndefinedBehavior, context};
 use serde::Serialize;
 
+use super::results::CampaignResults;
 use super::row::{Row, State};
 use crate::faults::Kind;
 use crate::records::{Label, Settings, replace_file};
@@ -17,109 +18,168 @@ use crate::verdict::Verdict;
 
 const TEMPLATE: &str = include_str!("junit.xml");
 
+/// The file of one campaign.
 pub(super) struct Junit<'a> {
     file: &'a Path,
-    /// The name of the test, which is the same for all seeds and shards.
     name: String,
+}
+
+/// The cases of one test.
+#[derive(Serialize)]
+pub(crate) struct Suite {
+    name: String,
+    cases: Vec<Case>,
 }
 
 /// A run as a test case.
 #[derive(Serialize)]
-struct Case<'a> {
+struct Case {
     name: String,
-    seconds: String,
+    #[serde(rename = "seconds", serialize_with = "serialize_seconds")]
+    took: Duration,
     /// The element that marks the case as not passed; `None` if it passed.
     element: Option<&'static str>,
     verdict: &'static str,
     message: String,
     text: String,
-    replay: &'a str,
+    replay: String,
+}
+
+#[derive(Serialize)]
+struct Counts {
+    tests: usize,
+    failures: usize,
+    errors: usize,
+    skipped: usize,
+    #[serde(rename = "seconds", serialize_with = "serialize_seconds")]
+    took: Duration,
+}
+
+/// The name of a test, which is the same for all seeds and shards.
+pub(super) fn name_of(settings: &Settings) -> String {
+    let kinds = Kind::join(&settings.nemesis, ",");
+    let kinds = if kinds.is_empty() { "no faults" } else { &kinds };
+    format!("{} · {kinds}", Label::of(settings))
+}
+
+/// Replaces the file, and creates its directory. Errors contain the path.
+pub(crate) fn write_suites(file: &Path, suites: &[Suite]) -> io::Result<()> {
+    if let Some(dir) = file.parent() {
+        fs::create_dir_all(dir).map_err(located(file))?;
+    }
+    replace_file(file, &xml(suites))
 }
 
 impl<'a> Junit<'a> {
     pub fn new(file: &'a Path, settings: &Settings) -> Junit<'a> {
-        let label = Label::of(settings);
-        let kinds = Kind::join(&settings.nemesis, ",");
-        let kinds = if kinds.is_empty() { "no faults" } else { &kinds };
-        Junit { file, name: format!("{label} · {kinds}") }
+        Junit { file, name: name_of(settings) }
     }
 
-    /// Replaces the file, and creates its directory. Errors contain the path.
     pub fn write(&self, rows: &[Row]) -> io::Result<()> {
-        self.replace(&self.xml(rows, None))
+        write_suites(self.file, &[Suite::of_rows(&self.name, rows)])
     }
 
-    /// As [`Junit::write`], with a further case for the coverage of a search, which fails if it has a `gap`.
-    /// A single vacuous seed does not fail a search, and so has no case.
-    pub fn write_search(&self, rows: &[Row], gap: Option<&str>, coverage: &str) -> io::Result<()> {
-        let mut rows = rows.to_vec();
-        rows.retain(|row| row.verdict() != Some(Verdict::Vacuous));
-        let case = Case {
-            name: String::from("coverage"),
-            seconds: String::from("0"),
-            element: gap.map(|_| "error"),
-            verdict: Verdict::Vacuous.name(),
-            message: format!("vacuous: {}", gap.unwrap_or_default()),
-            text: coverage.to_string(),
-            replay: "",
-        };
-        self.replace(&self.xml(&rows, Some(case)))
-    }
-
-    fn replace(&self, xml: &str) -> io::Result<()> {
-        if let Some(dir) = self.file.parent() {
-            fs::create_dir_all(dir).map_err(located(self.file))?;
-        }
-        replace_file(self.file, xml)
-    }
-
-    fn xml(&self, rows: &[Row], last: Option<Case<'_>>) -> String {
-        let cases: Vec<Case<'_>> = rows.iter().map(Case::of).chain(last).collect();
-        let count = |name| cases.iter().filter(|case| case.element == Some(name)).count();
-        let seconds = rows.iter().map(|row| row.took).sum::<Duration>().as_secs_f64();
-        let variables = context! {
-            name => self.name.as_str(),
-            cases => Serde(&cases),
-            failures => count("failure"),
-            errors => count("error"),
-            skipped => count("skipped"),
-            seconds => format!("{seconds:.3}"),
-        };
-        let mut environment = Environment::new();
-        environment.set_undefined_behavior(UndefinedBehavior::Strict);
-        // The name ends in `xml`, which turns on escaping.
-        let xml = environment.render_named_str("junit.xml", TEMPLATE, variables);
-        // Only HTML needs this escape, and commands are easier to copy without it.
-        let xml = xml.expect("the template is valid").replace("&#x2f;", "/");
-        // XML has no escape for these characters.
-        let is_illegal = |c| matches!(c, '\0'..='\x08' | '\x0b'..='\x1f' | '\u{fffe}' | '\u{ffff}');
-        xml.replace(is_illegal, "\u{fffd}") + "\n"
+    /// Writes a case for each kept finding, and one for the coverage.
+    pub fn write_search(&self, results: &CampaignResults) -> io::Result<()> {
+        let mut suite = Suite::of_rows(&self.name, &results.failures());
+        let coverage = results.coverage.to_string() + &results.coverage.assertions_in_words();
+        suite.add_coverage(results.gap().as_slice(), coverage);
+        write_suites(self.file, &[suite])
     }
 }
 
-impl Case<'_> {
-    fn of(row: &Row) -> Case<'_> {
+impl Suite {
+    pub fn of_rows(name: &str, rows: &[Row]) -> Suite {
+        Suite { name: name.to_string(), cases: rows.iter().map(Case::of).collect() }
+    }
+
+    /// Adds a case that fails if there are `gaps`.
+    pub fn add_coverage(&mut self, gaps: &[String], text: String) {
+        let verdict = if gaps.is_empty() { Verdict::Valid } else { Verdict::Vacuous };
+        self.add("coverage", verdict, &gaps.join("; "), text);
+    }
+
+    /// Adds a case that is not a seed.
+    pub fn add(&mut self, name: &str, verdict: Verdict, reason: &str, text: String) {
+        self.cases.push(Case {
+            name: name.to_string(),
+            took: Duration::ZERO,
+            element: element_of(verdict),
+            verdict: verdict.name(),
+            message: format!("{}: {reason}", verdict.name()),
+            text,
+            replay: String::new(),
+        });
+    }
+}
+
+impl Case {
+    fn of(row: &Row) -> Case {
         let (element, text) = match &row.state {
             State::NotRun => (Some("skipped"), String::new()),
             State::Failed { error, .. } => {
                 (Some("error"), format!("{error}\n  again: {}\n", row.command))
             }
-            State::Finished(finished) => {
-                let element = match finished.verdict {
-                    Verdict::Valid => None,
-                    Verdict::Invalid | Verdict::Crashed => Some("failure"),
-                    // These fail the job, so they must not look skipped or passed.
-                    _ => Some("error"),
-                };
-                (element, finished.text.clone())
+            // A journal has the whole text only of the first seeds of a cause.
+            State::Finished(run) if run.text.is_empty() && run.verdict != Verdict::Valid => {
+                (element_of(run.verdict), format!("  replay: {}\n", run.replay))
             }
+            State::Finished(run) => (element_of(run.verdict), run.text.clone()),
         };
         let verdict = row.word();
         let message = row.reason().map_or(verdict.into(), |reason| format!("{verdict}: {reason}"));
-        let seconds = format!("{:.3}", row.took.as_secs_f64());
         let name = format!("seed {}", row.seed);
-        Case { name, seconds, element, verdict, message, text, replay: row.replay() }
+        Case {
+            name,
+            took: row.took,
+            element,
+            verdict,
+            message,
+            text,
+            replay: row.replay().to_string(),
+        }
     }
+}
+
+impl Counts {
+    fn of<'a>(cases: impl Iterator<Item = &'a Case> + Clone) -> Counts {
+        let count = |name| cases.clone().filter(|case| case.element == Some(name)).count();
+        Counts {
+            tests: cases.clone().count(),
+            failures: count("failure"),
+            errors: count("error"),
+            skipped: count("skipped"),
+            took: cases.clone().map(|case| case.took).sum(),
+        }
+    }
+}
+
+fn element_of(verdict: Verdict) -> Option<&'static str> {
+    match verdict {
+        Verdict::Valid => None,
+        Verdict::Invalid | Verdict::Crashed => Some("failure"),
+        // These fail the job, so they must not look skipped or passed.
+        _ => Some("error"),
+    }
+}
+
+fn serialize_seconds<S: serde::Serializer>(time: &Duration, to: S) -> Result<S::Ok, S::Error> {
+    to.serialize_str(&format!("{:.3}", time.as_secs_f64()))
+}
+
+fn xml(suites: &[Suite]) -> String {
+    let total = Counts::of(suites.iter().flat_map(|suite| &suite.cases));
+    let suites = Vec::from_iter(suites.iter().map(|suite| (suite, Counts::of(suite.cases.iter()))));
+    let mut environment = Environment::new();
+    environment.set_undefined_behavior(UndefinedBehavior::Strict);
+    // The name ends in `xml`, which turns on escaping.
+    let variables = context! { total => Serde(total), suites => Serde(suites) };
+    let xml = environment.render_named_str("junit.xml", TEMPLATE, variables);
+    // Only HTML needs this escape, and commands are easier to copy without it.
+    let xml = xml.expect("the template is valid").replace("&#x2f;", "/");
+    // XML has no escape for these characters.
+    let is_illegal = |c| matches!(c, '\0'..='\x08' | '\x0b'..='\x1f' | '\u{fffe}' | '\u{ffff}');
+    xml.replace(is_illegal, "\u{fffd}") + "\n"
 }
 
 #[cfg(test)]
@@ -133,7 +193,7 @@ mod tests {
         let states = states.map(State::from).into_iter().chain([error, State::NotRun]);
         let rows: Vec<Row> =
             (1..).zip(states).map(|(seed, state)| Row::made(seed, state)).collect();
-        let xml = Junit { file: Path::new(""), name: String::from("x='<\"'") }.xml(&rows, None);
+        let xml = xml(&[Suite::of_rows("x='<\"'", &rows)]);
         for part in [
             r#"<testsuite name="x=&#x27;&lt;&quot;&#x27;" tests="6" failures="2" errors="2" skipped="1""#,
             r#"<failure type="invalid" message="invalid">"#,

@@ -1,8 +1,9 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<testsuites name="checker" tests="{{ cases | length }}" failures="{{ failures }}" errors="{{ errors }}" time="{{ seconds }}">
-  <testsuite name="{{ name }}" tests="{{ cases | length }}" failures="{{ failures }}" errors="{{ errors }}" skipped="{{ skipped }}" time="{{ seconds }}">
-  {%- for case in cases %}
-    <testcase classname="{{ name }}" name="{{ case.name }}" time="{{ case.seconds }}">
+<testsuites name="checker" tests="{{ total.tests }}" failures="{{ total.failures }}" errors="{{ total.errors }}" time="{{ total.seconds }}">
+{%- for suite, counts in suites %}
+  <testsuite name="{{ suite.name }}" tests="{{ counts.tests }}" failures="{{ counts.failures }}" errors="{{ counts.errors }}" skipped="{{ counts.skipped }}" time="{{ counts.seconds }}">
+  {%- for case in suite.cases %}
+    <testcase classname="{{ suite.name }}" name="{{ case.name }}" time="{{ case.seconds }}">
     {%- if case.element is none %}
       <system-out>{{ case.text }}{% if case.replay %}  replay: {{ case.replay }}{% endif %}</system-out>
     {%- elif case.element == "skipped" %}
@@ -13,4 +14,5 @@
     </testcase>
   {%- endfor %}
   </testsuite>
+{%- endfor %}
 </testsuites>

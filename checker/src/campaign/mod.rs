@@ -1,14 +1,14 @@
 //! The runs of one command line: one run, many seeds, a search, or the runs that shrink a finding.
 //! Start with `execute.rs`, which takes one run from its plan to its output.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use crate::error::Error;
 use crate::interrupts::Interrupts;
 use crate::records::{Label, Results, Settings};
 use crate::run::Frozen;
 use crate::verdict::{BAD_ARGUMENTS, Verdict};
-use crate::{doctor, nodes, output, report, stdio};
+use crate::{doctor, nodes, output, report, stdio, summary};
 
 mod behaviour;
 mod causes;
@@ -16,8 +16,12 @@ mod coverage;
 mod execute;
 mod findings;
 mod jobs;
+mod journal;
 mod junit;
+mod merge;
 mod orders;
+mod results;
+mod resume;
 mod row;
 mod search;
 mod seeds;
@@ -25,11 +29,18 @@ mod shrink;
 mod table;
 mod worker;
 
+pub(crate) use coverage::{AssertionCoverage, Coverage};
 use execute::execute;
+pub(crate) use findings::Cause;
 use jobs::Jobs;
+pub(crate) use journal::{Header, is_journal};
 use junit::Junit;
+pub(crate) use junit::{Suite, write_suites};
+pub(crate) use merge::{Merged, Role, StoredJournal, merge};
 pub(crate) use orders::{find_again, replay_quietly};
-use row::{Row, State};
+pub(crate) use resume::Identity;
+pub(crate) use row::Row;
+use row::State;
 pub(crate) use search::SearchOptions;
 pub(crate) use seeds::{Seeds, Shard};
 pub(crate) use shrink::{shrink, shrink_to};
@@ -57,6 +68,7 @@ pub struct Campaign {
     pub keeps_data: bool,
     /// Present for `checker search`, which also has `seeds`.
     pub search: Option<SearchOptions>,
+    pub identity: Identity,
 }
 
 impl Campaign {
@@ -92,16 +104,17 @@ impl Campaign {
         let label = Label::of(&settings);
         let junit = self.junit.as_deref().map(|file| Junit::new(file, &settings));
         let interrupts = Interrupts::watch().map_err(Error::io("signals"))?;
-        let jobs = Jobs::new(self, &settings, junit.as_ref(), &interrupts);
-        if let Err(error) = jobs.save_plan() {
-            let message = format!("--junit {error}; give a file that can be written");
-            return Err(Error::WithCode(BAD_ARGUMENTS, message));
-        }
+        let start = self.seeds.map(|seeds| resume::start(self, &settings, seeds)).transpose()?;
+        let seeds = start.as_ref().map(|start| start.seeds);
+        let jobs = Jobs::new(self, &settings, start, junit.as_ref(), &interrupts);
+        jobs.save_plan()?;
         if !settings.has_impossible_fault() {
             stdio::print_error(output::introduction(&settings));
         }
         omissions.iter().for_each(stdio::print_error);
-        self.print_seeds();
+        if let Some(seeds) = seeds {
+            self.print_seeds(seeds);
+        }
         let mut rows = jobs.run()?;
 
         let is_single = self.seeds.is_none();
@@ -111,6 +124,7 @@ impl Campaign {
             State::Failed { error, exit_code, is_fatal }
                 if is_single || (*is_fatal && rows.iter().all(|row| row.finished().is_none())) =>
             {
+                jobs.remove_empty_journal();
                 return Err(Error::WithCode(*exit_code, error.clone()));
             }
             _ => {}
@@ -124,9 +138,11 @@ impl Campaign {
                 "checker: no seed ended in time; raise --for, or lower --rate or --time-limit. If a node may be stuck, run without --for, which names it",
             );
         }
-        match report::write_list(&settings.store) {
-            Ok(page) => stdio::print_error(format_args!("list of all runs: {}", page.display())),
-            Err(error) => stdio::print_error(format_args!("checker: no list of the runs: {error}")),
+        if !interrupts.received() {
+            jobs.with_journal(|journal| journal.end()).map_err(Error::io("the store"))?;
+        }
+        if let Some(seeds) = seeds {
+            print_pages(&settings.store, seeds);
         }
         let table = Table { label: &label, rows: &rows, is_interrupted: interrupts.received() };
         let text = if self.has_many_seeds() { causes::describe(&table) } else { table.to_string() };
@@ -139,8 +155,7 @@ impl Campaign {
         self.search.is_some() || (self.seeds.is_some() && self.settings.deterministic.is_some())
     }
 
-    fn print_seeds(&self) {
-        let Some(seeds) = self.seeds else { return };
+    fn print_seeds(&self, seeds: Seeds) {
         let Some(time) = self.budget else { return stdio::print_error(seeds) };
         let first = seeds.first();
         stdio::print_error(format_args!(
@@ -159,6 +174,24 @@ pub fn run_once(settings: &Settings) -> Result<Verdict, Error> {
     stdio::print(run.headline + &run.details).map_err(Error::io("standard output"))?;
     hold(run.frozen, &interrupts)?;
     Ok(run.results.verdict)
+}
+
+/// Writes the list of the runs in a store and its summary, and prints their paths.
+fn print_pages(store: &Path, seeds: Seeds) {
+    // A thousand shards in one store must not each read the results of all.
+    if seeds.shard().count > 1 {
+        let store = quorate_terminal::quoted(&store.to_string_lossy());
+        stdio::print_error(format_args!("to merge the shards: checker summary --complete {store}"));
+    } else {
+        match summary::write_page(store) {
+            Ok(page) => stdio::print_error(format_args!("summary: {}", page.display())),
+            Err(error) => stdio::print_error(format_args!("checker: no summary: {error}")),
+        }
+    }
+    match report::write_list(store) {
+        Ok(page) => stdio::print_error(format_args!("list of all runs: {}", page.display())),
+        Err(error) => stdio::print_error(format_args!("checker: no list of the runs: {error}")),
+    }
 }
 
 /// Prints the seed and the caveats of a run.

@@ -11,7 +11,7 @@ use crate::verdict::Verdict;
 
 /// One run of a campaign.
 #[derive(Clone)]
-pub(super) struct Row {
+pub(crate) struct Row {
     pub seed: u64,
     /// The command that runs this seed alone.
     pub command: String,
@@ -20,7 +20,8 @@ pub(super) struct Row {
 }
 
 #[derive(Clone, Serialize, Deserialize)]
-pub(super) enum State {
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum State {
     /// The run has not started, or was interrupted before its load.
     NotRun,
     /// The run has no verdict, because of this error. `is_fatal`: whether all seeds would have it.
@@ -32,27 +33,32 @@ pub(super) enum State {
     Finished(Finished),
 }
 
-/// The parts of a finished run that the table and the JUnit file show.
+/// The parts of a finished run that the table, the JUnit file and the journal have.
 #[derive(Clone, Serialize, Deserialize)]
-pub(super) struct Finished {
+pub(crate) struct Finished {
     pub verdict: Verdict,
     pub operations: u64,
     /// Numbers of the faults with an effect, and of all.
     pub faults: (usize, usize),
     /// The main reason why the run is not valid.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
     /// A name that runs with the same kind of failure share.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cause: Option<String>,
     /// A reason why a deterministic run may not repeat.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub caveat: Option<String>,
     pub dir: RunDir,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub replay: String,
     /// All that a single run prints.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub text: String,
 }
 
 impl Finished {
-    pub fn of(run: &FinishedRun) -> Finished {
+    pub(super) fn of(run: &FinishedRun) -> Finished {
         let faults = &run.results.faults;
         Finished {
             verdict: run.results.verdict,

@@ -1,12 +1,14 @@
 //! The seeds of a campaign, and their division among the jobs of a CI system.
 
 use std::fmt;
+use std::ops::RangeInclusive;
 use std::str::FromStr;
 
 use quorate_terminal::counted;
+use serde::{Deserialize, Serialize};
 
 /// Consecutive seeds. Invariant: `1 <= shard.count <= count`, and the last seed fits into 64 bits.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct Seeds {
     first: u64,
     count: u32,
@@ -14,10 +16,10 @@ pub(crate) struct Seeds {
 }
 
 /// One of several parts of a campaign. Invariant: `1 <= number <= count`.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Shard {
-    number: u32,
-    count: u32,
+    pub number: u32,
+    pub count: u32,
 }
 
 const WHOLE: Shard = Shard { number: 1, count: 1 };
@@ -39,6 +41,35 @@ impl Seeds {
                 "--seed {first}: {count} seeds from here on exceed 64 bits; use a lower one"
             )),
         }
+    }
+
+    /// Whether the invariants hold, which a file may break.
+    pub fn is_consistent(self) -> bool {
+        (1..=self.shard.count).contains(&self.shard.number)
+            && Seeds::new(self.first, self.count, Some(self.shard)).is_ok()
+    }
+
+    /// As many seeds from another first one, if they fit into 64 bits.
+    pub fn starting_at(self, first: u64) -> Seeds {
+        Seeds::new(first, self.count, Some(self.shard)).unwrap_or(self)
+    }
+
+    pub fn shard(self) -> Shard {
+        self.shard
+    }
+
+    pub fn first_of_all(self) -> u64 {
+        self.first
+    }
+
+    pub fn of_all_shards(self) -> RangeInclusive<u64> {
+        self.first..=self.first + u64::from(self.count - 1)
+    }
+
+    /// Whether this shard has a seed.
+    pub fn contains(self, seed: u64) -> bool {
+        self.of_all_shards().contains(&seed)
+            && (seed - self.first) % u64::from(self.shard.count) == u64::from(self.shard.number - 1)
     }
 
     /// The seeds of this shard, ascending; at least one.
@@ -65,12 +96,7 @@ impl Seeds {
 
 impl fmt::Display for Seeds {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "campaign of seeds {} to {}",
-            self.first,
-            self.first + u64::from(self.count - 1)
-        )?;
+        write!(f, "campaign of seeds {} to {}", self.first, self.of_all_shards().end())?;
         let (Shard { number, count }, own) = (self.shard, self.count() as u64);
         match self.shard {
             WHOLE => Ok(()),

@@ -31,22 +31,28 @@ impl Table<'_> {
 
     /// The last line of the table.
     pub fn summary(&self) -> String {
-        let verdict = self.verdict().map_or("failed", Verdict::name);
-        let seeds = counted(self.rows.len() as u64, "seed");
-        let interrupted = if self.is_interrupted { " · interrupted" } else { "" };
-        let colon = if self.rows.is_empty() { "" } else { ": " };
-        format!("{verdict} · {seeds}{colon}{}{interrupted}\n", self.totals())
+        let line = summary_line(self.verdict(), self.rows.iter().map(|row| (row.word(), 1)));
+        line + if self.is_interrupted { " · interrupted\n" } else { "\n" }
     }
+}
 
-    /// The numbers of runs by verdict: `2 valid, 1 invalid`.
-    fn totals(&self) -> String {
-        let mut words: Vec<&str> = Vec::new();
-        for word in self.rows.iter().map(Row::word) {
-            words.extend((!words.contains(&word)).then_some(word));
+/// A verdict with the numbers of seeds: `invalid · 3 seeds: 2 valid, 1 invalid`. `counts`: a word may come
+/// several times.
+pub(super) fn summary_line(
+    verdict: Option<Verdict>,
+    counts: impl Iterator<Item = (&'static str, u64)>,
+) -> String {
+    let mut totals: Vec<(&str, u64)> = Vec::new();
+    for (word, count) in counts.filter(|(_, count)| *count > 0) {
+        match totals.iter_mut().find(|(known, _)| *known == word) {
+            Some((_, total)) => *total += count,
+            None => totals.push((word, count)),
         }
-        let count = |word| self.rows.iter().filter(|row| row.word() == word).count();
-        Vec::from_iter(words.into_iter().map(|word| format!("{} {word}", count(word)))).join(", ")
     }
+    let seeds = counted(totals.iter().map(|(_, count)| count).sum(), "seed");
+    let parts = Vec::from_iter(totals.iter().map(|(word, count)| format!("{count} {word}")));
+    let colon = if parts.is_empty() { "" } else { ": " };
+    format!("{} · {seeds}{colon}{}", verdict.map_or("failed", Verdict::name), parts.join(", "))
 }
 
 /// The verdict on these runs together; `None` if a failed run prevents one.

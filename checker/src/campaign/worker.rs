@@ -40,7 +40,7 @@ pub struct WorkerLine {
 pub(super) struct SeedResult {
     pub state: State,
     pub crash_points: CrashPoints,
-    /// Only in a search.
+    /// `None` without a verdict.
     pub coverage: Option<SeedCoverage>,
     #[serde(skip)]
     pub frozen: Option<Frozen>,
@@ -82,7 +82,7 @@ pub(super) fn run_here(
     }
     SeedResult {
         state: State::Finished(Finished::of(&run)),
-        coverage: settings.is_new_search_seed().then(|| SeedCoverage::of(&run, settings)),
+        coverage: Some(SeedCoverage::of(&run, settings)),
         crash_points: run.disks.crash_points,
         frozen: run.frozen,
     }

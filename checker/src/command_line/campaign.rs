@@ -4,15 +4,15 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use super::unusable;
-use crate::campaign::Campaign;
-use crate::campaign::{Seeds, Shard};
+use super::{Given, unusable};
+use crate::campaign::{Campaign, Identity, Seeds, Shard};
 
 const SEEDS_MAX: u32 = 100_000;
 pub(super) const JOBS_MAX: i64 = 1_024;
 
 #[derive(Args, Clone)]
 #[command(next_help_heading = "Continuous integration")]
+#[command(group = clap::ArgGroup::new("several").args(["seeds", "budget"]).multiple(true))]
 pub(super) struct CampaignLine {
     /// Run N consecutive seeds from --seed on, print one table, and exit with the code of the worst
     /// run
@@ -28,8 +28,12 @@ pub(super) struct CampaignLine {
 
     /// Run only part I of N of these seeds, as in 1/4. Without --seed, the first seed is 1, so that
     /// all parts agree
-    #[arg(long, value_name = "I/N", requires = "seeds", conflicts_with = "replay")]
+    #[arg(long, value_name = "I/N", requires = "several", conflicts_with = "replay")]
     shard: Option<Shard>,
+
+    /// Skip the seeds that earlier campaigns of this test have finished in --store, and count their results
+    #[arg(long, requires = "several", conflicts_with = "replay")]
+    resume: bool,
 
     /// Run this many seeds at the same time [default: 1; with --deterministic, one for each core]
     #[arg(long, value_name = "N", conflicts_with = "replay",
@@ -48,7 +52,19 @@ pub(super) struct CampaignLine {
 
 impl CampaignLine {
     /// Options that do not belong into the command of one run.
-    pub const OF_ALL_RUNS: [&str; 5] = ["jobs", "seeds", "for", "shard", "junit"];
+    pub const OF_ALL_RUNS: [&str; 6] = ["jobs", "seeds", "for", "shard", "junit", "resume"];
+
+    /// What `--resume` and `checker summary` need to know of a command line.
+    pub fn identity(given: &Given) -> Identity {
+        // The contents of the program count, and not its path.
+        let without_effect =
+            ["seed", "store", "stop-at-first", "no-shrink", "keep-data", "node-bin"];
+        Identity {
+            options: given.without(&[&without_effect[..], &CampaignLine::OF_ALL_RUNS].concat()),
+            has_first_seed: given.has("seed") || given.has("shard"),
+            resumes: given.has("resume"),
+        }
+    }
 
     /// The first seed if none is given; `None` if it may be random. The jobs of a CI system share
     /// nothing but their command line.
@@ -57,8 +73,8 @@ impl CampaignLine {
     }
 
     /// Adds these options to a campaign of one run.
-    pub fn apply(self, one: Campaign) -> Result<Campaign, clap::Error> {
-        let CampaignLine { seeds, budget, shard, jobs, junit, keep_data } = self;
+    pub fn apply(self, one: Campaign, given: &Given) -> Result<Campaign, clap::Error> {
+        let CampaignLine { seeds, budget, shard, jobs, junit, keep_data, .. } = self;
         let seeds = seeds.or(budget.map(|_| SEEDS_MAX));
         let seeds = seeds.map(|count| Seeds::new(one.settings.seed, count, shard));
         let seeds = seeds.transpose().map_err(unusable)?;
@@ -68,6 +84,7 @@ impl CampaignLine {
             jobs: jobs.map(usize::from),
             junit,
             keeps_data: keep_data,
+            identity: CampaignLine::identity(given),
             ..one
         })
     }
@@ -87,6 +104,7 @@ mod tests {
         assert_eq!(seeds("--seeds 5 --shard 2/2 --seed 7"), [8, 10]);
         assert_eq!(seeds("--seeds 5 --shard 1/2"), [1, 3, 5]);
         assert_eq!(seeds("--seeds 5 --shard 2/2"), [2, 4]);
+        assert_eq!(seeds("--for 2s --shard 2/2")[..2], [2, 4]);
     }
 
     /// More than the schedule depends on the seed: the phases of the load, for example.
@@ -104,6 +122,7 @@ mod tests {
             "--seeds 0",
             "--seeds 2 --jobs 0",
             "--shard 1/2",
+            "--resume",
             "--seeds 4 --shard 0/2",
             "--seeds 4 --shard 3/2",
             "--seeds 4 --shard 1/0",

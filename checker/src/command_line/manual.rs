@@ -144,9 +144,11 @@ pub(super) const SUMMARY: &str = "\
 Examples:
   checker summary
   checker summary store/latest
+  checker summary --complete shards
 
 Manual:
-  docs/tasks/runs.md  see the section Files of a run
+  docs/tasks/many-machines.md  merge shards
+  docs/tasks/runs.md           see the section Files of a run
 
 Exit codes (the first in this list that applies to a run):
   1    invalid

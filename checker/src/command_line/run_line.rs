@@ -281,7 +281,8 @@ impl RunLine {
         }
         let replay = self.replay;
         let shrink_tries = self.shrink.then_some(self.tries);
-        self.campaign.apply(Campaign { settings, replay, shrink_tries, ..Campaign::default() })
+        self.campaign
+            .apply(Campaign { settings, replay, shrink_tries, ..Campaign::default() }, given)
     }
 
     /// Reads the description of the system; `None` for Quorate.

@@ -56,6 +56,10 @@ pub struct SearchLine {
     #[arg(long, value_name = "I/N")]
     shard: Option<Shard>,
 
+    /// Skip the seeds that earlier searches of this test have finished in --store, and count their results
+    #[arg(long)]
+    resume: bool,
+
     /// Run this many seeds at the same time [default: one for each core]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=JOBS_MAX))]
     jobs: Option<u16>,
@@ -68,7 +72,7 @@ pub struct SearchLine {
     #[arg(long)]
     no_shrink: bool,
 
-    /// The directory for the runs with a finding
+    /// The directory for the runs with a finding, the journal and the summary
     #[arg(long, value_name = "DIR", default_value = crate::plan::DEFAULT_STORE)]
     store: PathBuf,
 
@@ -158,6 +162,7 @@ impl SearchLine {
             },
             jobs: self.jobs.map(usize::from),
             junit: self.junit,
+            identity: CampaignLine::identity(given),
             search: Some(SearchOptions { fixed, omitted: self.without, shrinks: !self.no_shrink }),
             ..campaign
         })

@@ -67,7 +67,7 @@ pub fn checker(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, St
         Command::Doctor => Some(Plan::Doctor),
         Command::Bench(plan) => Some(Plan::Bench(plan)),
         Command::Report { dir } => Some(Plan::Report(dir)),
-        Command::Summary { dir } => Some(Plan::Summary(dir)),
+        Command::Summary(crate::summary::Options { dir, .. }) => Some(Plan::Summary(dir)),
         Command::Internal(InternalCommand::Guard { parent, command }) => {
             Some(Plan::Guard { parent, command })
         }

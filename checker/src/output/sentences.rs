@@ -1,7 +1,6 @@
 //! The sentence for each finding.
 
 use super::{Output, seconds};
-use crate::assertions::Assertion;
 use crate::described::COMMANDS_LOG;
 use crate::verdict::coverage::{Gap, Remedy};
 use crate::verdict::record::{CheckerPart, Fact, FinalFailure, InjectedFault};
@@ -65,18 +64,13 @@ impl Output<'_> {
                 format!("n{node} reported an error that must not happen: {line}")
             }
             Fact::AssertionFailed { assertion, reporter, details } => {
-                let Assertion { message, kind, place, .. } = assertion;
-                let place = if place.is_empty() { String::new() } else { format!(" in {place}") };
                 let details = if details.is_empty() {
                     String::new()
                 } else {
                     format!("; details: {details}")
                 };
                 let time = seconds(finding.time_ns);
-                format!(
-                    "assertion failed: {message} ({}{place}), reported by {reporter} at {time}{details}",
-                    kind.name()
-                )
+                format!("assertion failed: {assertion}, reported by {reporter} at {time}{details}")
             }
             Fact::TestCommandFailed { name, status, .. } => {
                 format!("the command {name} failed at {}: {status}", seconds(finding.time_ns))

@@ -44,8 +44,7 @@ impl Output<'_> {
         let same =
             if settings.deterministic.is_some() { "run" } else { "operations at the same times" };
         text += &format!("  replay: {}  # the same {same}\n", settings.replay_command(dir));
-        // The seed alone does not reproduce a replay.
-        if !settings.is_replay {
+        if settings.follows_from_seed() {
             text += &format!("  again: {}  # a new run of the same test\n", settings.command);
         }
         text

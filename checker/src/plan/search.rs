@@ -45,6 +45,8 @@ pub(crate) enum Technique {
     Variety,
     /// Faults that wait for a write or a message.
     Triggers,
+    /// Seeds that continue from the first pass of an assertion.
+    Feedback,
 }
 
 /// The settings that the user has given, and that therefore do not vary.
@@ -124,10 +126,7 @@ impl SearchPlan {
         let load_seed = if self.uses(Technique::Variety) { seed } else { SURVEY_SEED };
         self.draw_load(&mut settings, style, nodes, load_seed);
 
-        let schedule = match style {
-            Style::Storm(pace) => self.draw_storms(&mut settings, pace, random),
-            Style::Spaced => self.draw_spaced(&mut settings, random),
-        };
+        let schedule = self.draw_faults(&mut settings, style, random);
         self.set_schedule(&mut settings, schedule);
         if settings.schedule.steps.is_empty() {
             settings.time_limit_ms =
@@ -136,7 +135,37 @@ impl SearchPlan {
         settings
     }
 
-    fn uses(&self, technique: Technique) -> bool {
+    /// The run that repeats the first `faults` of `parent`, and then has faults that `seed` draws.
+    pub fn continuation(&self, parent: &Settings, faults: usize, seed: u64) -> Settings {
+        let (style, _) = choose_weighted(position(parent.seed, STYLE_STEP), &self.styles());
+        let mut drawn = Settings { search: Some(SearchSeed::default()), ..parent.clone() };
+        let mut later = self.draw_faults(&mut drawn, style, &mut Rng::with_seed(seed));
+        // The disks must be as in the parent, or not even the start would repeat.
+        later.steps.retain(|step| parent.has_disks() || step.fault.kind().needs != Needs::Disks);
+        let disk = parent.disk.or(parent.has_disks().then(Default::default));
+
+        let mut schedule = parent.schedule.clone();
+        let start_ms = schedule.steps.get(faults).map_or(schedule.end_ms(), |step| step.at_ms);
+        schedule.steps.truncate(faults);
+        schedule.append(later, start_ms);
+
+        let mut search = parent.search.clone().unwrap_or_default();
+        search.continued_by = Some(seed);
+        search.calms_ms.retain(|calm_ms| *calm_ms < start_ms);
+        search.calms_ms.extend(
+            drawn.search.iter().flat_map(|later| &later.calms_ms).map(|calm_ms| start_ms + calm_ms),
+        );
+        let mut settings = Settings {
+            search: Some(search),
+            disk,
+            requests: self.base.requests.clone(),
+            ..parent.clone()
+        };
+        self.set_schedule(&mut settings, schedule);
+        settings
+    }
+
+    pub fn uses(&self, technique: Technique) -> bool {
         !self.omitted.contains(&technique)
     }
 
@@ -284,6 +313,13 @@ impl SearchPlan {
             workloads.retain(|workload| system.check_support(workload).is_ok());
         }
         workloads.into_iter().map(|workload| (workload, weight(workload))).collect()
+    }
+
+    fn draw_faults(&self, settings: &mut Settings, style: Style, random: &mut Rng) -> Schedule {
+        match style {
+            Style::Storm(pace) => self.draw_storms(settings, pace, random),
+            Style::Spaced => self.draw_spaced(settings, random),
+        }
     }
 
     /// Several storms share the cost of the start and of the final checks.

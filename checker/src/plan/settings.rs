@@ -91,6 +91,11 @@ impl Settings {
         self.search.is_some() && !self.is_replay && !repeats
     }
 
+    /// Whether its command gives the same test. That of a replay or of a continuation does not.
+    pub(crate) fn follows_from_seed(&self) -> bool {
+        !self.is_replay && self.search.as_ref().is_none_or(|search| search.continued_by.is_none())
+    }
+
     /// Prints a line about the test. The many runs of a deterministic campaign print each line only once.
     pub(crate) fn remark(&self, line: String) {
         static PRINTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());

@@ -168,6 +168,9 @@ pub struct SearchSeed {
     pub reader_rate: Option<u32>,
     /// The times of the schedule between its storms, at which every node must serve again.
     pub calms_ms: Vec<u64>,
+    /// The seed that has drawn the later faults, if the run continues that of [`Settings::seed`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub continued_by: Option<u64>,
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {

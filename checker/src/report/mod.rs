@@ -41,7 +41,8 @@ mod text;
 mod violations;
 
 pub(crate) use histories::Histories;
-pub(crate) use runs::{list_runs, write_list};
+pub(crate) use runs::{INDEX, address, list_runs, write_list};
+pub(crate) use template::render_page;
 
 /// Writes the report of the run in `dir` again and prints its path. Returns `Valid` whatever the
 /// verdict on the run is.

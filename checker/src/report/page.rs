@@ -84,6 +84,7 @@ impl Contents<'_> {
             faults => Serde(faults),
             faults_more => results.faults.len() - faults.len(),
             diagram => Serde(diagram),
+            follows_from_seed => test.follows_from_seed(),
             commands => Serde(&results.commands),
             has_client => test.workload.has_clients(),
             assertions => Serde(&results.assertions),

@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use minijinja::context;
 use minijinja::value::Serde;
-use minijinja::{Value as Safe, context};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Serialize;
 use serde_json::Value as Json;
 
 use super::template;
 use super::text::cut;
-use crate::records::{Label, REPORT, RESULTS, Results, Settings};
+use crate::records::{Label, REPORT, RESULTS, Results, Settings, replace_file};
 use crate::summary;
 
 /// The most runs in the list; the latest ones.
@@ -21,7 +21,7 @@ const RUNS_MAX: usize = 500;
 const REASON_CHARS_MAX: usize = 200;
 
 /// The file in a store with the list of its runs.
-const INDEX: &str = "runs.html";
+pub(crate) const INDEX: &str = "runs.html";
 
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'.').remove(b'-');
 
@@ -50,23 +50,32 @@ struct Group<'a> {
     rows: Vec<&'a Row>,
 }
 
-/// Returns the page as HTML. Leaves out runs that cannot be read.
-pub fn list_runs(store: &Path) -> String {
-    let mut dirs = Vec::new();
-    let error = summary::find(store, &mut dirs).err().map(|error| error.to_string());
+/// Returns the page as HTML. Leaves out runs that cannot be read. `has_summary`: whether it can link to that.
+pub fn list_runs(store: &Path, has_summary: bool) -> String {
+    let mut found = summary::Found::default();
+    let error = found.add(store).err().map(|error| error.to_string());
+    let has_campaigns = !found.journals.is_empty();
+    let mut dirs = found.runs;
     // The directory of a run is named after its start time.
     dirs.sort_by(|one, other| other.file_name().cmp(&one.file_name()));
     let rows = Vec::from_iter(dirs.iter().take(RUNS_MAX).filter_map(|dir| row(store, dir)));
 
-    let style = Safe::from_safe_string(template::STYLE.to_string());
     let more = dirs.len() - rows.len();
-    template::render("runs.html", context! { style, groups => Serde(groups(&rows)), more, error })
+    template::render_page(
+        "runs.html",
+        context! { groups => Serde(groups(&rows)), more, error, has_summary => has_campaigns && has_summary },
+    )
 }
 
 /// Writes the page into the store, and returns its path.
 pub(crate) fn write_list(store: &Path) -> io::Result<PathBuf> {
     let file = store.join(INDEX);
-    fs::write(&file, list_runs(store)).map(|()| file)
+    replace_file(&file, &list_runs(store, store.join(summary::PAGE).exists())).map(|()| file)
+}
+
+/// The address of a path below `store`, for a page in that directory.
+pub(crate) fn address(store: &Path, path: &Path) -> Option<String> {
+    Some(utf8_percent_encode(path.strip_prefix(store).ok()?.to_str()?, ESCAPED).to_string())
 }
 
 fn row(store: &Path, dir: &Path) -> Option<Row> {
@@ -74,7 +83,7 @@ fn row(store: &Path, dir: &Path) -> Option<Row> {
     let results = Results::read(dir).ok();
     let name = dir.file_name()?.to_str()?;
     Some(Row {
-        address: utf8_percent_encode(dir.strip_prefix(store).ok()?.to_str()?, ESCAPED).to_string(),
+        address: address(store, dir)?,
         has_report: dir.join(REPORT).exists(),
         started: start_time(name).unwrap_or(name.to_string()),
         verdict: results.as_ref().map_or("unfinished", |results| results.verdict.name()),

@@ -13,12 +13,13 @@ pub(super) const STYLE: &str =
     concat!(include_str!("page/page.css"), include_str!("page/pictures.css"));
 
 /// The names end in `html`, which turns on escaping.
-const TEMPLATES: [(&str, &str); 7] = [
+const TEMPLATES: [(&str, &str); 8] = [
     ("head.html", include_str!("page/head.html")),
     ("counterexample.html", include_str!("page/counterexample.html")),
     ("lanes.html", include_str!("page/lanes.html")),
     ("messages.html", include_str!("page/messages.html")),
     ("runs.html", include_str!("page/runs.html")),
+    ("summary.html", include_str!("page/summary.html")),
     ("page.html", include_str!("page/page.html")),
     ("histories.html", include_str!("page/histories.html")),
 ];
@@ -49,6 +50,12 @@ pub(super) fn render(name: &str, variables: Value) -> String {
     });
     let (_, source) = TEMPLATES.iter().find(|one| one.0 == name).expect("it is a template");
     environment.render_named_str(name, source, variables).expect("the template is valid")
+}
+
+/// As [`render`], for a page without scripts.
+pub(crate) fn render_page(name: &str, variables: Value) -> String {
+    let style = Value::from_safe_string(STYLE.to_string());
+    render(name, minijinja::context! { style, ..variables })
 }
 
 /// Escapes a sentence, and shows each part between two backticks as code.

@@ -1,101 +1,230 @@
-//! `checker summary`: a table of past runs, and one of the cost of each kind of fault.
+//! `checker summary`: the runs and the campaigns below a directory, as text, as a page and as JUnit XML.
 
-use std::collections::BTreeMap;
-use std::fmt::{self, Write as _};
-use std::fs;
+use std::fmt;
 use std::path::{Path, PathBuf};
 
-use quorate_terminal::counted;
+use clap::Args;
+use quorate_terminal::printable::printable;
 
-use crate::records::{self, Error, Label, Results, Settings};
-use crate::stdio;
+use crate::campaign::{Role, Suite, write_suites};
+use crate::records::{self, Error, Label, Results, Settings, replace_file};
 use crate::verdict::{CHECKER_FAILED, Verdict};
+use crate::{report, stdio};
 
-#[derive(Clone, Debug)]
+mod campaigns;
+mod found;
+mod missing;
+mod page;
+mod table;
+
+use campaigns::{Campaigns, LISTED_MAX};
+pub(crate) use found::Found;
+use table::Table;
+
+/// The files that a summary of campaigns writes into its directory.
+pub(crate) const PAGE: &str = "summary.html";
+const JUNIT: &str = "summary.xml";
+
+/// Print a table of past runs, and merge the shards of campaigns
+///
+/// Prints one line for each run in the directory, and the cost of each kind of fault. For campaigns and
+/// searches, counts each seed once, groups the findings by cause, names missing seeds, and writes
+/// summary.html and summary.xml into the directory.
+#[derive(Args)]
+pub(crate) struct Options {
+    /// A store, a directory in a store, or a directory with several stores
+    #[arg(value_name = "DIR", default_value = crate::plan::DEFAULT_STORE)]
+    pub dir: PathBuf,
+
+    /// Fail as vacuous if a seed or a shard is missing
+    #[arg(long)]
+    complete: bool,
+
+    /// Write the JUnit XML to this file [default: DIR/summary.xml]
+    #[arg(long, value_name = "FILE")]
+    junit: Option<PathBuf>,
+}
+
+/// All that is below a directory.
+struct Summary {
+    dir: PathBuf,
+    campaigns: Campaigns,
+    /// In the order of their starts. The seeds of large campaigns are left out.
+    runs: Vec<Run>,
+    /// One sentence for each run that cannot be read.
+    unreadable: Vec<String>,
+    must_be_complete: bool,
+}
+
 struct Run {
+    dir: PathBuf,
     test: Settings,
     label: Label,
     /// The results of the run; `None` if it has no verdict.
     results: Option<Results>,
 }
 
-/// All runs below a directory, at least one.
-#[derive(Clone, Debug)]
-struct Summary(Vec<Run>);
-
-/// The cost of one kind of fault.
-#[derive(Default)]
-struct Cost {
-    count: usize,
-    /// Number of faults without an effect.
-    idle: usize,
-    /// For each fault with an effect, the longest time without a successful write.
-    outages_ns: Vec<u64>,
-}
-
 /// Prints the tables of the runs at or below this directory. Returns the worst verdict of all.
 pub fn print(dir: &Path) -> Result<Verdict, Error> {
-    let summary = Summary::read(dir)?;
+    run(&Options { dir: dir.to_path_buf(), complete: false, junit: None })
+}
+
+pub(crate) fn run(Options { dir, complete, junit }: &Options) -> Result<Verdict, Error> {
+    let summary = Summary::read(dir, *complete)?;
+    for problem in summary.problems() {
+        stdio::print_error(format_args!("checker: {}", printable(&problem)));
+    }
     let printed = stdio::print(crate::output::with_colour(&summary.to_string()));
     printed.map_err(|error| Error::io(Path::new("standard output"), error))?;
-    Ok(summary.worst())
+
+    if let Some(file) = junit {
+        write_suites(file, &summary.suites())
+            .map_err(|error| Error::malformed(Path::new("--junit"), error))?;
+    }
+    // The verdict stands without these files, as in a directory that cannot be written.
+    if !summary.campaigns.tests.is_empty()
+        && let Err(error) = summary.write_own_files(junit.is_none())
+    {
+        stdio::print_error(format_args!("checker: no page: {error}"));
+    }
+    Ok(summary.verdict())
+}
+
+/// Returns the page of a directory as HTML.
+pub(crate) fn page(dir: &Path) -> Result<String, Error> {
+    Ok(page::render(&Summary::read(dir, false)?))
+}
+
+/// Writes the page into its directory, and returns its path.
+pub(crate) fn write_page(dir: &Path) -> Result<PathBuf, Error> {
+    let file = dir.join(PAGE);
+    replace_file(&file, &page(dir)?).map_err(|error| Error::io(dir, error))?;
+    Ok(file)
 }
 
 impl Summary {
-    /// Reads all runs at or below this directory, in the order of their start.
-    fn read(dir: &Path) -> Result<Summary, Error> {
-        let mut found = Vec::new();
-        find(dir, &mut found)?;
+    fn read(dir: &Path, must_be_complete: bool) -> Result<Summary, Error> {
+        let mut found = Found::default();
+        found.add(dir)?;
+        if found.runs.is_empty() && found.journals.is_empty() {
+            return Err(Error::malformed(
+                dir,
+                "contains no runs; give the --store of `checker run`",
+            ));
+        }
+
+        let campaigns = Campaigns::read(found.journals);
+        let lists_seeds = campaigns.roles.len() <= LISTED_MAX;
+        found.runs.retain(|dir| {
+            campaigns.roles.get(dir).is_none_or(|role| lists_seeds && *role != Role::Repeated)
+        });
         // The directory of a run is named after its start time.
-        found.sort_by_key(|dir| dir.file_name().map(ToOwned::to_owned));
-        let runs: Vec<Run> = found.iter().map(|dir| Run::read(dir)).collect::<Result<_, _>>()?;
-        match runs.is_empty() {
-            true => {
-                Err(Error::malformed(dir, "contains no runs; give the --store of `checker run`"))
-            }
-            false => Ok(Summary(runs)),
-        }
-    }
+        found.runs.sort_by_key(|dir| dir.file_name().map(ToOwned::to_owned));
 
-    /// Returns the worst verdict of all runs. A run without a verdict counts as crashed.
-    fn worst(&self) -> Verdict {
-        let verdict = |run: &Run| run.results.as_ref().map_or(Verdict::Crashed, |of| of.verdict);
-        self.0.iter().map(verdict).max().expect("there is at least one run")
-    }
-
-    /// Returns the cost of each kind of fault. The kind is the first part of the description, such
-    /// as "kill leader" or "partition chained".
-    fn costs(&self) -> BTreeMap<&str, Cost> {
-        let mut costs: BTreeMap<&str, Cost> = BTreeMap::new();
-        let faults = self.0.iter().filter_map(|run| run.results.as_ref());
-        for fault in faults.flat_map(|results| &results.faults) {
-            let name = fault.what.split(':').next().expect("split returns at least one part");
-            let cost = costs.entry(name).or_default();
-            cost.count += 1;
-            match fault.affected {
-                0 => cost.idle += 1,
-                _ => cost.outages_ns.push(fault.write_outage_ns),
+        let mut summary = Summary {
+            dir: dir.to_path_buf(),
+            campaigns,
+            runs: Vec::new(),
+            unreadable: Vec::new(),
+            must_be_complete,
+        };
+        for dir in found.runs {
+            match Run::read(&dir) {
+                Ok(run) if summary.is_leftover(&run) => {}
+                Ok(run) => summary.runs.push(run),
+                Err(error) => {
+                    summary.unreadable.push(format!("{error}; copy the run again, or remove it"))
+                }
             }
         }
-        costs
+        Ok(summary)
     }
-}
 
-/// Finds the directories of runs at any depth. Does not follow `latest`, which would list a run
-/// twice.
-pub(crate) fn find(dir: &Path, found: &mut Vec<PathBuf>) -> Result<(), Error> {
-    let failed = |error| Error::io(dir, error);
-    if dir.join(records::TEST).exists() {
-        found.push(dir.to_path_buf());
-        return Ok(());
-    }
-    for entry in fs::read_dir(dir).map_err(failed)? {
-        let entry = entry.map_err(failed)?;
-        if entry.file_type().map_err(failed)?.is_dir() {
-            find(&entry.path(), found)?;
+    /// Whether a run remains from a campaign that was killed or interrupted, and the journals account for it.
+    fn is_leftover(&self, run: &Run) -> bool {
+        let is_accusation =
+            run.results.as_ref().is_some_and(|results| results.verdict.is_accusation());
+        if is_accusation || self.campaigns.roles.contains_key(&run.dir) {
+            return false;
         }
+        let is_cut_short = run
+            .results
+            .as_ref()
+            .is_none_or(|results| results.ended_early || results.verdict == Verdict::Vacuous);
+        self.campaigns.tests.iter().any(|test| {
+            let has_seed = test.merged.finished.contains(&run.test.seed)
+                && test.header.name.starts_with(&run.label.to_string());
+            if test.is_search() { run.test.search.is_some() } else { is_cut_short && has_seed }
+        })
     }
-    Ok(())
+
+    /// The runs that no journal names.
+    fn single_runs(&self) -> impl DoubleEndedIterator<Item = &Run> {
+        self.runs.iter().filter(|run| !self.campaigns.roles.contains_key(&run.dir))
+    }
+
+    /// The worst verdict of all. A seed without a verdict counts as crashed.
+    fn verdict(&self) -> Verdict {
+        let mut verdicts = Vec::from_iter(self.single_runs().map(Run::verdict));
+        for test in &self.campaigns.tests {
+            // A campaign that was interrupted at once has no effect on the other runs of its store.
+            if test.is_search() || test.merged.results.findings.count() > 0 || self.must_be_complete
+            {
+                verdicts.push(test.verdict(self.must_be_complete).unwrap_or(Verdict::Crashed));
+            }
+        }
+        verdicts.extend(self.failures().into_iter().map(|(verdict, _)| verdict));
+        verdicts.into_iter().max().unwrap_or(Verdict::Vacuous)
+    }
+
+    /// What fails the summary, beside its runs and seeds.
+    fn failures(&self) -> Vec<(Verdict, String)> {
+        let unreadable = self.campaigns.unreadable.iter().chain(&self.unreadable);
+        let mut failures = Vec::from_iter(unreadable.map(|why| (Verdict::Unreadable, why.clone())));
+        if self.must_be_complete && self.campaigns.tests.is_empty() {
+            let why = "--complete: no campaign-*.jsonl names the planned seeds; copy whole stores";
+            failures.push((Verdict::Vacuous, why.to_string()));
+        }
+        failures
+    }
+
+    /// One sentence for each file that does not count in full.
+    fn problems(&self) -> Vec<String> {
+        let failures = self.failures().into_iter().map(|(_, why)| why);
+        failures.chain(self.campaigns.warnings.iter().cloned()).collect()
+    }
+
+    fn suites(&self) -> Vec<Suite> {
+        let mut suites = Vec::from_iter(
+            self.campaigns.tests.iter().map(|test| test.suite(self.must_be_complete)),
+        );
+        let failures = self.failures();
+        if self.single_runs().next().is_none() && failures.is_empty() {
+            return suites;
+        }
+
+        let mut others = Suite::of_rows("other runs", &[]);
+        for run in self.single_runs() {
+            let reason = format!("{} · seed {}", run.label, run.test.seed);
+            others.add(&run.dir.to_string_lossy(), run.verdict(), &reason, String::new());
+        }
+        for (number, (verdict, why)) in (1..).zip(failures) {
+            others.add(&format!("problem {number}"), verdict, &why, String::new());
+        }
+        suites.push(others);
+        suites
+    }
+
+    fn write_own_files(&self, has_junit: bool) -> std::io::Result<()> {
+        if has_junit {
+            write_suites(&self.dir.join(JUNIT), &self.suites())?;
+        }
+        let file = self.dir.join(PAGE);
+        replace_file(&file, &page::render(self))?;
+        report::write_list(&self.dir)?;
+        stdio::print_error(format_args!("summary: {}", file.display()));
+        Ok(())
+    }
 }
 
 impl Run {
@@ -106,90 +235,31 @@ impl Run {
         let results =
             results.filter(|of| (of.verdict, of.exit_code) != (Verdict::Vacuous, CHECKER_FAILED));
         let test = Settings::read(dir)?;
-        Ok(Run { label: Label::of(&test), test, results })
+        Ok(Run { dir: dir.to_path_buf(), label: Label::of(&test), test, results })
     }
 
-    /// The kinds of faults, after the name of the system unless that is Quorate.
-    fn nemesis(&self) -> String {
-        let names: Vec<String> = self.test.nemesis.iter().map(ToString::to_string).collect();
-        let names = if names.is_empty() { String::from("none") } else { names.join(",") };
-        let system = self.test.system.as_ref().map(|_| format!("{}: ", self.label.system));
-        system.unwrap_or_default() + &names
+    /// A run without a verdict counts as crashed.
+    fn verdict(&self) -> Verdict {
+        self.results.as_ref().map_or(Verdict::Crashed, |results| results.verdict)
+    }
+
+    fn word(&self) -> &'static str {
+        self.results.as_ref().map_or("unfinished", |results| results.verdict.name())
     }
 }
 
 impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let width = self.0.iter().map(|run| run.nemesis().chars().count()).fold(7, usize::max);
-        writeln!(
-            f,
-            "{:<10} {:>5} {:>6} {:>10} {:>10} {:>13} {:>9}  {:<width$}  workload     settings",
-            "verdict",
-            "nodes",
-            "groups",
-            "seed",
-            "operations",
-            "indeterminate",
-            "effective",
-            "nemesis"
-        )?;
-        let (mut operations, mut effective, mut all) = (0, 0, 0);
-        for run @ Run { test, label, results } in &self.0 {
-            let (nemesis, settings) = (run.nemesis(), label.settings.join(" "));
-            let names = format!("{nemesis:<width$}  {:<11}  {settings}", label.workload);
-            let names = names.trim_end();
-            let Settings { nodes, partitions, seed, .. } = test;
-            let Some(results) = results else {
-                writeln!(
-                    f,
-                    "{:<10} {nodes:>5} {partitions:>6} {seed:>10} {:>34}  {names}",
-                    "unfinished", ""
-                )?;
-                continue;
-            };
-            let affecting = results.faults.iter().filter(|fault| fault.affected > 0).count();
-            let faults = results.faults.len();
-            writeln!(
-                f,
-                "{:<10} {nodes:>5} {partitions:>6} {seed:>10} {:>10} {:>13} {:>9}  {names}",
-                results.verdict.name(),
-                results.totals.invoked,
-                results.totals.indeterminate,
-                format!("{affecting}/{faults}"),
-            )?;
-            operations += results.totals.invoked;
-            (effective, all) = (effective + affecting, all + faults);
-        }
-        writeln!(
-            f,
-            "{}, {}, {effective} of {} had an effect",
-            counted(self.0.len() as u64, "run"),
-            counted(operations, "operation"),
-            counted(all as u64, "fault")
-        )?;
-        if self.costs().is_empty() {
-            return Ok(());
-        }
-        let width = self.costs().keys().map(|name| name.len()).fold(24, usize::max);
-        writeln!(f, "\n{:<width$} {:>6} {:>15} {:>6}", "fault", "count", "write outage ms", "max")?;
-        for (name, mut cost) in self.costs() {
-            cost.outages_ns.sort_unstable();
-            let ms =
-                |ns: Option<&u64>| ns.map_or(String::from("-"), |ns| (ns / 1_000_000).to_string());
-            let median = ms(cost.outages_ns.get(cost.outages_ns.len() / 2));
-            let max = ms(cost.outages_ns.last());
-            let mut line = format!("{name:<width$} {:>6} {median:>15} {max:>6}", cost.count);
-            if cost.idle > 0 {
-                write!(line, "  {} without effect", cost.idle)?;
-            }
-            writeln!(f, "{line}")?;
-        }
-        Ok(())
+        let table = (!self.runs.is_empty()).then(|| Table(&self.runs).to_string());
+        let tests = self.campaigns.tests.iter().map(|test| test.describe(self.must_be_complete));
+        f.write_str(&Vec::from_iter(table.into_iter().chain(tests)).join("\n"))
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
     use crate::faults::kinds::kill::KILL;
     use crate::load::{FaultRecord, Totals};
@@ -235,8 +305,8 @@ mod tests {
         leave(store.path(), "2", Verdict::Vacuous, &[(leader, 1, 100), (leader, 1, 300)]);
         leave(store.path(), "1", Verdict::Valid, &[(leader, 1, 200), ("kill one: n2", 0, 0)]);
         std::os::unix::fs::symlink("kill/2", store.path().join("latest")).expect("a link");
-        let summary = Summary::read(store.path()).expect("runs");
-        assert_eq!(summary.worst(), Verdict::Vacuous);
+        let summary = Summary::read(store.path(), false).expect("runs");
+        assert_eq!(summary.verdict(), Verdict::Vacuous);
         let text = summary.to_string();
         let lines: Vec<Vec<&str>> =
             text.lines().map(|line| line.split_whitespace().collect()).collect();
@@ -247,10 +317,10 @@ mod tests {
         assert_eq!(lines[7].join(" "), "kill one 1 - - 1 without effect");
 
         leave(store.path(), "3", Verdict::Invalid, &[]);
-        assert_eq!(Summary::read(store.path()).expect("runs").worst(), Verdict::Invalid);
+        assert_eq!(Summary::read(store.path(), false).expect("runs").verdict(), Verdict::Invalid);
         fs::remove_file(store.path().join("kill/3/results.json")).expect("it was there");
-        let summary = Summary::read(store.path()).expect("runs");
-        assert_eq!(summary.worst(), Verdict::Crashed, "a run without a verdict proves nothing");
+        let summary = Summary::read(store.path(), false).expect("runs");
+        assert_eq!(summary.verdict(), Verdict::Crashed, "a run without a verdict proves nothing");
         assert!(summary.to_string().contains("unfinished"));
     }
 
@@ -266,7 +336,7 @@ mod tests {
         };
         let json = test.json();
         fs::write(store.path().join("test.json"), json.to_string()).expect("a file");
-        let text = Summary::read(store.path()).expect("a run").to_string();
+        let text = Summary::read(store.path(), false).expect("a run").to_string();
         let row = r"etcd: none  append       flags='--a\n--b' reads=serializable";
         assert!(text.lines().nth(1).is_some_and(|line| line.ends_with(row)), "{text}");
     }
@@ -275,13 +345,15 @@ mod tests {
     fn directory_without_runs_is_an_error_that_names_it() {
         let dir = tempfile::tempdir().expect("a directory");
         let refused = |path: &Path| {
-            let error = Summary::read(path).expect_err("nothing is there");
+            let error = Summary::read(path, false).err().expect("nothing is there");
             assert_eq!(error.code(), BAD_ARGUMENTS);
             error.to_string()
         };
         assert!(refused(dir.path()).contains("no runs"));
         assert!(refused(&dir.path().join("none")).contains("none: No such file"));
         fs::write(dir.path().join("test.json"), "{}").expect("a file");
-        assert!(refused(dir.path()).contains("test.json: no version"));
+        let summary = Summary::read(dir.path(), false).expect("a run");
+        assert_eq!(summary.verdict().code(), BAD_ARGUMENTS);
+        assert!(summary.problems()[0].contains("test.json: no version"));
     }
 }

@@ -99,6 +99,17 @@ pub(super) fn parse(line: &[u8]) -> Result<Option<(Assertion, Evaluation)>, Stri
     Ok(Some((assertion, fields.evaluation()?)))
 }
 
+/// As in `sorted (always in node.py:7)`.
+impl std::fmt::Display for Assertion {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{} ({}", self.message, self.kind.name())?;
+        if !self.place.is_empty() {
+            write!(f, " in {}", self.place)?;
+        }
+        f.write_str(")")
+    }
+}
+
 impl AssertionKind {
     /// Its name in the manual and in JSON.
     pub fn name(self) -> &'static str {

@@ -5,34 +5,36 @@
 //!   survey ─► seeds, by the loop of any campaign ─► shrink the first finding of each cause ─► summary
 //! ```
 
-use std::fmt::Write;
 use std::time::Duration;
 
-use quorate_terminal::counted;
-
 use super::coverage::{Coverage, SeedCoverage};
-use super::findings::Findings;
 use super::jobs::Jobs;
+use super::journal::Journal;
 use super::junit::Junit;
-use super::row::{Row, State};
-use super::table::worst_verdict;
-use super::{Campaign, Seeds};
+use super::results::CampaignResults;
+use super::row::{Finished, Row, State};
+use super::shrink::shrink_finding;
+use super::{Campaign, Seeds, print_pages, resume};
 use crate::error::Error;
 use crate::interrupts::Interrupts;
+use crate::nodes::CrashPoints;
 use crate::plan::{Fixed, SearchPlan, Technique};
 use crate::records::Settings;
-use crate::verdict::{BAD_ARGUMENTS, CHECKER_FAILED, Verdict};
-use crate::{output, report, stdio};
+use crate::verdict::{CHECKER_FAILED, Verdict};
+use crate::{output, stdio};
 
+mod feedback;
 mod survey;
 
-use survey::Survey;
+use feedback::Feedback;
+use survey::{Survey, Surveyed};
 
 /// A seed may hang if it has run this many times as long as any other.
 const HANG_FACTOR: u32 = 4;
 
-/// A search ends after this many seeds without a verdict, whose directories remain.
-const FAILED_MAX: u64 = 10;
+/// The shrinking of a finding ends after this time, or after that of this many runs of its seed.
+const SHRINK_TIME_MIN: Duration = Duration::from_secs(45);
+const SHRINK_RUNS_MIN: u32 = 10;
 
 /// The options of `checker search` that `checker run` lacks.
 #[derive(Clone, Debug)]
@@ -42,13 +44,10 @@ pub(crate) struct SearchOptions {
     pub shrinks: bool,
 }
 
-/// The results of a search so far. Their size does not grow with the number of seeds.
+/// Chooses the run of each seed.
 pub(super) struct Search {
-    pub plan: SearchPlan,
-    findings: Findings,
-    coverage: Coverage,
-    /// The reason why no seed has run, if there is one.
-    obstacle: Option<String>,
+    plan: SearchPlan,
+    feedback: Feedback,
     /// The time of the slowest seed that has ended.
     longest: Duration,
 }
@@ -58,121 +57,146 @@ pub(super) fn run(campaign: &Campaign, options: &SearchOptions, seeds: Seeds) ->
     let interrupts = Interrupts::watch().map_err(Error::io("signals"))?;
     let SearchOptions { fixed, omitted, shrinks } = options.clone();
     let base = survey::fit_machine(campaign.settings.clone())?;
-    let plan =
+    let mut plan =
         SearchPlan { base: base.clone(), fixed, omitted, failover_ms: None, has_five_nodes: false };
-    let mut search = Search {
-        plan,
-        findings: Findings::default(),
-        coverage: Coverage::default(),
-        obstacle: None,
-        longest: Duration::ZERO,
-    };
 
+    let start = resume::start(campaign, &base, seeds)?;
+    let seeds = start.seeds;
+    let has_earlier_survey = start.has_survey;
     let junit = campaign.junit.as_deref().map(|file| Junit::new(file, &base));
-    if let Some(Err(error)) = junit.as_ref().map(|junit| search.save(junit)) {
-        let message = format!("--junit {error}; give a file that can be written");
-        return Err(Error::WithCode(BAD_ARGUMENTS, message));
-    }
+    let jobs = Jobs::new(campaign, &base, Some(start), junit.as_ref(), &interrupts);
+    jobs.save_plan()?;
     stdio::print_error(output::search_introduction(&base, seeds.first(), campaign.budget));
 
-    let jobs = Jobs::new(campaign, &base, junit.as_ref(), &interrupts);
-    let survey = Survey { interrupts: &interrupts, deadline: jobs.first_deadline() };
-    if survey.run(&mut search)? {
-        search = jobs.run_search(search)?;
+    let mut surveyed = Surveyed::default();
+    if jobs.has_seeds_left() {
+        let survey = Survey { interrupts: &interrupts, deadline: jobs.first_deadline() };
+        surveyed = survey.run(&mut plan).inspect_err(|_| jobs.remove_empty_journal())?;
+    }
+    let may_start = surveyed.may_start;
+    jobs.with_journal(|journal| surveyed.add_to(journal, has_earlier_survey))
+        .map_err(Error::io("the store"))?;
+    if may_start {
+        jobs.run_search(Search { plan, feedback: Feedback::default(), longest: Duration::ZERO })?;
     }
 
+    let mut journal = jobs.into_journal().expect("a search has one");
     if shrinks {
-        search.findings.shrink(&base, &interrupts);
+        shrink_findings(&mut journal, &base, &interrupts)?;
+    }
+    if !interrupts.received() {
+        journal.end().map_err(Error::io("the store"))?;
     }
     if let Some(junit) = &junit {
-        search.save(junit).map_err(Error::io("--junit"))?;
+        junit.write_search(&journal.results).map_err(Error::io("--junit"))?;
     }
-    search.print(&base, interrupts.received())
+    print(&journal.results, &base, seeds, interrupts.received())
 }
 
 impl Search {
-    /// Counts a seed, and removes its directory unless it is one of the first of a finding.
-    pub fn add(&mut self, row: Row, coverage: Option<SeedCoverage>) {
-        let mut remark = None;
-        if let Some(coverage) = coverage {
-            if coverage.nodes > self.plan.base.nodes
-                && row.verdict().is_some_and(Verdict::is_accusation)
-            {
-                let nodes = self.plan.base.nodes;
-                remark = Some(format!(
-                    "this seed has {} nodes; if the description is only for {nodes}, add --nodes {nodes}",
-                    coverage.nodes
-                ));
-            }
-            self.coverage.add(coverage, row.verdict());
+    /// The run of a seed. `crash_points`: the counts of all seeds so far.
+    pub fn settings_of(&mut self, seed: u64, crash_points: &CrashPoints) -> Settings {
+        self.feedback.next(&self.plan, seed).unwrap_or_else(|| {
+            let mut settings = self.plan.seed(seed);
+            settings.crash_selection.earlier.clone_from(crash_points);
+            settings
+        })
+    }
+
+    /// Learns from a seed, before it is added to `known`. Returns a remark on its finding.
+    pub fn learn(
+        &mut self,
+        settings: &Settings,
+        row: &Row,
+        coverage: Option<&SeedCoverage>,
+        known: &Coverage,
+    ) -> Option<String> {
+        self.longest = self.longest.max(row.took);
+        let run = row.finished()?;
+        if run.verdict == Verdict::Valid && self.plan.uses(Technique::Feedback) {
+            self.feedback.learn(settings, run, coverage?, known);
         }
-        if row.has_run() {
-            self.longest = self.longest.max(row.took);
-        }
-        self.findings.add(row, remark);
+
+        let nodes = self.plan.base.nodes;
+        (run.verdict.is_accusation() && settings.nodes > nodes).then(|| {
+            format!(
+                "this seed has {} nodes; if the description is only for {nodes}, add --nodes {nodes}",
+                settings.nodes
+            )
+        })
     }
 
     /// Whether a seed that is unfinished after `time` may hang, and so must not be abandoned.
     pub fn may_hang(&self, time: Duration) -> bool {
         !self.longest.is_zero() && time > HANG_FACTOR * self.longest
     }
+}
 
-    pub fn has_failed_often(&self) -> bool {
-        self.findings.count_of(None) >= FAILED_MAX
-    }
-
-    /// Numbers of the seeds that have ended, and of the valid ones.
-    pub fn counts(&self) -> (u64, u64) {
-        (self.findings.count(), self.findings.valid())
-    }
-
-    pub fn save(&self, junit: &Junit<'_>) -> std::io::Result<()> {
-        let gap = self.gap();
-        junit.write_search(&self.findings.rows(), gap.as_deref(), &self.coverage.to_string())
-    }
-
-    /// What the whole search lacks to be valid. Single seeds may prove little, but not most of them.
-    fn gap(&self) -> Option<String> {
-        let vacuous = self.findings.count_of(Some(Verdict::Vacuous));
-        if self.obstacle.is_some() {
-            self.obstacle.clone()
-        } else if self.findings.valid() == 0 {
-            Some(String::from("no seed was valid"))
-        } else if vacuous > self.findings.valid() {
-            Some(format!("most seeds were vacuous: {vacuous} of {}", self.findings.count()))
-        } else {
-            self.coverage.gap(&self.plan.base)
+/// Replays and shrinks the first seed of each accusation.
+fn shrink_findings(
+    journal: &mut Journal,
+    base: &Settings,
+    interrupts: &Interrupts,
+) -> Result<(), Error> {
+    let causes = journal.results.findings.causes().filter(|cause| !cause.was_replayed);
+    let rows = Vec::from_iter(causes.map(|cause| cause.rows[0].clone()));
+    for row in rows {
+        let Some(run) = row.finished().filter(|run| run.verdict.is_accusation()) else { continue };
+        if interrupts.received() {
+            break;
         }
-    }
+        let time = SHRINK_TIME_MIN.max(row.took * SHRINK_RUNS_MIN);
+        stdio::print_error(format_args!(
+            "shrinking seed {}, for up to {} s",
+            row.seed,
+            time.as_secs()
+        ));
 
-    fn print(&self, base: &Settings, is_interrupted: bool) -> Result<u8, Error> {
-        let mut rows = self.findings.rows();
-        rows.retain(|row| row.verdict() != Some(Verdict::Vacuous));
-        let gap = self.gap();
-        let verdict = worst_verdict(&rows, is_interrupted || gap.is_some());
-
-        if let Some(State::Finished(worst)) = self.findings.rows().first().map(|row| &row.state) {
-            worst.dir.make_latest(&base.store).map_err(Error::io("the store"))?;
-            match report::write_list(&base.store) {
-                Ok(page) => {
-                    stdio::print_error(format_args!("list of all runs: {}", page.display()))
-                }
-                Err(error) => {
-                    stdio::print_error(format_args!("checker: no list of the runs: {error}"))
-                }
+        let added = match shrink(run, time, base, interrupts) {
+            Ok(Some(smallest)) => {
+                journal.add_shrunk(Row { state: State::Finished(smallest), ..row }, None)
             }
-        }
-
-        let mut text = format!("{}\n{}", self.findings, self.coverage);
-        text += &self.coverage.untested(&base.nemesis);
-        if let (Some(gap), Some(Verdict::Vacuous)) = (gap, verdict) {
-            writeln!(text, "not covered: {gap}").expect("it is in memory");
-        }
-        text += verdict.map_or("failed", Verdict::name);
-        text += &format!(" · {}{}", counted(self.findings.count(), "seed"), self.findings.totals());
-        text += if is_interrupted { " · interrupted\n" } else { "\n" };
-        stdio::print(output::with_colour(text.trim_start()))
-            .map_err(Error::io("standard output"))?;
-        Ok(verdict.map_or(CHECKER_FAILED, Verdict::code))
+            Ok(None) if interrupts.received() => break,
+            Ok(None) => {
+                journal.add_shrunk(row, Some(String::from("it did not show again in its replays")))
+            }
+            Err(error) => journal.add_shrunk(row, Some(format!("not shrunk: {error}"))),
+        };
+        added.map_err(Error::io("the store"))?;
     }
+    Ok(())
+}
+
+fn shrink(
+    run: &Finished,
+    time: Duration,
+    base: &Settings,
+    interrupts: &Interrupts,
+) -> Result<Option<Finished>, Error> {
+    let Settings { store, node_bin, budget_options, .. } = base.clone();
+    let options = Settings { store, node_bin, budget_options, ..Settings::default() };
+    shrink_finding(run.verdict, options.replaying(run.dir.path())?, time, interrupts)
+}
+
+fn print(
+    results: &CampaignResults,
+    base: &Settings,
+    seeds: Seeds,
+    is_interrupted: bool,
+) -> Result<u8, Error> {
+    let verdict = results.verdict(is_interrupted);
+    let mut text = String::new();
+    if let Some(worst) = results.findings.worst() {
+        worst.dir.make_latest(&base.store).map_err(Error::io("the store"))?;
+        if worst.verdict.is_accusation() {
+            text += &worst.text;
+        }
+    }
+    print_pages(&base.store, seeds);
+
+    text += &results.describe(verdict);
+    text += &results.summary_line(verdict);
+    text += if is_interrupted { " · interrupted\n" } else { "\n" };
+    stdio::print(output::with_colour(text.trim_start())).map_err(Error::io("standard output"))?;
+    Ok(verdict.map_or(CHECKER_FAILED, Verdict::code))
 }

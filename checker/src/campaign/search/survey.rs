@@ -5,13 +5,14 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use super::Search;
+use crate::campaign::journal::Journal;
 use crate::campaign::orders::replay_quietly;
 use crate::campaign::row::{Finished, Row, State};
 use crate::campaign::worker;
 use crate::error::Error;
 use crate::faults::Needs;
 use crate::interrupts::Interrupts;
+use crate::plan::SearchPlan;
 use crate::records::{Results, Settings};
 use crate::run::deterministic;
 use crate::verdict::Verdict;
@@ -49,58 +50,82 @@ pub(super) struct Survey<'a> {
     pub deadline: Option<Instant>,
 }
 
+/// The result of a survey.
+#[derive(Default)]
+pub(super) struct Surveyed {
+    /// Whether the seeds should run.
+    pub may_start: bool,
+    /// The reason why they cannot.
+    obstacle: Option<String>,
+    /// The first run, if it accuses the system.
+    finding: Option<Row>,
+}
+
+impl Surveyed {
+    /// `is_known`: whether the journal of an earlier process has the finding.
+    pub fn add_to(self, journal: &mut Journal, is_known: bool) -> std::io::Result<()> {
+        journal.results.obstacle = self.obstacle;
+        let Some(row) = self.finding else { return Ok(()) };
+        if is_known && let Some(run) = row.finished() {
+            run.remove();
+            return Ok(());
+        }
+        let remark = "this run measures the system before the first seed of every search";
+        journal.add_survey(&row, remark.to_string())
+    }
+
+    fn of_obstacle(obstacle: String) -> Surveyed {
+        Surveyed { obstacle: Some(obstacle), ..Surveyed::default() }
+    }
+}
+
 impl Survey<'_> {
-    /// Completes the plan of a search. Returns whether its seeds should run. Fails if an option is wrong.
-    pub fn run(&self, search: &mut Search) -> Result<bool, Error> {
-        let settings = search.plan.survey();
+    /// Completes the plan of a search. Fails if an option is wrong.
+    pub fn run(&self, plan: &mut SearchPlan) -> Result<Surveyed, Error> {
+        let settings = plan.survey();
         let row = with_hint_if_slow(|| self.perform(settings.clone()));
         let survey = match &row.state {
             State::Finished(run) => run.clone(),
-            _ if self.interrupts.received() => return Ok(false),
+            _ if self.interrupts.received() => return Ok(Surveyed::default()),
             State::Failed { error, exit_code, is_fatal: true } => {
                 return Err(Error::WithCode(*exit_code, error.clone()));
             }
             State::Failed { error, .. } => {
-                search.obstacle = Some(format!("the system does not start: {error}"));
-                return Ok(false);
+                return Ok(Surveyed::of_obstacle(format!("the system does not start: {error}")));
             }
             State::NotRun => {
-                search.obstacle =
-                    Some(format!("not even the first run ended in time; raise --for. {SLOW_HINT}"));
-                return Ok(false);
+                let obstacle =
+                    format!("not even the first run ended in time; raise --for. {SLOW_HINT}");
+                return Ok(Surveyed::of_obstacle(obstacle));
             }
         };
-        let is_finding = survey.verdict.is_accusation();
-        if is_finding {
-            let remark = "this run measures the system before the first seed of every search";
-            search.findings.add(row, Some(remark.to_string()));
-            if search.plan.base.stop_at_first {
-                return Ok(false);
-            }
+        let finding = survey.verdict.is_accusation().then_some(row);
+        if finding.is_some() && plan.base.stop_at_first {
+            return Ok(Surveyed { finding, ..Surveyed::default() });
         }
 
         if !settings.schedule.steps.is_empty()
             && settings.workload.has_clients()
             && !self.interrupts.received()
         {
-            search.plan.failover_ms = measure_failover(&survey);
+            plan.failover_ms = measure_failover(&survey);
         }
         if settings.nodes > 1 && !settings.profile().finds_leader {
             stdio::print_error(
                 "the description names no leader, so elections are not counted; faults aim at the busiest node",
             );
         }
-        let five = if search.plan.wants_five_nodes() { self.try_five_nodes(search) } else { None };
-        search.plan.has_five_nodes = five.is_some();
+        let five = if plan.wants_five_nodes() { self.try_five_nodes(plan) } else { None };
+        plan.has_five_nodes = five.is_some();
         self.check_repetition(five.as_ref().unwrap_or(&survey), &settings);
 
         if let Some(five) = five {
             five.remove();
         }
-        if !is_finding {
+        if finding.is_none() {
             survey.remove();
         }
-        Ok(!self.interrupts.received())
+        Ok(Surveyed { may_start: !self.interrupts.received(), obstacle: None, finding })
     }
 
     fn perform(&self, mut settings: Settings) -> Row {
@@ -113,8 +138,8 @@ impl Survey<'_> {
     }
 
     /// Returns the valid run of five nodes without faults, if there is one.
-    fn try_five_nodes(&self, search: &Search) -> Option<Finished> {
-        let row = self.perform(search.plan.trial(5));
+    fn try_five_nodes(&self, plan: &SearchPlan) -> Option<Finished> {
+        let row = self.perform(plan.trial(5));
         if row.verdict() == Some(Verdict::Valid) {
             return row.finished().cloned();
         }

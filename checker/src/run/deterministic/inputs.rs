@@ -26,7 +26,7 @@ pub(super) fn hashes(paths: &[String], digits: usize) -> BTreeMap<String, String
     own.filter_map(|path| Some((path.clone(), hash(path)?[..digits].to_string()))).collect()
 }
 
-pub(super) fn hash(path: impl AsRef<Path>) -> Option<String> {
+pub(crate) fn hash(path: impl AsRef<Path>) -> Option<String> {
     static KNOWN: Mutex<BTreeMap<(PathBuf, SystemTime), String>> = Mutex::new(BTreeMap::new());
     let path = path.as_ref();
     let key = (path.to_path_buf(), fs::metadata(path).and_then(|file| file.modified()).ok()?);

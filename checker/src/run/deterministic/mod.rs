@@ -33,7 +33,7 @@ mod watchdog;
 use environment::Environment;
 pub(crate) use environment::clean_values;
 pub(crate) use frozen::Frozen;
-pub(crate) use inputs::changed_files;
+pub(crate) use inputs::{changed_files, hash as hash_of_file};
 use inside::{Ended, Seen};
 pub use inside::{GUEST, SCHEDULE, ScheduleLine, guest, probe, schedule};
 use watchdog::Waited;

@@ -15,7 +15,7 @@ use crate::workloads::maelstrom::Shape;
 /// The settings, which `maelstrom.toml` explains.
 #[derive(Clone, Debug)]
 pub struct Options {
-    pub(crate) program: PathBuf,
+    pub program: PathBuf,
     pub(super) arguments: String,
     pub(crate) first_id: u16,
     pub(super) latency: Duration,

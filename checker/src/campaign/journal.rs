@@ -1,0 +1,202 @@
+//! The journal of a campaign: a file in its store, with a line of JSON for each seed that has ended.
+//!
+//! Each process appends to a file of its own, so shards need no locks, and a kill cuts off at most one line.
+//! `merge.rs` reads these files.
+
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime};
+
+use serde::{Deserialize, Serialize};
+
+use super::Seeds;
+use super::coverage::{Requirements, SeedCoverage};
+use super::results::CampaignResults;
+use super::row::{Row, State};
+use crate::records::{RunDir, time_in_name};
+use crate::stdio::located;
+
+/// Raise it only if an earlier program would misread a journal, and keep reading the earlier formats.
+pub(super) const FORMAT: u64 = 1;
+
+const PREFIX: &str = "campaign-";
+const EXTENSION: &str = ".jsonl";
+
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum Entry {
+    /// The first line.
+    Start(Header),
+    Seed(SeedEntry),
+    /// The smallest run of a seed, or the seed itself with a remark.
+    Shrunk(SeedEntry),
+    /// The last line, unless the process was interrupted or killed.
+    End {
+        obstacle: Option<String>,
+    },
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct Header {
+    pub format: u64,
+    /// A hash of all that distinguishes the test from others, except for its seeds.
+    pub test: String,
+    /// The test in words.
+    pub name: String,
+    /// The command that runs the first seed of all shards alone.
+    pub command: String,
+    pub seeds: Seeds,
+    /// Whether a time ends the campaign, so that it need not run all its seeds.
+    pub has_time_limit: bool,
+    /// The store, as the paths in the texts name it.
+    pub store: String,
+    /// Present for a search.
+    pub requirements: Option<Requirements>,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct SeedEntry {
+    pub seed: u64,
+    /// Whether it is the run with which every search starts. That has the seed 0.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_survey: bool,
+    /// The time of day, in milliseconds since 1970.
+    pub ended_ms: u64,
+    pub took_ms: u64,
+    /// The directory of its run is relative to the store, and empty if it was removed.
+    pub state: State,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub coverage: Option<SeedCoverage>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub remark: Option<String>,
+}
+
+/// The journal of this process, and the results of all its seeds, resumed ones included.
+pub(super) struct Journal {
+    path: PathBuf,
+    file: File,
+    store: PathBuf,
+    has_entries: bool,
+    pub results: CampaignResults,
+}
+
+/// Whether a file in a store with this name is a journal.
+pub(crate) fn is_journal(name: &str) -> bool {
+    name.starts_with(PREFIX) && name.ends_with(EXTENSION)
+}
+
+impl Header {
+    pub(super) fn command_of(&self, seed: u64) -> String {
+        let first = self.seeds.first_of_all();
+        self.command.replacen(&format!(" --seed {first}"), &format!(" --seed {seed}"), 1)
+    }
+}
+
+impl Journal {
+    /// Errors contain the path. `results`: those of earlier processes.
+    pub fn create(store: &Path, header: Header, results: CampaignResults) -> io::Result<Journal> {
+        fs::create_dir_all(store).map_err(located(store))?;
+        let time = time_in_name(SystemTime::now());
+        let path = store.join(format!("{PREFIX}{time}-{:08x}{EXTENSION}", fastrand::u32(..)));
+        let file =
+            File::options().append(true).create_new(true).open(&path).map_err(located(&path))?;
+        let mut journal =
+            Journal { path, file, store: store.to_path_buf(), has_entries: false, results };
+        journal.append(&Entry::Start(header))?;
+        Ok(journal)
+    }
+
+    /// Adds a seed that has run. In a search, removes its directory unless it is one of the first of a cause.
+    /// `remark`: a line that follows the row, if that is the first of its cause.
+    pub fn add_seed(
+        &mut self,
+        row: &Row,
+        mut coverage: Option<SeedCoverage>,
+        remark: Option<String>,
+    ) -> io::Result<()> {
+        if let Some(coverage) = &mut coverage {
+            self.results.coverage.remove_known(coverage);
+        }
+        let entry =
+            SeedEntry { coverage: coverage.clone(), remark: remark.clone(), ..self.entry(row) };
+        self.add(row, entry, remark)?;
+        if let Some(coverage) = coverage {
+            self.results.coverage.add(row, coverage);
+        }
+        Ok(())
+    }
+
+    /// Adds a finding in the run with which every search starts.
+    pub fn add_survey(&mut self, row: &Row, remark: String) -> io::Result<()> {
+        let entry = SeedEntry { is_survey: true, remark: Some(remark.clone()), ..self.entry(row) };
+        self.add(row, entry, Some(remark))
+    }
+
+    /// See [`Entry::Shrunk`].
+    pub fn add_shrunk(&mut self, row: Row, remark: Option<String>) -> io::Result<()> {
+        self.append(&Entry::Shrunk(SeedEntry { remark: remark.clone(), ..self.entry(&row) }))?;
+        self.results.findings.add_shrunk(row, remark);
+        Ok(())
+    }
+
+    /// Notes that the campaign has ended by itself.
+    pub fn end(&mut self) -> io::Result<()> {
+        self.append(&Entry::End { obstacle: self.results.obstacle.clone() })
+    }
+
+    /// Removes the journal of a campaign that an error has ended before its first seed.
+    pub fn remove_if_empty(&self) {
+        if !self.has_entries {
+            // If this fails, a summary only lists its seeds as missing.
+            let _ = fs::remove_file(&self.path);
+        }
+    }
+
+    fn add(&mut self, row: &Row, mut entry: SeedEntry, remark: Option<String>) -> io::Result<()> {
+        let is_kept = self.results.findings.keeps(row);
+        let is_removed = !is_kept && self.results.requirements.is_some();
+        if let State::Finished(run) = &mut entry.state {
+            if !is_kept {
+                run.text.clear();
+            }
+            if is_removed {
+                run.dir = RunDir::at(Path::new(""));
+                run.replay.clear();
+            }
+        }
+
+        self.append(&Entry::Seed(entry))?;
+        self.has_entries = true;
+        self.results.findings.add(row, remark);
+        if is_removed && let Some(run) = row.finished() {
+            run.remove();
+        }
+        Ok(())
+    }
+
+    fn entry(&self, row: &Row) -> SeedEntry {
+        let mut state = row.state.clone();
+        if let State::Finished(run) = &mut state {
+            run.dir =
+                RunDir::at(run.dir.path().strip_prefix(&self.store).unwrap_or(run.dir.path()));
+        }
+        let since_1970 = SystemTime::UNIX_EPOCH.elapsed().unwrap_or(Duration::ZERO);
+        SeedEntry {
+            seed: row.seed,
+            is_survey: false,
+            ended_ms: since_1970.as_millis() as u64,
+            took_ms: row.took.as_millis() as u64,
+            state,
+            coverage: None,
+            remark: None,
+        }
+    }
+
+    fn append(&mut self, entry: &Entry) -> io::Result<()> {
+        let mut line =
+            serde_json::to_vec(entry).map_err(|error| located(&self.path)(error.into()))?;
+        line.push(b'\n');
+        self.file.write_all(&line).map_err(located(&self.path))
+    }
+}

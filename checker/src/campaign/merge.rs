@@ -1,0 +1,234 @@
+//! Reads journals, and merges those of one test so that each seed counts once.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use quorate_terminal::quoted;
+use serde_json::Value as Json;
+
+use super::journal::{Entry, FORMAT, Header, SeedEntry};
+use super::results::CampaignResults;
+use super::row::{Finished, Row, State};
+use crate::records::RunDir;
+use crate::verdict::Verdict;
+
+/// The journal of one process.
+pub(crate) struct StoredJournal {
+    pub path: PathBuf,
+    pub header: Header,
+    /// Whether its campaign has ended by itself.
+    pub has_ended: bool,
+    /// A sentence if some lines cannot be read. All others count.
+    pub damage: Option<String>,
+    obstacle: Option<String>,
+    /// Parsed entries would take several times the memory.
+    text: String,
+    lines: Vec<Line>,
+}
+
+/// A line with a seed or a shrunk run.
+struct Line {
+    bytes: std::ops::Range<usize>,
+    ended_ms: u64,
+    /// Whether it is the survey, and its seed; `None` for a shrunk run.
+    seed: Option<(bool, u64)>,
+    verdict: Option<Verdict>,
+}
+
+/// All journals of one test together.
+pub(crate) struct Merged {
+    pub results: CampaignResults,
+    /// The seeds that have a verdict.
+    pub finished: BTreeSet<u64>,
+    pub has_survey: bool,
+    /// Number of the runs that do not count, because their seed has another one.
+    pub repeated: u64,
+}
+
+/// How a run counts in a merge.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Role {
+    Seed,
+    /// Another run of its seed counts in its place.
+    Repeated,
+    Shrunk,
+}
+
+impl StoredJournal {
+    /// Fails with one line if not even the first line can be read.
+    pub fn read(path: &Path) -> Result<StoredJournal, String> {
+        let failed = |why: String| format!("{}: {why}", path.display());
+        let bytes = fs::read(path).map_err(|error| failed(error.to_string()))?;
+        let text = String::from_utf8(bytes)
+            .unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned());
+        let header = parse_header(text.lines().next().unwrap_or_default()).map_err(failed)?;
+        let mut journal = StoredJournal {
+            path: path.to_path_buf(),
+            header,
+            has_ended: false,
+            damage: None,
+            obstacle: None,
+            text: String::new(),
+            lines: Vec::new(),
+        };
+
+        let mut end = 0;
+        for (number, line) in (1..).zip(text.split_inclusive('\n')) {
+            let bytes = end..end + line.len();
+            end = bytes.end;
+            if number > 1 && !line.trim().is_empty() && journal.add_line(line, bytes).is_none() {
+                let describe = || {
+                    failed(format!(
+                        "line {number} is cut off or damaged; --resume runs its seed again"
+                    ))
+                };
+                journal.damage.get_or_insert_with(describe);
+            }
+        }
+        Ok(StoredJournal { text, ..journal })
+    }
+
+    fn add_line(&mut self, line: &str, bytes: std::ops::Range<usize>) -> Option<()> {
+        let (entry, is_seed) = match serde_json::from_str(line).ok()? {
+            Entry::Start(_) => return None,
+            Entry::Seed(entry) => (entry, true),
+            Entry::Shrunk(entry) => (entry, false),
+            Entry::End { obstacle } => {
+                self.has_ended = true;
+                self.obstacle = obstacle;
+                return Some(());
+            }
+        };
+        let verdict =
+            if let State::Finished(run) = &entry.state { Some(run.verdict) } else { None };
+        let seed = is_seed.then_some((entry.is_survey, entry.seed));
+        self.lines.push(Line { bytes, ended_ms: entry.ended_ms, seed, verdict });
+        Some(())
+    }
+
+    fn entry(&self, line: &Line) -> SeedEntry {
+        match serde_json::from_str(&self.text[line.bytes.clone()]) {
+            Ok(Entry::Seed(entry) | Entry::Shrunk(entry)) => entry,
+            _ => unreachable!("the line was parsed before"),
+        }
+    }
+
+    fn row(&self, seed: u64, took_ms: u64, mut state: State) -> Row {
+        if let State::Finished(run) = &mut state
+            && !run.dir.path().as_os_str().is_empty()
+        {
+            self.locate(run);
+        }
+        Row {
+            seed,
+            command: self.header.command_of(seed),
+            took: Duration::from_millis(took_ms),
+            state,
+        }
+    }
+
+    /// Makes the paths of a run lead to where its store is now.
+    fn locate(&self, run: &mut Finished) {
+        let old_dir = Path::new(&self.header.store).join(run.dir.path());
+        let new_dir = self.path.with_file_name(run.dir.path());
+        run.dir = RunDir::at(&new_dir);
+        if old_dir == new_dir {
+            return;
+        }
+
+        let old_dir = old_dir.to_string_lossy();
+        let new_dir = new_dir.to_string_lossy();
+        let old_store = format!(" --store {}", quoted(&self.header.store));
+        let replay = run.replay.replacen(&old_store, "", 1).replacen(
+            &quoted(&old_dir),
+            &quoted(&new_dir),
+            1,
+        );
+        let parts = run.text.split(&run.replay).map(|part| part.replace(&*old_dir, &new_dir));
+        run.text = Vec::from_iter(parts).join(&replay);
+        run.replay = replay;
+    }
+}
+
+/// Merges journals of one test; at least one. Of several runs of a seed, the worst counts. `is_wanted`: selects
+/// the seeds by their number and verdict. `visit`: gets each selected run.
+pub(crate) fn merge(
+    journals: &[StoredJournal],
+    is_wanted: impl Fn(u64, Option<Verdict>) -> bool,
+    mut visit: impl FnMut(&Row, Role),
+) -> Merged {
+    let mut lines = Vec::new();
+    for journal in journals {
+        lines.extend(journal.lines.iter().map(|line| (journal, line)));
+    }
+    lines.retain(|(_, line)| {
+        line.seed.is_none_or(|(is_survey, seed)| is_survey || is_wanted(seed, line.verdict))
+    });
+    // A shrunk run must follow its seed, whatever the clocks of the machines were.
+    lines.sort_by_key(|(_, line)| (line.seed.is_none(), line.ended_ms));
+
+    let mut counted: BTreeMap<(bool, u64), usize> = BTreeMap::new();
+    for (index, (_, line)) in lines.iter().enumerate() {
+        let Some(seed) = line.seed else { continue };
+        let worst = counted.entry(seed).or_insert(index);
+        if line.verdict > lines[*worst].1.verdict {
+            *worst = index;
+        }
+    }
+
+    let mut results = CampaignResults::new(journals[0].header.requirements.clone());
+    results.obstacle = journals.iter().find_map(|journal| journal.obstacle.clone());
+    let mut merged = Merged { results, finished: BTreeSet::new(), has_survey: false, repeated: 0 };
+    for (index, (journal, line)) in lines.iter().enumerate() {
+        let SeedEntry { seed, is_survey, took_ms, state, coverage, remark, .. } =
+            journal.entry(line);
+        let row = journal.row(seed, took_ms, state);
+        let role = match line.seed {
+            None => Role::Shrunk,
+            Some(key) if counted[&key] == index => Role::Seed,
+            Some(_) => Role::Repeated,
+        };
+        visit(&row, role);
+
+        let CampaignResults { findings, coverage: total, .. } = &mut merged.results;
+        match role {
+            Role::Shrunk => findings.add_shrunk(row, remark),
+            Role::Seed => {
+                findings.add(&row, remark);
+                if let Some(coverage) = coverage {
+                    total.add(&row, coverage);
+                }
+                merged.has_survey |= is_survey;
+                if !is_survey && line.verdict.is_some() {
+                    merged.finished.insert(seed);
+                }
+            }
+            Role::Repeated => {
+                // The later lines of its journal lack what this one has listed.
+                if let Some(coverage) = coverage {
+                    total.add_novelties(row.seed, coverage);
+                }
+                merged.repeated += u64::from(!is_survey);
+            }
+        }
+    }
+    merged
+}
+
+fn parse_header(line: &str) -> Result<Header, String> {
+    let damaged =
+        || String::from("its first line is cut off or damaged; copy the file again, or remove it");
+    let json: Json =
+        serde_json::from_str(line.trim_start_matches('\u{feff}')).map_err(|_| damaged())?;
+    if let Some(format) = json["start"]["format"].as_u64().filter(|format| *format > FORMAT) {
+        return Err(format!(
+            "found format {format}, expected format {FORMAT}; use a newer checker"
+        ));
+    }
+    match serde_json::from_value(json) {
+        Ok(Entry::Start(header)) if header.seeds.is_consistent() => Ok(header),
+        _ => Err(damaged()),
+    }
+}

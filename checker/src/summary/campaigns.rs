@@ -1,0 +1,159 @@
+//! The campaigns below a directory: the journals of each test, merged.
+
+use std::collections::BTreeMap;
+use std::fmt::Write;
+use std::path::{Path, PathBuf};
+
+use hashbrown::HashMap;
+use quorate_terminal::counted;
+use quorate_terminal::printable::printable;
+
+use super::missing;
+use crate::campaign::{Header, Merged, Role, Row, StoredJournal, Suite, merge};
+use crate::verdict::Verdict;
+
+/// Up to this number, each seed of `checker run` gets a row in the table, and a case in the JUnit file.
+pub(super) const LISTED_MAX: usize = 1_000;
+
+#[derive(Default)]
+pub(super) struct Campaigns {
+    /// The one with the newest journal last.
+    pub tests: Vec<Test>,
+    /// The directories of the runs that the journals name.
+    pub roles: HashMap<PathBuf, Role>,
+    /// One sentence for each journal that cannot be read at all.
+    pub unreadable: Vec<String>,
+    /// One sentence for each damaged line, and each campaign that mixes tests.
+    pub warnings: Vec<String>,
+}
+
+/// All campaigns of one test.
+pub(super) struct Test {
+    /// That of its first journal.
+    pub header: Header,
+    pub journals: usize,
+    pub merged: Merged,
+    /// See [`missing::describe`].
+    pub missing: Vec<String>,
+    /// The first seeds; one more than are listed.
+    rows: Vec<Row>,
+}
+
+impl Campaigns {
+    pub fn read(mut files: Vec<PathBuf>) -> Campaigns {
+        let mut campaigns = Campaigns::default();
+        // A journal is named after its start time.
+        files.sort_by_key(|file| file.file_name().map(ToOwned::to_owned));
+        let mut by_test: BTreeMap<String, Vec<StoredJournal>> = BTreeMap::new();
+        for file in files {
+            match StoredJournal::read(&file) {
+                Ok(journal) => {
+                    campaigns.warnings.extend(journal.damage.clone());
+                    by_test.entry(journal.header.test.clone()).or_default().push(journal);
+                }
+                Err(why) => campaigns.unreadable.push(why),
+            }
+        }
+
+        let mut groups = Vec::from_iter(by_test.into_values());
+        groups.sort_by_key(|journals| {
+            journals.last().and_then(|last| last.path.file_name()).map(ToOwned::to_owned)
+        });
+        let mut incomplete: Vec<(PathBuf, Header)> = Vec::new();
+        for journals in groups {
+            let test = campaigns.merge_test(&journals);
+            if !test.missing.is_empty() && test.header.seeds.shard().count > 1 {
+                campaigns.warn_of_mixed_shards(&journals[0].path, &test.header, &incomplete);
+                incomplete.push((journals[0].path.clone(), test.header.clone()));
+            }
+            campaigns.tests.push(test);
+        }
+        campaigns
+    }
+
+    fn merge_test(&mut self, journals: &[StoredJournal]) -> Test {
+        let mut rows = Vec::new();
+        let merged = merge(
+            journals,
+            |_, _| true,
+            |row, role| {
+                if let Some(run) =
+                    row.finished().filter(|run| !run.dir.path().as_os_str().is_empty())
+                {
+                    let known = self.roles.entry(run.dir.path().to_path_buf()).or_insert(role);
+                    // A copy of a journal names the same runs.
+                    if role == Role::Seed {
+                        *known = role;
+                    }
+                }
+                if role == Role::Seed && rows.len() <= LISTED_MAX {
+                    rows.push(row.clone());
+                }
+            },
+        );
+        rows.sort_by_key(|row| row.seed);
+        let missing = missing::describe(journals, &merged.finished);
+        Test { header: journals[0].header.clone(), journals: journals.len(), merged, missing, rows }
+    }
+
+    /// `others`: the first journal of each other test that lacks shards.
+    fn warn_of_mixed_shards(&mut self, file: &Path, header: &Header, others: &[(PathBuf, Header)]) {
+        let plan = |header: &Header| (header.seeds.of_all_shards(), header.seeds.shard().count);
+        if let Some((other_file, _)) = others.iter().find(|(_, other)| plan(other) == plan(header))
+        {
+            self.warnings.push(format!(
+                "{} and {} are shards of different tests, and are not merged; give all shards the same options, files, programs and kinds of faults",
+                other_file.display(),
+                file.display()
+            ));
+        }
+    }
+}
+
+impl Test {
+    pub fn is_search(&self) -> bool {
+        self.header.requirements.is_some()
+    }
+
+    /// `None` if a failed run prevents a verdict. `must_be_complete`: whether missing seeds make it vacuous.
+    pub fn verdict(&self, must_be_complete: bool) -> Option<Verdict> {
+        self.merged.results.verdict(must_be_complete && !self.missing.is_empty())
+    }
+
+    pub fn describe(&self, must_be_complete: bool) -> String {
+        let results = &self.merged.results;
+        let verdict = self.verdict(must_be_complete);
+        let mut text = format!("{}\n", printable(&self.title()));
+        text += results.describe(verdict).trim_start();
+        if self.merged.repeated > 0 {
+            let runs = counted(self.merged.repeated, "run");
+            writeln!(
+                text,
+                "left out: {runs} of seeds that ran more than once; the worst run of each counts"
+            )
+            .expect("it is in memory");
+        }
+        for sentence in &self.missing {
+            writeln!(text, "missing: {sentence}").expect("it is in memory");
+        }
+        text + &results.summary_line(verdict) + "\n"
+    }
+
+    pub fn title(&self) -> String {
+        let kind = if self.is_search() { "search" } else { "campaign" };
+        format!("{kind} of {}", self.header.name)
+    }
+
+    pub fn suite(&self, must_be_complete: bool) -> Suite {
+        let results = &self.merged.results;
+        let is_listed = !self.is_search() && self.rows.len() <= LISTED_MAX;
+        let rows = if is_listed { self.rows.clone() } else { results.failures() };
+        let mut gaps = Vec::from_iter(results.gap());
+        if must_be_complete {
+            gaps.extend(self.missing.iter().map(|sentence| format!("missing: {sentence}")));
+        }
+        let mut suite = Suite::of_rows(&self.header.name, &rows);
+        suite.add_coverage(&gaps, self.describe(must_be_complete));
+        suite
+    }
+}

@@ -1,0 +1,120 @@
+//! The table of runs, and that of the cost of each kind of fault.
+
+use std::collections::BTreeMap;
+use std::fmt::{self, Write as _};
+
+use quorate_terminal::counted;
+
+use super::Run;
+use crate::records::Settings;
+
+pub(super) struct Table<'a>(pub &'a [Run]);
+
+/// The cost of one kind of fault.
+#[derive(Default)]
+struct Cost {
+    count: usize,
+    /// Number of faults without an effect.
+    idle: usize,
+    /// For each fault with an effect, the longest time without a successful write.
+    outages_ns: Vec<u64>,
+}
+
+impl Table<'_> {
+    /// Returns the cost of each kind of fault. The kind is the first part of the description, such
+    /// as "kill leader" or "partition chained".
+    fn costs(&self) -> BTreeMap<&str, Cost> {
+        let mut costs: BTreeMap<&str, Cost> = BTreeMap::new();
+        let faults = self.0.iter().filter_map(|run| run.results.as_ref());
+        for fault in faults.flat_map(|results| &results.faults) {
+            let name = fault.what.split(':').next().expect("split returns at least one part");
+            let cost = costs.entry(name).or_default();
+            cost.count += 1;
+            match fault.affected {
+                0 => cost.idle += 1,
+                _ => cost.outages_ns.push(fault.write_outage_ns),
+            }
+        }
+        costs
+    }
+}
+
+impl Run {
+    /// The kinds of faults, after the name of the system unless that is Quorate.
+    fn nemesis(&self) -> String {
+        let names: Vec<String> = self.test.nemesis.iter().map(ToString::to_string).collect();
+        let names = if names.is_empty() { String::from("none") } else { names.join(",") };
+        let system = self.test.system.as_ref().map(|_| format!("{}: ", self.label.system));
+        system.unwrap_or_default() + &names
+    }
+}
+
+impl fmt::Display for Table<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let width = self.0.iter().map(|run| run.nemesis().chars().count()).fold(7, usize::max);
+        writeln!(
+            f,
+            "{:<10} {:>5} {:>6} {:>10} {:>10} {:>13} {:>9}  {:<width$}  workload     settings",
+            "verdict",
+            "nodes",
+            "groups",
+            "seed",
+            "operations",
+            "indeterminate",
+            "effective",
+            "nemesis"
+        )?;
+        let (mut operations, mut effective, mut all) = (0, 0, 0);
+        for run @ Run { test, label, results, .. } in self.0 {
+            let (nemesis, settings) = (run.nemesis(), label.settings.join(" "));
+            let names = format!("{nemesis:<width$}  {:<11}  {settings}", label.workload);
+            let names = names.trim_end();
+            let Settings { nodes, partitions, seed, .. } = test;
+            let Some(results) = results else {
+                writeln!(
+                    f,
+                    "{:<10} {nodes:>5} {partitions:>6} {seed:>10} {:>34}  {names}",
+                    "unfinished", ""
+                )?;
+                continue;
+            };
+            let affecting = results.faults.iter().filter(|fault| fault.affected > 0).count();
+            let faults = results.faults.len();
+            writeln!(
+                f,
+                "{:<10} {nodes:>5} {partitions:>6} {seed:>10} {:>10} {:>13} {:>9}  {names}",
+                results.verdict.name(),
+                results.totals.invoked,
+                results.totals.indeterminate,
+                format!("{affecting}/{faults}"),
+            )?;
+            operations += results.totals.invoked;
+            (effective, all) = (effective + affecting, all + faults);
+        }
+        writeln!(
+            f,
+            "{}, {}, {effective} of {} had an effect",
+            counted(self.0.len() as u64, "run"),
+            counted(operations, "operation"),
+            counted(all as u64, "fault")
+        )?;
+        if self.costs().is_empty() {
+            return Ok(());
+        }
+        let width = self.costs().keys().map(|name| name.len()).fold(24, usize::max);
+        writeln!(f, "\n{:<width$} {:>6} {:>15} {:>6}", "fault", "count", "write outage ms", "max")?;
+        for (name, mut cost) in self.costs() {
+            cost.outages_ns.sort_unstable();
+            let ms =
+                |ns: Option<&u64>| ns.map_or(String::from("-"), |ns| (ns / 1_000_000).to_string());
+            let median = ms(cost.outages_ns.get(cost.outages_ns.len() / 2));
+            let max = ms(cost.outages_ns.last());
+            let mut line = format!("{name:<width$} {:>6} {median:>15} {max:>6}", cost.count);
+            if cost.idle > 0 {
+                write!(line, "  {} without effect", cost.idle)?;
+            }
+            writeln!(f, "{line}")?;
+        }
+        Ok(())
+    }
+}
