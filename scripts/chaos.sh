@@ -107,6 +107,7 @@ campaigns() { # campaigns MINUTES SUBCOMMAND OPTIONS SYSTEM...: shares the time 
         [[ $worst -eq 1 || $code -eq 0 ]] || worst=$code
         [ -z "$stopped" ] || break
     done
+    [ ! -e "$store/summary.html" ] || printf '\n== the causes and the coverage of all systems: %s\n' "$store/summary.html"
     exit "$worst"
 }
 

@@ -28,6 +28,11 @@ waiting_lane() {
             echo "skipped: the upgrade from 6e8fbaa (git fetch --unshallow)" >>"$logs/skipped"
         fi
     fi
+    if command -v parallel rsync sshd ip | wc -l | grep -qx 4 && [ "$(id -u)" = 0 ] && unshare --net --mount true; then
+        step "a search on three hosts survives a lost host and an interrupt" checker/tests/distribute.sh "$programs" 6
+    else
+        echo "skipped: a search on three hosts (needs root; apt-get install parallel rsync openssh-server iproute2)" >>"$logs/skipped"
+    fi
     if command -v chromium >/dev/null && python3 -c 'import playwright' 2>/dev/null; then
         step "the explorer and the pages work in a browser" python3 checker/tests/pages.py "$programs"
     else

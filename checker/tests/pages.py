@@ -125,6 +125,30 @@ def list_leads_to_the_messages_of_a_violation(page, directory):
         look(page, "messages")
 
 
+def summary_leads_from_a_cause_to_its_smallest_run(page, directory):
+    tutorial = (Path(__file__).parents[2] / "docs/tasks/assertions.md").read_text()
+    (directory / "bank").mkdir()
+    for name, text in re.findall(r"```\w+ file=(\S+)\n(.*?)```", tutorial, re.DOTALL):
+        (directory / name).write_text(text.replace("no money", "<img src=x> no money"))
+        (directory / name).chmod(0o755)
+    options = "bank.toml --nemesis power-loss --seed 1 --seeds 6 --time-limit 8 --shard 1/2"
+    ran = subprocess.run([PROGRAMS / "checker", "search", *options.split()], cwd=directory, check=False, capture_output=True)
+    assert ran.returncode == 1, ran
+    with serving(directory, "checker", "serve", "--port", "0") as address:
+        page.goto(address)
+        page.get_by_role("link", name="Summary").click()
+        expect(page.locator("header")).to_contain_text("missing: 3 seeds: 2, 4, 6")
+        expect(page.locator(".cause h3")).to_contain_text("<img src=x> no money is lost")
+        expect(page.locator(".unreached")).to_contain_text("an account is empty")
+        expect(page.locator("svg .count").first).to_be_visible()
+        expect(page.locator("img")).to_have_count(0)
+        look(page, "summary")
+        page.locator(".cause a").click()
+        expect(page.locator("h1")).to_contain_text("assertion failed: <img src=x>")
+        expect(page.locator("#commands")).to_contain_text("serial_driver_transfer")
+        look(page, "commands")
+
+
 with sync_playwright() as playwright:
     browser = playwright.chromium.launch(executable_path=shutil.which("chromium"))
     expect.set_options(timeout=120_000)
@@ -135,6 +159,7 @@ with sync_playwright() as playwright:
         link_opens_the_counterexample_at_its_faulty_step,
         handout_shows_the_state_after_each_step,
         list_leads_to_the_messages_of_a_violation,
+        summary_leads_from_a_cause_to_its_smallest_run,
     ]:
         page, errors = browser.new_page(viewport=WINDOW), []
         page.set_default_timeout(120_000)

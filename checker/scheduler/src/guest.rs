@@ -53,7 +53,8 @@ requests!(
     TakeCount,
     EndSoon,
     MarkLog,
-    MarkLogCopier
+    MarkLogCopier,
+    GetWriteAge
 );
 
 impl Request {
@@ -169,6 +170,14 @@ pub fn mark_log(log: BorrowedFd<'_>) {
 /// the other threads. Any process may call it.
 pub fn mark_log_copier() {
     tell(Request::MarkLogCopier, [0; 3]);
+}
+
+/// The virtual time since a program last wrote to a file. The guest itself sees only real times of files.
+pub fn time_since_write(file: BorrowedFd<'_>) -> Option<Duration> {
+    ask(Request::GetWriteAge, [file.as_raw_fd() as u64, 0, 0])
+        .try_into()
+        .ok()
+        .map(Duration::from_nanos)
 }
 
 /// Makes this moment time zero of messages, traces and [`Options::stop_at_ns`](crate::Options::stop_at_ns).

@@ -138,3 +138,22 @@ fn stat(real: &str) -> Option<String> {
         (3..).zip(rest.split(' ')).map(field).collect::<Vec<&str>>().join(" ")
     ))
 }
+
+/// The file `mountinfo` without what Linux counts across the machine: ids, devices and groups of peers.
+pub fn renumbered_mounts(real: &str) -> String {
+    let mounts: Vec<Vec<&str>> = real.lines().map(|line| line.split(' ').collect()).collect();
+    let number =
+        |id: &str| mounts.iter().position(|mount| mount[0] == id).map_or(0, |index| index + 1);
+    let line = |mount: &Vec<&str>| {
+        let [id, parent, _device, root, place, options, ref rest @ ..] = mount[..] else {
+            return None;
+        };
+        let file_system = rest.iter().skip_while(|field| **field != "-").nth(1)?;
+        let id = number(id);
+        Some(format!(
+            "{id} {} 0:{id} {root} {place} {options} - {file_system} {file_system} rw\n",
+            number(parent)
+        ))
+    };
+    mounts.iter().filter_map(line).collect()
+}

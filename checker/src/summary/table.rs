@@ -8,7 +8,7 @@ use quorate_terminal::counted;
 use super::Run;
 use crate::records::Settings;
 
-pub(super) struct Table<'a>(pub &'a [Run]);
+pub(super) struct Table<'a>(pub &'a [&'a Run]);
 
 /// The cost of one kind of fault.
 #[derive(Default)]

@@ -42,7 +42,8 @@ fn needs(action: &Action) -> Vec<Need> {
     let words: Vec<&str> =
         text.split(|c: char| c.is_whitespace() || "\"'(),;".contains(c)).collect();
     let has = |any: &[&str]| is_command && words.iter().any(|word| any.contains(word));
-    let is_test = has(&["checker"]) && has(&["run", "try"]);
+    let is_search = has(&["checker"]) && has(&["search"]);
+    let is_test = is_search || has(&["checker"]) && has(&["run", "try"]);
     let has_disks = is_test && has(&["power-loss", "disk-full", "disk-slow"]);
     let has_hosts = has_disks || is_test && words.iter().any(|word| word.ends_with(".toml"));
     let has_ports = has(&["&", "quorate-node", "kv", "curl"]);
@@ -50,7 +51,7 @@ fn needs(action: &Action) -> Vec<Need> {
         (has_ports || has_hosts, Need::Namespaces),
         (has_hosts, Need::Feature(Feature::Sandbox)),
         (has_disks, Need::Feature(Feature::Disk)),
-        (has(&["--deterministic"]), Need::Feature(Feature::Scheduler)),
+        (is_search || has(&["--deterministic"]), Need::Feature(Feature::Scheduler)),
     ];
     let programs = PROGRAMS.map(|name| (words.contains(&name), Need::Program(name)));
     needs

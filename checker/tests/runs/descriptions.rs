@@ -53,6 +53,11 @@ impl Project {
         Some(project)
     }
 
+    /// The same project, after its directory was renamed.
+    pub fn moved_to(self, dir: &std::path::Path) -> Project {
+        Project { dir: dir.to_path_buf(), ..self }
+    }
+
     pub fn write(&self, name: &str, text: &str) {
         fs::write(self.dir.join(name), text).expect("ours");
     }

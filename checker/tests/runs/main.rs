@@ -44,7 +44,9 @@ mod search;
 mod shared;
 mod smoke;
 mod storage;
+mod summaries;
 mod systems;
+mod test_commands;
 mod turns;
 mod workloads;
 

@@ -4,8 +4,11 @@ use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
+use std::os::fd::AsFd;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
+
+use quorate_scheduler::guest;
 
 /// The file of SDKs. In a sandbox, it leads each process to a file that is named after its id.
 pub(super) const OF_SDKS: &str = "process.jsonl";
@@ -113,8 +116,12 @@ impl Position {
         if metadata.len() == self.bytes {
             return Ok(());
         }
-        let time = metadata.modified()?;
         let mut input = File::open(file)?;
+        let time = if guest::is_scheduled() {
+            SystemTime::now() - guest::time_since_write(input.as_fd()).unwrap_or_default()
+        } else {
+            metadata.modified()?
+        };
         input.seek(SeekFrom::Start(self.bytes))?;
         let mut input = BufReader::new(input.take(metadata.len() - self.bytes));
 

@@ -12,7 +12,7 @@
 //! input is closed, and Linux then kills all other processes of its namespace.
 
 use std::fs::{self, File};
-use std::io::{self, Read, Write};
+use std::io::{self, Read};
 use std::net::Ipv4Addr;
 use std::os::fd::AsFd;
 use std::os::unix::process::CommandExt;
@@ -24,7 +24,9 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use rustix::mount::{MountPropagationFlags, mount_bind, mount_change};
+use rustix::mount::{
+    MountFlags, MountPropagationFlags, UnmountFlags, mount, mount_bind, mount_change, unmount,
+};
 use rustix::process::{Pid, Signal, kill_process};
 use rustix::thread::{LinkNameSpaceType, UnshareFlags, move_into_link_name_space};
 
@@ -163,11 +165,20 @@ fn with_hosts_file_first(text: &str) -> Option<String> {
 
 /// Replaces the contents of a file, for this process and its children.
 fn replace(path: &str, text: &str) -> io::Result<()> {
-    let mut file = tempfile::NamedTempFile::new()?;
-    file.write_all(text.as_bytes())?;
-    // Programs that run as another user must be able to read it.
-    fs::set_permissions(file.path(), std::os::unix::fs::PermissionsExt::from_mode(0o644))?;
-    Ok(mount_bind(file.path(), path)?)
+    // A deleted file could not be mounted again, as a node does that has a root of its own. So the file stays
+    // in a file system that only this mount keeps.
+    let dir = tempfile::tempdir()?;
+    mount("tmpfs", dir.path(), "tmpfs", MountFlags::NOSUID | MountFlags::NODEV, None)?;
+    let file = dir.path().join("file");
+    let bind = || {
+        fs::write(&file, text)?;
+        // Programs that run as another user must be able to read it.
+        fs::set_permissions(&file, std::os::unix::fs::PermissionsExt::from_mode(0o644))?;
+        io::Result::Ok(mount_bind(&file, path)?)
+    };
+    let bound = bind();
+    unmount(dir.path(), UnmountFlags::DETACH)?;
+    bound
 }
 
 /// Creates and opens the TUN device of the clients. Call [`enter`] first.

@@ -49,6 +49,12 @@ pub(super) fn request(world: &mut World, call: &mut Call) -> Outcome {
             world.inodes.logs.extend(inode);
         }
         Request::MarkLogCopier => world.thread_mut(call.tid).copies_log = true,
+        Request::GetWriteAge => {
+            let inode =
+                world.descriptors(call.tid).get(first as Fd).and_then(|file| file.stored_inode());
+            let written = inode.and_then(|inode| world.inodes.written.get(&inode)).ok_or(EBADF)?;
+            return Ok(Action::Reply((world.now - written) as i64));
+        }
         Request::EndRecord => world.record.end(),
         Request::GetHalt => {
             return Ok(Action::Reply(world.real_time.halt.map_or(0, |halt| halt as i64)));

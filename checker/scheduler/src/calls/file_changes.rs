@@ -286,6 +286,8 @@ pub(super) fn mount(world: &mut World, call: &mut Call) -> Outcome {
     const OF_EXISTING: u64 =
         MS_BIND | MS_REMOUNT | MS_MOVE | MS_PRIVATE | MS_SHARED | MS_SLAVE | MS_UNBINDABLE;
     let (_, _, _, flags): (Address, Address, Address, u64) = call.arguments();
+    let pid = world.threads[&call.tid].pid;
+    world.processes.get_mut(&pid).expect("a thread has a process").has_mounted = true;
     if flags & OF_EXISTING != 0 {
         return Ok(Action::Pass);
     }

@@ -9,7 +9,7 @@ use rustix::fs::{SeekFrom, seek};
 
 use super::{Action, Outcome, buffers, execute, streams};
 use crate::procfs;
-use crate::world::{Call, Descriptor, Fd, Inode, Progress, World};
+use crate::world::{Call, Descriptor, Fd, Inode, Progress, Topic, World};
 
 /// The most random bytes for one call.
 const RANDOM_BYTES_MAX: u64 = 32 << 20;
@@ -57,7 +57,18 @@ fn read_replacement(world: &mut World, call: &Call, path: &str) -> Outcome {
     let link = format!("/proc/{}/fd/{}", call.tid, call.fd());
     let real = || File::open(&link).and_then(std::io::read_to_string).unwrap_or_default();
     let uptime_ns = world.clock_of(call.tid).monotonic(world.now);
-    let text = procfs::replacement(path, uptime_ns, world.date_s, &mut world.entropy, real);
+    let has_mounted = world.processes[&world.threads[&call.tid].pid].has_mounted;
+    let text = if has_mounted && path.ends_with("/mountinfo") {
+        // A program such as bubblewrap must find its own mounts.
+        world.add_caveat(
+            Topic::MountTable,
+            call.tid,
+            "it reads the mounts of the machine, which may change",
+        );
+        Some(procfs::renumbered_mounts(&real()))
+    } else {
+        procfs::replacement(path, uptime_ns, world.date_s, &mut world.entropy, real)
+    };
     let Some(text) = text else { return Ok(Action::Pass) };
 
     let file = world.descriptors(call.tid).copy(call.fd()).map_err(|error| error.raw_os_error())?;
@@ -87,6 +98,7 @@ pub(super) fn write(world: &mut World, call: &mut Call) -> Outcome {
 pub(super) fn note_change(world: &mut World, call: &Call, fd: Fd) {
     if let Some(inode) = world.descriptors(call.tid).get(fd).and_then(|file| file.stored_inode()) {
         world.inodes.modify(inode, world.time_of_day(call.tid));
+        world.inodes.written.insert(inode, world.now);
     }
 }
 

@@ -51,6 +51,8 @@ pub struct Inodes {
     stream_numbers: HashMap<Inode, u64>,
     /// See [`mark_log`](crate::guest::mark_log).
     pub logs: HashSet<Inode>,
+    /// The true time of the latest write to each file, whatever the clock of its writer showed.
+    pub written: HashMap<Inode, u64>,
     /// The files of the machine that programs have read.
     pub read_files: HashMap<Inode, PathBuf>,
 }
@@ -79,6 +81,7 @@ impl Inodes {
             has_changed_machine: false,
             stream_numbers: HashMap::new(),
             logs: HashSet::new(),
+            written: HashMap::new(),
             read_files: HashMap::new(),
         }
     }
@@ -89,6 +92,7 @@ impl Inodes {
         self.mount_count += 1;
         self.mounts.insert(device, Mount { device: shown, has_virtual_times });
         self.times.retain(|inode, _| inode.device != device);
+        self.written.retain(|inode, _| inode.device != device);
     }
 
     /// Whether a file system belongs to the run, and not to the machine.

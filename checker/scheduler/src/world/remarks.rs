@@ -16,6 +16,7 @@ pub enum Topic {
     Busy,
     /// A system call, by its number, that is not modelled with these arguments or at all.
     Call(i64),
+    MountTable,
     Halt,
     Interrupt,
 }

@@ -73,6 +73,8 @@ pub struct Process {
     pub segv_action: Option<SignalAction>,
     /// Whether it has the filter for programs, which it cannot lose.
     pub has_program_filter: bool,
+    /// Whether it has called `mount`.
+    pub has_mounted: bool,
     pub descriptors: Descriptors,
 }
 
@@ -131,6 +133,7 @@ impl Process {
             is_paused: false,
             unreported: None,
             has_signalfd: false,
+            has_mounted: false,
             file_signals: None,
             segv_action: None,
             has_program_filter: false,

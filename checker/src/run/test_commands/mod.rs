@@ -203,7 +203,11 @@ impl<'a> CommandRunner<'a> {
                 self.finish(started);
             }
 
-            let pause = self.settings.pause_between_commands().mul_f64(2.0 * random.f64());
+            // Lanes wake at the same moments. Otherwise short commands would hardly ever overlap.
+            let interval = self.settings.pause_between_commands();
+            let now = self.recorder.started().elapsed();
+            let next_tick = (now.div_duration_f64(interval) + random.f64()).ceil();
+            let pause = interval.mul_f64(next_tick).saturating_sub(now);
             drop(self.changed.wait_timeout_while(self.state(), pause, |state| !state.is_load_over));
         }
     }

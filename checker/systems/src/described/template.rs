@@ -229,7 +229,17 @@ mod tests {
         let set = BTreeMap::from([("flags".to_string(), "-v".to_string())]);
         let roles = ["data", "arbiter"].map(String::from).to_vec();
         let (token, cwd) = ("word".to_string(), String::new());
-        let names = Names { nodes: 3, hosts: Vec::new(), roles, token, here, cwd, beside, set };
+        let names = Names {
+            hostnames: Vec::new(),
+            nodes: 3,
+            hosts: Vec::new(),
+            roles,
+            token,
+            here,
+            cwd,
+            beside,
+            set,
+        };
         for (template, text) in [
             ("{{node}} {{number}} {{ip}} {{majority}}", "n2 2 10.77.0.2 2"),
             (
