@@ -274,16 +274,20 @@ impl<'a> Shrinker<'a> {
             run.results.faults.iter().filter(|fault| {
                 run.shows_at_ns.is_none_or(|shows_at_ns| fault.started <= shows_at_ns)
             });
-        let next_ms = steps.get(started.count()).map(|step| step.at_ms);
+        let next_start = steps.get(started.count()).map(|step| Duration::from_millis(step.at_ms));
         let healed_ms = steps.iter().map(|step| step.heal_ms).max().unwrap_or(0);
         let shorter = match run.shows_at_ns {
             Some(shows_at_ns) => Duration::from_nanos(shows_at_ns) + MARGIN,
             None => Duration::from_millis(healed_ms) + MARGIN,
         };
-        let shorter =
-            next_ms.map_or(shorter, |next_ms| shorter.min(Duration::from_millis(next_ms)));
+        let faults_end = next_start.map_or(shorter, |next_start| shorter.min(next_start));
+        // The violation may have shown while the next fault waited.
+        let shows_later = run
+            .shows_at_ns
+            .is_some_and(|shows_at_ns| Duration::from_nanos(shows_at_ns) >= faults_end);
+        let shorter = if shows_later { faults_end + MARGIN } else { faults_end };
         if shorter < *time_limit {
-            let steps = until(steps, shorter.as_millis() as u64);
+            let steps = until(steps, faults_end.as_millis() as u64);
             self.shows(&steps, shorter)?;
         }
         Ok(())
