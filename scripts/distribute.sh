@@ -18,6 +18,8 @@ set -euo pipefail
 case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
 
 files_kib_max=$((4 << 20))
+# The last line in the journal of a shard that has run its seeds.
+end_line='{"end":{"obstacle":null}}'
 
 say() {
     printf 'distribute.sh: %s\n' "$*" | tr -d '\000-\011\013-\037' >&2
@@ -116,7 +118,6 @@ copy_files() {
         [[ ${system,,} != quorate* ]] || [ ! -x "$bin/$program" ] || cp -L "$bin/$program" "$place/bin/"
     done
     if [ -n "$files" ]; then
-        local skipped=(--exclude '/.*' --exclude /store --exclude "/$(realpath --relative-to="$files" "$store")")
         size_kib=$(LC_ALL=C rsync -an --stats "${skipped[@]}" "$files/" "$place/test/" |
             awk '/^Total file size/ { gsub(",", ""); printf "%d", $4 / 1024 }')
         [ "$size_kib" -le "$files_kib_max" ] ||
@@ -129,10 +130,18 @@ copy_files() {
 store=$place/shards/\$1
 mkdir -p "\$store" && cd $place/test || exit
 $place/bin/checker search$(quoted "$system" "${options[@]}") --shard "\$1/$shards" --resume --store "\$store" >"\$store/output.txt" 2>&1
-printf '%s: shard %s/$shards: %s\n' "\$(uname -n)" "\$1" "\$(grep -m 1 '^error: ' "\$store/output.txt" || tail -n 1 "\$store/output.txt")"
-grep -qs '^{"end"' "\$store"/campaign-*.jsonl
+printf '%s: shard %s/$shards: %s\n' "\$(uname -n)" "\$1" "\$(grep -m 1 -E '^(error: |not covered: (the system|not even))' "\$store/output.txt" || tail -n 1 "\$store/output.txt")"
+grep -qsF '$end_line' "\$store"/campaign-*.jsonl
 END
     touch "$place/home"
+}
+
+name_changed_file() { # says if the copy, which a continued search tests, is out of date
+    local changed=''
+    [ -z "$files" ] || changed=$(rsync -rlcn --out-format %n "${skipped[@]}" "$files/" "$place/test/" | awk 'NR == 1')
+    cmp -s "$bin/checker" "$place/bin/checker" || changed=checker
+    [ -z "$changed" ] ||
+        say "$changed has changed, but the search continues with its old copy; for a new search, set STORE to a new directory"
 }
 
 # --- Hosts ---------------------------------------------------------------------------------------
@@ -168,7 +177,7 @@ prepare_host() { # prepare_host LOGIN: copies the files, and prints the login fo
 unfinished_shards() {
     local shard
     for ((shard = 1; shard <= shards; shard++)); do
-        grep -qs '^{"end"' "$store/shards/$shard"/campaign-*.jsonl || echo "$shard"
+        grep -qsF "$end_line" "$store/shards/$shard"/campaign-*.jsonl || echo "$shard"
     done
 }
 
@@ -195,7 +204,8 @@ plan=$store/plan
 [ "$(<"$plan/command")" = "$command" ] || refuse "$store belongs to another search; set STORE to a new directory"
 shards=$(<"$plan/shards") place=$(<"$plan/place")
 [[ $place =~ ^/var/tmp/checker-[[:alnum:]]+$ && $shards =~ ^[0-9]+$ ]] || refuse "$plan is damaged; set STORE to a new directory"
-[ -O "$place/home" ] || copy_files
+skipped=(--exclude '/.*' --exclude /store --exclude "/$(realpath --relative-to="${files:-.}" "$store")")
+if [ -O "$place/home" ]; then name_changed_file; else copy_files; fi
 
 export place PARALLEL_SHELL=$BASH PARALLEL='--will-cite --plain'
 export -f say ssh_of on_host prepare_host
@@ -209,9 +219,9 @@ while [ ${#unfinished[@]} -gt 0 ]; do
     [ ${#unfinished[@]} -lt "$count" ] || break
 done
 
-if [ ${#unfinished[@]} -eq "$shards" ] && ! compgen -G "$store/shards/*/campaign-*.jsonl" >/dev/null; then
+if [ ${#unfinished[@]} -eq "$shards" ] && ! grep -qs '^{"seed"' "$store"/shards/*/campaign-*.jsonl; then
     # The next try must copy the corrected files.
-    rm -rf "$place" "$plan"
+    rm -rf "$place" "$plan" "$store"/shards/*/campaign-*.jsonl
     refuse "no shard has run; correct the cause above"
 elif [ ${#unfinished[@]} -gt 0 ]; then
     say "unfinished shards: ${#unfinished[@]}; the same command continues the search"

@@ -24,10 +24,10 @@ use crate::verdict::record::AssertionRecord;
 
 /// The most behaviours and the most assertions that are remembered.
 const BEHAVIOURS_MAX: usize = 100_000;
-const ASSERTIONS_MAX: usize = 20_000;
+const KNOWN_ASSERTIONS_MAX: usize = 20_000;
 
 /// The most assertions that a terminal lists as not reached.
-const LISTED_MAX: usize = 20;
+const UNREACHED_LISTED_MAX: usize = 20;
 
 /// What one seed has covered. In a journal, the sets and the assertions lack what earlier lines have.
 #[derive(Clone, Default, Serialize, Deserialize)]
@@ -41,6 +41,9 @@ pub(crate) struct SeedCoverage {
     /// Whether the nodes may need no messages to each other, and have sent none.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     needs_no_links: bool,
+    /// Whether a check of the user may have failed without a finding.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    may_hide_failure: bool,
     /// `None` if the system names no leader.
     elections: Option<u64>,
     restarts: u64,
@@ -66,6 +69,8 @@ pub(crate) struct Coverage {
     overlapping: u64,
     faults: BTreeMap<Kind, u64>,
     needs_links: bool,
+    /// The first seed that may hide a failure.
+    doubtful_seed: Option<u64>,
     elections: Option<u64>,
     restarts: u64,
     crash_points: BTreeSet<u64>,
@@ -131,6 +136,7 @@ impl SeedCoverage {
             overlapping: run.load.availability.overlapping,
             faults,
             needs_no_links: settings.workload.is_of_maelstrom() && run.load.are_links_unused,
+            may_hide_failure: run.may_hide_failure,
             elections: has_leader.then_some(later_claims as u64),
             restarts: run.starts.saturating_sub(settings.nodes.into()),
             crash_points: points.0.keys().map(behaviour::hash).collect(),
@@ -173,6 +179,9 @@ impl Coverage {
         }
         self.restarts += seed.restarts;
         self.needs_links |= !seed.needs_no_links;
+        if seed.may_hide_failure {
+            self.doubtful_seed.get_or_insert(row.seed);
+        }
         if row.verdict() == Some(Verdict::Valid) {
             self.overlapping += seed.overlapping;
             for (function, count) in &seed.successes {
@@ -207,7 +216,7 @@ impl Coverage {
         let before = self.growth.last().copied().unwrap_or_default();
         let mut passed_assertions = before.passed_assertions;
         for AssertionRecord { assertion, passed_ns, .. } in seed.assertions {
-            if self.assertions.len() >= ASSERTIONS_MAX
+            if self.assertions.len() >= KNOWN_ASSERTIONS_MAX
                 && !self.assertions.contains_key(&assertion.id)
             {
                 continue;
@@ -244,7 +253,7 @@ impl Coverage {
         }
         seed.assertions.retain(|record| match self.assertions.get(&record.assertion.id) {
             Some(_) => record.failed_ns.is_some() || self.is_new_pass(record),
-            None => self.assertions.len() < ASSERTIONS_MAX,
+            None => self.assertions.len() < KNOWN_ASSERTIONS_MAX,
         });
     }
 
@@ -259,6 +268,11 @@ impl Coverage {
 
     /// The first part of the minimum coverage that is missing, with its remedy.
     pub fn gap(&self, requirements: &Requirements) -> Option<String> {
+        if let Some(seed) = self.doubtful_seed {
+            return Some(format!(
+                "seed {seed} may hide a failure, because an assertion was unreadable or a command did not start; correct that"
+            ));
+        }
         if let Some((function, count)) = self.successes.iter().find(|(_, count)| **count < OK_MIN) {
             let operations = counted(*count, &format!("{function} operation"));
             return Some(format!(
@@ -313,10 +327,10 @@ impl Coverage {
             self.assertions.len(),
             unreached.len()
         );
-        for known in unreached.iter().take(LISTED_MAX) {
+        for known in unreached.iter().take(UNREACHED_LISTED_MAX) {
             text += &format!("    not reached: {}\n", printable(&known.assertion.to_string()));
         }
-        if unreached.len() > LISTED_MAX {
+        if unreached.len() > UNREACHED_LISTED_MAX {
             text += "    the page of the summary lists more\n";
         }
         text

@@ -25,6 +25,8 @@ pub(super) struct FinishedRun {
     pub details: String,
     /// A reason why a deterministic run may not repeat.
     pub caveat: Option<String>,
+    /// Whether a check of the user may have failed without a finding.
+    pub may_hide_failure: bool,
     pub disks: Disks,
     pub load: LoadRecord,
     /// Number of starts of nodes.
@@ -156,6 +158,7 @@ fn conclude(
         headline: output.headline(&checked) + &run.remarks,
         details,
         caveat: run.calls.as_ref().and_then(|calls| calls.caveats.first().cloned()),
+        may_hide_failure: record.facts().any(Fact::may_hide_failure),
         disks: record.disks.clone(),
         load: record.load.clone(),
         starts: record.starts,

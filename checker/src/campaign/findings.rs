@@ -62,6 +62,17 @@ impl Findings {
         }
     }
 
+    /// Adds the finding of the run with which every search starts. That is no seed, so it is not counted.
+    pub fn add_survey(&mut self, row: &Row) {
+        let cause = self.causes.entry(self.key(row)).or_default();
+        if cause.rows.is_empty() {
+            cause.rows.push(row.clone());
+            cause
+                .remarks
+                .push(String::from("the seed 0 stands for the run with which every search starts"));
+        }
+    }
+
     /// Adds the result of shrinking a seed: its smallest run, or the seed itself with a remark.
     pub fn add_shrunk(&mut self, row: Row, remark: Option<String>) {
         let key = self.key(&row);
@@ -70,7 +81,8 @@ impl Findings {
         match remark {
             Some(remark) if cause.remarks.contains(&remark) => {}
             Some(remark) => cause.remarks.push(remark),
-            None => cause.shrunk = cause.shrunk.take().into_iter().chain([row]).min_by_key(size),
+            None if cause.shrunk.as_ref().is_some_and(|known| size(known) <= size(&row)) => {}
+            None => cause.shrunk = Some(row),
         }
     }
 
@@ -122,6 +134,11 @@ impl Findings {
 }
 
 impl Cause {
+    /// The number of its seeds in words.
+    pub fn seeds(&self) -> String {
+        if self.count == 0 { String::from("the first run") } else { counted(self.count, "seed") }
+    }
+
     /// The shrunk run, or else the first seed.
     pub fn shown(&self) -> &Row {
         self.shrunk.as_ref().unwrap_or(&self.rows[0])
@@ -134,7 +151,8 @@ impl Cause {
 }
 
 fn size(row: &Row) -> Option<(usize, u64)> {
-    row.finished().map(|run| (run.faults.1, run.operations))
+    let Finished { faults: (_, faults), operations, .. } = row.finished()?;
+    Some((*faults, *operations))
 }
 
 /// A paragraph for each cause, after an empty line.
@@ -143,7 +161,7 @@ impl Display for Findings {
         for cause in self.causes() {
             let shown = cause.shown();
             let reason = shown.reason().unwrap_or_default();
-            let seeds = counted(cause.count, "seed");
+            let seeds = cause.seeds();
             writeln!(
                 f,
                 "\n{} in {seeds}, first in {}: {}",

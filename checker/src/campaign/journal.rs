@@ -128,9 +128,11 @@ impl Journal {
     }
 
     /// Adds a finding in the run with which every search starts.
-    pub fn add_survey(&mut self, row: &Row, remark: String) -> io::Result<()> {
-        let entry = SeedEntry { is_survey: true, remark: Some(remark.clone()), ..self.entry(row) };
-        self.add(row, entry, Some(remark))
+    pub fn add_survey(&mut self, row: &Row) -> io::Result<()> {
+        self.append(&Entry::Seed(SeedEntry { is_survey: true, ..self.entry(row) }))?;
+        self.has_entries = true;
+        self.results.findings.add_survey(row);
+        Ok(())
     }
 
     /// See [`Entry::Shrunk`].

@@ -18,11 +18,12 @@ use crate::verdict::Verdict;
 pub(crate) struct StoredJournal {
     pub path: PathBuf,
     pub header: Header,
-    /// Whether its campaign has ended by itself.
+    /// Whether its campaign has ended by itself, with a verdict on some run.
     pub has_ended: bool,
     /// A sentence if some lines cannot be read. All others count.
     pub damage: Option<String>,
-    obstacle: Option<String>,
+    /// The reason why its search could run no seed.
+    pub obstacle: Option<String>,
     /// Parsed entries would take several times the memory.
     text: String,
     lines: Vec<Line>,
@@ -32,9 +33,18 @@ pub(crate) struct StoredJournal {
 struct Line {
     bytes: std::ops::Range<usize>,
     ended_ms: u64,
-    /// Whether it is the survey, and its seed; `None` for a shrunk run.
-    seed: Option<(bool, u64)>,
+    run: RunOf,
     verdict: Option<Verdict>,
+    /// Present for an accusation.
+    cause: Option<String>,
+}
+
+/// What a run belongs to. Of several runs of a survey or a seed, one counts.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum RunOf {
+    Survey,
+    Seed(u64),
+    Shrinking,
 }
 
 /// All journals of one test together.
@@ -96,15 +106,26 @@ impl StoredJournal {
             Entry::Seed(entry) => (entry, true),
             Entry::Shrunk(entry) => (entry, false),
             Entry::End { obstacle } => {
-                self.has_ended = true;
+                self.has_ended = self.lines.iter().any(|line| line.verdict.is_some());
                 self.obstacle = obstacle;
                 return Some(());
             }
         };
-        let verdict =
-            if let State::Finished(run) = &entry.state { Some(run.verdict) } else { None };
-        let seed = is_seed.then_some((entry.is_survey, entry.seed));
-        self.lines.push(Line { bytes, ended_ms: entry.ended_ms, seed, verdict });
+        let run = if !is_seed {
+            RunOf::Shrinking
+        } else if entry.is_survey {
+            RunOf::Survey
+        } else {
+            RunOf::Seed(entry.seed)
+        };
+        let mut line = Line { bytes, ended_ms: entry.ended_ms, run, verdict: None, cause: None };
+        if let State::Finished(finished) = entry.state {
+            line.verdict = Some(finished.verdict);
+            if finished.verdict.is_accusation() {
+                line.cause = finished.cause;
+            }
+        }
+        self.lines.push(line);
         Some(())
     }
 
@@ -153,7 +174,8 @@ impl StoredJournal {
 }
 
 /// Merges journals of one test; at least one. Of several runs of a seed, the worst counts. `is_wanted`: selects
-/// the seeds by their number and verdict. `visit`: gets each selected run.
+/// the seeds by their number and verdict. `visit`: gets each selected run, unless it does not
+/// count although it has a cause of its own.
 pub(crate) fn merge(
     journals: &[StoredJournal],
     is_wanted: impl Fn(u64, Option<Verdict>) -> bool,
@@ -163,16 +185,16 @@ pub(crate) fn merge(
     for journal in journals {
         lines.extend(journal.lines.iter().map(|line| (journal, line)));
     }
-    lines.retain(|(_, line)| {
-        line.seed.is_none_or(|(is_survey, seed)| is_survey || is_wanted(seed, line.verdict))
+    lines.retain(|(_, line)| match line.run {
+        RunOf::Seed(seed) => is_wanted(seed, line.verdict),
+        RunOf::Survey | RunOf::Shrinking => true,
     });
     // A shrunk run must follow its seed, whatever the clocks of the machines were.
-    lines.sort_by_key(|(_, line)| (line.seed.is_none(), line.ended_ms));
+    lines.sort_by_key(|(_, line)| (line.run == RunOf::Shrinking, line.ended_ms));
 
-    let mut counted: BTreeMap<(bool, u64), usize> = BTreeMap::new();
+    let mut counted: BTreeMap<RunOf, usize> = BTreeMap::new();
     for (index, (_, line)) in lines.iter().enumerate() {
-        let Some(seed) = line.seed else { continue };
-        let worst = counted.entry(seed).or_insert(index);
+        let worst = counted.entry(line.run).or_insert(index);
         if line.verdict > lines[*worst].1.verdict {
             *worst = index;
         }
@@ -185,23 +207,32 @@ pub(crate) fn merge(
         let SeedEntry { seed, is_survey, took_ms, state, coverage, remark, .. } =
             journal.entry(line);
         let row = journal.row(seed, took_ms, state);
-        let role = match line.seed {
-            None => Role::Shrunk,
-            Some(key) if counted[&key] == index => Role::Seed,
-            Some(_) => Role::Repeated,
+        let worst = counted[&line.run];
+        let role = match line.run {
+            RunOf::Shrinking => Role::Shrunk,
+            _ if worst == index => Role::Seed,
+            _ => Role::Repeated,
         };
-        visit(&row, role);
+        // A summary lists such a run by itself.
+        let has_other_cause =
+            role == Role::Repeated && line.cause.is_some() && line.cause != lines[worst].1.cause;
+        if !has_other_cause {
+            visit(&row, role);
+        }
 
         let CampaignResults { findings, coverage: total, .. } = &mut merged.results;
         match role {
             Role::Shrunk => findings.add_shrunk(row, remark),
+            Role::Seed if is_survey => {
+                findings.add_survey(&row);
+                merged.has_survey = true;
+            }
             Role::Seed => {
                 findings.add(&row, remark);
                 if let Some(coverage) = coverage {
                     total.add(&row, coverage);
                 }
-                merged.has_survey |= is_survey;
-                if !is_survey && line.verdict.is_some() {
+                if line.verdict.is_some() {
                     merged.finished.insert(seed);
                 }
             }

@@ -133,6 +133,7 @@ fn hash_of_test(campaign: &Campaign, settings: &Settings) -> String {
         texts = selection.files;
         if let Some(dir) = system.own_directory() {
             programs.extend(selection.omitted.keys().map(|name| dir.join(name)));
+            programs.extend(system.paths_of_commands_and_roots());
         }
         programs.extend(system.maelstrom().map(|options| options.program));
     } else if settings.running.is_none() {
@@ -146,7 +147,23 @@ fn hash_of_test(campaign: &Campaign, settings: &Settings) -> String {
         settings.nemesis,
         settings.deterministic.is_some(),
         texts,
-        Vec::from_iter(programs.iter().map(hash_of_file)),
+        Vec::from_iter(programs.iter().map(|path| hash_of_contents(path))),
     ]);
     blake3::hash(parts.to_string().as_bytes()).to_hex()[..TEST_DIGITS].to_string()
+}
+
+/// A hash of a file, or of all that is in a directory. It follows no link in a directory.
+fn hash_of_contents(path: &Path) -> Option<String> {
+    let Ok(entries) = fs::read_dir(path) else { return hash_of_file(path) };
+    let mut hashes = BTreeMap::new();
+    for entry in entries.flatten() {
+        let kind = entry.file_type().ok()?;
+        let hash = if kind.is_file() || kind.is_dir() {
+            hash_of_contents(&entry.path())
+        } else {
+            entry.path().read_link().ok().map(|target| target.to_string_lossy().into_owned())
+        };
+        hashes.insert(entry.file_name().to_string_lossy().into_owned(), hash);
+    }
+    Some(blake3::hash(serde_json::json!(hashes).to_string().as_bytes()).to_hex().to_string())
 }

@@ -125,7 +125,7 @@ impl Output<'_> {
 
     fn write_commands(&self, out: &mut Vec<u8>) -> io::Result<()> {
         let commands = &self.record.commands;
-        let has_kill = commands.iter().any(|command| command.killed > 0);
+        let has_kill = CommandRecord::has_kill(commands);
         for CommandRecord { name, kind, succeeded, failed, killed, .. } in commands {
             let counts = [(succeeded, "succeeded"), (failed, "failed"), (killed, "killed")];
             let counts = counts.iter().filter(|(count, _)| **count > 0);

@@ -23,7 +23,7 @@ pub(super) struct Campaigns {
     pub roles: HashMap<PathBuf, Role>,
     /// One sentence for each journal that cannot be read at all.
     pub unreadable: Vec<String>,
-    /// One sentence for each damaged line, and each campaign that mixes tests.
+    /// One sentence for each damaged line, each shard without a seed, and each campaign that mixes tests.
     pub warnings: Vec<String>,
 }
 
@@ -92,6 +92,16 @@ impl Campaigns {
             },
         );
         rows.sort_by_key(|row| row.seed);
+        // Otherwise the test itself is vacuous for that reason.
+        if merged.results.findings.count() > 0 {
+            for journal in journals {
+                if let Some(obstacle) = &journal.obstacle {
+                    let first_line = obstacle.lines().next().unwrap_or_default();
+                    self.warnings
+                        .push(format!("{}: no seed ran: {first_line}", journal.path.display()));
+                }
+            }
+        }
         let missing = missing::describe(journals, &merged.finished);
         Test { header: journals[0].header.clone(), journals: journals.len(), merged, missing, rows }
     }

@@ -12,14 +12,16 @@ const NAMED_MAX: usize = 10;
 
 /// One sentence for each gap. `finished`: the seeds that have a verdict.
 pub(super) fn describe(journals: &[StoredJournal], finished: &BTreeSet<u64>) -> Vec<String> {
-    let (timed, counted_out): (Vec<_>, Vec<_>) =
+    let (timed, untimed): (Vec<_>, Vec<_>) =
         journals.iter().partition(|journal| journal.header.has_time_limit);
-    let mut sentences = Vec::from_iter(missing_seeds(&counted_out, finished));
-    sentences.extend(missing_shards(&timed, "did not run to the end of its time", |journal| {
-        journal.has_ended
-    }));
+    let mut sentences = Vec::from_iter(missing_seeds(&untimed, finished));
+    sentences.extend(missing_shards(
+        &timed,
+        "did not run seeds to the end of its time",
+        |journal| journal.has_ended,
+    ));
     if !sentences.is_empty() {
-        sentences.extend(missing_shards(&counted_out, "has no results", |_| true));
+        sentences.extend(missing_shards(&untimed, "has no results", |_| true));
     }
     sentences
 }
@@ -77,7 +79,9 @@ fn missing_shards(
     for journal in journals {
         let seeds = journal.header.seeds;
         let present = campaigns.entry((seeds.first_of_all(), seeds.shard().count)).or_default();
-        present.extend(counts(journal).then_some(seeds.shard().number));
+        if counts(journal) {
+            present.insert(seeds.shard().number);
+        }
     }
 
     let mut sentences = Vec::new();

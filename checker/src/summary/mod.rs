@@ -154,7 +154,11 @@ impl Summary {
         self.campaigns.tests.iter().any(|test| {
             let has_seed = test.merged.finished.contains(&run.test.seed)
                 && test.header.name.starts_with(&run.label.to_string());
-            if test.is_search() { run.test.search.is_some() } else { is_cut_short && has_seed }
+            if test.is_search() {
+                run.test.search.is_some() && test.header.name.starts_with(&run.label.system)
+            } else {
+                is_cut_short && has_seed
+            }
         })
     }
 
@@ -232,8 +236,9 @@ impl Run {
         let is_finished = dir.join(records::RESULTS).exists();
         let results = is_finished.then(|| Results::read(dir)).transpose()?;
         // A run whose load did not start has results, but is unfinished.
-        let results =
-            results.filter(|of| (of.verdict, of.exit_code) != (Verdict::Vacuous, CHECKER_FAILED));
+        let results = results.filter(|results| {
+            (results.verdict, results.exit_code) != (Verdict::Vacuous, CHECKER_FAILED)
+        });
         let test = Settings::read(dir)?;
         Ok(Run { dir: dir.to_path_buf(), label: Label::of(&test), test, results })
     }

@@ -17,7 +17,7 @@ use crate::verdict::Verdict;
 
 /// The most tests on the page, the most assertions of each, and the most other runs.
 const TESTS_MAX: usize = 50;
-const ASSERTIONS_MAX: usize = 1_000;
+const SHOWN_ASSERTIONS_MAX: usize = 1_000;
 const RUNS_MAX: usize = 50;
 
 /// The size of the area of a chart, in the units of its picture.
@@ -112,8 +112,8 @@ impl<'a> TestView<'a> {
 
         let mut assertions = Vec::from_iter(results.coverage.assertions.values());
         assertions.sort_by_key(|known| (known.failed_seeds == 0, !known.is_unreached()));
-        let assertions_more = assertions.len().saturating_sub(ASSERTIONS_MAX);
-        assertions.truncate(ASSERTIONS_MAX);
+        let assertions_more = assertions.len().saturating_sub(SHOWN_ASSERTIONS_MAX);
+        assertions.truncate(SHOWN_ASSERTIONS_MAX);
 
         let line = results.summary_line(verdict);
         TestView {
@@ -143,12 +143,13 @@ impl<'a> CauseView<'a> {
             if cause.shrunk.as_ref().is_some_and(|shrunk| std::ptr::eq(shrunk, row)) {
                 run += ", shrunk";
             }
-            let faults = counted(finished.faults.1 as u64, "fault");
+            let (_, faults) = finished.faults;
+            let faults = counted(faults as u64, "fault");
             run += &format!(": {faults}, {}", counted(finished.operations, "operation"));
         }
         CauseView {
             verdict: row.word(),
-            seeds: counted(cause.count, "seed"),
+            seeds: cause.seeds(),
             reason: row.reason().unwrap_or_default(),
             run,
             report: row.finished().and_then(|finished| report_address(dir, finished.dir.path())),

@@ -52,6 +52,11 @@ pub(crate) struct CommandRecord {
 }
 
 impl CommandRecord {
+    /// Whether one of these commands was killed. Then no `finally_` command runs.
+    pub fn has_kill(commands: &[CommandRecord]) -> bool {
+        commands.iter().any(|command| command.killed > 0)
+    }
+
     pub fn new(name: &str, kind: CommandKind) -> CommandRecord {
         CommandRecord {
             name: name.to_string(),
@@ -247,6 +252,11 @@ pub(crate) enum Fact {
 }
 
 impl Fact {
+    /// Whether a check of the user may have failed without a finding.
+    pub fn may_hide_failure(&self) -> bool {
+        matches!(self, Fact::AssertionUnreadable { .. } | Fact::TestCommandNotStarted { .. })
+    }
+
     /// Whether one of the user's commands has reached no result.
     pub fn is_of_unfinished_command(&self) -> bool {
         matches!(self, Fact::TestCommandNotStarted { .. } | Fact::TestCommandTimedOut { .. })

@@ -76,7 +76,7 @@ fn shard_with_a_time_limit_must_have_ended() {
     cut_off(&journals(&project.dir.join("store"))[1]);
     let said = ran(&project, "summary --complete", 3);
     assert!(
-        said.contains("the shard 2/2 from seed 1 did not run to the end of its time"),
+        said.contains("the shard 2/2 from seed 1 did not run seeds to the end of its time"),
         "{said}"
     );
 }
@@ -160,4 +160,47 @@ fn campaign_that_is_refused_leaves_no_journal() {
     let Some(project) = project(SERVER, &[SOUND]) else { return };
     ran(&project, &format!("{RUN} --seeds 2 --junit db.toml/junit.xml"), 254);
     assert_eq!(journals(&project.dir.join("store")), [""; 0].map(PathBuf::from));
+}
+
+#[test]
+fn shard_whose_system_does_not_start_is_missing() {
+    let description = SERVER.replace(
+        "exec sleep 1000",
+        "test ! -e {{here | quote}}/../broken && touch up && exec sleep 1000",
+    );
+    let Some(project) = project(&description.replace("'true'", "'test -e up'"), &[SOUND]) else {
+        return;
+    };
+    ran(&project, &format!("{SEARCH} --for 1h --seeds 2 --shard 1/2"), 0);
+    project.write("../broken", "");
+    ran(&project, &format!("{SEARCH} --for 1h --seeds 2 --shard 2/2"), 3);
+    let said = ran(&project, "summary --complete", 3);
+    assert!(
+        said.contains("no seed ran: the system does not start")
+            && said.contains("missing: the shard 2/2"),
+        "{said}"
+    );
+}
+
+#[test]
+fn change_of_commands_outside_the_directory_makes_another_test() {
+    let Some(project) = project(&SERVER.replace("'commands'", "'../commands'"), &[SOUND]) else {
+        return;
+    };
+    fs::rename(project.dir.join("commands"), project.dir.join("../commands")).expect("ours");
+    let campaign = format!("{RUN} --seeds 1 --seed 1 --resume");
+    ran(&project, &campaign, 0);
+    project.write("../commands/parallel_driver_a", "#!/bin/sh\nfalse\n");
+    ran(&project, &campaign, 1);
+}
+
+#[test]
+fn second_run_of_a_seed_with_another_cause_is_still_shown() {
+    let script = r#"cd "${0%/*}/../.." && echo >>runs; report "\"message\":\"run $(wc -l <runs)\",\"condition\":false""#;
+    let Some(project) = project(SERVER, &[SOUND, ("finally_a", script)]) else { return };
+    for _ in 0..2 {
+        ran(&project, &format!("{RUN} --seeds 1 --seed 1"), 1);
+    }
+    let said = ran(&project, "summary", 1);
+    assert!(said.contains("2 runs, ") && said.contains("invalid · 1 seed: 1 invalid"), "{said}");
 }

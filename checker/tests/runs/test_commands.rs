@@ -132,6 +132,10 @@ fn killed_commands_are_no_failure_and_leave_out_finally() {
         ran(&project, &format!("{RUN} --rate 0 --nemesis kill,power-loss --deterministic"), 0);
     assert!(said.contains("finally_a: not run, because a command was killed"), "{said}");
     assert!(said.contains("eventually_a: 1 succeeded"), "{said}");
+
+    fs::remove_file(project.dir.join("commands/eventually_a")).expect("ours");
+    let said = ran(&project, &format!("{RUN} --rate 0 --nemesis kill --deterministic"), 3);
+    assert!(said.contains("so no finally_ command ran"), "{said}");
 }
 
 #[test]
@@ -267,6 +271,8 @@ fn broken_or_endless_line_is_never_valid_and_hides_no_failure() {
     let failure = r#"echo '{"antithesis_assert":{"message":"sorted","condition":false}}'"#;
     for (script, code, words) in [
         (format!("echo '{{oops' {file}"), 3, "sdk.jsonl:1: it is not JSON"),
+        (format!("printf '{{\"a\":False}}' {file}"), 3, "it is not JSON"),
+        (format!("{failure} {file}; sleep 4; : {}", &file[1..]), 1, "the file was emptied"),
         (format!("(echo '{{oops'; {failure}) {file}"), 1, "sorted"),
         (format!("head -c 3000000 /dev/zero {file}"), 2, "more than 2 MiB of assertions"),
     ] {
@@ -278,6 +284,44 @@ fn broken_or_endless_line_is_never_valid_and_hides_no_failure() {
             code,
         );
         assert!(said.contains(words), "{said}");
+    }
+}
+
+#[test]
+fn one_unreadable_assertion_leaves_a_search_vacuous() {
+    // The first two runs are the survey and its replay.
+    let script = r#"cd "${0%/*}/.." && echo >>runs
+        [ "$(wc -l <runs)" != 3 ] || echo oops >>"$ANTITHESIS_OUTPUT_DIR/sdk.jsonl""#;
+    let Some(project) = project(SERVER, &[("parallel_driver_a", "true"), ("finally_a", script)])
+    else {
+        return;
+    };
+    let said = ran(
+        &project,
+        "search db.toml --seed 1 --seeds 3 --jobs 1 --time-limit 3 --nemesis kill",
+        3,
+    );
+    assert!(
+        said.contains("seed 1 may hide a failure") && said.contains("2 valid, 1 vacuous"),
+        "{said}"
+    );
+    ran(&project, "summary", 3);
+}
+
+#[test]
+fn trial_reports_a_failed_assertion() {
+    let description = SERVER
+        .replace("exec sleep 1000", "exec {{here | quote}}/node")
+        .replace("'true'", "'test -e up'");
+    let Some(project) = project(&description, &[("parallel_driver_a", "true")]) else { return };
+    for (condition, code) in [(true, 0), (false, 1)] {
+        let report = format!(r#"report '"message":"sorted","condition":{condition}'"#);
+        write_script(
+            &project.dir.join("node"),
+            &format!("set -eu\n{REPORT}\n{report}\ntouch up; exec sleep 1000"),
+        );
+        let said = ran(&project, "try db.toml", code);
+        assert_eq!(said.contains("assertion failed: sorted"), !condition, "{said}");
     }
 }
 
@@ -333,6 +377,7 @@ fn unpack_image(root: &Path, programs: &str) {
 #[test]
 fn node_runs_in_its_image_with_its_names_and_never_changes_it() {
     let node = r#"set -e; test ! -e /usr/bin/env; test ! -e /scratch; : >/scratch; : >>/bin/marker
+        if (: >{{here | quote}}/image:1,2/marker); then exit 1; fi
         read name </proc/sys/kernel/hostname; test "$name" = {{node}}
         echo {{node}} >>/var/lib/db/starts; test -s starts; exec sleep 1000"#;
     let description = format!(

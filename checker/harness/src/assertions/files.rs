@@ -37,10 +37,16 @@ pub(super) struct Line<'a> {
     pub number: u64,
     /// The latest change of its file.
     pub time: SystemTime,
-    /// `None` if it is too long.
-    pub bytes: Option<&'a [u8]>,
-    /// Whether the file ends within the line, as it may after a kill.
-    pub is_cut_off: bool,
+    pub contents: Contents<'a>,
+}
+
+pub(super) enum Contents<'a> {
+    Whole(&'a [u8]),
+    /// The file ends within the line, as it may after a kill.
+    CutOff(&'a [u8]),
+    TooLong,
+    /// The file has become shorter, so this line and later ones may be lost.
+    Erased,
 }
 
 /// The limits of one reading.
@@ -111,6 +117,12 @@ impl Position {
     ) -> io::Result<()> {
         let metadata = fs::metadata(file)?;
         if metadata.len() < self.bytes {
+            take(Line {
+                file,
+                number: self.lines + 1,
+                time: SystemTime::now(),
+                contents: Contents::Erased,
+            });
             *self = Position::default();
         }
         if metadata.len() == self.bytes {
@@ -140,8 +152,14 @@ impl Position {
             limits.left_bytes = limits.left_bytes.saturating_sub(size_bytes);
             if !self.is_skipping {
                 self.lines += 1;
-                let bytes = (!is_too_long).then_some(&bytes[..]);
-                take(Line { file, number: self.lines, time, bytes, is_cut_off: !is_whole });
+                let contents = if is_too_long {
+                    Contents::TooLong
+                } else if is_whole {
+                    Contents::Whole(&bytes)
+                } else {
+                    Contents::CutOff(&bytes)
+                };
+                take(Line { file, number: self.lines, time, contents });
             }
             self.is_skipping = is_too_long;
         }

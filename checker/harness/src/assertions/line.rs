@@ -72,15 +72,22 @@ enum AssertType {
 }
 
 /// Returns `None` for a blank line, and for another event than an assertion. Fails with the mistake.
-pub(super) fn parse(line: &[u8]) -> Result<Option<(Assertion, Evaluation)>, String> {
+/// `may_be_cut_off`: whether to ignore a line that lacks only its end.
+pub(super) fn parse(
+    line: &[u8],
+    may_be_cut_off: bool,
+) -> Result<Option<(Assertion, Evaluation)>, String> {
     let text = String::from_utf8_lossy(line);
     // A file has zeros where another process has emptied it.
     let text = text.trim_matches(|c: char| c.is_whitespace() || ['\0', '\u{feff}'].contains(&c));
     if text.is_empty() {
         return Ok(None);
     }
-    let event: Json =
-        serde_json::from_str(text).map_err(|_| format!("it is not JSON: {}", cut(text, 80)))?;
+    let event = match parse_json(text) {
+        Ok(event) => event,
+        Err(error) if error.is_eof() && may_be_cut_off => return Ok(None),
+        Err(_) => return Err(format!("it is not JSON: {}", cut(text, 80))),
+    };
     let Some(fields) = event.get("antithesis_assert") else {
         if event.get("condition").is_some() && event.get("message").is_some() {
             return Err(String::from("its fields must be inside \"antithesis_assert\""));
@@ -171,6 +178,16 @@ impl Fields {
     }
 }
 
+/// Also accepts the words that Python writes for numbers which JSON lacks.
+fn parse_json(text: &str) -> serde_json::Result<Json> {
+    serde_json::from_str(text).or_else(|_| {
+        let words = ["-Infinity", "Infinity", "NaN"];
+        serde_json::from_str(
+            &words.iter().fold(text.to_string(), |text, word| text.replace(word, "null")),
+        )
+    })
+}
+
 /// The start of a text, on one line.
 fn cut(text: &str, chars_max: usize) -> String {
     let start: String = text.chars().take(chars_max).collect();
@@ -183,7 +200,7 @@ mod tests {
     use super::*;
 
     fn parse_fields(fields: &str) -> Result<Option<(Assertion, Evaluation)>, String> {
-        parse(format!(r#"{{"antithesis_assert":{{"message":"m",{fields}}}}}"#).as_bytes())
+        parse(format!(r#"{{"antithesis_assert":{{"message":"m",{fields}}}}}"#).as_bytes(), true)
     }
 
     #[test]
@@ -193,6 +210,7 @@ mod tests {
         for (fields, expected) in [
             (r#""condition":false"#, failed()),
             (r#""condition":true"#, Passed),
+            (r#""condition":false,"details":[NaN,-Infinity]"#, Failed(String::from("[null,null]"))),
             (r#""condition":false,"hit":false"#, Declared),
             (r#""condition":false,"must_hit":false,"details":{}"#, failed()),
             (r#""condition":false,"details":{"a":1}"#, Failed(String::from(r#"{"a":1}"#))),
@@ -212,9 +230,12 @@ mod tests {
         for fields in [r#""hit":true"#, r#""condition":"false""#, r#""assert_type":"never""#, "{"] {
             assert!(parse_fields(fields).is_err(), "{fields}");
         }
-        assert!(parse(br#"{"message":"m","condition":false}"#).is_err());
+        assert!(parse(br#"{"message":"m","condition":false}"#, true).is_err());
+        assert!(parse_fields(r#""condition":False"#).is_err());
+        assert!(parse(b"{\"cut", false).is_err());
+        assert_eq!(parse(b"{\"cut", true), Ok(None));
         for line in ["", " \r\n", "\u{feff}{\"antithesis_sdk\":{}}\r\n", "\0\0{\"event\":1}"] {
-            assert_eq!(parse(line.as_bytes()), Ok(None), "{line}");
+            assert_eq!(parse(line.as_bytes(), false), Ok(None), "{line}");
         }
     }
 }

@@ -18,7 +18,7 @@ use crate::lock::lock;
 mod files;
 mod line;
 
-use files::{Directory, Limits, Line};
+use files::{Contents, Directory, Limits, Line};
 use line::Evaluation;
 pub use line::{Assertion, AssertionKind};
 
@@ -26,6 +26,9 @@ pub use line::{Assertion, AssertionKind};
 const DIR: &str = "assertions";
 
 const DIRECTORY_VARIABLE: &str = "ANTITHESIS_OUTPUT_DIR";
+
+/// The names of [`AssertionFiles::variables`].
+pub const VARIABLES: [&str; 2] = [SDK_FILE_VARIABLE, DIRECTORY_VARIABLE];
 
 /// The most assertions of a run. Further ones count only if they are the first to fail.
 const ASSERTIONS_MAX: usize = 10_000;
@@ -188,14 +191,16 @@ impl Reported {
     }
 
     fn add(&mut self, line: &Line<'_>, reporter: &str, line_max: &Size) {
-        let parsed = match line.bytes.map(line::parse) {
-            Some(Err(_)) if line.is_cut_off => return,
-            Some(parsed) => {
-                parsed.map_err(|why| format!("{why}; write one object of JSON on each line"))
-            }
-            None => Err(format!(
+        let with_remedy = |why| format!("{why}; write one object of JSON on each line");
+        let parsed = match line.contents {
+            Contents::Whole(bytes) => line::parse(bytes, false).map_err(with_remedy),
+            Contents::CutOff(bytes) => line::parse(bytes, true).map_err(with_remedy),
+            Contents::TooLong => Err(format!(
                 "it has over {line_max}; end each line, or raise the limit with --budget line=SIZE"
             )),
+            Contents::Erased => {
+                Err(String::from("the file was emptied; append to it, or use a newer SDK"))
+            }
         };
         match parsed {
             Ok(Some((assertion, evaluation))) => {

@@ -100,6 +100,10 @@ impl Root {
             bind(&source, &target)
                 .map_err(|error| io::Error::other(format!("{}: {error}", target.display())))?;
         }
+        if self.shared.iter().any(|dir| self.dir.starts_with(dir) && self.dir != *dir) {
+            // Otherwise a command could change the image through that shared directory.
+            mount("tmpfs", &self.dir, "tmpfs", MountFlags::RDONLY, None)?;
+        }
         unmount(OLD_ROOT, UnmountFlags::DETACH)?;
         fs::remove_dir(OLD_ROOT)?;
 

@@ -70,8 +70,7 @@ impl Surveyed {
             run.remove();
             return Ok(());
         }
-        let remark = "this run measures the system before the first seed of every search";
-        journal.add_survey(&row, remark.to_string())
+        journal.add_survey(&row)
     }
 
     fn of_obstacle(obstacle: String) -> Surveyed {

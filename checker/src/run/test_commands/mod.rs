@@ -170,7 +170,7 @@ impl<'a> CommandRunner<'a> {
         for index in self.of_kinds(&[CommandKind::Eventually]) {
             self.run_once(index, is_cancelled);
         }
-        if self.state().records.iter().all(|record| record.killed == 0) {
+        if !CommandRecord::has_kill(&self.records()) {
             for index in self.of_kinds(&[CommandKind::Finally]) {
                 self.run_once(index, is_cancelled);
             }

@@ -37,10 +37,7 @@ impl CommandRunner<'_> {
     pub(super) fn start(&self, index: usize, lane: usize, state: &mut State) -> Option<Started> {
         let name = &self.command(index).name;
         let started = self.spawn(index, lane).unwrap_or_else(|error| {
-            self.facts.add_once(Fact::TestCommandNotStarted {
-                name: name.clone(),
-                error: error.to_string(),
-            });
+            self.record_error(name, &error);
             None
         });
         let Some(started) = started else {
@@ -64,10 +61,7 @@ impl CommandRunner<'_> {
             Ok(Some(status)) if !self.nodes.is_frozen() => self.record_failure(index, status, tail),
             Ok(_) => Completion::Indeterminate(String::from("killed")),
             Err(error) => {
-                self.facts.add_once(Fact::TestCommandNotStarted {
-                    name: name.clone(),
-                    error: error.to_string(),
-                });
+                self.record_error(name, &error);
                 Completion::Indeterminate(error.to_string())
             }
         };
@@ -124,6 +118,13 @@ impl CommandRunner<'_> {
             }
         }
         Vec::from(tail).join("\n")
+    }
+
+    fn record_error(&self, name: &str, error: &io::Error) {
+        self.facts.add_once(Fact::TestCommandNotStarted {
+            name: name.to_string(),
+            error: error.to_string(),
+        });
     }
 
     /// Only the first failure of each command becomes a fact.

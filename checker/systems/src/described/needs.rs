@@ -67,7 +67,7 @@ impl Source {
         self.meets(&description.needs)
     }
 
-    fn names_before_run(&self) -> Names {
+    pub(super) fn names_before_run(&self) -> Names {
         let description = self.checked();
         Names {
             nodes: description.nodes,

@@ -130,7 +130,8 @@ impl Source {
         let description = toml::from_str(text).expect("it was checked");
         let mut names = references::declared(&toml::Value::Table(description));
         names.extend(self.set.values().flat_map(|value| references::in_command(value)));
-        [resolved("", names), self.files_of_commands()].concat()
+        names.extend(self.files_of_commands());
+        resolved("", names)
     }
 
     /// A replay may need these files, but only the user knows whether they are public.

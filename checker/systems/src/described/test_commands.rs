@@ -2,7 +2,7 @@
 
 use std::fs::{self, File};
 use std::io::Read;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use quorate_client::wire::NodeId;
@@ -39,6 +39,21 @@ impl Source {
         self.checked().test_commands.is_some()
     }
 
+    /// The files of its commands and the root directories of its nodes, wherever these are.
+    pub fn paths_of_commands_and_roots(&self) -> Vec<PathBuf> {
+        let description = self.checked();
+        let names = Names { roles: description.roles, ..self.names_before_run() };
+        let mut paths = self.files_of_commands();
+        if let Some(root) = &description.root {
+            paths.extend(
+                (1..=description.nodes).filter_map(|node| names.fill(root.get_ref(), node).ok()),
+            );
+        }
+        paths.sort();
+        paths.dedup();
+        paths.iter().map(|path| self.here.join(path)).collect()
+    }
+
     /// Whether its commands run on its node, and faults come only between them.
     pub fn delays_faults(&self) -> bool {
         self.checked().delays_faults()
@@ -61,9 +76,8 @@ impl Source {
         let names =
             Names { nodes: 1, here: String::from("."), set: description.set, ..Names::default() };
         let dir = description.test_commands.and_then(|dir| names.fill(dir.get_ref(), 1).ok());
-        let Some(dir) = dir.and_then(|dir| super::portable::normalized(Path::new(&dir))) else {
-            return Vec::new();
-        };
+        let Some(dir) = dir else { return Vec::new() };
+        let dir = super::portable::normalized(Path::new(&dir)).unwrap_or(dir);
         if self.own_directory().is_none() {
             return self
                 .companions
@@ -75,7 +89,9 @@ impl Source {
 
         let mut files = Vec::new();
         let mut pending = vec![Path::new(&dir).to_path_buf()];
-        while let Some(current) = pending.pop().filter(|_| files.len() < STORED_FILES_MAX) {
+        while files.len() < STORED_FILES_MAX
+            && let Some(current) = pending.pop()
+        {
             for entry in fs::read_dir(self.here.join(&current)).into_iter().flatten().flatten() {
                 let name = entry.file_name().to_string_lossy().into_owned();
                 // Beside a description, there may be anything, such as the store.

@@ -9,6 +9,8 @@ use quorate_client::wire::NodeId;
 use serde_json::Value as Json;
 
 use super::{Config, Described, Source};
+use crate::assertions::Assertions;
+use crate::budget::Meter;
 use crate::clients::program::Mistakes;
 use crate::clients::{Access, Client};
 use crate::nodes::{self, Nodes};
@@ -56,7 +58,10 @@ pub fn try_description(source: &Source, without_sandbox: bool) -> Result<(), Tri
             .map_err(|why| TrialError::Step(located(why)));
     }
     let workload = REGISTER.name.to_string();
+    let assertions = Assertions::new(&path, Meter::default());
+    let assertions = assertions.map_err(|error| TrialError::Machine(error.to_string()))?;
     let site = Site {
+        assertions: assertions.clone(),
         dir: path.clone(),
         nodes: source.nodes(),
         without_sandbox,
@@ -66,10 +71,11 @@ pub fn try_description(source: &Source, without_sandbox: bool) -> Result<(), Tri
     let tried = match Described::at(source, &site) {
         Ok((system, proxy)) => {
             let (config, mistakes) = (system.config.clone(), system.mistakes.clone());
-            let nodes = <Nodes>::new(Box::new(system), path, None);
+            let mut nodes = <Nodes>::new(Box::new(system), path, None);
+            nodes.collect_assertions(assertions.clone());
             let trial = Trial { nodes, config, mistakes, _proxy: proxy };
             let tried = trial.start(source).and_then(|()| trial.run(source));
-            trial.explain(tried)
+            check_assertions(&assertions).and(trial.explain(tried))
         }
         Err(error @ (nodes::Error::Sandbox(_) | nodes::Error::Socket(_))) => {
             return Err(TrialError::Machine(error.to_string()));
@@ -231,6 +237,13 @@ impl Trial {
         let config = Config { workload: String::from(workload.name), ..self.config.clone() };
         config.client(&access, &self.mistakes)
     }
+}
+
+/// Fails with an assertion that has failed, or that cannot be read.
+fn check_assertions(assertions: &Assertions) -> Result<(), String> {
+    let mistake = assertions.finish().mistake;
+    let failure = assertions.failed().map(|assertion| format!("assertion failed: {assertion}"));
+    failure.or(mistake).map_or(Ok(()), |why| Err(printable(why)))
 }
 
 /// Performs an operation and prints the result. Fails if the result is not `expected`; `None` stands

@@ -15,6 +15,7 @@ use rustix::process::{Pid, getpid, set_child_subreaper};
 use serde_json::json;
 
 use super::{Launch, START};
+use crate::assertions;
 use crate::lock::lock;
 
 const PROGRAM: &str = include_str!("fork_server.py");
@@ -82,6 +83,10 @@ impl Server {
         let mut command = Command::new(&python[0]);
         command.args(&python[1..]).args(["-c", PROGRAM]).args(script);
         command.current_dir(&launch.dir).envs(launch.variables.iter().cloned()).process_group(0);
+        // Those files belong to the first instance.
+        for name in assertions::VARIABLES {
+            command.env_remove(name);
+        }
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(errors.try_clone_to_owned()?);
 
         let mut child = command.spawn()?;
