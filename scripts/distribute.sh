@@ -97,14 +97,17 @@ find_store() { # prints the unfinished store of the same command, or else a new 
 }
 
 write_plan() {
-    local count=${#hosts[@]}
-    [ -z "$seeds" ] || [ -n "$has_time" ] || count=$((4 * count))
-    count=${SHARDS:-$count}
     mkdir -p "$plan" || refuse "cannot create $plan; set STORE to another directory"
-    echo "$((count < ${seeds:-$count} ? count : ${seeds:-$count}))" >"$plan/shards"
     echo "$((RANDOM * 32768 + RANDOM))" >"$plan/seed"
     mktemp -u /var/tmp/checker-XXXXXXXXXX >"$plan/place"
     printf '%s\n' "$command" >"$plan/command"
+}
+
+count_shards() { # count_shards HOSTS: prints the number of shards for this number of usable hosts
+    local count=$1
+    [ -z "$seeds" ] || [ -n "$has_time" ] || count=$((4 * count))
+    count=${SHARDS:-$count}
+    echo "$((count < ${seeds:-$count} ? count : ${seeds:-$count}))"
 }
 
 # The files have the same path on every machine, this one included, so that a finding repeats exactly.
@@ -129,8 +132,8 @@ copy_files() {
     cat >"$place/shard.sh" <<END
 store=$place/shards/\$1
 mkdir -p "\$store" && cd $place/test || exit
-$place/bin/checker search$(quoted "$system" "${options[@]}") --shard "\$1/$shards" --resume --store "\$store" >"\$store/output.txt" 2>&1
-printf '%s: shard %s/$shards: %s\n' "\$(uname -n)" "\$1" "\$(grep -m 1 -E '^(error: |not covered: (the system|not even))' "\$store/output.txt" || tail -n 1 "\$store/output.txt")"
+$place/bin/checker search$(quoted "$system" "${options[@]}") --shard "\$1/\$2" --resume --store "\$store" >"\$store/output.txt" 2>&1
+printf '%s: shard %s: %s\n' "\$(uname -n)" "\$1/\$2" "\$(grep -m 1 -E '^(error: |not covered: (the system|not even))' "\$store/output.txt" || tail -n 1 "\$store/output.txt")"
 grep -qsF '$end_line' "\$store"/campaign-*.jsonl
 END
     touch "$place/home"
@@ -156,22 +159,40 @@ on_host() { # on_host LOGIN SCRIPT
     if [ "$1" = : ]; then sh -c "$2"; else "${ssh[@]}" "${1##* }" "$2"; fi </dev/null
 }
 
-prepare_host() { # prepare_host LOGIN: copies the files, and prints the login for parallel if the host can search
+# prepare_host LOGIN: copies the test there, and fetches what an interrupted search has left. Prints the login
+# for parallel if the host can search.
+prepare_host() {
     local host=${1##* } output
-    if [ "$1" != : ] && ! output=$(on_host "$1" "mkdir -p -m 700 $place && test -O $place" 2>&1 &&
-        rsync -az --exclude /home --exclude /shards -e "$(ssh_of "$1")" "$place/" "$host:$place/" 2>&1); then
+    if [ "$1" != : ] && ! output=$(on_host "$1" "mkdir -p -m 700 $place $place/shards && test -O $place" 2>&1 &&
+        rsync -az --exclude /home --exclude /shards -e "$(ssh_of "$1")" "$place/" "$host:$place/" 2>&1 &&
+        rsync -rlptuz -e "$(ssh_of "$1")" "$host:$place/shards" "$store/" 2>&1); then
         say "leaving out $host, which is unreachable or cannot take the files: $(head -n 1 <<<"$output")"
         return
     fi
     output=$(on_host "$1" "$place/bin/checker doctor" 2>&1 || true)
     if [[ $output != *'works    runs that repeat exactly'* ]]; then
-        output=$(grep -m 1 -A 1 'runs that repeat exactly' <<<"$output" || head -n 1 <<<"$output")
-        say "leaving out $host, which cannot search: $(tr -s ' \n' ' ' <<<"$output")"
+        output=$(grep -m 1 -E '^ *1\. ' <<<"$output" || head -n 1 <<<"$output")
+        say "leaving out $host, which allows no deterministic runs: $(tr -s ' \n' ' ' <<<"$output")"
     elif [ "$1" = : ]; then
         echo 1/:
     else
         echo "1/$(ssh_of "$1") $host"
     fi
+}
+
+find_hosts() { # lists the usable hosts in the plan, and sets `usable` to their number
+    parallel --jobs 32 prepare_host ::: "${hosts[@]}" >"$plan/hosts"
+    usable=$(wc -l <"$plan/hosts")
+    fetch_local_shards
+}
+
+fetch_local_shards() { # parallel copies nothing to and from the host `:`
+    [ ! -d "$place/shards" ] || rsync -rlptu "$place/shards" "$store/"
+}
+
+clean_hosts() { # a lost host keeps its copy
+    parallel --jobs 32 on_host {} "'test -e $place/home || rm -rf $place'" ::: "${hosts[@]}" &>/dev/null || true
+    rm -rf "$place/shards"
 }
 
 unfinished_shards() {
@@ -181,55 +202,76 @@ unfinished_shards() {
     done
 }
 
-run_shards() { # run_shards SHARD...: runs them on the usable hosts, and brings their stores back
-    parallel --jobs 32 prepare_host ::: "${hosts[@]}" >"$plan/hosts"
-    local usable
-    usable=$(wc -l <"$plan/hosts")
-    [ "$usable" -gt 0 ] || return 0
+run_shards() { # run_shards SHARD...: takes their stores to the usable hosts, runs them, and brings the stores back
     say "shards to run: $# of $shards; hosts: $usable"
+    local shard
+    for shard; do mkdir -p "$store/shards/$shard"; done
+    [[ $(<"$plan/hosts") != *1/:* ]] || rsync -rlptu "$store/shards" "$place/"
+    env -C "$store" parallel --sshloginfile ./plan/hosts --retries "$usable" --workdir "$place" \
+        --rsync-opts '-rlptuzR --delay-updates' --transferfile 'shards/{}' --return 'shards/{}' \
+        "sh shard.sh {} $shards" ::: "$@" >&2 &
     # The exit code counts the failed shards, which the next round runs again.
-    env -C "$store" parallel --sshloginfile ./plan/hosts --retries "$usable" \
-        --workdir "$place" --rsync-opts '-rlpzR --delay-updates' --return 'shards/{}' 'sh shard.sh {}' ::: "$@" >&2 || true
-    # parallel does not copy the results of this machine.
-    [ ! -d "$place/shards" ] || rsync -rlp "$place/shards" "$store/"
+    wait $! || true
+    fetch_local_shards
+}
+
+interrupt() {
+    local job
+    for job in $(jobs -p); do kill "$job" 2>/dev/null || true; done
+    wait
+    say "interrupted; the same command continues the search in $store"
+    exit 130
+}
+
+give_up() { # give_up REASON: ends a search that has run no seed, so that the next one copies the files again
+    clean_hosts
+    rm -rf "$place" "$plan" "$store"/shards/*/campaign-*.jsonl
+    rmdir "$store/shards" "$store" 2>/dev/null || true
+    refuse "$1"
 }
 
 # --- The search ----------------------------------------------------------------------------------
 
 command="$(quoted "$files" "$system" "${options[@]}")"
 store=${STORE:-$(find_store)}
-[[ $store == /* || $store != -* ]] || store=./$store
+# rsync would take a colon for the end of a host name.
+[[ $store == /* || ($store != -* && $store != *:*) ]] || store=./$store
 plan=$store/plan
 [ -f "$plan/command" ] || write_plan
 [ "$(<"$plan/command")" = "$command" ] || refuse "$store belongs to another search; set STORE to a new directory"
-shards=$(<"$plan/shards") place=$(<"$plan/place")
-[[ $place =~ ^/var/tmp/checker-[[:alnum:]]+$ && $shards =~ ^[0-9]+$ ]] || refuse "$plan is damaged; set STORE to a new directory"
+place=$(<"$plan/place")
+[[ $place =~ ^/var/tmp/checker-[[:alnum:]]+$ ]] || refuse "$plan is damaged; set STORE to a new directory"
 skipped=(--exclude '/.*' --exclude /store --exclude "/$(realpath --relative-to="${files:-.}" "$store")")
 if [ -O "$place/home" ]; then name_changed_file; else copy_files; fi
 
-export place PARALLEL_SHELL=$BASH PARALLEL='--will-cite --plain'
+export place store PARALLEL_SHELL=$BASH PARALLEL='--will-cite --plain'
 export -f say ssh_of on_host prepare_host
-trap 'say "interrupted; the same command continues the search in $store"; exit 130' INT TERM
+trap interrupt INT TERM
+
+find_hosts
+if [ ! -s "$plan/shards" ]; then
+    [ "$usable" -gt 0 ] || give_up "no host is usable; correct the causes above"
+    count_shards "$usable" >"$plan/shards"
+fi
+shards=$(<"$plan/shards")
+[[ $shards =~ ^[0-9]+$ ]] || refuse "$plan is damaged; set STORE to a new directory"
 
 mapfile -t unfinished < <(unfinished_shards)
-while [ ${#unfinished[@]} -gt 0 ]; do
+while [ ${#unfinished[@]} -gt 0 ] && [ "$usable" -gt 0 ]; do
     count=${#unfinished[@]}
     run_shards "${unfinished[@]}"
     mapfile -t unfinished < <(unfinished_shards)
-    [ ${#unfinished[@]} -lt "$count" ] || break
+    [[ ${#unfinished[@]} -gt 0 && ${#unfinished[@]} -lt $count ]] || break
+    find_hosts
 done
 
-if [ ${#unfinished[@]} -eq "$shards" ] && ! grep -qs '^{"seed"' "$store"/shards/*/campaign-*.jsonl; then
-    # The next try must copy the corrected files.
-    rm -rf "$place" "$plan" "$store"/shards/*/campaign-*.jsonl
-    refuse "no shard has run; correct the cause above"
-elif [ ${#unfinished[@]} -gt 0 ]; then
-    say "unfinished shards: ${#unfinished[@]}; the same command continues the search"
-else
+if [ ${#unfinished[@]} -eq 0 ]; then
     touch "$plan/finished"
-    # A lost host keeps its copy.
-    parallel --jobs 32 on_host {} "'test -e $place/home || rm -rf $place'" ::: "${hosts[@]}" &>/dev/null || true
-    rm -rf "$place/shards"
+    clean_hosts
+elif [ "$usable" -gt 0 ] && ! grep -qs '^{"seed"' "$store"/shards/*/campaign-*.jsonl; then
+    give_up "no seed has run; correct the cause above"
+else
+    say "unfinished shards: ${#unfinished[@]}; the same command continues the search"
 fi
 say "a replay uses the copy of the test in $place; remove that when you are done"
 exec "$bin/checker" summary --complete "$store"

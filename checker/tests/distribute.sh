@@ -95,6 +95,7 @@ grep -q 'leaving out 127.0.0.9, which is unreachable' second.txt || fail "the un
 ! grep -q '^missing' second.txt || fail "seeds are missing"
 grep -q "^covered: $seeds seeds" second.txt || fail "not each seed counts once"
 [ "$(find store -mindepth 1 -maxdepth 1 | wc -l)" = 1 ] || fail "the second driver began another search"
+! grep -q '^left out' second.txt || fail "a seed that had ended before the interrupt ran again"
 [ -z "$(ls disk2)" ] || fail "a worker keeps its files"
 
 read -ra replay < <(sed -n 's/^  replay: checker //p' second.txt | head -n 1)

@@ -349,7 +349,7 @@ impl Display for Coverage {
             return Ok(());
         }
         write!(f, "covered: {}", counted(self.seeds, "seed"))?;
-        if let Some(elections) = self.elections {
+        if let Some(elections) = self.elections.filter(|count| *count > 0) {
             write!(f, " · at least {}", counted(elections, "election"))?;
         }
         write!(f, " · {}", counted(self.restarts, "restart"))?;

@@ -151,7 +151,7 @@ impl Test {
 
     pub fn title(&self) -> String {
         let kind = if self.is_search() { "search" } else { "campaign" };
-        format!("{kind} of {}", self.header.name)
+        format!("{kind} of {} · test {}", self.header.name, self.header.test)
     }
 
     pub fn suite(&self, must_be_complete: bool) -> Suite {

@@ -4,6 +4,7 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use quorate_terminal::counted;
 use quorate_terminal::printable::printable;
 
 use crate::campaign::{Role, Suite, write_suites};
@@ -85,7 +86,7 @@ pub(crate) fn run(Options { dir, complete, junit }: &Options) -> Result<Verdict,
     if !summary.campaigns.tests.is_empty()
         && let Err(error) = summary.write_own_files(junit.is_none())
     {
-        stdio::print_error(format_args!("checker: no page: {error}"));
+        stdio::print_error(format_args!("checker: cannot write the files of the summary: {error}"));
     }
     Ok(summary.verdict())
 }
@@ -181,6 +182,35 @@ impl Summary {
         verdicts.into_iter().max().unwrap_or(Verdict::Vacuous)
     }
 
+    /// The verdict on all, unless the last line of a single test has it, or there are only runs.
+    fn closing_line(&self) -> Option<String> {
+        let verdict = self.verdict();
+        match &self.campaigns.tests[..] {
+            [] => return None,
+            [only] if only.verdict(self.must_be_complete) == Some(verdict) => return None,
+            _ => {}
+        }
+        let (finished, unfinished): (Vec<&Run>, Vec<&Run>) =
+            self.single_runs().partition(|run| run.results.is_some());
+        let counts = [
+            (self.campaigns.tests.len(), "test"),
+            (finished.len(), "other run"),
+            (unfinished.len(), "unfinished run"),
+            (self.failures().len(), "unreadable file"),
+        ];
+        let parts = counts
+            .iter()
+            .filter(|(count, _)| *count > 0)
+            .map(|(count, noun)| counted(*count as u64, noun));
+        let note =
+            if unfinished.is_empty() { "" } else { "; a run without a verdict counts as crashed" };
+        Some(format!(
+            "{} · the worst of {}{note}\n",
+            verdict.name(),
+            Vec::from_iter(parts).join(", ")
+        ))
+    }
+
     /// What fails the summary, beside its runs and seeds.
     fn failures(&self) -> Vec<(Verdict, String)> {
         let unreadable = self.campaigns.unreadable.iter().chain(&self.unreadable);
@@ -209,7 +239,8 @@ impl Summary {
 
         let mut others = Suite::of_rows("other runs", &[]);
         for run in self.single_runs() {
-            let reason = format!("{} · seed {}", run.label, run.test.seed);
+            let unfinished = if run.results.is_none() { "unfinished run of " } else { "" };
+            let reason = format!("{unfinished}{} · seed {}", run.label, run.test.seed);
             others.add(&run.dir.to_string_lossy(), run.verdict(), &reason, String::new());
         }
         for (number, (verdict, why)) in (1..).zip(failures) {
@@ -261,7 +292,8 @@ impl fmt::Display for Summary {
         let listed = Vec::from_iter(self.runs.iter().filter(|run| !is_of_search(run)));
         let table = (!listed.is_empty()).then(|| Table(&listed).to_string());
         let tests = self.campaigns.tests.iter().map(|test| test.describe(self.must_be_complete));
-        f.write_str(&Vec::from_iter(table.into_iter().chain(tests)).join("\n"))
+        let parts = table.into_iter().chain(tests).chain(self.closing_line());
+        f.write_str(&Vec::from_iter(parts).join("\n"))
     }
 }
 

@@ -204,3 +204,14 @@ fn second_run_of_a_seed_with_another_cause_is_still_shown() {
     let said = ran(&project, "summary", 1);
     assert!(said.contains("2 runs, ") && said.contains("invalid · 1 seed: 1 invalid"), "{said}");
 }
+
+#[test]
+fn last_line_has_the_verdict_of_the_exit_code() {
+    let Some(project) = project(SERVER, &[SOUND]) else { return };
+    ran(&project, &format!("{RUN} --seeds 1 --seed 1"), 0);
+    ran(&project, &format!("{RUN} --seed 2"), 0);
+    fs::remove_file(project.dir.join("store/latest/results.json")).expect("ours");
+    assert!(
+        ran(&project, "summary", 4).contains("\ncrashed · the worst of 1 test, 1 unfinished run; ")
+    );
+}
