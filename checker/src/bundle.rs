@@ -128,7 +128,11 @@ fn issue(settings: &Settings, results: &Results, run: &RunDir, is_exact: Option<
     // The reasons remain without it.
     let _ = checked.iter().try_for_each(|checked| checking::explain(&mut explanation, checked));
     let explanation = results.reasons.join("\n") + "\n" + &String::from_utf8_lossy(&explanation);
-    let what = if results.verdict == Verdict::Invalid {
+    let is_own_check = results.assertions.iter().any(|record| record.failed_ns.is_some())
+        || results.commands.iter().any(|record| record.failed > 0);
+    let what = if is_own_check {
+        "a check of the test fails"
+    } else if results.verdict == Verdict::Invalid {
         "clients get wrong results"
     } else {
         "a node ends, or does not recover"

@@ -203,7 +203,7 @@ pub enum InternalCommand {
     #[command(name = sandbox::SUBCOMMAND)]
     Init {
         host: String,
-        #[arg(last = true, required = true)]
+        #[arg(last = true)]
         commands: Vec<String>,
     },
 }

@@ -17,6 +17,7 @@ use crate::assertions::Assertion;
 use crate::faults::kinds::{kill::KILL, kill::POWER_LOSS, partition::PARTITION, pause::PAUSE};
 use crate::faults::{Idle, Kind};
 use crate::load::Tally;
+use crate::nodes::CommandKind;
 use crate::records::Settings;
 use crate::verdict::Verdict;
 use crate::verdict::coverage::OK_MIN;
@@ -56,6 +57,9 @@ pub(crate) struct SeedCoverage {
     behaviours: BTreeSet<u64>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     assertions: Vec<AssertionRecord>,
+    /// The names of the user's commands, each with whether it has run to its end in a seed with a fault.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    commands: BTreeMap<String, bool>,
 }
 
 /// The sums of all seeds that have a verdict.
@@ -80,6 +84,7 @@ pub(crate) struct Coverage {
     seeds_until_newest: u64,
     /// By their ids.
     pub assertions: BTreeMap<String, AssertionCoverage>,
+    commands: BTreeMap<String, bool>,
     /// One point for each seed that has reached something new.
     pub growth: Vec<Growth>,
 }
@@ -131,6 +136,10 @@ impl SeedCoverage {
         let later_claims = claims.matches(r#""leads":true"#).skip(1).count();
         let points = &run.disks.crash_points;
         let hit_points = points.0.iter().filter(|(_, point)| point.hits() > 0);
+        let commands = run.results.commands.iter();
+        let has_fault = !faults.is_empty();
+        let commands =
+            commands.map(|command| (command.name.clone(), has_fault && command.has_ended()));
         SeedCoverage {
             successes: successes.collect(),
             overlapping: run.load.availability.overlapping,
@@ -143,6 +152,7 @@ impl SeedCoverage {
             hit_crash_points: hit_points.map(|(name, _)| behaviour::hash(name)).collect(),
             behaviours: behaviour::of_run(&run.dir, settings, points),
             assertions: run.results.assertions.clone(),
+            commands: commands.collect(),
         }
     }
 }
@@ -206,6 +216,9 @@ impl Coverage {
     pub fn add_novelties(&mut self, number: u64, seed: SeedCoverage) {
         self.crash_points.extend(seed.crash_points);
         self.hit_crash_points.extend(seed.hit_crash_points);
+        for (name, has_ended) in seed.commands {
+            *self.commands.entry(name).or_default() |= has_ended;
+        }
         if !seed.behaviours.is_subset(&self.behaviours) {
             self.seeds_until_newest = self.seeds;
             if self.behaviours.len() < BEHAVIOURS_MAX {
@@ -246,6 +259,9 @@ impl Coverage {
     pub fn remove_known(&self, seed: &mut SeedCoverage) {
         seed.crash_points.retain(|point| !self.crash_points.contains(point));
         seed.hit_crash_points.retain(|point| !self.hit_crash_points.contains(point));
+        seed.commands.retain(|name, has_ended| {
+            self.commands.get(name).is_none_or(|had_ended| *has_ended && !had_ended)
+        });
         seed.behaviours.retain(|behaviour| !self.behaviours.contains(behaviour));
         if self.behaviours.len() >= BEHAVIOURS_MAX {
             // One shows that the seed had a new behaviour.
@@ -297,21 +313,30 @@ impl Coverage {
             None if self.faults.is_empty() && !requirements.kinds.is_empty() => {
                 String::from("fault")
             }
-            None => return None,
+            None => return self.gap_of_commands(),
         };
         Some(format!(
             "no {what} had an effect in a valid seed; search for longer, or change --nemesis"
         ))
     }
 
-    /// A line with the kinds that never had an effect in a valid seed; empty if all had one.
+    /// A line with the kinds that never had an effect in a valid seed, and one with the commands that never
+    /// ended; empty if there are none.
     pub fn untested(&self, requirements: &Requirements) -> String {
         let mut kinds = requirements.kinds.clone();
         kinds.retain(|kind| !self.faults.contains_key(kind));
-        if kinds.is_empty() || self.faults.is_empty() {
-            return String::new();
+        let mut text = String::new();
+        if !kinds.is_empty() && !self.faults.is_empty() {
+            text += &format!("  not drawn, or without an effect: {}\n", Kind::join(&kinds, ", "));
         }
-        format!("  not drawn, or without an effect: {}\n", Kind::join(&kinds, ", "))
+        let commands = Vec::from_iter(self.unfinished_commands()).join(", ");
+        if !commands.is_empty() {
+            text += &format!(
+                "  commands that ended in no seed with a fault: {}\n",
+                printable(&commands)
+            );
+        }
+        text
     }
 
     /// The numbers of assertions, and a line for each that no seed has reached; empty without assertions.
@@ -334,6 +359,23 @@ impl Coverage {
             text += "    the page of the summary lists more\n";
         }
         text
+    }
+
+    fn gap_of_commands(&self) -> Option<String> {
+        let is_last = |name: &&str| {
+            matches!(CommandKind::of(name), Some(CommandKind::Eventually | CommandKind::Finally))
+        };
+        let name = printable(self.unfinished_commands().find(is_last)?);
+        Some(format!(
+            "the command {name} ran to its end in no seed with a fault; after a killed command, only eventually_ commands run"
+        ))
+    }
+
+    /// None before the first fault.
+    fn unfinished_commands(&self) -> impl Iterator<Item = &str> {
+        let unfinished =
+            self.commands.iter().filter(|(_, has_ended)| !**has_ended && !self.faults.is_empty());
+        unfinished.map(|(name, _)| name.as_str())
     }
 
     fn is_new_pass(&self, record: &AssertionRecord) -> bool {

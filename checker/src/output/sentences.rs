@@ -73,7 +73,11 @@ impl Output<'_> {
                 format!("assertion failed: {assertion}, reported by {reporter} at {time}{details}")
             }
             Fact::TestCommandFailed { name, status, .. } => {
-                format!("the command {name} failed at {}: {status}", seconds(finding.time_ns))
+                let time = seconds(finding.time_ns);
+                format!(
+                    "the command {name} failed at {time}: {status}{}",
+                    self.environment_hint(name)
+                )
             }
             Fact::TestCommandNotStarted { name, error } => format!(
                 "the command {name} could not start a program: {error}; install it, or correct the command"
@@ -219,6 +223,19 @@ impl Output<'_> {
                 seconds(fault.started)
             ),
             None => format!("at {}", seconds(time_ns)),
+        }
+    }
+
+    /// A command that never succeeds, even without faults, may only lack a variable of the user's shell.
+    fn environment_hint(&self, name: &str) -> &'static str {
+        let mode = self.settings.deterministic.as_ref();
+        let is_clean = mode.is_some_and(|mode| mode.environment.is_some());
+        let mut commands = self.record.commands.iter();
+        let has_succeeded = commands.any(|command| command.name == name && command.succeeded > 0);
+        if is_clean && !has_succeeded && self.record.load.faults.is_empty() {
+            "; if it needs a variable of your shell, list that in the field `env`"
+        } else {
+            ""
         }
     }
 

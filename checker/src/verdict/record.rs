@@ -52,6 +52,11 @@ pub(crate) struct CommandRecord {
 }
 
 impl CommandRecord {
+    /// Whether it has ended by itself at least once.
+    pub fn has_ended(&self) -> bool {
+        self.succeeded + self.failed > 0
+    }
+
     /// Whether one of these commands was killed. Then no `finally_` command runs.
     pub fn has_kill(commands: &[CommandRecord]) -> bool {
         commands.iter().any(|command| command.killed > 0)

@@ -2,12 +2,13 @@
 
 use std::fs;
 use std::path::Path;
+use std::process::{Command, Stdio};
 
 use serde_json::Value as Json;
 
 use super::descriptions::Project;
 use super::machine::{self, Feature};
-use super::{read_json, write_script};
+use super::{eventually, interrupt, read_json, text, write_script};
 
 const MODES: [&str; 2] = ["", " --deterministic"];
 const RUN: &str = "run db.toml --time-limit 3 --nemesis-interval 1 --seed 1";
@@ -139,6 +140,33 @@ fn killed_commands_are_no_failure_and_leave_out_finally() {
 }
 
 #[test]
+fn search_whose_finally_never_runs_is_vacuous() {
+    let commands = [
+        ("parallel_driver_a", "touch a; sleep 2"),
+        ("eventually_a", "true"),
+        ("finally_a", "true"),
+    ];
+    let Some(project) = project(&format!("{EMBEDDED}\nkill_commands = true"), &commands) else {
+        return;
+    };
+    let search =
+        "search db.toml --seed 1 --seeds 2 --jobs 1 --time-limit 12 --rate 0 --nemesis kill";
+    let said = ran(&project, search, 3);
+    assert!(said.contains("finally_a ran to its end in no seed"), "{said}");
+    ran(&project, "summary", 3);
+}
+
+#[test]
+fn command_that_fails_in_a_clean_environment_leads_to_the_field_env() {
+    let Some(project) = project(EMBEDDED, &[("parallel_driver_a", "test -n \"$SOME_VARIABLE\"")])
+    else {
+        return;
+    };
+    let said = ran(&project, &format!("{RUN} --nemesis none --deterministic --clean-env"), 1);
+    assert!(said.contains("list that in the field `env`"), "{said}");
+}
+
+#[test]
 fn one_finally_script_adds_an_invariant_to_a_test_with_a_client() {
     let description = "run = 'exec PYTHON {{here | quote}}/store.py 200'\nnodes = 1\nport = 8080
         client = ['PYTHON', 'client.py']\noperations = ['read', 'write']\ncommands = 'commands'";
@@ -175,6 +203,29 @@ fn command_without_a_result_gets_one_line_and_no_accusation() {
         let said = ran(&project, &format!("{RUN} --rate 20 --nemesis none --deterministic"), code);
         assert!(said.contains(words), "{said}");
     }
+}
+
+#[test]
+fn interrupt_kills_a_command_that_does_not_end() {
+    let commands = [("singleton_driver_a", "touch started; sleep 1000")];
+    let Some(project) = project(&format!("{SERVER}\ncommand_timeout = 300"), &commands) else {
+        return;
+    };
+    let mut command = Command::new(env!("CARGO_BIN_EXE_checker"));
+    command
+        .current_dir(&project.dir)
+        .args("run db.toml --time-limit 600 --nemesis none".split(' '));
+    let checker = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("it runs");
+    eventually("the command runs", || {
+        project.dir.join("store/latest/nodes/commands/started").exists()
+    });
+    interrupt(&checker);
+
+    // After its timeout, the run would be unknown.
+    let output = checker.wait_with_output().expect("it ends");
+    let said = text(&output);
+    assert_eq!(output.status.code(), Some(3), "{said}");
+    assert!(said.contains("singleton_driver_a: 1 killed"), "{said}");
 }
 
 #[test]
@@ -313,7 +364,8 @@ fn trial_reports_a_failed_assertion() {
     let description = SERVER
         .replace("exec sleep 1000", "exec {{here | quote}}/node")
         .replace("'true'", "'test -e up'");
-    let Some(project) = project(&description, &[("parallel_driver_a", "true")]) else { return };
+    let commands = [("parallel_driver_a", "true"), ("finaly_a", "true"), ("helper_a", "true")];
+    let Some(project) = project(&description, &commands) else { return };
     for (condition, code) in [(true, 0), (false, 1)] {
         let report = format!(r#"report '"message":"sorted","condition":{condition}'"#);
         write_script(
@@ -322,6 +374,7 @@ fn trial_reports_a_failed_assertion() {
         );
         let said = ran(&project, "try db.toml", code);
         assert_eq!(said.contains("assertion failed: sorted"), !condition, "{said}");
+        assert!(said.contains("not those of commands: finaly_a\n"), "{said}");
     }
 }
 
@@ -369,8 +422,7 @@ fn unpack_image(root: &Path, programs: &str) {
         file=$(command -v "$name") && cp -L "$file" "$0/bin/" || exit
         for library in $(ldd "$file" | grep -o '/[^ ]*'); do cp -L --parents "$library" "$0"; done
     done"#;
-    let copied =
-        std::process::Command::new("sh").args(["-c", script]).arg(root).arg(programs).status();
+    let copied = Command::new("sh").args(["-c", script]).arg(root).arg(programs).status();
     assert!(copied.expect("sh runs").success());
 }
 
@@ -389,8 +441,7 @@ fn node_runs_in_its_image_with_its_names_and_never_changes_it() {
     let root = project.dir.join("image:1,2");
     unpack_image(&root, "sh sleep");
     let listing = || {
-        let found =
-            std::process::Command::new("find").arg(&root).args(["-printf", "%p %s %T@\n"]).output();
+        let found = Command::new("find").arg(&root).args(["-printf", "%p %s %T@\n"]).output();
         found.expect("find runs").stdout
     };
     let before = listing();
@@ -406,6 +457,12 @@ fn node_runs_in_its_image_with_its_names_and_never_changes_it() {
     project.describe(&["commands = 'commands'\nroot = 'image:1,2'\nnodes = 1\nrun = 'exec sleep 1000'\nready = 'sleep 0'"]);
     project.write("commands/parallel_driver_a", "#!/bin/sh\n");
     ran(&project, &format!("{RUN} --nemesis kill --deterministic"), 0);
+    // The image has no interpreter for the command, which then runs in it.
+    project.describe(&["commands = 'commands'\nroot = 'image:1,2'"]);
+    fs::remove_file(root.join("bin/sleep")).expect("ours");
+    assert!(
+        ran(&project, &format!("{RUN} --deterministic"), 3).contains("could not start a program")
+    );
     fs::remove_dir_all(&root).expect("ours");
     assert!(project.checker(RUN).1.contains("root: no directory"));
 }

@@ -12,6 +12,8 @@ use crate::sandbox::Host;
 pub struct TestCommands {
     /// Ascending by name.
     pub all: Vec<TestCommand>,
+    /// The names of the other executable files, except for helpers. One may be misspelt.
+    pub ignored: Vec<String>,
     /// The host of the clients; `None` if they run on the only node.
     pub host: Option<Host>,
     /// Their working directory.

@@ -37,6 +37,12 @@ pub(super) const OUTPUT_BYTES: &str = "CHECKER_OUTPUT_BYTES";
 /// The variable that is set if the host has no namespaces.
 pub(super) const WITHOUT_NAMESPACES: &str = "CHECKER_WITHOUT_NAMESPACES";
 
+/// The variable that is set for a job. Its exit code must not confuse a failed start with a failed command.
+pub(super) const IS_JOB: &str = "CHECKER_IS_JOB";
+
+/// The exit code of a shell that cannot start a program.
+const NOT_STARTED: u8 = 127;
+
 /// The variable with the file to which Antithesis' SDKs write their assertions.
 pub const SDK_FILE_VARIABLE: &str = "ANTITHESIS_SDK_LOCAL_OUTPUT";
 
@@ -56,8 +62,20 @@ const COPYING_MAX: Duration = Duration::from_secs(5);
 
 /// Runs shell commands on the host `name` until the first of them ends. `commands`: the name and
 /// the text of each command in turn. Returns the exit code of the command that ended, or 128 plus
-/// the number of the signal that killed it. Fails if a command cannot be started.
+/// the number of the signal that killed it. Fails if a command cannot be started. Without commands,
+/// waits for its own end.
 pub fn become_init(name: &str, commands: &[String]) -> io::Result<u8> {
+    match isolate_and_run(name, commands) {
+        Err(error) if std::env::var_os(IS_JOB).is_some() => {
+            let now = humantime::format_rfc3339_micros(SystemTime::now());
+            let _ = writeln!(io::stderr(), "{now} {error}");
+            Ok(NOT_STARTED)
+        }
+        ended => ended,
+    }
+}
+
+fn isolate_and_run(name: &str, commands: &[String]) -> io::Result<u8> {
     if std::env::var_os(WITHOUT_NAMESPACES).is_some() {
         // This process takes over two tasks of a PID namespace: it adopts orphans, and ends them all.
         set_child_subreaper(Some(getpid()))?;
@@ -93,7 +111,7 @@ fn run_commands(commands: &[String], before_exit: fn()) -> io::Result<u8> {
         let mut shell = root::shell(&pair[1])?;
         shell.stdin(Stdio::null()).stdout(write.try_clone()?).stderr(write);
         shell.envs(std::env::var_os(PRELOAD).map(|library| ("LD_PRELOAD", library)));
-        shell.env_remove(OUTPUT_BYTES).env_remove(WITHOUT_NAMESPACES);
+        shell.env_remove(OUTPUT_BYTES).env_remove(WITHOUT_NAMESPACES).env_remove(IS_JOB);
         if std::env::var_os(WITHOUT_NAMESPACES).is_some() {
             // If the checker ends while a process is paused, Linux sends SIGHUP to its whole group.
             shell.process_group(0);
@@ -111,6 +129,9 @@ fn run_commands(commands: &[String], before_exit: fn()) -> io::Result<u8> {
         });
     }
     drop(is_open);
+    while commands.is_empty() {
+        thread::park();
+    }
     loop {
         // Also waits for processes whose parent has ended.
         let Some((pid, status)) = wait(WaitOptions::empty())? else { continue };

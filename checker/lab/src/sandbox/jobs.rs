@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, Weak};
 
 use rustix::process::Signal;
 
+use super::init::IS_JOB;
 use super::{Host, signal};
 use crate::lock::lock;
 
@@ -31,6 +32,7 @@ impl Host {
         if jobs.is_node_down {
             return Ok(None);
         }
+        command.env(IS_JOB, "1");
         let mut init = self.spawn(command.stdout(Stdio::null()).stderr(Stdio::piped()))?;
         let output = init.stderr.take().expect("it is piped");
         let job = Arc::new(Job { init: Mutex::new(init), is_killed: AtomicBool::new(false) });

@@ -29,6 +29,9 @@ const CHANGE_TIME_PER_GROUP: Duration = Duration::from_millis(500);
 
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
+/// How long the user's commands may continue after an interrupt has ended the load.
+const INTERRUPTED_WAIT: Duration = Duration::from_secs(2);
+
 /// The state that the final checks share.
 struct FinalChecks<'a> {
     context: &'a RunContext<'a>,
@@ -78,7 +81,9 @@ impl FinalChecks<'_> {
         // Before the reads, so that they depend on the new disk.
         self.await_member_change();
         if let Some(commands) = self.context.commands {
-            commands.end_running(&|| self.is_cancelled());
+            let started = Instant::now();
+            let is_late = || self.ignores_interrupt && started.elapsed() > INTERRUPTED_WAIT;
+            commands.end_running(&|| self.is_cancelled() || is_late());
         }
 
         if self.may_restart()

@@ -17,7 +17,7 @@ pub(super) fn gap(policy: &Policy, record: &RunRecord) -> Option<Gap> {
     let is_missing = |command: &&CommandRecord| {
         let is_due = command.kind == CommandKind::Eventually
             || (command.kind == CommandKind::Finally && !has_kill);
-        is_due && command.succeeded + command.failed == 0
+        is_due && !command.has_ended()
     };
 
     let (rule, reason) = if !drivers.is_empty()

@@ -263,11 +263,9 @@ impl System for Described {
         }
         if matches!(self.config.description.client, ClientName::Store(_)) {
             commands.push(("store", self.config.relay_command(id).map_err(io::Error::other)?));
-        } else if self.config.description.is_embedded() {
-            // The commands do all the work, but faults need a process to end.
-            commands.push(("idle", format!("exec sleep {}", i32::MAX)));
         }
-        if commands.is_empty() {
+        // With only the field `commands`, the node is just its process 1.
+        if commands.is_empty() && !self.config.description.is_embedded() {
             let (name, node) = (&self.config.name, id.0);
             let why = format!("{name}: all commands of n{node} are empty; each node needs one");
             return Err(io::Error::other(why));

@@ -32,6 +32,13 @@ pub const COMMANDS_LOG: &str = "commands.log";
 /// The most files of the directory that a run stores.
 const STORED_FILES_MAX: usize = 1_000;
 
+/// The executable files of the directory, ascending by name.
+#[derive(Default)]
+struct Listing {
+    commands: Vec<TestCommand>,
+    ignored: Vec<String>,
+}
+
 #[doc(hidden)]
 impl Source {
     /// Whether the description has the field `commands`.
@@ -117,12 +124,12 @@ impl Description {
     pub(super) fn check_test_commands(&self) -> Result<(), String> {
         if self.kill_commands && !self.runs_commands_on_node() {
             return Err(String::from(
-                "kill_commands needs commands that run on the node of an embedded store; remove it",
+                "kill_commands needs commands that run on the node, so without run or processes; remove it",
             ));
         }
         if self.runs_commands_on_node() && self.nodes > 1 {
             return Err(String::from(
-                "commands of an embedded store need one node; remove nodes, or add run",
+                "without run, the commands need exactly one node; remove nodes, or add run",
             ));
         }
         let needs_test = matches!(self.client, ClientName::None) && !self.is_embedded();
@@ -139,7 +146,7 @@ impl Description {
         if !self.is_embedded() || self.has_store() || kind == POWER_LOSS {
             None
         } else if kind != KILL {
-            Some("without a node to affect, `commands` allows only power-loss and kill")
+            Some("commands without a server have only a disk and their processes to affect")
         } else if self.kill_commands {
             None
         } else {
@@ -155,9 +162,9 @@ impl Description {
         self.runs_commands_on_node() && !self.kill_commands
     }
 
-    /// The commands, ascending by name; none without the field.
-    fn list_commands(&self, names: &Names) -> Result<Vec<TestCommand>, String> {
-        let Some(template) = &self.test_commands else { return Ok(Vec::new()) };
+    /// Empty without the field.
+    fn list_commands(&self, names: &Names) -> Result<Listing, String> {
+        let Some(template) = &self.test_commands else { return Ok(Listing::default()) };
         let dir = Path::new(&names.here).join(names.fill(template.get_ref(), 1)?);
         let shown = printable(dir.display().to_string());
         let entries = fs::read_dir(&dir).map_err(|error| {
@@ -165,13 +172,17 @@ impl Description {
         })?;
 
         let mut commands = Vec::new();
+        let mut ignored = Vec::new();
         for file in entries.flatten().map(|entry| entry.path()).filter(|path| !path.is_dir()) {
             let name = file.file_name().unwrap_or_default().to_string_lossy().into_owned();
-            let Some(kind) = CommandKind::of(&name) else { continue };
             // Editors and patches leave such copies.
-            if ["~", ".orig", ".bak"].iter().any(|end| name.ends_with(end)) {
+            let is_copy = ["~", ".orig", ".bak"].iter().any(|end| name.ends_with(end));
+            let Some(kind) = CommandKind::of(&name).filter(|_| !is_copy) else {
+                if !name.starts_with(HELPER) && access(&file, Access::EXEC_OK).is_ok() {
+                    ignored.push(name);
+                }
                 continue;
-            }
+            };
             check_executable(&file).map_err(|why| {
                 format!("commands: {}: {why}", printable(file.display().to_string()))
             })?;
@@ -194,7 +205,8 @@ impl Description {
                 "commands: {shown} has no driver, so nothing would use the system; add a parallel_driver_ file, or a client"
             ));
         }
-        Ok(commands)
+        ignored.sort();
+        Ok(Listing { commands, ignored })
     }
 }
 
@@ -202,7 +214,7 @@ impl Config {
     /// The commands of the run, if the description has any. Call it in the sandbox.
     pub(super) fn test_commands(&self) -> Result<Option<TestCommands>, String> {
         let description = &self.description;
-        let all = description
+        let Listing { commands: all, ignored } = description
             .list_commands(&self.names)
             .map_err(|why| format!("{}: {why}", self.name))?;
         if all.is_empty() {
@@ -220,6 +232,7 @@ impl Config {
         let settings = serde_json::to_string(&description.set).expect("all keys are text");
         Ok(Some(TestCommands {
             all,
+            ignored,
             host,
             dir,
             variables: vec![("NODES", self.names.names().join(",")), ("SETTINGS", settings)],

@@ -152,6 +152,12 @@ impl Trial {
         if let Some(commands) = self.nodes.system().test_commands() {
             let names = Vec::from_iter(commands.all.iter().map(|command| printable(&command.name)));
             report(&format!("commands, which `checker run` will run: {}", names.join(", ")))?;
+            if !commands.ignored.is_empty() {
+                let names = printable(commands.ignored.join(", "));
+                report(&format!(
+                    "ignored, because their names are not those of commands: {names}"
+                ))?;
+            }
         }
         let workloads = source.workloads();
         // Each workload has its own key, because an object cannot change its type.
@@ -176,6 +182,7 @@ impl Trial {
         match leader {
             Some(leader) => report(&format!("n{} leads", leader.0))?,
             None if source.finds_leader() => return Err("no node claims to lead".to_string()),
+            None if source.is_embedded() && source.has_commands() => {}
             None => report("no leader is known, so no fault will be aimed at it: see `leader`")?,
         }
         self.check_running()?;
