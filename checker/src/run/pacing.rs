@@ -277,6 +277,8 @@ impl<'a> Pacing<'a> {
             }
             self.clock.set_to(at_ms);
             self.execute_on_time(schedule, step..step + 1)?;
+            // However long the fault has taken, the commands get the planned time until the next one.
+            self.clock.set_to(schedule.steps[step].heal_ms);
             commands.resume();
         }
         Ok(())

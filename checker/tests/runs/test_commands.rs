@@ -113,6 +113,16 @@ fn each_prefix_runs_at_its_time_and_faults_spare_the_commands() {
 }
 
 #[test]
+fn spared_commands_run_between_slow_faults() {
+    let Some(project) = project(EMBEDDED, &[("serial_driver_a", "touch a")]) else { return };
+    ran(&project, &format!("{RUN} --deterministic"), 0);
+    let events = events(&project);
+    let is_between =
+        |events: &[(String, String)]| events[0].0 == "fault" && events[1].0 == "invoke";
+    assert!(events.windows(2).filter(|pair| is_between(pair)).count() >= 3, "{events:?}");
+}
+
+#[test]
 fn singleton_runs_once_and_may_outlast_the_faults() {
     let Some(project) = project(SERVER, &[("singleton_driver_a", "sleep 20")]) else { return };
     let said = ran(&project, &format!("{RUN} --nemesis kill --deterministic"), 0);
