@@ -187,6 +187,18 @@ mod tests {
     use super::*;
 
     #[test]
+    fn settings_of_0_4_are_read_whole() {
+        for sample in ["storm", "commands", "running", "search/bank-search/20261229T175011.036Z"] {
+            let dir = Path::new("tests/releases/0.4").join(sample);
+            let stored: serde_json::Value = error::read(&dir.join(TEST)).expect("it is there");
+            let written = Settings::read(&dir).expect("it is valid").json();
+            for (key, value) in stored.as_object().expect("a map") {
+                assert!(key == "version" || written[key] == *value, "{sample}: {key}");
+            }
+        }
+    }
+
+    #[test]
     fn latest_points_to_the_newest_run() {
         let store = tempfile::tempdir().expect("a directory");
         for seed in [1, 2] {

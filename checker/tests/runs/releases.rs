@@ -47,7 +47,7 @@ use crate::{node, read_json, run, text};
 
 /// The releases with pins of their command lines.
 const RELEASES: [&str; 3] = ["e7f1d74", "7925483", "6e8fbaa"];
-const RUNS: [&str; 9] = [
+const RUNS: [&str; 10] = [
     "d4d5065/run",
     "e7f1d74/run",
     "7925483/run",
@@ -57,6 +57,7 @@ const RUNS: [&str; 9] = [
     "6e8fbaa/run",
     "6e8fbaa/disks",
     "6e8fbaa/maelstrom",
+    "0.4/running",
 ];
 
 fn pinned(release: &str, name: &str) -> PathBuf {
@@ -248,5 +249,45 @@ fn run_with_disks_of_6e8fbaa_is_replayed_with_the_same_json_keys() {
 fn maelstrom_run_of_6e8fbaa_is_replayed_with_the_same_json_keys() {
     if crate::systems::python(Path::new(".")).is_some() {
         assert_replay_writes_the_same_keys("6e8fbaa/maelstrom");
+    }
+}
+
+#[test]
+fn runs_of_0_4_keep_their_verdicts_and_get_reports() {
+    for (sample, code, words) in
+        [("0.4/storm", 1, "lost write"), ("0.4/commands", 0, "serial_driver_transfer")]
+    {
+        let store = store_of(sample);
+        let run = store.path().join("run");
+        let summary = checker("summary").arg(&run).output().expect("it runs");
+        assert_eq!(summary.status.code(), Some(code), "{sample}: {}", text(&summary));
+        succeeds(checker("report").arg(&run));
+        let report = fs::read_to_string(run.join("report.html")).expect("it is there");
+        assert!(report.contains(words), "{sample}");
+    }
+}
+
+#[test]
+fn shard_of_0_4_is_summarised_and_its_finding_replayed() {
+    let store = store_of("0.4/search");
+    let shard = store.path().join("run");
+    let output = checker("summary --complete").arg(&shard).output().expect("it runs");
+    let said = text(&output);
+    assert_eq!(output.status.code(), Some(1), "{said}");
+    for part in [
+        "first in 6: assertion failed: no money is lost",
+        "not reached: an account is empty",
+        "5, 7",
+    ] {
+        assert!(said.contains(part), "{part}: {said}");
+    }
+
+    if [Feature::Scheduler, Feature::Disk, Feature::Seccomp].into_iter().all(machine::has) {
+        let run = shard.join("bank-search/20261229T175011.036Z");
+        let mut replay = checker("run --store");
+        let output = replay.arg(store.path()).arg("--replay").arg(run).output().expect("it runs");
+        // With another shell, the power loss may hit another call.
+        assert!(matches!(output.status.code(), Some(0 | 1)), "{}", text(&output));
+        assert!(text(&output).contains("first_open: 1 succeeded"), "{}", text(&output));
     }
 }

@@ -166,3 +166,16 @@ async fn members_of_6e8fbaa_start_again_with_the_flags_of_etcd() {
         assert_keys_and_rights_of_0_3(&anonymous, &a).await;
     }
 }
+
+#[tokio::test]
+async fn member_of_0_4_with_a_later_peer_url_keeps_its_cluster() {
+    let dir = copy_of("../0.4/member", ".", &["data/wal-0000000000000001.log"]);
+    let free = node::internal::free_addresses(1).unwrap()[0].to_string();
+    for path in ["cluster.json", "members.json"].map(|name| dir.path().join(name)) {
+        let text = fs::read_to_string(&path).unwrap();
+        fs::write(path, text.replace("127.0.0.1:27101", &free)).unwrap();
+    }
+    let flags = [&ANY_PORT[..], &["--name=a", "--data-dir=."]].concat();
+    let node = Node::start(dir.path(), &flags).await;
+    assert_eq!(node.ready().await.get("k").await.unwrap().value, "v");
+}
