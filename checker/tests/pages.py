@@ -131,13 +131,13 @@ def summary_leads_from_a_cause_to_its_smallest_run(page, directory):
     for name, text in re.findall(r"```\w+ file=(\S+)\n(.*?)```", tutorial, re.DOTALL):
         (directory / name).write_text(text.replace("no money", "<img src=x> no money"))
         (directory / name).chmod(0o755)
-    options = "bank.toml --nemesis power-loss --seed 1 --seeds 6 --time-limit 8 --shard 1/2"
+    options = "bank.toml --nemesis power-loss --seed 4 --seeds 40 --time-limit 8 --shard 1/2 --stop-at-first"
     ran = subprocess.run([PROGRAMS / "checker", "search", *options.split()], cwd=directory, check=False, capture_output=True)
     assert ran.returncode == 1, ran
     with serving(directory, "checker", "serve", "--port", "0") as address:
         page.goto(address)
         page.get_by_role("link", name="Summary").click()
-        expect(page.locator("header")).to_contain_text("missing: 3 seeds: 2, 4, 6")
+        expect(page.locator("header")).to_contain_text("the shard 2/2 from seed 4 has no results")
         expect(page.locator(".cause h3")).to_contain_text("<img src=x> no money is lost")
         expect(page.locator(".unreached")).to_contain_text("an account is empty")
         expect(page.locator("svg .count").first).to_be_visible()
