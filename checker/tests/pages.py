@@ -146,6 +146,7 @@ def summary_leads_from_a_cause_to_its_smallest_run(page, directory):
         page.locator(".cause a").click()
         expect(page.locator("h1")).to_contain_text("assertion failed: <img src=x>")
         expect(page.locator("#commands")).to_contain_text("serial_driver_transfer")
+        expect(page.get_by_text("write outage")).to_have_count(0)
         look(page, "commands")
 
 
