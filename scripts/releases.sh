@@ -6,8 +6,8 @@
 #   encrypt   the same, and then requires encryption and changes the secret
 #   level     raises such a cluster to level 2, and then starts nodes of e7f1d74 in it; they must never pass
 #             the upgrade, nor disturb the others
-#   minor     upgrades clusters of 7925483 and 6e8fbaa at levels 1 and 2 node by node under load, with old
-#             and new clients. No write may fail, and the history must be valid
+#   minor     upgrades clusters of 7925483, 6e8fbaa and 07bcf0e at levels 1 and 2 node by node under load,
+#             with old and new clients. No write may fail, and the history must be valid
 #   etcd      grows a cluster of quorate-etcd of 6e8fbaa by host names, upgrades it member by member under load,
 #             and moves it to new addresses, with deployment.sh
 #   convert   starts new nodes on directories that d4d5065 wrote
@@ -26,6 +26,7 @@ root=$(cd "$(dirname "$0")/.." && pwd)
 target=$(realpath -m "${CARGO_TARGET_DIR:-$root/target}")
 releases=$(realpath -m "${RELEASES:-$target/releases}")
 first=$releases/d4d5065 second=$releases/e7f1d74 third=$releases/7925483 fourth=$releases/6e8fbaa
+fifth=$releases/07bcf0e
 
 build() { # build COMMIT SERVER: provides the server and kv of a release
     local dir=$releases/$1
@@ -46,6 +47,7 @@ build() { # build COMMIT SERVER: provides the server and kv of a release
 [[ ! $* =~ clients|rolling|encrypt|level ]] || build e7f1d74 quorate-node
 [[ $* != *minor* ]] || build 7925483 quorate-node
 [[ $* != *minor* ]] || build 6e8fbaa quorate-node
+[[ $* != *minor* ]] || build 07bcf0e quorate-node
 [[ $* != *etcd* ]] || build 6e8fbaa quorate-etcd
 [ -n "${BIN-}" ] || cargo build --quiet --manifest-path "$root/Cargo.toml" --workspace \
     --bin quorate-node --bin quorate-etcd --bin kv --bin checker
@@ -249,6 +251,8 @@ case_minor() {
     roll "$third" 1 2
     roll "$fourth" 4 1
     roll "$fourth" 1 2
+    roll "$fifth" 4 1
+    roll "$fifth" 1 2
 }
 
 await_status() { # await_status COUNT PATTERN: waits until this number of lines of the status match

@@ -2,6 +2,9 @@
 //! and programs that use its libraries. `releases/README.md` describes the samples.
 
 #[rustfmt::skip]
+#[path = "releases/07bcf0e/quorate_client.rs"]
+mod client_of_07bcf0e;
+#[rustfmt::skip]
 #[path = "releases/6e8fbaa/quorate_client.rs"]
 mod client_of_6e8fbaa;
 #[rustfmt::skip]
@@ -37,7 +40,7 @@ use std::collections::BTreeSet;
 use std::process::Command;
 
 /// The samples that have a backup beside their directories.
-const WITH_BACKUPS: [&str; 4] = ["e7f1d74", "7925483", "7925483/level-2", "6e8fbaa"];
+const WITH_BACKUPS: [&str; 5] = ["e7f1d74", "7925483", "7925483/level-2", "6e8fbaa", "07bcf0e"];
 
 /// Returns the paths of all keys in `json`. The elements of an array have the path of the array.
 fn keys(json: &Value, path: &str) -> BTreeSet<String> {
@@ -90,6 +93,7 @@ fn flags_of_each_release_are_accepted() {
     assert_flags_are_accepted("e7f1d74");
     assert_flags_are_accepted("7925483");
     assert_flags_are_accepted("6e8fbaa");
+    assert_flags_are_accepted("07bcf0e");
 }
 
 #[test]

@@ -11,14 +11,18 @@ use super::text;
 /// The text of every private file, also of the `.env` in the bundle of 6e8fbaa.
 const MARKER: &str = "marker-of-a-private-file";
 
-/// A copy of the bundle of 6e8fbaa: `forget.toml`, its store, a module that the store imports, and `run`.
 fn project() -> Option<Project> {
+    project_of("6e8fbaa")
+}
+
+/// A copy of the bundle of a release: `forget.toml`, its store, a module that the store imports, and `run`.
+fn project_of(release: &str) -> Option<Project> {
     if !machine::has(Feature::Scheduler) {
         return None;
     }
     let project = Project::new()?;
-    let sample = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/releases/6e8fbaa/bundle/.");
-    output_of(&project, &["cp", "-R", sample, "."]);
+    let sample = format!("{}/tests/releases/{release}/bundle/.", env!("CARGO_MANIFEST_DIR"));
+    output_of(&project, &["cp", "-R", &sample, "."]);
     output_of(&project, &["chmod", "-R", "a+rX", "."]);
     Some(project)
 }
@@ -109,4 +113,10 @@ fn calls_of_a_replay_stay_out_of_its_bundle() {
         bundle(&project, &format!("{replay} --include run/calls.txt"), "all"),
         ["all/run/calls.txt"]
     );
+}
+
+#[test]
+fn bundle_of_07bcf0e_is_replayed() {
+    let Some(project) = project_of("07bcf0e") else { return };
+    expect(&project, "run --replay run", 1);
 }

@@ -2,6 +2,9 @@
 //! JSON, and programs that use its library. `node/tests/releases/README.md` describes the samples.
 
 #[rustfmt::skip]
+#[path = "../releases/07bcf0e/checker.rs"]
+mod checker_of_07bcf0e;
+#[rustfmt::skip]
 #[path = "../releases/6e8fbaa/checker.rs"]
 mod checker_of_6e8fbaa;
 #[rustfmt::skip]
@@ -46,8 +49,8 @@ use crate::machine::{self, Feature};
 use crate::{node, read_json, run, text};
 
 /// The releases with pins of their command lines.
-const RELEASES: [&str; 3] = ["e7f1d74", "7925483", "6e8fbaa"];
-const RUNS: [&str; 10] = [
+const RELEASES: [&str; 4] = ["e7f1d74", "7925483", "6e8fbaa", "07bcf0e"];
+const RUNS: [&str; 11] = [
     "d4d5065/run",
     "e7f1d74/run",
     "7925483/run",
@@ -58,6 +61,7 @@ const RUNS: [&str; 10] = [
     "6e8fbaa/disks",
     "6e8fbaa/maelstrom",
     "0.4/running",
+    "07bcf0e/run",
 ];
 
 fn pinned(release: &str, name: &str) -> PathBuf {
@@ -290,4 +294,25 @@ fn shard_of_0_4_is_summarised_and_its_finding_replayed() {
         assert!(matches!(output.status.code(), Some(0 | 1)), "{}", text(&output));
         assert!(text(&output).contains("first_open: 1 succeeded"), "{}", text(&output));
     }
+}
+
+#[test]
+fn run_of_07bcf0e_is_replayed_with_the_same_json_keys() {
+    assert_replay_writes_the_same_keys("07bcf0e/run");
+}
+
+#[test]
+fn campaign_of_07bcf0e_is_summarised_also_from_its_journal_alone() {
+    let store = store_of("07bcf0e/campaign");
+    let campaign = store.path().join("run");
+    let assert_summary = || {
+        let output = checker("summary --complete").arg(&campaign).output().expect("it runs");
+        let said = text(&output);
+        assert_eq!(output.status.code(), Some(3), "{said}");
+        assert!(said.contains("vacuous in 2 seeds, first in 1: all commands had ended"), "{said}");
+    };
+
+    assert_summary();
+    fs::remove_dir_all(campaign.join("bank-power-loss")).expect("it is ours");
+    assert_summary();
 }

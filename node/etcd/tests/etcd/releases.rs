@@ -54,7 +54,8 @@ fn sample() -> TempDir {
 
 #[test]
 fn flags_of_each_release_are_accepted() {
-    for line in ["flags-etcd.txt", "../6e8fbaa/flags-etcd.txt"].map(pinned).concat().lines() {
+    let files = ["flags-etcd.txt", "../6e8fbaa/flags-etcd.txt", "../07bcf0e/flags-etcd.txt"];
+    for line in files.map(pinned).concat().lines() {
         // An unknown flag or value before `--help` is still an error.
         let mut command = program(Path::new("."));
         let output = command.args(line.split(' ').skip(1)).arg("--help").output().unwrap();
@@ -167,9 +168,9 @@ async fn members_of_6e8fbaa_start_again_with_the_flags_of_etcd() {
     }
 }
 
-#[tokio::test]
-async fn member_of_0_4_with_a_later_peer_url_keeps_its_cluster() {
-    let dir = copy_of("../0.4/member", ".", &["data/wal-0000000000000001.log"]);
+/// Starts the only member of a cluster on a copy of its directory, with a free port.
+async fn start_member(sample: &str) -> (TempDir, Node) {
+    let dir = copy_of(sample, ".", &["data/wal-0000000000000001.log"]);
     let free = node::internal::free_addresses(1).unwrap()[0].to_string();
     for path in ["cluster.json", "members.json"].map(|name| dir.path().join(name)) {
         let text = fs::read_to_string(&path).unwrap();
@@ -177,5 +178,29 @@ async fn member_of_0_4_with_a_later_peer_url_keeps_its_cluster() {
     }
     let flags = [&ANY_PORT[..], &["--name=a", "--data-dir=."]].concat();
     let node = Node::start(dir.path(), &flags).await;
+    (dir, node)
+}
+
+#[tokio::test]
+async fn member_of_0_4_with_a_later_peer_url_keeps_its_cluster() {
+    let (_dir, node) = start_member("../0.4/member").await;
     assert_eq!(node.ready().await.get("k").await.unwrap().value, "v");
+}
+
+#[tokio::test]
+async fn restore_that_07bcf0e_left_unfinished_refuses_clients_until_it_is_repeated() {
+    let (dir, node) = start_member("../07bcf0e/restoring").await;
+    let client = Client::connect(node.port).await;
+    crate::cluster::eventually("the mark refuses a read", async || {
+        client.try_get("dash").await.unwrap_err().1.find("a restore has not finished")
+    })
+    .await;
+
+    let backup = format!("{SAMPLES}/../07bcf0e/cluster/keys.backup");
+    let (code, said) = kv(dir.path(), &["restore", &backup]);
+    assert!(code == 0 && said.starts_with("200 keys restored"), "{said}");
+    for line in pinned("../07bcf0e/cluster/keys.tsv").lines() {
+        let (key, value) = line.split_once('\t').unwrap();
+        assert_eq!(client.get(key).await.unwrap().value, value, "{key}");
+    }
 }
