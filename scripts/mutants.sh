@@ -171,13 +171,13 @@ check_nodes() {
     local names
     read -ra names <<<"$(field Nodes)"
     # The programs of the node, which the tests run.
-    build "$name" --test server || return 0
+    build "$name" --test programs || return 0
     test_fails cluster 300 "${names[@]}" || return 0
     failed_test
 }
 
 check_releases() {
-    build "$name" --test server || return 0
+    build "$name" --test programs || return 0
     local cases code=0
     read -ra cases <<<"$(field Releases)"
     progress "$name: releases.sh ${cases[*]}"
@@ -214,7 +214,7 @@ check_checker() {
 }
 
 check_simulate() {
-    build "$name" --test counts || return 0
+    build "$name" --test models || return 0
     local seeds code=0
     seeds=$(field Simulate)
     progress "$name: simulate"
@@ -225,7 +225,7 @@ check_simulate() {
 }
 
 check_models() {
-    build "$name" --test counts || return 0
+    build "$name" --test models || return 0
     local model models code
     models=$(field Models)
     # The model `course` does not use the code of the node.
@@ -253,7 +253,7 @@ check_models() {
 }
 
 check_run() {
-    build "$name" --test server || return 0
+    build "$name" --test programs || return 0
     local checker=$place/reference/checker run=$place/run code tries arguments
     # The checker contains the client under test.
     if grep -q '^+++ b/node/client/src/client' "$header"; then

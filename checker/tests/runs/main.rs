@@ -12,6 +12,7 @@ mod bench;
 mod borders;
 mod budgets;
 mod bundles;
+mod calibration;
 mod campaigns;
 mod catalogue;
 mod clocks;

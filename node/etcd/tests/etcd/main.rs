@@ -11,9 +11,12 @@ mod input;
 mod limits;
 mod locks;
 mod members;
+mod metrics;
 #[path = "../../src/proto.rs"]
 mod proto;
 mod releases;
+#[path = "../../../tests/shared/scrape.rs"]
+mod scrape;
 mod security;
 mod snapshots;
 mod start;

@@ -7,8 +7,7 @@ use std::process::{Child, Command, Stdio};
 
 use node::config::Cluster;
 
-#[path = "shared/addresses.rs"]
-mod addresses;
+use crate::addresses;
 
 /// Creates a cluster of one node in a temporary directory, and formats the node.
 fn cluster() -> tempfile::TempDir {

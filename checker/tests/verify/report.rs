@@ -9,7 +9,6 @@ use checker::report;
 use serde_json::{Value as Json, json};
 use tempfile::TempDir;
 
-#[path = "report/histories.rs"]
 mod histories;
 
 /// The directory of a run with two clients, three nodes, one fault and this history.

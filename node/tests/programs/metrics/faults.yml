@@ -1,5 +1,5 @@
 # For `promtool test rules`: a healthy node, and a node with all faults.
-rule_files: [../../../scripts/alerts.yml]
+rule_files: [../../../../scripts/alerts.yml]
 tests:
   - interval: 1m
     input_series:

@@ -4,12 +4,8 @@ use std::path::Path;
 use std::process::Command;
 use std::{env, fs};
 
-#[path = "shared/machine.rs"]
-mod machine;
-#[expect(dead_code, reason = "these tests only build programs")]
-mod shared;
-
-use machine::Feature;
+use super::machine::{self, Feature};
+use super::shared;
 
 /// Runs the script with one deterministic seed, and asserts its exit code and a part of its output.
 /// `own_row` replaces the table.

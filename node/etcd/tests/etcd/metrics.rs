@@ -1,12 +1,9 @@
 //! `/metrics` of a real `quorate-etcd`.
 
-#[path = "../../tests/metrics/scrape.rs"]
-mod scrape;
-
 use std::io::Write;
 use std::process::Command;
 
-use scrape::{Node, Page, connect, exchange};
+use crate::scrape::{Node, Page, connect, exchange};
 
 fn post(path: &str, body: &str) -> Vec<u8> {
     let head = format!("POST /v3/{path} HTTP/1.1\r\nHost: test\r\nConnection: close\r\n");

@@ -1,26 +1,14 @@
 //! The program `kv` against a real node: its output and exit codes.
 
-#[path = "kv/addresses.rs"]
 mod addresses;
-#[path = "kv/backups.rs"]
 mod backups;
-#[path = "kv/backups_2.rs"]
 mod backups_2;
-#[path = "kv/console.rs"]
 mod console;
-#[path = "kv/encryption.rs"]
 mod encryption;
-#[path = "kv/health.rs"]
 mod health;
-#[path = "kv/levels.rs"]
 mod levels;
-#[path = "kv/lives.rs"]
 mod lives;
-#[path = "shared/addresses.rs"]
-mod private;
-#[path = "kv/space.rs"]
 mod space;
-#[path = "kv/values.rs"]
 mod values;
 
 use std::io::{BufRead, BufReader, Write};
@@ -50,7 +38,7 @@ fn cluster_with_flags(nodes: u16, groups: u16, flags: &[&str]) -> TempDir {
     init.args(["init", "--nodes", &nodes.to_string(), "--groups", &groups.to_string()]);
     init.arg("--dir").arg(dir.path()).args(flags);
     assert!(init.output().expect("it runs").status.success());
-    private::make_private(dir.path());
+    crate::addresses::make_private(dir.path());
     dir
 }
 

@@ -1,4 +1,4 @@
-//! Tests the program `checker verify`.
+//! Tests `checker verify` and `checker report`.
 //!
 //! Each file `histories/NAME-VERDICT.*` must get the verdict in its name, or an error with a line
 //! number if that is `unreadable`. A file `.expected` has the expected explanation of the history
@@ -12,24 +12,17 @@ use std::process::{Command, Stdio};
 
 use serde_json::Value as Json;
 
-#[path = "verify/records.rs"]
-mod records;
-#[path = "verify/spellings.rs"]
-mod spellings;
-
-#[path = "verify/combinations.rs"]
 mod combinations;
-#[path = "verify/hostile.rs"]
+mod costs;
 mod hostile;
-#[path = "verify/logs.rs"]
 mod logs;
-#[path = "verify/losses.rs"]
 mod losses;
-#[path = "verify/maelstrom.rs"]
 mod maelstrom;
-#[path = "verify/models.rs"]
 mod models;
-#[path = "verify/watches.rs"]
+mod records;
+mod report;
+mod spellings;
+mod transactions;
 mod watches;
 
 /// The exit code and the output of the program.
@@ -563,6 +556,3 @@ fn json_has_one_object_per_file() {
     assert!(proofs[1]["keys"][0]["violations"][0]["core"].is_array());
     assert_eq!(proofs[1]["keys"][1]["verdict"], "valid");
 }
-
-#[path = "verify/costs.rs"]
-mod costs;

@@ -199,7 +199,7 @@ fn histories_without_a_violation_show_their_first_operations() {
     let valid = sequential(&[write.clone(), ("read", Json::Null, json!(1))]);
     assert_eq!(bars(&page(&valid, 0))[1].1, "read → 1");
     assert!(page(&sequential(&vec![write; 300]), 3).contains("The first operations: 200 of 300"));
-    let dir = dir_with(include_str!("../histories/bounded-unknown.edn"));
+    let dir = dir_with(include_str!("../../histories/bounded-unknown.edn"));
     let page = page_in(dir.path(), &["--max-configurations", "1", "-"], 2);
     assert!(page.contains("see --max-configurations") && !bars(&page).is_empty());
 }
@@ -256,7 +256,7 @@ fn file_with_another_purpose_is_refused_before_the_check() {
 
 #[test]
 fn lost_event_is_drawn_with_the_other_changes() {
-    let page = page(include_str!("../histories/watch-lost-invalid.jsonl"), 1);
+    let page = page(include_str!("../../histories/watch-lost-invalid.jsonl"), 1);
     assert!(page.contains("got revision 19 without revision 17"));
     let labels: Vec<&str> = bars(&page).into_iter().map(|bar| bar.1).collect();
     assert!(labels.len() == 3 && labels[2].contains("change a=nil"), "{labels:?}");

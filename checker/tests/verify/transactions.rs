@@ -32,7 +32,7 @@ fn events(events: &[(u32, &str, &str)]) -> String {
 
 #[test]
 fn consistency_decides_the_exit_code() {
-    let skew = include_str!("histories/write-skew-invalid.jsonl");
+    let skew = include_str!("../histories/write-skew-invalid.jsonl");
     for (level, code) in [
         ("snapshot-isolation", 0),
         ("strong-snapshot-isolation", 0),
@@ -252,7 +252,7 @@ fn explanation_says_only_what_was_recorded() {
 
 #[test]
 fn transaction_that_misses_its_own_write_violates_the_weakest_level_of_sessions() {
-    let missed = include_str!("histories/own-write-missed-invalid.txt");
+    let missed = include_str!("../histories/own-write-missed-invalid.txt");
     let (code, text) = verify(&["--consistency", "monotonic-atomic-view"], missed);
     assert_eq!(code, Some(1), "{text}");
 }

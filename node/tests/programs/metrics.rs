@@ -1,15 +1,12 @@
 //! `quorate-node --metrics`, with real nodes.
 
-#[path = "../shared/addresses.rs"]
-mod addresses;
-mod scrape;
-
 use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::path::Path;
 use std::process::Command;
 
-use scrape::{Node, Page, connect, exchange, promtool};
+use crate::addresses;
+use crate::scrape::{Node, Page, connect, exchange, promtool};
 
 fn command(dir: &Path, words: &str) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_quorate-node"));
@@ -126,5 +123,5 @@ fn address_in_use_is_refused_before_the_node_starts() {
 
 #[test]
 fn alerts_fire_only_for_the_node_with_faults() {
-    promtool(&["test", "rules", "tests/metrics/faults.yml"], "");
+    promtool(&["test", "rules", "tests/programs/metrics/faults.yml"], "");
 }

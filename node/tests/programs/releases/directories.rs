@@ -1,6 +1,6 @@
 //! Real nodes on the data directories of d4d5065, and on those of a later release.
 
-use crate::sample::{Sample, pinned, text};
+use super::sample::{Sample, pinned, text};
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
 

@@ -1,0 +1,4 @@
+//! The program `models`.
+
+mod counts;
+mod releases;

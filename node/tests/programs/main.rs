@@ -1,0 +1,15 @@
+//! The programs `quorate-node` and `kv`. One test program, because each takes seconds to link.
+
+#[path = "../shared/addresses.rs"]
+mod addresses;
+mod cli;
+mod init;
+mod kv;
+mod metrics;
+mod releases;
+#[path = "../shared/scrape.rs"]
+mod scrape;
+mod server;
+
+// The pinned program of d4d5065 uses this path.
+use releases::sample;
