@@ -11,6 +11,7 @@
 #   BIN         directory with checker, quorate-node, examples/reference-store and examples/maelstrom-node;
 #               by default a release build of this checkout
 #   STORE       directory for the results; by default store. Only unexpected runs keep all their files
+#   TIMEOUT     seconds after which a run is stopped; by default 600
 #   TABLE       another file with rows
 # Exit codes: 0 calibrated; 254 bad arguments; 1 a correct system is accused, more than 5 % of the runs of correct
 # systems are vacuous, a broken system is found in less than 80 % of its runs, or a run has no verdict.
@@ -19,7 +20,6 @@ case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; 
 
 vacuous_percent_max=5
 found_percent_min=80
-run_limit_s=600
 
 # --- Arguments -----------------------------------------------------------------------------------
 
@@ -30,8 +30,8 @@ refuse() {
 
 read_row() { IFS=$'\t' read -r part form system switches options expected rule words <<<"$1"; }
 
-: "${SEED:=$((RANDOM * 32768 + RANDOM))}" "${SEEDS:=20}" "${REAL_SEEDS:=2}" "${JOBS:=$(nproc)}"
-for name in SEED SEEDS REAL_SEEDS JOBS; do
+: "${SEED:=$((RANDOM * 32768 + RANDOM))}" "${SEEDS:=20}" "${REAL_SEEDS:=2}" "${JOBS:=$(nproc)}" "${TIMEOUT:=600}"
+for name in SEED SEEDS REAL_SEEDS JOBS TIMEOUT; do
     [[ ${!name} =~ ^(0|[1-9][0-9]{0,17})$ ]] || refuse "$name is '${!name}'; expected a number of up to 18 digits"
 done
 runs_per_row=$((SEEDS + REAL_SEEDS))
@@ -89,16 +89,21 @@ has_cause() { # whether the selected run has the rule and the words of its row
 }
 
 run() { # run ROW NUMBER: writes the files output, seconds and verdict
-    local verdicts=(valid invalid unknown vacuous crashed) verdict code=0 niceness=0 TIMEFORMAT='%U %S'
+    local verdicts=(valid invalid unknown vacuous crashed) verdict code=0 niceness=0 started=$SECONDS TIMEFORMAT='%U %S'
     select_run "$1" "$2"
     mkdir -p "$dir"
 
     # Runs in real time must not wait for the processor. The others do not notice.
     if [ "$2" -lt "$SEEDS" ] && [ "$REAL_SEEDS" -gt 0 ]; then niceness=15; fi
-    { time nice -n "$niceness" timeout --foreground --kill-after 10 "$run_limit_s" \
+    { time nice -n "$niceness" timeout --foreground --kill-after 10 "$TIMEOUT" \
         "${command[@]}" --store "$dir/store" >"$dir/output" 2>&1 </dev/null; } 2>"$dir/seconds" || code=$?
 
     verdict=${verdicts[code]-failed}
+    # 137: the run has ignored the first signal.
+    if ((code == 124 || (code == 137 && SECONDS - started >= TIMEOUT))); then
+        verdict='timed out'
+        echo "row $(($1 + 1)) reached the time limit of $TIMEOUT s; on a busy machine, set a higher TIMEOUT"
+    fi
     if [ "$verdict" = "$expected" ] && ! has_cause; then verdict+=" for another cause"; fi
     echo "$verdict" >"$dir/verdict"
     if [ "$verdict" = "$expected" ]; then
@@ -117,6 +122,7 @@ run_all() { # run_all FIRST END JOBS: the runs of all rows with the numbers from
             while [ "$(jobs -pr | wc -l)" -ge "$3" ]; do wait -n || true; done
             run "$row" "$number" &
         done
+        echo "seed $((SEED + number)): all rows started, after $SECONDS s" >&2
     done
     wait
 }
@@ -138,7 +144,7 @@ report_row() { # report_row ROW: prints its line, and adds it to the totals
         verdicts+=("$verdict")
         case $form:$verdict in
         *:"$expected") agreed=$((agreed + 1)) ;;
-        *:failed | *:unknown | correct:valid*) errors=$((errors + 1)) ;;
+        *:failed | *:'timed out' | *:unknown | correct:valid*) errors=$((errors + 1)) ;;
         correct:invalid | correct:crashed) accused=$((accused + 1)) ;;
         correct:vacuous*) vacuous=$((vacuous + 1)) ;;
         esac

@@ -20,7 +20,7 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 #[path = "../shared/mod.rs"]
-mod shared;
+pub mod shared;
 
 pub use shared::{eventually, program};
 

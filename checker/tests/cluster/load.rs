@@ -5,7 +5,6 @@
 use std::collections::BTreeSet;
 use std::io;
 use std::panic;
-use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{self, JoinHandle};
@@ -17,6 +16,7 @@ use checker::workload::{
     Action, Completion, Generator, Operation, RateLimit, SeenValues, Workload,
 };
 
+use crate::harness::shared::checker;
 use crate::harness::{CLIENTS, Cluster, TIMEOUT, eventually};
 
 /// Enough that a lost entry is probably the latest write of its key.
@@ -88,7 +88,7 @@ impl<'a> Load<'a> {
         }
         recorder.finish().expect("the history is written");
         assert_eq!(recorder.last_error(), None, "an operation without a result");
-        let mut verify = Command::new(env!("CARGO_BIN_EXE_checker"));
+        let mut verify = checker();
         let checked = verify.arg("verify").arg(cluster.dir.path().join("history.jsonl")).output();
         let checked = checked.expect("it runs");
         print!("{}", String::from_utf8_lossy(&checked.stdout));

@@ -16,11 +16,12 @@
 //!                        and the first word of the first line, with which some line must start.
 //! ````
 //! A page runs up to the first step that needs something that this machine lacks; see `needs.rs`.
-//! `PAGE=tutorial cargo test --workspace --test manual` runs one page.
+//! `PAGE=tutorial cargo test --workspace --test manual -- --ignored` runs one page.
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::{Duration, Instant};
 use std::{env, fs, thread};
 
 mod links;
@@ -30,6 +31,8 @@ mod matching;
 mod needs;
 mod network;
 mod page;
+#[path = "../shared/mod.rs"]
+mod shared;
 mod shell;
 
 use page::{Action, Step};
@@ -46,21 +49,29 @@ fn commands_print_what_the_manual_shows() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the workspace");
     let pages = pages(root);
     assert!(!pages.is_empty(), "PAGE is not the name of a page, such as tutorial or README");
-    let failures: Vec<String> = thread::scope(|scope| {
-        let start = |page: &PathBuf| {
+
+    // If all pages ran at once, each would spend most of its deadline waiting for the others.
+    let thread_count = thread::available_parallelism().map_or(1, usize::from);
+    let next = AtomicUsize::new(0);
+    let check_pages = || {
+        let mut failures = Vec::new();
+        while let Some(page) = pages.get(next.fetch_add(1, Ordering::Relaxed)) {
             let text = fs::read_to_string(root.join(page)).expect("a page is text");
-            let name = page.display().to_string();
-            scope.spawn(move || check(&name, &text, DEADLINE))
-        };
-        let threads: Vec<_> = pages.iter().map(start).collect();
-        threads.into_iter().filter_map(|thread| thread.join().expect("no panic").err()).collect()
+            println!("running {}", page.display());
+            failures.extend(check(&page.display().to_string(), &text, DEADLINE).err());
+        }
+        failures
+    };
+    let failures: Vec<String> = thread::scope(|scope| {
+        let threads: Vec<_> = (0..thread_count).map(|_| scope.spawn(check_pages)).collect();
+        threads.into_iter().flat_map(|thread| thread.join().expect("no panic")).collect()
     });
     assert!(failures.is_empty(), "\n{}", failures.join("\n"));
 }
 
 /// The directory of the four programs.
 fn programs() -> &'static Path {
-    Path::new(env!("CARGO_BIN_EXE_checker")).parent().expect("a program is in a directory")
+    shared::checker_path().parent().expect("a program is in a directory")
 }
 
 /// The paths of the selected pages, relative to `root`.
@@ -91,6 +102,7 @@ fn check(name: &str, text: &str, deadline: Duration) -> Result<(), String> {
             .expect("standard error is open");
         steps.truncate(at);
     }
+    let started = Instant::now();
     let outputs = shell::run(&steps, deadline).map_err(|error| format!("{name}: {error}\n"))?;
     let mut failures = String::new();
     for (Step { line, action }, output) in steps.iter().zip(outputs) {
@@ -100,8 +112,12 @@ fn check(name: &str, text: &str, deadline: Duration) -> Result<(), String> {
             Some(0) => {}
             Some(code) => printed.push(format!("[exit {code}]")),
             None => {
-                let (seconds, printed) = (deadline.as_secs(), printed.join("\n"));
-                let why = format!("ended the shell, or did not end within {seconds} s");
+                let why = if started.elapsed() >= deadline {
+                    format!("reached the page's time limit of {} s", deadline.as_secs())
+                } else {
+                    "ended the shell".to_string()
+                };
+                let printed = printed.join("\n");
                 return Err(format!("{failures}{name}:{line}: `{command}` {why}\n{printed}\n"));
             }
         }
@@ -156,8 +172,13 @@ mod tests {
 
     #[test]
     fn page_that_does_not_reach_its_end_fails() {
-        assert!(console("$ exit 0\n$ true").is_err_and(|why| why.starts_with("page:2: `exit 0`")));
+        assert!(
+            console("$ exit 0\n$ true")
+                .is_err_and(|why| why.starts_with("page:2: `exit 0` ended the shell"))
+        );
         let endless = check("page", "```console\n$ sleep 1000\n```\n", Duration::ZERO);
-        assert!(endless.is_err_and(|why| why.starts_with("page:2: `sleep 1000`")));
+        assert!(endless.is_err_and(|why| {
+            why.starts_with("page:2: `sleep 1000` reached the page's time limit")
+        }));
     }
 }

@@ -10,7 +10,7 @@ use std::{env, io, thread};
 use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process_group, waitid};
 
 use crate::page::{Action, Step};
-use crate::{network, programs};
+use crate::{network, programs, shared};
 
 /// The result of a step.
 pub struct Output {
@@ -32,6 +32,7 @@ pub fn run(steps: &[Step], deadline: Duration) -> io::Result<Vec<Output>> {
     let mut bash = Command::new("bash");
     bash.arg(&script).current_dir(home.path()).process_group(0);
     bash.env("PATH", env::join_paths(path).map_err(io::Error::other)?).env("LC_ALL", "C.UTF-8");
+    bash.env("CHECKER_SEED", shared::seed());
     let log = File::create(records.join("bash.log"))?;
     bash.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
     if network::is_available() {

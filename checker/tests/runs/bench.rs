@@ -11,10 +11,10 @@ use node::wire::NodeId;
 use quorate_systems::quorate::LocalCluster;
 use serde_json::Value as Json;
 
-use super::{eventually, interrupt, node, text};
+use super::{eventually, interrupt, node, shared, text};
 
 fn bench(flags: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_checker"));
+    let mut command = shared::checker();
     command.arg("bench").args(flags);
     command
 }

@@ -4,9 +4,7 @@ use std::process::{Command, Stdio};
 
 use super::descriptions::Project;
 use super::machine::{self, Feature};
-use super::{eventually, interrupt, read_json, text};
-
-const CHECKER: &str = env!("CARGO_BIN_EXE_checker");
+use super::{eventually, interrupt, read_json, shared, text};
 
 const RUN: &str = "run db.toml --nemesis none --time-limit 60 --rate 20 --concurrency 2 --seed 1";
 const SMALL: &str = "--budget disk=2m,log=2m,line=1m,messages=500";
@@ -106,7 +104,7 @@ fn maelstrom_nodes_have_budgets() {
 fn default_budget_fits_under_a_cap_on_memory_and_is_stored() {
     let Some(project) = project(STORE, "append") else { return };
     let mut capped = Command::new("sh");
-    capped.args(["-c", r#"ulimit -v 307200 && exec "$0" "$@""#, CHECKER]);
+    capped.args(["-c", r#"ulimit -v 307200 && exec "$0" "$@""#]).arg(shared::checker_path());
     let output = capped.args(RUN.split(' ')).current_dir(&project.dir).output().expect("it runs");
     let ended = (output.status.code().unwrap_or(-1), text(&output));
     assert_unknown(&project, ended, "more than 100 MiB");
@@ -126,7 +124,7 @@ fn busy_deterministic_run_ends_by_its_budget_or_one_interrupt() {
     let marker = project.dir.join("runaway.py.started");
     // On a busy machine, the first run has ended before it has created the file.
     let _ = std::fs::remove_file(&marker);
-    let mut command = Command::new(CHECKER);
+    let mut command = shared::checker();
     command.args(RUN.split(' ')).arg("--deterministic").current_dir(&project.dir);
     let checker = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("it runs");
     eventually("the store is busy", || marker.exists());

@@ -1,8 +1,8 @@
 //! One seed of each row of the calibration table, and the ways in which `scripts/calibrate.sh` fails.
 
+use std::fs;
 use std::path::Path;
 use std::process::Command;
-use std::{env, fs};
 
 use super::machine::{self, Feature};
 use super::shared;
@@ -10,6 +10,17 @@ use super::shared;
 /// Runs the script with one deterministic seed, and asserts its exit code and a part of its output.
 /// `own_row` replaces the table.
 fn assert_calibration(pattern: &str, own_row: Option<&str>, code: i32, part: &str) {
+    assert_calibration_within("600", pattern, own_row, code, part);
+}
+
+/// As [`assert_calibration`], with a time limit for each run.
+fn assert_calibration_within(
+    timeout_s: &str,
+    pattern: &str,
+    own_row: Option<&str>,
+    code: i32,
+    part: &str,
+) {
     if ![Feature::Disk, Feature::Seccomp, Feature::Scheduler].into_iter().all(machine::has) {
         return;
     }
@@ -20,8 +31,8 @@ fn assert_calibration(pattern: &str, own_row: Option<&str>, code: i32, part: &st
     let mut script =
         Command::new(Path::new(env!("CARGO_MANIFEST_DIR")).join("../scripts/calibrate.sh"));
     script.arg(pattern).env("BIN", node.parent().expect("a directory")).env("STORE", dir.path());
-    script.env("SEED", env::var_os("SEED").unwrap_or("1".into()));
-    script.env("SEEDS", "1").env("REAL_SEEDS", "0").env_remove("TABLE");
+    script.env("SEED", shared::seed());
+    script.env("SEEDS", "1").env("REAL_SEEDS", "0").env("TIMEOUT", timeout_s).env_remove("TABLE");
     if let Some(row) = own_row {
         let table = dir.path().join("table.tsv");
         fs::write(&table, row).expect("ours");
@@ -65,4 +76,11 @@ fn each_kind_of_disagreement_fails_the_calibration() {
 fn calibration_without_a_complete_row_is_refused() {
     assert_calibration("no such system", None, 254, "no row of ");
     assert_calibration(".", Some("gate\tcorrect\tqueue\n"), 254, "six more columns");
+}
+
+#[test]
+fn run_that_reaches_the_time_limit_says_so() {
+    let options = "-w echo --node-count 1 --time-limit 3600 --rate 100";
+    let row = format!("gate\tcorrect\tmaelstrom-test\techo\t{options}\tvalid\t-\t-\n");
+    assert_calibration_within("1", ".", Some(&row), 1, "row 1 reached the time limit of 1 s");
 }

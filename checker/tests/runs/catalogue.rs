@@ -8,7 +8,7 @@ use std::process::{Command, Output};
 use tempfile::TempDir;
 
 use super::machine::{self, Feature};
-use super::{read_json, text, write_script};
+use super::{read_json, shared, text, write_script};
 
 const SMALL: &str = "--nodes 2 --concurrency 2 --keys 2 --rate 50 --time-limit 2 --seed 1";
 
@@ -34,7 +34,7 @@ impl Project {
     }
 
     fn checker(&self, dir: &Path) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_checker"));
+        let mut command = shared::checker();
         command.current_dir(dir).env("PATH", &self.path);
         command
     }
@@ -58,7 +58,7 @@ fn quorate_etcd_keeps_watches_and_locks_under_the_faults_of_quorate() {
     super::node();
     let dir = tempfile::tempdir().expect("a directory");
     let checker = |line: &str| {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_checker"));
+        let mut command = shared::checker();
         command.current_dir(dir.path()).args(line.split(' ')).output().expect("it was built")
     };
     if !machine::has(Feature::Sandbox) {
@@ -147,7 +147,7 @@ fn everything_that_is_missing_is_named_in_one_line() {
     let dir = tempfile::tempdir().expect("a directory");
     std::os::unix::fs::symlink("/bin/sh", dir.path().join("sh")).expect("ours");
     let says = |line: &str| {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_checker"));
+        let mut command = shared::checker();
         command.current_dir(dir.path()).env("PATH", dir.path()).args(line.split(' '));
         let output = command.output().expect("it was built");
         assert_eq!(output.status.code(), Some(254), "{}", text(&output));

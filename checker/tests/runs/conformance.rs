@@ -54,7 +54,7 @@ fn project(sources: &[PathBuf]) -> Option<tempfile::TempDir> {
 
 /// Runs the checker, expects a valid run, and returns its output.
 fn checker(dir: &Path, line: &str, setup: Option<&str>) -> String {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_checker"));
+    let mut command = shared::checker();
     command.args(line.split(' ')).args(setup.map(|setup| format!("--set=setup={setup}")));
     let output = command.current_dir(dir).output().expect("it runs");
     assert!(output.status.success(), "{line}: {}", text(&output));

@@ -7,7 +7,7 @@ use std::process::Command;
 use serde_json::Value as Json;
 use tempfile::TempDir;
 
-use super::{read_json, systems, text};
+use super::{read_json, shared, systems, text};
 
 const STORE: &str = r#"
 run = "exec PYTHON {{here | quote}}/store.py {{set.status | quote}}"
@@ -74,7 +74,7 @@ impl Project {
 
     /// Returns the exit code and the output.
     pub fn checker(&self, line: &str) -> (i32, String) {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_checker"));
+        let mut command = shared::checker();
         // A failed trial keeps its files.
         command.current_dir(&self.dir).env("TMPDIR", &self.dir).args(line.split(' '));
         let output = command.output().expect("it was built");

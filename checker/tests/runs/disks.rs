@@ -9,9 +9,7 @@ use serde_json::{Value as Json, json};
 use tempfile::TempDir;
 
 use super::machine::{self, Feature};
-use super::{read_json, recorded_run, recorded_test, text};
-
-const CHECKER: &str = env!("CARGO_BIN_EXE_checker");
+use super::{read_json, recorded_run, recorded_test, shared, text};
 
 /// Executes its arguments with a filter that makes `seccomp` fail with ENOSYS, as a container may.
 const WITHOUT_SECCOMP: &str = r#"
@@ -100,7 +98,7 @@ impl Toy {
 fn assert_verdicts(modes: &[&str], losses: usize, verdict: &str) {
     let Some(toy) = Toy::new("") else { return };
     for mode in modes {
-        let said = toy.lose_power(Command::new(CHECKER), mode, losses);
+        let said = toy.lose_power(shared::checker(), mode, losses);
         assert!(said.starts_with(&format!("{verdict} ")), "{mode}: {said}");
     }
 }
@@ -133,7 +131,7 @@ fn store_that_does_not_sync_its_disk_is_invalid() {
 #[test]
 fn power_loss_is_recorded_when_the_power_fails() {
     let Some(toy) = Toy::new("") else { return };
-    let said = toy.lose_power(Command::new(CHECKER), "no-sync", 1);
+    let said = toy.lose_power(shared::checker(), "no-sync", 1);
     let history = fs::read_to_string(toy.latest("history.jsonl")).expect("a history");
     let mut events = history.lines().map(|line| serde_json::from_str::<Json>(line).expect("JSON"));
     let loss = events.find(|event| event["f"] == "power-loss").expect("a power loss");
@@ -150,7 +148,7 @@ fn store_that_omits_a_sync_around_a_rename_is_invalid() {
 fn store_is_not_accused_where_syncfs_cannot_reach_the_disk() {
     let Some(toy) = Toy::new("") else { return };
     let mut checker = Command::new(&toy.python);
-    checker.args(["-c", WITHOUT_SECCOMP, CHECKER]);
+    checker.args(["-c", WITHOUT_SECCOMP]).arg(shared::checker_path());
     let said = toy.lose_power(checker, "syncfs", 1);
     assert_eq!(read_json(&toy.latest("results.json"))["exit_code"], 2, "{said}");
     for part in ["no violation can be confirmed", "would be invalid", "syncfs", "Linux 5.8"] {
@@ -163,7 +161,7 @@ fn timed_waits_follow_the_time_of_their_node() {
     let Some(toy) = Toy::new("") else { return };
     let fault = |offset_ms| json!({ "time": { "target": "all", "offset_ms": offset_ms } });
     let faults = [3_600_000, -3_600_000].map(fault);
-    let said = toy.run(Command::new(CHECKER), "timed-wait", "clock", &faults);
+    let said = toy.run(shared::checker(), "timed-wait", "clock", &faults);
     assert!(said.starts_with("valid "), "{said}");
 }
 
@@ -171,7 +169,7 @@ fn timed_waits_follow_the_time_of_their_node() {
 fn calls_have_the_results_of_ext4_also_on_a_full_disk() {
     let Some(toy) = Toy::new(r#"setup = "python3 {{here | quote}}/calls.py""#) else { return };
     let fault = json!({ "disk": { "fault": "full", "target": "all" } });
-    let said = toy.run(Command::new(CHECKER), "rename", "disk-full", &[fault]);
+    let said = toy.run(shared::checker(), "rename", "disk-full", &[fault]);
     assert!(said.starts_with("valid "), "{said}");
     let log = fs::read_to_string(toy.latest("nodes/1/node.log")).expect("a log");
     assert!(log.contains("free blocks: 0; mkdir: No space left on device"), "{log}");
@@ -184,7 +182,7 @@ fn nodes_and_clients_get_no_proxy() {
     let store = toy.dir.path().join("store.py");
     let has_none = "import os\nassert not {'http_proxy', 'HTTPS_PROXY'} & set(os.environ)\n";
     fs::write(store, has_none.to_string() + include_str!("disk_store.py")).expect("ours");
-    let mut checker = Command::new(CHECKER);
+    let mut checker = shared::checker();
     let names = ["http_proxy", "HTTPS_PROXY", "all_proxy", "USE_PROXY"];
     checker.envs(names.map(|name| (name, "http://127.0.0.1:9")));
     let said = toy.lose_power(checker, "fsync", 1);
@@ -202,7 +200,9 @@ fn masked_proc_is_reported_with_its_remedy() {
     for arguments in [&["run", "toy.toml"][..], &["try", "toy.toml"], &["doctor"]] {
         let mut masked = Command::new("unshare");
         masked.current_dir(toy.dir.path()).args(["--map-root-user", "--mount", "sh", "-c"]);
-        masked.args([r#"mount --bind /dev/null /proc/uptime && exec "$0" "$@""#, CHECKER]);
+        masked
+            .args([r#"mount --bind /dev/null /proc/uptime && exec "$0" "$@""#])
+            .arg(shared::checker_path());
         let output = masked.args(arguments).output().expect("it runs");
         let said = text(&output);
         let is_complete = |line: &str| line.contains("masked") && line.contains("systempaths=");

@@ -5,10 +5,11 @@ use std::process::Command;
 
 use super::machine::{self, Feature};
 use super::text;
+use crate::shared;
 
 #[test]
 fn doctor_agrees_with_the_probe() {
-    let doctor = Command::new(env!("CARGO_BIN_EXE_checker")).arg("doctor").output();
+    let doctor = shared::checker().arg("doctor").output();
     let report = text(&doctor.expect("it was built"));
     for (feature, name) in [
         (Feature::Sandbox, "other systems"),

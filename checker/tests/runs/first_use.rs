@@ -7,14 +7,15 @@ use std::process::{Command, Output};
 use super::machine::{self, Feature};
 use super::{node, processes_of, run, shared, text, write_script};
 
-const CHECKER: &str = env!("CARGO_BIN_EXE_checker");
-
 /// Runs the checker without user namespaces and TUN, as in Docker.
 fn restricted(dir: &Path, line: &str) -> Output {
     let script = r#"echo 0 >/proc/sys/user/max_user_namespaces && mount -t tmpfs none /dev/net &&
         exec "$0" "$@""#;
     let mut command = Command::new("unshare");
-    command.args(["--map-root-user", "--mount", "sh", "-c", script, CHECKER]).args(line.split(' '));
+    command
+        .args(["--map-root-user", "--mount", "sh", "-c", script])
+        .arg(shared::checker_path())
+        .args(line.split(' '));
     command.current_dir(dir).output().expect("it runs")
 }
 
@@ -95,7 +96,7 @@ fn programs_generate_completions_and_man_pages() {
         ("quorate-etcd", "cluster"),
         ("models", "seeds"),
     ] {
-        let program = if name == "checker" { CHECKER.into() } else { shared::program(name) };
+        let program = shared::program(name);
         for shell in ["bash", "zsh", "fish"] {
             let output =
                 Command::new(&program).args(["--generate", shell]).output().expect("it runs");
@@ -118,7 +119,8 @@ fn chaos_script_leaves_out_what_the_machine_lacks() {
     let programs = node().parent().expect("a directory").display();
     for (state, has_clock) in [("works  ", true), ("missing", false)] {
         let doctor = format!(
-            "PATH='{programs}':$PATH '{CHECKER}' doctor | sed '/its clocks/ s/^......./{state}/'"
+            "PATH='{programs}':$PATH '{}' doctor | sed '/its clocks/ s/^......./{state}/'",
+            shared::checker_path().display()
         );
         write_script(&dir.path().join("checker"), &format!("[ $1 != doctor ] || {doctor}"));
         let output = Command::new("../scripts/chaos.sh")

@@ -32,7 +32,7 @@ impl Course {
         let link =
             |to: &Path, name| std::os::unix::fs::symlink(to, dir.path().join(name)).expect("ours");
         link(&shared::example("maelstrom-node"), "node");
-        link(Path::new(env!("CARGO_BIN_EXE_checker")), "maelstrom");
+        link(shared::checker_path(), "maelstrom");
         turns::wait_for_turn();
         Course(dir)
     }
@@ -50,11 +50,8 @@ impl Course {
     #[track_caller]
     fn expect(&self, line: &str, code: i32, parts: &[&str]) -> String {
         let (program, words) = line.split_once(' ').expect("arguments");
-        let program = if program == "checker" {
-            env!("CARGO_BIN_EXE_checker").into()
-        } else {
-            self.file(program)
-        };
+        let program =
+            if program == "checker" { shared::checker_path().into() } else { self.file(program) };
         let output =
             Command::new(program).current_dir(self.0.path()).args(words.split(' ')).output();
         let (output, said) = output.map(|it| (it.status.code(), text(&it))).expect("it was built");

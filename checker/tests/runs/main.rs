@@ -66,7 +66,7 @@ fn run(store: &Path) -> Command {
 
 /// `checker run` with this node program.
 fn run_with(store: &Path, program: &Path) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_checker"));
+    let mut command = shared::checker();
     command.arg("run").arg("--store").arg(store).arg("--node-bin").arg(program);
     command
 }

@@ -46,7 +46,7 @@ use serde_json::Value as Json;
 use tempfile::TempDir;
 
 use crate::machine::{self, Feature};
-use crate::{node, read_json, run, text};
+use crate::{node, read_json, run, shared, text};
 
 /// The releases with pins of their command lines.
 const RELEASES: [&str; 4] = ["e7f1d74", "7925483", "6e8fbaa", "07bcf0e"];
@@ -76,7 +76,7 @@ fn lines_of_releases(name: &str) -> String {
 }
 
 fn checker(words: &str) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_checker"));
+    let mut command = shared::checker();
     command.args(words.split_whitespace());
     command
 }
@@ -309,7 +309,13 @@ fn campaign_of_07bcf0e_is_summarised_also_from_its_journal_alone() {
         let output = checker("summary --complete").arg(&campaign).output().expect("it runs");
         let said = text(&output);
         assert_eq!(output.status.code(), Some(3), "{said}");
-        assert!(said.contains("vacuous in 2 seeds, first in 1: all commands had ended"), "{said}");
+        for part in [
+            "vacuous in 2 seeds",
+            "all commands had ended",
+            "13 restarts · 6 of 21 crash points hit",
+        ] {
+            assert!(said.contains(part), "{part}: {said}");
+        }
     };
 
     assert_summary();

@@ -2,11 +2,10 @@
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
-use std::process::Command;
 
 use super::descriptions::Project;
 use super::machine::{self, Feature};
-use super::{read_json, text};
+use super::{read_json, shared, text};
 
 pub const STORE: &str = include_str!("descriptions/moody.py");
 
@@ -31,7 +30,7 @@ pub fn project() -> Option<Project> {
 
 #[track_caller]
 pub fn expect(project: &Project, variables: &str, line: &str, code: i32, parts: &[&str]) -> String {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_checker"));
+    let mut command = shared::checker();
     command.envs(variables.split(' ').filter_map(|variable| variable.split_once('=')));
     let output = command.args(line.split(' ')).current_dir(&project.dir).output().expect("it runs");
     let said = text(&output);

@@ -50,7 +50,7 @@ impl Cluster {
     }
 
     fn checker(&self, line: &str) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_checker"));
+        let mut command = shared::checker();
         command.args(line.split(' ')).current_dir(&self.dir);
         command
     }

@@ -7,7 +7,7 @@ use quorate_scheduler::isolation::DIR;
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::repeats::{RUN, expect, project};
-use super::{eventually, text};
+use super::{eventually, shared, text};
 
 fn run(habits: &str, code: i32, parts: &[&str]) {
     let Some(project) = project() else { return };
@@ -52,7 +52,7 @@ fn campaign_gives_up_its_seeds_when_its_time_is_over() {
 #[test]
 fn one_signal_ends_a_scheduler_that_hangs_and_saves_the_logs() {
     let Some(project) = project() else { return };
-    let mut command = Command::new(env!("CARGO_BIN_EXE_checker"));
+    let mut command = shared::checker();
     command.args(RUN.split(' ')).args(["--time-limit", "20h"]).current_dir(&project.dir);
     let checker = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("it runs");
 

@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use super::machine::{self, Feature};
 use super::{node, read_json, shared, text};
@@ -20,7 +19,7 @@ fn store() -> Option<tempfile::TempDir> {
 fn ran(words: &[&str], options: &str, store: &Path, code: i32) -> String {
     node();
     shared::example("raft-store");
-    let mut command = Command::new(env!("CARGO_BIN_EXE_checker"));
+    let mut command = shared::checker();
     command.args(words).args(options.split_whitespace()).arg("--store").arg(store);
     let output = command.output().expect("it runs");
     let said = text(&output);
@@ -99,7 +98,7 @@ fn classic_bugs_are_found_without_an_option() {
         ("old-vote", "tcp"),
     ] {
         let Some(store) = store() else { return };
-        let mut command = Command::new(env!("CARGO_BIN_EXE_checker"));
+        let mut command = shared::checker();
         shared::example("raft-store");
         let options = format!(
             "--set bug={bug} --set transport={transport} --seed 1 --seeds 400 --stop-at-first --no-shrink"

@@ -12,7 +12,7 @@ use serde_json::{Value as Json, json};
 
 use super::{
     eventually, forgetful_node, interrupt, node, pretender, processes_of, read_json, recorded_run,
-    recorded_test, run, run_forgetting, run_with, text,
+    recorded_test, run, run_forgetting, run_with, shared, text,
 };
 
 /// Both ends of a new terminal: the one of the user and the one of the program.
@@ -88,7 +88,7 @@ fn cluster_that_is_damaged_and_healed_is_valid() {
     }
 
     // A check of the stored history gives the same verdict.
-    let mut verify = Command::new(env!("CARGO_BIN_EXE_checker"));
+    let mut verify = shared::checker();
     verify.args(["verify", "--json"]).arg(dir.join("history.jsonl"));
     let verified = verify.output().expect("it runs");
     let verified: Json = serde_json::from_slice(&verified.stdout).expect("JSON");
@@ -224,7 +224,7 @@ fn doctor_finds_the_node_on_path_or_reports_that_it_is_missing() {
     // A link, because a file that was just written may be busy; so on the same file system.
     let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).expect("a directory");
     let alone = dir.path().join("checker");
-    fs::hard_link(env!("CARGO_BIN_EXE_checker"), &alone).expect("ours");
+    fs::hard_link(shared::checker_path(), &alone).expect("ours");
     let with_node = node().parent().expect("a directory");
     for (path, line) in [(dir.path(), "missing  Quorate: "), (with_node, "works    Quorate: ")] {
         let doctor = Command::new(&alone).arg("doctor").env("PATH", path).output();
@@ -252,7 +252,7 @@ fn variable_sets_the_seed_unless_the_flag_is_given() {
 fn run_that_cannot_start_prints_one_line() {
     let store = tempfile::tempdir().expect("a directory");
     let said = |flags: &[&str]| {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_checker"));
+        let mut command = shared::checker();
         command.args(["run", "--seed", "1", "--store"]).arg(store.path()).args(flags);
         let output = command.output().expect("it runs");
         (output.status.code(), String::from_utf8_lossy(&output.stderr).into_owned())
@@ -266,7 +266,7 @@ fn run_that_cannot_start_prints_one_line() {
     let stored = fs::read_dir(store.path()).expect("ours").count();
     assert_eq!(stored, 0, "a refused run neither stays nor becomes the latest");
     // The message of another program is printed, whether it fails while it prepares files or later.
-    let other = env!("CARGO_BIN_EXE_checker");
+    let other = shared::checker_path().to_str().expect("a plain path");
     let (code, error) = said(&["--node-bin", other]);
     assert_eq!(code, Some(255), "{error}");
     assert!(error.contains(&format!("{other} init: ")) && error.contains("'init'"), "{error}");

@@ -8,7 +8,7 @@ use std::process::{Command, Output};
 use serde_json::{Value as Json, json};
 
 use super::machine::{self, Feature};
-use super::{eventually, processes_of, read_json, recorded_run, text, write_script};
+use super::{eventually, processes_of, read_json, recorded_run, shared, text, write_script};
 
 /// A store on one node. It saves each value before it replies, in the data directory of the node.
 /// With `SYNC`, it also makes the file and its name durable. With `FORGET`, it starts without the
@@ -157,7 +157,7 @@ const SMALL: &str = "--keys 2 --concurrency 2 --seed 1";
 
 fn checker(dir: &Path, line: &str) -> Output {
     super::turns::wait_for_turn();
-    let mut command = Command::new(env!("CARGO_BIN_EXE_checker"));
+    let mut command = shared::checker();
     command.current_dir(dir).args(line.split(' ')).output().expect("it was built")
 }
 
@@ -312,7 +312,7 @@ fn killed_checker_leaves_only_its_store() {
         (String::from("try mydb.toml"), "server.py"),
         (format!("bench --node-bin {node}"), "--data"),
     ] {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_checker"));
+        let mut command = shared::checker();
         command.current_dir(dir.path()).args(line.split(' ')).env("TMPDIR", &temporary);
         let mut checker = command.spawn().expect("it was built");
         let runs = |line: &String| line.contains(server);

@@ -8,7 +8,7 @@ use serde_json::Value as Json;
 
 use super::descriptions::Project;
 use super::machine::{self, Feature};
-use super::{eventually, interrupt, read_json, text, write_script};
+use super::{eventually, interrupt, read_json, shared, text, write_script};
 
 const MODES: [&str; 2] = ["", " --deterministic"];
 const RUN: &str = "run db.toml --time-limit 3 --nemesis-interval 1 --seed 1";
@@ -221,7 +221,7 @@ fn interrupt_kills_a_command_that_does_not_end() {
     let Some(project) = project(&format!("{SERVER}\ncommand_timeout = 300"), &commands) else {
         return;
     };
-    let mut command = Command::new(env!("CARGO_BIN_EXE_checker"));
+    let mut command = shared::checker();
     command
         .current_dir(&project.dir)
         .args("run db.toml --time-limit 600 --nemesis none".split(' '));

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, VecDeque};
 use std::fs;
 use std::io;
 use std::path::Path;
-use std::process::Command;
 use std::sync::{Arc, Mutex};
 
 use quorate_harness::internal::client::Client;
@@ -14,7 +13,7 @@ use quorate_harness::internal::workloads::{
     Completion, Generator, Operation, SeenValues, Workload, bank, counter,
 };
 
-use super::{read_json, text};
+use super::{read_json, shared, text};
 
 const CLIENTS: usize = 4;
 const KEYS: usize = 2;
@@ -197,7 +196,7 @@ fn record(workload: &str, store: Store, file: &Path) {
 
 /// Runs the program in `dir`, and asserts its exit code and a part of its output, which it returns.
 fn assert_says(dir: &Path, line: &str, code: i32, why: &str) -> String {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_checker"));
+    let mut command = shared::checker();
     let output = command.current_dir(dir).args(line.split(' ')).output().expect("it was built");
     let said = text(&output);
     assert!(output.status.code() == Some(code) && said.contains(why), "{line}: {why}: {said}");

@@ -1,5 +1,7 @@
-//! What the tests with real nodes share.
+//! What the test programs share: the programs under test, and waiting for a condition.
+#![allow(dead_code, reason = "each test program uses a part")]
 
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Once;
@@ -8,11 +10,28 @@ use std::{env, fs, thread};
 
 const PROGRAMS: [&str; 3] = ["quorate-node", "kv", "quorate-etcd"];
 
+/// The path of the checker. The other programs are beside it.
+pub fn checker_path() -> &'static Path {
+    Path::new(env!("CARGO_BIN_EXE_checker"))
+}
+
+/// The checker, without arguments. A run without `--seed` gets [`seed`].
+pub fn checker() -> Command {
+    let mut command = Command::new(checker_path());
+    command.env("CHECKER_SEED", seed());
+    command
+}
+
+/// The value of `SEED`, or a fixed seed.
+pub fn seed() -> OsString {
+    env::var_os("SEED").unwrap_or("1".into())
+}
+
 /// The path of a program of the node. Builds the programs only if they are missing or older than their
 /// sources, as after `cargo test -p checker`.
 pub fn program(name: &str) -> PathBuf {
     static BUILT: Once = Once::new();
-    let checker = Path::new(env!("CARGO_BIN_EXE_checker"));
+    let checker = checker_path();
     BUILT.call_once(|| {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
         let common = changed(&root.join("node")).max(changed(&root.join("Cargo.lock")));
@@ -20,51 +39,41 @@ pub fn program(name: &str) -> PathBuf {
             let own = (*name == "quorate-etcd").then(|| changed(&root.join("node/etcd")));
             changed(&checker.with_file_name(name)) > common.max(own.flatten())
         };
-        if PROGRAMS.iter().all(is_current) {
-            return;
+        if !PROGRAMS.iter().all(is_current) {
+            build_programs();
         }
-        build(&Vec::from_iter(PROGRAMS.iter().flat_map(|name| ["--bin", name])));
     });
     checker.with_file_name(name)
 }
 
 /// The path of an example of the checker. Builds all of them.
-#[allow(dead_code, reason = "not every test program runs an example")]
 pub fn example(name: &str) -> PathBuf {
-    static BUILT: Once = Once::new();
-    BUILT.call_once(|| {
-        build(&[
-            "--example",
-            "maelstrom-node",
-            "--example",
-            "reference-store",
-            "--example",
-            "raft-store",
-        ])
-    });
-    Path::new(env!("CARGO_BIN_EXE_checker")).with_file_name("examples").join(name)
+    build_programs();
+    checker_path().with_file_name("examples").join(name)
 }
 
-/// Builds these targets. A test that was started without cargo uses the programs that are there.
-pub fn build(targets: &[&str]) {
+/// Builds all programs and examples, in the profile of this test. A test that was started without cargo
+/// uses the programs that are there.
+fn build_programs() {
+    static BUILT: Once = Once::new();
     let Some(cargo) = env::var_os("CARGO") else { return };
-    let is_release = Path::new(env!("CARGO_BIN_EXE_checker"))
-        .parent()
-        .is_some_and(|dir| dir.ends_with("release"));
-    let mut build = Command::new(cargo);
-    // With another selection, cargo would build the dependencies again with other features.
-    build
-        .args(["build", "--quiet", "--workspace"])
-        .args(is_release.then_some("--release"))
-        .args(targets);
-    // Cargo sets these for a test. The build script of ring watches them, and would run again.
-    for (name, _) in env::vars_os() {
-        let text = name.to_string_lossy();
-        if text.starts_with("CARGO_PKG_") || text.starts_with("CARGO_MANIFEST_") {
-            build.env_remove(&name);
+    BUILT.call_once(|| {
+        let mut build = Command::new(cargo);
+        // With another selection, cargo would build the dependencies again with other features.
+        build.args(["build", "--quiet", "--workspace", "--bins", "--examples"]);
+        let profile = checker_path().parent().and_then(Path::file_name).expect("a directory");
+        if profile != "debug" {
+            build.arg("--profile").arg(profile);
         }
-    }
-    assert!(build.status().expect("cargo runs").success(), "the programs are built");
+        // Cargo sets these for a test. The build script of ring watches them, and would run again.
+        for (name, _) in env::vars_os() {
+            let text = name.to_string_lossy();
+            if text.starts_with("CARGO_PKG_") || text.starts_with("CARGO_MANIFEST_") {
+                build.env_remove(&name);
+            }
+        }
+        assert!(build.status().expect("cargo runs").success(), "the programs are built");
+    });
 }
 
 /// The time of the latest change of a file, or of the sources of programs in a directory. `None` if

@@ -2,9 +2,10 @@
 
 use std::fmt::Write;
 use std::io::Write as _;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
 use super::verify_input;
+use crate::shared;
 
 /// Transactions of one process, one after another.
 fn transactions(steps: &[&str]) -> String {
@@ -78,7 +79,7 @@ fn hard_keys_share_the_time_of_the_file_and_hide_no_violation() {
 #[test]
 fn input_without_an_end_is_unknown_in_every_output() {
     let dir = tempfile::tempdir().expect("a directory");
-    let mut command = Command::new(env!("CARGO_BIN_EXE_checker"));
+    let mut command = shared::checker();
     command.args([
         "verify",
         "--max-time-s",

@@ -8,7 +8,7 @@ use std::ffi::OsStr;
 use std::fs;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
 use serde_json::Value as Json;
 
@@ -21,6 +21,8 @@ mod maelstrom;
 mod models;
 mod records;
 mod report;
+#[path = "../shared/mod.rs"]
+mod shared;
 mod spellings;
 mod transactions;
 mod watches;
@@ -37,7 +39,7 @@ fn verify<A: AsRef<OsStr>>(arguments: impl IntoIterator<Item = A>) -> Output {
 }
 
 fn verify_input<A: AsRef<OsStr>>(arguments: impl IntoIterator<Item = A>, input: &[u8]) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_checker"));
+    let mut command = shared::checker();
     command.arg("verify").args(arguments).current_dir(histories());
     let piped = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut child = piped.spawn().expect("the program is built");
@@ -83,7 +85,7 @@ fn code_of(verdict: &str) -> i32 {
 #[test]
 fn who_reads_no_further_still_gets_the_exit_code() {
     for (name, verdict) in fixtures().into_iter().filter(|(_, verdict)| verdict != "unknown") {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_checker"));
+        let mut command = shared::checker();
         command.arg("verify").arg(name).current_dir(histories());
         let (reader, writer) = io::pipe().expect("a pipe");
         drop(reader);
@@ -393,7 +395,7 @@ fn write_error_names_the_file() {
     assert_eq!(output.err, format!("checker: /dev/full: {why}\n"));
     assert_eq!(output.code, Some(255));
     let full = fs::File::options().write(true).open("/dev/full").expect("Linux has one");
-    let mut command = Command::new(env!("CARGO_BIN_EXE_checker"));
+    let mut command = shared::checker();
     command.args(["verify", "text-valid.txt"]).current_dir(histories()).stdout(full);
     let output = command.output().expect("the program is built");
     let error = String::from_utf8(output.stderr).expect("it is UTF-8");

@@ -3,11 +3,12 @@
 use std::fs::{self, File};
 use std::io::{BufWriter, Write};
 use std::path::Path;
-use std::process::Command;
 
 use checker::report;
 use serde_json::{Value as Json, json};
 use tempfile::TempDir;
+
+use crate::shared;
 
 mod histories;
 
@@ -294,7 +295,7 @@ fn report_of_a_million_operations_has_a_few_megabytes() {
 #[test]
 fn directory_without_a_finished_run_prints_one_line() {
     let said = |dir: &Path| {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_checker"));
+        let mut command = shared::checker();
         let output = command.arg("report").arg(dir).output().expect("it runs");
         let error = String::from_utf8(output.stderr).expect("text");
         assert_eq!(error.lines().count(), 1, "{error}");

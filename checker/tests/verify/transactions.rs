@@ -5,17 +5,19 @@ use std::collections::HashMap;
 use std::fs::{self, File};
 use std::io::Write;
 use std::path::Path;
-use std::process::{Command, Output};
+use std::process::Output;
 use std::time::Duration;
 
 use checker::history::{self, Pairing};
 use checker::linearizability::{Bounds, Limit};
 use checker::transactions::{Checked, Level, Status, check};
 
+use crate::shared;
+
 fn verify(arguments: &[&str], history: &str) -> (Option<i32>, String) {
     let mut file = tempfile::NamedTempFile::new().expect("a temporary file");
     file.write_all(history.as_bytes()).expect("it can be written");
-    let mut command = Command::new(env!("CARGO_BIN_EXE_checker"));
+    let mut command = shared::checker();
     let Output { status, stdout, stderr } =
         command.arg("verify").args(arguments).arg(file.path()).output().expect("it runs");
     let text = String::from_utf8([stdout, stderr].concat()).expect("it prints UTF-8");

@@ -2,12 +2,13 @@
 
 use std::fs::{self, File};
 use std::path::Path;
-use std::process::{Command, Output, Stdio};
+use std::process::{Output, Stdio};
 
 use serde_json::{Value as Json, json};
 use tempfile::TempDir;
 
 use super::{sequential, stale};
+use crate::shared;
 
 /// A directory with the history `h.jsonl`.
 fn dir_with(history: &str) -> TempDir {
@@ -19,7 +20,7 @@ fn dir_with(history: &str) -> TempDir {
 /// Runs `checker verify` in `dir`, with `h.jsonl` as standard input.
 fn verify(dir: &Path, arguments: &[&str]) -> Output {
     let input = File::open(dir.join("h.jsonl")).map_or(Stdio::null(), Stdio::from);
-    let mut command = Command::new(env!("CARGO_BIN_EXE_checker"));
+    let mut command = shared::checker();
     command.current_dir(dir).arg("verify").args(arguments).stdin(input).output().expect("it runs")
 }
 
