@@ -29,6 +29,26 @@ fn all_models_hold_within_their_small_bounds() {
 }
 
 #[test]
+fn replication_holds_with_one_election() {
+    let arguments = ["check", "replication", "--small", "--only", "4 nodes, 1 election"];
+    let (code, stdout) = result(models(&arguments));
+    assert!(code == 0 && stdout.contains("  holds: "), "{stdout}");
+}
+
+#[test]
+fn simulated_clusters_keep_every_invariant_and_repeat() {
+    let seed = std::env::var("SEED").unwrap_or("0".into());
+    println!("SEED={seed}");
+    let hashes = || {
+        let (code, stdout) =
+            result(models(&["simulate", "--seed", &seed, "--seeds", "3", "--hashes"]));
+        assert!(code == 0 && stdout.contains("clean: 3 seeds"), "{stdout}");
+        Vec::from_iter(stdout.lines().skip(1).take(3).map(str::to_owned))
+    };
+    assert_eq!(hashes(), hashes());
+}
+
+#[test]
 fn exit_code_stays_if_the_reader_stops() {
     let mut command = Command::new(env!("CARGO_BIN_EXE_models"));
     // The reading end is closed before anything is written.

@@ -68,15 +68,26 @@ fn every_scenario_goes_as_written() {
     let files = files();
     for file in &files {
         let text = std::fs::read_to_string(file).expect("a scenario is a text file");
-        match play(&text) {
+        match play(&text, false) {
             Ok(played) if rewrite => std::fs::write(file, played).expect("the file is ours"),
             Ok(played) => failures.extend(difference(file, &text, &played)),
             Err((line, why)) => failures.push(format!("{}:{line}: {why}", file.display())),
         }
     }
-    assert!(!files.is_empty(), "no scenarios found");
     assert!(failures.is_empty(), "\n\n{}\n", failures.join("\n\n"));
     println!("{} scenarios", files.len());
+}
+
+/// The idle time after the scenarios has several times as many steps as they have.
+#[test]
+#[ignore = "slow"]
+fn every_scenario_ends_in_silence() {
+    for file in files() {
+        let text = std::fs::read_to_string(&file).expect("a scenario is a text file");
+        if let Err((line, why)) = play(&text, true) {
+            panic!("{}:{line}: {why}", file.display());
+        }
+    }
 }
 
 fn files() -> Vec<PathBuf> {
@@ -88,13 +99,14 @@ fn files() -> Vec<PathBuf> {
         .filter(|path| path.extension().is_some_and(|extension| extension == "txt"))
         .filter(|path| only.as_ref().is_none_or(|name| path.ends_with(format!("{name}.txt"))))
         .collect();
+    assert!(!files.is_empty(), "no scenarios found");
     files.sort();
     files
 }
 
 /// Runs a scenario. Returns its text with the actual traces, or the number of the line that failed
 /// and the reason.
-fn play(text: &str) -> Result<String, (usize, String)> {
+fn play(text: &str, awaits_silence: bool) -> Result<String, (usize, String)> {
     let line = Cell::new(0);
     let played = catch_unwind(AssertUnwindSafe(|| {
         let (mut play, mut played) = (Play::default(), String::new());
@@ -110,7 +122,8 @@ fn play(text: &str) -> Result<String, (usize, String)> {
                 }
             }
         }
-        play.end().map_err(|why| format!("{why}\n\nit does not end well after\n{played}"))?;
+        play.end(awaits_silence)
+            .map_err(|why| format!("{why}\n\nit does not end well after\n{played}"))?;
         Ok(played)
     }));
     let played = played.unwrap_or_else(|panic| {

@@ -82,7 +82,8 @@ impl Network {
         let deadline = Instant::now() + TIMEOUT;
         while received() < all {
             assert!(Instant::now() < deadline, "the proxy receives the packets");
-            std::thread::yield_now();
+            // A busy loop would take the processor from the proxy.
+            std::thread::sleep(Duration::from_micros(50));
         }
     }
 

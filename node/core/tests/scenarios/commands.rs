@@ -51,9 +51,9 @@ impl Play {
         }
     }
 
-    /// Ends all faults, and checks that all nodes agree, decide another write, and then send no
-    /// more messages. Does nothing if too few disks are left for a quorum.
-    pub fn end(&mut self) -> Result<(), Failure> {
+    /// Ends all faults, and checks that all nodes agree and decide another write. If `awaits_silence`,
+    /// they must then send no more messages. Does nothing if too few disks are left for a quorum.
+    pub fn end(&mut self, awaits_silence: bool) -> Result<(), Failure> {
         let Some(cluster) = &mut self.cluster else { return Ok(()) };
         cluster.trace.muted = true;
         let gone = cluster.nodes.iter().filter(|node| node.gone).count();
@@ -69,6 +69,10 @@ impl Play {
         let (name, entry) = cluster.clients.command(u64::MAX, Operation::Open)?;
         cluster.request(leader, name, Body::Write(&entry))?;
         cluster.wait_until("one more write is decided", PATIENCE_TICKS, Cluster::agrees)?;
+        if !awaits_silence {
+            return Ok(());
+        }
+
         // The last decided index is sent once more, to nodes that may have missed it.
         (0..PATIENCE_TICKS).try_for_each(|_| cluster.wait())?;
         let sent = cluster.network.sent;
@@ -443,7 +447,7 @@ impl Cluster {
 
     /// Ends all faults of links and disks, and restarts nodes that are down. A node with a wiped
     /// disk stays down.
-    fn mend(&mut self) -> Result<(), Failure> {
+    fn mend(&mut self, awaits_silence: bool) -> Result<(), Failure> {
         self.heal();
         self.network.flying.iter_mut().for_each(|flying| flying.held = false);
         for at in 0..self.nodes.len() {
