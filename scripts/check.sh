@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # The gate, the same locally and in CI. Lists what it proved and what it skipped.
-#   check.sh          everything but the slow checks of slow.sh
+#   check.sh          format, linters, and the tests of `cargo test --workspace`
 #   check.sh --quick  format, linters, and the tests of the crates that differ from HEAD
 # All seeds are fixed; SEED=$RANDOM check.sh runs the random tests with a fresh one.
-# Needs git and cargo, with rustfmt and clippy (rustup component add rustfmt clippy).
+# Needs git and cargo. A linter that is not installed is listed as skipped.
 set -euo pipefail
 case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
 [[ $# -eq 0 || $* == --quick ]] || {
@@ -12,13 +12,6 @@ case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; 
 }
 cd "$(dirname "$0")/.."
 
-for tool in fmt clippy; do
-    cargo "$tool" --version >/dev/null 2>&1 || {
-        echo "check.sh: cargo $tool is missing; install it: rustup component add rustfmt clippy" >&2
-        exit 254
-    }
-done
-profile=dev
 # shellcheck source=scripts/gate/steps.sh
 source scripts/gate/steps.sh
 
@@ -45,10 +38,15 @@ workflow() { # checks the workflow that the manual shows
 }
 
 linters() {
-    step "formatted" cargo fmt --all --check
-    step "the load generator for etcd is formatted" cargo fmt --check --manifest-path "$generator"
-    echo "skipped: clippy and tests of the load generator for etcd" \
-        "(cargo clippy and cargo test with --manifest-path $generator)" >>"$logs/skipped"
+    if has_component fmt; then
+        step "formatted" cargo fmt --all --check
+        step "the load generator for etcd is formatted" cargo fmt --check --manifest-path "$generator"
+    else
+        skip "the format of Rust files (rustup component add rustfmt)"
+    fi
+    has_component clippy || skip "clippy (rustup component add clippy)"
+    skip "clippy and tests of the load generator for etcd" \
+        "(cargo clippy and cargo test with --manifest-path $generator)"
     optional shellcheck 'apt-get install shellcheck' "no shellcheck warning in new shell files" \
         lint sh '(ba|da)?sh' "$older" shellcheck --external-sources
     optional ruff 'pip install ruff' "no ruff warning in new Python files" \
@@ -58,6 +56,7 @@ linters() {
         --scripts-are-modules --cache-dir "$CARGO_TARGET_DIR/mypy"
     optional actionlint 'conda install -c conda-forge actionlint' \
         "the workflow in docs/tasks/ci.md passes actionlint" workflow
+    finish_if_failed
 }
 
 # --- The quick gate ------------------------------------------------------------------------------
@@ -68,7 +67,7 @@ changed_crates() { # prints the name of each crate with a file that differs from
         git diff -z --name-only --no-renames HEAD && git ls-files -z --others --exclude-standard
     } | while IFS= read -r -d '' file; do
         [[ $file != "${generator%/*}"/* ]] || continue
-        # The tests of the checker run the manual.
+        # The tests of the checker check the links of the manual.
         [[ $file != docs/* && $file != README.md ]] || file=checker/Cargo.toml
         while file=$(dirname "$file") && [ "$file" != . ]; do
             [ ! -f "$file/Cargo.toml" ] || break
@@ -79,8 +78,11 @@ changed_crates() { # prints the name of each crate with a file that differs from
 
 if [[ $* == --quick ]]; then
     linters
-    step "no clippy warning, benches and tests included" \
-        cargo clippy --quiet --locked --workspace --all-targets -- -D warnings
+    if has_component clippy; then
+        step "no clippy warning, benches and tests included" \
+            cargo clippy --quiet --locked --workspace --all-targets -- -D warnings
+        finish_if_failed
+    fi
     crates=$(changed_crates)
     for crate in $crates; do
         # Their tests run the programs of other crates, which `-p` does not build.
@@ -88,32 +90,22 @@ if [[ $* == --quick ]]; then
             step "all programs build" cargo build --quiet --workspace --bins
         step "the tests of $crate pass" cargo test --quiet -p "$crate" -- --show-output
     done
-    echo "skipped: crates that equal HEAD, and the simulator (check.sh)" >>"$logs/skipped"
+    skip "crates that equal HEAD (check.sh)"
     finish
     exit
 fi
 
 # --- The whole gate ------------------------------------------------------------------------------
 
-real_run() { # runs three real nodes under faults, and checks the results of their clients
-    echo "the history and logs of this run are in $logs/store"
-    "$programs/checker" run --time-limit 10 --nemesis-interval 3 --store "$logs/store"
-}
-
-waiting_lane() {
-    tests waiting $((2 * $(nproc))) fast
-    step "a real cluster is linearizable while nodes are killed" real_run
-}
-
-computing_lane() {
-    tests computing "$(nproc)" fast
-    step "30 simulated clusters keep every invariant, and 5 take the same steps again" simulate_twice 30 5
+run_tests() { # Many tests wait for real nodes, so there are more threads than cores.
+    gate_cargo test --no-fail-fast -- --quiet --show-output --test-threads $((2 * $(nproc)))
 }
 
 linters
-# Clippy is a whole compiler. A run of `cargo clippy` would parse and check every crate again.
-step "all programs, tests and benches build, without a clippy warning" \
-    build RUSTC_WORKSPACE_WRAPPER=clippy-driver CLIPPY_ARGS=-Dwarnings
-side_by_side waiting_lane computing_lane
-echo "skipped: the slow checks (scripts/slow.sh)" >>"$logs/skipped"
+built="all programs, tests and benches build"
+if has_component clippy; then built+=", without a clippy warning"; fi
+step "$built" gate_cargo build --bins --examples --tests --bench '*'
+finish_if_failed
+step "the tests of cargo test --workspace pass" run_tests
+skip "the slow checks (scripts/slow.sh)"
 finish

@@ -9,7 +9,8 @@
 #   random       seeded random requests get the same replies as from etcd, and snapshots between them restore its
 #                keys. SEED="N..." replaces the seeds 1, 2, 3 and a random one;
 #                REQUESTS=N sets the number for each (6000)
-#   rights       the same for users with random rights
+#   rights       the same for users with random rights. Beside an etcd older than 3.5.33, the nodes run with
+#                --legacy-access
 # Libraries and Patroni are installed below target/etcd. Other programs are taken from PATH, and a missing
 # one is named. BIN=DIR names a build of this checkout. Exit code: 0 passed, 1 failed, 254 could not run.
 set -euo pipefail

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Fuzzes the parsers of outside bytes with libFuzzer, guided by coverage. Usage: fuzz.sh [TARGET...]   (by default all)
-# The targets are datagrams, peer-port, snapshots and certificates. Each is a property test of the gate, which gets its
+# The targets are datagrams, peer-port, snapshots and certificates. Each is a property test, which gets its
 # input from libFuzzer here. target/fuzz keeps the corpus of each, its log, and the input of a failure.
 #   DURATION   the seconds for each target (300)
 #   LIBFUZZER  the path of libFuzzer.a; by default that of Debian: apt-get install libfuzzer-14-dev g++
@@ -51,7 +51,7 @@ for name; do
     path=$(sed -nE "s,^ *Executable .* \((.*/$program-[0-9a-f]+)\)$,\1,p" "$work/build.log")
     mkdir -p "$work/$name"
     options=("-max_total_time=$DURATION" -timeout=20 "-artifact_prefix=$work/$name-")
-    if FUZZ_CORPUS=$work/$name FUZZ_OPTIONS=$(printf '%s\n' "${options[@]}") "$path" --nocapture "$test" \
+    if FUZZ_CORPUS=$work/$name FUZZ_OPTIONS=$(printf '%s\n' "${options[@]}") "$path" --include-ignored --nocapture "$test" \
         >"$work/$name.log" 2>&1 && summary=$(grep -a $'\tDONE' "$work/$name.log"); then
         echo "$name: no failure: $summary"
     else

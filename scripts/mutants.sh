@@ -60,7 +60,7 @@ refresh() { # makes the copy equal to the checkout. Only files that differ get a
         cmp -s "$root/$file" "$tree/$file" && continue
         mkdir -p "$(dirname "$tree/$file")"
         cp "$root/$file" "$tree/$file"
-    done < <(git -C "$root" ls-files -z -- Cargo.toml Cargo.lock node checker models)
+    done < <(git -C "$root" ls-files -z -- Cargo.toml Cargo.lock node checker models docs scripts)
     # Removes deleted sources, and files that an earlier patch added.
     (cd "$tree" && find . -type f -printf '%P\0') | while IFS= read -r -d '' file; do
         [ -e "$root/$file" ] || rm "$tree/$file"
@@ -82,6 +82,9 @@ for crate in quorate-{core,client,etcd,terminal,consistency,lab,scheduler,harnes
         profile+=(--config "profile.slow.package.$crate.$setting")
     done
 done
+for crate in quorate-{consistency,lab,harness,systems} checker; do
+    profile+=(--config "profile.slow.package.$crate.opt-level=0")
+done
 
 build() { # build NAME ARGUMENTS...: builds programs and tests. Always selects the whole workspace: with
     # another selection, cargo would rebuild dependencies with other features. Cargo builds the programs
@@ -102,14 +105,14 @@ test_program() { # test_program TEST: prints the path of a test in the last buil
     sed -nE "s,^ *Executable tests/$1(/main)?\.rs \((.*)\)$,\2,p" "$place/log"
 }
 
-warm() { # copies the dependencies that the checkout has built into a new target directory
-    [ ! -d "$place/target" ] && [ -d "$target/slow/deps" ] || return 0
-    mkdir -p "$place/target/slow"
+warm() { # warm PROFILE: copies the dependencies that the checkout has built into a new target directory
+    [ ! -d "$place/target/$1" ] && [ -d "$target/$1/deps" ] || return 0
+    mkdir -p "$place/target/$1"
     local pack=(tar --format=posix)
-    (cd "$target/slow" && find deps build .fingerprint -type f \
+    (cd "$target/$1" && find deps build .fingerprint -type f \
         ! -regex '[^/]*/\(lib\)?\(quorate_[a-z]*\|node\|checker\|models\)-.*' \
         \( -path 'deps/*.r*' -o -path 'deps/*.so' -o ! -path 'deps/*' \) -print0) |
-        "${pack[@]}" -C "$target/slow" -c --null -T - | "${pack[@]}" -C "$place/target/slow" -x
+        "${pack[@]}" -C "$target/$1" -c --null -T - | "${pack[@]}" -C "$place/target/$1" -x
 }
 
 build_reference() { # builds the programs of the unmodified code: a mutant must not check itself
@@ -149,7 +152,7 @@ test_fails() { # test_fails TEST SECONDS [NAMES...]: builds and runs a test, or 
     program=$(test_program "$1")
     [ -n "$program" ] || stop 255 "cargo reports no program of the test $1"
     progress "$name: $1"
-    limited "$2" env -C "$tree/node" "$program" "${@:3}" || code=$?
+    limited "$2" env -C "$tree/node" "$program" --include-ignored "${@:3}" || code=$?
     [ "$code" = 101 ]
 }
 
@@ -202,7 +205,7 @@ check_calibrate() {
         "$root/scripts/calibrate.sh" "$(field Rows)" || code=$?
     [ "$code" = 1 ] || return 0
     # A run that has failed has no verdict.
-    finding=$(sed -n '/, but failed: /d; s/^\(expected [^:]*\): .*/\1/p' "$place/log" | head -n 1)
+    finding=$(sed -n '/, but failed: /d; /, but timed out: /d; s/^\(expected [^:]*\): .*/\1/p' "$place/log" | head -n 1)
 }
 
 check_checker() {
@@ -210,7 +213,7 @@ check_checker() {
     local arguments
     read -ra arguments <<<"$(field Tests)"
     checker_cargo test --no-run "${arguments[@]}" || { unbuilt=1 && return 0; }
-    checker_cargo test "${arguments[@]}" || failed_test
+    checker_cargo test "${arguments[@]}" -- --include-ignored || failed_test
 }
 
 check_simulate() {
@@ -368,7 +371,8 @@ for name in "${names[@]}"; do
     patched "$name" --check
 done
 : >"$place/models.tsv"
-warm
+warm slow
+[[ ! ${checks:-checker} =~ calibrate|checker ]] || warm debug
 [[ ! ${checks:-run} =~ run|releases ]] || build_reference
 if [ -n "$control" ]; then
     printf 'Checks: scenarios simulate models disk run\nRun: --time-limit 20\nSeeds: 1\n' >"$place/none"

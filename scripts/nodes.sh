@@ -11,7 +11,7 @@ command -v strace >/dev/null || {
     exit 254
 }
 log=$(mktemp -t nodes-XXXXXX.log)
-FULL=1 cargo test --quiet --release -p checker --test cluster -- --nocapture --test-threads=1 "$@" \
+FULL=1 cargo test --quiet --release -p checker --test cluster -- --include-ignored --nocapture --test-threads=1 "$@" \
     2>&1 | tee "$log" || {
     echo "nodes.sh: a test failed; its output is in $log" >&2
     exit 1

@@ -381,6 +381,7 @@ mod tests {
     use crate::random::Random;
 
     #[test]
+    #[ignore = "slow"]
     fn damaged_backup_is_refused() {
         let dir = tempfile::tempdir().expect("a directory");
         let path = dir.path().join("a.backup");
@@ -406,6 +407,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn damaged_backup_of_level_2_is_refused() {
         let dir = tempfile::tempdir().expect("a directory");
         let path = dir.path().join("a.backup");

@@ -65,11 +65,13 @@ fn position(history: &[States], found: &States) -> Option<usize> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn durable_records_survive_any_failed_operation_and_any_crash() {
     fail_and_crash_everywhere(40, false);
 }
 
 #[test]
+#[ignore = "slow"]
 fn durable_records_survive_any_failed_operation_and_any_crash_while_the_log_shrinks() {
     fail_and_crash_everywhere(20, true);
 }
@@ -195,6 +197,7 @@ fn log_without_writes_shrinks_to_its_entries_and_then_rests() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn kept_entries_are_copied_in_pieces() {
     const ENTRY_BYTES: usize = 60_000;
     const KEPT: u64 = 20;

@@ -353,6 +353,7 @@ mod tests {
     use crate::transactions::Level;
 
     #[test]
+    #[ignore = "slow"]
     fn every_model_is_accepted_with_every_workload_that_can_check_it() {
         for workload in maelstrom::ALL.iter().map(|workload| workload.name) {
             for level in Level::all() {

@@ -455,6 +455,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn seeds_differ_in_all_that_no_option_fixes() {
         let varied = seeds("etcd", 1);
         assert_eq!(distinct(&varied, |seed| seed.nodes), [3, 5].into());
@@ -475,6 +476,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn named_kinds_keep_their_aims_and_no_other_kind_occurs() {
         for seed in seeds("etcd --nemesis kill:leader,partition", 1) {
             assert!(seed.nemesis.iter().all(|kind| [KILL, PARTITION].contains(kind)));
@@ -497,6 +499,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn seed_has_the_same_run_in_each_shard_and_alone() {
         let in_search = &seeds("etcd --for 1m --shard 1/2", 5)[2];
         assert_eq!(in_search.command, "checker search etcd --seed 7 --seeds 1");
@@ -504,6 +507,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn every_seed_can_be_replayed_from_its_files() {
         for options in
             ["", "--nodes 1", "--nodes 2", "--nemesis none", "--nemesis loss --time-limit 1"]

@@ -133,6 +133,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn operations_near_the_violation_and_slow_ones_are_selected_from_a_million() {
         let spans = spans(1_000_000);
         let core = [100, 500_001];

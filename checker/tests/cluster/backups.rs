@@ -48,6 +48,7 @@ fn pairs(file: &Path) -> Pairs {
 }
 
 #[test]
+#[ignore = "slow"]
 fn backup_is_restored_into_a_cluster_of_another_shape() {
     let cluster = Cluster::start(3, 2);
     let written = fill(&cluster, size(3_000, 1_000_000));
@@ -83,6 +84,7 @@ fn backup_is_restored_into_a_cluster_of_another_shape() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn backups_restored_at_the_same_time_are_not_mixed() {
     let cluster = Cluster::start(1, 1);
     let files = [b"a", b"b"].map(|value| {
@@ -105,6 +107,7 @@ fn backups_restored_at_the_same_time_are_not_mixed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn remaining_directories_are_salvaged() {
     let cluster = Cluster::with_limits(3, 2, json!({"snapshot_every": 100}));
     let written = fill(&cluster, 1_000);

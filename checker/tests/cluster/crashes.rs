@@ -15,6 +15,7 @@ use crate::load::Load;
 /// A single node has no other one that still has what it lost. Snapshots are frequent, so that some are
 /// unfinished.
 #[test]
+#[ignore = "slow"]
 fn killed_clusters_keep_all_acknowledged_writes() {
     let mut random = random();
     let shapes = [(3, 1, "always"), (1, 2, "always"), (3, 2, "os"), (1, 1, "os")];
@@ -38,6 +39,7 @@ fn killed_clusters_keep_all_acknowledged_writes() {
 /// Nodes with new and old data directories, killed at any moment between the first instruction and
 /// the first reply.
 #[test]
+#[ignore = "slow"]
 fn nodes_killed_while_starting_can_start_again() {
     let mut random = random();
     for _ in 0..size(1, 10) {
@@ -68,6 +70,7 @@ fn leads(cluster: &Cluster, id: NodeId) -> bool {
 
 /// At first, the heartbeats of the others still report that they reach no quorum.
 #[test]
+#[ignore = "slow"]
 fn leader_that_stops_right_after_its_election_hands_over() {
     for _ in 0..3 {
         let cluster = Cluster::prepare(3, 1, json!({}), &[]);
@@ -81,6 +84,7 @@ fn leader_that_stops_right_after_its_election_hands_over() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn rolling_restart_is_clean_and_fails_no_operation() {
     let cluster = Cluster::start(3, 1);
     let load = Load::start(&cluster);
@@ -102,6 +106,7 @@ fn rolling_restart_is_clean_and_fails_no_operation() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn leader_is_moved_and_drained() {
     let cluster = Cluster::start(3, 1);
     let kv = |words: &[&str]| cluster.kv(words);
@@ -122,6 +127,7 @@ fn leader_is_moved_and_drained() {
 /// A follower that missed entries must fetch them before another quorum contains it. With large
 /// values, that takes many datagrams, of which some are lost.
 #[test]
+#[ignore = "slow"]
 fn large_values_are_written_after_a_kill_despite_loss() {
     let mut random = random();
     let cluster = Cluster::start(3, 1);
@@ -142,6 +148,7 @@ fn large_values_are_written_after_a_kill_despite_loss() {
 
 /// Two hundred counters are incremented at the same time, each by one compare-and-swap after another.
 #[test]
+#[ignore = "slow"]
 fn increments_in_a_pipeline_take_effect_once_although_the_leader_is_killed() {
     const INCREMENTS: u64 = 6_000;
     let cluster = Cluster::start(3, 1);
@@ -205,6 +212,7 @@ fn pass_five_tests(client: &mut Client, own: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn five_tests_pass_while_followers_and_leaders_are_killed() {
     let cluster = Cluster::start(3, 1);
     assert_eq!(cluster.client().put(b"initial", b"value"), Outcome::Ok(()));
@@ -232,6 +240,7 @@ fn five_tests_pass_while_followers_and_leaders_are_killed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn largest_values_are_stored() {
     const SIZE_BYTES_MAX: usize = (64 << 10) - 1;
     let cluster = Cluster::start(3, 1);

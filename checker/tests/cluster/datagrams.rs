@@ -89,6 +89,7 @@ fn drops(cluster: &Cluster, id: NodeId, reasons: &[Dropped]) -> Vec<u64> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn vote_trigger_finds_a_promise_in_encrypted_datagrams() {
     let cluster = Cluster::start(3, 1);
     let leader = cluster.leader();
@@ -132,6 +133,7 @@ fn check_drops(
 
 /// Without large values and without loss, the senders add no copies of their own.
 #[test]
+#[ignore = "slow"]
 fn repeated_datagrams_are_dropped_and_counted() {
     let cluster = Cluster::start(3, 2);
     let link_faults = LinkFaults { duplicate: 100, replay: 100, ..LinkFaults::NONE };
@@ -145,6 +147,7 @@ fn repeated_datagrams_are_dropped_and_counted() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn damaged_and_repeated_datagrams_are_dropped_and_counted() {
     let cluster = Cluster::start(3, 2);
     let link_faults = LinkFaults { corrupt: 100, duplicate: 100, replay: 100, ..LinkFaults::NONE };
@@ -176,6 +179,7 @@ fn secret(cluster: &Cluster) -> [u8; Secret::SIZE_BYTES] {
 }
 
 #[test]
+#[ignore = "slow"]
 fn forged_messages_have_no_effect() {
     let cluster = Cluster::start(3, 1);
     let [to, source, third] = cluster.nodes.ids()[..] else { panic!("three nodes") };
@@ -215,6 +219,7 @@ fn forged_messages_have_no_effect() {
 /// A client reports that a request was not executed if it was sent once and refused. So a copy from
 /// another sender must not be executed, and copies must not use up sessions.
 #[test]
+#[ignore = "slow"]
 fn repeated_requests_open_no_sessions_and_get_no_reply() {
     let cluster = Cluster::start(1, 1);
     let (to, group) = (cluster.leader(), GroupId(0));
@@ -253,6 +258,7 @@ fn repeated_requests_open_no_sessions_and_get_no_reply() {
 
 /// Two nodes with unknown disks, or a repeated old introduction, must not fill the log.
 #[test]
+#[ignore = "slow"]
 fn introductions_from_unknown_disks_are_ignored_and_logged_once() {
     let cluster = Cluster::start(3, 1);
     let [to, source, _] = cluster.nodes.ids()[..] else { panic!("three nodes") };
@@ -286,6 +292,7 @@ fn introductions_from_unknown_disks_are_ignored_and_logged_once() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn unverified_address_receives_one_small_challenge_for_each_request() {
     let mut random = random();
     let cluster = Cluster::start(3, 1);
@@ -314,6 +321,7 @@ fn unverified_address_receives_one_small_challenge_for_each_request() {
 
 /// A client with the secret may send any request. The node must survive it.
 #[test]
+#[ignore = "slow"]
 fn nodes_survive_nonsense_of_verified_clients() {
     let mut random = random();
     let cluster = Cluster::start(3, 2);

@@ -50,6 +50,7 @@ fn ended_by_disk(cluster: &Cluster, id: NodeId, since: usize) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_whose_disk_fails_stops_and_nothing_is_lost() {
     let cluster = Cluster::with_limits(3, 1, json!({"snapshot_every": 50, "keep": 10}));
     fill(&cluster);
@@ -76,6 +77,7 @@ fn node_whose_disk_fails_stops_and_nothing_is_lost() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn single_node_acknowledges_nothing_after_a_failed_write() {
     let cluster = Cluster::start(1, 1);
     let [id] = cluster.nodes.ids()[..] else { panic!("one node") };
@@ -111,6 +113,7 @@ fn traced(cluster: &Cluster, id: NodeId, fault: &str, trace: &Path) -> Option<Co
 
 /// Each node runs with one fault, until it has ended or has run long enough.
 #[test]
+#[ignore = "slow"]
 fn node_stops_after_any_failed_call_to_its_disk() {
     const FAULTS: [&str; 9] = [
         "fdatasync:error=EIO",
@@ -164,6 +167,7 @@ fn node_stops_after_any_failed_call_to_its_disk() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn nodes_continue_if_only_the_network_fails() {
     const SEND: &str = "sendmsg,sendmmsg";
     let faults = [

@@ -87,6 +87,7 @@ fn memory_kb(cluster: &Cluster, id: NodeId) -> u64 {
 /// A node that was paused handles all waiting requests at once. It must not create all replies before
 /// it sends the first ones.
 #[test]
+#[ignore = "slow"]
 fn replies_to_one_client_take_little_memory() {
     let cluster = Cluster::start(1, 1);
     let (to, value) = (cluster.leader(), [7; 64_000]);
@@ -108,6 +109,7 @@ fn replies_to_one_client_take_little_memory() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn greedy_clients_do_not_exhaust_the_nodes() {
     let cluster = Cluster::with_limits(3, 1, json!({"snapshot_every": 10_000, "keep": 1_000}));
     let mut modest = cluster.client();

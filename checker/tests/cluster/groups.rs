@@ -33,6 +33,7 @@ fn keys(cluster: &Cluster) -> Vec<Vec<u8>> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_node_names_the_group_and_the_leader_of_every_key() {
     let cluster = Cluster::start(5, 8);
     for id in cluster.nodes.ids() {
@@ -50,6 +51,7 @@ fn every_node_names_the_group_and_the_leader_of_every_key() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_group_serves_while_any_single_node_is_down() {
     let cluster = Cluster::start(5, 8);
     let (mut client, keys) = (cluster.client(), keys(&cluster));
@@ -70,6 +72,7 @@ fn every_group_serves_while_any_single_node_is_down() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn two_of_three_members_suffice_to_restart_a_group_of_a_larger_cluster() {
     let cluster = Cluster::start(5, 8);
     let [one, two, _] = Table::new(&cluster.config).preference(GroupId(0))[..] else {

@@ -38,6 +38,7 @@ fn refused(cluster: &Cluster, flags: &[&str], words: &[&str]) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_that_cannot_start_prints_one_line_and_changes_nothing() {
     let cluster = Cluster::prepare(1, 1, json!({}), &[]);
     let (one, config) = (NodeId(1), cluster.config_file());
@@ -72,6 +73,7 @@ fn node_that_cannot_start_prints_one_line_and_changes_nothing() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn nodes_with_different_secrets_log_the_reason_once() {
     let cluster = Cluster::prepare(2, 1, json!({}), &[]);
     let [one, two] = cluster.nodes.ids()[..] else { panic!("two nodes") };
@@ -93,6 +95,7 @@ fn nodes_with_different_secrets_log_the_reason_once() {
 /// If the log cannot be written, because its disk is full, its pipe is closed or its reader stalls, only
 /// the log is lost.
 #[test]
+#[ignore = "slow"]
 fn node_works_and_stops_without_standard_error() {
     let cluster = Cluster::prepare(1, 1, json!({}), &[]);
     let (one, pipe) = (NodeId(1), cluster.dir.path().join("pipe"));
@@ -118,6 +121,7 @@ fn node_works_and_stops_without_standard_error() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn log_has_one_json_object_per_line_with_log_format_json() {
     let flags = ["--log-format", "json", "--log", "trace"];
     let cluster = Cluster::prepare(3, 2, json!({}), &flags);

@@ -38,6 +38,7 @@ fn wait_until_rejected(cluster: &Cluster, id: NodeId, by: &[u16]) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_without_its_disk_is_refused_and_then_ignored() {
     let cluster = Cluster::start(3, 1);
     let [one, two, three] = cluster.nodes.ids()[..] else { panic!("three nodes") };
@@ -77,6 +78,7 @@ fn node_without_its_disk_is_refused_and_then_ignored() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn older_copy_of_a_data_directory_does_not_vote() {
     let cluster = Cluster::start(3, 1);
     let [one, two, three] = cluster.nodes.ids()[..] else { panic!("three nodes") };
@@ -122,6 +124,7 @@ fn older_copy_of_a_data_directory_does_not_vote() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_that_lost_the_last_records_of_its_log_does_not_start() {
     let cluster = Cluster::start(1, 1);
     let [one] = cluster.nodes.ids()[..] else { panic!("one node") };
@@ -139,6 +142,7 @@ fn node_that_lost_the_last_records_of_its_log_does_not_start() {
 
 /// A snapshot is read from disk when another node needs it, long after it was verified.
 #[test]
+#[ignore = "slow"]
 fn damaged_snapshot_is_reported_by_its_node_and_replaced_without_writes() {
     let cluster = Cluster::with_limits(3, 1, json!({"snapshot_every": 100, "keep": 10}));
     let [one, two, three] = cluster.nodes.ids()[..] else { panic!("three nodes") };
@@ -163,6 +167,7 @@ fn damaged_snapshot_is_reported_by_its_node_and_replaced_without_writes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cluster_serves_once_every_member_has_been_started() {
     let cluster = Cluster::prepare(3, 1, json!({}), &[]);
     let [one, two, three] = cluster.nodes.ids()[..] else { panic!("three nodes") };
@@ -183,6 +188,7 @@ fn cluster_serves_once_every_member_has_been_started() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_that_is_formatted_again_before_the_cluster_served_is_reported_with_the_remedy() {
     let cluster = Cluster::prepare(3, 1, json!({}), &[]);
     let [one, two, three] = cluster.nodes.ids()[..] else { panic!("three nodes") };
@@ -205,6 +211,7 @@ fn node_that_is_formatted_again_before_the_cluster_served_is_reported_with_the_r
 }
 
 #[test]
+#[ignore = "slow"]
 fn idle_node_survives_a_full_disk() {
     let cluster = Cluster::start(3, 1);
     let [one, _, three] = cluster.nodes.ids()[..] else { panic!("three nodes") };
@@ -225,6 +232,7 @@ fn idle_node_survives_a_full_disk() {
 
 /// The leader passes the introductions of the other two on.
 #[test]
+#[ignore = "slow"]
 fn restarted_nodes_that_reach_only_the_leader_take_part() {
     let cluster = Cluster::start(5, 1);
     let [one, two, _, four, five] = cluster.nodes.ids()[..] else { panic!("five nodes") };

@@ -106,6 +106,7 @@ fn grow(cluster: &Cluster, count: u16) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn replaced_disk_votes_and_the_old_one_does_not() {
     let cluster = Cluster::start(3, 2);
     let [one, _, three] = cluster.nodes.ids()[..] else { panic!("three nodes") };
@@ -140,6 +141,7 @@ fn replaced_disk_votes_and_the_old_one_does_not() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn all_members_are_replaced_while_clients_write() {
     for _ in 0..size(1, 20) {
         let cluster = Cluster::start(3, 1);
@@ -158,6 +160,7 @@ fn all_members_are_replaced_while_clients_write() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cluster_grows_to_five_and_shrinks_to_three_while_clients_write() {
     for _ in 0..size(1, 20) {
         let cluster = Cluster::start(3, 1);
@@ -176,6 +179,7 @@ fn cluster_grows_to_five_and_shrinks_to_three_while_clients_write() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn removed_nodes_log_the_remedy() {
     let cluster = Cluster::start(2, 1);
     let [one, two, three] = [1, 2, 3].map(NodeId);
@@ -199,6 +203,7 @@ fn removed_nodes_log_the_remedy() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn member_returns_after_all_others_were_replaced() {
     let cluster = Cluster::start(3, 1);
     let [one, two, three] = cluster.nodes.ids()[..] else { panic!("three nodes") };
@@ -219,6 +224,7 @@ fn member_returns_after_all_others_were_replaced() {
 
 /// A founder, and a node that joined.
 #[test]
+#[ignore = "slow"]
 fn members_move_with_their_disks_or_without() {
     let cluster = Cluster::start(3, 1);
     let four = NodeId(4);
@@ -242,6 +248,7 @@ fn members_move_with_their_disks_or_without() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn change_that_would_stop_the_cluster_is_refused() {
     let cluster = Cluster::start(3, 1);
     cluster.nodes.kill(NodeId(3));
@@ -259,6 +266,7 @@ fn change_that_would_stop_the_cluster_is_refused() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn only_replacements_are_possible_if_nodes_hold_different_groups() {
     let cluster = Cluster::start(4, 4);
     for arguments in [["add", "127.0.0.1:7001"], ["remove", "4"]] {
@@ -277,6 +285,7 @@ fn start_waiting(cluster: &Cluster, arguments: &[&str]) -> (Child, BufReader<Chi
 }
 
 #[test]
+#[ignore = "slow"]
 fn second_of_two_commands_for_the_same_node_is_refused() {
     let cluster = Cluster::start(3, 1);
     let refused = |(mut child, mut log): (Child, BufReader<ChildStderr>), why: &str| {
@@ -327,6 +336,7 @@ fn voters(cluster: &Cluster, group: u32) -> Vec<Member> {
 
 /// Otherwise two removals at the same time could leave some groups with a single member.
 #[test]
+#[ignore = "slow"]
 fn members_are_removed_only_if_no_other_removal_is_half_done() {
     let cluster = Cluster::start(3, 2);
     assert_eq!(cluster.kv(&["leader", "move", "1"]).0, Some(0));
@@ -346,6 +356,7 @@ fn members_are_removed_only_if_no_other_removal_is_half_done() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn rosters_with_members_that_no_node_can_reach_are_refused() {
     let cluster = Cluster::start(1, 1);
     let voter = voters(&cluster, 0)[0];

@@ -34,6 +34,7 @@ fn leader(client: &mut Client) -> NodeId {
 }
 
 #[test]
+#[ignore = "slow"]
 fn leader_that_is_cut_off_is_replaced_and_returns_no_old_values() {
     let cluster = Cluster::start(3, 1);
     let proxy = &cluster.proxy;

@@ -41,10 +41,11 @@ use page::{Action, Step};
 const DEADLINE: Duration = Duration::from_secs(400);
 
 #[test]
+#[ignore = "slow"]
 fn commands_print_what_the_manual_shows() {
     for program in ["checker", "quorate-node", "kv", "models"] {
         let is_built = programs().join(program).is_file();
-        assert!(is_built, "{program} is not built; run `cargo test --workspace --test manual`");
+        assert!(is_built, "{program} is not built; run `cargo build --workspace`");
     }
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the workspace");
     let pages = pages(root);

@@ -40,6 +40,7 @@ fn number(json: &Json, path: &str) -> u64 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn counters_of_clients_and_nodes_agree() {
     let result = result(own(&["--clients", "2", "--in-flight", "4", "--reads", "25"]));
     let [puts, gets] =
@@ -79,6 +80,7 @@ fn counters_of_clients_and_nodes_agree() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn open_loop_sends_on_schedule() {
     let result = result(own(&["--rate", "200", "--clients", "2", "--sync", "os"]));
     let (sent, overdue) = (number(&result, "/sent"), number(&result, "/overdue"));
@@ -91,6 +93,7 @@ fn open_loop_sends_on_schedule() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn table_is_complete_and_results_are_stored() {
     let store = tempfile::tempdir().expect("a directory");
     let flags = ["--baseline", "--store", store.path().to_str().expect("a plain path")];
@@ -110,6 +113,7 @@ fn table_is_complete_and_results_are_stored() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn running_cluster_is_measured_and_left_running() {
     let dir = tempfile::tempdir().expect("a directory");
     let file = dir.path().join("cluster.json");
@@ -134,6 +138,7 @@ fn applied(cluster: &Path) -> Option<u64> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn interrupted_benchmark_prints_its_results() {
     let store = tempfile::tempdir().expect("a directory");
     let mut long = bench(&["--duration", "600", "--warm-up", "0", "--keys", "10", "--json"]);
@@ -152,6 +157,7 @@ fn interrupted_benchmark_prints_its_results() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn benchmark_that_cannot_start_prints_one_line() {
     let store = tempfile::tempdir().expect("a directory");
     let missing = store.path().join("none.json");

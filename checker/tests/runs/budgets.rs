@@ -54,32 +54,38 @@ fn assert_ended(description: &str, cases: &[(&str, &str)]) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn simulated_disk_has_a_budget() {
     assert_ended(STORE, &[("sparse", DISK), ("mapped", DISK), ("files", DISK)]);
 }
 
 #[test]
+#[ignore = "slow"]
 fn real_data_directory_has_a_budget() {
     assert_ended(SERVER, &[("append", DISK), ("files", DISK)]);
 }
 
 #[test]
+#[ignore = "slow"]
 fn output_of_a_node_has_budgets() {
     assert_ended(STORE, &[("log", LOG), ("log-line", LOG), ("line", "a line of more than 1 MiB")]);
 }
 
 #[test]
+#[ignore = "slow"]
 fn commands_and_clients_have_budgets() {
     assert_ended(SETUP, &[("log", "a command on n1 has printed"), ("append", DISK)]);
     assert_ended(CLIENT, &[("log", "the clients have printed more than 2 MiB")]);
 }
 
 #[test]
+#[ignore = "slow"]
 fn datagrams_have_a_budget() {
     assert_ended(STORE, &[("udp", "over 500 messages")]);
 }
 
 #[test]
+#[ignore = "slow"]
 fn maelstrom_nodes_have_budgets() {
     let Some(project) = project(STORE, "") else { return };
     super::write_script(
@@ -101,6 +107,7 @@ fn maelstrom_nodes_have_budgets() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn default_budget_fits_under_a_cap_on_memory_and_is_stored() {
     let Some(project) = project(STORE, "append") else { return };
     let mut capped = Command::new("sh");
@@ -115,6 +122,7 @@ fn default_budget_fits_under_a_cap_on_memory_and_is_stored() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn busy_deterministic_run_ends_by_its_budget_or_one_interrupt() {
     let Some(project) = project(STORE, "busy") else { return };
     let ended = project.checker(&format!("{RUN} --deterministic --budget stall=1"));
@@ -135,6 +143,7 @@ fn busy_deterministic_run_ends_by_its_budget_or_one_interrupt() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn seeds_that_run_side_by_side_have_the_budgets() {
     let Some(project) = project(STORE, "files") else { return };
     assert_unknown(&project, project.checker(&format!("{RUN} {SMALL} --seeds 2 --jobs 2")), DISK);

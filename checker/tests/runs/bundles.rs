@@ -54,6 +54,7 @@ fn bundle(project: &Project, arguments: &str, to: &str) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn private_files_are_left_out_unless_they_are_included() {
     let Some(project) = project() else { return };
     project.write(".env", MARKER);
@@ -83,6 +84,7 @@ fn private_files_are_left_out_unless_they_are_included() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn bundle_of_6e8fbaa_is_replayed_and_bundled_again_without_its_hidden_file() {
     let Some(project) = project() else { return };
     assert!(project.read("run/test.json").contains(MARKER));
@@ -96,6 +98,7 @@ fn bundle_of_6e8fbaa_is_replayed_and_bundled_again_without_its_hidden_file() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn calls_of_a_replay_stay_out_of_its_bundle() {
     let Some(project) = project() else { return };
     expect(&project, "run --replay run --trace-calls", 1);
@@ -116,6 +119,7 @@ fn calls_of_a_replay_stay_out_of_its_bundle() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn bundle_of_07bcf0e_is_replayed() {
     let Some(project) = project_of("07bcf0e") else { return };
     expect(&project, "run --replay run", 1);

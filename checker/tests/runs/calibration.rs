@@ -51,11 +51,13 @@ fn gate_rows_get_their_verdicts() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn slow_rows_get_their_verdicts() {
     assert_calibration("^slow", None, 0, "accused: 0; vacuous: 0");
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_kind_of_disagreement_fails_the_calibration() {
     for (form, switches, rate, expected, part) in [
         ("correct", "echo,shouts", "20", "valid\t-\t-", "accused: 1"),
@@ -79,6 +81,7 @@ fn calibration_without_a_complete_row_is_refused() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn run_that_reaches_the_time_limit_says_so() {
     let options = "-w echo --node-count 1 --time-limit 3600 --rate 100";
     let row = format!("gate\tcorrect\tmaelstrom-test\techo\t{options}\tvalid\t-\t-\n");

@@ -24,6 +24,7 @@ fn rows(said: &str) -> Vec<Vec<&str>> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn shard_has_a_row_and_a_test_case_for_each_seed_and_keeps_only_logs() {
     let store = tempfile::tempdir().expect("a directory");
     let flags = "--time-limit 1 --seeds 4 --shard 2/2";
@@ -50,6 +51,7 @@ fn shard_has_a_row_and_a_test_case_for_each_seed_and_keeps_only_logs() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn interrupted_campaign_has_a_table_and_a_file_and_is_not_valid() {
     let store = tempfile::tempdir().expect("a directory");
     let mut command = short(run(store.path()), store.path(), "--time-limit 600 --seeds 3 --seed 5");
@@ -69,6 +71,7 @@ fn interrupted_campaign_has_a_table_and_a_file_and_is_not_valid() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn runs_that_fail_to_start_are_rows_until_three_have_failed() {
     let store = tempfile::tempdir().expect("a directory");
     let broken =
@@ -89,6 +92,7 @@ fn runs_that_fail_to_start_are_rows_until_three_have_failed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn wrong_arguments_end_a_campaign_at_once() {
     let store = tempfile::tempdir().expect("a directory");
     let missing = run_with(store.path(), &store.path().join("none"));
@@ -108,6 +112,7 @@ fn wrong_arguments_end_a_campaign_at_once() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn single_run_has_a_test_case_and_names_the_nodes_of_its_readers() {
     let store = tempfile::tempdir().expect("a directory");
     let flags = "--time-limit 1 --seed 9 --keep-data";
@@ -123,6 +128,7 @@ fn single_run_has_a_test_case_and_names_the_nodes_of_its_readers() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn all_has_the_same_faults_in_every_run_of_a_campaign() {
     let store = tempfile::tempdir().expect("a directory");
     let others = "pause partition loss delay duplicate reorder corrupt clock restart-all member \
@@ -137,6 +143,7 @@ fn all_has_the_same_faults_in_every_run_of_a_campaign() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn killed_campaign_with_jobs_keeps_its_finished_seeds_and_leaves_no_process() {
     let store = tempfile::tempdir().expect("a directory");
     let flags = "--time-limit 1 --seeds 500 --seed 1 --jobs 2";

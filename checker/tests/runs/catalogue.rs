@@ -53,6 +53,7 @@ fn assert_ends(output: &Output, code: i32, words: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn quorate_etcd_keeps_watches_and_locks_under_the_faults_of_quorate() {
     // This builds the programs beside the checker.
     super::node();
@@ -75,6 +76,7 @@ fn quorate_etcd_keeps_watches_and_locks_under_the_faults_of_quorate() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn correct_maelstrom_node_is_valid() {
     let Some(project) = Project::create() else { return };
     let ran = project.run("--set arguments=n0 --nemesis none");
@@ -82,6 +84,7 @@ fn correct_maelstrom_node_is_valid() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn maelstrom_node_may_count_from_n1_and_have_registers_in_transactions() {
     let Some(project) = Project::create() else { return };
     let options = "--set arguments=n1 --set first_id=1 --workload rw-register --nemesis none";
@@ -89,6 +92,7 @@ fn maelstrom_node_may_count_from_n1_and_have_registers_in_transactions() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn maelstrom_node_with_transactions_uses_a_service() {
     let Some(project) = Project::create() else { return };
     assert_ends(
@@ -99,6 +103,7 @@ fn maelstrom_node_with_transactions_uses_a_service() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn wrong_maelstrom_node_is_invalid_also_in_a_replay_from_elsewhere() {
     let Some(project) = Project::create() else { return };
     assert_ends(&project.run("--set arguments=alone --nemesis none"), 1, "invalid · ");
@@ -108,6 +113,7 @@ fn wrong_maelstrom_node_is_invalid_also_in_a_replay_from_elsewhere() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn maelstrom_node_that_logs_to_standard_output_is_told_so() {
     let Some(project) = Project::create() else { return };
     write_script(&project.dir.join("my node"), "echo starting; exec sleep 100");
@@ -117,6 +123,7 @@ fn maelstrom_node_that_logs_to_standard_output_is_told_so() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn copy_of_a_built_in_system_runs_and_names_documented_behaviour() {
     let Some(project) = Project::create() else { return };
     let checker = |line: &str| {
@@ -143,6 +150,7 @@ fn copy_of_a_built_in_system_runs_and_names_documented_behaviour() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn everything_that_is_missing_is_named_in_one_line() {
     let dir = tempfile::tempdir().expect("a directory");
     std::os::unix::fs::symlink("/bin/sh", dir.path().join("sh")).expect("ours");

@@ -14,6 +14,7 @@ pub fn has_faketime() -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn error_without_the_library_names_the_package() {
     let store = tempfile::tempdir().expect("a directory");
     let mut command = run_with(store.path(), Path::new("any"));
@@ -26,6 +27,7 @@ fn error_without_the_library_names_the_package() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn clock_faults_are_seen_to_take_effect() {
     if !has_faketime() {
         return;

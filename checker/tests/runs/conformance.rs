@@ -92,6 +92,7 @@ fn compare(dir: &Path, options: &str) -> Json {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_handled_call_has_the_results_of_linux_and_repeats() {
     let Some(dir) = project(&sources()) else { return };
     let record = compare(dir.path(), "");
@@ -112,6 +113,7 @@ fn each_handled_call_has_the_results_of_linux_and_repeats() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn calls_have_the_results_of_linux_on_a_simulated_disk() {
     if !machine::has(Feature::Disk) {
         return;

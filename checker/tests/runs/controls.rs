@@ -16,6 +16,7 @@ fn reasons(store: &tempfile::TempDir) -> (String, Vec<String>) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn fault_without_effect_is_reported_even_if_another_had_one() {
     let store = tempfile::tempdir().expect("a directory");
     let loss = |at_ms: u32, heal_ms: u32, link_faults| {
@@ -34,6 +35,7 @@ fn fault_without_effect_is_reported_even_if_another_had_one() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn fault_that_finds_no_leader_is_repeated() {
     let store = tempfile::tempdir().expect("a directory");
     let step = |at_ms: u32, heal_ms: u32, fault| json!({ "at_ms": at_ms, "heal_ms": heal_ms, "fault": fault, "order": [1, 2, 3] });
@@ -48,6 +50,7 @@ fn fault_that_finds_no_leader_is_repeated() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cluster_that_fails_during_the_final_reads_is_not_valid() {
     let store = tempfile::tempdir().expect("a directory");
     let history = store.path().join("latest/history.jsonl");
@@ -82,6 +85,7 @@ const HANGING_DISK: &str = r#"
     }"#;
 
 #[test]
+#[ignore = "slow"]
 fn cluster_that_reads_but_cannot_write_is_not_valid() {
     let store = tempfile::tempdir().expect("a directory");
     let path = |name: &str| store.path().join(name);

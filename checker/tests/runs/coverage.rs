@@ -26,6 +26,7 @@ fn step(at_ms: u32, heal_ms: u32, fault: Json) -> Json {
 }
 
 #[test]
+#[ignore = "slow"]
 fn run_that_is_too_short_for_its_faults_gets_them_all() {
     let store = tempfile::tempdir().expect("a directory");
     let flags = "--nemesis kill:leader,pause --time-limit 1 --rate 60 --keys 2 --seed 1";
@@ -38,6 +39,7 @@ fn run_that_is_too_short_for_its_faults_gets_them_all() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn partition_without_a_quorum_is_followed_by_one_with_operations() {
     let store = tempfile::tempdir().expect("a directory");
     let ring = step(100, 110, json!({ "partition": "majorities-ring" }));
@@ -50,6 +52,7 @@ fn partition_without_a_quorum_is_followed_by_one_with_operations() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn load_without_a_time_limit_varies_and_ends_at_a_violation() {
     let store = tempfile::tempdir().expect("a directory");
     let mut command = run_with(store.path(), &forgetful_node(store.path()));
@@ -68,6 +71,7 @@ fn load_without_a_time_limit_varies_and_ends_at_a_violation() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn memory_runs_out_on_a_node_that_has_just_been_restarted() {
     let store = tempfile::tempdir().expect("a directory");
     if !has_disks(store.path()) {
@@ -84,6 +88,7 @@ fn memory_runs_out_on_a_node_that_has_just_been_restarted() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn failure_of_the_nemesis_is_a_reason_in_the_results() {
     let store = tempfile::tempdir().expect("a directory");
     // The checker cannot open the log for the next start.

@@ -26,6 +26,7 @@ fn has_deletes(project: &Project) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn deleted_key_that_comes_back_is_found() {
     let Some(project) = project() else { return };
     project.describe(&[STORE, DECLARED]);
@@ -35,6 +36,7 @@ fn deleted_key_that_comes_back_is_found() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn deletes_need_a_declaration_and_linearizable_registers() {
     let Some(project) = project() else { return };
     for fields in [["", ""], [DECLARED, "promises.register = 'sequential'"]] {

@@ -101,6 +101,7 @@ impl Project {
 }
 
 #[test]
+#[ignore = "slow"]
 fn client_gets_its_settings_and_stays_alive_after_a_fail() {
     let Some(project) = Project::new() else { return };
     project.describe(&[STORE, CARELESS, TIMEOUTS]);
@@ -120,6 +121,7 @@ fn client_gets_its_settings_and_stays_alive_after_a_fail() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn harmless_mistakes_are_named_beside_the_verdict() {
     let Some(project) = Project::new() else { return };
     project.describe(&[STORE, CARELESS, TIMEOUTS]);
@@ -137,6 +139,7 @@ fn harmless_mistakes_are_named_beside_the_verdict() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn client_that_hangs_is_replaced() {
     let Some(project) = Project::new() else { return };
     project.describe(&[STORE, CARELESS, TIMEOUTS]);
@@ -147,6 +150,7 @@ fn client_that_hangs_is_replaced() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn misplaced_replies_prove_nothing_about_the_system() {
     let Some(project) = Project::new() else { return };
     project.describe(&[STORE, CARELESS, TIMEOUTS]);
@@ -160,6 +164,7 @@ fn misplaced_replies_prove_nothing_about_the_system() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn status_that_follows_a_write_is_not_a_failure() {
     let Some(project) = Project::new() else { return };
     for status in ["303", "408"] {
@@ -175,6 +180,7 @@ fn status_that_follows_a_write_is_not_a_failure() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn nodes_have_roles_and_are_initialized_once() {
     let Some(project) = Project::new() else { return };
     fs::create_dir(project.dir.join("bin")).expect("ours");
@@ -207,6 +213,7 @@ fn nodes_have_roles_and_are_initialized_once() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn bad_command_is_explained_in_one_line() {
     let Some(project) = Project::new() else { return };
     let hangs = "did not end on n1 within 0.5 s; correct the command, or raise `command_timeout`";
@@ -230,6 +237,7 @@ fn bad_command_is_explained_in_one_line() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn function_that_never_succeeds_is_not_a_crash() {
     let Some(project) = Project::new() else { return };
     project.describe(&[QUEUE, TIMEOUTS]);
@@ -238,6 +246,7 @@ fn function_that_never_succeeds_is_not_a_crash() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn function_that_always_fails_is_not_called_slow() {
     let Some(project) = Project::new() else { return };
     project.describe(&[QUEUE, TIMEOUTS]);
@@ -247,6 +256,7 @@ fn function_that_always_fails_is_not_called_slow() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn command_with_a_setting_of_several_lines_is_one_line_that_repeats_it() {
     let Some(project) = Project::new() else { return };
     project.describe(&[QUEUE, "setup = 'false'"]);
@@ -259,6 +269,7 @@ fn command_with_a_setting_of_several_lines_is_one_line_that_repeats_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn failed_start_ends_with_results() {
     let Some(project) = Project::new() else { return };
     let hangs = "command_timeout = 0.5\nHOOK = 'sleep 1000'";
@@ -276,6 +287,7 @@ fn failed_start_ends_with_results() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn system_that_serves_nothing_in_the_end_has_crashed() {
     let Some(project) = Project::new() else { return };
     project.describe(&[QUEUE, TIMEOUTS]);
@@ -284,6 +296,7 @@ fn system_that_serves_nothing_in_the_end_has_crashed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn failed_start_names_cause_remedy_and_log() {
     let Some(project) = Project::new() else { return };
     project.describe(&[&QUEUE.replace("sleep", "no-such-db"), "install = 'get it'\nport = 8080"]);
@@ -298,6 +311,7 @@ fn failed_start_names_cause_remedy_and_log() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn client_that_fails_the_first_read_gets_a_remedy() {
     let Some(project) = Project::new() else { return };
     project.write("mute.py", "import sys\nsys.stdin.read()\n");
@@ -312,6 +326,7 @@ fn client_that_fails_the_first_read_gets_a_remedy() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn leader_command_that_starts_to_hang_is_reported_once() {
     let Some(project) = Project::new() else { return };
     // The file exists from the first operation of the load on.

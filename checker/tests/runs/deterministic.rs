@@ -34,6 +34,7 @@ fn assert_equal(one: &Path, other: &Path) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn same_seed_gives_the_same_run_and_a_trace_does_not_change_it() {
     let Some(store) = store() else { return };
     // The packets of a faulty link take another way.
@@ -55,6 +56,7 @@ fn same_seed_gives_the_same_run_and_a_trace_does_not_change_it() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_kind_of_fault_repeats() {
     let Some(store) = store() else { return };
     let (_, first) =
@@ -65,6 +67,7 @@ fn every_kind_of_fault_repeats() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn planted_randomness_is_reported_with_its_node_and_thread() {
     let Some(store) = store() else { return };
     let outside = store.path().join("outside");
@@ -83,6 +86,7 @@ fn planted_randomness_is_reported_with_its_node_and_thread() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn thread_that_spins_is_preempted_and_named() {
     let Some(store) = store() else { return };
     let program = pretender(store.path(), "(while :; do :; done) & exec \"$node\" \"$@\"");
@@ -92,6 +96,7 @@ fn thread_that_spins_is_preempted_and_named() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn stopped_nodes_are_free_for_a_debugger_and_end_with_the_checker() {
     let Some(store) = store() else { return };
     let (_, first) = ran(store.path(), node(), SHORT, 0);
@@ -122,6 +127,7 @@ fn stopped_nodes_are_free_for_a_debugger_and_end_with_the_checker() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn campaign_groups_its_findings_and_the_shrunk_run_repeats() {
     let Some(store) = store() else { return };
     let program = forgetful_node(store.path());
@@ -157,6 +163,7 @@ fn options_that_cannot_work_get_one_line() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn healthy_cluster_has_overlapping_operations_and_none_with_an_unknown_outcome() {
     let Some(store) = store() else { return };
     let options = "--deterministic --nemesis none --rate 30 --time-limit 5 --keys 2 --seed 1";

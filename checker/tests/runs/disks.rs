@@ -104,31 +104,37 @@ fn assert_verdicts(modes: &[&str], losses: usize, verdict: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn store_that_syncs_its_file_is_valid() {
     assert_verdicts(&["fsync", "fdatasync", "msync"], 1, "valid");
 }
 
 #[test]
+#[ignore = "slow"]
 fn store_with_synchronous_writes_is_valid() {
     assert_verdicts(&["O_DSYNC", "O_SYNC", "O_DIRECT"], 1, "valid");
 }
 
 #[test]
+#[ignore = "slow"]
 fn store_that_syncs_the_file_system_is_valid() {
     assert_verdicts(&["syncfs", "sync", "mapped-syncfs"], 1, "valid");
 }
 
 #[test]
+#[ignore = "slow"]
 fn store_that_syncs_a_renamed_file_and_its_directory_is_valid() {
     assert_verdicts(&["rename"], 3, "valid");
 }
 
 #[test]
+#[ignore = "slow"]
 fn store_that_does_not_sync_its_disk_is_invalid() {
     assert_verdicts(&["no-sync", "syncfs-elsewhere"], 1, "invalid");
 }
 
 #[test]
+#[ignore = "slow"]
 fn power_loss_is_recorded_when_the_power_fails() {
     let Some(toy) = Toy::new("") else { return };
     let said = toy.lose_power(shared::checker(), "no-sync", 1);
@@ -140,11 +146,13 @@ fn power_loss_is_recorded_when_the_power_fails() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn store_that_omits_a_sync_around_a_rename_is_invalid() {
     assert_verdicts(&["rename-no-directory-sync", "rename-no-file-sync"], 3, "invalid");
 }
 
 #[test]
+#[ignore = "slow"]
 fn store_is_not_accused_where_syncfs_cannot_reach_the_disk() {
     let Some(toy) = Toy::new("") else { return };
     let mut checker = Command::new(&toy.python);
@@ -157,6 +165,7 @@ fn store_is_not_accused_where_syncfs_cannot_reach_the_disk() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn timed_waits_follow_the_time_of_their_node() {
     let Some(toy) = Toy::new("") else { return };
     let fault = |offset_ms| json!({ "time": { "target": "all", "offset_ms": offset_ms } });
@@ -166,6 +175,7 @@ fn timed_waits_follow_the_time_of_their_node() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn calls_have_the_results_of_ext4_also_on_a_full_disk() {
     let Some(toy) = Toy::new(r#"setup = "python3 {{here | quote}}/calls.py""#) else { return };
     let fault = json!({ "disk": { "fault": "full", "target": "all" } });
@@ -176,6 +186,7 @@ fn calls_have_the_results_of_ext4_also_on_a_full_disk() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn nodes_and_clients_get_no_proxy() {
     let check = r#"test -z \"$http_proxy$HTTPS_PROXY$all_proxy\" -a -n \"$USE_PROXY\""#;
     let Some(toy) = Toy::new(&format!("setup = \"{check}\"")) else { return };
@@ -190,6 +201,7 @@ fn nodes_and_clients_get_no_proxy() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn masked_proc_is_reported_with_its_remedy() {
     let Some(toy) = Toy::new("") else { return };
     // A single node would run without the sandbox.

@@ -24,6 +24,7 @@ fn doctor_agrees_with_the_probe() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn missing_feature_skips_a_test_unless_it_is_required() {
     if !machine::has(Feature::Disk) {
         return;

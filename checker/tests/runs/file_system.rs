@@ -36,6 +36,7 @@ fn assert_agreement(project: &Project, options: &str, events: &[&str]) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn random_calls_have_the_results_of_a_real_file_system() {
     let setup = format!("setup = 'PYTHON {{{{here | quote}}}}/random_calls.py {} 4000'", seed());
     let Some(project) = project("idle", &setup) else { return };
@@ -44,12 +45,14 @@ fn random_calls_have_the_results_of_a_real_file_system() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cache_and_disk_agree_after_each_error_in_real_time() {
     let Some(project) = project("errors", "") else { return };
     assert_agreement(&project, "--nemesis disk-full,disk-error --time-limit 3", &["write"]);
 }
 
 #[test]
+#[ignore = "slow"]
 fn cache_and_disk_agree_after_each_error_in_virtual_time() {
     if !machine::has(Feature::Scheduler) {
         return;

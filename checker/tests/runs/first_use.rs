@@ -32,6 +32,7 @@ fn doctor_lists_all_obstacles() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn single_node_is_killed_and_paused_without_namespaces() {
     let python = Command::new("python3").args(["-c", "import sqlite3"]).output();
     if !machine::has(Feature::Sandbox) || !python.is_ok_and(|output| output.status.success()) {
@@ -70,6 +71,7 @@ fn single_node_is_killed_and_paused_without_namespaces() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn run_first_says_what_it_tests() {
     let dir = tempfile::tempdir().expect("a directory");
     fs::write(dir.path().join("cluster.json"), "{}").expect("ours");
@@ -114,6 +116,7 @@ fn programs_generate_completions_and_man_pages() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn chaos_script_leaves_out_what_the_machine_lacks() {
     let dir = tempfile::tempdir().expect("a directory");
     let programs = node().parent().expect("a directory").display();

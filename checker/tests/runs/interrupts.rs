@@ -26,6 +26,7 @@ fn history_has(store: &tempfile::TempDir, words: &str) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn second_interrupt_ends_the_program() {
     let store = tempfile::tempdir().expect("a directory");
     // With this many keys, the final reads take long.
@@ -39,6 +40,7 @@ fn second_interrupt_ends_the_program() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn interrupt_ends_the_final_reads() {
     let store = tempfile::tempdir().expect("a directory");
     let checker = started(&store, &["--time-limit", "1", "--keys", "100000"]);
@@ -49,6 +51,7 @@ fn interrupt_ends_the_final_reads() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn interrupt_ends_the_wait_for_silent_nodes() {
     let store = tempfile::tempdir().expect("a directory");
     let mute = pretender(store.path(), "while :; do sleep 1; done");

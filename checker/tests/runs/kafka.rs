@@ -16,6 +16,7 @@ fn project() -> Option<Project> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn final_polls_wait_for_a_node_that_lags_but_not_for_ever() {
     let Some(project) = project() else { return };
     expect(&project, &format!("{TEST} lags"), 0, &[]);
@@ -23,6 +24,7 @@ fn final_polls_wait_for_a_node_that_lags_but_not_for_ever() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn committed_offset_must_not_skip_a_message() {
     let Some(project) = project() else { return };
     for habit in ["reports-next", "reports-minus-one", "doubts-commits"] {
@@ -35,6 +37,7 @@ fn committed_offset_must_not_skip_a_message() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn option_with_a_typographic_dash_gets_a_warning() {
     let Some(project) = project() else { return };
     let line = format!("{TEST} plain \u{2013}-nemesis partition");

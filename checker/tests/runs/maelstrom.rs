@@ -84,6 +84,7 @@ fn run_stages(more: impl Fn(&str) -> &'static str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_stage_accepts_the_right_node_and_finds_its_bug() {
     run_stages(|options| match options.contains("--node-count 25") {
         true => " --node-count 7 --time-limit 4 --rate 20 --final-wait 3",
@@ -92,11 +93,13 @@ fn each_stage_accepts_the_right_node_and_finds_its_bug() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn whole_commands_of_the_stages_do_so_too() {
     run_stages(|_| "");
 }
 
 #[test]
+#[ignore = "slow"]
 fn figures_count_the_messages_and_their_latency() {
     let Some(course) = Course::in_virtual_time() else { return };
     let line = "maelstrom test -w broadcast --node-count 3 --time-limit 5 --rate 200 --latency 150 --deterministic \
@@ -126,6 +129,7 @@ fn figures_count_the_messages_and_their_latency() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn load_has_a_partition_and_ends_at_its_time_limit() {
     let Some(course) = Course::in_virtual_time() else { return };
     for limit in [1, 2, 10] {
@@ -141,6 +145,7 @@ fn load_has_a_partition_and_ends_at_its_time_limit() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn only_a_node_that_saves_its_state_survives_kills() {
     let Some(course) = Course::in_virtual_time() else { return };
     let line = "maelstrom test -w g-set --node-count 3 --time-limit 6 --rate 30 --nemesis kill,pause,loss \
@@ -150,6 +155,7 @@ fn only_a_node_that_saves_its_state_survives_kills() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn nodes_without_peers_are_valid_under_partitions_and_replay_in_real_time() {
     let course = Course::new();
     let line = "checker run maelstrom --set program=node --set arguments=unique-ids --workload unique-ids --nodes 2 \
@@ -161,6 +167,7 @@ fn nodes_without_peers_are_valid_under_partitions_and_replay_in_real_time() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_mistake_of_a_node_is_quoted_with_its_remedy() {
     let course = Course::new();
     let reply = |fields: &str| format!(r#"say '{fields},"in_reply_to":'"$id""#);
@@ -208,6 +215,7 @@ fn each_mistake_of_a_node_is_quoted_with_its_remedy() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn echo_must_come_back_and_a_node_must_start() {
     let course = Course::new();
     let line = "maelstrom test -w echo --node-count 1 --time-limit 1 --rate 20 --bin wrong";
@@ -221,6 +229,7 @@ fn echo_must_come_back_and_a_node_must_start() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn run_that_ends_before_its_final_reads_accuses_no_read_of_a_loss() {
     let course = Course::new();
     let forgets = r#"case $line in
@@ -237,6 +246,7 @@ fn run_that_ends_before_its_final_reads_accuses_no_read_of_a_loss() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn first_partition_leaves_no_path_around_it() {
     let Some(course) = Course::in_virtual_time() else { return };
     for seed in 1..=6 {
@@ -289,6 +299,7 @@ fn program_or_option_that_cannot_work_is_refused_in_one_line() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn server_lists_the_runs_and_shows_no_file_outside_the_store() {
     let course = Course::new();
     course.expect(

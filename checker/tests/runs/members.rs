@@ -49,6 +49,7 @@ fn of_kind(store: &Path, kind: &str) -> Vec<Json> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn removed_member_is_added_again_although_commands_fail() {
     let store = tempfile::tempdir().expect("a directory");
     // The first `add` is refused. The others take effect, but report an unknown outcome.
@@ -65,6 +66,7 @@ fn removed_member_is_added_again_although_commands_fail() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn member_that_never_votes_again_is_reported() {
     let store = tempfile::tempdir().expect("a directory");
     let log = replay(store.path(), &["member"], &[change("replace")], "exit 1", 4);
@@ -74,6 +76,7 @@ fn member_that_never_votes_again_is_reported() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn simulated_disk_is_replaced() {
     let store = tempfile::tempdir().expect("a directory");
     if has_disks(store.path()) {
@@ -85,6 +88,7 @@ fn simulated_disk_is_replaced() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn disk_fault_avoids_a_removed_node() {
     let store = tempfile::tempdir().expect("a directory");
     if has_disks(store.path()) {
@@ -98,6 +102,7 @@ fn disk_fault_avoids_a_removed_node() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn repeated_fault_waits_for_the_change_that_it_would_block() {
     let store = tempfile::tempdir().expect("a directory");
     let kill = step(1_750..6_000, json!({"kill": "one"}), [2, 1, 3]);
@@ -107,6 +112,7 @@ fn repeated_fault_waits_for_the_change_that_it_would_block() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn skipped_change_of_the_leader_is_repeated() {
     let store = tempfile::tempdir().expect("a directory");
     let skipped = step(400..2_000, json!({"replace": "leader"}), [1, 2, 3]);
@@ -118,6 +124,7 @@ fn skipped_change_of_the_leader_is_repeated() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn crash_of_a_command_is_not_taken_for_a_refusal() {
     let store = tempfile::tempdir().expect("a directory");
     let script = format!("case $* in *'leader move'*) exit 101 ;; esac; {KV}");

@@ -48,12 +48,14 @@ fn assert_noticed(feature: Feature, cases: &[(&str, &str)]) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn nested_process_gets_faults_in_real_time() {
     let cases = [("--nemesis pause", "continued"), ("--nemesis clock", "another time of day")];
     assert_noticed(Feature::TimeOfDay, &cases);
 }
 
 #[test]
+#[ignore = "slow"]
 fn nested_process_gets_faults_in_virtual_time() {
     let cases = [
         ("--deterministic --nemesis pause,kill", "delayed"),

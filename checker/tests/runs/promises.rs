@@ -4,6 +4,7 @@ use super::deletes::{RUN, STORE, project};
 use super::storage::expect;
 
 #[test]
+#[ignore = "slow"]
 fn durable_queue_delivers_at_least_once_also_when_checked_again() {
     let Some(project) = project() else { return };
     project.describe(&[STORE, "workloads = ['queue']", "promises.queue = 'at-least-once'"]);

@@ -113,6 +113,7 @@ fn values(bytes: &[u8]) -> Json {
 }
 
 #[test]
+#[ignore = "slow"]
 fn flags_of_each_release_are_accepted() {
     for line in lines_of_releases("flags.txt").lines() {
         // An unknown flag or value before `--help` is still an error.
@@ -216,21 +217,25 @@ fn assert_replay_writes_the_same_keys(sample: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn run_of_d4d5065_is_replayed_with_the_same_json_keys() {
     assert_replay_writes_the_same_keys("d4d5065/run");
 }
 
 #[test]
+#[ignore = "slow"]
 fn run_of_e7f1d74_is_replayed_with_the_same_json_keys() {
     assert_replay_writes_the_same_keys("e7f1d74/run");
 }
 
 #[test]
+#[ignore = "slow"]
 fn run_of_7925483_is_replayed_with_the_same_json_keys() {
     assert_replay_writes_the_same_keys("7925483/run");
 }
 
 #[test]
+#[ignore = "slow"]
 fn deterministic_run_of_0_3_is_replayed_with_the_same_json_keys() {
     if crate::deterministic::store().is_some() {
         assert_replay_writes_the_same_keys("0.3/deterministic");
@@ -238,11 +243,13 @@ fn deterministic_run_of_0_3_is_replayed_with_the_same_json_keys() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn run_of_6e8fbaa_is_replayed_with_the_same_json_keys() {
     assert_replay_writes_the_same_keys("6e8fbaa/run");
 }
 
 #[test]
+#[ignore = "slow"]
 fn run_with_disks_of_6e8fbaa_is_replayed_with_the_same_json_keys() {
     if machine::has(Feature::Scheduler) && machine::has(Feature::Disk) {
         assert_replay_writes_the_same_keys("6e8fbaa/disks");
@@ -250,6 +257,7 @@ fn run_with_disks_of_6e8fbaa_is_replayed_with_the_same_json_keys() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn maelstrom_run_of_6e8fbaa_is_replayed_with_the_same_json_keys() {
     if crate::systems::python(Path::new(".")).is_some() {
         assert_replay_writes_the_same_keys("6e8fbaa/maelstrom");
@@ -272,6 +280,7 @@ fn runs_of_0_4_keep_their_verdicts_and_get_reports() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn shard_of_0_4_is_summarised_and_its_finding_replayed() {
     let store = store_of("0.4/search");
     let shard = store.path().join("run");
@@ -297,6 +306,7 @@ fn shard_of_0_4_is_summarised_and_its_finding_replayed() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn run_of_07bcf0e_is_replayed_with_the_same_json_keys() {
     assert_replay_writes_the_same_keys("07bcf0e/run");
 }

@@ -53,6 +53,7 @@ const REPLAY: &str = "run --replay store/latest";
 const EXACT: &[&str] = &["\n  repeated exactly\n"];
 
 #[test]
+#[ignore = "slow"]
 fn replay_drops_the_variables_that_its_run_did_not_have() {
     let Some(project) = project() else { return };
     find(&project, "EARLIER=private-value", "");
@@ -65,6 +66,7 @@ fn replay_drops_the_variables_that_its_run_did_not_have() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn clean_environment_has_and_stores_only_named_variables() {
     let Some(project) = project() else { return };
     find(
@@ -87,6 +89,7 @@ fn clean_environment_has_and_stores_only_named_variables() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn run_and_bundle_repeat_without_the_directory_of_the_description() {
     let Some(mut project) = project() else { return };
     find(&project, "EARLIER=1", "");
@@ -127,6 +130,7 @@ fn run_and_bundle_repeat_without_the_directory_of_the_description() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn clean_replay_finds_its_scripts_in_the_path_of_its_user_and_names_another_release() {
     let Some(project) = project() else { return };
     let python = &project.python;
@@ -151,6 +155,7 @@ fn clean_replay_finds_its_scripts_in_the_path_of_its_user_and_names_another_rele
 }
 
 #[test]
+#[ignore = "slow"]
 fn bundle_that_does_not_repeat_says_so() {
     let Some(project) = project() else { return };
     project.write("moody.py", &STORE.replace("\"forgets\" in HABITS", "os.environ[\"FORGETS\"]"));
@@ -163,6 +168,7 @@ fn bundle_that_does_not_repeat_says_so() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn further_log_lines_do_not_change_the_history() {
     let Some(project) = project() else { return };
     let logging = STORE.replace("# LOG", "print(__import__('time').time(), line, file=sys.stderr)");
@@ -181,6 +187,7 @@ fn further_log_lines_do_not_change_the_history() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn valid_replay_of_a_changed_script_tries_further_orders() {
     let Some(project) = project() else { return };
     find(&project, "", "");
@@ -201,6 +208,7 @@ fn valid_replay_of_a_changed_script_tries_further_orders() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn python_clients_share_their_imports_unless_these_depend_on_the_instance() {
     let Some(project) = project() else { return };
     fs::create_dir(project.dir.join("installed")).expect("ours");

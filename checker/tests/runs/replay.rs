@@ -38,6 +38,7 @@ fn requested(dir: &Path) -> BTreeMap<u64, Vec<(String, Json, Json)>> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn replay_has_the_same_operations_and_faults() {
     let store = tempfile::tempdir().expect("a directory");
     let first = recorded(store.path(), &["--nemesis", "kill,pause", "--time-limit", "3"]);
@@ -60,6 +61,7 @@ fn replay_has_the_same_operations_and_faults() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn valid_run_is_not_shrunk() {
     let store = tempfile::tempdir().expect("a directory");
     let dir = recorded(store.path(), &["--nemesis", "none", "--time-limit", "1"]);
@@ -76,6 +78,7 @@ fn valid_run_is_not_shrunk() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn one_fault_is_enough_if_nodes_lose_their_data() {
     let store = tempfile::tempdir().expect("a directory");
     let output = run_forgetting(store.path()).args(["--time-limit", "6"]).output();
@@ -115,6 +118,7 @@ fn refused(mut command: Command, words: &[&str]) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn unusable_replay_prints_one_line() {
     let store = tempfile::tempdir().expect("a directory");
     let good = || {

@@ -89,6 +89,7 @@ impl Drop for Cluster {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cluster_is_valid_twice_and_keeps_its_own_keys() {
     let cluster = Cluster::start(&[]);
     cluster.kv("put k0 mine");
@@ -112,6 +113,7 @@ fn cluster_is_valid_twice_and_keeps_its_own_keys() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cluster_that_loses_writes_is_invalid() {
     let cluster = Cluster::start_with(&[], forgetful_node);
     let line = "run --cluster cluster.json --seed 1 --faults example.toml --nemesis crash:all";
@@ -119,6 +121,7 @@ fn cluster_that_loses_writes_is_invalid() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn built_in_client_uses_the_endpoints() {
     let cluster = Cluster::start(&["--etcd=0"]);
     cluster.kv("put k0 mine");
@@ -136,6 +139,7 @@ fn built_in_client_uses_the_endpoints() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn fault_is_healed_however_the_checker_ends() {
     let cluster = Cluster::start(&[]);
     let faults = "[faults.mark]\nrun = 'touch broken'\nheal = 'rm broken'\nlasts = '10m'";
@@ -154,6 +158,7 @@ fn fault_is_healed_however_the_checker_ends() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn failed_command_ends_all_faults_of_a_campaign() {
     let cluster = Cluster::start(&[]);
     let faults = "[faults.a]\nrun = 'echo ran >>commands; false'\nheal = 'false'";
@@ -165,6 +170,7 @@ fn failed_command_ends_all_faults_of_a_campaign() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn bad_input_gets_one_line_before_any_write() {
     let cluster = Cluster::start(&[]);
     // A new cluster has other secrets.

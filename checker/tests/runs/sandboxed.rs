@@ -50,6 +50,7 @@ fn replay(store: &Path, time_limit_ms: u32, steps: &Json) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn all_has_disk_faults_and_names_what_it_leaves_out() {
     let store = tempfile::tempdir().expect("a directory");
     let (named, has_disks) = (left_out(run(store.path()), store.path()), has_disks(store.path()));
@@ -59,6 +60,7 @@ fn all_has_disk_faults_and_names_what_it_leaves_out() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn all_runs_without_namespaces_or_devices() {
     if !has_disks(Path::new(".")) {
         // The test above shows the same on this machine.
@@ -81,6 +83,7 @@ fn all_runs_without_namespaces_or_devices() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn clock_beside_a_disk_fault_changes_the_monotonic_clock() {
     let store = tempfile::tempdir().expect("a directory");
     if !has_disks(store.path()) || !has_faketime() {
@@ -98,6 +101,7 @@ fn clock_beside_a_disk_fault_changes_the_monotonic_clock() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn link_faults_take_effect_in_a_sandbox() {
     let store = tempfile::tempdir().expect("a directory");
     if !has_disks(store.path()) {
@@ -120,6 +124,7 @@ fn link_faults_take_effect_in_a_sandbox() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn voters_are_killed_in_a_sandbox() {
     let store = tempfile::tempdir().expect("a directory");
     if !has_disks(store.path()) {

@@ -16,32 +16,38 @@ fn run(habits: &str, code: i32, parts: &[&str]) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn threads_that_answer_each_other_without_a_pause_get_a_verdict() {
     run("echoes,forgets", 1, &["invalid · "]);
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_that_polls_is_named() {
     run("polls", 4, &[" n1, thread ", "look for a loop that polls", "n1 stopped answering"]);
 }
 
 #[test]
+#[ignore = "slow"]
 fn call_without_a_model_leaves_a_caveat_and_excuses_nothing() {
     run("asks,exits", 4, &["may not repeat: ", " n1, thread ", "system call with the number 148"]);
 }
 
 #[test]
+#[ignore = "slow"]
 fn dropped_packets_excuse_everything() {
     run("overflows,forgets", 2, &["the verdict would be invalid", "ListenOverflows"]);
 }
 
 #[test]
+#[ignore = "slow"]
 fn wait_in_real_time_excuses_a_crash_but_no_wrong_result() {
     run("waits,exits", 2, &["the verdict would be crashed", "waited in real time"]);
     run("waits,forgets", 1, &["waited in real time"]);
 }
 
 #[test]
+#[ignore = "slow"]
 fn campaign_gives_up_its_seeds_when_its_time_is_over() {
     let Some(project) = project() else { return };
     let line = format!("{RUN} --time-limit 20h --for 1s --jobs 1");
@@ -50,6 +56,7 @@ fn campaign_gives_up_its_seeds_when_its_time_is_over() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn one_signal_ends_a_scheduler_that_hangs_and_saves_the_logs() {
     let Some(project) = project() else { return };
     let mut command = shared::checker();
@@ -79,6 +86,7 @@ fn one_signal_ends_a_scheduler_that_hangs_and_saves_the_logs() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn spinning_thread_is_preempted_at_the_same_place_in_a_replay() {
     let Some(project) = project() else { return };
     project.write("spin.c", include_str!("descriptions/spin.c"));

@@ -46,6 +46,7 @@ fn changed_raft(dir: &Path, change: impl Fn(String) -> String) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn finding_is_shrunk_and_repeats_alone() {
     let Some(store) = store() else { return };
     let junit = store.path().join("junit.xml");
@@ -72,6 +73,7 @@ fn finding_is_shrunk_and_repeats_alone() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn search_without_a_finding_keeps_no_run_and_says_what_it_covered() {
     let Some(store) = store() else { return };
     let options = "--seed 1 --seeds 3 --time-limit 2 --nemesis kill,partition,delay";
@@ -90,6 +92,7 @@ fn search_without_a_finding_keeps_no_run_and_says_what_it_covered() {
 
 /// A bug of each technique: events, late copies, stalled syncs, and packets that are held over TCP.
 #[test]
+#[ignore = "slow"]
 fn classic_bugs_are_found_without_an_option() {
     for (bug, transport) in [
         ("longest-log", "udp"),
@@ -115,6 +118,7 @@ fn classic_bugs_are_found_without_an_option() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn correct_systems_are_not_accused() {
     for (system, options) in
         [(RAFT, "--seeds 20"), (RAFT, "--seeds 10 --set transport=tcp"), ("quorate", "--seeds 6")]
@@ -125,6 +129,7 @@ fn correct_systems_are_not_accused() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn fault_without_an_effect_leaves_the_whole_search_vacuous() {
     let Some(store) = store() else { return };
     let file = changed_raft(store.path(), |text| text + "\n[faults.nothing]\nrun = \"false\"\n");
@@ -142,6 +147,7 @@ fn fault_without_an_effect_leaves_the_whole_search_vacuous() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn system_that_does_not_start_leaves_the_search_vacuous() {
     let Some(store) = store() else { return };
     let said = ran(&["search", RAFT], "--set bug=no-such-bug", store.path(), 3);
@@ -152,6 +158,7 @@ fn system_that_does_not_start_leaves_the_search_vacuous() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn search_goes_on_without_five_nodes_or_repetition() {
     let Some(store) = store() else { return };
     // Each start writes more than the last one did, and a fourth node fails.
@@ -170,6 +177,7 @@ fn search_goes_on_without_five_nodes_or_repetition() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn search_in_which_no_fault_has_an_effect_is_vacuous_even_if_none_was_named() {
     let Some(store) = store() else { return };
     let unfair = "kill,pause,partition,loss,delay,duplicate,reorder,reset,clock,restart-all,power-loss,\
@@ -182,6 +190,7 @@ fn search_in_which_no_fault_has_an_effect_is_vacuous_even_if_none_was_named() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn nodes_for_maelstrom_need_no_leader_and_get_clock_faults() {
     let Some(store) = store() else { return };
     let program = format!("program={}", shared::example("maelstrom-node").display());

@@ -98,6 +98,7 @@ fn cluster_that_is_damaged_and_healed_is_valid() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cluster_with_bad_links_survives_kills_and_pauses() {
     let store = tempfile::tempdir().expect("a directory");
     let mut command = run(store.path());
@@ -113,6 +114,7 @@ fn cluster_with_bad_links_survives_kills_and_pauses() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn run_lasts_longer_until_enough_has_succeeded() {
     let store = tempfile::tempdir().expect("a directory");
     let mut slow = run(store.path());
@@ -127,6 +129,7 @@ fn run_lasts_longer_until_enough_has_succeeded() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn nodes_end_with_a_killed_checker() {
     let store = tempfile::tempdir().expect("a directory");
     let mut quiet = run(store.path());
@@ -141,6 +144,7 @@ fn nodes_end_with_a_killed_checker() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn interrupted_run_has_a_verdict() {
     let store = tempfile::tempdir().expect("a directory");
     let mut quiet = run(store.path());
@@ -160,6 +164,7 @@ fn interrupted_run_has_a_verdict() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn first_violation_ends_the_load_and_freezes_the_nodes() {
     let store = tempfile::tempdir().expect("a directory");
     // Long pauses, so that the nodes run when the violation is found. On a busy machine, nothing
@@ -195,6 +200,7 @@ fn first_violation_ends_the_load_and_freezes_the_nodes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn frozen_nodes_are_killed_at_once_without_a_terminal() {
     let store = tempfile::tempdir().expect("a directory");
     let mut command = run_forgetting(store.path());

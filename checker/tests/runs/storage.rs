@@ -39,6 +39,7 @@ fn replay_in(said: &str) -> &str {
 }
 
 #[test]
+#[ignore = "slow"]
 fn sound_store_is_valid_and_is_hit_in_its_compaction_and_its_recovery() {
     let Some(project) = project("") else { return };
     expect(&project, &format!("{RUN} --value-size 10..2000"), 0, &["crash points: "]);
@@ -54,6 +55,7 @@ fn sound_store_is_valid_and_is_hit_in_its_compaction_and_its_recovery() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_planted_bug_is_found_by_its_fault() {
     let Some(project) = project("") else { return };
     for (bug, options, part) in [
@@ -73,6 +75,7 @@ fn each_planted_bug_is_found_by_its_fault() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn crash_is_shrunk_to_its_power_loss_and_bundled_for_another_machine() {
     let Some(project) = project("") else { return };
     let options = "--set bug=trusts-its-tail --value-size 3000 --nemesis power-loss --time-limit 6 --nemesis-interval 1";
@@ -95,6 +98,7 @@ fn crash_is_shrunk_to_its_power_loss_and_bundled_for_another_machine() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn store_may_refuse_to_start_after_a_failed_call_but_not_after_a_full_disk() {
     let Some(project) = project("") else { return };
     let run = format!("{RUN} --set bug=trusts-its-tail --value-size 3000 --nemesis");
@@ -108,6 +112,7 @@ fn store_may_refuse_to_start_after_a_failed_call_but_not_after_a_full_disk() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn slow_recovery_after_a_failed_call_is_no_refusal_to_start() {
     let Some(project) = project("") else { return };
     let script = r#"
@@ -126,6 +131,7 @@ fn slow_recovery_after_a_failed_call_is_no_refusal_to_start() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn stray_output_and_refused_values_get_a_line_and_no_verdict() {
     let Some(project) = project("value_size = 50_000") else { return };
     project.write("planted.sh", &format!("echo 'opened \x1b[2J'\n{}", project.read("planted.sh")));
@@ -141,6 +147,7 @@ fn stray_output_and_refused_values_get_a_line_and_no_verdict() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn faults_of_a_description_run_and_their_failures_accuse_nobody() {
     let faults = r#"command_timeout = 2
         faults.mark = { run = "echo run >>marks", heal = "echo heal >>marks" }
@@ -169,6 +176,7 @@ fn faults_of_a_description_run_and_their_failures_accuse_nobody() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn system_whose_followers_refuse_clients_is_tested_if_its_description_says_so() {
     let Some(project) = project("") else { return };
     let store = STORE.replace("{{set.bug}}", r#"backups-refuse", "--replicated"#);

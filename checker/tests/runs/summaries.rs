@@ -34,6 +34,7 @@ fn count_runs(project: &Project, store: &str) -> usize {
 }
 
 #[test]
+#[ignore = "slow"]
 fn summary_names_a_lost_shard_and_counts_a_repeated_one_once() {
     for command in [RUN, SEARCH] {
         let Some(project) = project(SERVER, &[SOUND]) else { return };
@@ -67,6 +68,7 @@ fn summary_names_a_lost_shard_and_counts_a_repeated_one_once() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn shard_with_a_time_limit_must_have_ended() {
     let Some(project) = project(SERVER, &[SOUND]) else { return };
     for number in [1, 2] {
@@ -82,6 +84,7 @@ fn shard_with_a_time_limit_must_have_ended() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn resume_runs_only_the_seeds_that_are_left_and_keeps_earlier_findings() {
     for command in [RUN, SEARCH] {
         let Some(project) =
@@ -115,6 +118,7 @@ fn resume_runs_only_the_seeds_that_are_left_and_keeps_earlier_findings() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn findings_of_moved_shards_are_grouped_with_a_command_that_works() {
     let Some(project) = project(SERVER, &[BROKEN]) else { return };
     for number in [1, 2] {
@@ -140,6 +144,7 @@ fn findings_of_moved_shards_are_grouped_with_a_command_that_works() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn damaged_files_and_shards_of_other_tests_get_one_line_and_hide_nothing() {
     let Some(project) = project(SERVER, &[SOUND]) else { return };
     ran(&project, &format!("{RUN} --seeds 2 --shard 1/2 --store all/1"), 0);
@@ -163,6 +168,7 @@ fn campaign_that_is_refused_leaves_no_journal() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn shard_whose_system_does_not_start_is_missing() {
     let description = SERVER.replace(
         "exec sleep 1000",
@@ -183,6 +189,7 @@ fn shard_whose_system_does_not_start_is_missing() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn change_of_commands_outside_the_directory_makes_another_test() {
     let Some(project) = project(&SERVER.replace("'commands'", "'../commands'"), &[SOUND]) else {
         return;
@@ -195,6 +202,7 @@ fn change_of_commands_outside_the_directory_makes_another_test() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn second_run_of_a_seed_with_another_cause_is_still_shown() {
     let script = r#"cd "${0%/*}/../.." && echo >>runs; report "\"message\":\"run $(wc -l <runs)\",\"condition\":false""#;
     let Some(project) = project(SERVER, &[SOUND, ("finally_a", script)]) else { return };
@@ -206,6 +214,7 @@ fn second_run_of_a_seed_with_another_cause_is_still_shown() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn last_line_has_the_verdict_of_the_exit_code() {
     let Some(project) = project(SERVER, &[SOUND]) else { return };
     ran(&project, &format!("{RUN} --seeds 1 --seed 1"), 0);

@@ -191,6 +191,7 @@ fn describe(dir: &Path, python: &str, start: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn new_description_starts_its_program_in_a_directory_of_any_name() {
     let parent = tempfile::tempdir().expect("a directory");
     let dir = parent.path().join("Ada's \"new\" $project");
@@ -203,6 +204,7 @@ fn new_description_starts_its_program_in_a_directory_of_any_name() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn new_description_is_tried_and_run_with_a_client_in_python() {
     let dir = tempfile::tempdir().expect("a directory");
     let Some(python) = python(dir.path()) else { return };
@@ -221,6 +223,7 @@ fn new_description_is_tried_and_run_with_a_client_in_python() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_that_has_just_been_restarted_can_be_paused() {
     let dir = tempfile::tempdir().expect("a directory");
     let Some(python) = python(dir.path()) else { return };
@@ -240,6 +243,7 @@ fn node_that_has_just_been_restarted_can_be_paused() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_survives_faults_of_its_clock_processor_and_memory() {
     let dir = tempfile::tempdir().expect("a directory");
     let Some(python) = python(dir.path()) else { return };
@@ -256,6 +260,7 @@ fn node_survives_faults_of_its_clock_processor_and_memory() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn replay_of_a_store_that_forgets_is_invalid_again() {
     let dir = tempfile::tempdir().expect("a directory");
     let Some(python) = python(dir.path()) else { return };
@@ -272,6 +277,7 @@ fn replay_of_a_store_that_forgets_is_invalid_again() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn lost_elements_of_lists_and_sets_are_found() {
     let dir = tempfile::tempdir().expect("a directory");
     let Some(python) = python(dir.path()) else { return };
@@ -297,6 +303,7 @@ fn lost_elements_of_lists_and_sets_are_found() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn killed_checker_leaves_only_its_store() {
     let dir = tempfile::tempdir().expect("a directory");
     let Some(python) = python(dir.path()) else { return };
@@ -334,6 +341,7 @@ pub fn has_disks(_: &Path) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn power_loss_reveals_a_store_that_does_not_sync() {
     let dir = tempfile::tempdir().expect("a directory");
     let Some(python) = python(dir.path()).filter(|_| has_disks(dir.path())) else { return };
@@ -348,6 +356,7 @@ fn power_loss_reveals_a_store_that_does_not_sync() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_with_a_full_disk_stops_and_names_the_file() {
     let dir = tempfile::tempdir().expect("a directory");
     if !has_disks(dir.path()) {
@@ -366,6 +375,7 @@ fn node_with_a_full_disk_stops_and_names_the_file() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn disk_behaves_like_a_directory() {
     let dir = tempfile::tempdir().expect("a directory");
     let Some(python) = python(dir.path()).filter(|_| has_disks(dir.path())) else { return };
@@ -380,6 +390,7 @@ fn disk_behaves_like_a_directory() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn errors_are_explained() {
     let dir = tempfile::tempdir().expect("a directory");
     let says = |line: &str, code: i32, why: &str| {

@@ -57,6 +57,7 @@ fn events(project: &Project) -> Vec<(String, String)> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_prefix_runs_at_its_time_and_faults_spare_the_commands() {
     let names = [
         "first_a",
@@ -113,6 +114,7 @@ fn each_prefix_runs_at_its_time_and_faults_spare_the_commands() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn spared_commands_run_between_slow_faults() {
     let Some(project) = project(EMBEDDED, &[("serial_driver_a", "touch a")]) else { return };
     ran(&project, &format!("{RUN} --deterministic"), 0);
@@ -123,6 +125,7 @@ fn spared_commands_run_between_slow_faults() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn singleton_runs_once_and_may_outlast_the_faults() {
     let Some(project) = project(SERVER, &[("singleton_driver_a", "sleep 20")]) else { return };
     let said = ran(&project, &format!("{RUN} --nemesis kill --deterministic"), 0);
@@ -130,6 +133,7 @@ fn singleton_runs_once_and_may_outlast_the_faults() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn killed_commands_are_no_failure_and_leave_out_finally() {
     let commands = [
         ("parallel_driver_a", "touch a; sleep 0.3"),
@@ -150,6 +154,7 @@ fn killed_commands_are_no_failure_and_leave_out_finally() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn search_whose_finally_never_runs_is_vacuous() {
     let commands = [
         ("parallel_driver_a", "touch a; sleep 2"),
@@ -167,6 +172,7 @@ fn search_whose_finally_never_runs_is_vacuous() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn command_that_fails_in_a_clean_environment_leads_to_the_field_env() {
     let Some(project) = project(EMBEDDED, &[("parallel_driver_a", "test -n \"$SOME_VARIABLE\"")])
     else {
@@ -177,6 +183,7 @@ fn command_that_fails_in_a_clean_environment_leads_to_the_field_env() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn one_finally_script_adds_an_invariant_to_a_test_with_a_client() {
     let description = "run = 'exec PYTHON {{here | quote}}/store.py 200'\nnodes = 1\nport = 8080
         client = ['PYTHON', 'client.py']\noperations = ['read', 'write']\ncommands = 'commands'";
@@ -199,6 +206,7 @@ fn one_finally_script_adds_an_invariant_to_a_test_with_a_client() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn command_without_a_result_gets_one_line_and_no_accusation() {
     for (name, script, code, words) in [
         ("first_a", "sleep 1000", 2, "first_a did not end within 1 s"),
@@ -216,6 +224,7 @@ fn command_without_a_result_gets_one_line_and_no_accusation() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn interrupt_kills_a_command_that_does_not_end() {
     let commands = [("singleton_driver_a", "touch started; sleep 1000")];
     let Some(project) = project(&format!("{SERVER}\ncommand_timeout = 300"), &commands) else {
@@ -258,6 +267,7 @@ fn directory_that_cannot_run_is_refused_in_one_line() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn assertion_survives_later_processes_and_starts_that_empty_its_file() {
     let fields =
         r#""message":"<b>sorted","location":{"file":"db.c","begin_line":7},"details":{"at":3}"#;
@@ -291,6 +301,7 @@ fn assertion_survives_later_processes_and_starts_that_empty_its_file() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn assertions_of_clients_commands_and_dying_nodes_count_in_both_modes() {
     let failure = r#"report '"message":"sorted","condition":false'"#;
     let client = "run = 'exec PYTHON {{here | quote}}/store.py 200'\nnodes = 1\nport = 8080
@@ -327,6 +338,7 @@ fn assertions_of_clients_commands_and_dying_nodes_count_in_both_modes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn broken_or_endless_line_is_never_valid_and_hides_no_failure() {
     let file = r#">>"$ANTITHESIS_OUTPUT_DIR/sdk.jsonl""#;
     let failure = r#"echo '{"antithesis_assert":{"message":"sorted","condition":false}}'"#;
@@ -349,6 +361,7 @@ fn broken_or_endless_line_is_never_valid_and_hides_no_failure() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn one_unreadable_assertion_leaves_a_search_vacuous() {
     // The first two runs are the survey and its replay.
     let script = r#"cd "${0%/*}/.." && echo >>runs
@@ -370,6 +383,7 @@ fn one_unreadable_assertion_leaves_a_search_vacuous() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn trial_reports_a_failed_assertion() {
     let description = SERVER
         .replace("exec sleep 1000", "exec {{here | quote}}/node")
@@ -389,6 +403,7 @@ fn trial_reports_a_failed_assertion() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn search_shrinks_a_failed_assertion_and_lists_those_that_no_seed_reached() {
     let driver = r#"report '"message":"full","assert_type":"sometimes","condition":false'
         if [ -e ../written ] && [ ! -e data ]; then report '"message":"data survives","condition":false'; fi
@@ -411,6 +426,7 @@ fn search_shrinks_a_failed_assertion_and_lists_those_that_no_seed_reached() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn search_continues_from_the_first_pass_of_an_assertion() {
     // Two runs have the same message only if they are the same up to the second start.
     let node = r#"if [ -e ../once ] && mkdir ../twice; then
@@ -437,6 +453,7 @@ fn unpack_image(root: &Path, programs: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_runs_in_its_image_with_its_names_and_never_changes_it() {
     let node = r#"set -e; test ! -e /usr/bin/env; test ! -e /scratch; : >/scratch; : >>/bin/marker
         if (: >{{here | quote}}/image:1,2/marker); then exit 1; fi

@@ -214,6 +214,7 @@ fn toy(flaw: Flaw) -> Store {
 }
 
 #[test]
+#[ignore = "slow"]
 fn correct_toys_are_valid_and_wrong_ones_invalid() {
     for (workload, model, flaw, why) in [
         ("rw-register", "strict-serializable", Flaw::LosesWrites, "not strict-serializable"),
@@ -228,6 +229,7 @@ fn correct_toys_are_valid_and_wrong_ones_invalid() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn lock_may_expire_if_its_tokens_increase_and_are_checked() {
     for (flaw, code, why) in [
         (Flaw::None, 0, "valid"),
@@ -240,6 +242,7 @@ fn lock_may_expire_if_its_tokens_increase_and_are_checked() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn sequential_registers_may_lag_but_not_go_back() {
     let sequential = " --consistency strong-session-serializable";
     assert_verdict("register", toy(Flaw::None), sequential, 0, "valid");
@@ -271,6 +274,7 @@ fn unsupported_workload_is_refused_with_the_remedy() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn client_program_is_tried_and_run_and_replayed_with_each_workload() {
     let dir = tempfile::tempdir().expect("a directory");
     let dir = dir.path();

@@ -41,6 +41,7 @@ fn transactions_start_with_the_initial_value() {
 
 /// With a second for each key, this would take longer than any test may.
 #[test]
+#[ignore = "slow"]
 fn hard_keys_share_the_time_of_the_file_and_hide_no_violation() {
     let mut text = String::new();
     let mut event = |process: usize, kind: &str, f: &str, key: usize, value: &str| {

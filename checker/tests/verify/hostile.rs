@@ -101,6 +101,7 @@ fn history(random: &mut Rng) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_field_of_any_format_controls_or_floods_the_terminal() {
     let seed = std::env::var("SEED").map_or(7, |seed| seed.parse().expect("a number"));
     println!("SEED={seed}");

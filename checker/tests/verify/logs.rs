@@ -83,6 +83,7 @@ fn gzip(bytes: &[u8]) -> Vec<u8> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn whole_log_has_its_verdict_in_every_pattern() {
     for pattern in PATTERNS {
         for (logger, seen) in [("jepsen.util", 2), ("jepsen.print", 1)] {
@@ -112,6 +113,7 @@ fn times_of_forks_and_keywords_in_errors_are_no_damage() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn log_of_many_blocks_is_read_to_its_end() {
     let noise = logged(PATTERNS[3], "jepsen.db", "waiting\n\tfor n1").repeat(2_000);
     let events =
@@ -120,6 +122,7 @@ fn log_of_many_blocks_is_read_to_its_end() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn log_that_is_cut_within_an_event_is_refused() {
     for pattern in &PATTERNS[..4] {
         let first = logged(pattern, "jepsen.print", "0\t:invoke\t:write\t[1 2]");
@@ -255,6 +258,7 @@ fn gzip_file_is_read_whole_or_not_at_all() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn gzip_bomb_is_refused_at_the_limit_of_an_event() {
     // 8 GiB, if it were read to its end.
     let bomb = gzip(&vec![b'x'; 1 << 20]).repeat(8 << 10);

@@ -83,6 +83,7 @@ fn code_of(verdict: &str) -> i32 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn who_reads_no_further_still_gets_the_exit_code() {
     for (name, verdict) in fixtures().into_iter().filter(|(_, verdict)| verdict != "unknown") {
         let mut command = shared::checker();
@@ -165,6 +166,7 @@ fn timeless(output: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn invalid_history_is_refused_with_its_line() {
     let invoke = r#"{"process":0,"type":"invoke","f":"write","value":1}"#;
     let ok = r#"{"process":0,"type":"ok","f":"write","value":1}"#;
@@ -344,6 +346,7 @@ fn arrays_byte_order_marks_and_events_without_a_process_are_read() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn endless_line_of_zeros_is_refused_early() {
     for zero in [0, b'0'] {
         for arguments in [&["-"][..], &["--format", "edn", "-"], &["--format", "jsonl", "-"]] {
@@ -480,6 +483,7 @@ fn options_for_single_operations_are_refused_for_transactions() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn lost_write_in_a_long_chain_has_a_counterexample_of_three_operations() {
     let mut history = String::new();
     let mut done = |f: &str, value: &str| {

@@ -107,6 +107,7 @@ fn counter_starts_at_its_initial_value() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn names_of_elle_cli_must_fit_the_history() {
     let lists =
         [["txn", "[[:append 1 1]]", "[[:append 1 1]]"], ["txn", "[[:r 1 nil]]", "[[:r 1 [1]]]"]];

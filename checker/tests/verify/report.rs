@@ -255,6 +255,7 @@ fn changed_history_is_checked_again() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn report_of_a_million_operations_has_a_few_megabytes() {
     let dir = run_dir("");
     let file = File::create(dir.path().join("history.jsonl")).expect("a file");

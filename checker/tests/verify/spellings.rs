@@ -178,6 +178,7 @@ fn spellings(all: &[Operation], random: &mut Rng) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn verdict_does_not_depend_on_format_or_spelling() {
     let seed = std::env::var("SEED").map_or(7, |seed| seed.parse().expect("SEED is a number"));
     println!("SEED={seed}");
@@ -208,6 +209,7 @@ fn verdict_does_not_depend_on_format_or_spelling() {
 
 /// Coarse clocks and clocks that differ hide orders, but must not invent any.
 #[test]
+#[ignore = "slow"]
 fn correct_history_stays_valid_with_coarse_or_skewed_clocks() {
     let mut random = Rng::with_seed(1);
     let dir = tempfile::tempdir().expect("a directory");

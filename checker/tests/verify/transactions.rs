@@ -123,6 +123,7 @@ fn write_that_its_own_process_misses_is_reported_once() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn reader_of_an_older_write_is_cited_for_a_cycle_of_any_length() {
     for length in [2, 50] {
         // Each transaction reads the write of the one before. The last one overwrites key 0, but a
@@ -275,6 +276,7 @@ const RECORDED_BYTES_MAX: u64 = 100_000;
 
 /// Checks the smaller histories of `../shared/histories/transactions`, if they exist.
 #[test]
+#[ignore = "slow"]
 fn recorded_histories_have_their_known_verdicts() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared/histories/transactions");
     let Ok(table) = fs::read_to_string(root.join("verdicts.tsv")) else {

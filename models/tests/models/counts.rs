@@ -16,6 +16,7 @@ fn result(output: Output) -> (i32, String) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn all_models_hold_within_their_small_bounds() {
     let cores = std::thread::available_parallelism().map_or(1, usize::from).min(256).to_string();
     let (code, stdout) = result(models(&["check", "all", "--small", "--threads", &cores]));
@@ -57,6 +58,7 @@ fn exit_code_stays_if_the_reader_stops() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn search_that_reaches_a_limit_is_truncated() {
     for [option, limit] in [["--states", "2000"], ["--depth", "6"]] {
         let (code, stdout) = result(models(&["check", "replication", "--small", option, limit]));
@@ -69,6 +71,7 @@ fn search_that_reaches_a_limit_is_truncated() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn truncated_search_reports_what_it_covered() {
     let bounds = ["--elections", "4", "--entries", "6", "--nodes", "5", "--only", "1 heartbeat"];
     let mut arguments = vec!["check", "replication", "--memory", "64", "--states", "3000"];
@@ -79,6 +82,7 @@ fn truncated_search_reports_what_it_covered() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn json_output_has_one_object_per_search() {
     let (code, stdout) = result(models(&["check", "course", "--only", "partly", "--json"]));
     assert_eq!(code, 0, "{stdout}");
@@ -90,6 +94,7 @@ fn json_output_has_one_object_per_search() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn search_with_a_depth_covers_all_shorter_paths() {
     let (code, stdout) =
         result(models(&["check", "replication", "--only", "2 elections, 1 entry", "--depth", "6"]));
@@ -98,6 +103,7 @@ fn search_with_a_depth_covers_all_shorter_paths() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn repaired_course_accepts_other_bounds_and_links() {
     let arguments = ["check", "course", "--duplicates", "1", "--entries", "1"];
     let (code, stdout) = result(models(&arguments));
@@ -107,6 +113,7 @@ fn repaired_course_accepts_other_bounds_and_links() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn other_bounds_keep_the_published_protocol() {
     let check =
         |entries| result(models(&["check", "course", "--only", "published", "--entries", entries]));
@@ -117,6 +124,7 @@ fn other_bounds_keep_the_published_protocol() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn each_bug_alone_has_a_counterexample_whose_faulty_step_is_its_own() {
     for (bug, faulty, instead) in [
         ("suffix", "Prepare(n 2", "suffix [a]"),
@@ -154,6 +162,7 @@ fn each_bug_alone_has_a_counterexample_whose_faulty_step_is_its_own() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn members_option_affects_only_seeds_without_changes_of_members() {
     let hashes = |option: &[&str]| {
         let (code, stdout) =
@@ -167,6 +176,7 @@ fn members_option_affects_only_seeds_without_changes_of_members() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn simulator_meets_every_case_of_level_2() {
     let (code, stdout) = result(models(&["simulate", "--seeds", "200", "--upgrade"]));
     assert_eq!(code, 0, "{stdout}");

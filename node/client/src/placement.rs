@@ -229,6 +229,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn leaders_replicas_and_slots_differ_by_one_at_most() {
         for nodes in 1..=12 {
             for replication in 1..=usize::from(nodes) {

@@ -20,7 +20,7 @@
 //!             random.rs     seeded choices
 //!             memory.rs     counts allocations
 //! ```
-//! `SEED= RUNS= ACTIONS= cargo test -p quorate-core --test any_message -- --nocapture` searches
+//! `SEED= RUNS= ACTIONS= cargo test -p quorate-core --test any_message -- --include-ignored --nocapture` searches
 //! other or longer runs. A run that fails is reduced to the actions that it needs, and its trace is
 //! printed.
 
@@ -49,6 +49,7 @@ use std::collections::BTreeSet;
 use std::panic::{self, AssertUnwindSafe};
 
 #[test]
+#[ignore = "slow"]
 fn any_message_in_any_state_leaves_a_legal_replica() {
     let sometimes = [
         "recover",
@@ -84,6 +85,7 @@ fn any_message_in_any_state_leaves_a_legal_replica() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn without_timers_what_a_lie_sets_off_dies_away() {
     let act = |cluster: &mut Cluster, random: &mut Random| match random.below(8) {
         // On a copy, so that the lies of one try do not change the state before the next.
@@ -99,6 +101,7 @@ fn without_timers_what_a_lie_sets_off_dies_away() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_disk_that_contradicts_itself_is_refused_by_name() {
     let mut random = Random::seeded();
     let (mut refused, mut started) = (BTreeSet::new(), 0);

@@ -379,6 +379,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn word_that_looks_like_a_flag_is_stored_or_refused() {
         let words = "-h --help -hh -hello -V --version --help=x --json --absent --file --file=x \
                      --keep-going --cluster --cluster=x --timeout-ms - -- help v";

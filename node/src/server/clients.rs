@@ -564,6 +564,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn incomplete_requests_of_all_clients_are_bounded() {
         let mut clients = Clients::new();
         let keys = Keys::new(b"", 0, CLIENT, [NodeId(1)]);

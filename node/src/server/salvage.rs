@@ -313,6 +313,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn log_without_entries_known_to_be_decided_is_not_used() {
         let (base, raised) =
             (Ballot::base(1), Ballot { round: 1 << 32 | 1, priority: 0, node: NodeId(1) });

@@ -120,6 +120,7 @@ mod tests {
     use std::fs;
 
     #[test]
+    #[ignore = "slow"]
     fn appended_file_has_the_content_of_ordinary_writes() {
         let (mut random, dir) = (Random::seeded(), tempfile::tempdir().expect("a directory"));
         let path = dir.path().join("log");

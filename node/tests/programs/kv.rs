@@ -177,6 +177,7 @@ fn status_has_the_documented_fields() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_without_reply_is_reported_with_exit_code_2() {
     let dir = cluster(2);
     let _node = node(dir.path());
@@ -232,6 +233,7 @@ fn waiting(mut command: Command) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn members_can_be_managed_while_one_does_not_reply() {
     const GROUPS: u16 = 64;
     let dir = cluster_of_groups(3, GROUPS);
@@ -281,6 +283,7 @@ fn addresses_at_which_no_two_nodes_can_join_are_refused() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_that_never_replies_is_refused() {
     let dir = cluster(3);
     let [_one, _two, three] = ["1", "2", "3"].map(|id| start(dir.path(), id));
@@ -331,6 +334,7 @@ fn removal_is_refused_before_the_leader_notices_a_silent_voter() {
 
 /// The nodes have one address for all groups of a member, which are changed one after another.
 #[test]
+#[ignore = "slow"]
 fn founder_moves_twice_and_returns_to_its_first_address() {
     let dir = cluster_of_groups(3, 2);
     let [_one, two, _three] = ["1", "2", "3"].map(|id| start(dir.path(), id));
@@ -412,6 +416,7 @@ fn nodes_with_different_groups() -> (TempDir, [Process; 4]) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn moved_node_is_found_although_it_is_not_in_the_first_group() {
     let (dir, [_one, _two, _three, four]) = nodes_with_different_groups();
     let (sockets, [address]) = free_addresses();
@@ -429,6 +434,7 @@ fn moved_node_is_found_although_it_is_not_in_the_first_group() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn lost_majority_of_one_group_does_not_prevent_the_repair_of_others() {
     let (dir, [one, two, _three, _four]) = nodes_with_different_groups();
     // Node 3 still reports that it leads group 0 when the command starts, unless the machine is slow.
@@ -453,6 +459,7 @@ fn lost_majority_of_one_group_does_not_prevent_the_repair_of_others() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn move_that_reached_only_some_groups_must_be_repeated_with_its_address() {
     let (dir, [one, two, _three, _four]) = nodes_with_different_groups();
     let (sockets, [address]) = free_addresses();
@@ -490,6 +497,7 @@ fn remove_from_first_group(dir: &Path) {
 
 /// Whether the removal overtakes the addition depends on timing; it does in most runs.
 #[test]
+#[ignore = "slow"]
 fn addition_and_removal_of_one_node_do_not_both_succeed_in_different_groups() {
     let dir = cluster_of_groups(1, 32);
     let _one = node(dir.path());
@@ -526,6 +534,7 @@ fn id_is_not_given_twice_after_an_interrupted_removal() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn leader_can_be_moved_to_a_node_that_restarts() {
     let dir = cluster(2);
     let [_one, two] = ["1", "2"].map(|id| start(dir.path(), id));
@@ -543,6 +552,7 @@ fn leader_can_be_moved_to_a_node_that_restarts() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn older_copy_of_an_only_member_does_not_serve_once_others_have_joined() {
     // Enough time for the other nodes, even on a busy machine.
     let dir = cluster_with_timing(1, json!({"election_ticks": 40, "retransmit_ms": 50}));
@@ -597,6 +607,7 @@ fn replacement_ends_after_the_timeout_if_no_node_replies() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn long_wait_for_a_voter_continues_during_an_election() {
     let dir = cluster(3);
     let [_one, two, three] = ["1", "2", "3"].map(|id| start(dir.path(), id));
@@ -616,6 +627,7 @@ fn long_wait_for_a_voter_continues_during_an_election() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn removed_node_with_old_addresses_does_not_hide_the_members() {
     let dir = cluster(1);
     let done = |words: &[&str]| {

@@ -47,6 +47,7 @@ fn first(page: &Page, name: &str) -> f64 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn metrics_match_the_manual_and_follow_the_loss_of_leader_and_quorum() {
     let dir = cluster("--nodes 3", 3);
     let [one, two, three] = [1, 2, 3].map(|id| start(dir.path(), id));
@@ -71,6 +72,7 @@ fn metrics_match_the_manual_and_follow_the_loss_of_leader_and_quorum() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn all_groups_are_listed_before_the_cluster_has_formed() {
     let dir = cluster("--nodes 3 --groups 1024", 1);
     let page = start(dir.path(), 1).page_when(|_| true);

@@ -85,6 +85,7 @@ fn assert_kv_prints_its_keys(release: &str) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn flags_of_each_release_are_accepted() {
     assert_flags_are_accepted("d4d5065");
     assert_flags_are_accepted("e7f1d74");
@@ -99,17 +100,20 @@ fn kv_has_the_exit_codes_and_json_keys_of_6e8fbaa() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn kv_has_the_exit_codes_and_json_keys_of_e7f1d74() {
     assert_kv_prints_its_keys("e7f1d74");
 }
 
 #[test]
+#[ignore = "slow"]
 fn kv_has_the_exit_codes_and_json_keys_of_7925483() {
     assert_kv_prints_its_keys("7925483");
     assert_kv_prints_its_keys("7925483/level-2");
 }
 
 #[test]
+#[ignore = "slow"]
 fn directories_of_each_release_serve_their_keys_also_after_a_restart() {
     for release in WITH_BACKUPS {
         let sample = Sample::of(release);
@@ -121,11 +125,13 @@ fn directories_of_each_release_serve_their_keys_also_after_a_restart() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn kv_has_the_exit_codes_and_json_keys_of_d4d5065() {
     assert_kv_prints_its_keys("d4d5065");
 }
 
 #[test]
+#[ignore = "slow"]
 fn server_runs_under_its_old_name_and_warns_that_it_writes_no_trace() {
     let sample = Sample::of("d4d5065");
     let link = sample.path("node");
@@ -171,6 +177,7 @@ fn client_secret_is_written_for_hosts_without_the_secret_of_the_nodes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn backup_of_each_release_is_restored() {
     WITH_BACKUPS.into_iter().for_each(assert_backup_is_restored);
 }

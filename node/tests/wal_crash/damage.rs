@@ -12,6 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 #[test]
+#[ignore = "slow"]
 fn truncated_log_yields_an_earlier_state() {
     let (disk, workload) = written(LARGE, 14, false);
     let last = *segments(&disk).last().expect("a log");
@@ -43,6 +44,7 @@ fn truncated_log_yields_an_earlier_state() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn truncated_file_is_refused_after_its_size_was_synced() {
     let (disk, _) = written(LARGE, 14, false);
     let whole = disk.bytes(&segment(1)).expect("it is there");
@@ -93,6 +95,7 @@ fn loss_at_the_end_of_a_log_is_refused_if_its_position_was_recorded() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn flipped_bit_is_reported_unless_it_is_in_the_last_batch() {
     for close in [true, false] {
         let (disk, workload) = written(SMALL, 25, close);
@@ -285,6 +288,7 @@ fn missing_and_foreign_segments_are_refused() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_record_has_one_encoding() {
     let mut random = Rng::with_seed(seed());
     let (disk, _) = written(SMALL, 30, true);

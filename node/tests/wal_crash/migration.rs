@@ -121,6 +121,7 @@ fn conversion_keeps_the_state_and_removes_the_old_log() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn conversion_survives_any_failed_operation_and_any_crash() {
     let (old, mut runs) = (files(&old_disk()), 0);
     let operations = crash_everywhere(&old_disk(), 8, |disk, how| {
@@ -133,6 +134,7 @@ fn conversion_survives_any_failed_operation_and_any_crash() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn conversion_survives_a_second_crash_while_it_is_repeated() {
     let (old, mut runs) = (files(&old_disk()), 0);
     // The hardest first crash is a kill: what it left unsynced can still be lost in the second.
@@ -164,6 +166,7 @@ fn full_disk_leaves_the_directory_as_it_was() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn damaged_directory_is_refused_without_a_change() {
     let old = files(&old_disk());
     for (name, bytes) in &old {

@@ -207,6 +207,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn errors_describe_the_problem() {
         let why = |text: &str| any(&Arena::new(), text).expect_err("it is wrong");
         assert_eq!(

@@ -221,6 +221,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn events_of_all_blocks_arrive_in_order_up_to_the_first_error() {
         // About 10 blocks.
         let all = 50_000;

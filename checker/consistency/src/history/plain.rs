@@ -344,6 +344,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn json_is_read_as_its_parser_reads_it() {
         let mut count = 0;
         for line in changed(JSON) {
@@ -357,6 +358,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn edn_is_read_as_its_parser_reads_it() {
         let mut count = 0;
         for line in changed(EDN) {

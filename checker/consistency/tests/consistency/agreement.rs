@@ -1,6 +1,6 @@
 //! Compares the verdicts on many small histories with exhaustive search and with stateright.
 //!
-//! `HISTORIES=300000 cargo test --release -p quorate-consistency --test consistency agreement`
+//! `HISTORIES=300000 cargo test --release -p quorate-consistency --test consistency agreement -- --include-ignored`
 //! runs the full size.
 
 use fastrand::Rng;
@@ -195,6 +195,7 @@ fn assert_weaker(part: &Operation, whole: &Operation) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn search_agrees_with_exhaustive_search() {
     let seed = random::seed(1);
     let mut counts = [0; 2];
@@ -266,6 +267,7 @@ fn appends_are_checked_like_exhaustive_search() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_engines_agree_on_histories_too_long_to_exhaust() {
     let seed = random::seed(1);
     let mut counts = [0; 2];

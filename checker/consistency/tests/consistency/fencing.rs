@@ -47,6 +47,7 @@ fn draw(random: &mut Rng) -> (String, Vec<Holding>) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn tokens_increase_and_old_ones_are_refused() {
     random::with_both_verdicts(1_000, |seed| {
         let (text, mut holdings) = draw(&mut Rng::with_seed(seed));

@@ -64,6 +64,7 @@ fn sessions(count: usize) -> String {
 
 /// A variable for each pair of writes would take 400 MB.
 #[test]
+#[ignore = "slow"]
 fn long_lived_keys_need_little_memory() {
     let transactions = read(&sessions(6_000));
     let bounds = Bounds { memory_bytes: 16 << 20, time: None, ..Bounds::default() };

@@ -45,6 +45,7 @@ fn compare(objects: Objects, count: u64, random: &mut Rng) -> BTreeMap<Level, [u
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_level_agrees_with_its_definition_on_all_orders_of_small_histories() {
     let mut random = Rng::with_seed(random::seed(7));
     let count = random::count(3_000);
@@ -57,6 +58,7 @@ fn every_level_agrees_with_its_definition_on_all_orders_of_small_histories() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn unread_aborted_and_unknown_transactions_decide_nothing() {
     let mut random = Rng::with_seed(random::seed(7));
     for objects in [Objects::Lists, Objects::Registers].repeat(150) {

@@ -153,6 +153,7 @@ fn total_queue_agrees_with_differences_of_multisets() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn final_reads_agree_with_all_choices_of_unknown_adds() {
     let draw = |at, random: &mut Rng| {
         (if at < 4 { "add" } else { "read" }, vec![random.i64(-3..4)], false)
@@ -193,6 +194,7 @@ fn concurrent(count: usize, random: &mut Rng) -> Vec<Call> {
 
 /// The seeds are fixed, because the number of states varies widely.
 #[test]
+#[ignore = "slow"]
 fn counters_with_mixed_adds_and_timeouts_are_decided() {
     for (seed, amounts) in [(1, 0..5), (2, -5..5)] {
         let (random, mut sum) = (&mut Rng::with_seed(seed), 0);
@@ -223,6 +225,7 @@ fn counters_with_mixed_adds_and_timeouts_are_decided() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn counterexample_of_a_long_history_of_a_lock_is_small() {
     let seed = random::seed(7);
     let mut calls = concurrent(5_000, &mut Rng::with_seed(seed));

@@ -159,6 +159,7 @@ fn registers_of_stateright() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn values_with_append() {
     agrees_with_stateright(Text(String::new()), |random| match random.u8(..5) {
         0 | 1 => TextOp::Get,

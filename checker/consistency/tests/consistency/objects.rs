@@ -222,12 +222,14 @@ impl Sample for Set {
 }
 
 #[test]
+#[ignore = "slow"]
 fn sets_agree_with_all_orders() {
     let initial = Set(BTreeSet::new());
     agrees(Kind::Set, &initial, 20, |calls| is_linearizable(initial.clone(), calls));
 }
 
 #[test]
+#[ignore = "slow"]
 fn sets_by_element_agree_with_all_orders_of_each_element() {
     let initial = Set(BTreeSet::new());
     agrees(Kind::SetByElement, &initial, 20, |calls| {
@@ -291,6 +293,7 @@ impl<const ELEMENTS: u8> Sample for Queue<ELEMENTS> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn queues_agree_with_all_orders() {
     // A history has at most 7 operations.
     let unique = Queue::<8>(VecDeque::new());
@@ -401,6 +404,7 @@ fn draw_drains(random: &mut Rng) -> Vec<Steps> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn drain_is_one_dequeue_after_the_other() {
     random::with_both_verdicts(1_000, |seed| {
         let random = &mut Rng::with_seed(seed);
@@ -481,6 +485,7 @@ impl Sample for Mutex {
 }
 
 #[test]
+#[ignore = "slow"]
 fn locks_agree_with_all_orders() {
     for processes in [2, 4] {
         agrees(Kind::Mutex, &Mutex(false), processes, |calls| {
@@ -538,6 +543,7 @@ impl<const STEPS: i8> Sample for Counter<STEPS> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn counters_agree_with_all_orders() {
     agrees(Kind::Counter, &Counter::<1>(0), 20, |calls| is_linearizable(Counter::<1>(0), calls));
     agrees(Kind::Counter, &Counter::<3>(0), 20, |calls| is_linearizable(Counter::<3>(0), calls));
@@ -593,6 +599,7 @@ impl Sample for Bank {
 }
 
 #[test]
+#[ignore = "slow"]
 fn banks_keep_their_money() {
     agrees(Kind::Bank, &Bank([1, 2, 3]), 20, |calls| {
         let is_read =

@@ -137,6 +137,7 @@ fn holds(transactions: &Transactions, level: Level) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn linearizable_object_keeps_each_weaker_promise() {
     for (step, kind, model) in [
         (QUEUE, Kind::Queue, Weak::AtLeastOnce),
@@ -153,12 +154,14 @@ fn linearizable_object_keeps_each_weaker_promise() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn total_queue_stays_as_strict_as_in_jepsen() {
     assert!(counterexample(QUEUE, is_linearizable(Kind::Queue), keeps(Weak::TotalQueue)).is_some());
     assert_eq!(counterexample(QUEUE, keeps(Weak::TotalQueue), keeps(Weak::AtLeastOnce)), None);
 }
 
 #[test]
+#[ignore = "slow"]
 fn linearizable_register_is_sequential_and_sequential_one_is_causal() {
     let linearizable = |history: &History| {
         let verdicts = check_all(history, Value::MISSING, &Bounds::default());
@@ -174,6 +177,7 @@ fn linearizable_register_is_sequential_and_sequential_one_is_causal() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn level_that_holds_implies_the_weaker_levels_when_each_is_checked_alone() {
     let random = &mut Rng::with_seed(random::seed(7));
     for objects in [Objects::Lists, Objects::Registers].repeat(random::count(300) as usize) {

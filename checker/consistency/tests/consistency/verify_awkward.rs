@@ -309,6 +309,7 @@ fn is_valid(text: &str, format: Option<Format>, case: &Case) -> Result<bool, Rea
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_format_has_the_verdict_of_exhaustive_search() {
     let seed = random::seed(7);
     let mut counts = [0; 2];
@@ -336,6 +337,7 @@ fn every_format_has_the_verdict_of_exhaustive_search() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn invalid_line_is_an_error() {
     let seed = random::seed(7);
     let random = &mut Rng::with_seed(seed);

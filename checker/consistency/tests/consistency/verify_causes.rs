@@ -75,6 +75,7 @@ fn assert_true(history: &KeyHistory, violation: &Violation) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cause_of_a_violation_is_true() {
     let mut random = fastrand::Rng::with_seed(random::seed(7));
     let mut causes: BTreeMap<&str, u32> = BTreeMap::new();

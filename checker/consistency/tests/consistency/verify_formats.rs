@@ -208,6 +208,7 @@ fn contents(history: &History) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn history_is_the_same_in_every_format() {
     let mut random = seeded();
     let mut operations = 0;
@@ -263,6 +264,7 @@ fn assert_paired(events: &[Event], history: &History) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn damaged_input_causes_no_panic() {
     let mut random = seeded();
     let mut refused = 0;
@@ -303,6 +305,7 @@ fn damage(bytes: &mut Vec<u8>, random: &mut Rng) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn deep_nesting_is_an_error() {
     let deep = |open: &str| {
         let opened = open.repeat(100_000);

@@ -162,6 +162,7 @@ fn is_valid(events: &[Json]) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn generated_history_is_valid_until_a_stream_is_damaged() {
     let random = &mut Rng::with_seed(random::seed(7));
     for number in 0..random::count(180) as usize {

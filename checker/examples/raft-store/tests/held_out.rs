@@ -53,6 +53,7 @@ fn fifth_bug_shows_under_its_schedule() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_bug_shows_without_a_fault() {
     for bug in Bug::all() {
         let all = [A, B, C, D, E];

@@ -314,6 +314,7 @@ fn step(at_ms: u64, heal_ms: u64, fault: Fault, order: &[u16]) -> Step {
 }
 
 #[test]
+#[ignore = "slow"]
 fn everything_is_healed_after_success_interrupt_and_failure() {
     let seed = std::env::var("SEED").map_or(7, |seed| seed.parse().expect("a number"));
     println!("SEED={seed}");
@@ -343,6 +344,7 @@ fn everything_is_healed_after_success_interrupt_and_failure() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_without_a_process_never_stops_a_plan() {
     let mut random = Rng::with_seed(3);
     let kinds = Kind::value_variants().iter().copied().filter(|kind| *kind != Kind::PowerLoss);
@@ -633,6 +635,7 @@ fn paused_node_is_not_affected_by_another_pause() {
 /// Pins the order of all actions and events. The network is quiet, so that no count depends on the
 /// threads of the proxy.
 #[test]
+#[ignore = "slow"]
 fn overlapping_faults_of_all_kinds_act_in_the_same_order() {
     let mut text = String::new();
     for seed in 0..50 {

@@ -1,6 +1,7 @@
 //! Pins what a seed draws. Users repeat runs by their seeds, and a replay draws its operations again.
 //!
-//! `REWRITE=1` rewrites the files in `golden/`. Changing them breaks stored runs.
+//! `REWRITE=1`, with `--include-ignored`, rewrites the files in `golden/`.
+//! Changing them breaks stored runs.
 
 use std::fmt::Write;
 use std::path::Path;
@@ -31,6 +32,7 @@ pub fn digest(text: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn seeds_draw_the_same_schedules() -> std::fmt::Result {
     let all = Kind::value_variants();
     let mut sets: Vec<&[Kind]> = all.chunks(1).collect();

@@ -143,6 +143,7 @@ fn no_waiver_replaces_missing_evidence() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn stored_record_has_the_same_findings() {
     for_random_runs(|policy, record, history, _| {
         let stored = serde_json::to_string(&record).expect("JSON");

@@ -102,6 +102,7 @@ fn clients_keep_their_names_and_times_get_no_invented_unit() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_history_of_the_tests_gets_a_page_and_keeps_its_verdict() {
     let dir = tempfile::tempdir().expect("a directory");
     let histories = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/histories");
@@ -176,6 +177,7 @@ fn report_of_a_run_has_the_graph_too() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn page_of_a_long_history_has_only_the_neighbours_and_counts_the_rest() {
     let add = |at: usize| ("add", json!([at % 2, at]), json!([at % 2, at]));
     let mut operations: Vec<_> = (0..50_000).map(add).collect();

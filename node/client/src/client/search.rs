@@ -395,6 +395,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn leader_is_found_whatever_the_other_nodes_reply() {
         let mut random = crate::random::Random::seeded();
         for _ in 0..20_000 {

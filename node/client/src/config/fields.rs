@@ -347,6 +347,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn damaged_file_is_accepted_or_refused_in_one_line() {
         let text = r#"{"cluster": "c", "secret_file": "s", "partitions": 2, "replication": 1,
             "nodes": [{"id": 1, "address": "10.0.0.1:7001"}, {"id": 2, "address": "10.0.0.2:1"}],

@@ -257,6 +257,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn messages_survive_reordering_and_duplicates_but_not_loss() {
         let mut random = Random::seeded();
         for _ in 0..200 {

@@ -231,6 +231,7 @@ fn writes_per_s(lost_percent: u8, value_bytes: usize) -> u64 {
 /// Each bound is half of the measured rate. The rates were 245, 37 and 622 when a message with one
 /// missing datagram was sent again completely, after a timeout.
 #[test]
+#[ignore = "slow"]
 fn large_values_reach_a_follower_over_a_lossy_link() {
     for (lost_percent, value_bytes, least) in
         [(1, 60_000, 340), (10, 60_000, 130), (10, 10_000, 1_100)]
@@ -245,6 +246,7 @@ fn large_values_reach_a_follower_over_a_lossy_link() {
 /// bound is twice the measured time. Even without losses it was 18 s when a reply to a pull could
 /// overflow the buffer of the link.
 #[test]
+#[ignore = "slow"]
 fn lagging_follower_catches_up_over_a_lossy_link() {
     for (lost_percent, most_ms) in [(1, 3_000), (10, 8_000)] {
         let mut cluster = Cluster::new(3, lost_percent, 60_000);

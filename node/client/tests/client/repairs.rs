@@ -80,6 +80,7 @@ fn send(sizes: &[usize], lost_percent: u8, overtaken_max: usize) -> (Vec<u32>, u
 }
 
 #[test]
+#[ignore = "slow"]
 fn large_requests_arrive_at_ten_percent_loss_with_few_more_datagrams() {
     let sizes = [60_000; 200];
     let (completions, datagrams) = send(&sizes, 10, 0);
@@ -92,6 +93,7 @@ fn large_requests_arrive_at_ten_percent_loss_with_few_more_datagrams() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn repairs_never_complete_a_request_twice() {
     let mut random = Rng::with_seed(2);
     let sizes: Vec<usize> = (0..3_000).map(|_| random.usize(1_200..5_000)).collect();

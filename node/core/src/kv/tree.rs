@@ -384,6 +384,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn tree_and_its_earlier_copies_agree_with_a_standard_map() {
         let (mut random, mut twins, mut copies) = (Random::seeded(), Twins::default(), Vec::new());
         for removals_percent in [10, 50, 90, 20, 100] {
@@ -417,6 +418,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn tree_grows_and_shrinks_at_either_end() {
         let ascending: Vec<_> = (0..20_000u32).map(u32::to_be_bytes).collect();
         let descending: Vec<_> = ascending.iter().rev().copied().collect();

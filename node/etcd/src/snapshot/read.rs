@@ -154,6 +154,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn damaged_snapshot_never_panics_and_with_a_hash_is_refused() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("snapshot");

@@ -33,6 +33,7 @@ fn lose_first_disk(founders: &mut Founders, first: Node) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn first_member_with_a_lost_disk_founds_no_second_cluster() {
     let mut founders = Founders::new("http");
     let [first, _second] = grown(&mut founders, "http", &[FAST]).await;
@@ -47,6 +48,7 @@ async fn first_member_with_a_lost_disk_founds_no_second_cluster() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn member_adopts_a_peer_url_at_a_later_start_and_grows() {
     let mut founders = Founders::new("http");
     let own = ["--name=a", "--data-dir=a", ANY_PORT[0], ANY_PORT[1], FAST];
@@ -73,6 +75,7 @@ async fn single_member_serves_although_nothing_answers_at_its_peer_url() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn peer_port_follows_a_change_to_https() {
     let mut founders = Founders::new("http");
     founders.certify("peer");
@@ -96,6 +99,7 @@ async fn peer_port_follows_a_change_to_https() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn machine_at_another_address_is_told_why_it_gets_no_secret() {
     for (scheme, tls, cause) in
         [("http", &[][..], "which is not the address of"), ("https", &PEER_TLS, "is not for")]

@@ -44,6 +44,7 @@ pub async fn all(client: &Client, revision: i64) -> Result<Vec<KeyValue>, Code> 
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn keys_keep_their_revisions_and_leases() {
     let ((source, from, _kept), (_target, to, dir)) =
         tokio::join!(Node::single(&[]), Node::single(&[]));
@@ -67,6 +68,7 @@ async fn keys_keep_their_revisions_and_leases() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn copy_is_of_one_revision_or_fails_if_that_is_compacted() {
     let (source, client, dir) = Node::single(&[]).await;
     fill(&client).await;

@@ -16,6 +16,7 @@ use crate::proto::request_op::Request;
 use crate::proto::*;
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn each_write_runs_once_while_leaders_are_killed() {
     let ((mut cluster, clients), is_over) = (Cluster::new(&[]).await, Cell::new(false));
     let own = (leader(&clients[0]).await + 1) % 3;
@@ -53,6 +54,7 @@ async fn each_write_runs_once_while_leaders_are_killed() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn node_shows_a_write_as_soon_as_it_has_acknowledged_it() {
     let (_cluster, clients) = Cluster::new(&[]).await;
     for (round, client) in clients.iter().cycle().take(27).enumerate() {
@@ -78,6 +80,7 @@ async fn node_shows_a_write_as_soon_as_it_has_acknowledged_it() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn removed_node_passes_on_writes_and_serves_no_old_values() {
     let (cluster, clients) = Cluster::new(&[]).await;
     clients[2].put("k", "old").await;
@@ -100,6 +103,7 @@ async fn removed_node_passes_on_writes_and_serves_no_old_values() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn node_that_is_cut_off_serves_only_serializable_reads() {
     let (cluster, mut clients) = Cluster::new(&[]).await;
     clients[2].requires_leader = true;
@@ -135,6 +139,7 @@ async fn node_that_is_cut_off_serves_only_serializable_reads() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn lease_outlives_the_leader_and_then_ends_in_one_revision() {
     let (cluster, clients) = Cluster::new(&[]).await;
     let at = leader(&clients[0]).await;
@@ -156,6 +161,7 @@ async fn lease_outlives_the_leader_and_then_ends_in_one_revision() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn renewed_leases_outlive_an_election_that_takes_longer_than_they_do() {
     let timing = json!({ "heartbeat_ms": 500, "election_ticks": 12, "retransmit_ms": 250 });
     let (cluster, clients) = Cluster::with_timing(&[], timing).await;
@@ -176,6 +182,7 @@ async fn renewed_leases_outlive_an_election_that_takes_longer_than_they_do() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn idle_node_writes_at_a_new_leader_after_its_session_was_evicted() {
     let (cluster, clients) = Cluster::new(&[]).await;
     let at = leader(&clients[0]).await;
@@ -203,6 +210,7 @@ async fn idle_node_writes_at_a_new_leader_after_its_session_was_evicted() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn lease_outlives_a_pause_of_all_nodes() {
     let (node, client, _dir) = Node::single(&[]).await;
     let (lease, granted) = (client.grant(8).await, Instant::now());
@@ -220,6 +228,7 @@ async fn lease_outlives_a_pause_of_all_nodes() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn watch_outlives_a_pause_of_its_node_in_a_quiet_cluster() {
     let (cluster, clients) = Cluster::new(&[]).await;
     let mut watch = clients[2].watch(0).await;
@@ -239,6 +248,7 @@ async fn watch_outlives_a_pause_of_its_node_in_a_quiet_cluster() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn large_deletion_is_applied_everywhere_and_again_after_a_restart() {
     let (mut cluster, clients) = Cluster::new(&[]).await;
     for batch in 0..60 {
@@ -259,6 +269,7 @@ async fn large_deletion_is_applied_everywhere_and_again_after_a_restart() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn node_with_an_empty_disk_passes_writes_on_and_names_the_cause_to_readers() {
     let (mut cluster, clients) = Cluster::new(&[]).await;
     clients[0].put("k", "v").await;

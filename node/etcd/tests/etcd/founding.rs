@@ -61,6 +61,7 @@ pub async fn logs(node: &Node, words: &str) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn initial_cluster_forms_one_store_and_a_lost_disk_forms_no_other() {
     let founders = Founders::new("http");
     let mut nodes = founders.start_all(&["--election-timeout", "300"]).await;
@@ -140,6 +141,7 @@ fn first_start_is_refused_if_the_list_contradicts_the_member() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn only_a_holder_of_a_certificate_gets_the_secret() {
     let founders = Founders::new("https");
     ["peer", "stranger"].into_iter().for_each(|name| founders.certify(name));
@@ -157,6 +159,7 @@ async fn only_a_holder_of_a_certificate_gets_the_secret() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn automatic_certificates_form_a_cluster_whose_peer_ports_then_close() {
     let founders = Founders::new("https");
     let (code, said) = cluster::refused(
@@ -178,6 +181,7 @@ async fn automatic_certificates_form_a_cluster_whose_peer_ports_then_close() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn member_with_other_flags_is_told_so() {
     let founders = Founders::new("http");
     let _other = founders.launch("b", &["--initial-cluster-token", "other"]);

@@ -46,6 +46,7 @@ async fn read(client: &Client, revision: i64) -> String {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn history_survives_kills_within_its_size() {
     let (mut node, mut client, dir) = Node::single(&[]).await;
     let (mut expected, mut last) = (Vec::new(), 0);

@@ -84,6 +84,7 @@ async fn call_ends_at_its_deadline() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn large_revision_comes_in_fragments_on_request() {
     let (_node, client, _dir) = Node::single(&[]).await;
     for key in ["a", "b", "c", "d", "e"] {

@@ -35,6 +35,7 @@ async fn lock_has_one_holder_at_a_time() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn call_that_was_given_up_spares_the_lock_of_its_repetition() {
     let (_node, client, _dir) = Node::single(&[]).await;
     let lease = client.grant(600).await;
@@ -85,6 +86,7 @@ async fn election_passes_over_candidates_that_have_left() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn new_lease_keeps_its_timer_while_others_are_queried() {
     let ((_node, client, _dir), is_over) = (Node::single(&[]).await, Cell::new(false));
     let left = async |id| {

@@ -12,8 +12,6 @@ mod limits;
 mod locks;
 mod members;
 mod metrics;
-#[path = "../../src/proto.rs"]
-mod proto;
 mod releases;
 #[path = "../../../tests/shared/scrape.rs"]
 mod scrape;
@@ -23,3 +21,9 @@ mod start;
 mod tls;
 mod users;
 mod watches;
+
+/// The messages in their binary form. Their JSON form is ten times as much code.
+#[allow(clippy::all, dead_code, reason = "generated")]
+mod proto {
+    include!(concat!(env!("OUT_DIR"), "/etcdserverpb.rs"));
+}

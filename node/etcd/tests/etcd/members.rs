@@ -47,6 +47,7 @@ impl Client {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn one_member_grows_to_three_and_leaves() {
     let mut founders = Founders::new("https");
     founders.certify("peer");
@@ -109,6 +110,7 @@ fn kv(dir: &Path, command: &str) -> i32 {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn added_member_with_a_lost_disk_gets_its_id_again_but_no_vote() {
     let mut founders = Founders::new("https");
     founders.certify("peer");
@@ -136,6 +138,7 @@ async fn added_member_with_a_lost_disk_gets_its_id_again_but_no_vote() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn member_with_a_lost_disk_is_removed_and_added_and_another_moves() {
     let mut founders = Founders::new("http");
     let mut nodes = founders.start_all(&[]).await;

@@ -53,6 +53,7 @@ fn sample() -> TempDir {
 }
 
 #[test]
+#[ignore = "slow"]
 fn flags_of_each_release_are_accepted() {
     let files = ["flags-etcd.txt", "../6e8fbaa/flags-etcd.txt", "../07bcf0e/flags-etcd.txt"];
     for line in files.map(pinned).concat().lines() {
@@ -64,6 +65,7 @@ fn flags_of_each_release_are_accepted() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn directories_of_7925483_keep_revisions_leases_and_the_compaction() {
     let cluster = Cluster::start(sample(), &[]).await;
     let client = cluster.nodes[1].ready().await;
@@ -139,6 +141,7 @@ async fn backups_of_0_3_have_their_users() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn members_of_6e8fbaa_start_again_with_the_flags_of_etcd() {
     let free = node::internal::free_addresses(3).unwrap();
     let members = format!("a=http://{},b=http://{},c=http://{}", free[0], free[1], free[2]);

@@ -31,6 +31,7 @@ fn restore(dir: &Path, snapshot: &[u8]) -> (i32, String) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn snapshot_has_every_key_with_its_revisions_and_its_lease() {
     let ((_source, from, _kept), (_target, to, dir)) =
         tokio::join!(Node::single(&[]), Node::single(&[]));
@@ -87,6 +88,7 @@ async fn restored_revision_has_at_most_14_digits_or_follows_that_of_the_snapshot
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn restore_beyond_the_quota_serves_nothing_until_it_is_repeated() {
     let ((_source, from, _kept), (target, to, dir)) =
         tokio::join!(Node::single(&[]), Node::single(&["--quota-backend-bytes=2000000"]));
@@ -112,6 +114,7 @@ async fn restore_beyond_the_quota_serves_nothing_until_it_is_repeated() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn member_without_a_leader_saves_what_it_has_but_nothing_before_it_has_applied_its_log() {
     let (mut cluster, clients) = Cluster::new(&[]).await;
     clients[0].put("k", "v").await;
@@ -180,6 +183,7 @@ async fn damaged_snapshot_gets_one_line_and_changes_nothing() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn raised_limits_admit_writes_that_survive_a_restart_and_a_backup() {
     let raised = ["ETCD_MAX_TXN_OPS=300", "--max-request-bytes=7340032"];
     let ((node, client, dir), (_target, to, other)) =

@@ -104,6 +104,7 @@ async fn urls_for_http_are_served_and_equal_urls_once() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn later_size_of_the_history_holds_for_that_start() {
     let (node, client, dir) = Node::single(&["--history-bytes=200000"]).await;
     drop((node, client));
@@ -181,6 +182,7 @@ fn bad_start_gets_one_line_and_changes_no_file() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn cluster_of_e7f1d74_waits_for_its_upgrade_and_then_has_all_keys() {
     let (dir, sample) =
         (tempfile::tempdir().unwrap(), Path::new("../tests/releases/e7f1d74/cluster"));

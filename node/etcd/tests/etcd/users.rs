@@ -203,6 +203,7 @@ async fn legacy_access_restores_the_rights_of_0_3() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn tokens_and_changes_of_rights_hold_at_all_nodes_at_once() {
     let (mut cluster, clients) = Cluster::new(&[CHEAP]).await;
     let mut early = clients[2].watch(0).await;
@@ -257,6 +258,7 @@ async fn unused_token_expires() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn users_need_all_members() {
     let (mut cluster, clients) = Cluster::new(&[CHEAP]).await;
     drop(cluster.nodes.pop());
@@ -270,6 +272,7 @@ async fn users_need_all_members() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn users_move_with_a_backup_a_snapshot_and_a_copy() {
     let (source, client, dir) = Node::single(&[CHEAP]).await;
     client.put("secret", "s").await;

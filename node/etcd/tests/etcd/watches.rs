@@ -13,6 +13,7 @@ fn send(call: &mut Call, request: RequestUnion) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn progress_never_overtakes_events() {
     let (_node, client, _dir) = Node::single(&[]).await;
     let value = "v".repeat(20_000);
@@ -107,6 +108,7 @@ async fn quiet_watch_resumes_from_before_the_history() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn watcher_that_does_not_read_ends_as_compacted_without_a_gap() {
     let (_node, client, _dir) = Node::single(&["--history-bytes=200000"]).await;
     let (mut watch, value, mut last) = (client.watch(0).await, "v".repeat(50_000), 1);

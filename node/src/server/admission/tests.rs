@@ -145,6 +145,7 @@ impl Cluster {
 }
 
 #[test]
+#[ignore = "slow"]
 fn once_a_majority_takes_part_any_majority_that_a_leader_reaches_suffices() {
     let mut random = Random::seeded();
     for run in 0..1_000 {
@@ -292,6 +293,7 @@ fn late_introduction_of_an_earlier_founding_does_not_keep_a_new_cluster_from_for
 }
 
 #[test]
+#[ignore = "slow"]
 fn at_most_one_of_two_disks_of_a_founder_takes_part() {
     let mut random = Random::seeded();
     let mut formed = 0;
@@ -318,6 +320,7 @@ fn at_most_one_of_two_disks_of_a_founder_takes_part() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn older_copy_stops_when_the_only_member_that_knew_the_original_replies_late() {
     // The random bits of the two versions compare either way.
     for turns_alone in (0..40).map(|run| [3, 2_000][run % 2]) {
@@ -351,6 +354,7 @@ fn learners_are_not_needed_for_the_restart_of_a_voter() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn older_copy_is_refused_by_a_member_that_was_in_contact_with_the_original() {
     const MINUTE: usize = RENEWAL.as_millis().div_ceil(REPEAT.as_millis()) as usize;
     let mut random = Random::seeded();

@@ -37,6 +37,7 @@ pub(super) fn client(dir: &Path, timeout_ms: u64) -> Client {
 }
 
 #[test]
+#[ignore = "slow"]
 fn majority_serves_although_one_member_has_missed_the_addition_of_the_other() {
     let temporary = cluster(3);
     let dir = temporary.path();
@@ -53,6 +54,7 @@ fn majority_serves_although_one_member_has_missed_the_addition_of_the_other() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cluster_serves_at_the_addresses_in_its_file_if_those_in_the_roster_are_gone() {
     let temporary = cluster(1);
     let dir = temporary.path();

@@ -64,6 +64,7 @@ fn backup_does_not_replace_a_file_whose_path_ends_with_a_slash() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn salvage_refuses_directories_of_two_clusters_with_one_name() {
     let mut salvage = Command::new(env!("CARGO_BIN_EXE_quorate-node"));
     let dirs = [cluster(3), cluster(3)];
@@ -112,6 +113,7 @@ fn restore_that_stops_is_not_reported_as_refused() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn restore_that_was_overtaken_adds_no_key_and_fails() {
     let dir = cluster(1);
     let _node = start(dir.path(), "1");

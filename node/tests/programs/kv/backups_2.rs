@@ -62,6 +62,7 @@ fn revision(dir: &Path) -> i64 {
 }
 
 #[test]
+#[ignore = "slow"]
 fn restore_keeps_stamps_and_large_values_and_continues_at_the_clock() {
     let dirs = [cluster(1), cluster(1)];
     let [from, to] = [dirs[0].path(), dirs[1].path()];
@@ -98,6 +99,7 @@ fn restore_keeps_stamps_and_large_values_and_continues_at_the_clock() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn salvage_writes_format_2_at_level_2() {
     let dir = cluster(1);
     let (node, file) = (upgraded(dir.path()), dir.path().join("a.backup"));
@@ -117,6 +119,7 @@ fn salvage_writes_format_2_at_level_2() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn client_of_format_1_gets_all_pairs_or_an_error() {
     let dir = cluster(1);
     let _node = upgraded(dir.path());
@@ -134,6 +137,7 @@ fn client_of_format_1_gets_all_pairs_or_an_error() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn backup_of_format_1_is_restored_at_level_2() {
     let dir = cluster(1);
     let _node = upgraded(dir.path());
@@ -144,6 +148,7 @@ fn backup_of_format_1_is_restored_at_level_2() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn sample_of_format_2_is_restored_with_its_lease() {
     let dir = cluster(1);
     let _node = upgraded(dir.path());
@@ -158,6 +163,7 @@ fn sample_of_format_2_is_restored_with_its_lease() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn backup_beyond_the_limits_of_the_cluster_is_refused() {
     let dir = cluster_of_groups(1, 2);
     let _node = serving(dir.path());
@@ -182,6 +188,7 @@ fn backup_beyond_the_limits_of_the_cluster_is_refused() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn copy_of_etcd_names_the_program_that_is_missing() {
     let dir = cluster(1);
     let _node = serving(dir.path());

@@ -102,6 +102,7 @@ fn status_names_unencrypted_senders_before_and_after_encryption_is_required() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn secret_is_replaced_while_a_client_writes() {
     let temporary = cluster(3);
     let dir = temporary.path();
@@ -151,6 +152,7 @@ fn secret_is_replaced_while_a_client_writes() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn running_client_keeps_its_secret_while_the_nodes_lack_the_new_one() {
     let temporary = cluster(1);
     let dir = temporary.path();

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use super::{cluster_of_groups, kv, nodes_with_different_groups, ran, serving};
 
 #[test]
+#[ignore = "slow"]
 fn health_fails_as_soon_as_one_group_has_no_majority() {
     let (dir, [one, two, _three, _four]) = nodes_with_different_groups();
     drop(one);

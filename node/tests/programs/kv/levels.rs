@@ -45,6 +45,7 @@ pub fn put(dir: &Path, key: &[u8], value: &[u8], lease: LeaseId) -> Receipt {
 }
 
 #[test]
+#[ignore = "slow"]
 fn upgrade_needs_all_members_keeps_the_keys_and_can_be_repeated() {
     let dir = cluster(3);
     let dir = dir.path();

@@ -60,6 +60,7 @@ impl OldClient {
 }
 
 #[test]
+#[ignore = "slow"]
 fn client_of_an_earlier_life_is_refused_and_its_write_is_not_acknowledged() {
     let temporary = cluster(1);
     let dir = temporary.path();
@@ -99,6 +100,7 @@ fn client_of_format_3_with_the_session_of_another_loses_no_write() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_of_an_earlier_life_does_not_overwrite_the_cluster() {
     let temporary = cluster(1);
     let dir = temporary.path();
@@ -132,6 +134,7 @@ fn member_with_another_secret_is_not_listed_as_down() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn client_with_other_files_gets_the_reason_instead_of_a_timeout() {
     let (ours, theirs) = (cluster(1), cluster(1));
     let _node = serving(ours.path());

@@ -58,6 +58,7 @@ fn set_snapshot_every(dir: &Path, entries: u64) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn space_of_overwritten_values_comes_back_on_all_nodes_while_a_client_writes_slowly() {
     const IDS: [&str; 3] = ["1", "2", "3"];
     let cluster = cluster_of_groups(3, 4);
@@ -71,6 +72,7 @@ fn space_of_overwritten_values_comes_back_on_all_nodes_while_a_client_writes_slo
 }
 
 #[test]
+#[ignore = "slow"]
 fn space_of_deleted_keys_comes_back_after_a_restart() {
     let cluster = cluster(1);
     let dir = cluster.path();
@@ -89,6 +91,7 @@ fn space_of_deleted_keys_comes_back_after_a_restart() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn start_keeps_only_the_image_that_the_log_names() {
     let cluster = cluster(1);
     let dir = cluster.path();

@@ -13,6 +13,7 @@ fn overwrite(sample: &Sample, name: &str, offset: u64, bytes: &[u8]) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn any_majority_of_d4d5065_serves_without_the_third_node() {
     for ids in [[1, 2], [1, 3], [2, 3]] {
         let sample = Sample::of("d4d5065");
@@ -22,6 +23,7 @@ fn any_majority_of_d4d5065_serves_without_the_third_node() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn node_of_d4d5065_that_is_converted_later_catches_up() {
     let sample = Sample::of("d4d5065");
     for ids in [[1, 2], [2, 3], [1, 3]] {
@@ -31,6 +33,7 @@ fn node_of_d4d5065_that_is_converted_later_catches_up() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn torn_tail_of_d4d5065_is_dropped() {
     let sample = Sample::of("d4d5065");
     for id in [1, 2] {
@@ -43,6 +46,7 @@ fn torn_tail_of_d4d5065_is_dropped() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn lost_node_of_d4d5065_is_replaced_and_pulls_a_converted_snapshot() {
     let sample = Sample::of("d4d5065");
     fs::remove_dir_all(sample.path("n3")).expect("it is ours");
@@ -61,6 +65,7 @@ fn lost_node_of_d4d5065_is_replaced_and_pulls_a_converted_snapshot() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn copy_of_a_directory_of_d4d5065_is_refused_once_the_original_has_served() {
     let sample = Sample::of("d4d5065");
     let [_first, second] = [1, 2].map(|id| sample.start(id));
@@ -74,6 +79,7 @@ fn copy_of_a_directory_of_d4d5065_is_refused_once_the_original_has_served() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn salvage_reads_each_release_and_changes_nothing() {
     for release in ["d4d5065", "e7f1d74", "7925483", "6e8fbaa", "07bcf0e"] {
         let sample = Sample::of(release);
@@ -117,6 +123,7 @@ fn format_on_a_directory_of_d4d5065_advises_to_start_the_node() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn directory_of_a_later_release_is_refused_in_one_line_without_a_change() {
     for name in ["identity", SEGMENT, SNAPSHOT] {
         let (sample, file) = (Sample::of("e7f1d74"), format!("n1/{name}"));

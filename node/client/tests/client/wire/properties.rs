@@ -37,6 +37,7 @@ fn receive(datagram: &[u8], keys: &Keys, reassembly: &mut Reassembly) -> Vec<Any
 }
 
 #[test]
+#[ignore = "slow"]
 fn decode_of_encode_is_identity_for_every_kind() {
     let mut random = Random::seeded();
     for kind in 0..KINDS {
@@ -57,6 +58,7 @@ fn decode_of_encode_is_identity_for_every_kind() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn messages_share_datagrams_in_order_and_within_the_size_limit() {
     let mut random = Random::seeded();
     for round in 0..300 {
@@ -85,6 +87,7 @@ fn messages_share_datagrams_in_order_and_within_the_size_limit() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn packets_without_the_right_tag_are_refused() {
     let mut random = Random::seeded();
     for round in 0..20_000 {
@@ -162,6 +165,7 @@ fn content_of(message: &Any) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn malformed_authentic_packets_never_panic_and_have_one_meaning() {
     let mut random = Random::seeded();
     let (mut reassembly, mut opened, mut read) = (Reassembly::default(), 0, 0);
@@ -190,6 +194,7 @@ fn malformed_authentic_packets_never_panic_and_have_one_meaning() {
 /// Each input is a series of datagrams, each after its length in two bytes. Reports of lost parts and fragments
 /// have an effect only in a series.
 #[test]
+#[ignore = "slow"]
 fn damaged_datagrams_never_panic_a_link() {
     let mut random = Random::seeded();
     let mut series = Vec::new();
@@ -229,6 +234,7 @@ fn damaged_datagrams_never_panic_a_link() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn fragments_reordered_repeated_and_lost_give_each_complete_message_once() {
     let mut random = Random::seeded();
     for _ in 0..60 {

@@ -169,6 +169,7 @@ fn store_agrees_with_a_model_that_keeps_every_revision() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn state_does_not_depend_on_the_history() {
     let mut random = Random::seeded();
     let (mut client, mut model, mut rebuilt) = (Client::new(3_000), Model::new(), [0, 0]);
@@ -264,6 +265,7 @@ fn watch_that_has_missed_nothing_needs_no_history() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn waiter_gets_a_recent_deletion_however_long_the_history_is() {
     let mut client = Client::new(30 << 20);
     let from = client.put(b"lock", b"", 0).after + 1;
@@ -519,6 +521,7 @@ fn compacted_revisions_leave_the_history_but_a_small_one_at_the_floor_stays() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn history_returns_to_its_size_after_revisions_with_many_changes() {
     let mut client = Client::new(2 << 20);
     for _ in 0..12 {

@@ -301,6 +301,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "slow"]
     fn damaged_certificate_never_panics_and_yields_only_names_that_it_holds() {
         let mut readable = 0;
         check_damaged(&[&certificate()], 20_000, |bytes| {

@@ -1,0 +1,61 @@
+# shellcheck shell=bash
+# Builds and runs the tests with #[ignore = "slow"], for slow.sh. Each is a step in a process of its own, so that it has
+# a time limit and a processor time, and so that no core waits for the last test of a program.
+
+: "${logs:?source steps.sh first}"
+test_limit_s=1800
+
+in_background() { # in_background COMMAND...
+    # Commands in the background would ignore SIGINT, which some tests send to their programs.
+    trap 'exit 130' INT
+    (
+        trap - INT
+        "$@"
+    ) &
+}
+
+build_test_programs() { # prints the directory and the path of each test program
+    local format=(--message-format json-render-diagnostics)
+    cargo build --locked --workspace --profile slow --bins --examples --test '*' "${format[@]}" >"$logs/built"
+    # Unit tests come from the gate's build. To optimise each library a second time would take longer than they do.
+    gate_cargo build --tests "${format[@]}" | grep -vF '"kind":["test"]' >>"$logs/built"
+    grep -F '"test":true},"features"' "$logs/built" |
+        sed -nE 's|.*"manifest_path":"([^"]*)/Cargo.toml".*"executable":"([^"]*)".*|\1\t\2|p' | sort
+}
+
+list_slow_tests() { # list_slow_tests PATTERN: writes the label, directory, program and name of each matching test
+    local dir program file name label
+    build_test_programs >"$logs/programs"
+    while IFS=$'\t' read -r dir program; do
+        file=${program##*/}
+        "$program" --list --ignored | sed -n 's/: test$//p' | while read -r name; do
+            label="${file%-*} $name"
+            if [[ $label =~ $1 ]]; then printf '%s\t%s\t%s\t%s\n' "$label" "$dir" "$program" "$name"; fi
+        done
+    done <"$logs/programs" >"$logs/tests"
+
+    [ -s "$logs/tests" ] || {
+        echo "no slow test matches '$1'; list them: cargo test --workspace -- --list --ignored"
+        false
+    }
+}
+
+run_slow_test() { # run_slow_test DIRECTORY PROGRAM NAME
+    local code=0
+    env -C "$1" timeout --foreground "$test_limit_s" "$2" --ignored --exact "$3" --nocapture </dev/null || code=$?
+    [ "$code" -ne 124 ] || echo "the test reached its time limit of $test_limit_s s; it hangs, or the machine is overloaded"
+    return "$code"
+}
+
+run_slow_tests() { # Most tests wait for real nodes, so twice as many run at a time as there are cores.
+    local label dir program name jobs_max=$((2 * $(nproc)))
+    while IFS=$'\t' read -r -u 3 label dir program name; do
+        while [ "$(jobs -pr | wc -l)" -ge "$jobs_max" ]; do wait -n || true; done
+        in_background step "test $label" run_slow_test "$dir" "$program" "$name" 3<&-
+    done 3<"$logs/tests"
+    wait
+
+    # A step that was killed is in neither list.
+    [ -e "$logs/failed" ] || [ "$(grep -c ' CPU s  test ' "$logs/proved")" -eq "$(wc -l <"$logs/tests")" ] ||
+        echo "each slow test ran to its end" >>"$logs/failed"
+}
