@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Packages all crates, installs the programs from these packages outside the checkout, and runs a test with them.
-# Then does the same with the last commit, from its git URL.
+# Then does the same with the last commit and the command of docs/start/install.md. Fails if a crate of the project
+# is built twice.
 # Usage: install.sh [OPTION...]   (options of `cargo install`, such as --debug)
 #   FROM  the sources to test; by default 'packages git'
 # Needs cargo and git.
@@ -15,6 +16,7 @@ work=$(mktemp -d -t install-XXXXXX)
 trap 'rm -rf "$work"' EXIT
 # Packages lack the profiles of the workspace. A debug build that is used once needs neither of these.
 export CARGO_PROFILE_DEV_DEBUG=false CARGO_INCREMENTAL=0
+export CARGO_TERM_COLOR=never
 
 programs=(node quorate-etcd checker models)
 
@@ -30,6 +32,23 @@ install_packages() {
     for name in "${programs[@]}"; do
         cargo install --path "$name"-[0-9]* --root . --target-dir "$work/built" "${patches[@]}" "$@"
     done
+}
+
+install_from_git() {
+    local command
+    read -ra command < <(grep -m 1 '^cargo install ' "$root/docs/start/install.md")
+    CARGO_INSTALL_ROOT=$PWD "${command[@]/#URL/"file://$root"}" "$@"
+}
+
+require_single_builds() { # Only the crates of the project have a path. A dependency with two builds would double them
+    local built twice
+    built=$(sed -n 's/^ *Compiling \([^ ]*\) .*)$/\1/p' cargo.log)
+    twice=$(sort <<<"$built" | uniq -d | paste -sd ' ')
+    [ -z "$twice" ] || {
+        echo "install.sh: cargo has built twice: $twice; align the features in node/features/Cargo.toml" >&2
+        exit 1
+    }
+    echo "built once: $(paste -sd ' ' <<<"$built")"
 }
 
 test_programs() (
@@ -58,7 +77,8 @@ for source in $FROM; do
     mkdir "$work/$source" && cd "$work/$source"
     case $source in
     packages) install_packages "$@" ;;
-    git) cargo install --locked --git "file://$root" --root . --target-dir "$work/built" "$@" "${programs[@]}" ;;
-    esac
+    git) install_from_git "$@" ;;
+    esac 2>&1 | tee cargo.log
+    require_single_builds
     test_programs
 done
