@@ -3,6 +3,32 @@
 //!
 //! This crate is a program, not a library. `catalogue.rs` lists the models, `cluster` makes real
 //! replicas the state of a model, and `simulation/world.rs` runs a simulation.
+//!
+//! # Why the models are built this way
+//!
+//! These reasons refer to stateright 0.31.
+//!
+//! - The models implement `Model`, not `ActorModel`. `ActorModel` can give the same hash to the
+//!   timers of different actors, and then skips reachable states.
+//! - The network is the set of all messages ever sent. Any sent message may arrive at any time, or
+//!   never. That covers loss, repetition and reordering with far fewer states than a separate
+//!   action that drops a message.
+//! - A disk sync is a separate action. If saving and sending were one step, no model could find a
+//!   message that is sent before the data that it reports is on disk.
+//! - The state counts down the remaining elections, entries, crashes and retries. Every path ends
+//!   when these counts are used up. If the search were cut off from outside instead, states at the
+//!   cut would wrongly look final.
+//! - Outside the model `election`, most searches elect a leader in a single action, without
+//!   heartbeats. Safety must hold for any choice of leader, and heartbeats would multiply the
+//!   states.
+//! - There is no symmetry reduction. Node ids break ties in elections, so nodes are not
+//!   interchangeable.
+//! - No property is `eventually`. stateright can miss violations of such properties where paths
+//!   form a cycle or join. The simulator checks progress instead.
+//! - A search that reaches a limit is reported as *truncated*. stateright itself reports such a
+//!   search as done, although states remain unchecked.
+//! - Searches run depth first. Breadth first needs far more memory. `--depth N` searches breadth
+//!   first, up to N actions, which finds shallow bugs and short paths.
 
 /// Prints as the macro of the standard library does, but tolerates a closed pipe, as with `| head`.
 macro_rules! print {

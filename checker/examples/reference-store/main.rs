@@ -1,4 +1,4 @@
-//! Small stores whose correctness is known, with switches that break them. `docs/internals/calibration.md`
+//! Small stores whose correctness is known, with switches that break them. `docs/internals/testing.md`
 //! describes how they test the checker.
 //!
 //! ```text

@@ -2,6 +2,25 @@
 //! step. Reading order: `plan.rs` draws the parameters of a run, `world.rs` runs it, `network.rs`,
 //! `disk.rs`, `border.rs`, `client.rs` and `nemesis.rs` are its parts, `oracle.rs` checks it.
 //! `level_2/` adds transactions, watches and leases.
+//!
+//! A run has these phases:
+//!
+//! 1. **Faults:** lost, delayed and repeated messages, partitions, crashes that lose unsynced
+//!    writes, failing syncs, damaged log records, wrong clocks, and nodes that move to other
+//!    addresses. Half of the seeds also change members and replace disks; with `--members`, all
+//!    seeds do.
+//! 2. **Majorities:** for each majority of the final members, the simulator copies the cluster's
+//!    state, and runs only the nodes of that majority in the copy. That majority must be able to
+//!    serve.
+//! 3. **Lasting faults:** links stay cut, disks stay slow or stuck, snapshots take long or never
+//!    end, or the preferred leader applies its log slowly. Operations must still succeed within a
+//!    bounded time.
+//! 4. **No faults:** operations must again succeed within a bounded time.
+//! 5. **An operator's action**, in some seeds. The operator moves the cluster to other nodes,
+//!    re-creates it while old nodes and clients run, or restores from a backup twice in a row. Or
+//!    the operator starts removed nodes, or an older copy of a data directory. The store's revision
+//!    must never decrease. If the cluster was re-created or restored, a `quorate-etcd` node left
+//!    over from the old cluster must get no result from the new cluster.
 
 mod border;
 mod client;

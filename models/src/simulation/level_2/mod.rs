@@ -7,6 +7,29 @@
 //!      └── expiries ── leases.rs                   ▼         └──► watches.rs
 //!                                            reference.rs: what all of them must see
 //! ```
+//!
+//! Each node keeps only 100 bytes to 100 kB of watch history, so that this history often overflows.
+//! A simple reference store gives the expected results: it applies the decided entries, and keeps a
+//! full copy of the keys and values for each revision. These cases occur, and the table `level 2`
+//! in the output counts them:
+//!
+//! - Clients send and retry transactions, compactions and plain writes. Large operations are split
+//!   into several entries. Each operation runs once, with the expected result. Every node has the
+//!   same keys, leases and changes as the reference store.
+//! - Any node builds the reply to a transaction from its watch history. The reply is as expected,
+//!   unless that node's watch history is too short.
+//! - Any node serves a read, after asking the leader how far the log must be applied. The leader's
+//!   answer covers all entries that were decided before the read started, and the result is as
+//!   expected.
+//! - Watches read at their own pace, and resume at any node. Each event arrives once, in order and
+//!   together with the other events of its revision, or the watch ends with the error *compacted*.
+//!   A progress notification never reports a revision whose events are still to come, or a lower
+//!   revision than before.
+//! - Every node times the leases with its own clock, and proposes expiries. No lease ends before
+//!   its time is up on the fastest clock of the run. After the faults, every lease ends that is no
+//!   longer renewed.
+//! - Costly entries are applied in another thread, across crashes, elections, snapshots and changes
+//!   of members. All invariants hold, and all deadlines are met.
 
 mod applier;
 mod calls;
