@@ -447,7 +447,7 @@ impl Cluster {
 
     /// Ends all faults of links and disks, and restarts nodes that are down. A node with a wiped
     /// disk stays down.
-    fn mend(&mut self, awaits_silence: bool) -> Result<(), Failure> {
+    fn mend(&mut self) -> Result<(), Failure> {
         self.heal();
         self.network.flying.iter_mut().for_each(|flying| flying.held = false);
         for at in 0..self.nodes.len() {
