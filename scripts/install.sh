@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Packages all crates, installs the programs from these packages outside the checkout, and runs a test with them.
-# Then does the same with the last commit and the command of docs/start/install.md. Fails if a crate of the project
-# is built twice.
+# Then does the same with the last commit and the command of docs/start/install.md. Fails if that builds a crate of
+# the project twice.
 # Usage: install.sh [OPTION...]   (options of `cargo install`, such as --debug)
 #   FROM  the sources to test; by default 'packages git'
 # Needs cargo and git.
@@ -79,6 +79,7 @@ for source in $FROM; do
     packages) install_packages "$@" ;;
     git) install_from_git "$@" ;;
     esac 2>&1 | tee cargo.log
-    require_single_builds
+    # Each package is a workspace of its own, so cargo builds node both as a member and as a dependency.
+    [ "$source" = packages ] || require_single_builds
     test_programs
 done
