@@ -12,8 +12,8 @@ cores=$(nproc)
 threads=(--threads "$((cores < 256 ? cores : 256))")
 [[ " $*" != *" --threads"* ]] || threads=()
 
-cargo build --quiet --release -p models
-models=${CARGO_TARGET_DIR:-target}/release/models
+cargo build --quiet --profile dist -p models
+models=${CARGO_TARGET_DIR:-target}/dist/models
 "$models" check all "${threads[@]}" "$@"
 
 seed=${SEED:-$(od -A n -N 4 -t u4 /dev/urandom | tr -d ' ')}
