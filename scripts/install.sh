@@ -12,6 +12,9 @@ case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; 
     exit 254
 }
 root=$(cd "$(dirname "$0")/.." && pwd)
+target=$(realpath -m "${CARGO_TARGET_DIR:-$root/target}")
+# shellcheck source=scripts/gate/dependencies.sh
+source "$root/scripts/gate/dependencies.sh"
 work=$(mktemp -d -t install-XXXXXX)
 trap 'rm -rf "$work"' EXIT
 # Packages lack the profiles of the workspace. A debug build that is used once needs neither of these.
@@ -29,6 +32,7 @@ install_packages() {
         dir=$(basename "$package" .crate)
         patches+=(--config "patch.crates-io.${dir%-*}.path='$PWD/$dir'")
     done
+    copy_built_dependencies "$target/debug" "$work/built/debug"
     for name in "${programs[@]}"; do
         cargo install --path "$name"-[0-9]* --root . --target-dir "$work/built" "${patches[@]}" "$@"
     done

@@ -36,6 +36,7 @@ bank=$root/scripts/mutants
 target=$(realpath -m "${CARGO_TARGET_DIR:-$root/target}")
 place=$target/mutants
 tree=$place/tree
+source "$root/scripts/gate/dependencies.sh"
 
 canary=(accept-unindexed retry-applied-twice leader-counts-itself-early)
 
@@ -105,16 +106,6 @@ test_program() { # test_program TEST: prints the path of a test in the last buil
     sed -nE "s,^ *Executable tests/$1(/main)?\.rs \((.*)\)$,\2,p" "$place/log"
 }
 
-warm() { # warm PROFILE: copies the dependencies that the checkout has built into a new target directory
-    [ ! -d "$place/target/$1" ] && [ -d "$target/$1/deps" ] || return 0
-    mkdir -p "$place/target/$1"
-    local pack=(tar --format=posix)
-    (cd "$target/$1" && find deps build .fingerprint -type f \
-        ! -regex '[^/]*/\(lib\)?\(quorate_[a-z]*\|node\|checker\|models\)-.*' \
-        \( -path 'deps/*.r*' -o -path 'deps/*.so' -o ! -path 'deps/*' \) -print0) |
-        "${pack[@]}" -C "$target/$1" -c --null -T - | "${pack[@]}" -C "$place/target/$1" -x
-}
-
 build_reference() { # builds the programs of the unmodified code: a mutant must not check itself
     local state
     state=$(cd "$tree" && find . -type f -print0 | sort -z | xargs -0 cat | cksum)
@@ -152,7 +143,7 @@ test_fails() { # test_fails TEST SECONDS [NAMES...]: builds and runs a test, or 
     program=$(test_program "$1")
     [ -n "$program" ] || stop 255 "cargo reports no program of the test $1"
     progress "$name: $1"
-    limited "$2" env -C "$tree/node" "$program" --include-ignored "${@:3}" || code=$?
+    limited "$2" env -C "$tree/node" "$program" "${slow_tests[@]}" "${@:3}" || code=$?
     [ "$code" = 101 ]
 }
 
@@ -161,7 +152,7 @@ failed_test() { # names the first test that failed
 }
 
 check_scenarios() {
-    test_fails scenarios 60 || return 0
+    test_fails scenarios 300 || return 0
     finding=$(grep -m 1 -oE '[^/]+\.txt:[0-9]+: .*' "$place/log" || true)
 }
 
@@ -330,12 +321,16 @@ try_mutant() { # try_mutant NAME HEADER: adds one line to `rows`, and the name t
     printf '%.160s\n' "$line" >&2
 }
 
-all='' control='' checks='' names=()
+all='' control='' checks='' names=() slow_tests=(--include-ignored)
 while [ $# -gt 0 ]; do
     case $1 in
         --all) all=1 ;;
         --control) control=1 all=1 ;;
-        --canary) names=("${canary[@]}") checks=scenarios ;;
+        --canary)
+            # The quick scenarios end sooner than the optimiser would.
+            names=("${canary[@]}") checks=scenarios slow_tests=()
+            profile+=(--config profile.slow.package.quorate-core.opt-level=0)
+            ;;
         --checks)
             checks=${2-}
             shift $(($# > 1))
@@ -371,8 +366,8 @@ for name in "${names[@]}"; do
     patched "$name" --check
 done
 : >"$place/models.tsv"
-warm slow
-[[ ! ${checks:-checker} =~ calibrate|checker ]] || warm debug
+copy_built_dependencies "$target/slow" "$place/target/slow"
+copy_built_dependencies "$target/debug" "$place/target/debug"
 [[ ! ${checks:-run} =~ run|releases ]] || build_reference
 if [ -n "$control" ]; then
     printf 'Checks: scenarios simulate models disk run\nRun: --time-limit 20\nSeeds: 1\n' >"$place/none"

@@ -27,6 +27,8 @@ target=$(realpath -m "${CARGO_TARGET_DIR:-$root/target}")
 releases=$(realpath -m "${RELEASES:-$target/releases}")
 first=$releases/d4d5065 second=$releases/e7f1d74 third=$releases/7925483 fourth=$releases/6e8fbaa
 fifth=$releases/07bcf0e
+# shellcheck source=scripts/gate/dependencies.sh
+source "$root/scripts/gate/dependencies.sh"
 
 build() { # build COMMIT SERVER: provides the server and kv of a release
     local dir=$releases/$1
@@ -38,6 +40,7 @@ build() { # build COMMIT SERVER: provides the server and kv of a release
     echo "building $1"
     mkdir -p "$dir/source"
     git -C "$root" archive "$1" | tar -x -C "$dir/source"
+    copy_built_dependencies "$target/debug" "$dir/target/debug"
     (cd "$dir/source" && cargo build --quiet --locked --target-dir "$dir/target" --workspace --bin "$2" --bin kv)
     mv "$dir/target/debug/"{"$2",kv} "$dir/"
     rm -rf "$dir/source" "$dir/target"
