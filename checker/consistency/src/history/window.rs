@@ -135,7 +135,11 @@ impl<R: Read> Window<R> {
         self.consume(length, line_breaks as u64);
         // The block takes the buffer, so that only the rest is copied.
         let rest = self.unread();
-        memory.resize(BUFFER_BYTES.max(rest.len()), 0);
+        let size_bytes = BUFFER_BYTES.max(rest.len());
+        if memory.len() != size_bytes {
+            // Unlike `resize`, this does not write to pages that a short history never needs.
+            memory = vec![0; size_bytes];
+        }
         memory[..rest.len()].copy_from_slice(rest);
         (self.start, self.end) = (0, rest.len());
         let memory = std::mem::replace(&mut self.buffer, memory);
