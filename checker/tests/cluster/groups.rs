@@ -36,11 +36,12 @@ fn keys(cluster: &Cluster) -> Vec<Vec<u8>> {
 #[ignore = "slow"]
 fn every_node_names_the_group_and_the_leader_of_every_key() {
     let cluster = Cluster::start(5, 8);
+    spread(&cluster);
     for id in cluster.nodes.ids() {
         let mut caller = Caller::new(&cluster, id).verified();
         for (key, group) in keys(&cluster).iter().zip((0..).map(GroupId)) {
             eventually(&format!("{id} knows the leader of group {}", group.0), || {
-                let leader = spread(&cluster)[group.0 as usize];
+                let leader = cluster.nodes.leader(group.0.into())?;
                 let route = caller.redirect(GroupId(0), RequestBody::Route(key));
                 (route == (group, Some(leader))).then_some(())
             });

@@ -63,7 +63,7 @@ fn checker(dir: &Path, line: &str, setup: Option<&str>) -> String {
 
 /// Runs all cases in both modes, and compares them. Returns the record of the deterministic run.
 fn compare(dir: &Path, options: &str) -> Json {
-    let seed = std::env::var("SEED").unwrap_or(String::from("1"));
+    let seed = shared::seed();
     println!("SEED={seed}");
     let cases = std::env::var("CASES").unwrap_or_default();
     let run = |variables: &str, mode: &str| {

@@ -89,8 +89,11 @@ fn planted_randomness_is_reported_with_its_node_and_thread() {
 #[ignore = "slow"]
 fn thread_that_spins_is_preempted_and_named() {
     let Some(store) = store() else { return };
-    let program = pretender(store.path(), "(while :; do :; done) & exec \"$node\" \"$@\"");
-    // Each node spins for 5 processor seconds, which may take any real time on a busy machine.
+    let script = r#"
+        if mkdir "$0.started" 2>/dev/null; then (while :; do :; done) & fi
+        exec "$node" "$@""#;
+    let program = pretender(store.path(), script);
+    // The first node spins for 5 processor seconds, which may take any real time on a busy machine.
     let (said, _) = ran(store.path(), &program, &format!("{SHORT} --budget stall=3600"), 0);
     assert!(said.contains("may not repeat: ") && said.contains("without a system call"), "{said}");
 }

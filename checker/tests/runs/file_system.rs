@@ -7,7 +7,7 @@ const LOAD: &str = "run db.toml --rate 40 --keys 1 --concurrency 2 --seed 1 --ne
 
 /// The seed of the calls of the Python programs.
 fn seed() -> String {
-    let seed = std::env::var("SEED").unwrap_or_else(|_| String::from("1"));
+    let seed = super::shared::seed();
     println!("SEED={seed}");
     seed
 }

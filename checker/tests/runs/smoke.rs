@@ -1,7 +1,6 @@
 //! Short runs of `checker run` with real nodes, from start to verdict.
 
 use std::collections::BTreeSet;
-use std::env;
 use std::fs::{self, File};
 use std::io::{Read, Write};
 use std::path::Path;
@@ -48,7 +47,7 @@ fn stopped(store: &Path) -> usize {
 fn cluster_that_is_damaged_and_healed_is_valid() {
     let store = tempfile::tempdir().expect("a directory");
     // A fixed seed by default, because some plans have no effect in five seconds.
-    let seed = env::var("SEED").unwrap_or_else(|_| "1".to_string());
+    let seed = shared::seed();
     println!("SEED={seed}");
     let flags = ["--time-limit", "5", "--nemesis-interval", "2", "--nemesis", "kill,pause"];
     let output = run(store.path()).args(flags).args(["--seed", &seed]).output().expect("it runs");

@@ -1,7 +1,6 @@
 //! What the test programs share: the programs under test, and waiting for a condition.
 #![allow(dead_code, reason = "each test program uses a part")]
 
-use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Once;
@@ -23,8 +22,8 @@ pub fn checker() -> Command {
 }
 
 /// The value of `SEED`, or a fixed seed.
-pub fn seed() -> OsString {
-    env::var_os("SEED").unwrap_or("1".into())
+pub fn seed() -> String {
+    env::var("SEED").unwrap_or(String::from("1"))
 }
 
 /// The path of a program of the node. Builds the programs only if they are missing or older than their
