@@ -14,7 +14,8 @@
 #   TIMEOUT     seconds after which a run is stopped; by default 600
 #   TABLE       another file with rows
 # Exit codes: 0 calibrated; 254 bad arguments; 1 a correct system is accused, more than 5 % of the runs of correct
-# systems are vacuous, a broken system is found in less than 80 % of its runs, or a run has no verdict.
+# systems are vacuous, a broken system is found in less than 80 % of its runs, or a run has no verdict, is
+# unknown, or is valid although its correct system should be vacuous.
 set -euo pipefail
 case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
 

@@ -91,6 +91,7 @@ if [[ $* == --quick ]]; then
         step "the tests of $crate pass" cargo test --quiet -p "$crate" -- --show-output
     done
     skip "crates that equal HEAD (check.sh)"
+    skip "the slow checks (scripts/slow.sh)"
     finish
     exit
 fi

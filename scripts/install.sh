@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # Packages all crates, installs the programs from these packages outside the checkout, and runs a test with them.
-# Then does the same with the last commit and the command of docs/start/install.md. Fails if that builds a crate of
-# the project twice.
+# Then does the same with the last commit and the command of docs/start/install.md.
 # Usage: install.sh [OPTION...]   (options of `cargo install`, such as --debug)
 #   FROM  the sources to test; by default 'packages git'
 # Needs cargo and git.
@@ -44,17 +43,6 @@ install_from_git() {
     CARGO_INSTALL_ROOT=$PWD "${command[@]/#URL/"file://$root"}" "$@"
 }
 
-require_single_builds() { # Only the crates of the project have a path. A dependency with two builds would double them
-    local built twice
-    built=$(sed -n 's/^ *Compiling \([^ ]*\) .*)$/\1/p' cargo.log)
-    twice=$(sort <<<"$built" | uniq -d | paste -sd ' ')
-    [ -z "$twice" ] || {
-        echo "install.sh: cargo has built twice: $twice; align the features in node/features/Cargo.toml" >&2
-        exit 1
-    }
-    echo "built once: $(paste -sd ' ' <<<"$built")"
-}
-
 test_programs() (
     # In a directory of its own, the checker must find the node on PATH.
     mkdir alone && mv bin/checker alone/
@@ -82,8 +70,6 @@ for source in $FROM; do
     case $source in
     packages) install_packages "$@" ;;
     git) install_from_git "$@" ;;
-    esac 2>&1 | tee cargo.log
-    # Each package is a workspace of its own, so cargo builds node both as a member and as a dependency.
-    [ "$source" = packages ] || require_single_builds
+    esac
     test_programs
 done

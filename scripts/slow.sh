@@ -10,6 +10,10 @@ case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; 
     echo "slow.sh: unexpected '$*'; usage: slow.sh [PATTERN]" >&2
     exit 254
 }
+[ -z "$(grep -E -- "${1-}" /dev/null 2>&1)" ] || {
+    echo "slow.sh: '$1' is not an extended regular expression; use a part of a test's name, such as search::" >&2
+    exit 254
+}
 cd "$(dirname "$0")/.."
 # shellcheck source=scripts/gate/steps.sh
 source scripts/gate/steps.sh
@@ -28,6 +32,18 @@ simulate_twice() { # simulate_twice SEEDS AGAIN: another process takes the same 
     simulate --seeds "$1" --hashes >"$logs/simulated" || { cat "$logs/simulated" && false; }
     simulate --seeds "$2" --hashes | grep -E '^[0-9]+ [0-9a-f]{16}$' >"$logs/again"
     [ "$(grep -cxFf "$logs/again" "$logs/simulated")" -eq "$2" ]
+}
+
+require_aligned_features() { # otherwise, `cargo install` would build a library again for another program
+    local package twice
+    for package in node quorate-etcd checker models; do
+        cargo tree --quiet --locked -p "$package" --edges normal --prefix none --format '{p}|{f}|'
+    done >"$logs/features"
+    twice=$(cut -d '|' -f 1,2 "$logs/features" | sort -u | cut -d '|' -f 1 | uniq -d)
+    [ -z "$twice" ] || {
+        printf 'align the features of these crates in node/features/Cargo.toml:\n%s\n' "$twice"
+        false
+    }
 }
 
 waiting_lane() {
@@ -75,6 +91,7 @@ computing_lane() {
     optional cargo-deny 'cargo install --locked cargo-deny' \
         "licences, sources and versions of dependencies are as in deny.toml" \
         cargo deny --log-level error check licenses bans sources
+    step "all programs use the same features of their libraries" require_aligned_features
     step "the scenarios detect three planted bugs" scripts/mutants.sh --canary
     step "the quick tests of histories also pass with all their cases" \
         cargo test --quiet --workspace --profile slow --test consistency
@@ -87,6 +104,10 @@ computing_lane() {
 
 step "all programs and tests build" list_slow_tests "${1-}"
 finish_if_failed
+[ -s "$logs/tests" ] || {
+    echo "slow.sh: no slow test matches '${1-}'; list them: cargo test --workspace -- --list --ignored" >&2
+    exit 254
+}
 if [ $# -eq 1 ]; then
     run_slow_tests
     finish

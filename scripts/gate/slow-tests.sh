@@ -33,11 +33,6 @@ list_slow_tests() { # list_slow_tests PATTERN: writes the label, directory, prog
             if [[ $label =~ $1 ]]; then printf '%s\t%s\t%s\t%s\n' "$label" "$dir" "$program" "$name"; fi
         done
     done <"$logs/programs" >"$logs/tests"
-
-    [ -s "$logs/tests" ] || {
-        echo "no slow test matches '$1'; list them: cargo test --workspace -- --list --ignored"
-        false
-    }
 }
 
 run_slow_test() { # run_slow_test DIRECTORY PROGRAM NAME
