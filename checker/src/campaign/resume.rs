@@ -118,7 +118,8 @@ fn read_journals(store: &Path, test: &str, name: &str) -> Vec<StoredJournal> {
     }
     if journals.is_empty() && has_other_test {
         stdio::print_error(
-            "nothing to resume: the earlier campaign had other options, files or programs, so all seeds run",
+            "nothing to resume: the earlier campaign had other options, files or programs, or another release \
+             of the checker, so all seeds run",
         );
     }
     journals
