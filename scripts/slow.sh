@@ -10,7 +10,7 @@ case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; 
     echo "slow.sh: unexpected '$*'; usage: slow.sh [PATTERN]" >&2
     exit 254
 }
-[ -z "$(grep -E -- "${1-}" /dev/null 2>&1)" ] || {
+grep -qE -- "${1-}" /dev/null 2>/dev/null || [ $? -eq 1 ] || {
     echo "slow.sh: '$1' is not an extended regular expression; use a part of a test's name, such as search::" >&2
     exit 254
 }
