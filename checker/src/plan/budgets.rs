@@ -74,7 +74,7 @@ impl Settings {
     }
 
     /// `memory_bytes`: the memory for the disks of all nodes.
-    fn default_budgets(&self, memory_bytes: u64) -> Budgets {
+    pub(super) fn default_budgets(&self, memory_bytes: u64) -> Budgets {
         const MIB: u64 = 1 << 20;
         let share = |parts: u64| (memory_bytes / parts.max(1) / MIB).max(1) * MIB;
         let nodes = u64::from(self.nodes);

@@ -2,6 +2,8 @@
 
 mod budgets;
 mod machine;
+#[cfg(test)]
+mod pinned;
 mod policy;
 mod replay;
 mod schedule;
