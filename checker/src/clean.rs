@@ -9,8 +9,8 @@ use serde_json::Value as Json;
 
 use crate::error::Error;
 use crate::nodes::subject::Subject;
-use crate::records::{HISTORY, Settings};
 use crate::stdio;
+use crate::storage::{HISTORY, Settings};
 use crate::verdict::{BAD_ARGUMENTS, CHECKER_FAILED};
 use crate::workloads::key_number;
 

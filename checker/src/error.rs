@@ -11,8 +11,8 @@ use rustix::io::Errno;
 use crate::faults;
 use crate::history::ReadError;
 use crate::nodes;
-use crate::records;
 use crate::stdio::located;
+use crate::storage;
 use crate::verdict::{BAD_ARGUMENTS, CHECKER_FAILED};
 
 /// An error that prevents a verdict.
@@ -23,9 +23,9 @@ pub enum Error {
     /// This machine or system does not support a kind of fault. Contains the reason.
     Impossible(faults::Kind, String),
     /// The run to replay cannot be read.
-    Replay(records::Error),
+    Replay(storage::Error),
     /// The run for a bundle cannot be read, or its directory cannot be created.
-    Bundle(records::Error),
+    Bundle(storage::Error),
     /// The cluster file of a running cluster is invalid.
     File(ClusterError),
     /// The cluster could not be started.

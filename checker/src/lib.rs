@@ -49,13 +49,12 @@ mod interrupts;
 mod output;
 mod plan;
 mod program;
-mod records;
 pub mod report;
 pub mod run;
 mod serve;
+mod storage;
 pub mod summary;
 mod verdict;
-mod verifier;
 
 #[allow(deprecated, reason = "only its users are to be warned")]
 pub use compat::say;

@@ -11,8 +11,8 @@ use crate::error;
 use crate::run::deterministic;
 use crate::verdict::{BAD_ARGUMENTS, CHECKER_FAILED, Verdict};
 use crate::{
-    benchmark, bundle, clean, doctor, guard, records, report, sandbox, serve, stdio, summary,
-    verifier,
+    benchmark, bundle, checking, clean, doctor, guard, report, sandbox, serve, stdio, storage,
+    summary,
 };
 
 /// The exit code of `checker try` if the description, the client or the system does not work.
@@ -34,7 +34,7 @@ pub fn main() -> ExitCode {
 /// Runs a subcommand, and returns its exit code. `given`: the options that it was given.
 fn run(command: Command, given: Given) -> Result<u8, Stop> {
     Ok(match command {
-        Command::Verify(line) => code(verifier::verify(&line.settings(&given)?), failed),
+        Command::Verify(line) => code(checking::verify(&line.settings(&given)?), failed),
         Command::Run(line) => perform(&line.campaign(&given)?),
         Command::Search(line) => perform(&line.campaign(&given)?),
         Command::Maelstrom(MaelstromLine::Test(line)) => perform(&line.campaign(&given)?),
@@ -43,8 +43,8 @@ fn run(command: Command, given: Given) -> Result<u8, Stop> {
             code(done(serve::serve(&options)), |_| BAD_ARGUMENTS)
         }
         Command::Bench(plan) => code(benchmark::run(&plan), error::Error::code),
-        Command::Report { dir } => code(report::print(&dir), records::Error::code),
-        Command::Summary(options) => code(summary::run(&options), records::Error::code),
+        Command::Report { dir } => code(report::print(&dir), storage::Error::code),
+        Command::Summary(options) => code(summary::run(&options), storage::Error::code),
         Command::New { name } => code(done(write_new(&name)), failed),
         Command::Try(line) => try_system(&line.source()?),
         Command::Bundle { run, to, no_shrink, include } => {

@@ -76,7 +76,7 @@ fn respond(request: Request, store: &Path, is_private: bool) -> io::Result<()> {
     let file = file.filter(|file| file.starts_with(store) && file.is_file());
     // Nodes may write any file into their directories.
     let is_report = |file: &Path| {
-        file.ends_with(crate::records::REPORT)
+        file.ends_with(crate::storage::REPORT)
             && !file.iter().skip(store.iter().count()).any(|name| name == "nodes")
     };
     let Some((file, is_report)) =

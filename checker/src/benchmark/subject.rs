@@ -11,8 +11,8 @@ use serde_json::{Value as Json, json};
 
 use super::{Error, Plan};
 use crate::nodes::{self, Nodes};
-use crate::records::RunDir;
 use crate::scratch::Scratch;
+use crate::storage::RunDir;
 
 /// A cluster that is ready for the measurement.
 pub(super) struct MeasuredCluster {

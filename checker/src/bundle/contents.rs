@@ -10,8 +10,8 @@ use quorate_systems::described::{Omission, READABLE_BY_ALL, Selection, Source, U
 use quorate_terminal::printable::printable;
 
 use crate::checking::typed;
-use crate::records::{self, RESULTS, RunDir, Settings, TEST, TRACE, copy};
 use crate::stdio::located;
+use crate::storage::{self, RESULTS, RunDir, Settings, TEST, TRACE, copy};
 
 /// The directory of the run in a bundle.
 pub const RUN: &str = "run";
@@ -38,7 +38,7 @@ impl Contents {
         dir: &Path,
         settings: &Settings,
         included: &[PathBuf],
-    ) -> Result<Contents, records::Error> {
+    ) -> Result<Contents, storage::Error> {
         let is_of_run =
             |path: &&Path| path.strip_prefix(RUN).is_ok_and(|name| dir.join(name).exists());
         let (of_run, of_description): (Vec<&Path>, Vec<&Path>) =
@@ -59,7 +59,7 @@ impl Contents {
         let description = description.map_err(|path| {
             let why = "--include needs a text file below 1 MiB, relative to the directory of the \
                        description and inside it, or a part of the run, as in run/nodes/1/NAME";
-            records::Error::malformed(path, why.to_string())
+            storage::Error::malformed(path, why.to_string())
         })?;
 
         let omitted = description.omitted.iter().map(|(name, why)| (name.into(), *why)).collect();
@@ -72,7 +72,7 @@ impl Contents {
         };
         contents
             .select_from_run(settings, &of_run)
-            .map_err(|error| records::Error::malformed(dir, error.to_string()))?;
+            .map_err(|error| storage::Error::malformed(dir, error.to_string()))?;
         Ok(contents)
     }
 

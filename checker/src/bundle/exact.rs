@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use crate::campaign::{find_again, replay_quietly};
 use crate::described::Source;
 use crate::error::Error;
-use crate::records::Settings;
 use crate::run::deterministic;
+use crate::storage::Settings;
 use crate::verdict::Verdict;
 
 /// The most orders of threads with which a finding is tried in its new environment.

@@ -7,7 +7,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::{BufRead, BufReader, Read};
 
 use crate::nodes::{self, CrashPoints};
-use crate::records::{RunDir, Settings};
+use crate::storage::{RunDir, Settings};
 
 /// The part of each log that is read.
 const LOG_BYTES_MAX: u64 = 1 << 20;

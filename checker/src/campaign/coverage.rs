@@ -18,7 +18,7 @@ use crate::faults::kinds::{kill::KILL, kill::POWER_LOSS, partition::PARTITION, p
 use crate::faults::{Idle, Kind};
 use crate::load::Tally;
 use crate::nodes::CommandKind;
-use crate::records::Settings;
+use crate::storage::Settings;
 use crate::verdict::Verdict;
 use crate::verdict::coverage::OK_MIN;
 use crate::verdict::record::AssertionRecord;

@@ -4,8 +4,8 @@ use crate::error::Error;
 use crate::interrupts::Interrupts;
 use crate::output::{self, Output};
 use crate::plan::Policy;
-use crate::records::{self, Disks, Results, RunDir, Settings};
 use crate::run::{self, FailedRun, Frozen, PerformedRun};
+use crate::storage::{self, Disks, Results, RunDir, Settings};
 use crate::verdict::record::{CheckerPart, Fact, LoadRecord, RunRecord};
 use crate::verdict::{HistoryVerdict, Verdict, decide};
 use crate::{checking, clean, doctor, nodes, report, stdio};
@@ -104,7 +104,7 @@ pub(super) fn execute(
 fn store_description(settings: &Settings, dir: &RunDir) -> Result<(), Error> {
     match (&settings.stored_description, &settings.system) {
         (Some(stored), _) => {
-            records::copy(stored, &dir.description()).map_err(Error::io("the store"))
+            storage::copy(stored, &dir.description()).map_err(Error::io("the store"))
         }
         (None, Some(system)) => Ok(system.store_files(&dir.description())?),
         (None, None) => Ok(()),

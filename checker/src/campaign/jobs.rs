@@ -20,8 +20,8 @@ use crate::error::Error;
 use crate::interrupts::Interrupts;
 use crate::nodes::CrashPoints;
 use crate::output::{StatusLine, with_colour};
-use crate::records::Settings;
 use crate::stdio;
+use crate::storage::Settings;
 use crate::verdict::{BAD_ARGUMENTS, Verdict};
 
 /// After this many consecutive runs without a verdict, further ones would probably fail, too.

@@ -14,8 +14,8 @@ use super::Seeds;
 use super::coverage::{Requirements, SeedCoverage};
 use super::results::CampaignResults;
 use super::row::{Row, State};
-use crate::records::{RunDir, time_in_name};
 use crate::stdio::located;
+use crate::storage::{RunDir, time_in_name};
 
 /// Raise it only if an earlier program would misread a journal, and keep reading the earlier formats.
 pub(super) const FORMAT: u64 = 1;

@@ -12,8 +12,8 @@ use serde::Serialize;
 use super::results::CampaignResults;
 use super::row::{Row, State};
 use crate::faults::Kind;
-use crate::records::{Label, Settings, replace_file};
 use crate::stdio::located;
+use crate::storage::{Label, Settings, replace_file};
 use crate::verdict::Verdict;
 
 const TEMPLATE: &str = include_str!("junit.xml");

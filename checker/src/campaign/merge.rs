@@ -11,7 +11,7 @@ use serde_json::Value as Json;
 use super::journal::{Entry, FORMAT, Header, SeedEntry};
 use super::results::CampaignResults;
 use super::row::{Finished, Row, State};
-use crate::records::RunDir;
+use crate::storage::RunDir;
 use crate::verdict::Verdict;
 
 /// The journal of one process.

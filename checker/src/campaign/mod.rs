@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use crate::error::Error;
 use crate::interrupts::Interrupts;
-use crate::records::{Label, Results, Settings};
 use crate::run::Frozen;
+use crate::storage::{Label, Results, Settings};
 use crate::verdict::{BAD_ARGUMENTS, Verdict};
 use crate::{doctor, nodes, output, report, stdio, summary};
 

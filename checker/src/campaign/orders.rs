@@ -8,9 +8,9 @@ use quorate_terminal::counted;
 use super::execute::{FinishedRun, execute};
 use crate::error::Error;
 use crate::interrupts::Interrupts;
-use crate::records::{Calls, Results, Settings};
 use crate::run::deterministic;
 use crate::stdio;
+use crate::storage::{Calls, Results, Settings};
 use crate::verdict::Verdict;
 
 /// A bug that shows in a quarter of all orders escapes this many in 1 of 18 replays.

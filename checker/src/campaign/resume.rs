@@ -13,9 +13,9 @@ use super::results::CampaignResults;
 use super::row::Row;
 use super::{Campaign, Seeds, junit};
 use crate::error::Error;
-use crate::records::Settings;
 use crate::run::deterministic::hash_of_file;
 use crate::stdio;
+use crate::storage::Settings;
 use crate::verdict::Verdict;
 
 /// The digits of the hash that identifies a test.

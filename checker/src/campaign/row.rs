@@ -5,8 +5,8 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::execute::FinishedRun;
-use crate::records::{RunDir, Settings};
 use crate::stdio;
+use crate::storage::{RunDir, Settings};
 use crate::verdict::Verdict;
 
 /// One run of a campaign.

@@ -18,8 +18,8 @@ use super::row::Finished;
 use crate::error::Error;
 use crate::faults::{Schedule, Step};
 use crate::interrupts::Interrupts;
-use crate::records::Settings;
 use crate::stdio;
+use crate::storage::Settings;
 use crate::verdict::Verdict;
 
 /// How long the load continues after a violation, so that pending operations can complete.

@@ -5,7 +5,7 @@ use std::fmt;
 use quorate_terminal::counted;
 
 use super::row::{Finished, Row, State};
-use crate::records::Label;
+use crate::storage::Label;
 use crate::verdict::{CHECKER_FAILED, Verdict};
 
 pub(super) struct Table<'a> {
@@ -89,7 +89,7 @@ impl fmt::Display for Table<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::records::Settings;
+    use crate::storage::Settings;
 
     #[test]
     fn exit_code_is_that_of_the_worst_run_and_never_zero_for_a_part() {

@@ -20,8 +20,8 @@ use super::row::{Finished, State};
 use crate::error::Error;
 use crate::interrupts::Interrupts;
 use crate::nodes::{self, CrashPoints};
-use crate::records::Settings;
 use crate::run::{Frozen, deterministic};
+use crate::storage::Settings;
 use crate::{guard, stdio};
 
 /// The hidden subcommand that reads settings from its input, and prints a [`SeedResult`].

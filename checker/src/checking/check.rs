@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use super::Settings;
 use super::verdicts::{Terms, Undecided, Verdicts, Violations};
 use super::{
-    counting, models, objects, reading, readings, register_levels, registers, transactions,
+    counting, input, interpretations, models, objects, register_levels, registers, transactions,
 };
 use crate::history::{History, ReadError};
 use crate::verdict::Verdict;
@@ -89,12 +89,12 @@ pub fn check_file<'a>(
     let started = Instant::now();
     let timed = settings.timed(started);
     let settings = timed.as_ref().unwrap_or(settings);
-    let checked = match reading::read(settings, file)? {
+    let checked = match input::read(settings, file)? {
         Some(history) => check_history(settings, history, name)?,
-        None => CheckedFile::new(name, History::default(), Box::new(reading::Unread)),
+        None => CheckedFile::new(name, History::default(), Box::new(input::Unread)),
     };
-    let with_nil_any = readings::with_nil_any(settings, &checked, started.elapsed());
-    let other_reading = readings::other(settings, &checked, started.elapsed());
+    let with_nil_any = interpretations::with_nil_any(settings, &checked, started.elapsed());
+    let other_reading = interpretations::other(settings, &checked, started.elapsed());
     Ok(CheckedFile { with_nil_any, other_reading, took: started.elapsed(), ..checked })
 }
 

@@ -8,7 +8,7 @@ use clap::ValueEnum;
 use quorate_consistency::internal::FinalPhase;
 
 use super::{Model, Settings};
-use crate::records;
+use crate::storage;
 use crate::transactions::Level;
 
 /// Maelstrom logs the options of a test at its start.
@@ -67,6 +67,6 @@ fn in_log(dir: &Path) -> Option<(String, Option<Level>)> {
 }
 
 fn in_run(dir: &Path) -> Option<(String, Option<Level>)> {
-    let test = records::Settings::read(dir).ok()?;
+    let test = storage::Settings::read(dir).ok()?;
     Some((test.workload.name.to_string(), test.consistency))
 }

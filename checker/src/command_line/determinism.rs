@@ -6,8 +6,8 @@ use std::time::{Duration, UNIX_EPOCH};
 use clap::Args;
 use quorate_terminal::duration::seconds;
 
-use crate::records::Determinism;
 use crate::run::deterministic::DATE_S;
+use crate::storage::Determinism;
 
 #[derive(Args, Clone)]
 #[command(next_help_heading = "Deterministic runs (docs/tasks/deterministic.md)")]

@@ -6,7 +6,7 @@ use quorate_lab::internal::disk::Rules;
 
 use crate::arguments::size_bytes;
 use crate::described::VALUE_BYTES_MAX;
-use crate::records::Settings;
+use crate::storage::Settings;
 use crate::workloads::Values;
 
 /// Parses a size such as `4096` or `64k`, or two of them as in `100..1m`.

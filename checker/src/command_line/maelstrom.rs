@@ -15,7 +15,7 @@ use crate::checking::test_options::strongest;
 use crate::faults::Needs;
 use crate::faults::kinds::{ALL, kill};
 use crate::plan::BudgetOption;
-use crate::records::AsMaelstrom;
+use crate::storage::AsMaelstrom;
 use crate::workloads::maelstrom;
 use crate::{serve, stdio};
 

@@ -18,7 +18,7 @@ use crate::campaign::Campaign;
 use crate::described::Source;
 use crate::faults::{Kind, kinds};
 use crate::plan::BudgetOption;
-use crate::records::Settings;
+use crate::storage::Settings;
 use crate::workloads::{self, Workload};
 
 /// Test a cluster under load and faults

@@ -18,7 +18,7 @@ use crate::campaign::Campaign;
 use crate::error;
 use crate::history::ReadError;
 pub use crate::plan::DEFAULT_STORE;
-use crate::records::Settings;
+use crate::storage::Settings;
 use crate::workload::{self, Generator};
 use crate::{disk, nemesis};
 

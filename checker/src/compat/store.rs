@@ -11,8 +11,8 @@ use super::exit::Finding;
 use super::systems::Source;
 use crate::nemesis::{self, Kind};
 use crate::recorder::{Counts, Fault};
-use crate::records::{self, RESULTS, Settings, TEST};
-pub use crate::records::{Error, RunDir};
+use crate::storage::{self, RESULTS, Settings, TEST};
+pub use crate::storage::{Error, RunDir};
 use crate::transactions::Level;
 use crate::workload::Workload;
 
@@ -122,7 +122,7 @@ impl Test {
 impl Results {
     /// Reads the results of the run in `dir`.
     pub fn read(dir: &Path) -> Result<Results, Error> {
-        let results = Results::deserialize(json!(records::Results::read(dir)?));
+        let results = Results::deserialize(json!(storage::Results::read(dir)?));
         results.map_err(|error| Error::malformed(&dir.join(RESULTS), error))
     }
 }

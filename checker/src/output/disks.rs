@@ -6,7 +6,7 @@ use std::fmt::Write;
 use quorate_lab::internal::disk::Rules;
 use quorate_terminal::counted;
 
-use crate::records::{Disks, PowerLoss, Settings};
+use crate::storage::{Disks, PowerLoss, Settings};
 
 /// The most lines of each list in the output. `results.json` has all.
 const LINES_MAX: usize = 8;

@@ -7,7 +7,7 @@ use serde_json::{Value as Json, json};
 
 use super::{Output, maelstrom};
 use crate::checking::{self, CheckedFile};
-use crate::records::{Calls, Results};
+use crate::storage::{Calls, Results};
 use crate::verdict::Finding;
 use crate::verdict::record::Fact;
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use quorate_terminal::counted;
 use quorate_terminal::printable::printable;
 
-use crate::records::{Label, Settings};
+use crate::storage::{Label, Settings};
 
 /// Names the system, the nodes, the faults and the duration.
 pub(crate) fn introduction(settings: &Settings) -> String {

@@ -11,8 +11,8 @@ use serde_json::{Value as Json, json};
 use super::Output;
 use crate::load::Totals;
 use crate::nodes::{Messages, Traffic};
-use crate::records::Results;
 use crate::stdio::located;
+use crate::storage::Results;
 use crate::verdict::Verdict;
 
 pub(super) fn messages_line(Messages { clients, servers }: Messages, totals: &Totals) -> String {

@@ -2,7 +2,7 @@
 
 use crate::checking::CheckedFile;
 use crate::plan::Policy;
-use crate::records::{RunDir, Settings};
+use crate::storage::{RunDir, Settings};
 use crate::verdict::Outcome;
 use crate::verdict::record::RunRecord;
 

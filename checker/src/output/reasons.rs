@@ -4,7 +4,7 @@ use quorate_terminal::counted;
 
 use super::sentences::lacks_successes;
 use super::{Output, disks, seconds};
-use crate::records::UsedWaiver;
+use crate::storage::UsedWaiver;
 use crate::verdict::record::Fact;
 use crate::verdict::rules;
 use crate::verdict::{Evidence, Finding, Verdict};

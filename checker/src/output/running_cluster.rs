@@ -10,7 +10,7 @@ use crate::checking::typed;
 use crate::faults::Kind;
 use crate::load::{OUTAGE_NS_MIN, Outages};
 use crate::nodes::subject::Serving;
-use crate::records::{Outage, RunDir, Settings};
+use crate::storage::{Outage, RunDir, Settings};
 use crate::verdict::Verdict;
 
 /// The most outages in one line; `results.json` has all.

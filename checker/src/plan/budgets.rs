@@ -6,7 +6,7 @@ use quorate_lab::internal::budget::{Budgets, usable_memory_bytes};
 use quorate_terminal::duration::{self, Unit};
 
 use crate::arguments::size_bytes;
-use crate::records::Settings;
+use crate::storage::Settings;
 
 /// A log gets its budget once for each started period of this many seconds of load.
 const LOG_PERIOD_S: u64 = 600;

@@ -5,7 +5,7 @@ use crate::faults::kinds::cpu::CPU;
 use crate::faults::kinds::kill::{KILL, MEMORY, RESTART_ALL};
 use crate::faults::kinds::pause::PAUSE;
 use crate::faults::{Kind, Needs};
-use crate::records::Settings;
+use crate::storage::Settings;
 
 pub(crate) const WITHOUT_SANDBOX: &str = "no sandbox here (see `checker doctor`): the node uses the real ports \
      and the real disk of this machine, and can only be killed or paused";

@@ -8,7 +8,7 @@ use serde_json::json;
 use super::SearchPlan;
 use crate::command_line::{Command, MaelstromLine, parse};
 use crate::doctor::Probe;
-use crate::records::Settings;
+use crate::storage::Settings;
 
 const FILE: &str = "tests/plans/pinned.tsv";
 const SEEDS: [u64; 4] = [1, 2, 3, 4_242];

@@ -11,7 +11,7 @@ use crate::faults::kinds::kill::{KILL, POWER_LOSS};
 use crate::faults::{FaultRequest, Kind};
 use crate::load::Availability;
 use crate::nodes::subject::{Profile, Serving};
-use crate::records::Settings;
+use crate::storage::Settings;
 
 /// How long a healed system may take to serve clients again, in addition to its failover.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(30);

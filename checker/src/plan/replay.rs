@@ -22,7 +22,7 @@ use crate::described::VALUE_BYTES_MAX;
 use crate::error::Error;
 use crate::faults::{Clock, Needs, Step};
 use crate::load::BACKGROUND_PROCESSES;
-use crate::records::{self, Calls, Determinism, Disks, RunDir, Settings};
+use crate::storage::{self, Calls, Determinism, Disks, RunDir, Settings};
 use crate::workloads::{Generator, Operation, Origin};
 
 /// The fields of an invocation that a replay needs.
@@ -61,8 +61,8 @@ impl Settings {
             }
             None if deterministic.as_ref().is_some_and(|mode| mode.stop_at.is_some()) => {
                 let why = "--stop-at needs a run with --deterministic; this one ran in real time";
-                return Err(Error::Replay(records::Error::malformed(
-                    &dir.join(records::TEST),
+                return Err(Error::Replay(storage::Error::malformed(
+                    &dir.join(storage::TEST),
                     why,
                 )));
             }
@@ -84,11 +84,11 @@ impl Settings {
         let checked = settings.subject().check().and_then(|()| check(&settings));
         let checked = checked.and_then(|()| settings.phases.check(settings.keys));
         checked.map_err(|why| {
-            Error::Replay(records::Error::malformed(&dir.join(records::TEST), why))
+            Error::Replay(storage::Error::malformed(&dir.join(storage::TEST), why))
         })?;
         if settings.running.is_some() && (settings.deterministic.is_some() || stop_at_first) {
             let why = "it is of a running cluster; leave out --deterministic and --stop-at-first";
-            return Err(Error::Replay(records::Error::malformed(dir, why)));
+            return Err(Error::Replay(storage::Error::malformed(dir, why)));
         }
         if settings.deterministic.is_some() {
             return Ok(settings);
@@ -113,7 +113,7 @@ impl Settings {
                 "the directory of its description, {}, is missing; put the description's files there",
                 printable(&original.to_string_lossy())
             );
-            return Err(Error::Replay(records::Error::malformed(dir, why)));
+            return Err(Error::Replay(storage::Error::malformed(dir, why)));
         }
         self.remark(
             printable(&format!(
@@ -147,11 +147,11 @@ impl Settings {
 
     /// Returns the start times of the operations of each client. Ignores an incomplete last line,
     /// which a killed run may leave.
-    fn read_starts(&self, dir: &Path) -> Result<Vec<Vec<u64>>, records::Error> {
+    fn read_starts(&self, dir: &Path) -> Result<Vec<Vec<u64>>, storage::Error> {
         let Settings { seed, concurrency, .. } = *self;
-        let file = dir.join(records::HISTORY);
-        let failed = |error| records::Error::io(&file, error);
-        let invalid = |why: String| records::Error::malformed(&file, why);
+        let file = dir.join(storage::HISTORY);
+        let failed = |error| storage::Error::io(&file, error);
+        let invalid = |why: String| storage::Error::malformed(&file, why);
         let mut lines = BufReader::new(File::open(&file).map_err(failed)?);
         let seen_values = self.seen_values();
         let mut generators: Vec<Generator> =

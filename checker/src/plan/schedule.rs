@@ -3,7 +3,7 @@
 use crate::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
 use crate::faults::kinds::partition::PARTITION;
 use crate::faults::{self, Aim, FaultRequest, GAP_MS, Kind, Schedule, Script, Shape, Step, aim};
-use crate::records::Settings;
+use crate::storage::Settings;
 
 /// Number of faults in the sweep of a cluster, and in that of a single node, which recovers faster.
 const SWEEP: usize = 8;

@@ -12,7 +12,7 @@ use crate::faults::{
     self, FaultRequest, Kind, Needs, Options, Pace, Schedule, Storm, choose_weighted,
     draw_logarithmic, draw_weighted,
 };
-use crate::records::{SearchSeed, Settings};
+use crate::storage::{SearchSeed, Settings};
 use crate::workloads::{Phases, Values, Workload};
 
 /// The seed of the runs that prepare a search. It is fixed, so that all shards plan a seed alike.
@@ -514,7 +514,7 @@ mod tests {
         {
             for seed in seeds(options, u64::MAX - 100) {
                 let dir = tempfile::tempdir().expect("a directory");
-                crate::records::RunDir::at(dir.path()).write_settings(&seed).expect("ours");
+                crate::storage::RunDir::at(dir.path()).write_settings(&seed).expect("ours");
                 let replay = Settings::default().replaying(dir.path()).expect(options);
                 assert_eq!(replay.schedule, seed.schedule);
                 assert!(seed.schedule.end_ms() < seed.time_limit_ms, "the end is calm");

@@ -8,7 +8,7 @@ use crate::error::Error;
 use crate::faults::kinds::{kill::KILL, partition::PARTITION};
 use crate::faults::{Clock, Kind, Needs, Options};
 use crate::nodes::clocks::Library;
-use crate::records::Settings;
+use crate::storage::Settings;
 
 /// Why `all` leaves out `corrupt` for a system that relies on the checksums of TCP and UDP.
 const UNFAIR: &str =

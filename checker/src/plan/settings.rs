@@ -19,8 +19,8 @@ use crate::faults::{self, Kind, Needs, Schedule};
 use crate::history::Keyed;
 use crate::nodes::clocks::Library;
 use crate::nodes::subject::{Profile, Subject};
-use crate::records::{RunDir, Settings};
 use crate::stdio;
+use crate::storage::{RunDir, Settings};
 use crate::transactions::Level;
 use crate::workloads::{Generator, Phases, RateLimit, SeenValues};
 

@@ -10,7 +10,7 @@ use super::rates::Rates;
 use super::selection::{self, Selection};
 use super::violations::{self, ViolationView};
 use crate::checking::CheckedFile;
-use crate::records::{self, Error, Label, Results, Settings};
+use crate::storage::{self, Error, Label, Results, Settings};
 use crate::workloads::Origin;
 
 pub(super) struct Contents<'a> {
@@ -39,8 +39,8 @@ impl Contents<'_> {
     pub fn read<'a>(dir: &Path, checked: &'a CheckedFile<'a>) -> Result<Contents<'a>, Error> {
         let (test, results) = (Settings::read(dir)?, Results::read(dir)?);
         let started_at = humantime::parse_rfc3339(&results.begun_at)
-            .map_err(|error| Error::malformed(&dir.join(records::RESULTS), error))?;
-        let history = dir.join(records::HISTORY);
+            .map_err(|error| Error::malformed(&dir.join(storage::RESULTS), error))?;
+        let history = dir.join(storage::HISTORY);
         let usual =
             test.workload.functions.iter().filter(|function| function.origin != Origin::Optional);
         let mut functions = Vec::from_iter(usual.map(|function| function.name.into()));

@@ -12,7 +12,7 @@ use super::rates::Rates;
 use crate::load::{
     BACKGROUND_PROCESSES, COMMAND_PROCESSES, CONTRADICTION_READERS, FINAL_READERS, FaultRecord,
 };
-use crate::records::{Error, Settings};
+use crate::storage::{Error, Settings};
 
 /// Returns the run as JSON. Escapes `<` as `\u003c`, because it can only occur in strings.
 pub(super) fn json(contents: &Contents<'_>) -> Result<String, Error> {

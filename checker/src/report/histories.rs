@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use super::lanes::Lanes;
 use super::violations::{self, ViolationView};
-use super::{neighbours, recorded, template};
+use super::{neighbours, operation_list, template};
 use crate::checking::CheckedFile;
 use crate::verdict::Verdict;
 
@@ -45,7 +45,7 @@ struct Details {
     start: Option<Lanes>,
     /// Number of operations that can be drawn.
     operations: usize,
-    /// Whether the history lacks operations that were recorded; see [`recorded::all`].
+    /// Whether the history lacks operations that were recorded; see [`operation_list::all`].
     lacks_operations: bool,
     has_real_time: bool,
 }
@@ -128,7 +128,7 @@ fn details(
     reasons: Vec<String>,
 ) -> Details {
     let history = &checked.history;
-    let all = recorded::all(history);
+    let all = operation_list::all(history);
     let (shown, violations_more) = checked.violations().shown();
     let start = shown.is_empty().then(|| neighbours::start(history, &all)).flatten();
     let violations = shown.into_iter().map(|violation| {

@@ -13,7 +13,7 @@ use super::contents::{Contents, invoked_in};
 use super::logs;
 use super::messages::{self, Anchor, Focus, Message};
 use super::text::cut;
-use crate::records::Error;
+use crate::storage::Error;
 use crate::verdict::Verdict;
 
 /// The most operations of a violation whose surroundings are drawn.

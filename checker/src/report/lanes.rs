@@ -10,7 +10,7 @@
 
 use serde::Serialize;
 
-use super::recorded::Recorded;
+use super::operation_list::Recorded;
 use super::text::cut;
 use crate::explain::Duration;
 use crate::history::{Events, Fault, Rank};

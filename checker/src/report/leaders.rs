@@ -6,7 +6,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use crate::records::{self, Error};
+use crate::storage::{self, Error};
 
 /// Maximum number of intervals that the page shows. Of a longer record, it shows the beginning.
 const INTERVALS_MAX: usize = 20_000;
@@ -64,7 +64,7 @@ pub(super) enum State {
 
 /// Reads `leaders.jsonl` of the run in `dir`; empty if there is none.
 pub(super) fn read(dir: &Path) -> Result<Vec<LeaderRecord>, Error> {
-    let file = dir.join(records::LEADERS);
+    let file = dir.join(storage::LEADERS);
     if !file.exists() {
         return Ok(Vec::new());
     }

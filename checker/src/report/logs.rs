@@ -11,7 +11,7 @@ use quorate_client::wire::NodeId;
 use serde::Serialize;
 
 use super::text::cut;
-use crate::records::Error;
+use crate::storage::Error;
 
 /// Number of lines shown from the end of each log.
 const LAST_LINES: usize = 10;

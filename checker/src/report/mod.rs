@@ -16,8 +16,8 @@ use std::path::{Path, PathBuf};
 
 use crate::checking::{self, CheckedFile};
 use crate::history::ReadError;
-use crate::records::{self, Error, Results, Settings};
 use crate::stdio;
+use crate::storage::{self, Error, Results, Settings};
 use crate::verdict::Verdict;
 
 mod contents;
@@ -30,10 +30,10 @@ mod leaders;
 mod logs;
 mod messages;
 mod neighbours;
+mod operation_list;
 mod operations;
 mod page;
 mod rates;
-mod recorded;
 mod runs;
 mod selection;
 mod template;
@@ -58,7 +58,7 @@ pub fn rebuild(dir: &Path) -> Result<PathBuf, Error> {
     // Read first, to fail early: the check of the history may take minutes.
     let test = Settings::read(dir)?;
     Results::read(dir)?;
-    let file = dir.join(records::HISTORY);
+    let file = dir.join(storage::HISTORY);
     let name = file.to_string_lossy();
     let checked = checking::check_file(&test.checking(), &file, &name);
     let checked = checked.map_err(|error| match error {
@@ -70,7 +70,7 @@ pub fn rebuild(dir: &Path) -> Result<PathBuf, Error> {
 
 /// Writes the report of a run whose history has just been checked. Returns its path.
 pub(crate) fn write(dir: &Path, checked: &CheckedFile<'_>) -> Result<PathBuf, Error> {
-    let file = dir.join(records::REPORT);
+    let file = dir.join(storage::REPORT);
     let page = page::page(dir, checked)?;
     fs::write(&file, page).map_err(|error| Error::io(&file, error))?;
     Ok(file)

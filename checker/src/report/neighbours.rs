@@ -1,7 +1,7 @@
 //! Selects the operations and faults that the lanes of a history show.
 
 use super::lanes::{Entry, Lanes, Role};
-use super::recorded::{self, Recorded};
+use super::operation_list::{self, Recorded};
 use super::violations::ROWS_MAX;
 use crate::checking::Violation;
 use crate::history::{Fault, History, Rank};
@@ -53,7 +53,7 @@ pub(super) fn around(
     let mut marked = quorate_consistency::internal::row_ranks(rows);
     marked.retain(|&rank| rank != Rank::NEVER);
 
-    let related = recorded::on_keys_of(rows, all, history);
+    let related = operation_list::on_keys_of(rows, all, history);
     let draw = |entries: &[Entry], among: &[Recorded<'_>], faults_max: usize| {
         Lanes::of(entries, &faults(history, entries, &marked, faults_max), among, &history.events)
     };

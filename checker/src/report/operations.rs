@@ -11,7 +11,7 @@ use serde::de::IgnoredAny;
 use serde_json::Value as Json;
 
 use crate::history::Shown;
-use crate::records::Error;
+use crate::storage::Error;
 use crate::workloads::commands::RUN_COMMAND;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -18,7 +18,7 @@ use super::template;
 use super::violations::{self, ViolationView};
 use crate::checking::CheckedFile;
 use crate::explain::Duration;
-use crate::records::{Disks, Error, Results};
+use crate::storage::{Disks, Error, Results};
 use crate::verdict::Verdict;
 
 /// Maximum number of faults in the table; `results.json` has all.

@@ -12,7 +12,7 @@ use serde_json::Value as Json;
 
 use super::template;
 use super::text::cut;
-use crate::records::{Label, REPORT, RESULTS, Results, Settings, replace_file};
+use crate::storage::{Label, REPORT, RESULTS, Results, Settings, replace_file};
 use crate::summary;
 
 /// The most runs in the list; the latest ones.

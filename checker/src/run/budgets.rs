@@ -12,7 +12,7 @@ use quorate_scheduler::isolation;
 use crate::assertions::Assertions;
 use crate::error::Error;
 use crate::nodes::{self, Nodes};
-use crate::records::{RunDir, Settings};
+use crate::storage::{RunDir, Settings};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 

@@ -19,7 +19,7 @@ use crate::nodes::Nodes;
 use crate::nodes::subject::Profile;
 use crate::plan::Policy;
 use crate::proxy::Proxy;
-use crate::records::Settings;
+use crate::storage::Settings;
 use crate::verdict::record::Fact;
 
 pub(super) struct RunContext<'a> {

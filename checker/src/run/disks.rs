@@ -7,7 +7,7 @@ use quorate_client::wire::NodeId;
 
 use super::context::RunContext;
 use super::early;
-use crate::records::{Disks, PowerLoss, RunDir};
+use crate::storage::{Disks, PowerLoss, RunDir};
 use crate::{nodes, stdio};
 
 /// A reply may arrive this long after the power loss that has interrupted its node.

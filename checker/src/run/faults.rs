@@ -169,7 +169,7 @@ fn has_quorum(members: &[NodeId], quorum: usize, active: &BTreeMap<usize, Blocke
 mod tests {
     use super::*;
     use crate::faults::kinds::pause::PAUSE;
-    use crate::records::Settings;
+    use crate::storage::Settings;
     use crate::workloads::{Completion, register};
 
     #[test]

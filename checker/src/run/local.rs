@@ -24,8 +24,8 @@ use crate::nodes::subject::Site;
 use crate::nodes::{self, Nodes};
 use crate::plan::Policy;
 use crate::proxy::Proxy;
-use crate::records::{RunDir, Settings};
 use crate::stdio;
+use crate::storage::{RunDir, Settings};
 use crate::verdict::BAD_ARGUMENTS;
 use crate::verdict::record::{CheckerPart, Fact, RunRecord};
 

@@ -12,7 +12,7 @@
 
 use crate::interrupts::Interrupts;
 use crate::nodes::clocks::Library;
-use crate::records::{RunDir, Settings};
+use crate::storage::{RunDir, Settings};
 
 mod alarms;
 mod assertions;
@@ -33,8 +33,6 @@ mod observer;
 mod overload;
 mod pacing;
 mod performed;
-#[cfg(test)]
-mod recorded;
 mod recovery;
 mod seccomp;
 mod test_commands;

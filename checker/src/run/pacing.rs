@@ -15,7 +15,7 @@ use crate::faults::{
     self, Event, EventKind, Fault, FaultRequest, GAP_MS, Idle, RunClock, Schedule, Script, Step,
 };
 use crate::load::Recorder;
-use crate::records::SearchSeed;
+use crate::storage::SearchSeed;
 use crate::verdict::coverage::{self, Remedy};
 use crate::verdict::record::{Fact, LoadRecord};
 

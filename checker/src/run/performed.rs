@@ -4,7 +4,7 @@ use super::Frozen;
 use super::local::Cluster;
 use crate::error::Error;
 use crate::nodes;
-use crate::records::Calls;
+use crate::storage::Calls;
 use crate::verdict::record::{Fact, RunRecord};
 
 /// A run whose load and final checks are over.

@@ -5,8 +5,8 @@ use super::context::RunContext;
 use crate::faults::kinds::{ALL, clock::CLOCK};
 use crate::faults::{Clock, Kind, Needs};
 use crate::nodes::Nodes;
-use crate::records::Settings;
 use crate::stdio;
+use crate::storage::Settings;
 use crate::verdict::record::Fact;
 
 /// Prepares the hosts for the faults of `settings`, and prints the limits on this machine. Call it before

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use crate::campaign::is_journal;
-use crate::records::{Error, TEST};
+use crate::storage::{Error, TEST};
 
 #[derive(Default)]
 pub(crate) struct Found {

@@ -8,7 +8,7 @@ use quorate_terminal::counted;
 use quorate_terminal::printable::printable;
 
 use crate::campaign::{Role, Suite, write_suites};
-use crate::records::{self, Error, Label, Results, Settings, replace_file};
+use crate::storage::{self, Error, Label, Results, Settings, replace_file};
 use crate::verdict::{CHECKER_FAILED, Verdict};
 use crate::{report, stdio};
 
@@ -264,7 +264,7 @@ impl Summary {
 
 impl Run {
     fn read(dir: &Path) -> Result<Run, Error> {
-        let is_finished = dir.join(records::RESULTS).exists();
+        let is_finished = dir.join(storage::RESULTS).exists();
         let results = is_finished.then(|| Results::read(dir)).transpose()?;
         // A run whose load did not start has results, but is unfinished.
         let results = results.filter(|results| {

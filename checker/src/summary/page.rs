@@ -11,8 +11,8 @@ use serde::Serialize;
 use super::Summary;
 use super::campaigns::Test;
 use crate::campaign::{AssertionCoverage, Cause, Coverage};
-use crate::records::REPORT;
 use crate::report;
+use crate::storage::REPORT;
 use crate::verdict::Verdict;
 
 /// The most tests on the page, the most assertions of each, and the most other runs.

@@ -6,7 +6,7 @@ use std::fmt::{self, Write as _};
 use quorate_terminal::counted;
 
 use super::Run;
-use crate::records::Settings;
+use crate::storage::Settings;
 
 pub(super) struct Table<'a>(pub &'a [&'a Run]);
 

@@ -10,7 +10,7 @@ use crate::client::Mistake;
 use crate::faults::{Fault, Kind};
 use crate::load::{Availability, FaultRecord, Tally, Totals, WritesDuringFault};
 use crate::nodes::{CommandKind, Messages};
-use crate::records::Disks;
+use crate::storage::Disks;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct RunRecord {

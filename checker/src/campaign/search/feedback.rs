@@ -6,7 +6,7 @@
 use crate::campaign::coverage::{Coverage, SeedCoverage};
 use crate::campaign::row::Finished;
 use crate::plan::SearchPlan;
-use crate::records::{Results, Settings};
+use crate::storage::{Results, Settings};
 
 /// Number of the seeds that continue one run.
 const CONTINUATIONS: u32 = 6;

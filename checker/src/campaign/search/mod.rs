@@ -19,7 +19,7 @@ use crate::error::Error;
 use crate::interrupts::Interrupts;
 use crate::nodes::CrashPoints;
 use crate::plan::{Fixed, SearchPlan, Technique};
-use crate::records::Settings;
+use crate::storage::Settings;
 use crate::verdict::{CHECKER_FAILED, Verdict};
 use crate::{output, stdio};
 

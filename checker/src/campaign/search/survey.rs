@@ -13,8 +13,8 @@ use crate::error::Error;
 use crate::faults::Needs;
 use crate::interrupts::Interrupts;
 use crate::plan::SearchPlan;
-use crate::records::{Results, Settings};
 use crate::run::deterministic;
+use crate::storage::{Results, Settings};
 use crate::verdict::Verdict;
 use crate::{doctor, stdio};
 

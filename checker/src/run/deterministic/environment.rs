@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use quorate_systems::described::Omission;
 
 use super::inputs;
-use crate::records::Settings;
+use crate::storage::Settings;
 
 pub(super) type Environment = BTreeMap<OsString, OsString>;
 

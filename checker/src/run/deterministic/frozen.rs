@@ -9,8 +9,8 @@ use quorate_terminal::printable::printable;
 
 use super::Scheduler;
 use crate::interrupts::Interrupts;
-use crate::records::RunDir;
 use crate::run::hold;
+use crate::storage::RunDir;
 
 /// The nodes end on drop.
 pub(crate) struct Frozen {

@@ -11,7 +11,7 @@ use quorate_lab::internal::lock::lock;
 use quorate_scheduler::isolation::DIR;
 use quorate_terminal::printable::printable;
 
-use crate::records::Calls;
+use crate::storage::Calls;
 
 /// The digits of the hash of a program, and of that of another file, which may be a short secret.
 pub(super) const PROGRAM_DIGITS: usize = 16;

@@ -16,9 +16,9 @@ use super::watchdog::{HEARTBEAT, RUN_OVER};
 use crate::described::Source;
 use crate::error::Error;
 use crate::interrupts::Interrupts;
-use crate::records::{CHECKPOINTS, HISTORY, LEADERS, RunDir, Settings, copy};
 use crate::run::{FailedRun, budgets, local};
 use crate::stdio::{self, located};
+use crate::storage::{CHECKPOINTS, HISTORY, LEADERS, RunDir, Settings, copy};
 use crate::verdict::CHECKER_FAILED;
 use crate::verdict::record::RunRecord;
 

@@ -20,7 +20,7 @@ use super::{FailedRun, PerformedRun};
 use crate::error::Error;
 use crate::interrupts::Interrupts;
 use crate::nodes;
-use crate::records::{Calls, Determinism, RunDir, Settings};
+use crate::storage::{Calls, Determinism, RunDir, Settings};
 use crate::verdict::record::{Event, Fact, RunRecord};
 use crate::verdict::{BAD_ARGUMENTS, CHECKER_FAILED};
 
@@ -253,7 +253,7 @@ fn command(settings: &Settings, dir: &RunDir) -> Result<Command, Error> {
 
 fn trace_file(own: &Determinism, dir: &RunDir) -> Option<std::path::PathBuf> {
     own.trace.clone().map(|file| {
-        if file.as_os_str().is_empty() { dir.path().join(crate::records::TRACE) } else { file }
+        if file.as_os_str().is_empty() { dir.path().join(crate::storage::TRACE) } else { file }
     })
 }
 

@@ -13,7 +13,7 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use crate::interrupts::Interrupts;
 use crate::nodes;
-use crate::records::{HISTORY, RunDir, Settings, copy};
+use crate::storage::{HISTORY, RunDir, Settings, copy};
 
 /// Before its line of JSON, the scheduler prints one of these bytes whenever it is alive, and the other
 /// one when its run is over. Both are white space.

@@ -7,9 +7,9 @@ use super::FinalChecks;
 use crate::error::Error;
 use crate::faults::kinds::kill::{KILL, POWER_LOSS};
 use crate::faults::{Aim, Kind, Target};
-use crate::records::Settings;
 use crate::run::context::RunContext;
 use crate::run::seccomp;
+use crate::storage::Settings;
 
 /// Returns whether the nodes are ready again.
 pub(super) fn run(checks: &FinalChecks<'_>) -> Result<bool, Error> {

@@ -19,7 +19,7 @@ use crate::assertions::Assertions;
 use crate::error::Error;
 use crate::load::Recorder;
 use crate::nodes::{CommandKind, Nodes, TestCommand, TestCommands};
-use crate::records::Settings;
+use crate::storage::Settings;
 use crate::verdict::record::{CommandRecord, Fact};
 
 mod process;

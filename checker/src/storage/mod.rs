@@ -1,4 +1,4 @@
-//! The records of runs: one directory for each, below `--store`.
+//! The files of runs: one directory for each, below `--store`.
 //!
 //! ```text
 //!   store/NAME/TIMESTAMP/   test.json       configuration and faults, for `checker run --replay`

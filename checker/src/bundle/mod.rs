@@ -8,9 +8,9 @@ use crate::campaign::shrink_to;
 use crate::checking;
 use crate::error::Error;
 use crate::plan::DEFAULT_STORE;
-use crate::records::{self, Results, RunDir, Settings};
 use crate::scratch::Scratch;
 use crate::stdio;
+use crate::storage::{self, Results, RunDir, Settings};
 use crate::verdict::Verdict;
 
 mod contents;
@@ -35,7 +35,7 @@ pub fn write(
     shrinks: bool,
     included: &[PathBuf],
 ) -> Result<(), Error> {
-    let refused = |path: &Path, why: String| Error::Bundle(records::Error::malformed(path, why));
+    let refused = |path: &Path, why: String| Error::Bundle(storage::Error::malformed(path, why));
     let (first, verdict) = (
         Settings::read(dir).map_err(Error::Bundle)?,
         Results::read(dir).map_err(Error::Bundle)?.verdict,
@@ -122,7 +122,7 @@ pub fn write(
 
 /// The text for a bug tracker. `is_exact`: for a deterministic run, whether its bundle has repeated it.
 fn issue(settings: &Settings, results: &Results, run: &RunDir, is_exact: Option<bool>) -> String {
-    let label = records::Label::of(settings);
+    let label = storage::Label::of(settings);
     let mut explanation = Vec::new();
     let checked = checking::check_file(&settings.checking(), &run.history(), "run/history.jsonl");
     // The reasons remain without it.
