@@ -9,17 +9,17 @@ use serde_json::Value as Json;
 
 use crate::error::Error;
 use crate::nodes::subject::Subject;
+use crate::plan::Plan;
 use crate::stdio;
-use crate::storage::{HISTORY, Settings};
+use crate::storage::HISTORY;
 use crate::verdict::{BAD_ARGUMENTS, CHECKER_FAILED};
 use crate::workloads::key_number;
 
 /// Removes the data of the run in `dir`, and prints what that was.
 pub fn clean(dir: &Path) -> Result<(), Error> {
     let refused = |why: String| Error::WithCode(BAD_ARGUMENTS, format!("{}: {why}", dir.display()));
-    let settings =
-        Settings::read(dir).map_err(|error| Error::WithCode(error.code(), error.to_string()))?;
-    let Some(subject) = settings.running_subject() else {
+    let plan = Plan::read(dir).map_err(|error| Error::WithCode(error.code(), error.to_string()))?;
+    let Some(subject) = plan.running_subject() else {
         return Err(refused(String::from(
             "this run started its own nodes; name a run with --cluster or --endpoints",
         )));
@@ -30,7 +30,7 @@ pub fn clean(dir: &Path) -> Result<(), Error> {
     let mut keys = keys_in(&history).map_err(Error::file(&history))?;
     // The history of a killed run lacks its last operations, which may have moved on to further keys.
     let next = (0..).find(|key| !keys.contains(key)).unwrap_or_default();
-    keys.extend(0..next + 2 * settings.keys);
+    keys.extend(0..next + 2 * plan.keys);
 
     let own_data = subject.own_data();
     let removed = subject.remove_data(&Vec::from_iter(keys));

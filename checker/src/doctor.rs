@@ -5,12 +5,15 @@ use std::process::Command;
 use std::sync::OnceLock;
 use std::{env, fs};
 
+use quorate_lab::internal::budget::usable_memory_bytes;
 use quorate_lab::internal::{check_seccomp, check_time, obstacle_to_disks, obstacles_to_hosts};
 use quorate_systems::quorate::program;
 use serde::{Deserialize, Serialize};
 
 use crate::disk::Disk;
+use crate::faults::Needs;
 use crate::nodes::clocks::Library;
+use crate::plan::{Machine, Plan, Test};
 use crate::sandbox::{self, Host};
 use crate::stdio;
 
@@ -64,6 +67,42 @@ pub fn doctor() -> Result<(), String> {
     let consequence = "clusters of other systems cannot be started here; Quorate, running clusters, and kills \
          and pauses of a single node need no sandbox";
     probe.hosts.map_err(|_| consequence.to_string())
+}
+
+/// Finds out what this machine offers to a test.
+pub(crate) fn machine_for_test(test: &Test) -> Machine {
+    let requested = test.requested(0);
+    if test.is_search()
+        && let Err(why) = crate::run::deterministic::probe()
+    {
+        return Machine { obstacle_to_scheduler: Some(why), ..machine(&requested, true) };
+    }
+    machine_for(&requested)
+}
+
+/// The same for a plan whose faults are not selected yet.
+pub(crate) fn machine_for(plan: &Plan) -> Machine {
+    machine(plan, plan.may_run_without_sandbox() || (plan.is_all && plan.has_disks()))
+}
+
+/// `probes_sandbox`: whether the plan could do without it. If not, its run names the obstacle.
+pub(crate) fn machine(plan: &Plan, probes_sandbox: bool) -> Machine {
+    let mut machine = Machine { memory_bytes: usable_memory_bytes(), ..Machine::default() };
+    if probes_sandbox {
+        let Probe { hosts, disks } = probe();
+        machine.lacks_sandbox = hosts.is_err();
+        machine.obstacle_to_disks = disks.err();
+    }
+    if plan.nemesis.iter().any(|kind| kind.needs == Needs::Clocks) {
+        machine.lacks_clock_library = Library::find().is_none();
+        machine.obstacle_to_time_of_day = check_time().err().map(String::from);
+    }
+    if let (Some(system), None) = (&plan.system, &plan.running) {
+        let obstacles =
+            plan.nemesis.iter().filter_map(|&kind| Some((kind, system.unmet_needs(kind)?)));
+        machine.obstacles_to_faults = obstacles.collect();
+    }
+    machine
 }
 
 /// Each feature with all its obstacles.

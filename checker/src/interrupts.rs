@@ -11,6 +11,7 @@ use crate::verdict::CHECKER_FAILED;
 
 /// SIGINT, SIGTERM and SIGHUP: the first one ends the load, the second one ends the program and its
 /// nodes.
+#[derive(Clone)]
 pub struct Interrupts(Arc<AtomicBool>);
 
 impl Interrupts {

@@ -4,15 +4,14 @@ use std::fmt::Display;
 use std::panic::{self, AssertUnwindSafe};
 use std::process::ExitCode;
 
-use crate::campaign::{self, Campaign};
+use crate::campaign::{self, Request};
 use crate::command_line::{self, Command, Given, InternalCommand, MaelstromLine, Stop};
 use crate::described::{Source, TrialError, try_description, write_new};
-use crate::error;
 use crate::run::deterministic;
 use crate::verdict::{BAD_ARGUMENTS, CHECKER_FAILED, Verdict};
 use crate::{
-    benchmark, bundle, checking, clean, doctor, guard, report, sandbox, serve, stdio, storage,
-    summary,
+    benchmark, bundle, checking, clean, doctor, error, guard, report, sandbox, serve, stdio,
+    storage, summary,
 };
 
 /// The exit code of `checker try` if the description, the client or the system does not work.
@@ -35,9 +34,9 @@ pub fn main() -> ExitCode {
 fn run(command: Command, given: Given) -> Result<u8, Stop> {
     Ok(match command {
         Command::Verify(line) => code(checking::verify(&line.settings(&given)?), failed),
-        Command::Run(line) => perform(&line.campaign(&given)?),
-        Command::Search(line) => perform(&line.campaign(&given)?),
-        Command::Maelstrom(MaelstromLine::Test(line)) => perform(&line.campaign(&given)?),
+        Command::Run(line) => perform(&line.request(&given)?),
+        Command::Search(line) => perform(&line.request(&given)?),
+        Command::Maelstrom(MaelstromLine::Test(line)) => perform(&line.request(&given)?),
         Command::Maelstrom(MaelstromLine::Demo) => return Err(command_line::lacking_command()),
         Command::Serve(options) | Command::Maelstrom(MaelstromLine::Serve(options)) => {
             code(done(serve::serve(&options)), |_| BAD_ARGUMENTS)
@@ -86,8 +85,8 @@ fn try_system(source: &Source) -> u8 {
     })
 }
 
-fn perform(campaign: &Campaign) -> u8 {
-    campaign.run().unwrap_or_else(|error| code(Err(error), error::Error::code))
+fn perform(request: &Request) -> u8 {
+    request.run().unwrap_or_else(|error| code(Err(error), error::Error::code))
 }
 
 /// Returns the exit code for the result of a subcommand, and prints its error. `of_error`: returns

@@ -1,17 +1,17 @@
 //! Selects, copies and lists the files of a bundle.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
-use std::io;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use quorate_systems::described::{Omission, READABLE_BY_ALL, Selection, Source, UNPACKED};
 use quorate_terminal::printable::printable;
 
 use crate::checking::typed;
+use crate::plan::Plan;
 use crate::stdio::located;
-use crate::storage::{self, RESULTS, RunDir, Settings, TEST, TRACE, copy};
+use crate::storage::{self, RESULTS, RunDir, TEST, TRACE, copy};
 
 /// The directory of the run in a bundle.
 pub const RUN: &str = "run";
@@ -36,7 +36,7 @@ impl Contents {
     /// Selects the files for the run in `dir`. `included`: the paths of `--include`.
     pub fn select(
         dir: &Path,
-        settings: &Settings,
+        plan: &Plan,
         included: &[PathBuf],
     ) -> Result<Contents, storage::Error> {
         let is_of_run =
@@ -44,7 +44,7 @@ impl Contents {
         let (of_run, of_description): (Vec<&Path>, Vec<&Path>) =
             included.iter().map(PathBuf::as_path).partition(is_of_run);
         let stored = RunDir::at(dir).description();
-        let system = settings.system.as_ref().map(|system| {
+        let system = plan.system.as_ref().map(|system| {
             if system.missing_directory().is_some() && stored.is_dir() {
                 system.with_files_from(&stored)
             } else {
@@ -71,7 +71,7 @@ impl Contents {
             includes_files_of_run: !of_run.is_empty(),
         };
         contents
-            .select_from_run(settings, &of_run)
+            .select_from_run(plan, &of_run)
             .map_err(|error| storage::Error::malformed(dir, error.to_string()))?;
         Ok(contents)
     }
@@ -85,25 +85,25 @@ impl Contents {
         self.includes_files_of_run
     }
 
-    /// The system of `settings`, with the files of the bundle inside it.
-    pub fn system(&self, settings: &Settings) -> Option<Source> {
-        settings.system.as_ref().map(|system| system.portable(&self.description))
+    /// The system of `plan`, with the files of the bundle inside it.
+    pub fn system(&self, plan: &Plan) -> Option<Source> {
+        plan.system.as_ref().map(|system| system.portable(&self.description))
     }
 
     /// Takes the files of another run of the same test, in `dir`.
-    pub fn replace_run(&mut self, dir: &Path, settings: &Settings) -> io::Result<()> {
+    pub fn replace_run(&mut self, dir: &Path, plan: &Plan) -> io::Result<()> {
         self.run = RunDir::at(dir);
         self.copied.clear();
         self.omitted.retain(|path, _| !path.starts_with(RUN));
-        self.select_from_run(settings, &[])
+        self.select_from_run(plan, &[])
     }
 
-    fn select_from_run(&mut self, settings: &Settings, included: &[&Path]) -> io::Result<()> {
+    fn select_from_run(&mut self, plan: &Plan, included: &[&Path]) -> io::Result<()> {
         let root = self.run.path();
         let nodes = self.run.nodes();
         // These have the files of the description, perhaps with all of an earlier bundle.
         let mut unwanted = vec![root.join(TEST), nodes.join(UNPACKED), self.run.description()];
-        unwanted.extend(settings.ids().into_iter().map(|id| crate::nodes::data(&nodes, id)));
+        unwanted.extend(plan.ids().into_iter().map(|id| crate::nodes::data(&nodes, id)));
         // The calls of a replay show the data of all files that it has read or written.
         if !included.contains(&&*Path::new(RUN).join(TRACE)) {
             unwanted.push(root.join(TRACE));
@@ -135,7 +135,7 @@ impl Contents {
     }
 
     /// Writes all files except [`ISSUE`] into `to`. The run can then be replayed without the original files.
-    pub fn write(&self, to: &Path, settings: Settings) -> io::Result<()> {
+    pub fn write(&self, to: &Path, plan: Plan) -> io::Result<()> {
         let prepare = |name: &Path| {
             let file = to.join(name);
             fs::create_dir_all(file.parent().unwrap_or(to)).map_err(located(&file))?;
@@ -153,12 +153,12 @@ impl Contents {
                 fs::write(prepare(name)?, text).map_err(located(name))?;
             }
         }
-        let system = self.system(&settings);
-        RunDir::at(&to.join(RUN)).write_settings(&Settings { system, ..settings })
+        let system = self.system(&plan);
+        RunDir::at(&to.join(RUN)).write_plan(&Plan { system, ..plan })
     }
 
     /// Returns the files of the bundle and those that it leaves out, as indented lists of Markdown.
-    pub fn listing(&self, settings: &Settings) -> String {
+    pub fn listing(&self, plan: &Plan) -> String {
         let mut files = BTreeSet::from([ISSUE.into(), Path::new(RUN).join(TEST)]);
         files.extend(self.description.files.keys().map(PathBuf::from));
         files.extend(self.copied.iter().cloned());
@@ -170,8 +170,7 @@ impl Contents {
         if !self.description.files.is_empty() {
             text += "\nrun/test.json has a second copy of the description and its files.\n";
         }
-        if let Some(values) =
-            settings.deterministic.as_ref().and_then(|mode| mode.environment.as_ref())
+        if let Some(values) = plan.deterministic.as_ref().and_then(|mode| mode.environment.as_ref())
         {
             let names = Vec::from_iter(values.keys().map(String::as_str)).join(", ");
             text += &format!(

@@ -3,11 +3,10 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::campaign::{find_again, replay_quietly};
+use crate::campaign::{find_again, plan_replay, replay_quietly};
 use crate::described::Source;
-use crate::error::Error;
-use crate::run::deterministic;
-use crate::storage::Settings;
+use crate::plan::Replay;
+use crate::run::{RunOptions, deterministic};
 use crate::verdict::Verdict;
 
 /// The most orders of threads with which a finding is tried in its new environment.
@@ -21,15 +20,16 @@ pub(super) fn repeat(
     verdict: Verdict,
     store: &Path,
 ) -> Result<PathBuf, String> {
-    let mut settings = replaying(dir, store).map_err(|error| error.to_string())?;
-    settings.system = system;
-    settings.stored_description = None;
-    settings.stated_replay = Some(super::REPLAY.to_string());
-    let values = deterministic::clean_values(&settings);
-    let mode = settings.deterministic.as_mut().expect("the run is deterministic");
+    let mut plan = plan_replay(&Replay::of(dir)).map_err(|error| error.to_string())?;
+    plan.system = system;
+    plan.original.description = None;
+    let mut options = RunOptions::new(store).map_err(|error| error.to_string())?;
+    options.replay_command = Some(super::REPLAY.to_string());
+    let values = deterministic::clean_values(plan.system.as_ref());
+    let mode = plan.deterministic.as_mut().expect("the run is deterministic");
     mode.environment.get_or_insert(values);
 
-    match find_again(&settings, verdict, ORDERS_MAX) {
+    match find_again(&plan, verdict, ORDERS_MAX, &options) {
         Ok(Some(dir)) => Ok(dir),
         Ok(None) => Err(format!(
             "with only the files of the bundle and a clean environment, none of {ORDERS_MAX} orders of threads is {}",
@@ -44,8 +44,9 @@ pub(super) fn repeat(
 
 /// Replays the run of a bundle, which is in `dir`. Fails with the reason unless it repeats exactly.
 pub(super) fn check(dir: &Path, store: &Path) -> Result<(), String> {
-    let calls =
-        replaying(dir, store).and_then(replay_quietly).map_err(|error| error.to_string())?;
+    let calls = plan_replay(&Replay::of(dir))
+        .and_then(|plan| replay_quietly(plan, store))
+        .map_err(|error| error.to_string())?;
     match calls {
         Some(calls) if calls.repeated == Some(true) => Ok(()),
         Some(calls) if !calls.caveats.is_empty() => {
@@ -54,8 +55,4 @@ pub(super) fn check(dir: &Path, store: &Path) -> Result<(), String> {
         // The call that differs may show the contents of a private file.
         _ => Err(format!("its replay differs; to see where, run `{}` in it", super::REPLAY)),
     }
-}
-
-fn replaying(dir: &Path, store: &Path) -> Result<Settings, Error> {
-    Settings { store: store.to_path_buf(), ..Settings::default() }.replaying(dir)
 }

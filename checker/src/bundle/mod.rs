@@ -4,14 +4,13 @@ use std::fmt::Write;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::campaign::shrink_to;
-use crate::checking;
+use crate::campaign::{plan_replay, shrink_with_same_cause};
 use crate::error::Error;
-use crate::plan::DEFAULT_STORE;
+use crate::plan::{DEFAULT_STORE, Plan, Replay};
 use crate::scratch::Scratch;
-use crate::stdio;
-use crate::storage::{self, Results, RunDir, Settings};
+use crate::storage::{self, Results, RunDir};
 use crate::verdict::Verdict;
+use crate::{checking, stdio};
 
 mod contents;
 mod exact;
@@ -37,7 +36,7 @@ pub fn write(
 ) -> Result<(), Error> {
     let refused = |path: &Path, why: String| Error::Bundle(storage::Error::malformed(path, why));
     let (first, verdict) = (
-        Settings::read(dir).map_err(Error::Bundle)?,
+        Plan::read(dir).map_err(Error::Bundle)?,
         Results::read(dir).map_err(Error::Bundle)?.verdict,
     );
     if first.running.is_some() {
@@ -63,8 +62,8 @@ pub fn write(
         // The shrunk run joins the store of the first one.
         let store = run.ancestors().nth(2).filter(|store| store.join("latest").is_symlink());
         let store = store.unwrap_or(Path::new(DEFAULT_STORE)).to_path_buf();
-        let replay = Settings { store: store.clone(), ..Settings::default() }.replaying(dir);
-        match replay.and_then(|settings| shrink_to(verdict, settings, TRIES)) {
+        let replay = plan_replay(&Replay::of(dir));
+        match replay.and_then(|plan| shrink_with_same_cause(verdict, plan, TRIES, &store)) {
             Ok(found) if found == verdict => run = store.join("latest"),
             Ok(_) => stdio::print_error("checker: the bundle has the whole run"),
             Err(error) => {
@@ -74,12 +73,12 @@ pub fn write(
     }
 
     let run = run.canonicalize().map_err(Error::file(&run))?;
-    let settings = Settings::read(&run).map_err(Error::Bundle)?;
-    let mut contents = Contents::select(&run, &settings, included).map_err(Error::Bundle)?;
+    let plan = Plan::read(&run).map_err(Error::Bundle)?;
+    let mut contents = Contents::select(&run, &plan, included).map_err(Error::Bundle)?;
     let mut exactness = None;
     let scratch = Scratch::create("checker-bundle-").map_err(Error::io("a temporary directory"))?;
-    if settings.deterministic.is_some() {
-        let system = contents.system(&settings);
+    if plan.deterministic.is_some() {
+        let system = contents.system(&plan);
         let mut repeated =
             Err(String::from("--include names files of the original run, which is therefore kept"));
         if !contents.includes_files_of_run() {
@@ -90,19 +89,19 @@ pub fn write(
             }
         }
         if let Ok(repeated) = &repeated {
-            contents.replace_run(repeated, &settings).map_err(Error::io("the bundle"))?;
+            contents.replace_run(repeated, &plan).map_err(Error::io("the bundle"))?;
         }
         exactness = Some(repeated.map(drop));
     }
 
-    let settings = Settings::read(contents.run().path()).map_err(Error::Bundle)?;
+    let plan = Plan::read(contents.run().path()).map_err(Error::Bundle)?;
     let results = Results::read(contents.run().path()).map_err(Error::Bundle)?;
-    contents.write(&to, settings.clone()).map_err(Error::io("the bundle"))?;
+    contents.write(&to, plan.clone()).map_err(Error::io("the bundle"))?;
     let exactness =
         exactness.map(|so_far| so_far.and_then(|()| exact::check(&to.join(RUN), scratch.path())));
-    let listing = contents.listing(&settings);
+    let listing = contents.listing(&plan);
     let is_exact = exactness.as_ref().map(Result::is_ok);
-    let text = issue(&settings, &results, contents.run(), is_exact) + "\n## Files\n\n" + &listing;
+    let text = issue(&plan, &results, contents.run(), is_exact) + "\n## Files\n\n" + &listing;
     fs::write(to.join(ISSUE), text).map_err(Error::file(&to))?;
 
     let replayed = match exactness {
@@ -121,10 +120,10 @@ pub fn write(
 }
 
 /// The text for a bug tracker. `is_exact`: for a deterministic run, whether its bundle has repeated it.
-fn issue(settings: &Settings, results: &Results, run: &RunDir, is_exact: Option<bool>) -> String {
-    let label = storage::Label::of(settings);
+fn issue(plan: &Plan, results: &Results, run: &RunDir, is_exact: Option<bool>) -> String {
+    let label = storage::Label::of(plan);
     let mut explanation = Vec::new();
-    let checked = checking::check_file(&settings.checking(), &run.history(), "run/history.jsonl");
+    let checked = checking::check_file(&plan.checking(), &run.history(), "run/history.jsonl");
     // The reasons remain without it.
     let _ = checked.iter().try_for_each(|checked| checking::explain(&mut explanation, checked));
     let explanation = results.reasons.join("\n") + "\n" + &String::from_utf8_lossy(&explanation);
@@ -137,15 +136,14 @@ fn issue(settings: &Settings, results: &Results, run: &RunDir, is_exact: Option<
     } else {
         "a node ends, or does not recover"
     };
-    let kinds = if settings.nemesis.is_empty() {
+    let kinds = if plan.nemesis.is_empty() {
         String::from("without faults")
     } else {
-        format!("after {}", crate::faults::Kind::join(&settings.nemesis, ", "))
+        format!("after {}", crate::faults::Kind::join(&plan.nemesis, ", "))
     };
     let kernel = fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
-    let steps = Vec::from_iter(
-        settings.schedule.steps.iter().map(|step| step.to_string().trim().to_string()),
-    );
+    let steps =
+        Vec::from_iter(plan.schedule.steps.iter().map(|step| step.to_string().trim().to_string()));
     let repeats = match is_exact {
         Some(true) => {
             "The run is deterministic: with the same programs, the faults strike at the same calls."
@@ -168,10 +166,7 @@ fn issue(settings: &Settings, results: &Results, run: &RunDir, is_exact: Option<
             "",
             format!(
                 "{label}\n{}\nchecker {}\nLinux {}",
-                settings
-                    .system_version
-                    .as_deref()
-                    .unwrap_or("the description has no field `version`"),
+                plan.system_version.as_deref().unwrap_or("the description has no field `version`"),
                 env!("CARGO_PKG_VERSION"),
                 kernel.trim()
             ),

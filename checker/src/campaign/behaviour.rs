@@ -7,7 +7,8 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::{BufRead, BufReader, Read};
 
 use crate::nodes::{self, CrashPoints};
-use crate::storage::{RunDir, Settings};
+use crate::plan::Plan;
+use crate::storage::RunDir;
 
 /// The part of each log that is read.
 const LOG_BYTES_MAX: u64 = 1 << 20;
@@ -16,13 +17,9 @@ const LOG_BYTES_MAX: u64 = 1 << 20;
 const WORDS_MAX: usize = 8;
 
 /// Returns a hash of each behaviour.
-pub(super) fn of_run(
-    dir: &RunDir,
-    settings: &Settings,
-    crash_points: &CrashPoints,
-) -> BTreeSet<u64> {
+pub(super) fn of_run(dir: &RunDir, plan: &Plan, crash_points: &CrashPoints) -> BTreeSet<u64> {
     let mut behaviours = BTreeSet::from_iter(crash_points.0.keys().map(hash));
-    for id in settings.ids() {
+    for id in plan.ids() {
         // A node that has not started has no log.
         if let Ok(log) = File::open(nodes::log(&dir.nodes(), id)) {
             behaviours.extend(of_log(BufReader::new(log.take(LOG_BYTES_MAX))));

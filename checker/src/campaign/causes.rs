@@ -10,11 +10,7 @@ use super::table::Table;
 /// The most seeds that all get a line in the table.
 const LISTED_MAX: usize = 20;
 
-pub(super) fn describe(table: &Table<'_>) -> String {
-    let mut findings = Findings::default();
-    for row in table.rows {
-        findings.add(row, None);
-    }
+pub(super) fn describe(table: &Table<'_>, findings: &Findings) -> String {
     let mut text = findings.worst().map(|run| run.text.clone()).unwrap_or_default();
     text += &findings.to_string();
 
@@ -28,6 +24,6 @@ pub(super) fn describe(table: &Table<'_>) -> String {
     if table.rows.len() <= LISTED_MAX {
         format!("{text}{table}")
     } else {
-        format!("{text}\n{}\n{}", table.label, table.summary())
+        format!("{text}\n{}\n", table.label)
     }
 }

@@ -1,9 +1,7 @@
-//! What the seeds of a campaign have covered. No seed of a search is extended for its coverage; the whole
-//! search must have it.
+//! What the seeds of a campaign have covered.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};
-use std::fs;
 use std::time::Duration;
 
 use quorate_terminal::counted;
@@ -14,13 +12,11 @@ use super::behaviour;
 use super::execute::FinishedRun;
 use super::row::Row;
 use crate::assertions::Assertion;
-use crate::faults::kinds::{kill::KILL, kill::POWER_LOSS, partition::PARTITION, pause::PAUSE};
 use crate::faults::{Idle, Kind};
 use crate::load::Tally;
-use crate::nodes::CommandKind;
-use crate::storage::Settings;
+use crate::plan::Plan;
 use crate::verdict::Verdict;
-use crate::verdict::coverage::OK_MIN;
+use crate::verdict::many::{Covered, Requirements};
 use crate::verdict::record::AssertionRecord;
 
 /// The most behaviours and the most assertions that are remembered.
@@ -31,6 +27,7 @@ const KNOWN_ASSERTIONS_MAX: usize = 20_000;
 const UNREACHED_LISTED_MAX: usize = 20;
 
 /// What one seed has covered. In a journal, the sets and the assertions lack what earlier lines have.
+/// The verdict does not depend on those.
 #[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct SeedCoverage {
@@ -42,9 +39,9 @@ pub(crate) struct SeedCoverage {
     /// Whether the nodes may need no messages to each other, and have sent none.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     needs_no_links: bool,
-    /// Whether a check of the user may have failed without a finding.
+    /// Only in format 1: whether a check of the user may have failed without a finding.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    may_hide_failure: bool,
+    pub may_hide_failure: bool,
     /// `None` if the system names no leader.
     elections: Option<u64>,
     restarts: u64,
@@ -57,9 +54,14 @@ pub(crate) struct SeedCoverage {
     behaviours: BTreeSet<u64>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     assertions: Vec<AssertionRecord>,
-    /// The names of the user's commands, each with whether it has run to its end in a seed with a fault.
+    /// The names of the user's commands, each with whether it has run to its end.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     commands: BTreeMap<String, bool>,
+    /// As in [`Covered`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    has_driver_succeeded: Option<bool>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    has_reached_assertion: Option<bool>,
 }
 
 /// The sums of all seeds that have a verdict.
@@ -68,13 +70,7 @@ pub(crate) struct Coverage {
     seeds: u64,
     /// The real time of all seeds together.
     pub time: Duration,
-    /// As in [`SeedCoverage`], but only of valid seeds: a run without final reads has not tested its faults.
-    successes: BTreeMap<String, u64>,
-    overlapping: u64,
-    faults: BTreeMap<Kind, u64>,
-    needs_links: bool,
-    /// The first seed that may hide a failure.
-    doubtful_seed: Option<u64>,
+    pub covered: Covered,
     elections: Option<u64>,
     restarts: u64,
     crash_points: BTreeSet<u64>,
@@ -84,7 +80,6 @@ pub(crate) struct Coverage {
     seeds_until_newest: u64,
     /// By their ids.
     pub assertions: BTreeMap<String, AssertionCoverage>,
-    commands: BTreeMap<String, bool>,
     /// One point for each seed that has reached something new.
     pub growth: Vec<Growth>,
 }
@@ -106,19 +101,15 @@ pub(crate) struct Growth {
     pub passed_assertions: usize,
 }
 
-/// What a whole search must cover.
-#[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct Requirements {
-    /// The kinds of faults that it may draw.
-    kinds: Vec<Kind>,
-    /// Those that the user has named, and those that any system meets. Each must have an effect.
-    named_kinds: Vec<Kind>,
-    usual_kinds: Vec<Kind>,
-    needs_overlap: bool,
-}
-
 impl SeedCoverage {
-    pub(super) fn of(run: &FinishedRun, settings: &Settings) -> SeedCoverage {
+    /// In format 1, a test command had ended only if its seed had a fault.
+    pub(super) fn upgrade_from_format_1(&mut self, has_faults: bool) {
+        if !has_faults {
+            self.commands.clear();
+        }
+    }
+
+    pub(super) fn of(run: &FinishedRun, plan: &Plan) -> SeedCoverage {
         let mut faults = BTreeMap::new();
         for fault in &run.results.faults {
             if fault.affected > 0 || fault.kind.idle == Idle::Lossless {
@@ -127,46 +118,30 @@ impl SeedCoverage {
         }
         // A command of the load may end after it.
         let ok: &Tally =
-            if settings.workload.has_clients() { &run.load.ok } else { &run.results.totals.ok };
-        let successes =
-            settings.functions().into_iter().map(|name| (name.to_string(), ok.of(name)));
+            if plan.workload.has_clients() { &run.load.ok } else { &run.results.totals.ok };
+        let successes = plan.functions().into_iter().map(|name| (name.to_string(), ok.of(name)));
 
-        let has_leader = settings.nodes > 1 && settings.profile().finds_leader;
-        let claims = fs::read_to_string(run.dir.leaders()).unwrap_or_default();
-        let later_claims = claims.matches(r#""leads":true"#).skip(1).count();
+        let has_leader = plan.nodes > 1 && plan.profile().finds_leader;
+        let later_claims = crate::report::count_claims(run.dir.path()).saturating_sub(1);
         let points = &run.disks.crash_points;
         let hit_points = points.0.iter().filter(|(_, point)| point.hits() > 0);
         let commands = run.results.commands.iter();
-        let has_fault = !faults.is_empty();
-        let commands =
-            commands.map(|command| (command.name.clone(), has_fault && command.has_ended()));
+        let drivers = commands.clone().filter(|command| command.kind.is_driver());
         SeedCoverage {
             successes: successes.collect(),
             overlapping: run.load.availability.overlapping,
             faults,
-            needs_no_links: settings.workload.is_of_maelstrom() && run.load.are_links_unused,
-            may_hide_failure: run.may_hide_failure,
+            needs_no_links: plan.workload.is_of_maelstrom() && run.load.are_links_unused,
+            may_hide_failure: false,
             elections: has_leader.then_some(later_claims as u64),
-            restarts: run.starts.saturating_sub(settings.nodes.into()),
+            restarts: run.starts.saturating_sub(plan.nodes.into()),
             crash_points: points.0.keys().map(behaviour::hash).collect(),
             hit_crash_points: hit_points.map(|(name, _)| behaviour::hash(name)).collect(),
-            behaviours: behaviour::of_run(&run.dir, settings, points),
+            behaviours: behaviour::of_run(&run.dir, plan, points),
             assertions: run.results.assertions.clone(),
-            commands: commands.collect(),
-        }
-    }
-}
-
-impl Requirements {
-    pub fn of(base: &Settings) -> Requirements {
-        let mut usual_kinds =
-            if base.nodes == 1 { vec![KILL, POWER_LOSS] } else { vec![KILL, PAUSE, PARTITION] };
-        usual_kinds.retain(|kind| base.nemesis.contains(kind));
-        Requirements {
-            kinds: base.nemesis.clone(),
-            named_kinds: base.named_kinds(),
-            usual_kinds,
-            needs_overlap: base.concurrency > 1 && base.workload.has_clients(),
+            commands: commands.map(|command| (command.name.clone(), command.has_ended())).collect(),
+            has_driver_succeeded: drivers.map(|driver| driver.succeeded > 0).max(),
+            has_reached_assertion: has_reached_any(&run.results.assertions),
         }
     }
 }
@@ -181,24 +156,30 @@ impl AssertionCoverage {
 }
 
 impl Coverage {
-    pub fn add(&mut self, row: &Row, seed: SeedCoverage) {
+    /// `wants_faults`: whether a test command counts only in a seed with a fault.
+    pub fn add(&mut self, row: &Row, seed: SeedCoverage, wants_faults: bool) {
         self.seeds += 1;
         self.time += row.took;
         if let Some(elections) = seed.elections {
             *self.elections.get_or_insert(0) += elections;
         }
         self.restarts += seed.restarts;
-        self.needs_links |= !seed.needs_no_links;
-        if seed.may_hide_failure {
-            self.doubtful_seed.get_or_insert(row.seed);
+        self.covered.needs_links |= !seed.needs_no_links;
+        let covered = &mut self.covered;
+        covered.has_driver_succeeded = covered.has_driver_succeeded.max(seed.has_driver_succeeded);
+        let has_reached = seed.has_reached_assertion.or_else(|| has_reached_any(&seed.assertions));
+        covered.has_reached_assertion = covered.has_reached_assertion.max(has_reached);
+        for (name, has_ended) in &seed.commands {
+            *covered.commands.entry(name.clone()).or_default() |=
+                *has_ended && !(wants_faults && seed.faults.is_empty());
         }
         if row.verdict() == Some(Verdict::Valid) {
-            self.overlapping += seed.overlapping;
+            self.covered.overlapping += seed.overlapping;
             for (function, count) in &seed.successes {
-                *self.successes.entry(function.clone()).or_default() += count;
+                *self.covered.successes.entry(function.clone()).or_default() += count;
             }
             for (kind, count) in &seed.faults {
-                *self.faults.entry(*kind).or_default() += count;
+                *self.covered.faults.entry(*kind).or_default() += count;
             }
         }
 
@@ -216,9 +197,6 @@ impl Coverage {
     pub fn add_novelties(&mut self, number: u64, seed: SeedCoverage) {
         self.crash_points.extend(seed.crash_points);
         self.hit_crash_points.extend(seed.hit_crash_points);
-        for (name, has_ended) in seed.commands {
-            *self.commands.entry(name).or_default() |= has_ended;
-        }
         if !seed.behaviours.is_subset(&self.behaviours) {
             self.seeds_until_newest = self.seeds;
             if self.behaviours.len() < BEHAVIOURS_MAX {
@@ -259,9 +237,6 @@ impl Coverage {
     pub fn remove_known(&self, seed: &mut SeedCoverage) {
         seed.crash_points.retain(|point| !self.crash_points.contains(point));
         seed.hit_crash_points.retain(|point| !self.hit_crash_points.contains(point));
-        seed.commands.retain(|name, has_ended| {
-            self.commands.get(name).is_none_or(|had_ended| *has_ended && !had_ended)
-        });
         seed.behaviours.retain(|behaviour| !self.behaviours.contains(behaviour));
         if self.behaviours.len() >= BEHAVIOURS_MAX {
             // One shows that the seed had a new behaviour.
@@ -282,59 +257,20 @@ impl Coverage {
             .max()
     }
 
-    /// The first part of the minimum coverage that is missing, with its remedy.
-    pub fn gap(&self, requirements: &Requirements) -> Option<String> {
-        if let Some(seed) = self.doubtful_seed {
-            return Some(format!(
-                "seed {seed} may hide a failure, because an assertion was unreadable or a command did not start; correct that"
-            ));
-        }
-        if let Some((function, count)) = self.successes.iter().find(|(_, count)| **count < OK_MIN) {
-            let operations = counted(*count, &format!("{function} operation"));
-            return Some(format!(
-                "only {operations} succeeded; search for longer, or check the client"
-            ));
-        }
-        if requirements.needs_overlap && self.overlapping < OK_MIN {
-            return Some(String::from(
-                "too few operations overlapped; raise --rate or --concurrency",
-            ));
-        }
-
-        let usual =
-            requirements.usual_kinds.iter().filter(|kind| **kind != PARTITION || self.needs_links);
-        let missing = requirements
-            .named_kinds
-            .iter()
-            .chain(usual)
-            .find(|kind| !self.faults.contains_key(kind));
-        let what = match missing {
-            Some(kind) => format!("{kind} fault"),
-            None if self.faults.is_empty() && !requirements.kinds.is_empty() => {
-                String::from("fault")
-            }
-            None => return self.gap_of_commands(),
-        };
-        Some(format!(
-            "no {what} had an effect in a valid seed; search for longer, or change --nemesis"
-        ))
-    }
-
     /// A line with the kinds that never had an effect in a valid seed, and one with the commands that never
     /// ended; empty if there are none.
-    pub fn untested(&self, requirements: &Requirements) -> String {
-        let mut kinds = requirements.kinds.clone();
-        kinds.retain(|kind| !self.faults.contains_key(kind));
+    pub fn untested(&self, requirements: Option<&Requirements>) -> String {
+        let mut kinds = requirements.map_or(Vec::new(), |search| search.kinds.clone());
+        kinds.retain(|kind| !self.covered.faults.contains_key(kind));
         let mut text = String::new();
-        if !kinds.is_empty() && !self.faults.is_empty() {
+        if !kinds.is_empty() && !self.covered.faults.is_empty() {
             text += &format!("  not drawn, or without an effect: {}\n", Kind::join(&kinds, ", "));
         }
-        let commands = Vec::from_iter(self.unfinished_commands()).join(", ");
+        let commands = Vec::from_iter(self.covered.unfinished_commands()).join(", ");
         if !commands.is_empty() {
-            text += &format!(
-                "  commands that ended in no seed with a fault: {}\n",
-                printable(&commands)
-            );
+            let condition = if requirements.is_some() { " with a fault" } else { "" };
+            text +=
+                &format!("  commands that ended in no seed{condition}: {}\n", printable(&commands));
         }
         text
     }
@@ -361,23 +297,6 @@ impl Coverage {
         text
     }
 
-    fn gap_of_commands(&self) -> Option<String> {
-        let is_last = |name: &&str| {
-            matches!(CommandKind::of(name), Some(CommandKind::Eventually | CommandKind::Finally))
-        };
-        let name = printable(self.unfinished_commands().find(is_last)?);
-        Some(format!(
-            "the command {name} ran to its end in no seed with a fault; after a killed command, only eventually_ commands run"
-        ))
-    }
-
-    /// None before the first fault.
-    fn unfinished_commands(&self) -> impl Iterator<Item = &str> {
-        let unfinished =
-            self.commands.iter().filter(|(_, has_ended)| !**has_ended && !self.faults.is_empty());
-        unfinished.map(|(name, _)| name.as_str())
-    }
-
     fn is_new_pass(&self, record: &AssertionRecord) -> bool {
         let known = self.assertions.get(&record.assertion.id);
         record.passed_ns.is_some() && known.is_none_or(|known| known.first_passed.is_none())
@@ -402,8 +321,8 @@ impl Display for Coverage {
         writeln!(f)?;
 
         let lists = [
-            ("faults with an effect", Vec::from_iter(self.faults.iter().map(numbered))),
-            ("successful operations", Vec::from_iter(self.successes.iter().map(numbered))),
+            ("faults with an effect", Vec::from_iter(self.covered.faults.iter().map(numbered))),
+            ("successful operations", Vec::from_iter(self.covered.successes.iter().map(numbered))),
         ];
         for (name, items) in lists.into_iter().filter(|(_, items)| !items.is_empty()) {
             writeln!(f, "  {name} in valid seeds: {}", items.join(", "))?;
@@ -421,6 +340,15 @@ impl Display for Coverage {
             writeln!(f, "  new behaviour: none in the last {}", counted(calm, "seed"))
         }
     }
+}
+
+/// `None` if no assertion must be reached, and none was.
+fn has_reached_any(assertions: &[AssertionRecord]) -> Option<bool> {
+    let is_reached = |record: &AssertionRecord| record.passed_ns.or(record.failed_ns).is_some();
+    let counted = assertions
+        .iter()
+        .filter(|record| is_reached(record) || record.assertion.kind.must_be_reached());
+    counted.map(is_reached).max()
 }
 
 fn numbered((name, count): (impl Display, &u64)) -> String {

@@ -1,14 +1,13 @@
-//! The way of one run: plan, run, verdict, output.
+//! The way of one run: from its plan to its record, its verdict and its results.
 
 use crate::error::Error;
-use crate::interrupts::Interrupts;
 use crate::output::{self, Output};
-use crate::plan::Policy;
-use crate::run::{self, FailedRun, Frozen, PerformedRun};
-use crate::storage::{self, Disks, Results, RunDir, Settings};
+use crate::plan::{Plan, Policy};
+use crate::run::{self, FailedRun, Frozen, PerformedRun, RunOptions};
+use crate::storage::{self, Disks, Results, RunDir};
 use crate::verdict::record::{CheckerPart, Fact, LoadRecord, RunRecord};
-use crate::verdict::{HistoryVerdict, Verdict, decide};
-use crate::{checking, clean, doctor, nodes, report, stdio};
+use crate::verdict::{HistoryVerdict, Outcome, Verdict, decide};
+use crate::{checking, clean, nodes, report, stdio};
 
 pub(super) struct FinishedRun {
     pub dir: RunDir,
@@ -25,8 +24,7 @@ pub(super) struct FinishedRun {
     pub details: String,
     /// A reason why a deterministic run may not repeat.
     pub caveat: Option<String>,
-    /// Whether a check of the user may have failed without a finding.
-    pub may_hide_failure: bool,
+    pub outcome: Outcome,
     pub disks: Disks,
     pub load: LoadRecord,
     /// Number of starts of nodes.
@@ -37,11 +35,11 @@ pub(super) struct FinishedRun {
 
 impl FinishedRun {
     /// Removes the data of its nodes, which other runs leave for inspection. Prints a failure.
-    pub fn remove_data_if_valid(&self, settings: &Settings) {
+    pub fn remove_data_if_valid(&self, plan: &Plan) {
         if self.results.verdict != Verdict::Valid {
             return;
         }
-        if let Some(running) = settings.running_subject() {
+        if let Some(running) = plan.running_subject() {
             if running.check_removal().is_ok()
                 && let Err(error) = clean::clean(self.dir.path())
             {
@@ -50,59 +48,49 @@ impl FinishedRun {
                     output::clean_command(&self.dir)
                 ));
             }
-        } else if let Err(error) = self.dir.remove_data(&settings.ids()) {
+        } else if let Err(error) = self.dir.remove_data(&plan.ids()) {
             stdio::print_error(format_args!("checker: the data of a node remains: {error}"));
         }
     }
 }
 
-/// Runs a test and writes the results to the store. `is_latest`: whether to link `latest` to them.
+/// Runs a test and writes the results to the store.
 /// In real time, call it only from the main thread, because nodes end with the thread that starts them.
-pub(super) fn execute(
-    mut settings: Settings,
-    interrupts: &Interrupts,
-    is_latest: bool,
-) -> Result<FinishedRun, Error> {
-    let mut clocks = None;
-    if !settings.deterministic.as_ref().is_some_and(|mode| mode.is_complete) {
-        clocks = settings.complete(&settings.ids(), || doctor::probe().disks)?;
-        settings.complete_schedule();
-    }
-    settings.complete_budgets();
-    if let Some(cluster) = &mut settings.running {
+pub(super) fn execute(mut plan: Plan, options: &RunOptions) -> Result<FinishedRun, Error> {
+    if let Some(cluster) = &mut plan.running {
         cluster.draw_prefix();
     }
-    if let Some(running) = settings.running_subject() {
+    if let Some(running) = plan.running_subject() {
         stdio::print_error(output::announce_own_data(&running));
     }
-    let dir = RunDir::create(&settings.store, &settings.name()).map_err(Error::io("the store"))?;
-    store_description(&settings, &dir)?;
+    let dir = RunDir::create(&options.store, &plan.name()).map_err(Error::io("the store"))?;
+    store_description(&plan, &dir)?;
 
-    let performed = run::perform(&mut settings, &dir, clocks, interrupts, is_latest);
+    let performed = run::perform(&plan, &dir, options);
 
     match performed {
-        Ok(mut run) => conclude(&settings, &dir, &mut run).map_err(|error| {
+        Ok(mut run) => conclude(&plan, &dir, &mut run, options).map_err(|error| {
             run.record.add_at_end(Fact::CheckerFailed {
                 part: CheckerPart::Records,
                 error: error.to_string(),
             });
-            conclude_failure(&settings, &dir, &run.record, error)
+            conclude_failure(&plan, &dir, &run.record, error, options)
         }),
-        Err(_) if settings.is_new_search_seed() && interrupts.received() => {
+        Err(_) if plan.is_new_search_seed() && options.interrupts.received() => {
             // If this fails, only an unfinished run remains.
             let _ = dir.remove();
             Err(nodes::Error::Cancelled.into())
         }
         Err(FailedRun { error, record: Some(record) }) => {
-            Err(conclude_failure(&settings, &dir, &record, error))
+            Err(conclude_failure(&plan, &dir, &record, error, options))
         }
         Err(FailedRun { error, record: None }) => Err(error),
     }
 }
 
 /// Lets the run be replayed where the directory of its description is missing.
-fn store_description(settings: &Settings, dir: &RunDir) -> Result<(), Error> {
-    match (&settings.stored_description, &settings.system) {
+fn store_description(plan: &Plan, dir: &RunDir) -> Result<(), Error> {
+    match (&plan.original.description, &plan.system) {
         (Some(stored), _) => {
             storage::copy(stored, &dir.description()).map_err(Error::io("the store"))
         }
@@ -113,22 +101,23 @@ fn store_description(settings: &Settings, dir: &RunDir) -> Result<(), Error> {
 
 /// Checks the history, decides the verdict, and writes the output.
 fn conclude(
-    settings: &Settings,
+    plan: &Plan,
     dir: &RunDir,
     run: &mut PerformedRun,
+    options: &RunOptions,
 ) -> Result<FinishedRun, Error> {
     let history = dir.history();
     let name = history.to_string_lossy();
     let checked =
-        checking::check_file(&settings.checking(), &history, &name).map_err(Error::History)?;
+        checking::check_file(&plan.checking(), &history, &name).map_err(Error::History)?;
     let own_failure_ns = run.record.own_failure_ns();
-    if settings.stop_at_first && (checked.verdict == Verdict::Invalid || own_failure_ns.is_some()) {
+    if plan.stop_at_first && (checked.verdict == Verdict::Invalid || own_failure_ns.is_some()) {
         // The last replies or the final reads may have shown the violation.
         run.freeze();
     }
     let frozen = run.end_unless_frozen();
 
-    let policy = &Policy::of(settings);
+    let policy = &Policy::of(plan);
     let record = &run.record;
     let shows_at_ns = checked.shows_at_ns();
     let outcome = &decide(
@@ -137,11 +126,12 @@ fn conclude(
         HistoryVerdict { verdict: checked.verdict, violation_ns: shows_at_ns },
     );
 
-    let output = Output { settings, policy, dir, record, checked: Some(&checked), outcome };
+    let replay = &replay_command(plan, dir, options);
+    let output = Output { plan, policy, dir, replay, record, checked: Some(&checked), outcome };
     let results = output.results();
     output.write_files(&results, run.calls.as_ref()).map_err(Error::io("the store"))?;
     let mut details = output.details(&checked);
-    if outcome.verdict != Verdict::Valid || !settings.is_new_search_seed() {
+    if outcome.verdict != Verdict::Valid || !plan.is_new_search_seed() {
         match report::write(dir.path(), &checked) {
             Ok(file) => details += &format!("  report: {}\n", file.display()),
             // The verdict stands without a report.
@@ -158,7 +148,7 @@ fn conclude(
         headline: output.headline(&checked) + &run.remarks,
         details,
         caveat: run.calls.as_ref().and_then(|calls| calls.caveats.first().cloned()),
-        may_hide_failure: record.facts().any(Fact::may_hide_failure),
+        outcome: outcome.clone(),
         disks: record.disks.clone(),
         load: record.load.clone(),
         starts: record.starts,
@@ -168,22 +158,30 @@ fn conclude(
 
 /// Stores the results of a run that has no history to check, and returns its error.
 fn conclude_failure(
-    settings: &Settings,
+    plan: &Plan,
     dir: &RunDir,
     record: &RunRecord,
     mut error: Error,
+    options: &RunOptions,
 ) -> Error {
-    let policy = &Policy::of(settings);
+    let policy = &Policy::of(plan);
     let outcome = &decide(policy, record, HistoryVerdict::NONE);
     // Other verdicts say nothing about the system, so the run counts as one that has failed.
     if matches!(outcome.verdict, Verdict::Crashed | Verdict::Unknown) {
         error = Error::WithCode(outcome.verdict.code(), error.to_string());
     }
 
-    let output = Output { settings, policy, dir, record, checked: None, outcome };
+    let replay = &replay_command(plan, dir, options);
+    let output = Output { plan, policy, dir, replay, record, checked: None, outcome };
     let results = Results { exit_code: error.code(), ..output.results() };
     // The disk may be full. The first error matters more.
-    let _ = dir.write_settings(settings);
+    if !dir.path().join(storage::TEST).exists() {
+        let _ = dir.write_plan(plan);
+    }
     let _ = output.write_files(&results, None);
     error
+}
+
+fn replay_command(plan: &Plan, dir: &RunDir, options: &RunOptions) -> String {
+    options.replay_command.clone().unwrap_or_else(|| plan.replay_command(dir, &options.store))
 }

@@ -9,6 +9,7 @@ use quorate_terminal::printable::printable;
 
 use super::row::{Finished, Row};
 use crate::verdict::Verdict;
+use crate::verdict::many::RunResult;
 
 /// Number of the seeds of each cause that are kept.
 const KEPT_MAX: usize = 3;
@@ -17,7 +18,7 @@ const KEPT_MAX: usize = 3;
 const CAUSES_MAX: usize = 50;
 
 /// The verdict and the name of a cause. The worst is the least, and runs without a verdict come last.
-type Key = (Reverse<Option<Verdict>>, Option<String>);
+type Key = (Reverse<RunResult>, Option<String>);
 
 #[derive(Default)]
 pub(crate) struct Findings {
@@ -62,14 +63,15 @@ impl Findings {
         }
     }
 
-    /// Adds the finding of the run with which every search starts. That is no seed, so it is not counted.
-    pub fn add_survey(&mut self, row: &Row) {
+    /// Adds the finding of a survey. That is no seed, so it is not counted.
+    pub fn add_survey(&mut self, row: &Row, remark: Option<String>) {
         let cause = self.causes.entry(self.key(row)).or_default();
         if cause.rows.is_empty() {
             cause.rows.push(row.clone());
-            cause
-                .remarks
-                .push(String::from("the seed 0 stands for the run with which every search starts"));
+            cause.remarks.push(String::from(
+                "the seed 0 stands for the survey, which runs before the first seed",
+            ));
+            cause.remarks.extend(remark);
         }
     }
 
@@ -93,6 +95,22 @@ impl Findings {
 
     pub fn count(&self) -> u64 {
         self.valid + self.causes().map(|cause| cause.count).sum::<u64>()
+    }
+
+    /// The results that occur, also in surveys.
+    pub fn results(&self) -> impl Iterator<Item = RunResult> {
+        let others = self.causes.keys().map(|(Reverse(result), _)| *result);
+        others.chain((self.valid > 0).then_some(RunResult::Valid))
+    }
+
+    /// The run of the survey, if it is worse than all seeds.
+    pub fn deciding_survey(&self) -> Option<&Row> {
+        let worst = &self.causes().next()?.rows[0];
+        (self.count_of(worst.verdict()) == 0).then_some(worst)
+    }
+
+    pub fn has_cause_of(&self, row: &Row) -> bool {
+        self.causes.contains_key(&self.key(row))
     }
 
     pub fn valid(&self) -> u64 {
@@ -124,7 +142,7 @@ impl Findings {
     }
 
     fn key(&self, row: &Row) -> Key {
-        let key = (Reverse(row.verdict()), row.finished().and_then(|run| run.cause.clone()));
+        let key = (Reverse(row.state.result()), row.finished().and_then(|run| run.cause.clone()));
         if self.causes.len() < CAUSES_MAX || self.causes.contains_key(&key) {
             key
         } else {

@@ -1,28 +1,27 @@
-//! The loop of a campaign. Each job takes the next seed, runs it, and saves the results so far.
+//! The loop of a campaign. Each job takes the next seed, runs it, and adds it to the journal.
 
-use std::collections::BTreeSet;
-use std::sync::Mutex;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use quorate_lab::internal::lock::lock;
 use quorate_terminal::counted;
 
-use super::coverage::SeedCoverage;
-use super::journal::Journal;
-use super::junit::Junit;
-use super::resume::Start;
+use super::journal::{FORMAT, Header, Journal};
+use super::junit::{Junit, Suite};
+use super::merge::StoredJournal;
 use super::row::{Row, State};
 use super::search::Search;
+use super::single::{hold, print_start};
 use super::worker::SeedResult;
-use super::{Campaign, Seeds, hold, print_start, worker};
+use super::{Campaign, Seeds, named_files, progress, resume, worker};
 use crate::error::Error;
-use crate::interrupts::Interrupts;
 use crate::nodes::CrashPoints;
-use crate::output::{StatusLine, with_colour};
+use crate::plan::{self, Machine, Mode, Plan, SearchPlanner};
+use crate::run::RunOptions;
 use crate::stdio;
-use crate::storage::Settings;
-use crate::verdict::{BAD_ARGUMENTS, Verdict};
+use crate::verdict::many::{Decision, Requirements, RunResult};
 
 /// After this many consecutive runs without a verdict, further ones would probably fail, too.
 const FAILURES_MAX: usize = 3;
@@ -33,170 +32,174 @@ const SEARCH_FAILURES_MAX: u64 = 10;
 /// However short `--for` is, the first deterministic seed of each job gets this much real time.
 const FIRST_SEED_GRACE: Duration = Duration::from_secs(15);
 
-/// Interval at which the progress is printed if there is no terminal.
-const PRINT_INTERVAL: Duration = Duration::from_secs(30);
-const POLL_INTERVAL: Duration = Duration::from_millis(50);
-
 /// The jobs of a campaign, and all that they share.
 pub(super) struct Jobs<'a> {
-    campaign: &'a Campaign,
-    settings: &'a Settings,
-    junit: Option<&'a Junit<'a>>,
-    interrupts: &'a Interrupts,
-    /// `None` for a single run.
-    seeds: Option<Seeds>,
-    started: Instant,
-    /// Number of jobs.
-    count: usize,
-    progress: Mutex<Progress>,
+    pub campaign: &'a Campaign,
+    /// The identity of its test.
+    pub id: String,
+    pub seeds: Seeds,
+    pub machine: Machine,
+    pub outline: Plan,
+    pub options: RunOptions,
+    pub started: Instant,
+    junit: Junit<'a>,
+    /// The journals to resume.
+    earlier: Vec<StoredJournal>,
+    shared: Mutex<Shared>,
 }
 
+struct Shared {
+    journal: Journal,
+    /// For the table, by seed. A search has none.
+    rows: BTreeMap<u64, Row>,
+    search: Search,
+    /// The counts of all seeds so far.
+    crash_points: CrashPoints,
+    queue: Queue,
+}
+
+/// Which seeds are still to run.
 #[derive(Default)]
-struct Progress {
-    /// One row for each seed, ascending. A search has none: it keeps only its findings.
-    rows: Vec<Row>,
-    search: Option<Search>,
-    /// `None` for a single run.
-    journal: Option<Journal>,
+struct Queue {
     /// The seeds that earlier processes have finished.
     resumed: BTreeSet<u64>,
     /// The index of the next seed to start, unless that is resumed.
     next: usize,
     /// Number of the seeds that this process has started.
     started: usize,
-    /// The counts of all seeds so far.
-    crash_points: CrashPoints,
     consecutive_failures: usize,
     /// Whether no further seed may start.
-    is_over: bool,
+    is_closed: bool,
 }
 
 /// A seed that a job is to run.
 struct Taken {
-    /// Its position among the seeds of the shard.
-    index: usize,
-    /// The settings have another one if they continue an earlier seed.
+    /// Its position among the seeds of the shard, from 1.
+    number: usize,
     seed: u64,
-    /// Whether it is the first of a job.
-    is_among_first: bool,
-    settings: Settings,
+    deadline: Option<Instant>,
 }
 
 impl<'a> Jobs<'a> {
-    /// `start`: `None` for a single run.
-    pub fn new(
+    /// Creates the journal.
+    pub fn start(
         campaign: &'a Campaign,
-        settings: &'a Settings,
-        start: Option<Start>,
-        junit: Option<&'a Junit<'a>>,
-        interrupts: &'a Interrupts,
-    ) -> Jobs<'a> {
-        let seeds = start.as_ref().map(|start| start.seeds);
-        let mut progress = Progress {
-            crash_points: settings.crash_selection.earlier.clone(),
-            ..Progress::default()
-        };
-        if let Some(Start { seeds, journal, finished, mut rows, .. }) = start {
-            if campaign.search.is_none() {
-                let row = |seed| rows.remove(&seed).unwrap_or_else(|| Row::planned(settings, seed));
-                progress.rows = seeds.of_shard().map(row).collect();
-            }
-            let worst = journal.results.findings.worst();
-            progress.is_over =
-                settings.stop_at_first && worst.is_some_and(|run| run.verdict.is_accusation());
-            progress.journal = Some(journal);
-            progress.resumed = finished;
-        } else {
-            progress.rows = vec![Row::planned(settings, settings.seed)];
+        mut seeds: Seeds,
+        machine: Machine,
+        outline: Plan,
+        junit: Junit<'a>,
+    ) -> Result<Jobs<'a>, Error> {
+        let Campaign { test, output, .. } = campaign;
+        let options = RunOptions { is_latest: !test.is_search(), ..output.run_options()? };
+        let id = test.id(&outline, &named_files::hash(&test.system));
+        let mut earlier = Vec::new();
+        if campaign.resumes {
+            earlier = resume::read_journals(&output.store, &id, &junit.name);
+        }
+        if !campaign.has_stated_seed
+            && let Some(latest) = earlier.last()
+        {
+            seeds = seeds.starting_at(latest.header.seeds.first_of_all());
         }
 
-        // Runs in real time disturb each other, unless their load is as light as in a search.
-        let cores = thread::available_parallelism().map_or(1, usize::from);
-        let usual_count = if campaign.has_many_seeds() { cores } else { 1 };
-        Jobs {
-            campaign,
-            settings,
-            junit,
-            interrupts,
+        let header = Header {
+            format: FORMAT,
+            test: id.clone(),
+            name: junit.name.clone(),
+            command: test.command.with_seed(seeds.first_of_all()),
             seeds,
-            started: Instant::now(),
-            count: campaign.jobs.unwrap_or(usual_count).min(seeds.map_or(1, Seeds::count)),
-            progress: Mutex::new(progress),
+            has_time_limit: campaign.budget.is_some(),
+            store: output.store.to_string_lossy().into_owned(),
+            requirements: test.is_search().then(|| Requirements::of(&outline)),
+        };
+        let shared = Mutex::new(Shared {
+            journal: Journal::create(&output.store, header).map_err(Error::io("the store"))?,
+            rows: BTreeMap::new(),
+            search: Search::default(),
+            crash_points: CrashPoints::default(),
+            queue: Queue::default(),
+        });
+        let started = Instant::now();
+        let jobs = Jobs {
+            campaign,
+            id,
+            seeds,
+            machine,
+            outline,
+            options,
+            started,
+            junit,
+            earlier,
+            shared,
+        };
+        jobs.write_junit(&lock(&jobs.shared), None)?;
+        Ok(jobs)
+    }
+
+    /// Takes over the seeds of the earlier journals.
+    pub fn resume(&mut self) {
+        let earlier = std::mem::take(&mut self.earlier);
+        if earlier.is_empty() {
+            return;
         }
+        let (merged, rows) = resume::finished(&earlier, self.seeds);
+        stdio::print_error(format_args!(
+            "resuming after {}",
+            counted(merged.finished.len() as u64, "finished seed")
+        ));
+        let mut shared = lock(&self.shared);
+        shared.journal.results = merged.results;
+        shared.queue.resumed = merged.finished;
+        shared.rows = rows;
     }
 
-    /// Writes the JUnit file before the first run, so that a killed job leaves no stale one.
-    pub fn save_plan(&self) -> Result<(), Error> {
-        let saved = self.save(&lock(&self.progress));
-        saved.map_err(|error| {
-            self.remove_empty_journal();
-            Error::WithCode(
-                BAD_ARGUMENTS,
-                format!("--junit {error}; give a file that can be written"),
-            )
-        })
+    pub fn journal(&mut self) -> &mut Journal {
+        &mut self.shared.get_mut().unwrap_or_else(PoisonError::into_inner).journal
     }
 
-    /// Runs the seeds, and returns a row for each. Call it only from the main thread.
-    pub fn run(&self) -> Result<Vec<Row>, Error> {
-        if self.is_in_foreground() {
-            self.work(0)?;
-        } else {
-            for caveat in self.settings.caveats() {
-                stdio::print_error(caveat);
-            }
-            self.work_in_threads()?;
-        }
-        Ok(std::mem::take(&mut lock(&self.progress).rows))
+    /// `None` unless the campaign is a search.
+    pub fn search_planner(&self) -> Option<SearchPlanner<'_>> {
+        let test = &self.campaign.test;
+        let Mode::Search(options) = &test.mode else { return None };
+        Some(SearchPlanner::new(test, options, &self.machine, self.outline.clone()))
     }
 
-    /// Runs the seeds of a search.
-    pub fn run_search(&self, search: Search) -> Result<(), Error> {
-        lock(&self.progress).search = Some(search);
-        self.work_in_threads()
-    }
-
-    /// Whether earlier processes have left any seed to this one.
     pub fn has_seeds_left(&self) -> bool {
-        let progress = lock(&self.progress);
-        !progress.is_over && progress.resumed.len() < self.seeds.map_or(1, Seeds::count)
+        let shared = lock(&self.shared);
+        !self.must_stop(&shared) && shared.queue.resumed.len() < self.seeds.count()
     }
 
-    /// Lets `act` change the journal, if there is one.
-    pub fn with_journal(
-        &self,
-        act: impl FnOnce(&mut Journal) -> std::io::Result<()>,
-    ) -> std::io::Result<()> {
-        lock(&self.progress).journal.as_mut().map_or(Ok(()), act)
-    }
-
-    pub fn remove_empty_journal(&self) {
-        if let Some(journal) = &lock(&self.progress).journal {
-            journal.remove_if_empty();
-        }
-    }
-
-    pub fn into_journal(self) -> Option<Journal> {
-        lock(&self.progress).journal.take()
-    }
-
-    /// The time at which the first deterministic run of a job is given up.
+    /// The time at which the first deterministic run of a job is abandoned.
     pub fn first_deadline(&self) -> Option<Instant> {
         self.campaign.budget.map(|time| self.started + time.max(FIRST_SEED_GRACE))
     }
 
-    /// Whether the runs have the terminal for themselves, one after the other.
-    fn is_in_foreground(&self) -> bool {
-        self.count == 1 && !self.campaign.has_many_seeds()
-    }
-
-    fn work_in_threads(&self) -> Result<(), Error> {
+    /// Runs the seeds. Call it only from the main thread.
+    pub fn run(&self) -> Result<(), Error> {
+        if self.is_in_foreground() {
+            return self.work(0);
+        }
+        if !self.campaign.test.is_search() {
+            self.outline.caveats().iter().for_each(stdio::print_error);
+        }
         thread::scope(|scope| {
-            let work = |job| self.work(job).inspect_err(|_| lock(&self.progress).is_over = true);
-            let threads: Vec<_> =
-                (0..self.count).map(|job| scope.spawn(move || work(job))).collect();
+            let work =
+                |job| self.work(job).inspect_err(|_| lock(&self.shared).queue.is_closed = true);
+            let threads =
+                Vec::from_iter((0..self.count()).map(|job| scope.spawn(move || work(job))));
             if self.campaign.has_many_seeds() {
-                self.show_progress(|| threads.iter().all(|thread| thread.is_finished()));
+                let counts = || {
+                    let findings = &lock(&self.shared).journal.results.findings;
+                    (findings.count(), findings.valid())
+                };
+                let is_done = || threads.iter().all(|thread| thread.is_finished());
+                progress::show(
+                    self.campaign.budget,
+                    self.seeds.count() as u64,
+                    self.started,
+                    counts,
+                    is_done,
+                );
             }
             threads
                 .into_iter()
@@ -204,220 +207,217 @@ impl<'a> Jobs<'a> {
         })
     }
 
+    /// Ends the journal and the JUnit file.
+    pub fn finish(&mut self) -> Result<Decision, Error> {
+        let is_interrupted = self.options.interrupts.received();
+        if !is_interrupted {
+            self.journal().end().map_err(Error::io("the store"))?;
+        }
+        let decision = self.journal().results.decide(is_interrupted, &[]);
+        self.write_junit(&lock(&self.shared), Some(&decision))?;
+        Ok(decision)
+    }
+
+    /// A row for each seed, ascending. With a limit of time, only for those that have started.
+    pub fn rows(&self) -> Vec<Row> {
+        self.rows_so_far(&lock(&self.shared))
+    }
+
+    fn rows_so_far(&self, shared: &Shared) -> Vec<Row> {
+        let count = if self.campaign.budget.is_some() { shared.queue.next } else { usize::MAX };
+        let mut rows = shared.rows.clone();
+        for seed in self.seeds.of_shard().take(count) {
+            rows.entry(seed).or_insert_with(|| self.planned_row(seed));
+        }
+        rows.into_values().collect()
+    }
+
+    fn planned_row(&self, seed: u64) -> Row {
+        Row::planned(seed, self.campaign.test.command.with_seed(seed))
+    }
+
+    /// Number of jobs.
+    fn count(&self) -> usize {
+        // Runs in real time disturb each other, unless their load is as light as in a search.
+        let cores = || thread::available_parallelism().map_or(1, usize::from);
+        let usual = || if self.campaign.has_many_seeds() { cores() } else { 1 };
+        self.campaign.jobs.unwrap_or_else(usual).min(self.seeds.count())
+    }
+
+    /// Whether the runs have the terminal for themselves, one after the other.
+    fn is_in_foreground(&self) -> bool {
+        !self.campaign.has_many_seeds() && self.count() == 1
+    }
+
     fn work(&self, job: usize) -> Result<(), Error> {
-        while let Some(Taken { index, seed, is_among_first, mut settings }) = self.take_seed() {
-            if let Some(mode) = &mut settings.deterministic {
-                mode.turn += job;
-                let usual = self.campaign.budget.map(|time| self.started + time);
-                mode.deadline = if is_among_first { self.first_deadline() } else { usual };
-            }
-            if self.is_in_foreground() {
-                print_start(&settings);
-            }
-
+        while let Some(Taken { number, seed, deadline }) = self.take_seed() {
+            let plan = self.plan_of(seed)?;
+            let options =
+                RunOptions { turn: self.options.turn + job, deadline, ..self.options.clone() };
             let started = Instant::now();
-            let result = self.run_seed(&mut settings);
-            let planned = Row::planned(&settings, seed);
-            let row = Row { took: started.elapsed(), state: result.state, ..planned };
+            let mut result = self.run_seed(&plan, options);
+            let frozen = result.frozen.take();
+            let row = Row {
+                took: started.elapsed(),
+                state: result.state.clone(),
+                ..self.planned_row(seed)
+            };
 
-            let mut progress = lock(&self.progress);
-            progress.crash_points.add(&result.crash_points);
-            let is_counted = self.finish_seed(&mut progress, &row.state);
-            if is_counted {
-                self.record(&mut progress, &settings, &row, result.coverage)
-                    .map_err(Error::io("the store"))?;
-            }
-            if progress.search.is_none() && is_counted {
-                progress.rows[index] = row;
-            } else if progress.search.is_some()
-                && !is_counted
-                && let Some(run) = row.finished()
-            {
-                run.remove();
-            }
-            self.save(&progress).map_err(Error::io("--junit"))?;
+            let mut shared = lock(&self.shared);
             if !self.campaign.has_many_seeds() {
-                self.announce(&progress.rows, index).map_err(Error::io("standard output"))?;
+                let mut position = number.to_string();
+                if self.campaign.budget.is_none() {
+                    position += &format!(" of {}", self.seeds.count());
+                }
+                progress::announce(&row, &position, &shared.rows)
+                    .map_err(Error::io("standard output"))?;
             }
-            drop(progress);
+            let recorded = self.record(&mut shared, &plan, &row, result);
+            self.write_junit(&shared, None)?;
+            recorded?;
+            drop(shared);
 
             if self.is_in_foreground() {
-                hold(result.frozen, self.interrupts)?;
+                hold(frozen, &self.options.interrupts)?;
             }
         }
         Ok(())
     }
 
-    fn run_seed(&self, settings: &mut Settings) -> SeedResult {
-        let Campaign { keeps_data, .. } = *self.campaign;
-        if self.is_in_foreground() {
-            return worker::run_here(settings, keeps_data, self.interrupts);
-        }
-        let started = Instant::now();
-        let result = worker::run_beside_others(settings, keeps_data, self.interrupts);
-
-        let is_abandoned = matches!(result.state, State::NotRun) && !self.interrupts.received();
-        let may_hang = lock(&self.progress)
-            .search
-            .as_ref()
-            .is_some_and(|search| search.may_hang(started.elapsed()));
-        match &mut settings.deterministic {
-            Some(mode) if is_abandoned && may_hang => mode.deadline = None,
-            _ => return result,
-        }
-        stdio::print_error(format_args!(
-            "seed {} may hang, so it runs again, to its end",
-            settings.seed
-        ));
-        worker::run_here(settings, keeps_data, self.interrupts)
+    fn must_stop(&self, shared: &Shared) -> bool {
+        let results = &shared.journal.results;
+        let test = &self.campaign.test;
+        shared.queue.is_closed
+            || self.options.interrupts.received()
+            || results.changed_file.is_some()
+            || (test.stop_at_first && results.findings.results().any(RunResult::is_accusation))
+            || (test.is_search() && results.findings.count_of(None) >= SEARCH_FAILURES_MAX)
     }
 
     /// The next seed, if another one may start.
     fn take_seed(&self) -> Option<Taken> {
-        let progress = &mut *lock(&self.progress);
-        let is_late = self.campaign.budget.is_some_and(|time| self.started.elapsed() >= time);
-        if progress.is_over || (progress.started > 0 && (is_late || self.interrupts.received())) {
+        let mut shared = lock(&self.shared);
+        let end = self.campaign.budget.map(|time| self.started + time);
+        let is_late = end.is_some_and(|end| Instant::now() >= end);
+        if self.must_stop(&shared) || (shared.queue.started > 0 && is_late) {
             return None;
         }
-        let seed_at = |index| match self.seeds {
-            Some(seeds) => seeds.at(index),
-            None => (index == 0).then_some(self.settings.seed),
-        };
-        while progress.resumed.contains(&seed_at(progress.next)?) {
-            progress.next += 1;
-        }
 
-        let index = progress.next;
-        let seed = seed_at(index)?;
-        let settings = if let Some(search) = &mut progress.search {
-            search.settings_of(seed, &progress.crash_points)
-        } else {
-            let mut settings = self.settings.with_seed(seed);
-            settings.crash_selection.earlier.clone_from(&progress.crash_points);
-            settings
-        };
-        progress.next += 1;
-        progress.started += 1;
-        Some(Taken { index, seed, is_among_first: progress.started <= self.count, settings })
+        let queue = &mut shared.queue;
+        while queue.resumed.contains(&self.seeds.at(queue.next)?) {
+            queue.next += 1;
+        }
+        let seed = self.seeds.at(queue.next)?;
+        queue.next += 1;
+        queue.started += 1;
+        let deadline = if queue.started <= self.count() { self.first_deadline() } else { end };
+        Some(Taken { number: queue.next, seed, deadline })
     }
 
-    /// Adds a seed to the journal, unless a later process should run it again.
+    fn plan_of(&self, seed: u64) -> Result<Plan, Error> {
+        let mut shared = lock(&self.shared);
+        if let Some(planner) = self.search_planner()
+            && let Some(continuation) = shared.search.feedback.next(&planner, seed)
+        {
+            return Ok(continuation);
+        }
+        let mut plan = plan::plan(&self.campaign.test, &self.machine, seed)?.plan;
+        plan.crash_selection.earlier.clone_from(&shared.crash_points);
+        plan.campaign = Some(self.id.clone());
+        Ok(plan)
+    }
+
+    fn run_seed(&self, plan: &Plan, options: RunOptions) -> SeedResult {
+        if self.is_in_foreground() {
+            print_start(plan);
+            return worker::run_here(plan, &options);
+        }
+        let time =
+            options.deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
+        let result = worker::run_beside_others(plan, &options);
+
+        let is_abandoned = matches!(result.state, State::NotRun) && !options.interrupts.received();
+        if !is_abandoned || !time.is_some_and(|time| lock(&self.shared).search.may_hang(time)) {
+            return result;
+        }
+        stdio::print_error(format_args!(
+            "seed {} may hang, so it runs again, to its end",
+            plan.seed
+        ));
+        worker::run_beside_others(plan, &RunOptions { deadline: None, ..options })
+    }
+
+    /// Adds a seed to the journal, unless a later process should run it again. Fails if no seed can run.
     fn record(
         &self,
-        progress: &mut Progress,
-        settings: &Settings,
+        shared: &mut Shared,
+        plan: &Plan,
         row: &Row,
-        coverage: Option<SeedCoverage>,
-    ) -> std::io::Result<()> {
-        let Some(journal) = &mut progress.journal else { return Ok(()) };
+        result: SeedResult,
+    ) -> Result<(), Error> {
+        let is_search = self.campaign.test.is_search();
         let is_cut_short =
-            self.interrupts.received() && !row.verdict().is_some_and(Verdict::is_accusation);
-        let is_refused =
-            matches!(row.state, State::Failed { is_fatal: true, .. }) && progress.search.is_none();
-        if !row.has_run() || is_cut_short || is_refused {
+            self.options.interrupts.received() && !row.state.result().is_accusation();
+        let is_listed = !is_cut_short || !self.campaign.has_many_seeds();
+        if is_listed && !is_search {
+            shared.rows.insert(row.seed, row.clone());
+        }
+        if is_cut_short || !row.has_run() {
+            if is_search && let Some(run) = row.finished() {
+                run.remove();
+            }
             return Ok(());
         }
-        let Some(search) = &mut progress.search else {
-            return journal.add_seed(row, coverage, None);
-        };
 
-        let remark = search.learn(settings, row, coverage.as_ref(), &journal.results.coverage);
-        journal.add_seed(row, coverage, remark)?;
-        progress.is_over |= journal.results.findings.count_of(None) >= SEARCH_FAILURES_MAX;
-        Ok(())
-    }
-
-    /// Decides whether further seeds may start. Returns whether this one counts.
-    fn finish_seed(&self, progress: &mut Progress, state: &State) -> bool {
-        let is_finding = matches!(state, State::Finished(run) if run.verdict.is_accusation());
-        if self.campaign.has_many_seeds() && self.interrupts.received() && !is_finding {
-            // The interrupt has cut the run short, so it would only add a cause to the list.
-            return false;
-        }
-        if let State::Failed { is_fatal, .. } = state {
-            progress.consecutive_failures += 1;
-            progress.is_over |= *is_fatal || progress.consecutive_failures >= FAILURES_MAX;
+        let Shared { journal, queue, search, crash_points, .. } = shared;
+        if let State::Failed { error, exit_code, is_fatal } = &row.state {
+            if *is_fatal
+                && journal.results.findings.results().all(|result| result == RunResult::Failed)
+            {
+                return Err(Error::WithCode(*exit_code, error.clone()));
+            }
+            queue.consecutive_failures += 1;
+            queue.is_closed |= *is_fatal || queue.consecutive_failures >= FAILURES_MAX;
         } else {
-            progress.consecutive_failures = 0;
-            progress.is_over |= is_finding && self.settings.stop_at_first;
+            queue.consecutive_failures = 0;
         }
-        let is_valid = matches!(state, State::Finished(run) if run.verdict == Verdict::Valid);
-        if self.settings.running.is_some() && !self.settings.nemesis.is_empty() && !is_valid {
-            // The cluster may still be broken, and further faults would add to that.
-            progress.is_over = true;
+        // A running cluster may still be broken, and further faults would add to that.
+        queue.is_closed |= plan.running.is_some()
+            && !plan.nemesis.is_empty()
+            && row.state.result() != RunResult::Valid;
+
+        crash_points.add(&result.crash_points);
+        if let Some(planner) = self.search_planner() {
+            search.learn(&planner, plan, row, result.coverage.as_ref(), &journal.results.coverage);
         }
-        true
+        journal
+            .add_seed(row, result.coverage, self.remark_on(plan, row))
+            .map_err(Error::io("the store"))
     }
 
-    fn save(&self, progress: &Progress) -> std::io::Result<()> {
-        let Some(junit) = self.junit else { return Ok(()) };
-        if let (Some(_), Some(journal)) = (&self.campaign.search, &progress.journal) {
-            return junit.write_search(&journal.results);
-        }
-        // With a limit of time, it is not known which seeds will run.
-        let listed =
-            if self.campaign.budget.is_some() { progress.next } else { progress.rows.len() };
-        junit.write(&progress.rows[..listed])
+    /// A line about an accusation that may come from the choices of a search.
+    pub fn remark_on(&self, plan: &Plan, row: &Row) -> Option<String> {
+        let nodes = self.outline.nodes;
+        (row.state.result().is_accusation() && plan.nodes > nodes).then(|| {
+            format!("this seed has {} nodes; if the description is only for {nodes}, add --nodes {nodes}", plan.nodes)
+        })
     }
 
-    /// Prints the result of the run of the row `index`. In a campaign, only the first run with each
-    /// verdict is explained; the table has a line for the others.
-    fn announce(&self, rows: &[Row], index: usize) -> std::io::Result<()> {
-        let is_single = self.seeds.is_none();
-        match &rows[index].state {
-            State::Finished(run) if is_single => stdio::print(with_colour(&run.text))?,
-            State::Finished(run) => {
-                let mut line = format!("{} · run {}", run.verdict.name(), index + 1);
-                if self.campaign.budget.is_none() {
-                    line += &format!(" of {}", rows.len());
-                }
-                stdio::print_error(line);
-                let alike = rows.iter().filter(|row| row.verdict() == Some(run.verdict));
-                if run.verdict != Verdict::Valid && alike.count() == 1 {
-                    stdio::print(with_colour(&run.text))?;
-                }
+    /// `decision`: `None` while seeds run. If the job is killed then, this file remains.
+    fn write_junit(&self, shared: &Shared, decision: Option<&Decision>) -> Result<(), Error> {
+        self.junit.write(|name| {
+            let results = &shared.journal.results;
+            let decision = decision.cloned().unwrap_or_else(|| results.decide(true, &[]));
+            let rows = (!self.campaign.test.is_search()).then(|| self.rows_so_far(shared));
+            let mut suite = Suite::of_campaign(name, results, rows.as_deref());
+            if rows.is_none() || !decision.gaps().is_empty() {
+                let coverage = &results.coverage;
+                suite.add_coverage(
+                    &decision,
+                    coverage.to_string() + &results.untested() + &coverage.assertions_in_words(),
+                );
             }
-            State::Failed { error, is_fatal: false, .. } if !is_single => {
-                stdio::print_error(format_args!("checker: {error}"));
-            }
-            State::Failed { .. } | State::NotRun => {}
-        }
-        Ok(())
-    }
-
-    /// Shows a line on a terminal until `is_done`. Elsewhere, prints it from time to time.
-    fn show_progress(&self, is_done: impl Fn() -> bool) {
-        let seeds = self.seeds.map_or(1, Seeds::count) as u64;
-        let line = StatusLine::new(self.campaign.budget.unwrap_or(Duration::from_millis(seeds)));
-        let mut printed = Instant::now();
-        while !is_done() {
-            let (done, valid) = lock(&self.progress).counts();
-            let elapsed = self.started.elapsed();
-            let text = || {
-                format!(
-                    "{} s · {} · {valid} valid · {} not",
-                    elapsed.as_secs(),
-                    counted(done, "seed"),
-                    done - valid
-                )
-            };
-            let position =
-                if self.campaign.budget.is_some() { elapsed.as_millis() as u64 } else { done };
-            line.show_at(position, text);
-            if !line.is_seen() && printed.elapsed() >= PRINT_INTERVAL {
-                stdio::print_error(text());
-                printed = Instant::now();
-            }
-            thread::sleep(POLL_INTERVAL);
-        }
-        line.clear();
-    }
-}
-
-impl Progress {
-    /// Numbers of the seeds that have ended, and of the valid ones.
-    fn counts(&self) -> (u64, u64) {
-        let findings = self.journal.as_ref().map(|journal| &journal.results.findings);
-        findings.map_or((0, 0), |findings| (findings.count(), findings.valid()))
+            suite
+        })
     }
 }

@@ -11,14 +11,15 @@ use std::time::{Duration, SystemTime};
 use serde::{Deserialize, Serialize};
 
 use super::Seeds;
-use super::coverage::{Requirements, SeedCoverage};
+use super::coverage::SeedCoverage;
 use super::results::CampaignResults;
 use super::row::{Row, State};
 use crate::stdio::located;
 use crate::storage::{RunDir, time_in_name};
+use crate::verdict::many::Requirements;
 
 /// Raise it only if an earlier program would misread a journal, and keep reading the earlier formats.
-pub(super) const FORMAT: u64 = 1;
+pub(super) const FORMAT: u64 = 2;
 
 const PREFIX: &str = "campaign-";
 const EXTENSION: &str = ".jsonl";
@@ -58,7 +59,7 @@ pub(crate) struct Header {
 #[derive(Serialize, Deserialize)]
 pub(super) struct SeedEntry {
     pub seed: u64,
-    /// Whether it is the run with which every search starts. That has the seed 0.
+    /// Whether it is a run of the survey. That has the seed 0.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_survey: bool,
     /// The time of day, in milliseconds since 1970.
@@ -87,15 +88,16 @@ pub(crate) fn is_journal(name: &str) -> bool {
 }
 
 impl Header {
-    pub(super) fn command_of(&self, seed: u64) -> String {
+    pub fn command_of(&self, seed: u64) -> String {
         let first = self.seeds.first_of_all();
         self.command.replacen(&format!(" --seed {first}"), &format!(" --seed {seed}"), 1)
     }
 }
 
 impl Journal {
-    /// Errors contain the path. `results`: those of earlier processes.
-    pub fn create(store: &Path, header: Header, results: CampaignResults) -> io::Result<Journal> {
+    /// Errors contain the path.
+    pub fn create(store: &Path, header: Header) -> io::Result<Journal> {
+        let results = CampaignResults::new(header.requirements.clone());
         fs::create_dir_all(store).map_err(located(store))?;
         let time = time_in_name(SystemTime::now());
         let path = store.join(format!("{PREFIX}{time}-{:08x}{EXTENSION}", fastrand::u32(..)));
@@ -120,18 +122,20 @@ impl Journal {
         }
         let entry =
             SeedEntry { coverage: coverage.clone(), remark: remark.clone(), ..self.entry(row) };
-        self.add(row, entry, remark)?;
-        if let Some(coverage) = coverage {
-            self.results.coverage.add(row, coverage);
-        }
+        self.append_seed(row, entry)?;
+        self.results.add_seed(row, coverage, remark);
         Ok(())
     }
 
-    /// Adds a finding in the run with which every search starts.
-    pub fn add_survey(&mut self, row: &Row) -> io::Result<()> {
-        self.append(&Entry::Seed(SeedEntry { is_survey: true, ..self.entry(row) }))?;
+    /// Adds a finding in the survey.
+    pub fn add_survey(&mut self, row: &Row, remark: Option<String>) -> io::Result<()> {
+        self.append(&Entry::Seed(SeedEntry {
+            is_survey: true,
+            remark: remark.clone(),
+            ..self.entry(row)
+        }))?;
         self.has_entries = true;
-        self.results.findings.add_survey(row);
+        self.results.findings.add_survey(row, remark);
         Ok(())
     }
 
@@ -155,7 +159,7 @@ impl Journal {
         }
     }
 
-    fn add(&mut self, row: &Row, mut entry: SeedEntry, remark: Option<String>) -> io::Result<()> {
+    fn append_seed(&mut self, row: &Row, mut entry: SeedEntry) -> io::Result<()> {
         let is_kept = self.results.findings.keeps(row);
         let is_removed = !is_kept && self.results.requirements.is_some();
         if let State::Finished(run) = &mut entry.state {
@@ -170,7 +174,6 @@ impl Journal {
 
         self.append(&Entry::Seed(entry))?;
         self.has_entries = true;
-        self.results.findings.add(row, remark);
         if is_removed && let Some(run) = row.finished() {
             run.remove();
         }

@@ -11,17 +11,20 @@ use serde::Serialize;
 
 use super::results::CampaignResults;
 use super::row::{Row, State};
+use crate::error::Error;
 use crate::faults::Kind;
+use crate::plan::Plan;
 use crate::stdio::located;
-use crate::storage::{Label, Settings, replace_file};
-use crate::verdict::Verdict;
+use crate::storage::{Label, replace_file};
+use crate::verdict::many::Decision;
+use crate::verdict::{BAD_ARGUMENTS, Verdict};
 
 const TEMPLATE: &str = include_str!("junit.xml");
 
-/// The file of one campaign.
+/// The file of `--junit`, if there is one.
 pub(super) struct Junit<'a> {
-    file: &'a Path,
-    name: String,
+    file: Option<&'a Path>,
+    pub name: String,
 }
 
 /// The cases of one test.
@@ -56,10 +59,10 @@ struct Counts {
 }
 
 /// The name of a test, which is the same for all seeds and shards.
-pub(super) fn name_of(settings: &Settings) -> String {
-    let kinds = Kind::join(&settings.nemesis, ",");
+fn name_of(plan: &Plan) -> String {
+    let kinds = Kind::join(&plan.nemesis, ",");
     let kinds = if kinds.is_empty() { "no faults" } else { &kinds };
-    format!("{} · {kinds}", Label::of(settings))
+    format!("{} · {kinds}", Label::of(plan))
 }
 
 /// Replaces the file, and creates its directory. Errors contain the path.
@@ -71,30 +74,48 @@ pub(crate) fn write_suites(file: &Path, suites: &[Suite]) -> io::Result<()> {
 }
 
 impl<'a> Junit<'a> {
-    pub fn new(file: &'a Path, settings: &Settings) -> Junit<'a> {
-        Junit { file, name: name_of(settings) }
+    pub fn new(file: Option<&'a Path>, plan: &Plan) -> Junit<'a> {
+        Junit { file, name: name_of(plan) }
     }
 
-    pub fn write(&self, rows: &[Row]) -> io::Result<()> {
-        write_suites(self.file, &[Suite::of_rows(&self.name, rows)])
+    /// Writes the file before the first run, so that a killed job leaves no stale one.
+    pub fn start(&self, rows: &[Row]) -> Result<(), Error> {
+        self.write_file(|name| Suite::of_rows(name, rows)).map_err(|error| {
+            Error::WithCode(
+                BAD_ARGUMENTS,
+                format!("--junit {error}; give a file that can be written"),
+            )
+        })
     }
 
-    /// Writes a case for each kept finding, and one for the coverage.
-    pub fn write_search(&self, results: &CampaignResults) -> io::Result<()> {
-        let mut suite = Suite::of_rows(&self.name, &results.failures());
-        let coverage = results.coverage.to_string() + &results.coverage.assertions_in_words();
-        suite.add_coverage(results.gap().as_slice(), coverage);
-        write_suites(self.file, &[suite])
+    /// `suite`: gets the name of the test.
+    pub fn write(&self, suite: impl FnOnce(&str) -> Suite) -> Result<(), Error> {
+        self.write_file(suite).map_err(Error::io("--junit"))
+    }
+
+    fn write_file(&self, suite: impl FnOnce(&str) -> Suite) -> io::Result<()> {
+        self.file.map_or(Ok(()), |file| write_suites(file, &[suite(&self.name)]))
     }
 }
 
 impl Suite {
+    /// A case for each of `seeds`. Without them, one for each kept run that fails the campaign.
+    pub fn of_campaign(name: &str, results: &CampaignResults, seeds: Option<&[Row]>) -> Suite {
+        let Some(seeds) = seeds else { return Suite::of_rows(name, &results.failures()) };
+        let mut suite = Suite::of_rows(name, seeds);
+        if let Some(survey) = results.findings.deciding_survey() {
+            suite.cases.push(Case { name: String::from("survey"), ..Case::of(survey) });
+        }
+        suite
+    }
+
     pub fn of_rows(name: &str, rows: &[Row]) -> Suite {
         Suite { name: name.to_string(), cases: rows.iter().map(Case::of).collect() }
     }
 
-    /// Adds a case that fails if there are `gaps`.
-    pub fn add_coverage(&mut self, gaps: &[String], text: String) {
+    /// Adds a case that fails if the runs together break a rule.
+    pub fn add_coverage(&mut self, decision: &Decision, text: String) {
+        let gaps = decision.gaps();
         let verdict = if gaps.is_empty() { Verdict::Valid } else { Verdict::Vacuous };
         self.add("coverage", verdict, &gaps.join("; "), text);
     }

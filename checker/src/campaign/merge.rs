@@ -12,7 +12,8 @@ use super::journal::{Entry, FORMAT, Header, SeedEntry};
 use super::results::CampaignResults;
 use super::row::{Finished, Row, State};
 use crate::storage::RunDir;
-use crate::verdict::Verdict;
+use crate::verdict::many::RunResult;
+use crate::verdict::{Verdict, rules};
 
 /// The journal of one process.
 pub(crate) struct StoredJournal {
@@ -34,12 +35,12 @@ struct Line {
     bytes: std::ops::Range<usize>,
     ended_ms: u64,
     run: RunOf,
-    verdict: Option<Verdict>,
+    result: RunResult,
     /// Present for an accusation.
     cause: Option<String>,
 }
 
-/// What a run belongs to. Of several runs of a survey or a seed, one counts.
+/// What a run belongs to. Of several runs of a seed, one counts.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum RunOf {
     Survey,
@@ -52,7 +53,6 @@ pub(crate) struct Merged {
     pub results: CampaignResults,
     /// The seeds that have a verdict.
     pub finished: BTreeSet<u64>,
-    pub has_survey: bool,
     /// Number of the runs that do not count, because their seed has another one.
     pub repeated: u64,
 }
@@ -64,6 +64,7 @@ pub(crate) enum Role {
     /// Another run of its seed counts in its place.
     Repeated,
     Shrunk,
+    Survey,
 }
 
 impl StoredJournal {
@@ -103,10 +104,10 @@ impl StoredJournal {
     fn add_line(&mut self, line: &str, bytes: std::ops::Range<usize>) -> Option<()> {
         let (entry, is_seed) = match serde_json::from_str(line).ok()? {
             Entry::Start(_) => return None,
-            Entry::Seed(entry) => (entry, true),
+            Entry::Seed(entry) => (self.upgraded(entry), true),
             Entry::Shrunk(entry) => (entry, false),
             Entry::End { obstacle } => {
-                self.has_ended = self.lines.iter().any(|line| line.verdict.is_some());
+                self.has_ended = self.lines.iter().any(|line| line.result != RunResult::Failed);
                 self.obstacle = obstacle;
                 return Some(());
             }
@@ -118,12 +119,17 @@ impl StoredJournal {
         } else {
             RunOf::Seed(entry.seed)
         };
-        let mut line = Line { bytes, ended_ms: entry.ended_ms, run, verdict: None, cause: None };
-        if let State::Finished(finished) = entry.state {
-            line.verdict = Some(finished.verdict);
-            if finished.verdict.is_accusation() {
-                line.cause = finished.cause;
-            }
+        let mut line = Line {
+            bytes,
+            ended_ms: entry.ended_ms,
+            run,
+            result: entry.state.result(),
+            cause: None,
+        };
+        if let State::Finished(finished) = entry.state
+            && finished.verdict.is_accusation()
+        {
+            line.cause = finished.cause;
         }
         self.lines.push(line);
         Some(())
@@ -131,9 +137,29 @@ impl StoredJournal {
 
     fn entry(&self, line: &Line) -> SeedEntry {
         match serde_json::from_str(&self.text[line.bytes.clone()]) {
-            Ok(Entry::Seed(entry) | Entry::Shrunk(entry)) => entry,
+            Ok(Entry::Seed(entry) | Entry::Shrunk(entry)) => self.upgraded(entry),
             _ => unreachable!("the line was parsed before"),
         }
+    }
+
+    /// Adds to an entry of format 1 what it has only in its texts.
+    fn upgraded(&self, mut entry: SeedEntry) -> SeedEntry {
+        if self.header.format > 1 {
+            return entry;
+        }
+        let (State::Finished(run), Some(coverage)) = (&mut entry.state, &mut entry.coverage) else {
+            return entry;
+        };
+        let requirements = self.header.requirements.as_ref();
+        coverage.upgrade_from_format_1(requirements.is_some_and(|search| !search.kinds.is_empty()));
+        if run.verdict == Verdict::Vacuous && !coverage.may_hide_failure {
+            let name = run.cause.as_deref().unwrap_or_default().trim();
+            let rule = rules::ALL.iter().find(|rule| rule.name == name);
+            let reason = run.reason.as_deref().unwrap_or_default();
+            run.lacks_only_coverage = rule.is_some_and(|rule| rule.is_coverage)
+                || reason.contains(" refuses to start after ");
+        }
+        entry
     }
 
     fn row(&self, seed: u64, took_ms: u64, mut state: State) -> Row {
@@ -178,7 +204,7 @@ impl StoredJournal {
 /// count although it has a cause of its own.
 pub(crate) fn merge(
     journals: &[StoredJournal],
-    is_wanted: impl Fn(u64, Option<Verdict>) -> bool,
+    is_wanted: impl Fn(u64, RunResult) -> bool,
     mut visit: impl FnMut(&Row, Role),
 ) -> Merged {
     let mut lines = Vec::new();
@@ -186,7 +212,7 @@ pub(crate) fn merge(
         lines.extend(journal.lines.iter().map(|line| (journal, line)));
     }
     lines.retain(|(_, line)| match line.run {
-        RunOf::Seed(seed) => is_wanted(seed, line.verdict),
+        RunOf::Seed(seed) => is_wanted(seed, line.result),
         RunOf::Survey | RunOf::Shrinking => true,
     });
     // A shrunk run must follow its seed, whatever the clocks of the machines were.
@@ -195,21 +221,21 @@ pub(crate) fn merge(
     let mut counted: BTreeMap<RunOf, usize> = BTreeMap::new();
     for (index, (_, line)) in lines.iter().enumerate() {
         let worst = counted.entry(line.run).or_insert(index);
-        if line.verdict > lines[*worst].1.verdict {
+        if line.result > lines[*worst].1.result {
             *worst = index;
         }
     }
 
     let mut results = CampaignResults::new(journals[0].header.requirements.clone());
     results.obstacle = journals.iter().find_map(|journal| journal.obstacle.clone());
-    let mut merged = Merged { results, finished: BTreeSet::new(), has_survey: false, repeated: 0 };
+    let mut merged = Merged { results, finished: BTreeSet::new(), repeated: 0 };
     for (index, (journal, line)) in lines.iter().enumerate() {
-        let SeedEntry { seed, is_survey, took_ms, state, coverage, remark, .. } =
-            journal.entry(line);
+        let SeedEntry { seed, took_ms, state, coverage, remark, .. } = journal.entry(line);
         let row = journal.row(seed, took_ms, state);
         let worst = counted[&line.run];
         let role = match line.run {
             RunOf::Shrinking => Role::Shrunk,
+            RunOf::Survey => Role::Survey,
             _ if worst == index => Role::Seed,
             _ => Role::Repeated,
         };
@@ -220,28 +246,22 @@ pub(crate) fn merge(
             visit(&row, role);
         }
 
-        let CampaignResults { findings, coverage: total, .. } = &mut merged.results;
+        let results = &mut merged.results;
         match role {
-            Role::Shrunk => findings.add_shrunk(row, remark),
-            Role::Seed if is_survey => {
-                findings.add_survey(&row);
-                merged.has_survey = true;
-            }
+            Role::Shrunk => results.findings.add_shrunk(row, remark),
+            Role::Survey => results.findings.add_survey(&row, remark),
             Role::Seed => {
-                findings.add(&row, remark);
-                if let Some(coverage) = coverage {
-                    total.add(&row, coverage);
-                }
-                if line.verdict.is_some() {
+                results.add_seed(&row, coverage, remark);
+                if line.result != RunResult::Failed {
                     merged.finished.insert(seed);
                 }
             }
             Role::Repeated => {
                 // The later lines of its journal lack what this one has listed.
                 if let Some(coverage) = coverage {
-                    total.add_novelties(row.seed, coverage);
+                    results.coverage.add_novelties(row.seed, coverage);
                 }
-                merged.repeated += u64::from(!is_survey);
+                merged.repeated += 1;
             }
         }
     }

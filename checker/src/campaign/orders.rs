@@ -1,16 +1,16 @@
 //! Runs the faults of a deterministic run with further orders of threads. A change of a program changes
 //! the order, so one valid replay does not show that a bug is repaired.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use quorate_terminal::counted;
 
 use super::execute::{FinishedRun, execute};
 use crate::error::Error;
-use crate::interrupts::Interrupts;
-use crate::run::deterministic;
+use crate::plan::Plan;
+use crate::run::{RunOptions, deterministic};
 use crate::stdio;
-use crate::storage::{Calls, Results, Settings};
+use crate::storage::{Calls, Results};
 use crate::verdict::Verdict;
 
 /// A bug that shows in a quarter of all orders escapes this many in 1 of 18 replays.
@@ -28,20 +28,16 @@ struct Tries {
 
 /// Performs a run. If it is the valid replay of a finding, and has not repeated that run, tries further
 /// orders, and returns the first one with a finding in its place.
-pub(super) fn execute_and_confirm(
-    settings: &Settings,
-    interrupts: &Interrupts,
-) -> Result<FinishedRun, Error> {
-    let mut replay = execute(settings.clone(), interrupts, !settings.is_new_search_seed())?;
-    let Some(original) = settings.deterministic.as_ref().and_then(|mode| mode.repeats.as_deref())
-    else {
+pub(super) fn execute_and_confirm(plan: &Plan, options: &RunOptions) -> Result<FinishedRun, Error> {
+    let mut replay = execute(plan.clone(), options)?;
+    let Some(original) = plan.original.repeats.as_deref() else {
         return Ok(replay);
     };
     let verdict = Results::read(original).map(|results| results.verdict);
     let Some(verdict) = verdict.ok().filter(|verdict| verdict.is_accusation()) else {
         return Ok(replay);
     };
-    if replay.results.verdict != Verdict::Valid {
+    if replay.results.verdict != Verdict::Valid || plan.campaign.is_some() {
         return Ok(replay);
     }
 
@@ -52,9 +48,9 @@ pub(super) fn execute_and_confirm(
         verdict.name(),
         counted(FURTHER_ORDERS, "further order")
     ));
-    let tries = try_orders(settings, 1..FURTHER_ORDERS + 1, Verdict::is_accusation, interrupts)?;
+    let tries = try_orders(plan, 1..FURTHER_ORDERS + 1, Verdict::is_accusation, options)?;
     if let Some(mut found) = tries.found {
-        found.dir.make_latest(&settings.store).map_err(Error::io("the store"))?;
+        found.dir.make_latest(&options.store).map_err(Error::io("the store"))?;
         replay.dir.remove().map_err(Error::io("the store"))?;
         found.headline += &format!(
             "  not repaired: {change}; the first order of threads was valid, but order {} is not\n",
@@ -70,45 +66,43 @@ pub(super) fn execute_and_confirm(
     Ok(replay)
 }
 
-/// Runs the complete `settings` with up to `count` orders, from their own on. Returns the directory of the
+/// Runs `plan` with up to `count` orders, from their own on. Returns the directory of the
 /// first run with the verdict `wanted`.
 pub(crate) fn find_again(
-    settings: &Settings,
+    plan: &Plan,
     wanted: Verdict,
     count: u64,
+    options: &RunOptions,
 ) -> Result<Option<PathBuf>, Error> {
-    let interrupts = Interrupts::watch().map_err(Error::io("signals"))?;
-    let tries = try_orders(settings, 0..count, |verdict| verdict == wanted, &interrupts)?;
+    let tries = try_orders(plan, 0..count, |verdict| verdict == wanted, options)?;
     Ok(tries.found.map(|run| run.dir.path().to_path_buf()))
 }
 
 /// Replays a deterministic run without any output, and removes the replay. Returns the record of its calls.
-pub(crate) fn replay_quietly(settings: Settings) -> Result<Option<Calls>, Error> {
-    let interrupts = Interrupts::watch().map_err(Error::io("signals"))?;
-    let dir = execute(settings, &interrupts, false)?.dir;
+pub(crate) fn replay_quietly(plan: Plan, store: &Path) -> Result<Option<Calls>, Error> {
+    let dir = execute(plan, &RunOptions::new(store)?)?.dir;
     let calls = Calls::read(dir.path());
     dir.remove().map_err(Error::io("the store"))?;
     Ok(calls)
 }
 
-/// Runs the complete `settings` with the orders that follow their own by these `steps`, until a verdict
+/// Runs `plan` with the orders that follow their own by these `steps`, until a verdict
 /// `is_wanted`.
 fn try_orders(
-    settings: &Settings,
+    plan: &Plan,
     steps: std::ops::Range<u64>,
     is_wanted: impl Fn(Verdict) -> bool,
-    interrupts: &Interrupts,
+    options: &RunOptions,
 ) -> Result<Tries, Error> {
+    let options = &RunOptions { is_latest: false, stop_at: None, trace: None, ..options.clone() };
     let mut tries = Tries::default();
     for step in steps {
-        let mut settings = settings.clone();
-        let mode = settings.deterministic.as_mut().expect("only such runs have orders");
+        let mut plan = plan.clone();
+        let mode = plan.deterministic.as_mut().expect("only such runs have orders");
         mode.order = mode.order.wrapping_add(step);
-        mode.repeats = None;
-        mode.stop_at = None;
-        mode.trace = None;
+        plan.original.repeats = None;
 
-        let run = execute(settings, interrupts, false)?;
+        let run = execute(plan, options)?;
         if is_wanted(run.results.verdict) {
             tries.found = Some(run);
             break;
@@ -116,7 +110,7 @@ fn try_orders(
         tries.others += 1;
         tries.valid += u64::from(run.results.verdict == Verdict::Valid);
         run.dir.remove().map_err(Error::io("the store"))?;
-        if interrupts.received() {
+        if options.interrupts.received() {
             let message = "interrupted before all orders of threads were tried";
             return Err(Error::WithCode(Verdict::Vacuous.code(), message.to_string()));
         }

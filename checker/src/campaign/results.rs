@@ -3,13 +3,14 @@
 
 use std::fmt::Write;
 
+use quorate_terminal::counted;
 use quorate_terminal::printable::printable;
 
-use super::coverage::{Coverage, Requirements};
+use super::coverage::{Coverage, SeedCoverage};
 use super::findings::Findings;
 use super::row::Row;
-use super::table::{summary_line, worst_verdict};
 use crate::verdict::Verdict;
+use crate::verdict::many::{Decision, ManyRuns, Requirements, decide_many};
 
 pub(crate) struct CampaignResults {
     pub findings: Findings,
@@ -18,6 +19,8 @@ pub(crate) struct CampaignResults {
     pub requirements: Option<Requirements>,
     /// The reason why no seed of a search has run, if there is one.
     pub obstacle: Option<String>,
+    /// The file of the test that has changed while the seeds ran.
+    pub changed_file: Option<String>,
 }
 
 impl CampaignResults {
@@ -27,53 +30,117 @@ impl CampaignResults {
             coverage: Coverage::default(),
             requirements,
             obstacle: None,
+            changed_file: None,
         }
     }
 
-    /// What a whole search lacks to be valid. Single seeds may prove little, but not most of them.
-    pub fn gap(&self) -> Option<String> {
-        let requirements = self.requirements.as_ref()?;
-        let vacuous = self.findings.count_of(Some(Verdict::Vacuous));
-        if self.findings.valid() == 0 {
-            Some(self.obstacle.clone().unwrap_or_else(|| String::from("no seed was valid")))
-        } else if vacuous > self.findings.valid() {
-            Some(format!("most seeds were vacuous: {vacuous} of {}", self.findings.count()))
-        } else {
-            self.coverage.gap(requirements)
+    /// `remark`: a line that follows the row, if that is the first of its cause.
+    pub fn add_seed(&mut self, row: &Row, coverage: Option<SeedCoverage>, remark: Option<String>) {
+        self.findings.add(row, remark);
+        if let Some(coverage) = coverage {
+            let wants_faults =
+                self.requirements.as_ref().is_some_and(|search| !search.kinds.is_empty());
+            self.coverage.add(row, coverage, wants_faults);
         }
     }
 
-    /// The kept seeds that fail the campaign. A single vacuous seed does not fail a search.
+    /// `missing`: the gaps in the seeds, if they must be complete.
+    pub fn decide(&self, is_interrupted: bool, missing: &[String]) -> Decision {
+        decide_many(&ManyRuns {
+            results: self.findings.results().collect(),
+            valid_seeds: self.findings.valid(),
+            vacuous_seeds: self.findings.count_of(Some(Verdict::Vacuous)),
+            search: self.requirements.as_ref().map(|search| (search, &self.coverage.covered)),
+            obstacle: self.obstacle.as_deref(),
+            changed_file: self.changed_file.as_deref(),
+            is_interrupted,
+            missing,
+        })
+    }
+
+    /// The kept runs that fail the campaign.
     pub fn failures(&self) -> Vec<Row> {
         let mut rows = self.findings.rows();
-        if self.requirements.is_some() {
-            rows.retain(|row| row.verdict() != Some(Verdict::Vacuous));
-        }
+        rows.retain(|row| row.state.result().fails_campaign(self.requirements.is_some()));
         rows
     }
 
-    /// `None` if a failed run prevents a verdict.
-    pub fn verdict(&self, is_incomplete: bool) -> Option<Verdict> {
-        let is_empty = self.findings.count() == 0;
-        worst_verdict(&self.failures(), is_incomplete || is_empty || self.gap().is_some())
+    /// The causes, the coverage, and what that lacks.
+    pub fn describe(&self, decision: &Decision) -> String {
+        format!(
+            "{}\n{}{}{}{}",
+            self.findings,
+            self.coverage,
+            self.untested(),
+            self.coverage.assertions_in_words(),
+            describe_gaps(decision)
+        )
     }
 
-    /// The causes, the coverage, and what that lacks.
-    pub fn describe(&self, verdict: Option<Verdict>) -> String {
-        let mut text = format!("{}\n{}", self.findings, self.coverage);
-        if let Some(requirements) = &self.requirements {
-            text += &self.coverage.untested(requirements);
-        }
-        text += &self.coverage.assertions_in_words();
-        if let (Some(gap), Some(Verdict::Vacuous)) = (self.gap(), verdict) {
-            let lines = Vec::from_iter(gap.lines().map(printable));
-            writeln!(text, "not covered: {}", lines.join("\n")).expect("it is in memory");
-        }
-        text
+    pub fn untested(&self) -> String {
+        self.coverage.untested(self.requirements.as_ref())
     }
 
     /// The verdict with the numbers of seeds, without a line end.
-    pub fn summary_line(&self, verdict: Option<Verdict>) -> String {
-        summary_line(verdict, self.findings.counts())
+    pub fn summary_line(&self, decision: &Decision) -> String {
+        summary_line(decision, self.findings.counts())
+    }
+}
+
+pub(super) fn describe_gaps(decision: &Decision) -> String {
+    let mut text = String::new();
+    for gap in decision.shown_gaps() {
+        let lines = Vec::from_iter(gap.lines().map(printable));
+        writeln!(text, "not covered: {}", lines.join("\n")).expect("it is in memory");
+    }
+    text
+}
+
+/// A verdict with the numbers of seeds: `invalid · 3 seeds: 2 valid, 1 invalid`. `counts`: a word may come
+/// several times.
+pub(super) fn summary_line(
+    decision: &Decision,
+    counts: impl Iterator<Item = (&'static str, u64)>,
+) -> String {
+    let mut totals: Vec<(&str, u64)> = Vec::new();
+    for (word, count) in counts.filter(|(_, count)| *count > 0) {
+        match totals.iter_mut().find(|(known, _)| *known == word) {
+            Some((_, total)) => *total += count,
+            None => totals.push((word, count)),
+        }
+    }
+    let seeds = counted(totals.iter().map(|(_, count)| count).sum(), "seed");
+    let parts = Vec::from_iter(totals.iter().map(|(word, count)| format!("{count} {word}")));
+    let colon = if parts.is_empty() { "" } else { ": " };
+    format!("{} · {seeds}{colon}{}", decision.word(), parts.join(", "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::campaign::row::State;
+
+    #[test]
+    fn exit_code_is_that_of_the_worst_run_and_never_zero_for_a_part() {
+        use Verdict::{Crashed, Invalid, Unknown, Vacuous, Valid};
+        let failed = || State::failed(String::new());
+        for (states, is_interrupted, code) in [
+            ([Valid.into(), Valid.into()], false, 0),
+            ([Valid.into(), Vacuous.into()], false, 3),
+            ([Unknown.into(), Vacuous.into()], false, 2),
+            ([Crashed.into(), Invalid.into()], false, 1),
+            ([failed(), Invalid.into()], false, 1),
+            ([failed(), Crashed.into()], false, 255),
+            ([Valid.into(), failed()], false, 255),
+            ([Valid.into(), State::NotRun], true, 3),
+            ([Invalid.into(), State::NotRun], true, 1),
+        ] {
+            let rows = states.map(|state| Row::made(1, state));
+            let mut results = CampaignResults::new(None);
+            for row in rows.iter().filter(|row| row.has_run()) {
+                results.add_seed(row, None, None);
+            }
+            assert_eq!(results.decide(is_interrupted, &[]).code(), code, "{}", results.findings);
+        }
     }
 }

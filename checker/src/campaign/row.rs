@@ -6,8 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use super::execute::FinishedRun;
 use crate::stdio;
-use crate::storage::{RunDir, Settings};
+use crate::storage::RunDir;
 use crate::verdict::Verdict;
+use crate::verdict::many::RunResult;
 
 /// One run of a campaign.
 #[derive(Clone)]
@@ -37,6 +38,9 @@ pub(crate) enum State {
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Finished {
     pub verdict: Verdict,
+    /// Whether it is vacuous only because too little has happened in it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_only_coverage: bool,
     pub operations: u64,
     /// Numbers of the faults with an effect, and of all.
     pub faults: (usize, usize),
@@ -62,6 +66,7 @@ impl Finished {
         let faults = &run.results.faults;
         Finished {
             verdict: run.results.verdict,
+            lacks_only_coverage: run.outcome.lacks_only_coverage(),
             operations: run.results.totals.invoked,
             faults: (faults.iter().filter(|fault| fault.affected > 0).count(), faults.len()),
             reason: run.main_reason.clone(),
@@ -81,10 +86,18 @@ impl Finished {
     }
 }
 
+impl State {
+    pub fn result(&self) -> RunResult {
+        match self {
+            State::Finished(run) if run.lacks_only_coverage => RunResult::LacksCoverage,
+            State::Finished(run) => RunResult::of(run.verdict),
+            State::Failed { .. } | State::NotRun => RunResult::Failed,
+        }
+    }
+}
+
 impl Row {
-    /// Creates the row of a run of `settings` with this seed.
-    pub fn planned(settings: &Settings, seed: u64) -> Row {
-        let command = settings.command_with_seed(seed);
+    pub fn planned(seed: u64, command: String) -> Row {
         Row { seed, command, took: Duration::ZERO, state: State::NotRun }
     }
 
@@ -101,10 +114,6 @@ impl Row {
 
     pub fn has_run(&self) -> bool {
         !matches!(self.state, State::NotRun)
-    }
-
-    pub fn has_failed(&self) -> bool {
-        matches!(self.state, State::Failed { .. })
     }
 
     /// The verdict, or the reason why there is none.
@@ -154,6 +163,7 @@ impl From<Verdict> for State {
         let (replay, text) = Default::default();
         State::Finished(Finished {
             verdict,
+            lacks_only_coverage: false,
             operations: 0,
             faults: (0, 0),
             reason: None,

@@ -8,6 +8,7 @@
 //! A deterministic run repeats, so each try of a plan has another order of threads. The result then always shows
 //! its violation. Its clients are also reduced.
 
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use quorate_consistency::internal::smallest::smallest;
@@ -17,9 +18,9 @@ use super::execute::{FinishedRun, execute};
 use super::row::Finished;
 use crate::error::Error;
 use crate::faults::{Schedule, Step};
-use crate::interrupts::Interrupts;
+use crate::plan::Plan;
+use crate::run::RunOptions;
 use crate::stdio;
-use crate::storage::Settings;
 use crate::verdict::Verdict;
 
 /// How long the load continues after a violation, so that pending operations can complete.
@@ -29,16 +30,24 @@ const MARGIN: Duration = Duration::from_secs(1);
 const FINDING_TRIES: u32 = 3;
 
 /// Searches for the smallest set of faults, prints the result and returns the verdict:
-/// vacuous if no try was invalid. Call it only from the main thread, like [`super::run_once`].
+/// vacuous if no try had the verdict `wanted`. Call it only from the main thread, like [`super::run_once`].
 /// `tries`: the number of runs after which a set counts as one without a violation.
-pub fn shrink(settings: Settings, tries: u32) -> Result<Verdict, Error> {
-    shrink_to(Verdict::Invalid, settings, tries)
+pub fn shrink(wanted: Verdict, plan: Plan, tries: u32, store: &Path) -> Result<Verdict, Error> {
+    shrink_and_print(Shrinker::new(wanted, plan, &RunOptions::new(store)?, tries))
 }
 
-/// As [`shrink`], for runs with the verdict `wanted`.
-pub fn shrink_to(wanted: Verdict, settings: Settings, tries: u32) -> Result<Verdict, Error> {
-    let interrupts = Interrupts::watch().map_err(Error::io("signals"))?;
-    let mut shrinker = Shrinker::new(wanted, settings, &interrupts, tries);
+/// As [`shrink`]. A smaller run counts only if it shows the same bug.
+pub fn shrink_with_same_cause(
+    wanted: Verdict,
+    plan: Plan,
+    tries: u32,
+    store: &Path,
+) -> Result<Verdict, Error> {
+    let options = RunOptions::new(store)?;
+    shrink_and_print(Shrinker { keeps_cause: true, ..Shrinker::new(wanted, plan, &options, tries) })
+}
+
+fn shrink_and_print(mut shrinker: Shrinker<'_>) -> Result<Verdict, Error> {
     // An error, such as a full disk, must not discard earlier results.
     let shrunk = shrinker.shrink();
     let Some(smallest) = shrinker.smallest.take() else {
@@ -55,17 +64,17 @@ pub fn shrink_to(wanted: Verdict, settings: Settings, tries: u32) -> Result<Verd
         stdio::print_error(format_args!("checker: {error}"));
     }
     stdio::print(shrinker.conclude(&smallest)?).map_err(Error::io("standard output"))?;
-    Ok(wanted)
+    Ok(shrinker.wanted)
 }
 
-/// As [`shrink_to`], without output, and for about `time` at most. Returns the smallest run with the verdict.
+/// As [`shrink_with_same_cause`], without output, and for about `time` at most. Returns the smallest run with the verdict.
 pub(super) fn shrink_finding(
     wanted: Verdict,
-    settings: Settings,
+    plan: Plan,
     time: Duration,
-    interrupts: &Interrupts,
+    options: &RunOptions,
 ) -> Result<Option<Finished>, Error> {
-    let mut shrinker = Shrinker::new(wanted, settings, interrupts, FINDING_TRIES);
+    let mut shrinker = Shrinker::new(wanted, plan, options, FINDING_TRIES);
     shrinker.deadline = Some(Instant::now() + time);
     shrinker.prints_runs = false;
     shrinker.keeps_cause = true;
@@ -76,8 +85,8 @@ pub(super) fn shrink_finding(
 
 struct Shrinker<'a> {
     wanted: Verdict,
-    settings: Settings,
-    interrupts: &'a Interrupts,
+    plan: Plan,
+    options: &'a RunOptions,
     tries: u32,
     /// The time after which no run starts.
     deadline: Option<Instant>,
@@ -103,17 +112,12 @@ struct Reproduction {
 }
 
 impl<'a> Shrinker<'a> {
-    fn new(
-        wanted: Verdict,
-        settings: Settings,
-        interrupts: &'a Interrupts,
-        tries: u32,
-    ) -> Shrinker<'a> {
-        let clients = settings.concurrency;
+    fn new(wanted: Verdict, plan: Plan, options: &'a RunOptions, tries: u32) -> Shrinker<'a> {
+        let clients = plan.concurrency;
         Shrinker {
             wanted,
-            settings,
-            interrupts,
+            plan,
+            options,
             tries,
             deadline: None,
             prints_runs: true,
@@ -130,7 +134,7 @@ impl<'a> Shrinker<'a> {
 
     fn shrink(&mut self) -> Result<(), Error> {
         let all = self.all().to_vec();
-        if !self.shows(&all, self.settings.time_limit())? {
+        if !self.shows(&all, self.plan.time_limit())? {
             return Ok(());
         }
         self.shorten()?;
@@ -140,7 +144,7 @@ impl<'a> Shrinker<'a> {
             self.shows(fewer, time_limit.expect("the complete plan showed a violation"))
         })?;
         self.shorten()?;
-        if self.settings.deterministic.is_none() {
+        if self.plan.deterministic.is_none() {
             return self.count_again();
         }
         self.remove_clients()?;
@@ -168,7 +172,7 @@ impl<'a> Shrinker<'a> {
     }
 
     fn all(&self) -> &[Step] {
-        &self.settings.schedule.steps
+        &self.plan.schedule.steps
     }
 
     /// Whether a violation occurs with these faults. If so, they become the smallest plan. Returns
@@ -206,31 +210,30 @@ impl<'a> Shrinker<'a> {
         time_limit: Duration,
         number: u32,
     ) -> Result<Option<FinishedRun>, Error> {
-        if self.interrupts.received() || self.is_late() {
+        if self.options.interrupts.received() || self.is_late() {
             return Ok(None);
         }
         self.count += 1;
-        let mut settings = self.with(steps, time_limit);
-        if let Some(mode) = &mut settings.deterministic {
+        let mut plan = self.with(steps, time_limit);
+        if let Some(mode) = &mut plan.deterministic {
             mode.order += u64::from(number - 1);
-            mode.repeats = None;
-            mode.is_complete = false;
-            settings.stop_at_first = false;
-            settings.ends_at_violation = true;
-            settings.is_replay = true;
+            plan.original.repeats = None;
+            plan.stop_at_first = false;
+            plan.ends_at_violation = true;
+            plan.is_replay = true;
         }
         // Only the run itself is certain to show its violation.
-        if self.count == 1 && settings.deterministic.is_some() {
-            settings = self.settings.clone();
+        if self.count == 1 && plan.deterministic.is_some() {
+            plan = self.plan.clone();
         }
-        let mut run = execute(settings, self.interrupts, false)?;
+        let mut run = execute(plan, self.options)?;
         run.frozen = None;
         if !self.prints_runs {
             return Ok(Some(run));
         }
 
         let mut clients = String::new();
-        if self.clients < self.settings.concurrency {
+        if self.clients < self.plan.concurrency {
             clients = counted(self.clients as u64, "client") + ", ";
         }
         stdio::print_error(format_args!(
@@ -245,23 +248,23 @@ impl<'a> Shrinker<'a> {
         Ok(Some(run))
     }
 
-    fn with(&self, steps: &[Step], time_limit: Duration) -> Settings {
-        let mut settings = self.settings.clone();
-        settings.is_shrinking = true;
-        settings.concurrency = self.clients;
-        settings.time_limit_ms = time_limit.as_millis() as u64;
+    fn with(&self, steps: &[Step], time_limit: Duration) -> Plan {
+        let mut plan = self.plan.clone();
+        plan.is_shrinking = true;
+        plan.concurrency = self.clients;
+        plan.time_limit_ms = time_limit.as_millis() as u64;
         // One violation is enough, and no user inspects the nodes.
-        settings.stop_at_first = true;
+        plan.stop_at_first = true;
         // A fault must hit the same crash point, whichever others are left.
         if let Some(smallest) = &self.smallest
             && !smallest.run.disks.hits.is_empty()
         {
-            settings.crash_selection.repeated = Some(smallest.run.disks.hits.clone());
+            plan.crash_selection.repeated = Some(smallest.run.disks.hits.clone());
         }
         // Kills hit calls only on simulated disks.
-        settings.disk = settings.disk.or(self.settings.has_disks().then(Default::default));
-        settings.set_schedule(Schedule { steps: steps.to_vec() });
-        settings
+        plan.disk = plan.disk.or(self.plan.has_disks().then(Default::default));
+        plan.set_schedule(Schedule { steps: steps.to_vec() });
+        plan
     }
 
     /// Ends the load soon after the violation, if the shorter run still shows one.
@@ -316,31 +319,31 @@ impl<'a> Shrinker<'a> {
     /// Links `latest` to the smallest run, and returns its description.
     fn conclude(&self, smallest: &Reproduction) -> Result<String, Error> {
         let Reproduction { steps, time_limit, clients, run, tries, times } = smallest;
-        let shows = match self.settings.deterministic {
+        let shows = match self.plan.deterministic {
             Some(_) => {
-                format!("{clients} of {}", counted(self.settings.concurrency as u64, "client"))
+                format!("{clients} of {}", counted(self.plan.concurrency as u64, "client"))
             }
             None => format!("shows in {times} of {}", counted((*tries).into(), "try")),
         };
         let mut load = String::new();
         // The time limit of a storm does not count its waits.
-        if !self.settings.has_storm() {
-            let original = self.settings.time_limit();
+        if !self.plan.has_storm() {
+            let original = self.plan.time_limit();
             load = format!(
                 " · {:.1} of {:.1} s of load",
                 time_limit.as_secs_f64(),
                 original.as_secs_f64()
             );
         }
-        run.dir.make_latest(&self.settings.store).map_err(Error::io("the store"))?;
+        run.dir.make_latest(&self.options.store).map_err(Error::io("the store"))?;
         let mut text = format!(
             "{} · {} of {} needed · {shows}{load}\n  replay: {}\n",
             self.wanted.name(),
             steps.len(),
             counted(self.all().len() as u64, "fault"),
-            self.settings.replay_command(&run.dir),
+            self.plan.replay_command(&run.dir, &self.options.store),
         );
-        if self.interrupts.received() {
+        if self.options.interrupts.received() {
             text += "  interrupted: a smaller set may exist\n";
         } else if self.is_late() {
             text +=

@@ -18,13 +18,12 @@ use super::coverage::SeedCoverage;
 use super::orders::execute_and_confirm;
 use super::row::{Finished, State};
 use crate::error::Error;
-use crate::interrupts::Interrupts;
 use crate::nodes::{self, CrashPoints};
-use crate::run::{Frozen, deterministic};
-use crate::storage::Settings;
+use crate::plan::Plan;
+use crate::run::{Frozen, RunOptions, deterministic};
 use crate::{guard, stdio};
 
-/// The hidden subcommand that reads settings from its input, and prints a [`SeedResult`].
+/// The hidden subcommand that reads a plan from its input, and prints a [`SeedResult`].
 pub(crate) const WORKER: &str = "worker";
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -33,6 +32,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 pub struct WorkerLine {
     #[arg(long)]
     keep_data: bool,
+    #[arg(long)]
+    latest: bool,
     store: PathBuf,
 }
 
@@ -60,14 +61,8 @@ impl From<Error> for SeedResult {
     }
 }
 
-/// `keeps_data`: whether a valid run keeps the data directories of its nodes.
-pub(super) fn run_here(
-    settings: &Settings,
-    keeps_data: bool,
-    interrupts: &Interrupts,
-) -> SeedResult {
-    let executed =
-        panic::catch_unwind(AssertUnwindSafe(|| execute_and_confirm(settings, interrupts)));
+pub(super) fn run_here(plan: &Plan, options: &RunOptions) -> SeedResult {
+    let executed = panic::catch_unwind(AssertUnwindSafe(|| execute_and_confirm(plan, options)));
     let run = match executed {
         Ok(Ok(run)) => run,
         Ok(Err(error)) => return error.into(),
@@ -77,35 +72,31 @@ pub(super) fn run_here(
         }
     };
 
-    if !keeps_data {
-        run.remove_data_if_valid(settings);
+    if !options.keeps_data {
+        run.remove_data_if_valid(plan);
     }
     SeedResult {
         state: State::Finished(Finished::of(&run)),
-        coverage: Some(SeedCoverage::of(&run, settings)),
+        coverage: Some(SeedCoverage::of(&run, plan)),
         crash_points: run.disks.crash_points,
         frozen: run.frozen,
     }
 }
 
 /// As [`run_here`], in any thread.
-pub(super) fn run_beside_others(
-    settings: &Settings,
-    keeps_data: bool,
-    interrupts: &Interrupts,
-) -> SeedResult {
-    if settings.deterministic.is_some() {
-        run_here(settings, keeps_data, interrupts)
+pub(super) fn run_beside_others(plan: &Plan, options: &RunOptions) -> SeedResult {
+    if plan.deterministic.is_some() {
+        run_here(plan, options)
     } else {
-        run_in_process(settings, keeps_data, interrupts)
+        run_in_process(plan, options)
     }
 }
 
 /// As [`run_here`], in a new process that ends with the calling thread.
-fn run_in_process(settings: &Settings, keeps_data: bool, interrupts: &Interrupts) -> SeedResult {
-    let result = spawn_and_wait(settings, keeps_data, interrupts).and_then(|output| {
+fn run_in_process(plan: &Plan, options: &RunOptions) -> SeedResult {
+    let result = spawn_and_wait(plan, options).and_then(|output| {
         for line in String::from_utf8_lossy(&output.stderr).lines() {
-            stdio::print_error(format_args!("seed {}: {line}", settings.seed));
+            stdio::print_error(format_args!("seed {}: {line}", plan.seed));
         }
         let no_result =
             |_| io::Error::other(format!("it ended without a result: {}", output.status));
@@ -116,32 +107,27 @@ fn run_in_process(settings: &Settings, keeps_data: bool, interrupts: &Interrupts
 
 /// Runs `checker worker`.
 pub(crate) fn work(line: WorkerLine) -> io::Result<()> {
-    let interrupts = Interrupts::watch()?;
-    let (mut settings, budget_options): (Settings, _) =
-        serde_json::from_value(serde_json::from_reader(io::stdin())?)?;
-    settings.budget_options = budget_options;
-    settings.store = line.store;
-    stdio::print(json!(run_here(&settings, line.keep_data, &interrupts)))
+    let plan: Plan = serde_json::from_value(serde_json::from_reader(io::stdin())?)?;
+    let mut options = RunOptions::new(&line.store).map_err(io::Error::other)?;
+    options.keeps_data = line.keep_data;
+    options.is_latest = line.latest;
+    stdio::print(json!(run_here(&plan, &options)))
 }
 
-fn spawn_and_wait(
-    settings: &Settings,
-    keeps_data: bool,
-    interrupts: &Interrupts,
-) -> io::Result<Output> {
+fn spawn_and_wait(plan: &Plan, options: &RunOptions) -> io::Result<Output> {
     let mut command = guard::command(&std::env::current_exe()?)?;
-    command.arg(WORKER).args(keeps_data.then_some("--keep-data")).arg("--").arg(&settings.store);
+    command.arg(WORKER).args(options.keeps_data.then_some("--keep-data"));
+    command.args(options.is_latest.then_some("--latest")).arg("--").arg(&options.store);
     // Ctrl-C must reach only this process, which passes it on once.
     command.process_group(0).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    // The stored form of the settings lacks the options of `--budget`.
-    let input = serde_json::to_vec(&(settings, &settings.budget_options))?;
+    let input = serde_json::to_vec(plan)?;
     let mut child = command.spawn()?;
     child.stdin.take().expect("it is piped").write_all(&input)?;
 
     let pid = Pid::from_child(&child);
     let waiter = thread::Builder::new().spawn(move || child.wait_with_output())?;
     while !waiter.is_finished() {
-        if interrupts.received() {
+        if options.interrupts.received() {
             // An error means that the process has just ended.
             let _ = kill_process(pid, Signal::INT);
             break;

@@ -8,7 +8,7 @@ use clap::ValueEnum;
 use quorate_consistency::internal::FinalPhase;
 
 use super::{Model, Settings};
-use crate::storage;
+use crate::plan::Plan;
 use crate::transactions::Level;
 
 /// Maelstrom logs the options of a test at its start.
@@ -67,6 +67,6 @@ fn in_log(dir: &Path) -> Option<(String, Option<Level>)> {
 }
 
 fn in_run(dir: &Path) -> Option<(String, Option<Level>)> {
-    let test = storage::Settings::read(dir).ok()?;
+    let test = Plan::read(dir).ok()?;
     Some((test.workload.name.to_string(), test.consistency))
 }

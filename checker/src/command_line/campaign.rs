@@ -1,11 +1,13 @@
 //! The options of `checker run` for continuous integration.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use clap::Args;
 
-use super::{Given, unusable};
-use crate::campaign::{Campaign, Identity, Seeds, Shard};
+use super::unusable;
+use crate::campaign::{Campaign, OutputOptions, Request, Seeds, Shard};
+use crate::plan::Test;
 
 const SEEDS_MAX: u32 = 100_000;
 pub(super) const JOBS_MAX: i64 = 1_024;
@@ -18,13 +20,13 @@ pub(super) struct CampaignLine {
     /// run
     #[arg(long, value_name = "N", conflicts_with = "replay",
           value_parser = clap::value_parser!(u32).range(1..=i64::from(SEEDS_MAX)))]
-    pub seeds: Option<u32>,
+    seeds: Option<u32>,
 
     /// Run seeds from --seed on for this long, as in 30m; with --seeds, at most that many. A deterministic
     /// seed that is still running then is given up
     #[arg(long = "for", value_name = "TIME", conflicts_with = "replay",
           value_parser = super::determinism::budget)]
-    pub budget: Option<std::time::Duration>,
+    budget: Option<Duration>,
 
     /// Run only part I of N of these seeds, as in 1/4. Without --seed, the first seed is 1, so that
     /// all parts agree
@@ -54,45 +56,69 @@ impl CampaignLine {
     /// Options that do not belong into the command of one run.
     pub const OF_ALL_RUNS: [&str; 6] = ["jobs", "seeds", "for", "shard", "junit", "resume"];
 
-    /// What `--resume` and `checker summary` need to know of a command line.
-    pub fn identity(given: &Given) -> Identity {
-        // The contents of the program count, and not its path.
-        let without_effect =
-            ["seed", "store", "stop-at-first", "no-shrink", "keep-data", "node-bin"];
-        Identity {
-            options: given.without(&[&without_effect[..], &CampaignLine::OF_ALL_RUNS].concat()),
-            has_first_seed: given.has("seed") || given.has("shard"),
-            resumes: given.has("resume"),
-        }
+    pub fn output(&self, store: PathBuf) -> OutputOptions {
+        OutputOptions { store, junit: self.junit.clone(), keeps_data: self.keep_data }
     }
 
-    /// The first seed if none is given; `None` if it may be random. The jobs of a CI system share
-    /// nothing but their command line.
-    pub fn default_seed(&self) -> Option<u64> {
-        self.shard.map(|_| 1)
+    pub fn options(&self, seed: Option<u64>) -> CampaignOptions {
+        let CampaignLine { seeds, budget, shard, resume, jobs, .. } = *self;
+        CampaignOptions { seed, seeds, budget, shard, resume, jobs, shrinks: false }
     }
+}
 
-    /// Adds these options to a campaign of one run.
-    pub fn apply(self, one: Campaign, given: &Given) -> Result<Campaign, clap::Error> {
-        let CampaignLine { seeds, budget, shard, jobs, junit, keep_data, .. } = self;
-        let seeds = seeds.or(budget.map(|_| SEEDS_MAX));
-        let seeds = seeds.map(|count| Seeds::new(one.settings.seed, count, shard));
-        let seeds = seeds.transpose().map_err(unusable)?;
-        Ok(Campaign {
-            seeds,
-            budget,
-            jobs: jobs.map(usize::from),
-            junit,
-            keeps_data: keep_data,
-            identity: CampaignLine::identity(given),
-            ..one
-        })
+/// What a user has stated about the seeds of a test, in any subcommand.
+#[derive(Default)]
+pub(super) struct CampaignOptions {
+    pub seed: Option<u64>,
+    pub seeds: Option<u32>,
+    pub budget: Option<Duration>,
+    pub shard: Option<Shard>,
+    pub resume: bool,
+    pub jobs: Option<u16>,
+    pub shrinks: bool,
+}
+
+impl CampaignOptions {
+    pub fn request(self, test: Test, output: OutputOptions) -> Result<Request, clap::Error> {
+        // The jobs of a CI system share nothing but their command line, so their first seed is not random.
+        let first = self.seed.or(self.shard.map(|_| 1));
+        let seed = first.map_or_else(default_seed, Ok)?;
+
+        let seeds_left = (u64::MAX - seed).saturating_add(1).min(u32::MAX.into()) as u32;
+        let most = if test.is_search() { seeds_left } else { SEEDS_MAX };
+        let count = self.seeds.or(self.budget.map(|_| most));
+        let seeds = count.map(|count| Seeds::new(seed, count, self.shard));
+        Ok(Request::Test(Box::new(Campaign {
+            test,
+            seed,
+            has_stated_seed: first.is_some(),
+            seeds: seeds.transpose().map_err(unusable)?,
+            budget: self.budget,
+            jobs: self.jobs.map(usize::from),
+            resumes: self.resume,
+            shrinks: self.shrinks,
+            output,
+        })))
     }
+}
+
+/// The seed of a run without `--seed`: that of the variable `CHECKER_SEED`, or a random one.
+fn default_seed() -> Result<u64, clap::Error> {
+    let text = std::env::var_os("CHECKER_SEED").unwrap_or_default();
+    if text.is_empty() {
+        // 32 bits are easier to type, and every JSON parser keeps them.
+        return Ok(fastrand::u32(..).into());
+    }
+    text.to_string_lossy().parse().map_err(|_| {
+        unusable(format!(
+            "CHECKER_SEED: expected an integer from 0, found {text:?}; correct or unset it"
+        ))
+    })
 }
 
 #[cfg(test)]
 mod tests {
-    use crate::command_line::tests::campaign;
+    use crate::command_line::tests::{campaign, requested};
 
     fn seeds(flags: &str) -> Vec<u64> {
         campaign(flags).expect(flags).seeds.expect(flags).of_shard().collect()
@@ -110,9 +136,8 @@ mod tests {
     /// More than the schedule depends on the seed: the phases of the load, for example.
     #[test]
     fn each_run_of_a_campaign_is_the_run_of_its_own_command() {
-        let [first, alone] = ["etcd --seeds 2 --seed 7", "etcd --seed 8"];
-        let [first, alone] = [first, alone].map(|flags| campaign(flags).expect(flags).settings);
-        let second = first.with_seed(8);
+        let second = campaign("etcd --seeds 2 --seed 7").expect("it is valid").test.requested(8);
+        let alone = requested("etcd --seed 8");
         assert_eq!(format!("{second:?}"), format!("{alone:?}"));
     }
 

@@ -6,8 +6,8 @@ use std::time::{Duration, UNIX_EPOCH};
 use clap::Args;
 use quorate_terminal::duration::seconds;
 
+use crate::plan::Determinism;
 use crate::run::deterministic::DATE_S;
-use crate::storage::Determinism;
 
 #[derive(Args, Clone)]
 #[command(next_help_heading = "Deterministic runs (docs/tasks/deterministic.md)")]
@@ -23,11 +23,11 @@ pub(super) struct DeterminismLine {
 
     /// Freeze the nodes of a replay at this time of its history, until Enter or SIGINT; in seconds, or as in 1500ms
     #[arg(long, value_name = "TIME", allow_negative_numbers = true, conflicts_with = "shrink", value_parser = |text: &str| seconds(text, 0.0..=YEAR_S))]
-    stop_at: Option<Duration>,
+    pub stop_at: Option<Duration>,
 
     /// Write the system calls of a replay to FILE [default: calls.txt in the directory of the replay]
     #[arg(long, value_name = "FILE", conflicts_with = "shrink")]
-    trace_calls: Option<Option<PathBuf>>,
+    pub trace_calls: Option<Option<PathBuf>>,
 
     /// Let clock faults change the rate of the monotonic clock, in place of the time of day
     #[arg(long, requires = "deterministic", conflicts_with = "replay")]
@@ -56,14 +56,15 @@ impl DeterminismLine {
             Determinism {
                 date_s: self.date.unwrap_or(DATE_S),
                 sets_monotonic_clock: self.monotonic,
-                stop_at: self.stop_at,
-                trace: self.trace_calls.clone().map(Option::unwrap_or_default),
-                // Checkers that run side by side should not all take the first processor.
-                turn: std::process::id() as usize,
                 ..Determinism::default()
             }
         })
     }
+}
+
+/// The settings of the scheduler without any of these options.
+pub(super) fn usual() -> Determinism {
+    Determinism { date_s: DATE_S, ..Determinism::default() }
 }
 
 /// The longest time that an option may name, in seconds.

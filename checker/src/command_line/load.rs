@@ -6,7 +6,7 @@ use quorate_lab::internal::disk::Rules;
 
 use crate::arguments::size_bytes;
 use crate::described::VALUE_BYTES_MAX;
-use crate::storage::Settings;
+use crate::plan::Load;
 use crate::workloads::Values;
 
 /// Parses a size such as `4096` or `64k`, or two of them as in `100..1m`.
@@ -27,11 +27,13 @@ pub(super) fn rules(text: &str) -> Result<Rules, &'static str> {
 }
 
 /// Sets the sizes of values and the background client. `given`: the value of `--value-size`.
+/// `most`: the size of the largest value that the system takes.
 pub(super) fn choose_values(
-    settings: &mut Settings,
+    load: &mut Load,
     given: Option<RangeInclusive<usize>>,
+    most: usize,
 ) -> Result<(), String> {
-    let (workload, most) = (settings.workload, settings.profile().value_bytes_max);
+    let workload = load.workload;
     if workload.values == Values::Fixed {
         let fixed = || {
             format!(
@@ -43,9 +45,8 @@ pub(super) fn choose_values(
     }
     let most = if given.is_some() { 0 } else { most };
     let retires_keys = workload.values == Values::Collected;
-    settings.background_bytes_max =
-        (!settings.phases.is_empty() && (most > 0 || retires_keys)).then_some(most);
-    settings.value_bytes = given.filter(|sizes| *sizes.end() > 0);
+    load.background_bytes_max = (load.has_phases && (most > 0 || retires_keys)).then_some(most);
+    load.value_bytes = given.filter(|sizes| *sizes.end() > 0);
     Ok(())
 }
 
@@ -62,9 +63,9 @@ mod tests {
             ("etcd --workload lock", None, None),
             ("etcd --workload set --value-size 100..1KiB", Some(100..=1_024), Some(0)),
         ] {
-            let settings = campaign(options).expect(options).settings;
+            let load = campaign(options).expect(options).test.load;
             assert_eq!(
-                (settings.value_bytes, settings.background_bytes_max),
+                (load.value_bytes, load.background_bytes_max),
                 (sizes, background),
                 "{options}"
             );

@@ -1,4 +1,4 @@
-//! The command line of Maelstrom, which becomes one of `checker run maelstrom`.
+//! The command line of Maelstrom.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -8,14 +8,13 @@ use clap::{Args, Subcommand};
 use quorate_terminal::duration::seconds;
 use quorate_terminal::quoted;
 
-use super::run_line::{Concurrency, RunLine, concurrency};
+use super::campaign::CampaignOptions;
+use super::test_options::{Concurrency, TestOptions, concurrency};
 use super::{Given, Stop, manual, typed, unusable};
-use crate::campaign::Campaign;
+use crate::campaign::{OutputOptions, Request};
 use crate::checking::test_options::strongest;
-use crate::faults::Needs;
-use crate::faults::kinds::{ALL, kill};
-use crate::plan::BudgetOption;
-use crate::storage::AsMaelstrom;
+use crate::faults::kinds::ALL;
+use crate::plan::{AsMaelstrom, BudgetOption, Mode, SeedCommand};
 use crate::workloads::maelstrom;
 use crate::{serve, stdio};
 
@@ -186,27 +185,24 @@ fn rate(text: &str) -> Result<f64, &'static str> {
 
 impl TestLine {
     /// Returns the runs to perform.
-    pub fn campaign(self, given: &Given) -> Result<Campaign, Stop> {
+    pub fn request(self, given: &Given) -> Result<Request, clap::Error> {
         self.warn_of_dashes();
-        let line = self.run_line().map_err(unusable)?;
-        let mut campaign = line.campaign(&Given::default())?;
-        let settings = &mut campaign.settings;
-
-        let mut words = given.without(&["seed", "test-count", "for"]);
+        let mut after = given.without(&["seed", "test-count", "for"]);
         if !self.arguments.is_empty() {
-            words.push(String::from("--"));
-            words.extend(self.arguments.iter().map(|argument| typed(argument)));
+            after.push(String::from("--"));
+            after.extend(self.arguments.iter().map(|argument| typed(argument)));
         }
-        settings.command =
-            format!("checker maelstrom test --seed {} {}", settings.seed, words.join(" "));
+        let command = SeedCommand { before: vec![String::from("checker maelstrom test")], after };
+        let options = self.test_options().map_err(unusable)?;
+        let test = options.test(Mode::Maelstrom(AsMaelstrom { rate: self.rate }), command)?;
 
-        settings.as_maelstrom = Some(AsMaelstrom { rate: self.rate });
-        // The checker's interval is from start to start. Each kind must have its turn within the time limit.
-        let most_ms =
-            settings.time_limit_ms * 100 / (115 * settings.nemesis.len().max(1) as u64 + 5);
-        let interval_ms = self.nemesis_interval.as_millis() as u64 * 3 / 2;
-        settings.nemesis_interval_ms = interval_ms.min(most_ms).max(1);
-        Ok(campaign)
+        let campaign = CampaignOptions {
+            seed: self.seed,
+            seeds: self.test_count.filter(|count| *count > 1),
+            budget: self.budget,
+            ..CampaignOptions::default()
+        };
+        campaign.request(test, OutputOptions { store: self.store, junit: None, keeps_data: false })
     }
 
     /// An option that was copied from a web page may start with a typographic dash. As in Maelstrom, it then
@@ -228,8 +224,7 @@ impl TestLine {
         }
     }
 
-    /// The same test as options of `checker run`.
-    fn run_line(&self) -> Result<RunLine, String> {
+    fn test_options(&self) -> Result<TestOptions, String> {
         self.of_jepsen.check()?;
         let (first_id, count) = self.ids()?;
         let keys = match self.workload.as_str() {
@@ -246,23 +241,22 @@ impl TestLine {
             nemesis = String::from("none");
         }
 
-        let mut line = RunLine::empty();
-        line.system = Some(String::from("maelstrom"));
-        line.set = self.settings_of_description(first_id)?;
-        line.workload = Some(self.workload.clone());
-        line.nodes = Some(count as u16);
-        line.time_limit = Some(self.time_limit);
-        line.rate = Some(self.rate.ceil().max(1.0) as u32);
-        line.keys = Some(keys);
-        line.concurrency = Some(self.concurrency);
-        line.nemesis = vec![nemesis];
-        line.seed = self.seed;
-        line.budgets.clone_from(&self.budgets);
-        line.store.clone_from(&self.store);
-        line.determinism.deterministic = self.deterministic;
-        line.campaign.seeds = self.test_count.filter(|count| *count > 1);
-        line.campaign.budget = self.budget;
-        Ok(line)
+        Ok(TestOptions {
+            system: Some(String::from("maelstrom")),
+            set: self.settings_of_description(first_id)?,
+            workload: Some(self.workload.clone()),
+            nodes: Some(count as u16),
+            time_limit: Some(self.time_limit),
+            rate: Some(self.rate.ceil().max(1.0) as u32),
+            keys: Some(keys),
+            concurrency: Some(self.concurrency),
+            nemesis: vec![nemesis],
+            // The checker's interval is from start to start.
+            nemesis_interval: Some(self.nemesis_interval * 3 / 2),
+            budgets: self.budgets.clone(),
+            deterministic: self.deterministic.then(super::determinism::usual),
+            ..TestOptions::default()
+        })
     }
 
     /// The values of `--set` for the description of Maelstrom's nodes.
@@ -319,8 +313,7 @@ impl TestLine {
 
     /// Whether a fault is named that only a node with its state on a disk survives.
     fn names_a_restart(&self) -> bool {
-        let restarts = [kill::KILL, kill::RESTART_ALL, kill::MEMORY];
-        let kinds = ALL.iter().filter(|kind| restarts.contains(kind) || kind.needs == Needs::Disks);
+        let kinds = ALL.iter().filter(|kind| kind.needs_durable_state());
         let mut names = self.nemesis.split(',').filter_map(|word| word.trim().split(':').next());
         names.any(|name| kinds.clone().any(|kind| kind.name == name))
     }
@@ -346,10 +339,9 @@ impl OfJepsen {
 
 #[cfg(test)]
 mod tests {
-    use std::ffi::OsString;
 
     use super::*;
-    use crate::command_line::{Command, parse, tests};
+    use crate::command_line::tests;
     use crate::transactions::Level;
 
     #[test]
@@ -361,14 +353,9 @@ mod tests {
                 let line = format!(
                     "maelstrom test --bin /bin/sh -w {workload} --consistency-models {model}"
                 );
-                let Ok((Command::Maelstrom(MaelstromLine::Test(test)), given)) =
-                    parse(line.split(' ').map(OsString::from))
-                else {
-                    panic!("{line}")
-                };
                 let options =
                     format!("--set program=/bin/sh --workload {workload} --set promise={model}");
-                let mut campaigns = vec![test.campaign(&given).ok()];
+                let mut campaigns = vec![tests::campaign_of(&line, "").ok()];
                 if workload.starts_with("txn-") {
                     campaigns.push(tests::campaign(&format!("maelstrom {options}")).ok());
                 }
@@ -377,7 +364,7 @@ mod tests {
                     let is_refused = level.is_weak() && workload == "txn-list-append";
                     assert_eq!(campaign.is_none(), is_refused, "{line}");
                     let Some(campaign) = campaign else { continue };
-                    let promises = campaign.settings.profile().promises;
+                    let promises = campaign.test.system.profile().promises;
                     assert_eq!(
                         promises.get(workload),
                         workload.starts_with("txn-").then_some(&model),

@@ -21,6 +21,7 @@ mod run_line;
 mod running_cluster;
 mod search_line;
 mod stop;
+mod test_options;
 mod verifying;
 
 pub use given::Given;
@@ -233,20 +234,37 @@ impl TryLine {
 #[cfg(test)]
 pub(crate) mod tests {
     use super::*;
+    use crate::campaign::{Campaign, Request};
+    use crate::plan::{Machine, Plan, plan};
 
     /// Parses the options of `checker run`. Fails with the exit code.
-    pub fn campaign(options: &str) -> Result<crate::campaign::Campaign, u8> {
+    pub fn campaign(options: &str) -> Result<Campaign, u8> {
         campaign_of("run", options)
     }
 
-    pub fn campaign_of(subcommand: &str, options: &str) -> Result<crate::campaign::Campaign, u8> {
-        let words = ["checker", subcommand].into_iter().chain(options.split_whitespace());
-        let campaign = match parse(words.map(OsString::from)).map_err(|stop| stop.code())? {
-            (Command::Run(line), given) => line.campaign(&given),
-            (Command::Search(line), given) => line.campaign(&given),
-            _ => unreachable!("the subcommand has a campaign"),
-        };
-        campaign.map_err(|error| Stop::from(error).code())
+    pub fn campaign_of(subcommand: &str, options: &str) -> Result<Campaign, u8> {
+        let line = format!("checker {subcommand} {options}");
+        let request =
+            match parse(line.split_whitespace().map(OsString::from)).map_err(|stop| stop.code())? {
+                (Command::Run(line), given) => line.request(&given),
+                (Command::Search(line), given) => line.request(&given),
+                (Command::Maelstrom(MaelstromLine::Test(line)), given) => line.request(&given),
+                _ => unreachable!("the subcommand has a test"),
+            };
+        match request.map_err(|error| Stop::from(error).code())? {
+            Request::Test(campaign) => Ok(*campaign),
+            Request::Replay(_) => unreachable!("the options have a test"),
+        }
+    }
+
+    pub fn requested(options: &str) -> Plan {
+        let campaign = campaign(options).expect(options);
+        campaign.test.requested(campaign.seed)
+    }
+
+    pub fn plan_of(options: &str) -> Plan {
+        let campaign = campaign(options).expect(options);
+        plan(&campaign.test, &Machine::default(), campaign.seed).expect(options).plan
     }
 
     #[test]

@@ -12,7 +12,7 @@ use super::faults::Selected;
 const OF_OWN_NODES: [&str; 6] =
     ["deterministic", "nodes", "partitions", "node-bin", "disk", "stop-at-first"];
 
-#[derive(Args)]
+#[derive(Args, Default)]
 #[command(next_help_heading = "A cluster that already runs (docs/tasks/running-cluster.md)")]
 pub(super) struct RunningClusterLine {
     /// Test the Quorate cluster of this cluster file, and start no node
@@ -34,20 +34,9 @@ impl RunningClusterLine {
         self.cluster.is_some() || !self.endpoints.is_empty()
     }
 
-    /// Returns the cluster and its faults, if the options name one. `nemesis`: the value of that option.
-    pub fn read(
-        &self,
-        is_quorate: bool,
-        nemesis: Option<&str>,
-        given: &Given,
-    ) -> Result<Option<(RunningCluster, Selected)>, String> {
+    pub fn check_other_options(&self, given: &Given) -> Result<(), String> {
         if !self.is_given() {
-            if self.faults.is_some() {
-                return Err(String::from(
-                    "--faults is for a running cluster; add --cluster or --endpoints, or use --nemesis",
-                ));
-            }
-            return Ok(None);
+            return Ok(());
         }
         if let Some(option) = OF_OWN_NODES.iter().find(|option| given.has(option)) {
             return Err(format!(
@@ -59,9 +48,26 @@ impl RunningClusterLine {
                 "--jobs: the faults of several runs would meet in one cluster; leave it out",
             ));
         }
+        Ok(())
+    }
 
+    /// Returns the cluster, if the options name one. `nemesis`: the value of that option.
+    pub fn read(
+        &self,
+        is_quorate: bool,
+        nemesis: Option<&str>,
+    ) -> Result<Option<RunningCluster>, String> {
+        if !self.is_given() {
+            if self.faults.is_some() {
+                return Err(String::from(
+                    "--faults is for a running cluster; add --cluster or --endpoints, or use --nemesis",
+                ));
+            }
+            return Ok(None);
+        }
         let faults = self.faults.as_deref().map(FaultFile::read).transpose()?.unwrap_or_default();
-        let selected = select(&faults, nemesis)?;
+        // A mistake must show before the wait for the nodes.
+        select(&faults, nemesis)?;
         let cluster = match &self.cluster {
             Some(file) if is_quorate => RunningCluster::of_cluster_file(file, faults)?,
             Some(_) => {
@@ -76,12 +82,12 @@ impl RunningClusterLine {
             }
             None => RunningCluster::of_endpoints(&self.endpoints, faults)?,
         };
-        Ok(Some((cluster, selected)))
+        Ok(Some(cluster))
     }
 }
 
 /// Here `all` is the default, and stands for the faults in the file.
-fn select(faults: &FaultFile, nemesis: Option<&str>) -> Result<Selected, String> {
+pub(super) fn select(faults: &FaultFile, nemesis: Option<&str>) -> Result<Selected, String> {
     let text = nemesis.unwrap_or("all");
     let refused = |why: String| format!("--nemesis {}: {why}", super::typed(text));
     let own = Vec::from_iter(faults.durations_ms().into_keys());

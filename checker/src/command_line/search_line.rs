@@ -1,4 +1,4 @@
-//! The command line of `checker search`. It becomes that of a deterministic run with all faults.
+//! The command line of `checker search`.
 
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
@@ -8,12 +8,12 @@ use clap::Args;
 use quorate_lab::internal::disk::Rules;
 use quorate_terminal::duration::seconds;
 
-use super::campaign::{CampaignLine, JOBS_MAX};
-use super::run_line::{Concurrency, RunLine, concurrency, workloads};
-use super::{Given, determinism, load, manual, typed, unusable};
-use crate::campaign::{Campaign, SearchOptions, Seeds, Shard};
+use super::campaign::{CampaignLine, CampaignOptions, JOBS_MAX};
+use super::test_options::{Concurrency, TestOptions, concurrency, workloads};
+use super::{Given, determinism, load, manual, typed};
+use crate::campaign::{OutputOptions, Request, Shard};
 use crate::described::Source;
-use crate::plan::{BudgetOption, Fixed, Technique};
+use crate::plan::{BudgetOption, Fixed, Mode, SearchOptions, SeedCommand, Technique};
 
 const USUAL_TIME: Duration = Duration::from_secs(300);
 
@@ -136,71 +136,63 @@ pub struct SearchLine {
 
 impl SearchLine {
     /// Returns the search to perform.
-    pub fn campaign(self, given: &Given) -> Result<Campaign, clap::Error> {
-        let mut campaign = self.run_line().campaign(&Given::default())?;
-        let first = campaign.settings.seed;
-        campaign.settings.command = self.command(first, given);
-
-        let unlimited = (u64::MAX - first).saturating_add(1).min(u32::MAX.into()) as u32;
-        let seeds = Seeds::new(first, self.seeds.unwrap_or(unlimited), self.shard);
-        let has_only_commands = !campaign.settings.workload.has_clients();
+    pub fn request(self, given: &Given) -> Result<Request, clap::Error> {
+        let command = self.command(given);
         let fixed = Fixed {
             nodes: self.nodes.is_some(),
             workload: self.workload.is_some(),
             keys: self.keys.is_some(),
-            rate: self.rate.is_some() || has_only_commands,
-            concurrency: self.concurrency.is_some() || has_only_commands,
+            rate: self.rate.is_some(),
+            concurrency: self.concurrency.is_some(),
             value_size: self.value_size.is_some(),
             time_limit: self.time_limit.is_some(),
         };
-        Ok(Campaign {
-            seeds: Some(seeds.map_err(unusable)?),
-            budget: if self.seeds.is_some() {
-                self.budget
-            } else {
-                self.budget.or(Some(USUAL_TIME))
-            },
-            jobs: self.jobs.map(usize::from),
-            junit: self.junit,
-            identity: CampaignLine::identity(given),
-            search: Some(SearchOptions { fixed, omitted: self.without, shrinks: !self.no_shrink }),
-            ..campaign
-        })
+        let options = TestOptions {
+            system: self.system,
+            set: self.set,
+            node_bin: self.node_bin,
+            nodes: self.nodes,
+            partitions: self.partitions,
+            disk: self.disk,
+            workload: self.workload,
+            time_limit: self.time_limit,
+            concurrency: self.concurrency,
+            rate: self.rate,
+            keys: self.keys,
+            value_size: self.value_size,
+            budgets: self.budgets,
+            stop_at_first: self.stop_at_first,
+            nemesis: if self.nemesis.is_empty() { vec![String::from("all")] } else { self.nemesis },
+            deterministic: Some(determinism::usual()),
+            clean_env: true,
+            ..TestOptions::default()
+        };
+        let test =
+            options.test(Mode::Search(SearchOptions { fixed, omitted: self.without }), command)?;
+
+        let campaign = CampaignOptions {
+            seed: self.seed,
+            seeds: self.seeds,
+            budget: self.budget.or(self.seeds.is_none().then_some(USUAL_TIME)),
+            shard: self.shard,
+            resume: self.resume,
+            jobs: self.jobs,
+            shrinks: !self.no_shrink,
+        };
+        campaign.request(
+            test,
+            OutputOptions { store: self.store, junit: self.junit, keeps_data: false },
+        )
     }
 
-    fn run_line(&self) -> RunLine {
-        let mut line = RunLine::empty();
-        line.system.clone_from(&self.system);
-        line.set.clone_from(&self.set);
-        line.seed = self.seed.or(self.shard.map(|_| 1));
-        line.stop_at_first = self.stop_at_first;
-        line.store.clone_from(&self.store);
-        line.nemesis =
-            if self.nemesis.is_empty() { vec![String::from("all")] } else { self.nemesis.clone() };
-        line.nodes = self.nodes;
-        line.workload.clone_from(&self.workload);
-        line.concurrency = self.concurrency;
-        line.rate = self.rate;
-        line.keys = self.keys;
-        line.value_size.clone_from(&self.value_size);
-        line.time_limit = self.time_limit;
-        line.disk = self.disk;
-        line.budgets.clone_from(&self.budgets);
-        line.partitions = self.partitions;
-        line.node_bin.clone_from(&self.node_bin);
-        line.determinism.deterministic = true;
-        line.determinism.clean_env = true;
-        line
-    }
-
-    /// The command that runs only this seed.
-    fn command(&self, seed: u64, given: &Given) -> String {
-        let mut words = vec![String::from("checker search")];
-        words.extend(self.system.as_deref().map(typed));
-        words.push(format!("--seed {seed} --seeds 1"));
-        words.extend(
+    /// The command that runs only one seed.
+    fn command(&self, given: &Given) -> SeedCommand {
+        let mut before = vec![String::from("checker search")];
+        before.extend(self.system.as_deref().map(typed));
+        let mut after = vec![String::from("--seeds 1")];
+        after.extend(
             given.without(&[&["seed", "stop-at-first"], &CampaignLine::OF_ALL_RUNS[..]].concat()),
         );
-        words.join(" ")
+        SeedCommand { before, after }
     }
 }

@@ -60,7 +60,7 @@ pub enum Plan {
 pub fn checker(arguments: impl IntoIterator<Item = OsString>) -> Result<Plan, Stop> {
     let (command, given) = parse(arguments)?;
     let plan = match command {
-        Command::Run(line) => run::plan_of(line.campaign(&given)?),
+        Command::Run(line) => run::plan_of(line.request(&given)?),
         Command::Verify(line) => verify::Plan::of(line.settings(&given)?).map(Plan::Verify),
         Command::Try(line) => Some(Plan::Try(line.source()?)),
         Command::New { name } => Some(Plan::New(name)),

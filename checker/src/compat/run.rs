@@ -14,13 +14,13 @@ use super::cluster::{self, clocks::Library};
 use super::exit::{BAD_ARGUMENTS, CRASHED, Finding};
 use super::store::{self, RunDir, Test};
 use super::{cli, verify};
-use crate::campaign::Campaign;
+use crate::campaign::{self, OutputOptions, Request};
 use crate::error;
 use crate::history::ReadError;
 pub use crate::plan::DEFAULT_STORE;
-use crate::storage::Settings;
+use crate::plan::{self, Machine, OriginalRun};
 use crate::workload::{self, Generator};
-use crate::{disk, nemesis};
+use crate::{disk, doctor, nemesis, stdio};
 
 /// Records the history of a run.
 #[deprecated(note = "use `checker::recorder::Recorder`")]
@@ -97,12 +97,14 @@ pub enum Error {
 /// Runs a test, prints the results and returns the verdict. Call it only from the main thread,
 /// because nodes end with the thread that starts them.
 pub fn run(plan: &Plan) -> Result<Finding, Error> {
-    crate::campaign::run_once(&plan.current()).map_err(Error::of)
+    let machine = doctor::machine_for(&plan.current());
+    let complete = plan::complete(plan.select_faults(&machine)?, &[], &machine);
+    campaign::run_once(&complete, &plan.store).map_err(Error::of)
 }
 
 /// Repeats an earlier run. Prints and returns the same as [`run`], and also needs the main thread.
 pub fn replay(replay: &Replay) -> Result<Finding, Error> {
-    replay.current().and_then(|settings| crate::campaign::run_once(&settings)).map_err(Error::of)
+    replay.current().and_then(|plan| campaign::run_once(&plan, &replay.store)).map_err(Error::of)
 }
 
 /// Searches for the smallest set of faults, prints the result and returns the verdict: vacuous if no try
@@ -110,26 +112,41 @@ pub fn replay(replay: &Replay) -> Result<Finding, Error> {
 pub fn shrink(Shrink { replay, tries }: &Shrink) -> Result<Finding, Error> {
     replay
         .current()
-        .and_then(|settings| crate::campaign::shrink(settings, *tries))
+        .and_then(|plan| campaign::shrink(Finding::Invalid, plan, *tries, &replay.store))
         .map_err(Error::of)
 }
 
-/// `None` if no plan can express the campaign.
-pub(super) fn plan_of(campaign: Campaign) -> Option<cli::Plan> {
-    if campaign.settings.deterministic.is_some() || campaign.settings.running.is_some() {
-        return None;
-    }
-    let Settings { store, stop_at_first, node_bin, command, is_all, starts, .. } =
-        campaign.settings.clone();
-    let is_single = campaign.seeds.is_none() && campaign.junit.is_none() && !campaign.keeps_data;
-    let Some(dir) = campaign.replay else {
-        let test = Test::of(campaign.settings).ok().filter(|_| is_single)?;
-        return Some(cli::Plan::Run(Plan { test, is_lenient: is_all, store, node_bin, starts }));
-    };
-    let replay = Replay { dir, store, stop_at_first, node_bin, command };
-    match campaign.shrink_tries {
-        Some(tries) => Some(cli::Plan::Shrink(Shrink { replay, tries })),
-        None => is_single.then_some(cli::Plan::Replay(replay)),
+/// `None` if no plan can express the request.
+pub(super) fn plan_of(request: Request) -> Option<cli::Plan> {
+    let is_plain = |output: &OutputOptions| output.junit.is_none() && !output.keeps_data;
+    match request {
+        Request::Test(campaign) => {
+            let requested = campaign.test.requested(campaign.seed);
+            let is_single = campaign.seeds.is_none() && is_plain(&campaign.output);
+            if !is_single || requested.deterministic.is_some() || requested.running.is_some() {
+                return None;
+            }
+            Some(cli::Plan::Run(Plan {
+                is_lenient: requested.is_all,
+                store: campaign.output.store,
+                node_bin: requested.node_bin.clone(),
+                starts: Arc::default(),
+                test: Test::of(requested).ok()?,
+            }))
+        }
+        Request::Replay(request) => {
+            let plan::Replay { dir, command, stop_at_first, node_bin, deterministic: None, .. } =
+                request.replay
+            else {
+                return None;
+            };
+            let store = request.output.store.clone();
+            let replay = Replay { dir, store, stop_at_first, node_bin, command };
+            match request.shrink_tries {
+                Some(tries) => Some(cli::Plan::Shrink(Shrink { replay, tries })),
+                None => is_plain(&request.output).then_some(cli::Plan::Replay(replay)),
+            }
+        }
     }
 }
 
@@ -143,10 +160,18 @@ impl Plan {
     /// plan is lenient. Then draws the schedule of a new run. `ids`: all nodes. Returns the library
     /// that sets clocks, if the plan needs it.
     pub fn complete(&mut self, ids: &[NodeId]) -> Result<Option<Library>, Error> {
-        let disks = || disk::is_supported().then_some(()).ok_or("needs /dev/fuse".to_string());
-        let mut settings = self.current();
-        let library = settings.complete(ids, disks).map_err(Error::of)?;
-        self.test = Test::of(settings).expect("it has no other kinds than before");
+        let machine = Machine {
+            obstacle_to_disks: (!disk::is_supported()).then(|| String::from("needs /dev/fuse")),
+            // The caller may lack the subcommand that probes the sandbox.
+            ..doctor::machine(&self.current(), false)
+        };
+        let mut plan = self.select_faults(&machine)?;
+        if !plan.is_replay {
+            plan.schedule = crate::faults::draw(plan.seed, &plan.options(ids));
+        }
+        plan.consistency = plan.promised_level();
+        let library = if plan.sets_rates() { Library::find() } else { None };
+        self.test = Test::of(plan).expect("it has no other kinds than before");
         Ok(library)
     }
 
@@ -187,7 +212,7 @@ impl Plan {
 
     /// Returns the command that replays the run whose results are in `dir`.
     pub fn replay_command(&self, dir: &RunDir) -> String {
-        self.current().replay_command(dir)
+        self.current().replay_command(dir, &self.store)
     }
 
     /// Returns the generator of the operations of `client`.
@@ -195,16 +220,28 @@ impl Plan {
         self.current().generator(client)
     }
 
-    fn current(&self) -> Settings {
-        let Plan { test, is_lenient, store, node_bin, starts } = self.clone();
-        Settings { is_all: is_lenient, store, node_bin, starts, ..test.current() }
+    fn current(&self) -> plan::Plan {
+        let Plan { test, is_lenient, node_bin, starts, .. } = self.clone();
+        let original = OriginalRun { starts, ..OriginalRun::default() };
+        plan::Plan { is_all: is_lenient, node_bin, original, ..test.current() }
+    }
+
+    fn select_faults(&self, machine: &Machine) -> Result<plan::Plan, Error> {
+        let selected = plan::select_faults(self.current(), machine).map_err(Error::of)?;
+        selected.remarks.iter().for_each(stdio::print_error);
+        Ok(selected.plan)
     }
 }
 
 impl Replay {
-    fn current(&self) -> Result<Settings, error::Error> {
-        let Replay { dir, store, stop_at_first, node_bin, command } = self.clone();
-        Settings { store, stop_at_first, node_bin, command, ..Settings::default() }.replaying(&dir)
+    fn current(&self) -> Result<plan::Plan, error::Error> {
+        let Replay { dir, stop_at_first, node_bin, command, .. } = self.clone();
+        campaign::plan_replay(&plan::Replay {
+            stop_at_first,
+            node_bin,
+            command,
+            ..plan::Replay::of(&dir)
+        })
     }
 }
 

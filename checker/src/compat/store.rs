@@ -10,8 +10,9 @@ use serde_json::{Value as Json, json};
 use super::exit::Finding;
 use super::systems::Source;
 use crate::nemesis::{self, Kind};
+use crate::plan::Plan;
 use crate::recorder::{Counts, Fault};
-use crate::storage::{self, RESULTS, Settings, TEST};
+use crate::storage::{self, RESULTS, TEST};
 pub use crate::storage::{Error, RunDir};
 use crate::transactions::Level;
 use crate::workload::Workload;
@@ -95,27 +96,27 @@ pub struct Results {
 impl Test {
     /// Reads the configuration of the run in `dir`. Fails if it has a fault that [`Kind`] lacks.
     pub fn read(dir: &Path) -> Result<Test, Error> {
-        Test::of(Settings::read(dir)?).map_err(|error| Error::malformed(&dir.join(TEST), error))
+        Test::of(Plan::read(dir)?).map_err(|error| Error::malformed(&dir.join(TEST), error))
     }
 
     // Both types have the same stored form. The paths of a system need not be text, as JSON requires.
 
-    pub(super) fn of(mut settings: Settings) -> serde_json::Result<Test> {
-        if settings.is_all {
-            settings.nemesis.retain(|kind| Kind::deserialize(json!(kind)).is_ok());
+    pub(super) fn of(mut plan: Plan) -> serde_json::Result<Test> {
+        if plan.is_all {
+            plan.nemesis.retain(|kind| Kind::deserialize(json!(kind)).is_ok());
         }
-        let system = settings.system.take();
-        let workload = Workload::deserialize(json!(std::mem::take(&mut settings.workload)));
+        let system = plan.system.take();
+        let workload = Workload::deserialize(json!(std::mem::take(&mut plan.workload)));
         Ok(Test {
             system,
             workload: workload.unwrap_or_default(),
-            ..Test::deserialize(json!(settings))?
+            ..Test::deserialize(json!(plan))?
         })
     }
 
-    pub(super) fn current(&self) -> Settings {
-        let settings = Settings::deserialize(json!(Test { system: None, ..self.clone() }));
-        Settings { system: self.system.clone(), ..settings.expect("settings can store any test") }
+    pub(super) fn current(&self) -> Plan {
+        let plan = Plan::deserialize(json!(Test { system: None, ..self.clone() }));
+        Plan { system: self.system.clone(), ..plan.expect("settings can store any test") }
     }
 }
 
@@ -130,6 +131,6 @@ impl Results {
 impl RunDir {
     /// Writes the configuration of the run.
     pub fn write_test(&self, test: &Test) -> io::Result<()> {
-        self.write_settings(&test.current())
+        self.write_plan(&test.current())
     }
 }

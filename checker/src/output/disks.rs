@@ -6,14 +6,15 @@ use std::fmt::Write;
 use quorate_lab::internal::disk::Rules;
 use quorate_terminal::counted;
 
-use crate::storage::{Disks, PowerLoss, Settings};
+use crate::plan::Plan;
+use crate::storage::{Disks, PowerLoss};
 
 /// The most lines of each list in the output. `results.json` has all.
 const LINES_MAX: usize = 8;
 
 /// Describes the power loss of each node that is the likeliest cause of the failure.
-pub(super) fn likely_causes(disks: &Disks, settings: &Settings) -> Vec<String> {
-    let is_strict = settings.disk.unwrap_or_default() == Rules::Strict;
+pub(super) fn likely_causes(disks: &Disks, plan: &Plan) -> Vec<String> {
+    let is_strict = plan.disk.unwrap_or_default() == Rules::Strict;
     let describe = |PowerLoss { time_ns, node, call, undone, disk }: &PowerLoss| {
         let call = call.as_ref().map_or(String::new(), |call| format!(", interrupted: {call}"));
         let mut lines = vec![format!(

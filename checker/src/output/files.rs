@@ -13,12 +13,12 @@ use crate::verdict::record::Fact;
 
 impl Output<'_> {
     pub fn results(&self) -> Results {
-        let Output { settings, dir, record, checked, outcome, .. } = self;
+        let Output { plan, record, checked, outcome, .. } = self;
         let started_at = record.started_at.unwrap_or_else(SystemTime::now);
         let replay = if record.started_at.is_some() {
-            settings.replay_command(dir)
+            self.replay.to_string()
         } else {
-            settings.command.clone()
+            plan.command.clone()
         };
         Results {
             verdict: outcome.verdict,
@@ -28,7 +28,7 @@ impl Output<'_> {
             ended_early: checked.is_none() || record.has(&Fact::LoadInterrupted),
             stopped_at_first: record.has(&Fact::NodesFrozen),
             replay,
-            seed: settings.seed,
+            seed: plan.seed,
             begun_at: humantime::format_rfc3339_nanos(started_at).to_string(),
             totals: record.totals(),
             final_reads: record.final_reads,
@@ -38,14 +38,14 @@ impl Output<'_> {
             assertions: record.assertions.clone(),
             commands: record.commands.clone(),
             history: checked
-                .map_or(Json::Null, |checked| checking::json::line(&settings.checking(), checked)),
+                .map_or(Json::Null, |checked| checking::json::line(&plan.checking(), checked)),
         }
     }
 
     /// Writes all files but the report. `calls`: the record of a deterministic run.
     pub fn write_files(&self, results: &Results, calls: Option<&Calls>) -> io::Result<()> {
-        let Output { settings, policy, dir, record, checked, .. } = self;
-        let mut json = results.json(&settings.all_functions());
+        let Output { plan, policy, dir, record, checked, .. } = self;
+        let mut json = results.json(&plan.all_functions());
         json["findings"] =
             self.outcome.causes().into_iter().map(|finding| self.finding_json(finding)).collect();
         json["overlapping"] = record.load.availability.overlapping.into();

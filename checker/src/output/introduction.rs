@@ -6,26 +6,23 @@ use std::time::Duration;
 use quorate_terminal::counted;
 use quorate_terminal::printable::printable;
 
-use crate::storage::{Label, Settings};
+use crate::plan::Plan;
+use crate::storage::Label;
 
 /// Names the system, the nodes, the faults and the duration.
-pub(crate) fn introduction(settings: &Settings) -> String {
-    let system = Label::of(settings).system;
-    let mut text = format!(
-        "testing {system} · {} · {} · {}",
-        nodes(settings),
-        faults(settings),
-        duration(settings)
-    );
-    let starts_quorate = settings.system.is_none() && settings.running.is_none();
-    if starts_quorate && !settings.is_replay && Path::new("cluster.json").is_file() {
+pub(crate) fn introduction(plan: &Plan) -> String {
+    let system = Label::of(plan).system;
+    let mut text =
+        format!("testing {system} · {} · {} · {}", nodes(plan), faults(plan), duration(plan));
+    let starts_quorate = plan.system.is_none() && plan.running.is_none();
+    if starts_quorate && !plan.is_replay && Path::new("cluster.json").is_file() {
         text += "\nthe nodes of ./cluster.json are not tested; to test those, add --cluster cluster.json";
     }
     text
 }
 
 /// The first line of a search, whose faults are all possible. `budget`: its time, if that is limited.
-pub(crate) fn search_introduction(base: &Settings, first: u64, budget: Option<Duration>) -> String {
+pub(crate) fn search_introduction(base: &Plan, first: u64, budget: Option<Duration>) -> String {
     let system = Label::of(base).system;
     let time = budget.map(|time| format!(" for {}", humantime::format_duration(time)));
     format!(
@@ -35,9 +32,9 @@ pub(crate) fn search_introduction(base: &Settings, first: u64, budget: Option<Du
     )
 }
 
-fn nodes(settings: &Settings) -> String {
-    let count = settings.nodes.into();
-    let Some(cluster) = &settings.running else {
+fn nodes(plan: &Plan) -> String {
+    let count = plan.nodes.into();
+    let Some(cluster) = &plan.running else {
         return format!("{} on this machine", counted(count, "new node"));
     };
     let nodes =
@@ -45,15 +42,15 @@ fn nodes(settings: &Settings) -> String {
     format!("{}: {}", counted(count, "running node"), Vec::from_iter(nodes).join(", "))
 }
 
-fn faults(settings: &Settings) -> String {
-    if settings.is_all {
+fn faults(plan: &Plan) -> String {
+    if plan.is_all {
         return String::from("faults: all that the system and this machine allow");
     }
-    named_faults(settings)
+    named_faults(plan)
 }
 
-fn named_faults(settings: &Settings) -> String {
-    let requests = settings.nemesis.iter().flat_map(|kind| settings.requests_of(*kind));
+fn named_faults(plan: &Plan) -> String {
+    let requests = plan.nemesis.iter().flat_map(|kind| plan.requests_of(*kind));
     let names = Vec::from_iter(requests.map(|request| request.to_string()));
     if names.is_empty() {
         String::from("no faults")
@@ -62,13 +59,13 @@ fn named_faults(settings: &Settings) -> String {
     }
 }
 
-fn duration(settings: &Settings) -> String {
+fn duration(plan: &Plan) -> String {
     // A load continues until it has covered its faults.
-    let is_exact = settings.as_maelstrom.is_some() || settings.nemesis.is_empty();
+    let is_exact = plan.as_maelstrom.is_some() || plan.nemesis.is_empty();
     format!(
         "{} s{}{}",
-        settings.time_limit_ms as f64 / 1000.0,
+        plan.time_limit_ms as f64 / 1000.0,
         if is_exact { "" } else { " or more" },
-        if settings.deterministic.is_some() { ", in virtual time" } else { "" }
+        if plan.deterministic.is_some() { ", in virtual time" } else { "" }
     )
 }

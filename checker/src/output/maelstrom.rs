@@ -1,9 +1,8 @@
 //! The results that users of Maelstrom expect beside a verdict: availability, numbers of messages, and
 //! `results.edn`.
 
-use std::fs;
-use std::io;
 use std::os::unix::fs::symlink;
+use std::{fs, io};
 
 use quorate_client::wire::NodeId;
 use serde_json::{Value as Json, json};
@@ -38,10 +37,10 @@ pub(super) fn write_files(
     results: &Results,
     Messages { clients, servers }: Messages,
 ) -> io::Result<()> {
-    let Output { settings, dir, record, checked, .. } = output;
+    let Output { plan, dir, record, checked, .. } = output;
     let logs = dir.path().join("node-logs");
     fs::create_dir_all(&logs).map_err(located(&logs))?;
-    for NodeId(id) in settings.ids() {
+    for NodeId(id) in plan.ids() {
         // Some file systems have no links.
         let _ = symlink(format!("../nodes/{id}/node.log"), logs.join(format!("n{id}.log")));
     }

@@ -1,8 +1,14 @@
 //! The output of a run: its text for the terminal, and its files. Nothing here changes a verdict.
 
+use std::collections::BTreeSet;
+use std::sync::Mutex;
+
+use quorate_lab::internal::lock::lock;
+
 use crate::checking::CheckedFile;
-use crate::plan::Policy;
-use crate::storage::{RunDir, Settings};
+use crate::plan::{Plan, Policy};
+use crate::stdio;
+use crate::storage::RunDir;
 use crate::verdict::Outcome;
 use crate::verdict::record::RunRecord;
 
@@ -26,13 +32,23 @@ pub(crate) use status_line::{StatusLine, load_state};
 
 /// A run with its outcome.
 pub(crate) struct Output<'a> {
-    pub settings: &'a Settings,
+    pub plan: &'a Plan,
     pub policy: &'a Policy,
     pub dir: &'a RunDir,
+    /// The command that replays the run.
+    pub replay: &'a str,
     pub record: &'a RunRecord,
     /// `None` if the run has no history that could be checked.
     pub checked: Option<&'a CheckedFile<'a>>,
     pub outcome: &'a Outcome,
+}
+
+/// Prints a line that many runs of a campaign may have.
+pub(crate) fn print_once(line: String) {
+    static PRINTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+    if lock(&PRINTED).insert(line.clone()) {
+        stdio::print_error(line);
+    }
 }
 
 /// A time of the history, or a duration, as in `1.5 s`.

@@ -6,8 +6,7 @@ use super::sentences::lacks_successes;
 use super::{Output, disks, seconds};
 use crate::storage::UsedWaiver;
 use crate::verdict::record::Fact;
-use crate::verdict::rules;
-use crate::verdict::{Evidence, Finding, Verdict};
+use crate::verdict::{Evidence, Finding, Verdict, rules};
 
 impl Output<'_> {
     /// The most important reason why the run is not valid.
@@ -60,8 +59,8 @@ impl Output<'_> {
         }
 
         if self.outcome.verdict.is_accusation() {
-            reasons.extend(self.settings.unfairness().map(String::from));
-            reasons.extend(disks::likely_causes(&self.record.disks, self.settings));
+            reasons.extend(self.plan.unfairness().map(String::from));
+            reasons.extend(disks::likely_causes(&self.record.disks, self.plan));
         }
         reasons.extend(self.documented_weaknesses());
         reasons
@@ -125,13 +124,13 @@ impl Output<'_> {
 
     /// What the manual of the system allows, if its history has a violation.
     fn documented_weaknesses(&self) -> Vec<String> {
-        let settings = self.settings;
+        let plan = self.plan;
         let is_violation =
             |finding: &Finding| finding.rule == rules::VIOLATION && finding.waiver.is_none();
-        match &settings.system {
-            Some(system) if self.outcome.findings.iter().any(is_violation) => Vec::from_iter(
-                system.documented(settings.workload.name, &settings.nemesis, settings.nodes),
-            ),
+        match &plan.system {
+            Some(system) if self.outcome.findings.iter().any(is_violation) => {
+                Vec::from_iter(system.documented(plan.workload.name, &plan.nemesis, plan.nodes))
+            }
             _ => Vec::new(),
         }
     }

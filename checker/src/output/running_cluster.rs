@@ -10,7 +10,8 @@ use crate::checking::typed;
 use crate::faults::Kind;
 use crate::load::{OUTAGE_NS_MIN, Outages};
 use crate::nodes::subject::Serving;
-use crate::storage::{Outage, RunDir, Settings};
+use crate::plan::Plan;
+use crate::storage::{Outage, RunDir};
 use crate::verdict::Verdict;
 
 /// The most outages in one line; `results.json` has all.
@@ -31,14 +32,14 @@ pub(crate) fn clean_command(dir: &RunDir) -> String {
 }
 
 /// What a run lacks because the checker did not start its nodes; `None` if it did.
-pub(crate) fn not_tested(settings: &Settings) -> Option<String> {
-    settings.running.as_ref()?;
-    let faults = if settings.nemesis.is_empty() {
+pub(crate) fn not_tested(plan: &Plan) -> Option<String> {
+    plan.running.as_ref()?;
+    let faults = if plan.nemesis.is_empty() {
         String::from("any fault, unless you caused it")
     } else {
-        format!("faults other than {}", Kind::join(&settings.nemesis, ", "))
+        format!("faults other than {}", Kind::join(&plan.nemesis, ", "))
     };
-    let values = if settings.value_bytes.is_none() { "large values; " } else { "" };
+    let values = if plan.value_bytes.is_none() { "large values; " } else { "" };
     Some(format!(
         "{faults}; a restart before the final reads; {values}the logs and files of the nodes"
     ))
@@ -47,7 +48,7 @@ pub(crate) fn not_tested(settings: &Settings) -> Option<String> {
 impl Output<'_> {
     /// The outages that the clients of a running cluster saw: those of writes, and then those of each node.
     pub(super) fn outages(&self) -> Option<Vec<Outage>> {
-        self.settings.running.as_ref()?;
+        self.plan.running.as_ref()?;
         let availability = &self.record.load.availability;
         let mut outages = list(None, &availability.write_outages);
 
@@ -61,11 +62,11 @@ impl Output<'_> {
     }
 
     pub(super) fn write_running_cluster(&self, out: &mut Vec<u8>) -> io::Result<()> {
-        let Some(running) = self.settings.running_subject() else { return Ok(()) };
+        let Some(running) = self.plan.running_subject() else { return Ok(()) };
         let outages = self.outages().unwrap_or_default();
         if outages.is_empty() {
             writeln!(out, "  outages: none of {} or more", seconds(OUTAGE_NS_MIN))?;
-            if !self.settings.nemesis.is_empty() {
+            if !self.plan.nemesis.is_empty() {
                 writeln!(
                     out,
                     "  note: the checker knows only the exit codes of your commands; check that they had an effect"
@@ -84,7 +85,7 @@ impl Output<'_> {
             writeln!(out, "  outages of {part}: {}", times.join(", "))?;
         }
 
-        writeln!(out, "  not tested: {}", not_tested(self.settings).unwrap_or_default())?;
+        writeln!(out, "  not tested: {}", not_tested(self.plan).unwrap_or_default())?;
         if self.outcome.verdict != Verdict::Valid && running.check_removal().is_ok() {
             writeln!(
                 out,

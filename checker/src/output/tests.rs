@@ -14,7 +14,7 @@ fn lines(record: &RunRecord) -> Vec<String> {
     let outcome = &decide(policy, record, history(Verdict::Valid));
     let dir = &RunDir::at(Path::new("run"));
     let output =
-        Output { settings: &Settings::default(), policy, dir, record, checked: None, outcome };
+        Output { replay: "", plan: &Plan::default(), policy, dir, record, checked: None, outcome };
     let mut lines = output.reasons();
     lines.extend(output.overload().map(String::from));
     lines.extend(output.waivers().into_iter().map(|used| used.text));

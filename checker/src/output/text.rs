@@ -21,7 +21,7 @@ const OUTAGE_NS_MIN: u64 = 1_000_000_000;
 impl Output<'_> {
     /// The lines with the verdict and the commands to repeat the run.
     pub fn headline(&self, checked: &CheckedFile<'_>) -> String {
-        let Output { settings, dir, record, outcome, .. } = self;
+        let Output { plan, record, outcome, .. } = self;
         let mut text = format!(
             "{} · {} of {} succeeded",
             outcome.verdict.name(),
@@ -42,10 +42,10 @@ impl Output<'_> {
         }
 
         let same =
-            if settings.deterministic.is_some() { "run" } else { "operations at the same times" };
-        text += &format!("  replay: {}  # the same {same}\n", settings.replay_command(dir));
-        if settings.follows_from_seed() {
-            text += &format!("  again: {}  # a new run of the same test\n", settings.command);
+            if plan.deterministic.is_some() { "run" } else { "operations at the same times" };
+        text += &format!("  replay: {}  # the same {same}\n", self.replay);
+        if plan.follows_from_seed() {
+            text += &format!("  again: {}  # a new run of the same test\n", plan.command);
         }
         text
     }
@@ -191,7 +191,7 @@ impl Output<'_> {
     /// Writes what limits the meaning of the verdict.
     fn write_coverage(&self, out: &mut Vec<u8>) -> io::Result<()> {
         let availability = &self.record.load.availability;
-        if self.settings.concurrency == 1 && self.policy.has_client {
+        if self.plan.concurrency == 1 && self.policy.has_client {
             writeln!(out, "  overlap: none, because the run has one client")?;
         } else if let Some(percent) =
             (100 * availability.overlapping).checked_div(availability.answered)
@@ -224,9 +224,9 @@ impl Output<'_> {
     }
 
     fn write_paths(&self, out: &mut Vec<u8>) -> io::Result<()> {
-        let Output { settings, dir, .. } = self;
-        let level = settings.consistency.map(|level| format!(" --consistency {}", level.name()));
-        let model = settings.checking().model.map(|model| format!(" --model {}", model.name()));
+        let Output { plan, dir, .. } = self;
+        let level = plan.consistency.map(|level| format!(" --consistency {}", level.name()));
+        let model = plan.checking().model.map(|model| format!(" --model {}", model.name()));
         let option = level.or(model).unwrap_or_default();
         let history = quoted(&dir.history().to_string_lossy());
         if self.policy.has_client {
@@ -237,7 +237,7 @@ impl Output<'_> {
 
     /// Lists counts, as in `7 read, 3 write`.
     fn by_function(&self, ok: &Tally) -> String {
-        let functions = self.settings.all_functions();
+        let functions = self.plan.all_functions();
         Vec::from_iter(functions.iter().map(|name| format!("{} {name}", ok.of(name)))).join(", ")
     }
 }

@@ -2,11 +2,11 @@
 
 use std::str::FromStr;
 
-use quorate_lab::internal::budget::{Budgets, usable_memory_bytes};
+use quorate_lab::internal::budget::Budgets;
 use quorate_terminal::duration::{self, Unit};
 
 use crate::arguments::size_bytes;
-use crate::storage::Settings;
+use crate::plan::Plan;
 
 /// A log gets its budget once for each started period of this many seconds of load.
 const LOG_PERIOD_S: u64 = 600;
@@ -21,7 +21,7 @@ const UNLIMITED_RATE: u32 = 50_000;
 const VALUE_MAX: u64 = 1 << 50;
 
 /// One value of `--budget`, in the unit of its field in [`Budgets`].
-#[derive(Clone, Copy, PartialEq, Eq, Debug, serde::Serialize, serde::Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum BudgetOption {
     Disk(u64),
     Log(u64),
@@ -54,69 +54,79 @@ impl FromStr for BudgetOption {
     }
 }
 
-impl Settings {
-    /// Sets the budgets of a run whose faults are selected. A replay keeps those of its run, except
-    /// for the values of `--budget`.
-    pub(crate) fn complete_budgets(&mut self) {
-        let mut budgets =
-            self.budgets.unwrap_or_else(|| self.default_budgets(usable_memory_bytes()));
-        for option in &self.budget_options {
-            match *option {
-                BudgetOption::Disk(size) => budgets.disk_bytes = size,
-                BudgetOption::Log(size) => budgets.log_bytes = size,
-                BudgetOption::Line(size) => budgets.line_bytes = size,
-                BudgetOption::Messages(count) => budgets.messages = count,
-                BudgetOption::Queue(size) => budgets.queue_bytes = size,
-                BudgetOption::Stall(seconds) => budgets.stall_s = seconds,
-            }
+impl BudgetOption {
+    pub(super) fn name_and_value(&self) -> (&'static str, u64) {
+        match *self {
+            BudgetOption::Disk(size) => ("disk", size),
+            BudgetOption::Log(size) => ("log", size),
+            BudgetOption::Line(size) => ("line", size),
+            BudgetOption::Messages(count) => ("messages", count),
+            BudgetOption::Queue(size) => ("queue", size),
+            BudgetOption::Stall(seconds) => ("stall", seconds),
         }
-        self.budgets = Some(budgets);
     }
+}
 
-    /// `memory_bytes`: the memory for the disks of all nodes.
-    pub(super) fn default_budgets(&self, memory_bytes: u64) -> Budgets {
-        const MIB: u64 = 1 << 20;
-        let share = |parts: u64| (memory_bytes / parts.max(1) / MIB).max(1) * MIB;
-        let nodes = u64::from(self.nodes);
-        let periods = self.time_limit().as_secs().div_ceil(LOG_PERIOD_S).max(1);
-
-        let mut budgets = Budgets { messages: self.default_messages(), ..Budgets::default() };
-        budgets.log_bytes = budgets.log_bytes.saturating_mul(periods);
-        budgets.queue_bytes = budgets.queue_bytes.min(share(3));
-        if self.has_disks() || self.deterministic.is_some() {
-            budgets.disk_bytes = budgets.disk_bytes.min(share(nodes));
+/// The budgets of a run whose faults are selected. A replay keeps those of its run, except
+/// for the values of `--budget`.
+pub(super) fn of(plan: &Plan, options: &[BudgetOption], memory_bytes: u64) -> Budgets {
+    let mut budgets = plan.budgets.unwrap_or_else(|| default_budgets(plan, memory_bytes));
+    for option in options {
+        match *option {
+            BudgetOption::Disk(size) => budgets.disk_bytes = size,
+            BudgetOption::Log(size) => budgets.log_bytes = size,
+            BudgetOption::Line(size) => budgets.line_bytes = size,
+            BudgetOption::Messages(count) => budgets.messages = count,
+            BudgetOption::Queue(size) => budgets.queue_bytes = size,
+            BudgetOption::Stall(seconds) => budgets.stall_s = seconds,
         }
-        if self.deterministic.is_some() {
-            // The clients and the journal of messages have the other three parts.
-            budgets.log_bytes = budgets.log_bytes.min(share(nodes + 3));
-        }
-        budgets
     }
+    budgets
+}
 
-    /// Several times the messages of a design in which each node passes everything on to all others.
-    fn default_messages(&self) -> u64 {
-        let rate = match self.rate {
-            0 => UNLIMITED_RATE,
-            rate if self.phases.is_empty() => rate,
-            rate => rate.max(self.workload.peak_rate),
-        };
-        let pairs = f64::from(self.nodes).powi(2);
-        let value_kib = self.value_bytes.as_ref().map_or(0, |sizes| sizes.end() >> 10) as f64;
+/// `memory_bytes`: the memory for the disks of all nodes.
+fn default_budgets(plan: &Plan, memory_bytes: u64) -> Budgets {
+    const MIB: u64 = 1 << 20;
+    let share = |parts: u64| (memory_bytes / parts.max(1) / MIB).max(1) * MIB;
+    let nodes = u64::from(plan.nodes);
+    let periods = plan.time_limit().as_secs().div_ceil(LOG_PERIOD_S).max(1);
 
-        let per_operation = (100.0 + 10.0 * pairs) * (1.0 + value_kib);
-        let idle_per_second = 500.0 * pairs * f64::from(self.partitions);
-        let per_second = idle_per_second + f64::from(rate) * per_operation;
-        MESSAGES_MIN + ((per_second * self.time_limit().as_secs_f64()) as u64).min(VALUE_MAX)
+    let mut budgets = Budgets { messages: default_messages(plan), ..Budgets::default() };
+    budgets.log_bytes = budgets.log_bytes.saturating_mul(periods);
+    budgets.queue_bytes = budgets.queue_bytes.min(share(3));
+    if plan.has_disks() || plan.deterministic.is_some() {
+        budgets.disk_bytes = budgets.disk_bytes.min(share(nodes));
     }
+    if plan.deterministic.is_some() {
+        // The clients and the journal of messages have the other three parts.
+        budgets.log_bytes = budgets.log_bytes.min(share(nodes + 3));
+    }
+    budgets
+}
+
+/// Several times the messages of a design in which each node passes everything on to all others.
+fn default_messages(plan: &Plan) -> u64 {
+    let rate = match plan.rate {
+        0 => UNLIMITED_RATE,
+        rate if plan.phases.is_empty() => rate,
+        rate => rate.max(plan.workload.peak_rate),
+    };
+    let pairs = f64::from(plan.nodes).powi(2);
+    let value_kib = plan.value_bytes.as_ref().map_or(0, |sizes| sizes.end() >> 10) as f64;
+
+    let per_operation = (100.0 + 10.0 * pairs) * (1.0 + value_kib);
+    let idle_per_second = 500.0 * pairs * f64::from(plan.partitions);
+    let per_second = idle_per_second + f64::from(rate) * per_operation;
+    MESSAGES_MIN + ((per_second * plan.time_limit().as_secs_f64()) as u64).min(VALUE_MAX)
 }
 
 #[cfg(test)]
 mod tests {
-    use crate::command_line::tests::campaign;
+    use crate::command_line::tests::{campaign, requested};
 
     #[test]
     fn defaults_grow_with_the_load_and_shrink_with_the_memory() {
-        let budgets = |options| campaign(options).expect(options).settings.default_budgets(3 << 30);
+        let budgets = |options| super::default_budgets(&requested(options), 3 << 30);
         assert_eq!(budgets("").disk_bytes, 4 << 30);
         assert_eq!(budgets("--nemesis power-loss").disk_bytes, 1 << 30);
         assert_eq!(budgets("--time-limit 3600").log_bytes, 6 * (256 << 20));

@@ -1,68 +1,87 @@
-//! Fits the run of a single node to a machine that lacks the sandbox or simulated disks.
+//! What a machine offers, and how a plan is fitted to one that lacks the scheduler, the sandbox or disks.
 
-use crate::doctor::Probe;
-use crate::faults::kinds::cpu::CPU;
-use crate::faults::kinds::kill::{KILL, MEMORY, RESTART_ALL};
-use crate::faults::kinds::pause::PAUSE;
+use std::collections::BTreeMap;
+
+use super::{Plan, Test};
 use crate::faults::{Kind, Needs};
-use crate::storage::Settings;
 
 pub(crate) const WITHOUT_SANDBOX: &str = "no sandbox here (see `checker doctor`): the node uses the real ports \
      and the real disk of this machine, and can only be killed or paused";
 
-/// The faults that need only signals.
-const OF_SIGNALS: [Kind; 5] = [KILL, PAUSE, RESTART_ALL, MEMORY, CPU];
+/// All that a plan needs to know about this machine. Each obstacle is a sentence with its remedy.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Machine {
+    pub lacks_sandbox: bool,
+    pub lacks_clock_library: bool,
+    pub obstacle_to_disks: Option<String>,
+    pub obstacle_to_scheduler: Option<String>,
+    pub obstacle_to_time_of_day: Option<String>,
+    /// Of the faults of a description whose programs are missing.
+    pub obstacles_to_faults: BTreeMap<Kind, String>,
+    pub memory_bytes: u64,
+    /// The time in which the system replaces its leader here, if a search has measured it.
+    pub failover_ms: Option<u64>,
+    /// Whether a search has seen the system work with five nodes.
+    pub runs_five_nodes: bool,
+}
 
-impl Settings {
-    /// Leaves out what the machine lacks, and returns a line for each omission. Changes nothing if the
-    /// user has requested any of it: the run then fails with the remedy.
-    pub(crate) fn fit_machine(&mut self, probe: impl FnOnce() -> Probe) -> Vec<String> {
-        if !self.may_run_without_sandbox() || self.needs_stated_disk {
-            return Vec::new();
-        }
-        let Probe { hosts, disks } = probe();
-        let Err(obstacle) = disks else { return Vec::new() };
+/// Leaves out what the machine lacks, and returns a line for each omission.
+pub(super) fn fit(plan: &mut Plan, test: &Test, machine: &Machine) -> Vec<String> {
+    let mut omissions = Vec::new();
+    if test.is_search()
+        && let Some(why) = &machine.obstacle_to_scheduler
+    {
+        omissions.push(format!(
+            "searching in real time, which is slower and does not repeat exactly: {why}"
+        ));
+        plan.deterministic = None;
+    }
+    if plan.may_run_without_sandbox() && !test.system.needs_disk {
+        omissions.extend(fit_single_node(plan, machine));
+    }
+    if test.is_search() && plan.deterministic.is_none() && machine.lacks_sandbox {
+        let named = plan.named_kinds();
+        let needs_sandbox = |kind: &Kind| matches!(kind.needs, Needs::Processes | Needs::Clocks);
+        plan.nemesis.retain(|kind| !needs_sandbox(kind) || named.contains(kind));
+    }
+    omissions
+}
 
-        let (possible, impossible): (Vec<Kind>, Vec<Kind>) =
-            self.nemesis.iter().partition(|kind| {
-                if hosts.is_ok() { kind.needs != Needs::Disks } else { OF_SIGNALS.contains(kind) }
-            });
-        let is_named = |kind: &Kind| !self.has_default_faults && self.named_kinds().contains(kind);
-        if impossible.iter().any(is_named) || (possible.is_empty() && !impossible.is_empty()) {
-            return Vec::new();
-        }
+/// As [`fit`], for a stored run. None of its faults is left out.
+pub(super) fn fit_replay(plan: &mut Plan, machine: &Machine) -> Option<String> {
+    plan.without_sandbox = machine.lacks_sandbox
+        && plan.may_run_without_sandbox()
+        && !plan.has_disks()
+        && plan.schedule.steps.iter().all(|step| step.fault.kind().needs_only_signals);
+    plan.without_sandbox.then(|| WITHOUT_SANDBOX.to_string())
+}
 
-        let mut omissions = Vec::new();
-        if hosts.is_err() {
-            omissions.push(WITHOUT_SANDBOX.to_string());
-        } else if self.has_disks() {
-            omissions.push(format!("the node uses the real disk of this machine: {obstacle}"));
-        }
-        if !impossible.is_empty() {
-            omissions.push(format!(
-                "leaving out faults that this machine does not allow: {}",
-                Kind::join(&impossible, ", ")
-            ));
-        }
-        self.without_sandbox = hosts.is_err();
-        self.disk = None;
-        self.requests.retain(|request| possible.contains(&request.kind));
-        self.nemesis = possible;
-        omissions
+/// Changes nothing if the user has named a fault that the machine lacks: the run then fails with the remedy.
+fn fit_single_node(plan: &mut Plan, machine: &Machine) -> Vec<String> {
+    let Some(obstacle) = &machine.obstacle_to_disks else { return Vec::new() };
+    let (possible, impossible): (Vec<Kind>, Vec<Kind>) = plan.nemesis.iter().partition(|kind| {
+        if machine.lacks_sandbox { kind.needs_only_signals } else { kind.needs != Needs::Disks }
+    });
+    let is_named = |kind: &Kind| !plan.has_default_faults && plan.named_kinds().contains(kind);
+    if impossible.iter().any(is_named) || (possible.is_empty() && !impossible.is_empty()) {
+        return Vec::new();
     }
 
-    /// As [`Settings::fit_machine`], for a stored run. None of its faults is left out.
-    pub(crate) fn fit_replay_to_machine(&mut self, probe: impl FnOnce() -> Probe) -> Vec<String> {
-        let mut of_steps = self.schedule.steps.iter().map(|step| step.fault.kind());
-        self.without_sandbox = self.may_run_without_sandbox()
-            && !self.has_disks()
-            && of_steps.all(|kind| OF_SIGNALS.contains(&kind))
-            && probe().hosts.is_err();
-        Vec::from_iter(self.without_sandbox.then(|| WITHOUT_SANDBOX.to_string()))
+    let mut omissions = Vec::new();
+    if machine.lacks_sandbox {
+        omissions.push(WITHOUT_SANDBOX.to_string());
+    } else if plan.has_disks() {
+        omissions.push(format!("the node uses the real disk of this machine: {obstacle}"));
     }
-
-    fn may_run_without_sandbox(&self) -> bool {
-        let is_single = self.nodes == 1 && self.running.is_none() && self.deterministic.is_none();
-        is_single && self.system.as_ref().is_some_and(|system| system.can_run_without_sandbox())
+    if !impossible.is_empty() {
+        omissions.push(format!(
+            "leaving out faults that this machine does not allow: {}",
+            Kind::join(&impossible, ", ")
+        ));
     }
+    plan.without_sandbox = machine.lacks_sandbox;
+    plan.disk = None;
+    plan.requests.retain(|request| possible.contains(&request.kind));
+    plan.nemesis = possible;
+    omissions
 }

@@ -1,19 +1,80 @@
-//! The plan of a run: its faults and their schedule, from the command line or from a stored run.
+//! From a test to the plan of one of its runs.
+//!
+//! ```text
+//!   Test ────┐
+//!   Machine ─┼─► select the kinds of faults ─► draw the schedule ─► set the budgets ─► Plan
+//!   seed ────┘
+//! ```
+//! Nothing here prints or starts a process. Only `replay.rs` reads files.
+
+use crate::error::Error;
 
 mod budgets;
+mod definition;
+mod identity;
 mod machine;
+mod pace;
 #[cfg(test)]
 mod pinned;
 mod policy;
+mod properties;
 mod replay;
 mod schedule;
 mod search;
 mod selection;
-mod settings;
+mod test;
 
 pub(crate) use budgets::BudgetOption;
-pub(crate) use machine::WITHOUT_SANDBOX;
+pub(crate) use definition::{AsMaelstrom, Determinism, OriginalRun, Plan, SearchSeed};
+pub(crate) use machine::{Machine, WITHOUT_SANDBOX};
 pub(crate) use policy::{FinalOperations, Policy};
-pub(crate) use search::{Fixed, SearchPlan, Technique};
-pub use settings::DEFAULT_STORE;
-pub(crate) use settings::is_pinned;
+pub use properties::DEFAULT_STORE;
+pub(crate) use properties::is_pinned;
+pub(crate) use replay::Replay;
+pub(crate) use search::{Fixed, SearchOptions, SearchPlanner, Technique};
+pub(crate) use test::{Faults, Load, Mode, SeedCommand, System, Test};
+
+/// A plan, with a sentence for each thing that it leaves out or warns of.
+pub(crate) struct Planned {
+    pub plan: Plan,
+    pub remarks: Vec<String>,
+}
+
+/// Plans the run of a seed. Fails if the user has named a fault that is impossible.
+pub(crate) fn plan(test: &Test, machine: &Machine, seed: u64) -> Result<Planned, Error> {
+    let Planned { plan: outline, remarks } = outline(test, machine, seed)?;
+    let plan = match &test.mode {
+        Mode::Search(options) => SearchPlanner::new(test, options, machine, outline).seed(seed),
+        Mode::Run | Mode::Maelstrom(_) => complete(outline, &test.budgets, machine),
+    };
+    Ok(Planned { plan, remarks })
+}
+
+/// As [`plan`], without the schedule and the budgets. Its kinds of faults are the same for all seeds.
+pub(crate) fn outline(test: &Test, machine: &Machine, seed: u64) -> Result<Planned, Error> {
+    let mut plan = test.requested(seed);
+    let mut remarks = machine::fit(&mut plan, test, machine);
+    let mut omitted = test.faults.omitted.clone();
+    omitted.extend(selection::omit_impossible_faults(&mut plan, machine)?);
+    remarks.extend(selection::describe(omitted, &test.mode));
+    remarks.extend(plan.unfairness().map(String::from));
+    Ok(Planned { plan, remarks })
+}
+
+/// As [`outline`], for a plan that comes from a file or from a user's program.
+pub(crate) fn select_faults(mut plan: Plan, machine: &Machine) -> Result<Planned, Error> {
+    let omitted = selection::omit_impossible_faults(&mut plan, machine)?;
+    let mut remarks = selection::describe(omitted, &Mode::Run);
+    remarks.extend(plan.unfairness().map(String::from));
+    Ok(Planned { plan, remarks })
+}
+
+/// Adds to an outline what follows from its faults. A replay and a search bring their own schedules.
+pub(crate) fn complete(mut plan: Plan, budgets: &[BudgetOption], machine: &Machine) -> Plan {
+    if !plan.is_replay && plan.search.is_none() {
+        schedule::draw(&mut plan);
+    }
+    plan.consistency = plan.promised_level();
+    plan.budgets = Some(budgets::of(&plan, budgets, machine.memory_bytes));
+    plan
+}

@@ -1,53 +1,30 @@
 //! Holds the plans of many command lines and seeds against their hashes in `tests/plans/pinned.tsv`.
 //! After an intended change, `REWRITE=1` writes that file again.
 
-use std::ffi::OsString;
-
 use serde_json::json;
 
-use super::SearchPlan;
-use crate::command_line::{Command, MaelstromLine, parse};
-use crate::doctor::Probe;
-use crate::storage::Settings;
+use super::Machine;
+use crate::command_line::tests::campaign_of;
+use crate::plan::Plan;
 
 const FILE: &str = "tests/plans/pinned.tsv";
 const SEEDS: [u64; 4] = [1, 2, 3, 4_242];
 
 /// `None` if the command line is refused.
-fn plan_of(machine: &str, line: &str, seed: u64) -> Option<Settings> {
-    let line = format!("checker {line} --seed {seed}");
-    let campaign = match parse(line.split(' ').map(OsString::from)).ok()? {
-        (Command::Run(line), given) => line.campaign(&given).ok()?,
-        (Command::Search(line), given) => line.campaign(&given).ok()?,
-        (Command::Maelstrom(MaelstromLine::Test(line)), given) => line.campaign(&given).ok()?,
-        _ => return None,
+fn plan_of(machine: &str, line: &str, seed: u64) -> Option<Plan> {
+    let machine = Machine {
+        lacks_sandbox: machine == "no-sandbox",
+        obstacle_to_disks: (machine != "full").then(String::new),
+        memory_bytes: 3 << 30,
+        failover_ms: Some(300),
+        runs_five_nodes: true,
+        ..Machine::default()
     };
-    let has = |has: bool| if has { Ok(()) } else { Err(String::new()) };
-    let probe = Probe { hosts: has(machine != "no-sandbox"), disks: has(machine == "full") };
-    let mut settings = campaign.settings;
-    if let Some(search) = campaign.search {
-        settings.select_faults_of_search(|| Ok(())).ok()?;
-        let mut plan = SearchPlan {
-            base: settings,
-            fixed: search.fixed,
-            omitted: search.omitted,
-            failover_ms: Some(300),
-            has_five_nodes: false,
-        };
-        plan.has_five_nodes = plan.wants_five_nodes();
-        settings = plan.seed(seed);
-    } else {
-        settings.fit_machine(|| probe.clone());
-    }
-    settings.complete(&settings.ids(), || probe.disks).ok()?;
-    settings.complete_schedule();
-    settings.budgets = Some(settings.default_budgets(3 << 30));
-    settings.complete_budgets();
-    Some(settings)
+    Some(super::plan(&campaign_of(line, "").ok()?.test, &machine, seed).ok()?.plan)
 }
 
 /// A hash of the stored plan, without what depends on the release or on this machine.
-fn hash_of(plan: &Settings) -> String {
+fn hash_of(plan: &Plan) -> String {
     let mut stored = plan.json();
     stored["version"].take();
     stored["system"] = json!(plan.system.as_ref().map(|system| (&system.name, &system.set)));

@@ -5,13 +5,14 @@ use std::time::Duration;
 
 use serde::Serialize;
 
+use super::pace::Pace;
 use crate::described::Source;
 use crate::faults::kinds::disk::FULL;
 use crate::faults::kinds::kill::{KILL, POWER_LOSS};
 use crate::faults::{FaultRequest, Kind};
 use crate::load::Availability;
 use crate::nodes::subject::{Profile, Serving};
-use crate::storage::Settings;
+use crate::plan::Plan;
 
 /// How long a healed system may take to serve clients again, in addition to its failover.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(30);
@@ -53,6 +54,8 @@ pub(crate) struct Policy {
     pub final_operations: FinalOperations,
     pub compares_replicas: bool,
     pub load: LoadRequirements,
+    #[serde(skip)]
+    pub pace: Pace,
 }
 
 /// The operations after the load.
@@ -96,42 +99,42 @@ pub(crate) struct LoadRequirements {
 
 impl Policy {
     /// The policy of a run whose schedule is complete.
-    pub fn of(settings: &Settings) -> Policy {
-        let profile = settings.profile();
-        let workload = settings.workload;
+    pub fn of(plan: &Plan) -> Policy {
+        let profile = plan.profile();
+        let workload = plan.workload;
         let has_maelstrom_nodes = workload.is_of_maelstrom();
-        let is_maelstrom_test = settings.as_maelstrom.is_some();
+        let is_maelstrom_test = plan.as_maelstrom.is_some();
 
-        let mut client_nodes: Vec<u16> = settings.ids().iter().map(|id| id.0).collect();
+        let mut client_nodes: Vec<u16> = plan.ids().iter().map(|id| id.0).collect();
         if let Some(listed) = &profile.client_nodes {
             client_nodes.retain(|node| listed.contains(node));
         }
-        let serving = if settings.nodes == 1 { Serving::EveryNode } else { profile.serving };
+        let serving = if plan.nodes == 1 { Serving::EveryNode } else { profile.serving };
         let start_timeout = profile.start_timeout.unwrap_or_default();
 
         Policy {
             client_nodes,
             serving,
-            has_outside_faults: settings.running.is_some(),
+            has_outside_faults: plan.running.is_some(),
             failover: profile.failover,
             recovery_timeout: RECOVERY_TIMEOUT.max(start_timeout) + profile.failover,
-            availability_min: settings.maelstrom().and_then(|options| options.availability),
+            availability_min: plan.maelstrom().and_then(|options| options.availability),
             has_fixed_length: is_maelstrom_test,
-            is_search_seed: settings.search.is_some(),
+            is_search_seed: plan.search.is_some(),
             awaits_first_write: !is_maelstrom_test
                 && workload.has_clients()
                 && (workload.final_read.is_some() || !has_maelstrom_nodes),
             pins_all_clients: has_maelstrom_nodes,
-            reaches_any_leader: !has_maelstrom_nodes
-                || settings.concurrency >= settings.nodes.into(),
+            reaches_any_leader: !has_maelstrom_nodes || plan.concurrency >= plan.nodes.into(),
             observes_leaders: !has_maelstrom_nodes,
             restarts_exited_nodes: !has_maelstrom_nodes,
             must_start: is_maelstrom_test,
             has_client: workload.has_clients(),
-            has_foreign_client: settings.system.is_some(),
-            final_operations: FinalOperations::of(settings),
+            has_foreign_client: plan.system.is_some(),
+            final_operations: FinalOperations::of(plan),
             compares_replicas: profile.reports_digests,
-            load: LoadRequirements::of(settings, &profile),
+            load: LoadRequirements::of(plan, &profile),
+            pace: Pace::of(plan),
         }
     }
 
@@ -168,14 +171,14 @@ impl FinalOperations {
         matches!(self, FinalOperations::ReadsAndWrites | FinalOperations::Writes)
     }
 
-    fn of(settings: &Settings) -> FinalOperations {
-        let workload = settings.workload;
+    fn of(plan: &Plan) -> FinalOperations {
+        let workload = plan.workload;
         if workload.hooks.settling.is_some() {
-            let wait = settings.maelstrom().map(|options| options.final_wait);
+            let wait = plan.maelstrom().map(|options| options.final_wait);
             return FinalOperations::ReadsAfter(wait.unwrap_or_default());
         }
         // Maelstrom has none in its other workloads. After a restart, they show what was lost.
-        if settings.as_maelstrom.is_some() && settings.harshest_restart().is_none() {
+        if plan.as_maelstrom.is_some() && plan.harshest_restart().is_none() {
             return FinalOperations::None;
         }
         match workload.final_read {
@@ -188,17 +191,17 @@ impl FinalOperations {
 
 impl LoadRequirements {
     /// A replay is responsible only for the faults in its schedule.
-    fn of(settings: &Settings, profile: &Profile) -> LoadRequirements {
-        let workload = settings.workload;
-        let script = settings.script();
+    fn of(plan: &Plan, profile: &Profile) -> LoadRequirements {
+        let workload = plan.workload;
+        let script = plan.script();
         let allows_operations =
             |request| script.allows_operations(request, profile.survives_minority);
 
-        let steps = &settings.schedule.steps;
-        let kinds = settings.schedule.kinds();
+        let steps = &plan.schedule.steps;
+        let kinds = plan.schedule.kinds();
         let requests = kinds
             .iter()
-            .flat_map(|kind| settings.requests_of(*kind))
+            .flat_map(|kind| plan.requests_of(*kind))
             .filter(|request| steps.iter().any(|step| request.is_met_by(&step.fault)))
             .map(|request| (request, allows_operations(request)));
 
@@ -212,33 +215,33 @@ impl LoadRequirements {
         };
         let aimed = kinds.iter().flat_map(|kind| FaultRequest::with_each_aim(*kind));
 
-        let mut unnamed = settings.nemesis.clone();
-        if !settings.has_default_faults {
-            let named = settings.named_kinds();
-            unnamed.retain(|kind| settings.is_all && !named.contains(kind));
+        let mut unnamed = plan.nemesis.clone();
+        if !plan.has_default_faults {
+            let named = plan.named_kinds();
+            unnamed.retain(|kind| plan.is_all && !named.contains(kind));
         }
 
-        let mut conditional_functions = settings.functions();
+        let mut conditional_functions = plan.functions();
         conditional_functions
             .retain(|name| workload.function(name).is_some_and(|function| function.may_be_refused));
 
         LoadRequirements {
-            functions: if workload.has_clients() { settings.functions() } else { Vec::new() },
+            functions: if workload.has_clients() { plan.functions() } else { Vec::new() },
             conditional_functions,
             requests: requests.collect(),
             survivable: aimed.filter(is_survivable).collect(),
-            wants_faults: !settings.nemesis.is_empty(),
+            wants_faults: !plan.nemesis.is_empty(),
             unnamed,
             may_need_no_peers: workload.is_of_maelstrom(),
             may_lose_nothing: !workload.has_clients()
-                && settings.system.as_ref().is_some_and(Source::delays_faults),
+                && plan.system.as_ref().is_some_and(Source::delays_faults),
             finds_leader: profile.finds_leader,
             // `maelstrom test` cannot wait for an overlap. Only its stores promise isolation.
-            needs_overlap: settings.concurrency > 1
+            needs_overlap: plan.concurrency > 1
                 && workload.has_clients()
-                && (settings.as_maelstrom.is_none() || workload.final_read.is_some()),
+                && (plan.as_maelstrom.is_none() || workload.final_read.is_some()),
             needs_all_keys: !workload.is_of_maelstrom() && workload.has_clients(),
-            awaits_all_keys: !settings.phases.is_empty(),
+            awaits_all_keys: !plan.phases.is_empty(),
         }
     }
 }

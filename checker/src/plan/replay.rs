@@ -9,7 +9,7 @@
 
 use std::fs::File;
 use std::io::{BufRead, BufReader};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
@@ -17,12 +17,14 @@ use quorate_terminal::printable::printable;
 use serde::Deserialize;
 use serde_json::Value as Json;
 
+use super::{BudgetOption, Machine, Planned, budgets, machine};
 use crate::bundle::ISSUE;
 use crate::described::VALUE_BYTES_MAX;
 use crate::error::Error;
 use crate::faults::{Clock, Needs, Step};
 use crate::load::BACKGROUND_PROCESSES;
-use crate::storage::{self, Calls, Determinism, Disks, RunDir, Settings};
+use crate::plan::{Determinism, Plan};
+use crate::storage::{self, Calls, Disks, RunDir};
 use crate::workloads::{Generator, Operation, Origin};
 
 /// The fields of an invocation that a replay needs.
@@ -34,165 +36,171 @@ struct Invocation {
     value: Json,
 }
 
-impl Settings {
-    /// Reads the run in `dir`, and returns the settings that repeat it. Of `self`, only the options
-    /// count that `--replay` allows.
-    pub fn replaying(&self, dir: &Path) -> Result<Settings, Error> {
-        let Settings { command, stop_at_first, store, node_bin, deterministic, .. } = self.clone();
-        let mut stored = Settings::read(dir).map_err(Error::Replay)?;
-        let mut settings = match stored.deterministic.take() {
-            // An exact replay takes the very steps of its run, and so starts from the same settings.
-            Some(stored_mode) => {
-                let Determinism { stop_at, trace, .. } = deterministic.unwrap_or_default();
-                let repeats = Some(dir.to_path_buf());
-                let mut mode =
-                    Determinism { repeats, stop_at, trace, is_complete: true, ..stored_mode };
-                // Checkers that run side by side should not all take the first processor.
-                mode.turn = std::process::id() as usize;
-                if let Some(calls) = Calls::read(dir) {
-                    mode.variables = Some(calls.environment.into_keys().collect());
-                    mode.programs =
-                        calls.programs.into_keys().chain(calls.files.into_keys()).collect();
-                }
-                let deterministic = Some(mode);
-                let stop_at_first = stop_at_first || stored.stop_at_first;
-                let node_bin = node_bin.or(stored.node_bin.clone());
-                Settings { stop_at_first, store, node_bin, deterministic, ..stored }
-            }
-            None if deterministic.as_ref().is_some_and(|mode| mode.stop_at.is_some()) => {
-                let why = "--stop-at needs a run with --deterministic; this one ran in real time";
-                return Err(Error::Replay(storage::Error::malformed(
-                    &dir.join(storage::TEST),
-                    why,
-                )));
-            }
-            None => Settings {
-                command,
-                stop_at_first,
-                store,
-                node_bin,
-                deterministic,
-                is_replay: true,
-                ..stored
-            },
-        };
-        // This machine decides, and not that of the stored run.
-        settings.without_sandbox = false;
-        settings.budget_options.clone_from(&self.budget_options);
-        settings.find_description(dir)?;
-        settings.take_edits_of_bundle(dir);
-        let checked = settings.subject().check().and_then(|()| check(&settings));
-        let checked = checked.and_then(|()| settings.phases.check(settings.keys));
+/// A stored run, with the options that `--replay` allows.
+#[derive(Clone, Debug, Default)]
+pub struct Replay {
+    pub dir: PathBuf,
+    pub command: String,
+    pub stop_at_first: bool,
+    pub node_bin: Option<PathBuf>,
+    /// Present to repeat a run from real time in virtual time.
+    pub deterministic: Option<Determinism>,
+    pub budgets: Vec<BudgetOption>,
+}
+
+impl Replay {
+    pub fn of(dir: &Path) -> Replay {
+        Replay { dir: dir.to_path_buf(), ..Replay::default() }
+    }
+
+    /// Reads the run, and plans its replay. `probe`: finds out what this machine offers to it.
+    pub(crate) fn plan(&self, probe: impl FnOnce(&Plan) -> Machine) -> Result<Planned, Error> {
+        let dir = &self.dir;
+        let mut plan = self.with_options(Plan::read(dir).map_err(Error::Replay)?);
+        let mut remarks = Vec::from_iter(find_description(&mut plan, dir)?);
+        remarks.extend(take_edits_of_bundle(&mut plan, dir));
+        let checked = plan.subject().check().and_then(|()| check(&plan));
+        let checked = checked.and_then(|()| plan.phases.check(plan.keys));
         checked.map_err(|why| {
             Error::Replay(storage::Error::malformed(&dir.join(storage::TEST), why))
         })?;
-        if settings.running.is_some() && (settings.deterministic.is_some() || stop_at_first) {
+        if plan.running.is_some() && (plan.deterministic.is_some() || self.stop_at_first) {
             let why = "it is of a running cluster; leave out --deterministic and --stop-at-first";
             return Err(Error::Replay(storage::Error::malformed(dir, why)));
         }
-        if settings.deterministic.is_some() {
-            return Ok(settings);
+        if plan.deterministic.is_none() {
+            let hits = Disks::read(dir).hits;
+            plan.crash_selection.repeated = (!hits.is_empty()).then_some(hits);
+            plan.original.starts = read_starts(&plan, dir).map_err(Error::Replay)?.into();
         }
-        let hits = Disks::read(dir).hits;
-        settings.crash_selection.repeated = (!hits.is_empty()).then_some(hits);
-        Ok(Settings {
-            starts: settings.read_starts(dir).map_err(Error::Replay)?.into(),
-            ..settings
-        })
+
+        let machine = probe(&plan);
+        remarks.extend(machine::fit_replay(&mut plan, &machine));
+        if plan.original.repeats.is_some() {
+            plan.budgets = Some(budgets::of(&plan, &self.budgets, machine.memory_bytes));
+            return Ok(Planned { plan, remarks });
+        }
+        let selected = super::select_faults(plan, &machine)?;
+        remarks.extend(selected.remarks);
+        Ok(Planned { plan: super::complete(selected.plan, &self.budgets, &machine), remarks })
     }
 
-    /// If the directory of the description is gone, takes its files from the run in `dir`.
-    fn find_description(&mut self, dir: &Path) -> Result<(), Error> {
-        let Some(system) = &self.system else { return Ok(()) };
-        let Some(original) = system.missing_directory() else {
-            return Ok(());
-        };
-        let stored = RunDir::at(dir).description();
-        if !stored.is_dir() {
-            let why = format!(
-                "the directory of its description, {}, is missing; put the description's files there",
-                printable(&original.to_string_lossy())
-            );
-            return Err(Error::Replay(storage::Error::malformed(dir, why)));
-        }
-        self.remark(
-            printable(&format!(
-                "{} is missing, so the replay uses the copies of its files in {}",
-                original.display(),
-                stored.display()
-            ))
-            .to_string(),
-        );
-        if self.deterministic.is_some() {
-            // The run then finds them at their old path, so that it can repeat.
-            self.stored_description = Some(stored);
-        } else {
-            self.system = Some(system.with_files_from(&stored));
-        }
-        Ok(())
-    }
-
-    /// If `dir` is the run of a bundle, uses the scripts that its recipient has edited beside it.
-    fn take_edits_of_bundle(&mut self, dir: &Path) {
-        let bundle = dir.join("..");
-        if !bundle.join(ISSUE).is_file() {
-            return;
-        }
-        let Some(system) = &mut self.system else { return };
-        for name in system.take_edits_from(&bundle) {
-            let name = printable(&name);
-            self.remark(format!("{name} has changed in the bundle; the replay uses the new text"));
-        }
-    }
-
-    /// Returns the start times of the operations of each client. Ignores an incomplete last line,
-    /// which a killed run may leave.
-    fn read_starts(&self, dir: &Path) -> Result<Vec<Vec<u64>>, storage::Error> {
-        let Settings { seed, concurrency, .. } = *self;
-        let file = dir.join(storage::HISTORY);
-        let failed = |error| storage::Error::io(&file, error);
-        let invalid = |why: String| storage::Error::malformed(&file, why);
-        let mut lines = BufReader::new(File::open(&file).map_err(failed)?);
-        let seen_values = self.seen_values();
-        let mut generators: Vec<Generator> =
-            (0..concurrency).map(|client| self.generator(client)).collect();
-        let mut starts = vec![Vec::new(); concurrency];
-        let mut line = String::new();
-        let mut number = 0;
-        loop {
-            line.clear();
-            number += 1;
-            let read = lines.read_line(&mut line).map_err(failed)?;
-            if read == 0 || !line.ends_with('\n') {
-                return Ok(starts);
-            }
-            if !line.contains(r#""type":"invoke""#) {
-                continue;
-            }
-            let invocation: Invocation = serde_json::from_str(&line)
-                .map_err(|error| invalid(format!("line {number} is not an invocation: {error}")))?;
-            let origin = self.workload.function(&invocation.f).map(|function| function.origin);
-            if invocation.process >= BACKGROUND_PROCESSES || origin == Some(Origin::FollowUp) {
-                continue;
-            }
-            let client = invocation.process as usize % concurrency;
-            // An operation is drawn before it is recorded, and so perhaps in an earlier phase.
-            let phases = &self.phases;
-            let mut times = phases.back_from(Duration::from_nanos(invocation.time));
-            let Some((time_ns, generator)) = times.find_map(|time| {
-                let time_ns = time.as_nanos() as u64;
-                let mut generator =
-                    generators[client].clone().in_phases(phases, Instant::now(), &[time_ns]);
-                let due = generator.draw(&seen_values);
-                invocation.matches(&due).then_some((time_ns, generator))
-            }) else {
-                return Err(invalid(format!(
-                    "line {number} does not match seed {seed}: the history is from another run"
-                )));
+    fn with_options(&self, stored: Plan) -> Plan {
+        let Replay { dir, command, stop_at_first, node_bin, deterministic, .. } = self.clone();
+        let mut plan = Plan { campaign: None, ..stored };
+        if plan.deterministic.is_none() {
+            return Plan {
+                command,
+                stop_at_first,
+                node_bin,
+                deterministic,
+                is_replay: true,
+                ..plan
             };
-            generators[client] = generator;
-            starts[client].push(time_ns);
         }
+
+        // An exact replay takes the very steps of its run, and so starts from the same plan.
+        if let Some(calls) = Calls::read(&dir) {
+            plan.original.variables = Some(calls.environment.into_keys().collect());
+            plan.original.programs =
+                calls.programs.into_keys().chain(calls.files.into_keys()).collect();
+        }
+        plan.original.repeats = Some(dir);
+        plan.stop_at_first |= stop_at_first;
+        plan.node_bin = node_bin.or(plan.node_bin);
+        plan
+    }
+}
+
+/// If the directory of the description is gone, takes its files from the run in `dir`, and says so.
+fn find_description(plan: &mut Plan, dir: &Path) -> Result<Option<String>, Error> {
+    let Some(system) = &plan.system else { return Ok(None) };
+    let Some(original) = system.missing_directory() else {
+        return Ok(None);
+    };
+    let stored = RunDir::at(dir).description();
+    if !stored.is_dir() {
+        let why = format!(
+            "the directory of its description, {}, is missing; put the description's files there",
+            printable(&original.to_string_lossy())
+        );
+        return Err(Error::Replay(storage::Error::malformed(dir, why)));
+    }
+    let remark = printable(&format!(
+        "{} is missing, so the replay uses the copies of its files in {}",
+        original.display(),
+        stored.display()
+    ))
+    .to_string();
+    if plan.deterministic.is_some() {
+        // The run then finds them at their old path, so that it can repeat.
+        plan.original.description = Some(stored);
+    } else {
+        plan.system = Some(system.with_files_from(&stored));
+    }
+    Ok(Some(remark))
+}
+
+/// If `dir` is the run of a bundle, uses the scripts that its recipient has edited beside it, and names them.
+fn take_edits_of_bundle(plan: &mut Plan, dir: &Path) -> Vec<String> {
+    let bundle = dir.join("..");
+    if !bundle.join(ISSUE).is_file() {
+        return Vec::new();
+    }
+    let Some(system) = &mut plan.system else { return Vec::new() };
+    let remark = |name: &String| {
+        format!("{} has changed in the bundle; the replay uses the new text", printable(name))
+    };
+    system.take_edits_from(&bundle).iter().map(remark).collect()
+}
+
+/// Returns the start times of the operations of each client. Ignores an incomplete last line,
+/// which a killed run may leave.
+fn read_starts(plan: &Plan, dir: &Path) -> Result<Vec<Vec<u64>>, storage::Error> {
+    let Plan { seed, concurrency, .. } = *plan;
+    let file = dir.join(storage::HISTORY);
+    let failed = |error| storage::Error::io(&file, error);
+    let invalid = |why: String| storage::Error::malformed(&file, why);
+    let mut lines = BufReader::new(File::open(&file).map_err(failed)?);
+    let seen_values = plan.seen_values();
+    let mut generators: Vec<Generator> =
+        (0..concurrency).map(|client| plan.generator(client)).collect();
+    let mut starts = vec![Vec::new(); concurrency];
+    let mut line = String::new();
+    let mut number = 0;
+    loop {
+        line.clear();
+        number += 1;
+        let read = lines.read_line(&mut line).map_err(failed)?;
+        if read == 0 || !line.ends_with('\n') {
+            return Ok(starts);
+        }
+        if !line.contains(r#""type":"invoke""#) {
+            continue;
+        }
+        let invocation: Invocation = serde_json::from_str(&line)
+            .map_err(|error| invalid(format!("line {number} is not an invocation: {error}")))?;
+        let origin = plan.workload.function(&invocation.f).map(|function| function.origin);
+        if invocation.process >= BACKGROUND_PROCESSES || origin == Some(Origin::FollowUp) {
+            continue;
+        }
+        let client = invocation.process as usize % concurrency;
+        // An operation is drawn before it is recorded, and so perhaps in an earlier phase.
+        let phases = &plan.phases;
+        let mut times = phases.back_from(Duration::from_nanos(invocation.time));
+        let Some((time_ns, generator)) = times.find_map(|time| {
+            let time_ns = time.as_nanos() as u64;
+            let mut generator =
+                generators[client].clone().in_phases(phases, Instant::now(), &[time_ns]);
+            let due = generator.draw(&seen_values);
+            invocation.matches(&due).then_some((time_ns, generator))
+        }) else {
+            return Err(invalid(format!(
+                "line {number} does not match seed {seed}: the history is from another run"
+            )));
+        };
+        generators[client] = generator;
+        starts[client].push(time_ns);
     }
 }
 
@@ -212,7 +220,7 @@ impl Invocation {
 }
 
 /// Fails with a reason if `test` contains a value that `checker run` would not write.
-fn check(test: &Settings) -> Result<(), String> {
+fn check(test: &Plan) -> Result<(), String> {
     let fields = [
         ("nodes", u64::from(test.nodes), 32),
         ("time_limit_ms", test.time_limit_ms, 86_400_000),
@@ -257,7 +265,7 @@ fn check(test: &Settings) -> Result<(), String> {
     Ok(())
 }
 
-fn check_step(test: &Settings, step: &Step, last_ms: u64) -> Result<(), String> {
+fn check_step(test: &Plan, step: &Step, last_ms: u64) -> Result<(), String> {
     let Step { at_ms, heal_ms, fault, order, trigger } = step;
     let mut nodes = order.clone();
     nodes.sort();

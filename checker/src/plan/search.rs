@@ -3,16 +3,17 @@
 use std::ops::RangeInclusive;
 
 use fastrand::Rng;
+use serde::Serialize;
 
+use super::{Machine, Test};
 use crate::described::Source;
-use crate::faults::kinds::disk::{ERROR, FULL};
-use crate::faults::kinds::kill::{KILL, MEMORY, POWER_LOSS, RESTART_ALL};
+use crate::faults::kinds::kill::RESTART_ALL;
 use crate::faults::kinds::partition::PARTITION;
 use crate::faults::{
     self, FaultRequest, Kind, Needs, Options, Pace, Schedule, Storm, choose_weighted,
     draw_logarithmic, draw_weighted,
 };
-use crate::storage::{SearchSeed, Settings};
+use crate::plan::{Plan, SearchSeed};
 use crate::workloads::{Phases, Values, Workload};
 
 /// The seed of the runs that prepare a search. It is fixed, so that all shards plan a seed alike.
@@ -37,8 +38,8 @@ const STYLE_STEP: u64 = 0x9e37_79b9_7f4a_7c15;
 const WORKLOAD_STEP: u64 = 0x6a09_e667_f3bc_c909;
 
 /// What a search does in its seeds. Benchmarks leave out one at a time, to measure what it adds.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]
-pub(crate) enum Technique {
+#[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum, Serialize)]
+pub enum Technique {
     /// Latency, late copies, and partitions that hold packets.
     LateMessages,
     /// Each seed has its own kinds of faults, nodes and load.
@@ -50,8 +51,8 @@ pub(crate) enum Technique {
 }
 
 /// The settings that the user has given, and that therefore do not vary.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Fixed {
+#[derive(Clone, Copy, Debug, Default, Serialize)]
+pub struct Fixed {
     pub nodes: bool,
     pub workload: bool,
     pub keys: bool,
@@ -61,16 +62,20 @@ pub(crate) struct Fixed {
     pub time_limit: bool,
 }
 
-#[derive(Clone, Debug)]
-pub(crate) struct SearchPlan {
-    /// The settings of a run with the same options. Its kinds of faults are all possible.
-    pub base: Settings,
+/// What the test of a search has beyond that of a run.
+#[derive(Clone, Debug, Serialize)]
+pub struct SearchOptions {
     pub fixed: Fixed,
     pub omitted: Vec<Technique>,
-    /// The measured time in which the system replaces its leader.
-    pub failover_ms: Option<u64>,
-    /// Whether some seeds have five nodes, in place of three.
-    pub has_five_nodes: bool,
+}
+
+pub(crate) struct SearchPlanner<'a> {
+    test: &'a Test,
+    machine: &'a Machine,
+    /// The outline of the test.
+    base: Plan,
+    fixed: Fixed,
+    omitted: &'a [Technique],
 }
 
 /// The way in which a seed gets its faults.
@@ -81,7 +86,22 @@ enum Style {
     Spaced,
 }
 
-impl SearchPlan {
+impl<'a> SearchPlanner<'a> {
+    pub fn new(
+        test: &'a Test,
+        options: &'a SearchOptions,
+        machine: &'a Machine,
+        outline: Plan,
+    ) -> SearchPlanner<'a> {
+        let mut fixed = options.fixed;
+        // Each test command starts a program, so they cannot keep the pace of clients.
+        if !outline.workload.has_clients() {
+            fixed.rate = true;
+            fixed.concurrency = true;
+        }
+        SearchPlanner { test, machine, base: outline, fixed, omitted: &options.omitted }
+    }
+
     /// Whether five nodes would test more than the usual three.
     pub fn wants_five_nodes(&self) -> bool {
         let profile = self.base.profile();
@@ -92,53 +112,53 @@ impl SearchPlan {
     }
 
     /// The run that measures the failover time. It has no faults if it cannot.
-    pub fn survey(&self) -> Settings {
-        let mut settings = self.trial(self.base.nodes);
-        if settings.nodes > 1 {
-            let lasts_ms = 1_000 + settings.profile().failover.as_millis() as u64;
-            let options = self.options(&settings, self.storm_kinds());
+    pub fn survey(&self) -> Plan {
+        let mut plan = self.trial(self.base.nodes);
+        if plan.nodes > 1 {
+            let lasts_ms = 1_000 + plan.profile().failover.as_millis() as u64;
+            let options = self.options(&plan, self.storm_kinds());
             let storm = self.storm(&options, Pace::Clock);
             let schedule = storm.survey(lasts_ms, &mut Rng::with_seed(SURVEY_SEED));
-            self.set_schedule(&mut settings, schedule);
+            self.set_schedule(&mut plan, schedule);
         }
-        settings
+        self.complete(plan)
     }
 
     /// A short run without faults.
-    pub fn trial(&self, nodes: u16) -> Settings {
-        let mut settings = self.blank(SURVEY_SEED);
-        self.set_nodes(&mut settings, nodes, 2);
+    pub fn trial(&self, nodes: u16) -> Plan {
+        let mut plan = self.blank(SURVEY_SEED);
+        self.set_nodes(&mut plan, nodes, 2);
         if !self.fixed.rate {
-            settings.rate = 50;
+            plan.rate = 50;
         }
         if !self.fixed.keys {
-            settings.keys = 2;
+            plan.keys = 2;
         }
-        self.set_schedule(&mut settings, Schedule::default());
-        settings
+        self.set_schedule(&mut plan, Schedule::default());
+        self.complete(plan)
     }
 
-    /// The run of a seed. It depends only on the seed and on this plan.
-    pub fn seed(&self, seed: u64) -> Settings {
+    /// The run of a seed. It depends only on the seed and on this planner.
+    pub(super) fn seed(&self, seed: u64) -> Plan {
         let random = &mut Rng::with_seed(seed);
-        let mut settings = self.blank(seed);
+        let mut plan = self.blank(seed);
         let (style, nodes) = choose_weighted(position(seed, STYLE_STEP), &self.styles());
         let load_seed = if self.uses(Technique::Variety) { seed } else { SURVEY_SEED };
-        self.draw_load(&mut settings, style, nodes, load_seed);
+        self.draw_load(&mut plan, style, nodes, load_seed);
 
-        let schedule = self.draw_faults(&mut settings, style, random);
-        self.set_schedule(&mut settings, schedule);
-        if settings.schedule.steps.is_empty() {
-            settings.time_limit_ms =
+        let schedule = self.draw_faults(&mut plan, style, random);
+        self.set_schedule(&mut plan, schedule);
+        if plan.schedule.steps.is_empty() {
+            plan.time_limit_ms =
                 if self.fixed.time_limit { self.base.time_limit_ms } else { CALM_SEED_MS };
         }
-        settings
+        self.complete(plan)
     }
 
     /// The run that repeats the first `faults` of `parent`, and then has faults that `seed` draws.
-    pub fn continuation(&self, parent: &Settings, faults: usize, seed: u64) -> Settings {
+    pub fn continuation(&self, parent: &Plan, faults: usize, seed: u64) -> Plan {
         let (style, _) = choose_weighted(position(parent.seed, STYLE_STEP), &self.styles());
-        let mut drawn = Settings { search: Some(SearchSeed::default()), ..parent.clone() };
+        let mut drawn = Plan { search: Some(SearchSeed::default()), ..parent.clone() };
         let mut later = self.draw_faults(&mut drawn, style, &mut Rng::with_seed(seed));
         // The disks must be as in the parent, or not even the start would repeat.
         later.steps.retain(|step| parent.has_disks() || step.fault.kind().needs != Needs::Disks);
@@ -155,30 +175,34 @@ impl SearchPlan {
         search.calms_ms.extend(
             drawn.search.iter().flat_map(|later| &later.calms_ms).map(|calm_ms| start_ms + calm_ms),
         );
-        let mut settings = Settings {
+        let mut plan = Plan {
             search: Some(search),
             disk,
             requests: self.base.requests.clone(),
             ..parent.clone()
         };
-        self.set_schedule(&mut settings, schedule);
-        settings
+        self.set_schedule(&mut plan, schedule);
+        self.complete(plan)
     }
 
     pub fn uses(&self, technique: Technique) -> bool {
         !self.omitted.contains(&technique)
     }
 
+    fn complete(&self, plan: Plan) -> Plan {
+        super::complete(Plan { budgets: None, ..plan }, &self.test.budgets, self.machine)
+    }
+
     fn failover_ms(&self) -> u64 {
         let stated_ms = self.base.profile().failover.as_millis() as u64;
-        self.failover_ms.unwrap_or(USUAL_FAILOVER_MS.max(stated_ms / 2))
+        self.machine.failover_ms.unwrap_or(USUAL_FAILOVER_MS.max(stated_ms / 2))
     }
 
     /// The base with another seed, and with a steady load.
-    fn blank(&self, seed: u64) -> Settings {
-        Settings {
+    fn blank(&self, seed: u64) -> Plan {
+        Plan {
             seed,
-            command: self.base.command_with_seed(seed),
+            command: self.test.command.with_seed(seed),
             search: Some(SearchSeed { failover_ms: self.failover_ms(), ..SearchSeed::default() }),
             phases: Phases::default(),
             background_bytes_max: None,
@@ -190,27 +214,27 @@ impl SearchPlan {
         }
     }
 
-    fn set_schedule(&self, settings: &mut Settings, schedule: Schedule) {
+    fn set_schedule(&self, plan: &mut Plan, schedule: Schedule) {
         // The calm end: readers see every node before the final restart, which could cure it.
-        settings.time_limit_ms = schedule.end_ms() + 2 * self.failover_ms();
-        settings.set_schedule(schedule);
-        let kinds = settings.nemesis.clone();
-        settings.requests.retain(|request| kinds.contains(&request.kind));
+        plan.time_limit_ms = schedule.end_ms() + 2 * self.failover_ms();
+        plan.set_schedule(schedule);
+        let kinds = plan.nemesis.clone();
+        plan.requests.retain(|request| kinds.contains(&request.kind));
     }
 
-    fn set_nodes(&self, settings: &mut Settings, nodes: u16, clients_per_node: usize) {
-        settings.nodes = nodes;
+    fn set_nodes(&self, plan: &mut Plan, nodes: u16, clients_per_node: usize) {
+        plan.nodes = nodes;
         // A description may state a number because its system allows no more clients.
         let stated = self.base.system.as_ref().and_then(|system| system.concurrency());
         if !self.fixed.concurrency {
             let clients = clients_per_node * usize::from(nodes.max(2));
-            settings.concurrency = clients.min(stated.unwrap_or(clients));
+            plan.concurrency = clients.min(stated.unwrap_or(clients));
         }
     }
 
     /// Whether the system must survive a kill of each node before it has recovered from that of another.
     fn survives_quick_kills(&self) -> bool {
-        let Settings { workload, nodes, .. } = self.base;
+        let Plan { workload, nodes, .. } = self.base;
         self.base.subject().refusal(RESTART_ALL, workload, nodes).is_none()
     }
 
@@ -218,7 +242,7 @@ impl SearchPlan {
         let mut kinds = self.base.nemesis.clone();
         kinds.retain(|kind| Storm::allows(*kind));
         if !self.survives_quick_kills() {
-            kinds.retain(|kind| ![KILL, POWER_LOSS, RESTART_ALL].contains(kind));
+            kinds.retain(|kind| kind.restart.is_none());
         }
         kinds
     }
@@ -226,12 +250,8 @@ impl SearchPlan {
     /// The kinds that gain from the spaced style, with their weights.
     fn spaced_kinds(&self) -> Vec<(Kind, f64)> {
         let storm_kinds = self.storm_kinds();
-        let weight = |kind: Kind| match kind {
-            _ if kind == POWER_LOSS => 4.0,
-            _ if kind == KILL || kind.needs == Needs::Members => 2.0,
-            _ if [ERROR, FULL, MEMORY].contains(&kind) => 0.6,
-            _ if !storm_kinds.contains(&kind) => 1.0,
-            _ => 0.0,
+        let weight = |kind: Kind| {
+            kind.spaced_weight.unwrap_or(if storm_kinds.contains(&kind) { 0.0 } else { 1.0 })
         };
         let weighted = self.base.nemesis.iter().map(|kind| (*kind, weight(*kind)));
         weighted.filter(|(_, weight)| *weight > 0.0).collect()
@@ -250,7 +270,8 @@ impl SearchPlan {
             _ => 12.0,
         };
         let pace = if self.uses(Technique::Triggers) { Pace::Events } else { Pace::Clock };
-        let more_nodes = if self.has_five_nodes { 5 } else { nodes };
+        let more_nodes =
+            if self.machine.runs_five_nodes && self.wants_five_nodes() { 5 } else { nodes };
         vec![
             ((Style::Storm(pace), nodes), 37.0),
             ((Style::Storm(pace), more_nodes), 13.0),
@@ -260,7 +281,7 @@ impl SearchPlan {
         ]
     }
 
-    fn draw_load(&self, settings: &mut Settings, style: Style, nodes: u16, seed: u64) {
+    fn draw_load(&self, plan: &mut Plan, style: Style, nodes: u16, seed: u64) {
         let random = &mut Rng::with_seed(!seed);
         let follows_events = style == Style::Storm(Pace::Events);
         // Most clients wait for a leader most of the time, so only many of them fill a log. But each client
@@ -271,42 +292,38 @@ impl SearchPlan {
             ..=3 => draw_weighted(random, &[(2, 1.0), (4, 2.0), (8, 2.0)]),
             _ => 2,
         };
-        self.set_nodes(settings, nodes, clients_per_node);
+        self.set_nodes(plan, nodes, clients_per_node);
 
         if !self.fixed.workload {
             let workloads = self.workloads(follows_events);
-            settings.workload = choose_weighted(position(seed, WORKLOAD_STEP), &workloads);
+            plan.workload = choose_weighted(position(seed, WORKLOAD_STEP), &workloads);
         }
         if !self.fixed.keys {
-            settings.keys = draw_logarithmic(random, 1.5..=7.0) as usize;
+            plan.keys = draw_logarithmic(random, 1.5..=7.0) as usize;
         }
         if !self.fixed.rate {
             // Operations take most of the processor time, and a few suffice to follow an election. Snapshots
             // and compactions need many.
             let rates = if follows_events { 10.0..=30.0 } else { 30.0..=70.0 };
             let factor = if nodes > 1 { (clients_per_node as f64).sqrt() } else { 1.0 };
-            settings.rate = (factor * draw_logarithmic(random, rates)) as u32;
+            plan.rate = (factor * draw_logarithmic(random, rates)) as u32;
             if random.f64() < if follows_events { 0.85 } else { 0.5 } {
                 let rate = (u64::from(nodes) * 600 / self.failover_ms()).max(2) as u32;
-                settings.search.get_or_insert_default().reader_rate = Some(rate);
+                plan.search.get_or_insert_default().reader_rate = Some(rate);
             }
         }
         if !self.fixed.value_size && random.f64() < 0.12 {
-            settings.value_bytes = draw_value_sizes(settings, random);
+            plan.value_bytes = draw_value_sizes(plan, random);
         }
     }
 
-    /// The workloads with their weights. A set or a list shows a lost write for the rest of the run, but a
-    /// set hides a write that is applied twice, for which storms by the clock have many copies.
+    /// The workloads with their weights.
     fn workloads(&self, follows_events: bool) -> Vec<(&'static Workload, f64)> {
-        let weight = |workload: &Workload| match workload.name {
-            "set" if follows_events => 3.5,
-            "set" => 0.15,
-            "append" => 2.0,
-            "counter" => 0.5,
-            "register" => 1.0,
-            _ if workload == self.base.workload => 1.0,
-            _ => 0.0,
+        let weight = |workload: &Workload| match workload.hooks.search_weights {
+            Some(weights) if follows_events => weights.after_events,
+            Some(weights) => weights.otherwise,
+            None if workload == self.base.workload => 1.0,
+            None => 0.0,
         };
         let mut workloads = self.base.profile().workloads;
         if let Some(system) = &self.base.system {
@@ -315,16 +332,16 @@ impl SearchPlan {
         workloads.into_iter().map(|workload| (workload, weight(workload))).collect()
     }
 
-    fn draw_faults(&self, settings: &mut Settings, style: Style, random: &mut Rng) -> Schedule {
+    fn draw_faults(&self, plan: &mut Plan, style: Style, random: &mut Rng) -> Schedule {
         match style {
-            Style::Storm(pace) => self.draw_storms(settings, pace, random),
-            Style::Spaced => self.draw_spaced(settings, random),
+            Style::Storm(pace) => self.draw_storms(plan, pace, random),
+            Style::Spaced => self.draw_spaced(plan, random),
         }
     }
 
     /// Several storms share the cost of the start and of the final checks.
-    fn draw_storms(&self, settings: &mut Settings, pace: Pace, random: &mut Rng) -> Schedule {
-        let mut options = self.options(settings, self.storm_kinds());
+    fn draw_storms(&self, plan: &mut Plan, pace: Pace, random: &mut Rng) -> Schedule {
+        let mut options = self.options(plan, self.storm_kinds());
         if self.fixed.time_limit {
             return self.storm(&options, pace).draw(random);
         }
@@ -338,7 +355,7 @@ impl SearchPlan {
             let mut start_ms = 0;
             if number > 0 {
                 start_ms = schedule.end_ms() + self.failover_ms();
-                settings.search.get_or_insert_default().calms_ms.push(start_ms);
+                plan.search.get_or_insert_default().calms_ms.push(start_ms);
             }
             options.time_limit_ms = random.u64(STORM_FAILOVERS) * self.failover_ms();
             planned_ms += options.time_limit_ms;
@@ -347,7 +364,7 @@ impl SearchPlan {
         schedule
     }
 
-    fn storm<'a>(&'a self, options: &'a Options, pace: Pace) -> Storm<'a> {
+    fn storm<'b>(&'b self, options: &'b Options, pace: Pace) -> Storm<'b> {
         Storm {
             options,
             requests: &self.base.requests,
@@ -357,13 +374,12 @@ impl SearchPlan {
         }
     }
 
-    fn draw_spaced(&self, settings: &mut Settings, random: &mut Rng) -> Schedule {
+    fn draw_spaced(&self, plan: &mut Plan, random: &mut Rng) -> Schedule {
         const FAULTS: u64 = 8;
 
         // A description may allow its faults only in some workloads.
-        let subject = settings.subject();
-        let is_possible =
-            |kind: Kind| subject.refusal(kind, settings.workload, settings.nodes).is_none();
+        let subject = plan.subject();
+        let is_possible = |kind: Kind| subject.refusal(kind, plan.workload, plan.nodes).is_none();
         let mut weights = self.spaced_kinds();
         weights.retain(|(kind, _)| is_possible(*kind));
         if weights.is_empty() {
@@ -377,14 +393,14 @@ impl SearchPlan {
         }
         // Kills hit crash points only on simulated disks.
         if self.base.has_disks() {
-            settings.disk = settings.disk.or(Some(Default::default()));
+            plan.disk = plan.disk.or(Some(Default::default()));
         }
         if self.survives_quick_kills() {
-            settings.nemesis_interval_ms = (3 * self.failover_ms()).max(800);
+            plan.nemesis_interval_ms = (3 * self.failover_ms()).max(800);
         }
 
-        let mut options = self.options(settings, kinds);
-        options.interval_ms = settings.nemesis_interval_ms;
+        let mut options = self.options(plan, kinds);
+        options.interval_ms = plan.nemesis_interval_ms;
         if !self.fixed.time_limit {
             options.time_limit_ms = FAULTS * options.interval_ms;
         }
@@ -394,14 +410,9 @@ impl SearchPlan {
     }
 
     /// The constraints of the faults of a run, with the failover time as their interval.
-    fn options(&self, settings: &Settings, kinds: Vec<Kind>) -> Options {
-        let sees_votes = settings.profile().shows_votes;
-        Options {
-            kinds,
-            interval_ms: self.failover_ms(),
-            sees_votes,
-            ..settings.options(&settings.ids())
-        }
+    fn options(&self, plan: &Plan, kinds: Vec<Kind>) -> Options {
+        let sees_votes = plan.profile().shows_votes;
+        Options { kinds, interval_ms: self.failover_ms(), sees_votes, ..plan.options(&plan.ids()) }
     }
 }
 
@@ -411,9 +422,9 @@ fn position(seed: u64, step: u64) -> f64 {
 }
 
 /// Sizes up to the limit of the system; `None` if that is unknown, or the workload allows none.
-fn draw_value_sizes(settings: &Settings, random: &mut Rng) -> Option<RangeInclusive<usize>> {
+fn draw_value_sizes(plan: &Plan, random: &mut Rng) -> Option<RangeInclusive<usize>> {
     const LEAST_BYTES: usize = 100;
-    let most_bytes = settings.profile().value_bytes_max.min(match settings.workload.values {
+    let most_bytes = plan.profile().value_bytes_max.min(match plan.workload.values {
         Values::Fixed => 0,
         // Each read returns all values of its key.
         Values::Collected => 2 << 10,
@@ -431,26 +442,19 @@ mod tests {
 
     use super::*;
     use crate::command_line::tests::campaign_of;
+    use crate::faults::kinds::kill::KILL;
     use crate::faults::{Aim, Target};
 
     /// The runs of 100 seeds from `first` on.
-    fn seeds(options: &str, first: u64) -> Vec<Settings> {
+    fn seeds(options: &str, first: u64) -> Vec<Plan> {
         let campaign = campaign_of("search", &format!("{options} --seed {first}")).expect(options);
-        let search = campaign.search.expect("it is a search");
-        let mut base = campaign.settings;
-        base.select_faults_of_search(|| Ok(())).expect("the faults are possible");
-        let mut plan = SearchPlan {
-            base,
-            fixed: search.fixed,
-            omitted: Vec::new(),
-            failover_ms: Some(300),
-            has_five_nodes: false,
-        };
-        plan.has_five_nodes = plan.wants_five_nodes();
-        (first..first + 100).map(|seed| plan.seed(seed)).collect()
+        let machine =
+            Machine { failover_ms: Some(300), runs_five_nodes: true, ..Machine::default() };
+        let plan = |seed| crate::plan::plan(&campaign.test, &machine, seed).expect(options).plan;
+        (first..first + 100).map(plan).collect()
     }
 
-    fn distinct<T: Ord>(seeds: &[Settings], of: impl Fn(&Settings) -> T) -> BTreeSet<T> {
+    fn distinct<T: Ord>(seeds: &[Plan], of: impl Fn(&Plan) -> T) -> BTreeSet<T> {
         seeds.iter().map(of).collect()
     }
 
@@ -466,12 +470,11 @@ mod tests {
         assert!(distinct(&varied, |seed| seed.nemesis.clone()).len() > 20);
         assert!(distinct(&varied, |seed| (seed.keys, seed.concurrency)).len() > 10);
         assert!(distinct(&varied, |seed| seed.value_bytes.is_some()).len() > 1);
-        assert!(distinct(&varied, Settings::has_storm).len() > 1);
+        assert!(distinct(&varied, Plan::has_storm).len() > 1);
 
         let fixed = seeds("etcd --nodes 4 --workload lock --keys 9 --rate 7 --concurrency 3", 1);
-        let all = |seed: &Settings| {
-            (seed.nodes, seed.workload.name, seed.keys, seed.rate, seed.concurrency)
-        };
+        let all =
+            |seed: &Plan| (seed.nodes, seed.workload.name, seed.keys, seed.rate, seed.concurrency);
         assert_eq!(distinct(&fixed, all), [(4, "lock", 9, 7, 3)].into());
     }
 
@@ -514,8 +517,11 @@ mod tests {
         {
             for seed in seeds(options, u64::MAX - 100) {
                 let dir = tempfile::tempdir().expect("a directory");
-                crate::storage::RunDir::at(dir.path()).write_settings(&seed).expect("ours");
-                let replay = Settings::default().replaying(dir.path()).expect(options);
+                crate::storage::RunDir::at(dir.path()).write_plan(&seed).expect("ours");
+                let replay = crate::plan::Replay::of(dir.path())
+                    .plan(|_| Machine::default())
+                    .expect(options)
+                    .plan;
                 assert_eq!(replay.schedule, seed.schedule);
                 assert!(seed.schedule.end_ms() < seed.time_limit_ms, "the end is calm");
             }

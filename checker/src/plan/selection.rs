@@ -1,14 +1,14 @@
-//! Selects the kinds of faults that the system and this machine support, and draws their schedule.
+//! Selects the kinds of faults that the system and this machine support.
 
 use std::collections::BTreeMap;
 
 use quorate_client::wire::NodeId;
 
+use super::{Machine, Mode};
 use crate::error::Error;
 use crate::faults::kinds::{kill::KILL, partition::PARTITION};
 use crate::faults::{Clock, Kind, Needs, Options};
-use crate::nodes::clocks::Library;
-use crate::storage::Settings;
+use crate::plan::Plan;
 
 /// Why `all` leaves out `corrupt` for a system that relies on the checksums of TCP and UDP.
 const UNFAIR: &str =
@@ -17,104 +17,93 @@ const UNFAIR: &str =
 const UNFAIR_WARNING: &str = "warning: corrupt faults change bytes and keep the checksums of TCP and UDP valid; a sound \
      system without checksums of its own, and its client, may then be invalid or crash";
 
-impl Settings {
-    /// Whether [`Settings::select_faults`] will fail.
-    pub(crate) fn has_impossible_fault(&self) -> bool {
-        let has_library = self.sets_rates() && Library::find().is_some();
-        self.nemesis
-            .iter()
-            .any(|&kind| self.is_required(kind) && self.refusal(kind, has_library).is_some())
-    }
-
-    fn is_required(&self, kind: Kind) -> bool {
-        !self.is_all || self.named_kinds().contains(&kind)
-    }
-
-    /// Fails if a kind of fault is impossible. If only `all` has requested it, leaves it out instead, and
-    /// prints the reason. Takes and returns the same as [`Settings::complete`].
-    pub(crate) fn select_faults(
-        &mut self,
-        disks: impl FnOnce() -> Result<(), String>,
-    ) -> Result<Option<Library>, Error> {
-        let library = if self.sets_rates() { Library::find() } else { None };
-        let omitted = self.omit_impossible_faults(library.is_some(), disks)?;
-        if self.as_maelstrom.is_none() {
-            for (kind, why) in omitted {
-                self.remark(format!("leaving out {kind} faults: {why}"));
-            }
-        } else if !omitted.is_empty() {
-            // The reasons name settings that this command line lacks.
-            let kinds =
-                Kind::join(&Vec::from_iter(omitted.into_iter().map(|(kind, _)| kind)), ", ");
-            self.remark(format!("leaving out faults that a sound node may not survive: {kinds}"));
-        }
-        if let Some(warning) = self.unfairness() {
-            self.remark(warning.to_string());
-        }
-        Ok(library)
-    }
-
-    /// As [`Settings::select_faults`], with one line for each reason.
-    pub(crate) fn select_faults_of_search(
-        &mut self,
-        disks: impl FnOnce() -> Result<(), String>,
-    ) -> Result<(), Error> {
-        let has_library = self.sets_rates() && Library::find().is_some();
-        let mut by_reason: BTreeMap<String, Vec<Kind>> = BTreeMap::new();
-        for (kind, why) in self.omit_impossible_faults(has_library, disks)? {
-            by_reason.entry(why).or_default().push(kind);
-        }
-        for (why, kinds) in by_reason {
-            self.remark(format!("leaving out {} faults: {why}", Kind::join(&kinds, ", ")));
-        }
-        Ok(())
-    }
-
-    /// Removes and returns the kinds that only `all` has requested, and that the run cannot or should not
-    /// have, each with the reason. Fails if another kind is impossible.
-    fn omit_impossible_faults(
-        &mut self,
-        has_library: bool,
-        disks: impl FnOnce() -> Result<(), String>,
-    ) -> Result<Vec<(Kind, String)>, Error> {
+/// Removes and returns the kinds that only `all` has requested, and that the run cannot or should not
+/// have, each with the reason. Fails if another kind is impossible.
+pub(super) fn omit_impossible_faults(
+    plan: &mut Plan,
+    machine: &Machine,
+) -> Result<Vec<(Kind, String)>, Error> {
+    let mut omitted = Vec::new();
+    for kind in plan.nemesis.clone() {
+        let refusal = refusal(plan, kind, machine);
         // If disks were requested by name, the attempt to mount them reports what is missing.
-        let disk_obstacle = if self.is_all && self.has_disks() { disks().err() } else { None };
-
-        let mut omitted = Vec::new();
-        for kind in self.nemesis.clone() {
-            let refusal = self.refusal(kind, has_library);
-            if self.is_required(kind) {
-                match refusal {
-                    Some(why) => return Err(Error::Impossible(kind, why)),
-                    None => continue,
-                }
-            }
-
-            let mut why = refusal.or_else(|| self.why_not_in_all(kind));
-            if why.is_none() && kind.needs == Needs::Disks {
-                why.clone_from(&disk_obstacle);
-            }
-            if let Some(why) = why {
-                omitted.push((kind, why));
-                self.nemesis.retain(|other| *other != kind);
+        if !plan.is_all || plan.named_kinds().contains(&kind) {
+            match refusal {
+                Some(why) => return Err(Error::Impossible(kind, why)),
+                None => continue,
             }
         }
-        Ok(omitted)
-    }
 
-    /// Returns the reason why `all` does not include a kind that is possible.
-    fn why_not_in_all(&self, kind: Kind) -> Option<String> {
-        let profile = self.profile();
-        let is_unclaimed = kind.is_opt_in && !profile.claimed.contains(&kind);
-        if kind.needs == Needs::Checksums && !profile.checks_packets {
-            Some(UNFAIR.to_string())
-        } else if is_unclaimed || profile.spared.contains(&kind) {
-            Some(format!("a sound system may not survive them; name {kind} to get them"))
-        } else {
-            None
+        let mut why = refusal.or_else(|| why_not_in_all(plan, kind));
+        if why.is_none() && kind.needs == Needs::Disks {
+            why.clone_from(&machine.obstacle_to_disks);
+        }
+        if let Some(why) = why {
+            omitted.push((kind, why));
+            plan.nemesis.retain(|other| *other != kind);
         }
     }
+    Ok(omitted)
+}
 
+/// The lines about the kinds that a test leaves out.
+pub(super) fn describe(omitted: Vec<(Kind, String)>, mode: &Mode) -> Vec<String> {
+    let line = |kinds: &[Kind], why: &str| {
+        format!("leaving out {} faults: {why}", Kind::join(kinds, ", "))
+    };
+    match mode {
+        _ if omitted.is_empty() => Vec::new(),
+        Mode::Run => omitted.iter().map(|(kind, why)| line(&[*kind], why)).collect(),
+        // The reasons name settings that this command line lacks.
+        Mode::Maelstrom(_) => {
+            let kinds = Kind::join(&Vec::from_iter(omitted.iter().map(|(kind, _)| *kind)), ", ");
+            vec![format!("leaving out faults that a sound node may not survive: {kinds}")]
+        }
+        Mode::Search(_) => {
+            let mut by_reason: BTreeMap<String, Vec<Kind>> = BTreeMap::new();
+            for (kind, why) in omitted {
+                by_reason.entry(why).or_default().push(kind);
+            }
+            by_reason.iter().map(|(why, kinds)| line(kinds, why)).collect()
+        }
+    }
+}
+
+/// Returns the reason why `all` does not include a kind that is possible.
+fn why_not_in_all(plan: &Plan, kind: Kind) -> Option<String> {
+    let profile = plan.profile();
+    let is_unclaimed = kind.is_opt_in && !profile.claimed.contains(&kind);
+    if kind.needs == Needs::Checksums && !profile.checks_packets {
+        Some(UNFAIR.to_string())
+    } else if is_unclaimed || profile.spared.contains(&kind) {
+        Some(format!("a sound system may not survive them; name {kind} to get them"))
+    } else {
+        None
+    }
+}
+
+/// Returns the reason why faults of this kind are impossible; `None` if they are possible.
+fn refusal(plan: &Plan, kind: Kind, machine: &Machine) -> Option<String> {
+    if plan.nodes < kind.nodes_min {
+        let least = if kind.nodes_min == 2 { "two" } else { "three" };
+        return Some(format!("needs at least {least} nodes"));
+    }
+    if kind.needs == Needs::Clocks && plan.deterministic.is_none() {
+        if plan.sets_rates() && machine.lacks_clock_library {
+            let why = "possible only after you install the package faketime, which sets clocks";
+            return Some(why.to_string());
+        }
+        if plan.clock() == Clock::TimeOfDay
+            && let Some(why) = &machine.obstacle_to_time_of_day
+        {
+            return Some(why.to_string());
+        }
+    }
+    let of_system = plan.subject().refusal(kind, plan.workload, plan.nodes);
+    of_system.or_else(|| machine.obstacles_to_faults.get(&kind).cloned())
+}
+
+impl Plan {
     /// Returns a warning if the faults may break a sound system.
     pub(crate) fn unfairness(&self) -> Option<&'static str> {
         let corrupts = self.nemesis.iter().any(|kind| kind.needs == Needs::Checksums);
@@ -198,7 +187,7 @@ impl Settings {
     }
 
     /// Whether a fault may need libfaketime, to set the rate of a monotonic clock.
-    fn sets_rates(&self) -> bool {
+    pub(crate) fn sets_rates(&self) -> bool {
         if self.deterministic.is_some() {
             return false;
         }
@@ -212,27 +201,6 @@ impl Settings {
         self.nemesis.iter().any(|kind| kind.needs == Needs::Clocks)
             && self.clock() == Clock::Monotonic
     }
-
-    /// Returns the reason why faults of this kind are impossible; `None` if they are possible.
-    /// `has_library`: whether the library that sets clocks is installed.
-    fn refusal(&self, kind: Kind, has_library: bool) -> Option<String> {
-        if self.nodes < kind.nodes_min {
-            let least = if kind.nodes_min == 2 { "two" } else { "three" };
-            return Some(format!("needs at least {least} nodes"));
-        }
-        if kind.needs == Needs::Clocks && self.deterministic.is_none() {
-            if self.sets_rates() && !has_library {
-                let why = "possible only after you install the package faketime, which sets clocks";
-                return Some(why.to_string());
-            }
-            if self.clock() == Clock::TimeOfDay
-                && let Err(why) = quorate_lab::internal::check_time()
-            {
-                return Some(why.to_string());
-            }
-        }
-        self.subject().refusal(kind, self.workload, self.nodes)
-    }
 }
 
 #[cfg(test)]
@@ -244,20 +212,13 @@ mod tests {
 
     const IDS: [NodeId; 3] = [NodeId(1), NodeId(2), NodeId(3)];
 
-    fn of(kinds: &[Kind], is_all: bool) -> Settings {
+    fn of(kinds: &[Kind], is_all: bool) -> Plan {
         let (nemesis, nemesis_interval_ms, time_limit_ms) = (kinds.to_vec(), 1_000, 300_000);
-        Settings {
-            nodes: 3,
-            nemesis,
-            nemesis_interval_ms,
-            time_limit_ms,
-            is_all,
-            ..Settings::default()
-        }
+        Plan { nodes: 3, nemesis, nemesis_interval_ms, time_limit_ms, is_all, ..Plan::default() }
     }
 
-    fn draws(settings: &Settings, text: &str) -> bool {
-        let steps = draw(settings.seed, &settings.options(&IDS)).steps;
+    fn draws(plan: &Plan, text: &str) -> bool {
+        let steps = draw(plan.seed, &plan.options(&IDS)).steps;
         steps.iter().any(|step| step.fault.to_string().contains(text))
     }
 
@@ -271,12 +232,16 @@ mod tests {
             (3, links::RESET, false),
         ] {
             let nemesis = vec![KILL, kind];
-            let mut settings = Settings { nodes, ..of(&nemesis, false) };
-            let ids: Vec<NodeId> = (1..=nodes).map(NodeId).collect();
-            assert_eq!(settings.complete(&ids, || Ok(())).is_ok(), is_possible, "{nodes} {kind}");
-            settings.is_all = true;
-            settings.complete(&ids, || Ok(())).expect("other faults are left out");
-            assert_eq!(settings.nemesis == nemesis, is_possible, "{nodes} {kind}");
+            let mut plan = Plan { nodes, ..of(&nemesis, false) };
+            assert_eq!(
+                omit_impossible_faults(&mut plan, &Machine::default()).is_ok(),
+                is_possible,
+                "{nodes} {kind}"
+            );
+            plan.is_all = true;
+            omit_impossible_faults(&mut plan, &Machine::default())
+                .expect("other faults are left out");
+            assert_eq!(plan.nemesis == nemesis, is_possible, "{nodes} {kind}");
         }
     }
 
@@ -284,7 +249,8 @@ mod tests {
     fn all_has_disk_faults_where_the_machine_has_disks() {
         for (disks, count) in [(Ok(()), 4), (Err("no namespaces".to_string()), 0)] {
             let mut all = of(ALL, true);
-            all.complete(&IDS, || disks).expect("it is lenient");
+            let machine = Machine { obstacle_to_disks: disks.err(), ..Machine::default() };
+            omit_impossible_faults(&mut all, &machine).expect("it is lenient");
             assert_eq!(all.nemesis.iter().filter(|kind| kind.needs == Needs::Disks).count(), count);
             assert!(draws(&all, "voters"));
         }
@@ -304,27 +270,27 @@ mod tests {
         std::fs::write(&file, "run = \"true\"\nclient = [\"true\"]").expect("ours");
         let system = Source::read(&file.to_string_lossy(), &[]).expect("a description");
         for (nodes, kinds, count) in [(3, &[KILL][..], 1), (1, &[KILL], 0), (3, &[], 0)] {
-            let mut settings = of(kinds, false);
-            (settings.system, settings.nodes) = (Some(system.clone()), nodes);
-            assert_eq!(settings.caveats().len(), count, "{nodes} {kinds:?}");
+            let mut plan = of(kinds, false);
+            (plan.system, plan.nodes) = (Some(system.clone()), nodes);
+            assert_eq!(plan.caveats().len(), count, "{nodes} {kinds:?}");
         }
     }
 
     #[test]
     fn system_chooses_the_clock_and_a_replay_keeps_its_own() {
-        let mut settings = of(&[clock::CLOCK, disk::SLOW], false);
-        assert!(draws(&settings, " %"));
-        assert!(!draws(&settings, "time of day"));
-        settings.system = Some(Source::read("etcd", &[]).expect("it is built in"));
-        assert!(draws(&settings, "time of day"));
-        assert!(!draws(&settings, " %"));
+        let mut plan = of(&[clock::CLOCK, disk::SLOW], false);
+        assert!(draws(&plan, " %"));
+        assert!(!draws(&plan, "time of day"));
+        plan.system = Some(Source::read("etcd", &[]).expect("it is built in"));
+        assert!(draws(&plan, "time of day"));
+        assert!(!draws(&plan, " %"));
 
-        let stored = draw(0, &settings.options(&IDS));
-        (settings.system, settings.is_replay, settings.schedule) = (None, true, stored.clone());
-        if cfg!(target_arch = "x86_64") {
-            assert_eq!(settings.complete(&IDS, || Ok(())).expect("it needs no library"), None);
-        }
-        assert_eq!(settings.schedule, stored);
-        assert!(settings.caveats()[0].contains("time of day"));
+        let stored = draw(0, &plan.options(&IDS));
+        (plan.system, plan.is_replay, plan.schedule) = (None, true, stored.clone());
+        let machine = Machine { lacks_clock_library: true, ..Machine::default() };
+        omit_impossible_faults(&mut plan, &machine).expect("it needs no library");
+        let plan = crate::plan::complete(plan, &[], &machine);
+        assert_eq!(plan.schedule, stored);
+        assert!(plan.caveats()[0].contains("time of day"));
     }
 }

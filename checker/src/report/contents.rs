@@ -10,12 +10,13 @@ use super::rates::Rates;
 use super::selection::{self, Selection};
 use super::violations::{self, ViolationView};
 use crate::checking::CheckedFile;
-use crate::storage::{self, Error, Label, Results, Settings};
+use crate::plan::Plan;
+use crate::storage::{self, Error, Label, Results};
 use crate::workloads::Origin;
 
 pub(super) struct Contents<'a> {
     pub checked: &'a CheckedFile<'a>,
-    pub test: Settings,
+    pub test: Plan,
     pub label: Label,
     pub results: Results,
     pub started_at: SystemTime,
@@ -37,7 +38,7 @@ pub(super) struct Contents<'a> {
 
 impl Contents<'_> {
     pub fn read<'a>(dir: &Path, checked: &'a CheckedFile<'a>) -> Result<Contents<'a>, Error> {
-        let (test, results) = (Settings::read(dir)?, Results::read(dir)?);
+        let (test, results) = (Plan::read(dir)?, Results::read(dir)?);
         let started_at = humantime::parse_rfc3339(&results.begun_at)
             .map_err(|error| Error::malformed(&dir.join(storage::RESULTS), error))?;
         let history = dir.join(storage::HISTORY);

@@ -12,7 +12,8 @@ use super::rates::Rates;
 use crate::load::{
     BACKGROUND_PROCESSES, COMMAND_PROCESSES, CONTRADICTION_READERS, FINAL_READERS, FaultRecord,
 };
-use crate::storage::{Error, Settings};
+use crate::plan::Plan;
+use crate::storage::Error;
 
 /// Returns the run as JSON. Escapes `<` as `\u003c`, because it can only occur in strings.
 pub(super) fn json(contents: &Contents<'_>) -> Result<String, Error> {
@@ -106,12 +107,12 @@ impl Band<'_> {
 
 /// Returns the names of the lanes: one lane per client, which may consist of several processes, one
 /// per node for the final reads, and those of the user's commands.
-fn lanes(test: &Settings) -> Vec<String> {
+fn lanes(test: &Plan) -> Vec<String> {
     let commands = (0..test.command_lanes()).map(|lane| format!("commands {lane}"));
     lanes_of_clients(test).into_iter().chain(commands).collect()
 }
 
-fn lanes_of_clients(test: &Settings) -> Vec<String> {
+fn lanes_of_clients(test: &Plan) -> Vec<String> {
     if !test.workload.has_clients() {
         return Vec::new();
     }
@@ -125,7 +126,7 @@ fn lanes_of_clients(test: &Settings) -> Vec<String> {
 
 /// The number of the lane that shows a process. An impossible result of a compare-and-set has a
 /// process of its own, which shares the lane of the process that received the result.
-fn lane(process: u64, test: &Settings) -> u64 {
+fn lane(process: u64, test: &Plan) -> u64 {
     let process = process.checked_sub(CONTRADICTION_READERS).unwrap_or(process);
     match process.checked_sub(FINAL_READERS) {
         None if process >= COMMAND_PROCESSES => {
@@ -143,7 +144,7 @@ mod tests {
 
     #[test]
     fn lane_follows_from_the_process_number() {
-        let test = Settings { nodes: 3, concurrency: 6, ..Settings::default() };
+        let test = Plan { nodes: 3, concurrency: 6, ..Plan::default() };
         assert_eq!(lanes(&test).len(), 9);
         for (process, expected) in
             [(4, 4), (16, 4), (FINAL_READERS + 2, 8), (CONTRADICTION_READERS + 16, 4)]

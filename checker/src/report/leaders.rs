@@ -62,6 +62,11 @@ pub(super) enum State {
     Silent,
 }
 
+/// How often a node claimed to lead in the run in `dir`; 0 if that cannot be read.
+pub(crate) fn count_claims(dir: &Path) -> usize {
+    read(dir).unwrap_or_default().iter().filter(|record| record.leads).count()
+}
+
 /// Reads `leaders.jsonl` of the run in `dir`; empty if there is none.
 pub(super) fn read(dir: &Path) -> Result<Vec<LeaderRecord>, Error> {
     let file = dir.join(storage::LEADERS);

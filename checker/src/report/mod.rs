@@ -16,8 +16,9 @@ use std::path::{Path, PathBuf};
 
 use crate::checking::{self, CheckedFile};
 use crate::history::ReadError;
+use crate::plan::Plan;
 use crate::stdio;
-use crate::storage::{self, Error, Results, Settings};
+use crate::storage::{self, Error, Results};
 use crate::verdict::Verdict;
 
 mod contents;
@@ -41,6 +42,7 @@ mod text;
 mod violations;
 
 pub(crate) use histories::Histories;
+pub(crate) use leaders::count_claims;
 pub(crate) use runs::{INDEX, address, list_runs, write_list};
 pub(crate) use template::render_page;
 
@@ -56,7 +58,7 @@ pub fn print(dir: &Path) -> Result<Verdict, Error> {
 /// Checks the history of a run again and writes the report. Returns its path.
 pub fn rebuild(dir: &Path) -> Result<PathBuf, Error> {
     // Read first, to fail early: the check of the history may take minutes.
-    let test = Settings::read(dir)?;
+    let test = Plan::read(dir)?;
     Results::read(dir)?;
     let file = dir.join(storage::HISTORY);
     let name = file.to_string_lossy();

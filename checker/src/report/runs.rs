@@ -12,7 +12,8 @@ use serde_json::Value as Json;
 
 use super::template;
 use super::text::cut;
-use crate::storage::{Label, REPORT, RESULTS, Results, Settings, replace_file};
+use crate::plan::Plan;
+use crate::storage::{Label, REPORT, RESULTS, Results, replace_file};
 use crate::summary;
 
 /// The most runs in the list; the latest ones.
@@ -79,7 +80,7 @@ pub(crate) fn address(store: &Path, path: &Path) -> Option<String> {
 }
 
 fn row(store: &Path, dir: &Path) -> Option<Row> {
-    let test = Settings::read(dir).ok()?;
+    let test = Plan::read(dir).ok()?;
     let results = Results::read(dir).ok();
     let name = dir.file_name()?.to_str()?;
     Some(Row {

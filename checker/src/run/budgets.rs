@@ -1,10 +1,9 @@
 //! Applies the budgets of a run to its nodes.
 
-use std::io;
 use std::path::Path;
 use std::sync::mpsc::{self, RecvTimeoutError};
-use std::thread;
 use std::time::Duration;
+use std::{io, thread};
 
 use quorate_lab::internal::budget::{FILE_BYTES, Meter, Watched};
 use quorate_scheduler::isolation;
@@ -12,7 +11,8 @@ use quorate_scheduler::isolation;
 use crate::assertions::Assertions;
 use crate::error::Error;
 use crate::nodes::{self, Nodes};
-use crate::storage::{RunDir, Settings};
+use crate::plan::Plan;
+use crate::storage::RunDir;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -20,11 +20,11 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const MARGIN_BYTES: u64 = 8 << 20;
 
 /// Creates the meter of a run, which watches the logs and the real data directories of all nodes.
-pub(super) fn meter(settings: &Settings, dir: &RunDir) -> Meter {
-    let meter = Meter::new(settings.budgets.unwrap_or_default());
-    for id in settings.ids() {
+pub(super) fn meter(plan: &Plan, dir: &RunDir) -> Meter {
+    let meter = Meter::new(plan.budgets.unwrap_or_default());
+    for id in plan.ids() {
         meter.watch(Watched::Log(id, nodes::log(&dir.nodes(), id)));
-        if !settings.has_disks() {
+        if !plan.has_disks() {
             meter.watch(Watched::Data(id, nodes::data(&dir.nodes(), id)));
         }
     }
@@ -72,8 +72,8 @@ pub(super) fn check_start<T>(meter: &Meter, result: Result<T, Error>) -> Result<
 
 /// Creates the directories for the nodes of a deterministic run, in memory. They need limits of
 /// their own, because a node can write any amount between two moments of virtual time.
-pub(super) fn create_limited_dirs(settings: &Settings, dir: &RunDir) -> io::Result<()> {
-    let budgets = settings.budgets.unwrap_or_default();
+pub(super) fn create_limited_dirs(plan: &Plan, dir: &RunDir) -> io::Result<()> {
+    let budgets = plan.budgets.unwrap_or_default();
     let create = |path: &Path, budget_bytes: u64| {
         let size_bytes = budget_bytes.saturating_add(MARGIN_BYTES);
         isolation::create_limited(path, size_bytes, size_bytes / FILE_BYTES)
@@ -82,9 +82,9 @@ pub(super) fn create_limited_dirs(settings: &Settings, dir: &RunDir) -> io::Resu
     // The standard error of client programs is here twice, beside the assertions.
     create(&dir.nodes(), budgets.log_bytes.saturating_mul(3))?;
     // A simulated disk is copied here at the end, and so is its state after one power loss.
-    let copies = if settings.has_disks() { 2 } else { 1 };
+    let copies = if plan.has_disks() { 2 } else { 1 };
     let node_bytes = budgets.disk_bytes.saturating_mul(copies).saturating_add(budgets.log_bytes);
-    for id in settings.ids() {
+    for id in plan.ids() {
         create(&dir.nodes().join(id.0.to_string()), node_bytes)?;
     }
     Ok(())

@@ -17,13 +17,12 @@ use crate::client::{Access, Client};
 use crate::load::{Padded, Recorder, Sizes};
 use crate::nodes::Nodes;
 use crate::nodes::subject::Profile;
-use crate::plan::Policy;
+use crate::plan::{Plan, Policy};
 use crate::proxy::Proxy;
-use crate::storage::Settings;
 use crate::verdict::record::Fact;
 
 pub(super) struct RunContext<'a> {
-    pub settings: &'a Settings,
+    pub plan: &'a Plan,
     pub profile: &'a Profile,
     pub policy: &'a Policy,
     pub nodes: &'a Nodes,
@@ -48,9 +47,7 @@ impl RunContext<'_> {
         value_bytes: Option<RangeInclusive<usize>>,
     ) -> io::Result<Box<dyn Client>> {
         let client = self.nodes.system().client(access, self.proxy)?;
-        if self.settings.value_bytes.is_none()
-            && self.settings.background_bytes_max.unwrap_or(0) == 0
-        {
+        if self.plan.value_bytes.is_none() && self.plan.background_bytes_max.unwrap_or(0) == 0 {
             return Ok(client);
         }
         Ok(Box::new(Padded::new(client, self.sizes.clone(), value_bytes)))
@@ -63,7 +60,7 @@ impl RunContext<'_> {
         is_pinned: bool,
         timeout: Duration,
     ) -> io::Result<Box<dyn Client>> {
-        let client = self.settings.concurrency as u32 + u32::from(self.index_of(node));
+        let client = self.plan.concurrency as u32 + u32::from(self.index_of(node));
         self.client(&Access { client, node, is_pinned, timeout }, None)
     }
 

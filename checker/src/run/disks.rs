@@ -14,7 +14,7 @@ use crate::{nodes, stdio};
 const LATE_REPLY_NS: u64 = 50_000_000;
 
 pub(super) fn record(context: &RunContext<'_>, dir: &RunDir) -> Disks {
-    let RunContext { settings, nodes, recorder, .. } = context;
+    let RunContext { plan, nodes, recorder, .. } = context;
     let (crash_points, hits) = nodes.crash_points();
     let losses = nodes.take_power_losses();
     let describe = |loss: &nodes::PowerLoss| PowerLoss {
@@ -29,7 +29,7 @@ pub(super) fn record(context: &RunContext<'_>, dir: &RunDir) -> Disks {
     if !losses.is_empty()
         && let Some((failed_ns, seen_ns)) = failure_ns(context)
     {
-        for NodeId(node) in settings.ids() {
+        for NodeId(node) in plan.ids() {
             let Some(index) = likeliest_cause(&power_losses, node, seen_ns, failed_ns) else {
                 continue;
             };
@@ -45,7 +45,7 @@ pub(super) fn record(context: &RunContext<'_>, dir: &RunDir) -> Disks {
 
 /// When the first failure of the run showed, and when the data that it lacks was last seen.
 fn failure_ns(context: &RunContext<'_>) -> Option<(u64, Option<u64>)> {
-    let of_history = early::failure_ns(&context.settings.checking(), context.history);
+    let of_history = early::failure_ns(&context.plan.checking(), context.history);
     of_history.or(context.has_failure().then_some((u64::MAX, None)))
 }
 

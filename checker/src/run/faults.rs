@@ -169,7 +169,7 @@ fn has_quorum(members: &[NodeId], quorum: usize, active: &BTreeMap<usize, Blocke
 mod tests {
     use super::*;
     use crate::faults::kinds::pause::PAUSE;
-    use crate::storage::Settings;
+    use crate::plan::Plan;
     use crate::workloads::{Completion, register};
 
     #[test]
@@ -177,7 +177,7 @@ mod tests {
         for (has_remote_commands, expected) in [(false, 2), (true, 1)] {
             let dir = tempfile::tempdir().expect("a directory");
             let recorder = Recorder::create(&dir.path().join("history")).expect("ours");
-            let script = Settings { nodes: 1, ..Settings::default() }.script();
+            let script = Plan { nodes: 1, ..Plan::default() }.script();
             let schedule = Schedule { steps: vec![script.step(PAUSE.into(), 0, 0)] };
             let mut faults = Faults::new(vec![vec![NodeId(1)]], true);
             faults.has_remote_commands = has_remote_commands;

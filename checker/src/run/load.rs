@@ -35,18 +35,18 @@ pub(super) fn run(
     interrupts: &Interrupts,
     alarms: &mut Alarms,
 ) -> Result<LoadRecord, Error> {
-    let RunContext { settings, recorder, facts, .. } = context;
+    let RunContext { plan, recorder, facts, .. } = context;
     let clients = Clients::connect(context).map_err(Error::io("a client's socket"))?;
     let is_over = &AtomicBool::new(false);
     let shared = Shared {
         recorder,
-        seen_values: &settings.seen_values(),
-        rate_limit: &settings.rate_limit(recorder.started()),
-        clients: settings.concurrency,
+        seen_values: &plan.seen_values(),
+        rate_limit: &plan.rate_limit(recorder.started()),
+        clients: plan.concurrency,
         started: Instant::now(),
         is_over,
     };
-    let reader_rate_limit = settings.reader_rate_limit();
+    let reader_rate_limit = plan.reader_rate_limit();
     let of_readers =
         Shared { rate_limit: reader_rate_limit.as_ref().unwrap_or(shared.rate_limit), ..shared };
 
@@ -106,14 +106,14 @@ type ClientThread<'scope> = ScopedJoinHandle<'scope, io::Result<()>>;
 
 impl Clients {
     fn connect(context: &RunContext<'_>) -> io::Result<Clients> {
-        let RunContext { settings, policy, nodes, .. } = context;
+        let RunContext { plan, policy, nodes, .. } = context;
         if !policy.has_client {
             return Ok(Clients { regular: Vec::new(), background: None });
         }
         let ids = nodes.ids();
 
         let mut regular = Vec::new();
-        for number in 0..settings.concurrency {
+        for number in 0..plan.concurrency {
             let is_pinned = policy.pins_all_clients || is_pinned(number);
             let turn = if policy.pins_all_clients { number } else { number / 2 };
             let usual_timeout = if is_pinned { TIMEOUT_PINNED } else { TIMEOUT };
@@ -123,14 +123,14 @@ impl Clients {
                 is_pinned,
                 timeout: nodes.system().operation_timeout(is_pinned).unwrap_or(usual_timeout),
             };
-            regular.push(context.client(&access, settings.value_bytes.clone())?);
+            regular.push(context.client(&access, plan.value_bytes.clone())?);
         }
 
         let mut background = None;
-        if settings.background_bytes_max.is_some() {
+        if plan.background_bytes_max.is_some() {
             let timeout = nodes.system().operation_timeout(false).unwrap_or_default();
             let access = Access {
-                client: settings.background_client(),
+                client: plan.background_client(),
                 node: ids[0],
                 is_pinned: false,
                 timeout: timeout.max(TIMEOUT_BACKGROUND),
@@ -147,12 +147,12 @@ impl Clients {
         shared: &'scope Shared<'_>,
         of_readers: &'scope Shared<'_>,
     ) -> io::Result<Vec<ClientThread<'scope>>> {
-        let RunContext { settings, policy, recorder, sizes, .. } = context;
+        let RunContext { plan, policy, recorder, sizes, .. } = context;
         let mut threads = Vec::new();
         for (number, client) in self.regular.into_iter().enumerate() {
-            let starts = settings.starts.get(number).map_or(&[][..], Vec::as_slice);
+            let starts = plan.original.starts.get(number).map_or(&[][..], Vec::as_slice);
             let generator =
-                settings.generator(number).in_phases(&settings.phases, recorder.started(), starts);
+                plan.generator(number).in_phases(&plan.phases, recorder.started(), starts);
             let load = ClientLoad { number, generator, starts };
             let shared =
                 if is_pinned(number) && !policy.pins_all_clients { of_readers } else { shared };
@@ -162,10 +162,10 @@ impl Clients {
 
         if let Some(client) = self.background {
             let load = Background {
-                workload: settings.workload,
-                seed: settings.seed,
-                keys: settings.keys,
-                value_bytes_max: settings.background_bytes_max.unwrap_or(0),
+                workload: plan.workload,
+                seed: plan.seed,
+                keys: plan.keys,
+                value_bytes_max: plan.background_bytes_max.unwrap_or(0),
                 sizes,
             };
             threads.push(
@@ -197,13 +197,13 @@ fn join_client(context: &RunContext<'_>, client: ClientThread<'_>) {
 
 /// Prints the faults and the values that the load has left out.
 fn print_omissions(context: &RunContext<'_>, record: &LoadRecord) {
-    if !context.policy.is_search_seed {
+    if context.policy.pace.prints_idle_kinds {
         for (kind, why) in coverage::left_out(context.policy, record) {
             stdio::print_error(format_args!("leaving out {kind} faults: {why}"));
         }
     }
     if let Some((size_bytes, why)) = context.sizes.refusal() {
-        let setting = if context.settings.value_bytes.is_some() {
+        let setting = if context.plan.value_bytes.is_some() {
             "--value-size"
         } else {
             "`value_size` in the description"

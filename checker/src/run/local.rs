@@ -3,7 +3,7 @@
 use std::fs::File;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use std::time::{Duration, SystemTime};
+use std::time::SystemTime;
 
 use quorate_lab::internal::budget::Meter;
 
@@ -13,7 +13,7 @@ use super::context::RunContext;
 use super::facts::Facts;
 use super::observer::Observer;
 use super::test_commands::CommandRunner;
-use super::{FailedRun, budgets, disks, final_checks, load, seccomp};
+use super::{FailedRun, RunOptions, budgets, disks, final_checks, load, seccomp};
 use crate::assertions::Assertions;
 use crate::described::COMMANDS_LOG;
 use crate::error::Error;
@@ -22,21 +22,12 @@ use crate::load::Recorder;
 use crate::nodes::clocks::Library;
 use crate::nodes::subject::Site;
 use crate::nodes::{self, Nodes};
-use crate::plan::Policy;
+use crate::plan::{Plan, Policy};
 use crate::proxy::Proxy;
 use crate::stdio;
-use crate::storage::{RunDir, Settings};
+use crate::storage::RunDir;
 use crate::verdict::BAD_ARGUMENTS;
 use crate::verdict::record::{CheckerPart, Fact, RunRecord};
-
-/// How long a fault waits at most for a rare call to a disk.
-const CALL_TIMEOUT_MAX: Duration = Duration::from_secs(8);
-
-/// The same for a single node without a time limit, where the disk is all that there is to test.
-const CALL_TIMEOUT_ALONE: Duration = Duration::from_secs(20);
-
-/// The same in a search, whose later seeds can try again.
-const CALL_TIMEOUT_ALONE_IN_SEARCH: Duration = Duration::from_secs(4);
 
 /// Running nodes with their network. They end on drop.
 pub(crate) struct Cluster {
@@ -44,23 +35,21 @@ pub(crate) struct Cluster {
     proxy: Proxy,
 }
 
-/// Starts the nodes, and runs the load and the final checks. `clocks`: sets the clocks of the nodes.
-/// `is_latest`: whether to link `latest` to `dir`.
+/// Starts the nodes, and runs the load and the final checks.
 pub(super) fn perform(
-    settings: &mut Settings,
+    plan: &Plan,
     dir: &RunDir,
-    clocks: Option<Library>,
-    interrupts: &Interrupts,
-    is_latest: bool,
+    options: &RunOptions,
 ) -> Result<(RunRecord, Cluster), FailedRun> {
-    let meter = &budgets::meter(settings, dir);
+    let interrupts = &options.interrupts;
+    let meter = &budgets::meter(plan, dir);
     let assertions =
         &Assertions::new(&dir.nodes(), meter.clone()).map_err(Error::io("the store"))?;
-    let installed = install(settings, dir, meter, assertions, clocks, is_latest);
+    let installed = install(plan, dir, meter, assertions, options);
     let cluster = budgets::check_start(meter, installed)?;
     let nodes = &cluster.nodes;
-    let profile = settings.profile();
-    let policy = Policy::of(settings);
+    let profile = plan.profile();
+    let policy = Policy::of(plan);
     let is_cancelled = |_, _: &str| interrupts.received() || meter.exceeded().is_some();
     let start = || {
         nodes.start_all_or_cancel(&is_cancelled).map_err(|error| match error {
@@ -86,9 +75,9 @@ pub(super) fn perform(
     let listener = facts.clone();
     nodes.set_listener(Box::new(move |event| listener.add_node_event(event)));
     let log = dir.nodes().join(COMMANDS_LOG);
-    let commands = CommandRunner::new(settings, nodes, &recorder, &facts, assertions, log);
+    let commands = CommandRunner::new(plan, nodes, &recorder, &facts, assertions, log);
     let context = RunContext {
-        settings,
+        plan,
         profile: &profile,
         policy: &policy,
         nodes,
@@ -139,54 +128,48 @@ fn record_failed_start(
     Ok(record)
 }
 
-/// Creates the hosts, the disks and the files of the nodes, and stores the settings.
+/// Creates the hosts, the disks and the files of the nodes, and stores the plan.
 fn install(
-    settings: &mut Settings,
+    plan: &Plan,
     dir: &RunDir,
     meter: &Meter,
     assertions: &Assertions,
-    clocks: Option<Library>,
-    is_latest: bool,
+    options: &RunOptions,
 ) -> Result<Cluster, Error> {
     let site = Site {
         dir: dir.nodes(),
-        nodes: settings.nodes,
-        clients: settings.background_client() + 1,
-        has_disks: settings.has_disks(),
-        needs_sandbox: settings.needs_sandbox(),
-        without_sandbox: settings.without_sandbox,
-        seed: settings.seed,
-        workload: settings.workload.name.to_string(),
+        nodes: plan.nodes,
+        clients: plan.background_client() + 1,
+        has_disks: plan.has_disks(),
+        needs_sandbox: plan.needs_sandbox(),
+        without_sandbox: plan.without_sandbox,
+        seed: plan.seed,
+        workload: plan.workload.name.to_string(),
         meter: meter.clone(),
         assertions: assertions.clone(),
     };
-    let installed = settings.subject().install(&site).map_err(Error::from);
+    let installed = plan.subject().install(&site).map_err(Error::from);
     if installed.as_ref().is_err_and(Error::is_refusal) {
         // A refused run has left nothing to look at. If this fails, only an empty run remains.
         let _ = dir.clone().remove();
-    } else if is_latest {
-        dir.make_latest(&settings.store).map_err(Error::io("the store"))?;
+    } else if options.is_latest {
+        dir.make_latest(&options.store).map_err(Error::io("the store"))?;
     }
     let (system, proxy) = installed?;
     proxy.set_meter(meter.clone());
 
+    let clocks = if plan.sets_rates() { Library::find() } else { None };
     let mut nodes = <Nodes>::new(system, site.dir, clocks);
     nodes.collect_assertions(site.assertions);
-    settings.system_version = nodes.system().version().map(String::from);
-    dir.write_settings(settings).map_err(Error::io("the store"))?;
+    let system_version = nodes.system().version().map(String::from);
+    dir.write_plan(&Plan { system_version, ..plan.clone() }).map_err(Error::io("the store"))?;
 
-    seccomp::prepare(settings, &nodes);
+    seccomp::prepare(plan, &nodes);
     for disk in nodes.ids().into_iter().filter_map(|id| nodes.disk(id)) {
-        disk.set_rules(settings.disk.unwrap_or_default());
+        disk.set_rules(plan.disk.unwrap_or_default());
     }
-    let call_timeout = if settings.nodes == 1 && settings.search.is_some() {
-        CALL_TIMEOUT_ALONE_IN_SEARCH
-    } else if settings.nodes == 1 && settings.ends_at_violation {
-        CALL_TIMEOUT_ALONE
-    } else {
-        Duration::from_millis(settings.nemesis_interval_ms).min(CALL_TIMEOUT_MAX)
-    };
-    nodes.select_crash_points(settings.crash_selection.clone(), call_timeout, settings.seed);
+    let call_timeout = Policy::of(plan).pace.call_timeout;
+    nodes.select_crash_points(plan.crash_selection.clone(), call_timeout, plan.seed);
     Ok(Cluster { nodes, proxy })
 }
 
@@ -202,7 +185,7 @@ fn test(
     let leaders_failed = Error::io("the record of leaders");
     let observer = if policy.observes_leaders {
         Some(
-            Observer::start(nodes, recorder.started(), &dir.leaders(), policy.is_search_seed)
+            Observer::start(nodes, recorder.started(), &dir.leaders(), policy.pace.status_interval)
                 .map_err(&leaders_failed)?,
         )
     } else {

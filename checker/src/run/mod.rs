@@ -10,9 +10,8 @@
 
 // The code below only records facts. It never names a verdict; `tests/runs/borders.rs` checks that.
 
-use crate::interrupts::Interrupts;
-use crate::nodes::clocks::Library;
-use crate::storage::{RunDir, Settings};
+use crate::plan;
+use crate::storage::RunDir;
 
 mod alarms;
 mod assertions;
@@ -30,6 +29,7 @@ mod load;
 mod local;
 mod monitor;
 mod observer;
+mod options;
 mod overload;
 mod pacing;
 mod performed;
@@ -38,6 +38,7 @@ mod seccomp;
 mod test_commands;
 
 pub(crate) use hold::Frozen;
+pub(crate) use options::RunOptions;
 pub(crate) use performed::{FailedRun, PerformedRun};
 
 #[allow(deprecated, reason = "only its users are to be warned")]
@@ -45,19 +46,16 @@ pub use crate::compat::run::{
     Counts, DEFAULT_STORE, Error, Plan, Recorder, Replay, Shrink, replay, run, shrink,
 };
 
-/// Performs a run whose settings are complete, in the new directory `dir`. `clocks`: sets the clocks
-/// of the nodes. `is_latest`: whether to link `latest` to `dir`.
+/// Performs a run in the new directory `dir`.
 pub(crate) fn perform(
-    settings: &mut Settings,
+    plan: &plan::Plan,
     dir: &RunDir,
-    clocks: Option<Library>,
-    interrupts: &Interrupts,
-    is_latest: bool,
+    options: &RunOptions,
 ) -> Result<PerformedRun, FailedRun> {
-    if settings.deterministic.is_some() {
-        return deterministic::perform(settings, dir, interrupts, is_latest);
+    if plan.deterministic.is_some() {
+        return deterministic::perform(plan, dir, options);
     }
-    let (record, cluster) = local::perform(settings, dir, clocks, interrupts, is_latest)?;
+    let (record, cluster) = local::perform(plan, dir, options)?;
     Ok(PerformedRun {
         record,
         calls: None,

@@ -15,9 +15,6 @@ use crate::output::{StatusLine, load_state};
 use crate::stdio;
 use crate::verdict::record::Fact;
 
-const POLL_INTERVAL: Duration = Duration::from_millis(50);
-/// Each poll costs as much as an operation, and a storm has few of those.
-const POLL_INTERVAL_IN_STORM: Duration = Duration::from_millis(200);
 const ALARM_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Interval at which the state of a run is printed if there is no terminal.
@@ -30,9 +27,9 @@ pub(super) fn watch(
     is_over: &AtomicBool,
     alarms: &mut Alarms,
 ) {
-    let RunContext { settings, nodes, recorder, facts, .. } = context;
-    let line = StatusLine::new(settings.time_limit());
-    let mut early_check = EarlyCheck::new(context.history.to_path_buf(), settings.checking());
+    let RunContext { plan, nodes, recorder, facts, .. } = context;
+    let line = StatusLine::new(plan.time_limit());
+    let mut early_check = EarlyCheck::new(context.history.to_path_buf(), plan.checking());
     let mut overload = Overload::default();
     let mut violation: Option<String> = None;
     let started = Instant::now();
@@ -43,7 +40,7 @@ pub(super) fn watch(
         let state = || load_state(recorder, violation.as_deref());
         line.show(started.elapsed(), state);
         if !line.is_seen()
-            && settings.deterministic.is_none()
+            && context.policy.pace.prints_progress
             && printed.elapsed() >= PRINT_INTERVAL
         {
             printed = Instant::now();
@@ -56,7 +53,7 @@ pub(super) fn watch(
             searched = Instant::now();
             alarms.search(context);
         }
-        thread::sleep(if settings.has_storm() { POLL_INTERVAL_IN_STORM } else { POLL_INTERVAL });
+        thread::sleep(context.policy.pace.monitor_interval);
 
         if violation.is_none()
             && let Some(sentence) = find_violation(context, &mut early_check)
@@ -87,9 +84,9 @@ fn find_violation(context: &RunContext<'_>, early_check: &mut EarlyCheck) -> Opt
 }
 
 fn must_end(context: &RunContext<'_>) -> bool {
-    let RunContext { settings, nodes, recorder, .. } = context;
+    let RunContext { plan, nodes, recorder, .. } = context;
     // An active fault may still reveal more, such as the loss of the writes that a read missed.
-    let has_shown_enough = settings.ends_at_violation
+    let has_shown_enough = plan.ends_at_violation
         && context.has_seen_violation()
         && recorder.active_faults().is_empty();
     has_shown_enough
@@ -105,7 +102,7 @@ fn must_end(context: &RunContext<'_>) -> bool {
 /// Reports the first violation, and freezes the nodes if the user wants to inspect them.
 fn report_violation(context: &RunContext<'_>, line: &StatusLine, sentence: &str) {
     context.facts.add(Fact::ViolationSeen);
-    if context.settings.stop_at_first {
+    if context.plan.stop_at_first {
         context.nodes.freeze();
         context.facts.add(Fact::NodesFrozen);
         context.recorder.note("all nodes are frozen");
@@ -113,14 +110,14 @@ fn report_violation(context: &RunContext<'_>, line: &StatusLine, sentence: &str)
     }
 
     // The verdict of a deterministic run follows at once.
-    if context.settings.deterministic.is_some() {
+    if !context.policy.pace.prints_progress {
         return;
     }
-    if context.settings.stop_at_first {
+    if context.plan.stop_at_first {
         stdio::print_error(format_args!("checker: invalid, nodes are frozen: {sentence}"));
     } else if !line.is_seen() {
         let next =
-            if context.settings.ends_at_violation { "the load ends" } else { "the run continues" };
+            if context.plan.ends_at_violation { "the load ends" } else { "the run continues" };
         stdio::print_error(format_args!("checker: invalid, {next}: {sentence}"));
     }
 }

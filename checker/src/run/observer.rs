@@ -22,13 +22,6 @@ use serde_json::json;
 
 use crate::nodes::{Nodes, Replica, StatusReader};
 
-/// Interval between two status requests to a node.
-const LOOK: Duration = Duration::from_millis(100);
-/// The same in virtual time. At a low rate, these requests would be half of the work of a run.
-const LOOK_SCHEDULED: Duration = Duration::from_millis(300);
-/// The same in a search, whose rates are lower still.
-const LOOK_IN_SEARCH: Duration = Duration::from_secs(1);
-
 /// Observes the nodes until it is finished or dropped.
 pub(super) struct Observer {
     is_over: Arc<AtomicBool>,
@@ -43,21 +36,14 @@ impl Observer {
         nodes: &Nodes,
         started: Instant,
         file: &Path,
-        is_search: bool,
+        interval: Duration,
     ) -> io::Result<Observer> {
-        let look = if is_search {
-            LOOK_IN_SEARCH
-        } else if quorate_scheduler::guest::is_scheduled() {
-            LOOK_SCHEDULED
-        } else {
-            LOOK
-        };
         let file = Arc::new(File::create(file)?);
         let mut observer = Observer { is_over: Arc::default(), threads: Vec::new() };
         for id in nodes.ids() {
             let (status, file) = (nodes.system().status_reader()?, file.clone());
             let is_over = observer.is_over.clone();
-            let watch = move || watch(id, status, started, look, &file, &is_over);
+            let watch = move || watch(id, status, started, interval, &file, &is_over);
             observer.threads.push(thread::Builder::new().spawn(watch)?);
         }
         Ok(observer)
@@ -81,7 +67,7 @@ fn watch(
     id: NodeId,
     mut status: StatusReader,
     started: Instant,
-    look: Duration,
+    interval: Duration,
     file: &File,
     is_over: &AtomicBool,
 ) -> io::Result<()> {
@@ -95,7 +81,7 @@ fn watch(
             // One write, so that lines of different threads do not mix.
             (&*file).write_all(lines.as_bytes())?;
         }
-        thread::sleep(look.saturating_sub(requested.elapsed()));
+        thread::sleep(interval.saturating_sub(requested.elapsed()));
     }
     Ok(())
 }

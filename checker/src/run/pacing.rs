@@ -1,6 +1,6 @@
 //! Injects the faults of a run: its schedule, and then further faults until the load covers enough.
 //!
-//! Drawn faults follow the clock, and may overlap. A chosen fault waits until the system has recovered
+//! Drawn faults follow the clock, and may overlap. A targeted fault waits until the system has recovered
 //! from the previous one, and the clock of the schedule stands still meanwhile.
 
 use std::io;
@@ -15,7 +15,7 @@ use crate::faults::{
     self, Event, EventKind, Fault, FaultRequest, GAP_MS, Idle, RunClock, Schedule, Script, Step,
 };
 use crate::load::Recorder;
-use crate::storage::SearchSeed;
+use crate::plan::SearchSeed;
 use crate::verdict::coverage::{self, Remedy};
 use crate::verdict::record::{Fact, LoadRecord};
 
@@ -54,13 +54,13 @@ struct ScheduleClock<'a> {
 
 impl<'a> Pacing<'a> {
     pub fn new(context: &'a RunContext<'a>, is_over: &'a AtomicBool) -> Pacing<'a> {
-        let RunContext { settings, nodes, profile, recorder, .. } = context;
+        let RunContext { plan, nodes, profile, recorder, .. } = context;
         let recovery = Recovery::new(context, is_over);
         let mut faults = Faults::new(nodes.system().groups(), profile.survives_minority);
-        faults.has_remote_commands = settings.running.is_some();
+        faults.has_remote_commands = context.policy.has_outside_faults;
         Pacing {
             context,
-            script: settings.script(),
+            script: plan.script(),
             clock: ScheduleClock { set: Instant::now(), at_ms: 0, recovery, recorder },
             faults,
         }
@@ -69,9 +69,9 @@ impl<'a> Pacing<'a> {
     /// Executes the schedule, waits for the time limit, and extends the load. Call it in the main
     /// thread, because restarted nodes end with the thread that starts them.
     pub fn run(&mut self) -> io::Result<()> {
-        let RunContext { settings, policy, recorder, .. } = self.context;
+        let RunContext { plan, policy, recorder, .. } = self.context;
         if policy.awaits_first_write {
-            let has_written = || recorder.keys_without_write(settings.keys).len() < settings.keys;
+            let has_written = || recorder.keys_without_write(plan.keys).len() < plan.keys;
             self.clock.recovery.wait_for(
                 FIRST_WRITE_TIMEOUT,
                 Duration::from_millis(1),
@@ -81,14 +81,12 @@ impl<'a> Pacing<'a> {
         }
 
         self.clock.set_to(0);
-        let may_continue = match &settings.search {
+        let may_continue = match &plan.search {
             Some(search) => self.follow_storms(search)?,
             None => self.follow_schedule()?,
         };
-        let has_reached_limit = may_continue && self.clock.wait_until(settings.time_limit_ms);
-        let may_extend =
-            !policy.has_fixed_length && !policy.is_search_seed && !settings.is_shrinking;
-        if has_reached_limit && may_extend {
+        let has_reached_limit = may_continue && self.clock.wait_until(plan.time_limit_ms);
+        if has_reached_limit && policy.pace.may_extend {
             self.extend()?;
         }
         if !policy.has_fixed_length
@@ -103,11 +101,11 @@ impl<'a> Pacing<'a> {
 
     /// The record of the load so far.
     pub fn record(&self) -> LoadRecord {
-        let RunContext { settings, proxy, recorder, .. } = self.context;
+        let RunContext { plan, proxy, recorder, .. } = self.context;
         LoadRecord {
             ok: recorder.totals().ok,
             availability: recorder.availability(),
-            unwritten_keys: recorder.keys_to_write(settings.keys),
+            unwritten_keys: recorder.keys_to_write(plan.keys),
             are_links_unused: proxy.counters().values().all(|counts| counts.received == 0),
             faults: self.faults.injected(recorder),
         }
@@ -115,29 +113,30 @@ impl<'a> Pacing<'a> {
 
     /// Executes all steps. Returns whether the load may continue.
     fn follow_schedule(&mut self) -> io::Result<bool> {
-        let RunContext { settings, recorder, .. } = self.context;
-        let mut schedule = settings.schedule.clone();
+        let RunContext { plan, recorder, .. } = self.context;
+        let mut schedule = plan.schedule.clone();
         let mut next = 0;
         while let Some(&Step { at_ms, .. }) = schedule.steps.get(next) {
-            let is_late = recorder.started().elapsed() > SWEEP_END && !settings.is_replay;
-            if is_late && settings.sweep_from_ms.is_some_and(|from_ms| at_ms >= from_ms) {
-                self.clock.set_to(settings.time_limit_ms);
+            let is_late = recorder.started().elapsed() > SWEEP_END
+                && self.context.policy.pace.may_shorten_sweep;
+            if is_late && plan.sweep_from_ms.is_some_and(|from_ms| at_ms >= from_ms) {
+                self.clock.set_to(plan.time_limit_ms);
                 break;
             }
 
-            let drawn =
-                schedule.steps[next..].iter().take_while(|step| !settings.is_chosen(step)).count();
-            if drawn == 0 || next > 0 {
+            let random =
+                schedule.steps[next..].iter().take_while(|step| !plan.is_targeted(step)).count();
+            if random == 0 || next > 0 {
                 if !self.clock.wait_until(at_ms) || !self.await_recovery() {
                     return Ok(false);
                 }
-                if drawn == 0 {
+                if random == 0 {
                     self.spare_leader(&mut schedule.steps[next]);
                 }
                 self.clock.set_to(at_ms);
             }
 
-            let steps = next..next + drawn.max(1);
+            let steps = next..next + random.max(1);
             next = steps.end;
             self.execute(&schedule, steps)?;
         }
@@ -147,8 +146,8 @@ impl<'a> Pacing<'a> {
     /// Executes the steps of a search. Between two storms, the system must recover, because the next one
     /// could cure a node that is stuck. Returns whether the load may continue.
     fn follow_storms(&mut self, search: &SearchSeed) -> io::Result<bool> {
-        let RunContext { settings, proxy, .. } = self.context;
-        let schedule = &settings.schedule;
+        let RunContext { plan, proxy, .. } = self.context;
+        let schedule = &plan.schedule;
         let mut next = 0;
         for calm_ms in search.calms_ms.iter().copied().chain([u64::MAX]) {
             let steps = next..schedule.steps.partition_point(|step| step.at_ms < calm_ms);
@@ -162,7 +161,7 @@ impl<'a> Pacing<'a> {
                 }
                 self.clock.set_to(at_ms);
             }
-            if settings.has_storm() {
+            if plan.has_storm() {
                 // Longer than the interval of heartbeats, and shorter than the silence that starts an election.
                 proxy.watch_messages(Duration::from_millis(search.failover_ms) * 2 / 5);
             }
@@ -220,7 +219,7 @@ impl<'a> Pacing<'a> {
         match *remedy {
             Remedy::Inject(request) if has_tries => Some(self.script.step(request, turn, 0)),
             Remedy::Repeat(ref fault) if has_tries => Some(self.repetition(fault.clone(), turn)),
-            Remedy::TestAim(request, _) if coverage::needs_failover(request.kind) => {
+            Remedy::TestAim(request, _) if request.kind.needs_failover => {
                 let mut step = self.long_fault(request, turn);
                 // The last try distinguishes a slow failover from none.
                 if turn + 1 == TRIES {
@@ -296,11 +295,11 @@ impl<'a> Pacing<'a> {
         faults::execute(schedule, steps, &mut nodes, proxy, &mut self.clock, &mut record_event)
     }
 
-    /// Makes a chosen fault of one node affect a follower: the leader has a fault of its own.
+    /// Makes a targeted fault of one node affect a follower: the leader has a fault of its own.
     fn spare_leader(&self, step: &mut Step) {
-        let RunContext { settings, nodes, profile, .. } = self.context;
+        let RunContext { plan, nodes, profile, .. } = self.context;
         let kind = step.fault.kind();
-        let is_aimed = settings.requests_of(kind).iter().any(|request| request.aim.is_some());
+        let is_aimed = plan.requests_of(kind).iter().any(|request| request.aim.is_some());
         let hits_one_node = FaultRequest::of_one_node(kind, false).is_met_by(&step.fault);
         if profile.finds_leader && !is_aimed && hits_one_node {
             let leader = nodes.leader(0);

@@ -64,7 +64,7 @@ impl<'a> Recovery<'a> {
     /// Waits until `time`. Returns `false` if the load ends first.
     pub fn sleep_until(&self, time: Instant) -> bool {
         let interval =
-            if self.context.settings.has_disks() { SUPERVISION_WITH_DISKS } else { SUPERVISION };
+            if self.context.plan.has_disks() { SUPERVISION_WITH_DISKS } else { SUPERVISION };
         loop {
             self.supervise();
             let next = time.min(Instant::now() + interval);
@@ -199,8 +199,8 @@ impl<'a> Recovery<'a> {
     }
 
     fn supervise(&self) {
-        let RunContext { settings, policy, nodes, recorder, .. } = self.context;
-        if settings.has_disks() {
+        let RunContext { plan, policy, nodes, recorder, .. } = self.context;
+        if plan.has_disks() {
             self.end_load_on_error(nodes.supervise(Some(&self.health())));
         }
 
@@ -284,7 +284,7 @@ impl<'a> Recovery<'a> {
 
     /// Whether a node answers a read of a key of the load. The read is not recorded.
     fn probe(&self, id: NodeId, timeout: Duration) -> bool {
-        let read = self.context.settings.workload.final_read.map(|read| read(0));
+        let read = self.context.plan.workload.final_read.map(|read| read(0));
         // The final read of a queue would empty it.
         let Some(read) = read.filter(|read| read.function.origin != Origin::Final) else {
             return self.context.nodes.is_ready(id);

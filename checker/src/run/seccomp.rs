@@ -5,24 +5,24 @@ use super::context::RunContext;
 use crate::faults::kinds::{ALL, clock::CLOCK};
 use crate::faults::{Clock, Kind, Needs};
 use crate::nodes::Nodes;
+use crate::plan::Plan;
 use crate::stdio;
-use crate::storage::Settings;
 use crate::verdict::record::Fact;
 
-/// Prepares the hosts for the faults of `settings`, and prints the limits on this machine. Call it before
+/// Prepares the hosts for the faults of `plan`, and prints the limits on this machine. Call it before
 /// the nodes start.
-pub(super) fn prepare(settings: &Settings, nodes: &Nodes) {
+pub(super) fn prepare(plan: &Plan, nodes: &Nodes) {
     let is_planned = |kind| {
-        settings.nemesis.contains(&kind)
-            || settings.schedule.steps.iter().any(|step| step.fault.kind() == kind)
+        plan.nemesis.contains(&kind)
+            || plan.schedule.steps.iter().any(|step| step.fault.kind() == kind)
     };
-    if depends_on_calls(settings, CLOCK) && is_planned(CLOCK) {
+    if depends_on_calls(plan, CLOCK) && is_planned(CLOCK) {
         let hosts = nodes.ids().into_iter().filter_map(|id| nodes.system().host(id));
         for host in hosts {
             host.prepare_set_time();
         }
     }
-    if let Some(limits) = limits(settings, is_planned) {
+    if let Some(limits) = limits(plan, is_planned) {
         stdio::print_error(format_args!("no violation can be confirmed here, because {limits}"));
     }
 }
@@ -39,15 +39,15 @@ pub(super) fn record_inexact_faults(context: &RunContext<'_>) {
 
 /// Records a fault at this time, if its kind has a limit on this machine.
 pub(super) fn record_if_inexact(context: &RunContext<'_>, kind: Kind, time_ns: u64) {
-    if let Some(limit) = limits(context.settings, |other| other == kind) {
+    if let Some(limit) = limits(context.plan, |other| other == kind) {
         context.facts.add_at(time_ns, Fact::InexactFault { limit });
     }
 }
 
 /// Returns the limits of the kinds that `is_used` selects, with their cause and the remedy. `None` if
 /// there are none.
-fn limits(settings: &Settings, is_used: impl Fn(Kind) -> bool) -> Option<String> {
-    let used = ALL.iter().filter(|kind| is_used(**kind) && depends_on_calls(settings, **kind));
+fn limits(plan: &Plan, is_used: impl Fn(Kind) -> bool) -> Option<String> {
+    let used = ALL.iter().filter(|kind| is_used(**kind) && depends_on_calls(plan, **kind));
     let limits: Vec<&str> = used.filter_map(|kind| kind.limit_without_seccomp).collect();
     if limits.is_empty() {
         return None;
@@ -58,8 +58,8 @@ fn limits(settings: &Settings, is_used: impl Fn(Kind) -> bool) -> Option<String>
 
 /// Whether faults of this kind are fair only if the checker answers system calls. Quorate makes none of the
 /// calls in question, and libfaketime adapts timed waits itself.
-fn depends_on_calls(settings: &Settings, kind: Kind) -> bool {
-    settings.system.is_some()
+fn depends_on_calls(plan: &Plan, kind: Kind) -> bool {
+    plan.system.is_some()
         && (kind.needs != Needs::Clocks
-            || settings.clock() == Clock::TimeOfDay && settings.deterministic.is_none())
+            || plan.clock() == Clock::TimeOfDay && plan.deterministic.is_none())
 }

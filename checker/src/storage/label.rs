@@ -5,7 +5,7 @@ use std::fmt;
 use quorate_terminal::quoted;
 use serde::Serialize;
 
-use super::Settings;
+use crate::plan::Plan;
 
 /// The system, the workload and the settings of a run. No text contains a control character.
 #[derive(Clone, Debug, Serialize)]
@@ -21,7 +21,7 @@ pub(crate) struct Label {
 }
 
 impl Label {
-    pub fn of(test: &Settings) -> Label {
+    pub fn of(test: &Plan) -> Label {
         let pair =
             |(name, value): (&String, &String)| one_line(&format!("{name}={}", quoted(value)));
         let source = test.system.as_ref();

@@ -15,15 +15,15 @@
 //!   store/campaign-*.jsonl  the journal of a campaign: see `campaign/journal.rs`
 //! ```
 
-use std::fs;
-use std::io;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
+use std::{fs, io};
 
 use quorate_client::wire::NodeId;
 use serde::{Deserialize, Serialize};
 
+use crate::plan::Plan;
 use crate::stdio::located;
 
 mod copy;
@@ -31,16 +31,16 @@ mod determinism;
 mod disks;
 mod error;
 mod label;
+mod plan_file;
 mod results;
-mod settings;
 
 pub(crate) use copy::copy;
-pub(crate) use determinism::{CHECKPOINTS, Calls, Determinism, TRACE};
+pub(crate) use determinism::{CHECKPOINTS, Calls, TRACE};
 pub(crate) use disks::{Disks, PowerLoss};
 pub use error::Error;
 pub(crate) use label::Label;
+pub(crate) use plan_file::TEST;
 pub(crate) use results::{Outage, RESULTS, Results, UsedWaiver};
-pub(crate) use settings::{AsMaelstrom, SearchSeed, Settings, TEST};
 
 // Names of further files in the directory of a run.
 pub(crate) const HISTORY: &str = "history.jsonl";
@@ -133,9 +133,9 @@ impl RunDir {
         self.0.join(LEADERS)
     }
 
-    /// Writes the settings of the run.
-    pub(crate) fn write_settings(&self, settings: &Settings) -> io::Result<()> {
-        self.write(TEST, &settings.json())
+    /// Writes the plan of the run.
+    pub(crate) fn write_plan(&self, plan: &Plan) -> io::Result<()> {
+        self.write(TEST, &plan.json())
     }
 
     /// Writes the results of the run.
@@ -191,7 +191,7 @@ mod tests {
         for sample in ["storm", "commands", "running", "search/bank-search/20261229T175011.036Z"] {
             let dir = Path::new("tests/releases/0.4").join(sample);
             let stored: serde_json::Value = error::read(&dir.join(TEST)).expect("it is there");
-            let written = Settings::read(&dir).expect("it is valid").json();
+            let written = Plan::read(&dir).expect("it is valid").json();
             for (key, value) in stored.as_object().expect("a map") {
                 assert!(key == "version" || written[key] == *value, "{sample}: {key}");
             }
@@ -204,9 +204,8 @@ mod tests {
         for seed in [1, 2] {
             let dir = RunDir::create(store.path(), "kill").expect("it can be made");
             dir.make_latest(store.path()).expect("it can be linked");
-            dir.write_settings(&Settings { seed, ..Settings::default() })
-                .expect("it can be written");
-            let test = Settings::read(&store.path().join("latest")).expect("it was written");
+            dir.write_plan(&Plan { seed, ..Plan::default() }).expect("it can be written");
+            let test = Plan::read(&store.path().join("latest")).expect("it was written");
             assert_eq!(test.seed, seed);
         }
         assert_eq!(fs::read_dir(store.path().join("kill")).expect("a directory").count(), 2);

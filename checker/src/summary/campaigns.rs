@@ -10,7 +10,7 @@ use quorate_terminal::printable::printable;
 
 use super::missing;
 use crate::campaign::{Header, Merged, Role, Row, StoredJournal, Suite, merge};
-use crate::verdict::Verdict;
+use crate::verdict::many::Decision;
 
 /// Up to this number, each seed of `checker run` gets a row in the table, and a case in the JUnit file.
 pub(super) const LISTED_MAX: usize = 1_000;
@@ -18,7 +18,7 @@ pub(super) const LISTED_MAX: usize = 1_000;
 #[derive(Default)]
 pub(super) struct Campaigns {
     /// The one with the newest journal last.
-    pub tests: Vec<Test>,
+    pub tests: Vec<MergedTest>,
     /// The directories of the runs that the journals name.
     pub roles: HashMap<PathBuf, Role>,
     /// One sentence for each journal that cannot be read at all.
@@ -28,7 +28,7 @@ pub(super) struct Campaigns {
 }
 
 /// All campaigns of one test.
-pub(super) struct Test {
+pub(super) struct MergedTest {
     /// That of its first journal.
     pub header: Header,
     pub journals: usize,
@@ -71,7 +71,7 @@ impl Campaigns {
         campaigns
     }
 
-    fn merge_test(&mut self, journals: &[StoredJournal]) -> Test {
+    fn merge_test(&mut self, journals: &[StoredJournal]) -> MergedTest {
         let mut rows = Vec::new();
         let merged = merge(
             journals,
@@ -103,7 +103,13 @@ impl Campaigns {
             }
         }
         let missing = missing::describe(journals, &merged.finished);
-        Test { header: journals[0].header.clone(), journals: journals.len(), merged, missing, rows }
+        MergedTest {
+            header: journals[0].header.clone(),
+            journals: journals.len(),
+            merged,
+            missing,
+            rows,
+        }
     }
 
     /// `others`: the first journal of each other test that lacks shards.
@@ -120,21 +126,21 @@ impl Campaigns {
     }
 }
 
-impl Test {
+impl MergedTest {
     pub fn is_search(&self) -> bool {
         self.header.requirements.is_some()
     }
 
-    /// `None` if a failed run prevents a verdict. `must_be_complete`: whether missing seeds make it vacuous.
-    pub fn verdict(&self, must_be_complete: bool) -> Option<Verdict> {
-        self.merged.results.verdict(must_be_complete && !self.missing.is_empty())
+    /// `must_be_complete`: whether missing seeds make it vacuous.
+    pub fn decide(&self, must_be_complete: bool) -> Decision {
+        self.merged.results.decide(false, if must_be_complete { &self.missing } else { &[] })
     }
 
     pub fn describe(&self, must_be_complete: bool) -> String {
         let results = &self.merged.results;
-        let verdict = self.verdict(must_be_complete);
+        let decision = self.decide(must_be_complete);
         let mut text = format!("{}\n", printable(&self.title()));
-        text += results.describe(verdict).trim_start();
+        text += results.describe(&decision).trim_start();
         if self.merged.repeated > 0 {
             let runs = counted(self.merged.repeated, "run");
             writeln!(
@@ -146,7 +152,7 @@ impl Test {
         for sentence in &self.missing {
             writeln!(text, "missing: {sentence}").expect("it is in memory");
         }
-        text + &results.summary_line(verdict) + "\n"
+        text + &results.summary_line(&decision) + "\n"
     }
 
     pub fn title(&self) -> String {
@@ -157,13 +163,9 @@ impl Test {
     pub fn suite(&self, must_be_complete: bool) -> Suite {
         let results = &self.merged.results;
         let is_listed = !self.is_search() && self.rows.len() <= LISTED_MAX;
-        let rows = if is_listed { self.rows.clone() } else { results.failures() };
-        let mut gaps = Vec::from_iter(results.gap());
-        if must_be_complete {
-            gaps.extend(self.missing.iter().map(|sentence| format!("missing: {sentence}")));
-        }
-        let mut suite = Suite::of_rows(&self.header.name, &rows);
-        suite.add_coverage(&gaps, self.describe(must_be_complete));
+        let mut suite =
+            Suite::of_campaign(&self.header.name, results, is_listed.then_some(&self.rows));
+        suite.add_coverage(&self.decide(must_be_complete), self.describe(must_be_complete));
         suite
     }
 }

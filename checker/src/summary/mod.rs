@@ -8,7 +8,9 @@ use quorate_terminal::counted;
 use quorate_terminal::printable::printable;
 
 use crate::campaign::{Role, Suite, write_suites};
-use crate::storage::{self, Error, Label, Results, Settings, replace_file};
+use crate::plan::Plan;
+use crate::storage::{self, Error, Label, Results, replace_file};
+use crate::verdict::many::{Decision, ManyRuns, RunResult, decide_many};
 use crate::verdict::{CHECKER_FAILED, Verdict};
 use crate::{report, stdio};
 
@@ -59,7 +61,7 @@ struct Summary {
 
 struct Run {
     dir: PathBuf,
-    test: Settings,
+    test: Plan,
     label: Label,
     /// The results of the run; `None` if it has no verdict.
     results: Option<Results>,
@@ -152,14 +154,17 @@ impl Summary {
             .results
             .as_ref()
             .is_none_or(|results| results.ended_early || results.verdict == Verdict::Vacuous);
+        let plan = &run.test;
         self.campaigns.tests.iter().any(|test| {
-            let has_seed = test.merged.finished.contains(&run.test.seed)
-                && test.header.name.starts_with(&run.label.to_string());
-            if test.is_search() {
-                run.test.search.is_some() && test.header.name.starts_with(&run.label.system)
-            } else {
-                is_cut_short && has_seed
-            }
+            let is_of_test = match &plan.campaign {
+                Some(id) => *id == test.header.test,
+                // The runs of format 1 do not name their campaign.
+                None => {
+                    test.header.format == 1 && plan.command == test.header.command_of(plan.seed)
+                }
+            };
+            let is_replaced = is_cut_short && test.merged.finished.contains(&plan.seed);
+            is_of_test && (test.is_search() || plan.is_shrinking || is_replaced)
         })
     }
 
@@ -168,18 +173,25 @@ impl Summary {
         self.runs.iter().filter(|run| !self.campaigns.roles.contains_key(&run.dir))
     }
 
-    /// The worst verdict of all. A seed without a verdict counts as crashed.
     fn verdict(&self) -> Verdict {
-        let mut verdicts = Vec::from_iter(self.single_runs().map(Run::verdict));
+        let mut decisions = Vec::new();
         for test in &self.campaigns.tests {
             // A campaign that was interrupted at once has no effect on the other runs of its store.
-            if test.is_search() || test.merged.results.findings.count() > 0 || self.must_be_complete
-            {
-                verdicts.push(test.verdict(self.must_be_complete).unwrap_or(Verdict::Crashed));
+            let has_runs = test.merged.results.findings.results().next().is_some();
+            if test.is_search() || has_runs || self.must_be_complete {
+                decisions.push(test.decide(self.must_be_complete));
             }
         }
-        verdicts.extend(self.failures().into_iter().map(|(verdict, _)| verdict));
-        verdicts.into_iter().max().unwrap_or(Verdict::Vacuous)
+
+        let mut others = ManyRuns::default();
+        others.results.extend(self.single_runs().map(Run::result));
+        others
+            .results
+            .extend(self.failures().into_iter().map(|(verdict, _)| RunResult::of(verdict)));
+        if decisions.is_empty() || !others.results.is_empty() {
+            decisions.push(decide_many(&others));
+        }
+        Decision::of_all(decisions).verdict_of_summary()
     }
 
     /// The verdict on all, unless the last line of a single test has it, or there are only runs.
@@ -187,7 +199,7 @@ impl Summary {
         let verdict = self.verdict();
         match &self.campaigns.tests[..] {
             [] => return None,
-            [only] if only.verdict(self.must_be_complete) == Some(verdict) => return None,
+            [only] if only.decide(self.must_be_complete).verdict() == Some(verdict) => return None,
             _ => {}
         }
         let (finished, unfinished): (Vec<&Run>, Vec<&Run>) =
@@ -241,7 +253,12 @@ impl Summary {
         for run in self.single_runs() {
             let unfinished = if run.results.is_none() { "unfinished run of " } else { "" };
             let reason = format!("{unfinished}{} · seed {}", run.label, run.test.seed);
-            others.add(&run.dir.to_string_lossy(), run.verdict(), &reason, String::new());
+            others.add(
+                &run.dir.to_string_lossy(),
+                run.result().verdict_in_summary(),
+                &reason,
+                String::new(),
+            );
         }
         for (number, (verdict, why)) in (1..).zip(failures) {
             others.add(&format!("problem {number}"), verdict, &why, String::new());
@@ -270,13 +287,12 @@ impl Run {
         let results = results.filter(|results| {
             (results.verdict, results.exit_code) != (Verdict::Vacuous, CHECKER_FAILED)
         });
-        let test = Settings::read(dir)?;
+        let test = Plan::read(dir)?;
         Ok(Run { dir: dir.to_path_buf(), label: Label::of(&test), test, results })
     }
 
-    /// A run without a verdict counts as crashed.
-    fn verdict(&self) -> Verdict {
-        self.results.as_ref().map_or(Verdict::Crashed, |results| results.verdict)
+    fn result(&self) -> RunResult {
+        self.results.as_ref().map_or(RunResult::Failed, |results| RunResult::of(results.verdict))
     }
 
     fn word(&self) -> &'static str {
@@ -310,7 +326,7 @@ mod tests {
         let dir = store.join("kill").join(name);
         fs::create_dir_all(dir.join("nodes")).expect("a directory");
         let (seed, nodes, partitions, nemesis) = (7, 3, 4, vec![KILL]);
-        let test = Settings { seed, nodes, partitions, nemesis, ..Settings::default() };
+        let test = Plan { seed, nodes, partitions, nemesis, ..Plan::default() };
         fs::write(dir.join("test.json"), test.json().to_string()).expect("a file");
         let faults = faults.iter().map(|&(what, affected, ms)| {
             let mut fault = FaultRecord::new(KILL, what.to_string(), 0);
@@ -370,11 +386,8 @@ mod tests {
         let store = tempfile::tempdir().expect("a directory");
         let set = ["reads=serializable", "flags=--a\n--b"].map(String::from);
         let system = Some(crate::described::Source::read("etcd", &set).expect("it is built in"));
-        let test = Settings {
-            system,
-            workload: &crate::workloads::transactions::APPEND,
-            ..Settings::default()
-        };
+        let test =
+            Plan { system, workload: &crate::workloads::transactions::APPEND, ..Plan::default() };
         let json = test.json();
         fs::write(store.path().join("test.json"), json.to_string()).expect("a file");
         let text = Summary::read(store.path(), false).expect("a run").to_string();

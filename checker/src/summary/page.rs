@@ -9,7 +9,7 @@ use quorate_terminal::counted;
 use serde::Serialize;
 
 use super::Summary;
-use super::campaigns::Test;
+use super::campaigns::MergedTest;
 use crate::campaign::{AssertionCoverage, Cause, Coverage};
 use crate::report;
 use crate::storage::REPORT;
@@ -73,11 +73,13 @@ struct RunView {
 pub(super) fn render(summary: &Summary) -> String {
     let Summary { dir, campaigns, must_be_complete, .. } = summary;
     let mut tests = Vec::from_iter(campaigns.tests.iter().rev());
-    tests.sort_by_key(|test| !test.verdict(*must_be_complete).is_some_and(Verdict::is_accusation));
+    tests.sort_by_key(|test| {
+        !test.decide(*must_be_complete).verdict().is_some_and(Verdict::is_accusation)
+    });
     let views = tests.iter().take(TESTS_MAX).map(|test| TestView::of(test, dir, *must_be_complete));
 
     let others =
-        Vec::from_iter(summary.single_runs().filter(|run| run.verdict() != Verdict::Valid));
+        Vec::from_iter(summary.single_runs().filter(|run| run.result().fails_campaign(false)));
     let runs = others.iter().rev().take(RUNS_MAX).map(|run| RunView {
         verdict: run.word(),
         name: format!("{} · seed {}", run.label, run.test.seed),
@@ -97,28 +99,23 @@ pub(super) fn render(summary: &Summary) -> String {
 }
 
 impl<'a> TestView<'a> {
-    fn of(test: &'a Test, dir: &Path, must_be_complete: bool) -> TestView<'a> {
+    fn of(test: &'a MergedTest, dir: &Path, must_be_complete: bool) -> TestView<'a> {
         let results = &test.merged.results;
-        let verdict = test.verdict(must_be_complete);
+        let decision = test.decide(must_be_complete);
         let mut gaps =
             Vec::from_iter(test.missing.iter().map(|sentence| format!("missing: {sentence}")));
-        if verdict == Some(Verdict::Vacuous) {
-            gaps.extend(results.gap().map(|gap| format!("not covered: {gap}")));
-        }
-        let mut coverage = results.coverage.to_string();
-        if let Some(requirements) = &results.requirements {
-            coverage += &results.coverage.untested(requirements);
-        }
+        gaps.extend(decision.shown_gaps().iter().map(|gap| format!("not covered: {gap}")));
+        let coverage = results.coverage.to_string() + &results.untested();
 
         let mut assertions = Vec::from_iter(results.coverage.assertions.values());
         assertions.sort_by_key(|known| (known.failed_seeds == 0, !known.is_unreached()));
         let assertions_more = assertions.len().saturating_sub(SHOWN_ASSERTIONS_MAX);
         assertions.truncate(SHOWN_ASSERTIONS_MAX);
 
-        let line = results.summary_line(verdict);
+        let line = results.summary_line(&decision);
         TestView {
             title: test.title(),
-            verdict: verdict.map_or("failed", Verdict::name),
+            verdict: decision.word(),
             totals: line
                 .split_once(" · ")
                 .map(|(_, totals)| totals.to_string())

@@ -6,7 +6,7 @@ use std::fmt::{self, Write as _};
 use quorate_terminal::counted;
 
 use super::Run;
-use crate::storage::Settings;
+use crate::plan::Plan;
 
 pub(super) struct Table<'a>(pub &'a [&'a Run]);
 
@@ -69,7 +69,7 @@ impl fmt::Display for Table<'_> {
             let (nemesis, settings) = (run.nemesis(), label.settings.join(" "));
             let names = format!("{nemesis:<width$}  {:<11}  {settings}", label.workload);
             let names = names.trim_end();
-            let Settings { nodes, partitions, seed, .. } = test;
+            let Plan { nodes, partitions, seed, .. } = test;
             let Some(results) = results else {
                 writeln!(
                     f,

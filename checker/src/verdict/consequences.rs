@@ -4,7 +4,8 @@
 use super::decide::{Evidence, Finding};
 use super::record::Fact;
 use super::rules::{
-    BUDGET_EXCEEDED, CLIENT_FAILED, FEW_SUCCESSES, FINAL_CHECK_MISSING, INCOMPLETE, UNPROVEN,
+    BUDGET_EXCEEDED, CLIENT_FAILED, FEW_SUCCESSES, FINAL_CHECK_MISSING, INCOMPLETE,
+    NODE_STAYED_DOWN, UNPROVEN,
 };
 
 /// A finding for which `effect` holds follows from any other one for which `cause` holds.
@@ -75,5 +76,6 @@ fn is_final_failure_of_client(finding: &Finding) -> bool {
 /// The checker ends all nodes at an exceeded budget. A violation in the history is not caused by that.
 fn may_come_from_abort(finding: &Finding) -> bool {
     let is_history = matches!(finding.evidence, Evidence::History);
-    !is_history && (finding.waiver.is_some() || finding.rule == INCOMPLETE)
+    !is_history
+        && (finding.waiver.is_some() || [INCOMPLETE, NODE_STAYED_DOWN].contains(&finding.rule))
 }

@@ -93,6 +93,12 @@ pub(crate) fn decide(policy: &Policy, record: &RunRecord, history: HistoryVerdic
 }
 
 impl Outcome {
+    /// Whether the run is vacuous only because too little has happened in it.
+    pub fn lacks_only_coverage(&self) -> bool {
+        let mut standing = self.findings.iter().filter(|finding| finding.verdict().is_some());
+        self.verdict == Verdict::Vacuous && standing.all(|finding| finding.rule.is_coverage)
+    }
+
     /// The findings that explain the verdict, the worst first. It lacks those that a waiver allows,
     /// and those that only follow from another.
     pub fn causes(&self) -> Vec<&Finding> {

@@ -5,6 +5,7 @@
 //!   record ──┼─► rules and coverage ─► findings ─► waivers ─► the worst verdict
 //!   history ─┘
 //! ```
+//! `many/` decides for a campaign, a search or a summary.
 //! Nothing here reads a file, a clock or a node.
 
 use serde::{Deserialize, Serialize};
@@ -12,6 +13,7 @@ use serde::{Deserialize, Serialize};
 mod consequences;
 pub(crate) mod coverage;
 mod decide;
+pub(crate) mod many;
 pub(crate) mod record;
 pub(crate) mod rules;
 #[cfg(test)]

@@ -257,11 +257,6 @@ pub(crate) enum Fact {
 }
 
 impl Fact {
-    /// Whether a check of the user may have failed without a finding.
-    pub fn may_hide_failure(&self) -> bool {
-        matches!(self, Fact::AssertionUnreadable { .. } | Fact::TestCommandNotStarted { .. })
-    }
-
     /// Whether one of the user's commands has reached no result.
     pub fn is_of_unfinished_command(&self) -> bool {
         matches!(self, Fact::TestCommandNotStarted { .. } | Fact::TestCommandTimedOut { .. })

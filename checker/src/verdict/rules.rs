@@ -11,16 +11,18 @@ pub(crate) struct Rule {
     pub name: &'static str,
     pub verdict: Verdict,
     pub condition: &'static str,
+    /// Whether it only means that too little has happened. Other seeds of a search can make up for that.
+    pub is_coverage: bool,
 }
 
 /// Defines a constant for each rule, and the list of all.
 macro_rules! rules {
-    ($($constant:ident, $name:literal, $verdict:ident, $condition:literal;)*) => {
+    ($($constant:ident, $name:literal, $verdict:ident, $(is_coverage: $is_coverage:literal,)? $condition:literal;)*) => {
         $(pub(crate) const $constant: Rule =
-            Rule { name: $name, verdict: Verdict::$verdict, condition: $condition };)*
+            Rule { name: $name, verdict: Verdict::$verdict, condition: $condition,
+                is_coverage: false $(|| $is_coverage)? };)*
 
-        #[cfg(test)]
-        pub(super) const ALL: &[Rule] = &[$($constant),*];
+        pub(crate) const ALL: &[Rule] = &[$($constant),*];
     };
 }
 
@@ -63,7 +65,7 @@ rules! {
     COMMAND_TIMEOUT, "command-timeout", Unknown,
         "a file of the description's `commands` did not end within `command_timeout` without a fault";
     INCOMPLETE, "incomplete", Vacuous,
-        "the nodes or a command did not start, a node stayed down, the faults stopped early, or the final \
+        "the nodes or a command did not start, the faults stopped early, or the final \
          checks were cut short";
     CLIENT_FAILED, "client-failed", Vacuous,
         "the client recorded wrong results, lacks a final operation, or caused the failures \
@@ -72,21 +74,23 @@ rules! {
         "a line of assertions is malformed or too long, and so may hide a failure";
 
     // The minimum coverage.
-    FEW_SUCCESSES, "few-successes", Vacuous,
+    NODE_STAYED_DOWN, "incomplete", Vacuous, is_coverage: true,
+        "a node refused to start after a failure of its disk, so its data was not checked";
+    FEW_SUCCESSES, "few-successes", Vacuous, is_coverage: true,
         "fewer than five operations of some function succeeded";
-    NO_OVERLAP, "no-overlap", Vacuous,
+    NO_OVERLAP, "no-overlap", Vacuous, is_coverage: true,
         "the run has several clients, but fewer than five operations overlapped another";
-    UNWRITTEN_KEY, "unwritten-key", Vacuous,
+    UNWRITTEN_KEY, "unwritten-key", Vacuous, is_coverage: true,
         "a key has no successful write";
-    FAULT_MISSING, "fault-missing", Vacuous,
+    FAULT_MISSING, "fault-missing", Vacuous, is_coverage: true,
         "a requested kind or aim of fault had no effect, or all faults that were aimed at the \
          leader missed it";
-    KIND_UNTESTED, "kind-untested", Vacuous,
+    KIND_UNTESTED, "kind-untested", Vacuous, is_coverage: true,
         "some function did not succeed just before and after a kind of fault, or five times while \
          that kind left a majority";
-    AIM_UNTESTED, "aim-untested", Vacuous,
+    AIM_UNTESTED, "aim-untested", Vacuous, is_coverage: true,
         "no write succeeded in time during an aim of a fault that the system claims to survive";
-    FINAL_CHECK_MISSING, "final-check-missing", Vacuous,
+    FINAL_CHECK_MISSING, "final-check-missing", Vacuous, is_coverage: true,
         "the final reads of a node, the final writes or the comparison of replicas did not take \
          place";
 }
@@ -149,8 +153,8 @@ pub(super) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Optio
         Fact::StartFailed { is_of_node: true, .. } if policy.must_start => PROTOCOL_ERROR,
         Fact::BudgetExceeded { .. } => BUDGET_EXCEEDED,
 
+        Fact::NodeGivenUp { .. } => NODE_STAYED_DOWN,
         Fact::StartFailed { .. }
-        | Fact::NodeGivenUp { .. }
         | Fact::CommandFailed { .. }
         | Fact::TestCommandNotStarted { .. }
         | Fact::FunctionStalled { .. }

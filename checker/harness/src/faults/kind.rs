@@ -34,6 +34,22 @@ pub struct Row {
     pub hits_calls: bool,
     /// Whether `all` has it only for a system that claims to survive it.
     pub is_opt_in: bool,
+    /// Whether signals suffice for its faults, so that a single node can have them without a sandbox.
+    pub needs_only_signals: bool,
+    /// Whether it has no effect on nodes that send nothing to each other.
+    pub affects_only_messages: bool,
+    /// Whether its faults take their nodes away completely, so that others must take over.
+    pub needs_failover: bool,
+    /// Present if a run with this kind also restarts its nodes before the final reads.
+    pub restart: Option<Restart>,
+    /// Its weight among the spaced faults of a search. By default 1, or 0 if storms have it.
+    pub spaced_weight: Option<f64>,
+    /// Whether every search of a single node, and of a cluster, must have an effective fault of it.
+    pub is_essential_alone: bool,
+    /// See `is_essential_alone`.
+    pub is_essential_in_cluster: bool,
+    /// Whether storms have it although it needs disks.
+    pub(super) is_quick: bool,
     pub(super) aims: Aims,
     /// The target without which a run on several nodes has not tested this kind.
     pub(super) required_target: Option<Target>,
@@ -50,6 +66,14 @@ pub struct Row {
 }
 
 pub(super) type Build = fn(&Fault) -> Result<Box<dyn Injection>, String>;
+
+/// How nodes are restarted, from the mildest way to the harshest.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Restart {
+    OneByOne,
+    Together,
+    WithoutUnsyncedWrites,
+}
 
 /// Something that faults need, and that not every system or machine has.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -119,6 +143,14 @@ impl Row {
             limit_without_seccomp: None,
             hits_calls: false,
             is_opt_in: false,
+            needs_only_signals: false,
+            affects_only_messages: false,
+            needs_failover: false,
+            restart: None,
+            spaced_weight: None,
+            is_essential_alone: false,
+            is_essential_in_cluster: false,
+            is_quick: false,
             aims: Aims::revealing(&[Leader, One]),
             required_target: None,
             variants: &[],
@@ -138,6 +170,11 @@ impl Kind {
     /// The position in [`ALL`]. The kinds of a description share the next one.
     pub(super) fn number(self) -> usize {
         ALL.iter().position(|kind| *kind == self).unwrap_or(ALL.len())
+    }
+
+    /// Whether only a node with its state on a disk survives its faults.
+    pub fn needs_durable_state(self) -> bool {
+        self.restart.is_some() || matches!(self.needs, Needs::Disks | Needs::Processes)
     }
 
     /// Finds a kind among `known`.

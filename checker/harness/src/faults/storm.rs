@@ -14,7 +14,6 @@ use super::aim::{Shape, Target};
 use super::draw::Options;
 use super::fault::Fault;
 use super::kind::{Kind, Needs};
-use super::kinds::disk::SLOW;
 use super::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
 use super::kinds::late;
 use super::kinds::links::{DELAY, DUPLICATE};
@@ -77,7 +76,7 @@ impl Storm<'_> {
     /// Whether a storm can have faults of this kind. The others need a cluster that has recovered.
     pub fn allows(kind: Kind) -> bool {
         matches!(kind.needs, Needs::Nothing | Needs::Clocks | Needs::Tcp | Needs::Checksums)
-            || [POWER_LOSS, SLOW].contains(&kind)
+            || kind.is_quick
     }
 
     /// Draws the schedule, which depends only on `random` and these constraints. Some kind must be allowed.

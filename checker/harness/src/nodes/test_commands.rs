@@ -74,6 +74,11 @@ impl CommandKind {
         found.map(|(kind, _)| *kind)
     }
 
+    /// Whether such a command ends a run.
+    pub fn is_ending(self) -> bool {
+        matches!(self, CommandKind::Eventually | CommandKind::Finally)
+    }
+
     /// Whether such commands make the load.
     pub fn is_driver(self) -> bool {
         matches!(

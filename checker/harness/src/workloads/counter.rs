@@ -24,7 +24,10 @@ pub static COUNTER: Workload = Workload {
     final_read: Some(read),
     final_write: |key, _| add(key),
     trial: |key| vec![(add(key), None), (add(key), None), (read(key), Some(2.into()))],
-    hooks: Hooks::PLAIN,
+    hooks: Hooks {
+        search_weights: Some(super::SearchWeights { after_events: 0.5, otherwise: 0.5 }),
+        ..Hooks::PLAIN
+    },
 };
 
 /// The completion of a read. `stored`: the text of the counter; `None` if it is missing.

@@ -106,6 +106,17 @@ pub struct Hooks {
     pub with_key: fn(usize, &Json) -> Json,
     /// The end of a workload whose nodes agree only after some time.
     pub settling: Option<Settling>,
+    /// Without them, a search has the workload only if it is the default of its system.
+    pub search_weights: Option<SearchWeights>,
+}
+
+/// How often a search draws a workload, relative to the others.
+#[derive(Clone, Copy)]
+pub struct SearchWeights {
+    /// In storms whose faults follow writes and elections.
+    pub after_events: f64,
+    /// In all other seeds.
+    pub otherwise: f64,
 }
 
 /// The operations at each node after the final wait.
@@ -127,6 +138,7 @@ impl Hooks {
         contradiction: |_, _, _| None,
         with_key: |key, value| serde_json::json!([key_name(key), value]),
         settling: None,
+        search_weights: None,
     };
 }
 

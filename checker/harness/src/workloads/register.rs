@@ -23,6 +23,7 @@ pub static REGISTER: Workload = Workload {
     final_write: write,
     trial: |key| vec![(write(key, "1".into()), None), (read(key), Some("1".into()))],
     hooks: Hooks {
+        search_weights: Some(super::SearchWeights { after_events: 1.0, otherwise: 1.0 }),
         // The expected value of a compare-and-set.
         erase_unseeded: |value| drop(value.pointer_mut("/1/0").map(Json::take)),
         observe,

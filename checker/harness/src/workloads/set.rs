@@ -20,7 +20,12 @@ pub static SET: Workload = Workload {
     final_read: Some(read),
     final_write: add,
     trial: |key| vec![(add(key, "1".into()), None), (read(key), Some(json!(["1"])))],
-    hooks: Hooks::PLAIN,
+    hooks: Hooks {
+        // A set shows a lost write for the rest of the run. But it hides a write that is applied twice,
+        // for which storms by the clock have many copies.
+        search_weights: Some(super::SearchWeights { after_events: 3.5, otherwise: 0.15 }),
+        ..Hooks::PLAIN
+    },
 };
 
 fn read(key: usize) -> Operation {

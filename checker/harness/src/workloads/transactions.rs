@@ -26,7 +26,11 @@ pub static APPEND: Workload = Workload {
         let (txn, name) = (of(&APPEND, &[(key, Some("1".into())), (key, None)]), key_name(key));
         vec![(txn, Some(json!([["append", name, "1"], ["r", name, ["1"]]])))]
     },
-    hooks: Hooks { erase_unseeded, ..Hooks::PLAIN },
+    hooks: Hooks {
+        search_weights: Some(super::SearchWeights { after_events: 2.0, otherwise: 2.0 }),
+        erase_unseeded,
+        ..Hooks::PLAIN
+    },
 };
 
 /// Each read returns a value, or null.

@@ -5,8 +5,8 @@
 
 use crate::campaign::coverage::{Coverage, SeedCoverage};
 use crate::campaign::row::Finished;
-use crate::plan::SearchPlan;
-use crate::storage::{Results, Settings};
+use crate::plan::{Plan, SearchPlanner};
+use crate::storage::Results;
 
 /// Number of the seeds that continue one run.
 const CONTINUATIONS: u32 = 6;
@@ -15,7 +15,7 @@ const CONTINUATIONS: u32 = 6;
 const PARENTS_MAX: usize = 16;
 
 #[derive(Default)]
-pub(super) struct Feedback {
+pub(in crate::campaign) struct Feedback {
     /// The newest last.
     parents: Vec<Parent>,
     /// Whether the latest seed was a continuation. At most every second one is.
@@ -23,7 +23,7 @@ pub(super) struct Feedback {
 }
 
 struct Parent {
-    settings: Settings,
+    plan: Plan,
     /// Number of the faults that had started when the assertion passed.
     faults: usize,
     continuations_left: u32,
@@ -31,41 +31,31 @@ struct Parent {
 
 impl Feedback {
     /// Remembers a valid run if an assertion passed in it that has passed in no seed of `known`.
-    pub fn learn(
-        &mut self,
-        settings: &Settings,
-        run: &Finished,
-        seed: &SeedCoverage,
-        known: &Coverage,
-    ) {
+    pub fn learn(&mut self, plan: &Plan, run: &Finished, seed: &SeedCoverage, known: &Coverage) {
         let Some(passed_ns) = known.latest_new_pass_ns(seed) else { return };
         let Ok(results) = Results::read(run.dir.path()) else { return };
         let faults = results.faults.iter().filter(|fault| fault.started <= passed_ns).count();
         // Every seed has the moments before its first fault.
-        if faults == 0 || settings.deterministic.is_none() {
+        if faults == 0 || plan.deterministic.is_none() {
             return;
         }
 
-        self.parents.push(Parent {
-            settings: settings.clone(),
-            faults,
-            continuations_left: CONTINUATIONS,
-        });
+        self.parents.push(Parent { plan: plan.clone(), faults, continuations_left: CONTINUATIONS });
         if self.parents.len() > PARENTS_MAX {
             self.parents.remove(0);
         }
     }
 
     /// The run of `seed`, if that continues an earlier one.
-    pub fn next(&mut self, plan: &SearchPlan, seed: u64) -> Option<Settings> {
+    pub fn next(&mut self, planner: &SearchPlanner<'_>, seed: u64) -> Option<Plan> {
         if std::mem::take(&mut self.has_continued) {
             return None;
         }
         let parent = self.parents.last_mut()?;
-        let settings = plan.continuation(&parent.settings, parent.faults, seed);
+        let plan = planner.continuation(&parent.plan, parent.faults, seed);
         parent.continuations_left -= 1;
         self.parents.retain(|parent| parent.continuations_left > 0);
         self.has_continued = true;
-        Some(settings)
+        Some(plan)
     }
 }

@@ -9,7 +9,8 @@ use std::path::{Path, PathBuf};
 use quorate_systems::described::Omission;
 
 use super::inputs;
-use crate::storage::Settings;
+use crate::described::Source;
+use crate::plan::Plan;
 
 pub(super) type Environment = BTreeMap<OsString, OsString>;
 
@@ -46,10 +47,10 @@ const KEPT: [&str; 2] = ["HOME", "PATH"];
 const FIXED: [(&str, &str); 2] = [("LANG", "C.UTF-8"), ("TZ", "UTC")];
 
 /// The values that a run with `--clean-env` stores.
-pub(crate) fn clean_values(settings: &Settings) -> BTreeMap<String, String> {
+pub(crate) fn clean_values(system: Option<&Source>) -> BTreeMap<String, String> {
     let mut values =
         BTreeMap::from(FIXED.map(|(name, value)| (name.to_string(), value.to_string())));
-    for name in named_variables(settings).into_iter().chain(KEPT.map(String::from)) {
+    for name in named_variables(system).into_iter().chain(KEPT.map(String::from)) {
         if !is_secret(&name)
             && let Ok(value) = env::var(&name)
         {
@@ -59,12 +60,19 @@ pub(crate) fn clean_values(settings: &Settings) -> BTreeMap<String, String> {
     values
 }
 
+/// Those of [`clean_values`] that are the same for a test on any machine.
+pub(crate) fn named_values(system: Option<&Source>) -> BTreeMap<String, String> {
+    let mut values = clean_values(system);
+    values.retain(|name, _| !KEPT.contains(&name.as_str()));
+    values
+}
+
 /// The variables that the guest of a run gets.
-pub(super) fn of(settings: &Settings) -> Environment {
-    let mode = settings.deterministic.clone().unwrap_or_default();
+pub(super) fn of(plan: &Plan) -> Environment {
+    let mode = plan.deterministic.clone().unwrap_or_default();
     let mut variables =
         Environment::from_iter(DEFAULTS.map(|(name, value)| (name.into(), value.into())));
-    let named = named_variables(settings);
+    let named = named_variables(plan.system.as_ref());
     let of_user = env::vars_os().filter(|(name, _)| {
         let name = name.to_string_lossy();
         !is_of_session(&name) || named.contains(&*name)
@@ -72,7 +80,10 @@ pub(super) fn of(settings: &Settings) -> Environment {
 
     let Some(stored) = mode.environment else {
         let is_kept = |name: &OsString| {
-            mode.variables.as_ref().is_none_or(|names| names.contains(&*name.to_string_lossy()))
+            plan.original
+                .variables
+                .as_ref()
+                .is_none_or(|names| names.contains(&*name.to_string_lossy()))
         };
         variables.extend(of_user.filter(|(name, _)| is_kept(name)));
         return variables;
@@ -83,7 +94,7 @@ pub(super) fn of(settings: &Settings) -> Environment {
     for (name, value) in stored {
         let is_usable = match name.as_str() {
             "HOME" => Path::new(&value).is_dir(),
-            "PATH" => finds_same_programs(&value, &mode.programs),
+            "PATH" => finds_same_programs(&value, &plan.original.programs),
             _ => true,
         };
         let own = if is_usable { None } else { env::var_os(&name) };
@@ -109,8 +120,8 @@ fn is_secret(name: &str) -> bool {
     Omission::of_name(Path::new(name)) == Some(Omission::Secret)
 }
 
-fn named_variables(settings: &Settings) -> BTreeSet<String> {
-    let Some(system) = &settings.system else { return BTreeSet::new() };
+fn named_variables(system: Option<&Source>) -> BTreeSet<String> {
+    let Some(system) = system else { return BTreeSet::new() };
     let mut names = system.used_variables();
     names.retain(|name| !is_of_session(name));
     names.extend(system.listed_variables());

@@ -1,4 +1,4 @@
-//! What a deterministic run depends on beside its settings: its programs, the files that these read, and
+//! What a deterministic run depends on beside its plan: its programs, the files that these read, and
 //! its environment.
 
 use std::collections::{BTreeMap, BTreeSet};

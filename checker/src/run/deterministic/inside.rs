@@ -14,11 +14,10 @@ use serde_json::json;
 
 use super::watchdog::{HEARTBEAT, RUN_OVER};
 use crate::described::Source;
-use crate::error::Error;
-use crate::interrupts::Interrupts;
-use crate::run::{FailedRun, budgets, local};
+use crate::plan::Plan;
+use crate::run::{FailedRun, RunOptions, budgets, local};
 use crate::stdio::{self, located};
-use crate::storage::{CHECKPOINTS, HISTORY, LEADERS, RunDir, Settings, copy};
+use crate::storage::{CHECKPOINTS, HISTORY, LEADERS, RunDir, copy};
 use crate::verdict::CHECKER_FAILED;
 use crate::verdict::record::RunRecord;
 
@@ -116,26 +115,27 @@ fn run(line: &ScheduleLine) -> io::Result<Ended> {
     options.trace = line.trace.as_ref().map(File::create).transpose()?;
     options.stop_at_ns = line.stop_at_ns;
     options.heartbeat = Some(|| print_byte(HEARTBEAT));
-    let settings = line.dir.as_deref().map(Settings::read).transpose().map_err(io::Error::other)?;
+    let plan = line.dir.as_deref().map(Plan::read).transpose().map_err(io::Error::other)?;
     isolation::prepare()
         .map_err(|error| io::Error::other(crate::sandbox::Error::Namespaces(error).to_string()))?;
-    if let Some((settings, dir)) = settings.zip(line.dir.as_deref()) {
+    if let Some((plan, dir)) = plan.zip(line.dir.as_deref()) {
         if line.restore_description
-            && let Some(original) = settings.system.as_ref().and_then(Source::own_directory)
+            && let Some(original) = plan.system.as_ref().and_then(Source::own_directory)
         {
             isolation::create_anywhere(original).map_err(located(original))?;
             copy(&RunDir::at(dir).description(), original).map_err(located(original))?;
         }
-        let own = settings.deterministic.clone().unwrap_or_default();
-        options.seed = settings.seed ^ own.order.rotate_right(16);
+        let own = plan.deterministic.clone().unwrap_or_default();
+        options.seed = plan.seed ^ own.order.rotate_right(16);
         options.date_s = own.date_s;
-        options.stall_max = settings.budgets.map(|budgets| Duration::from_secs(budgets.stall_s));
-        budgets::create_limited_dirs(&settings, &RunDir::at(inside))?;
+        options.stall_max = plan.budgets.map(|budgets| Duration::from_secs(budgets.stall_s));
+        budgets::create_limited_dirs(&plan, &RunDir::at(inside))?;
         // A replay has other values here.
-        RunDir::at(inside).write_settings(&Settings {
+        RunDir::at(inside).write_plan(&Plan {
             command: String::new(),
             system_version: None,
-            ..settings
+            campaign: None,
+            ..plan
         })?;
     }
     let log = File::create(inside.join(LOG))?;
@@ -166,7 +166,7 @@ fn print_byte(byte: u8) {
     let _ = rustix::io::write(io::stdout(), &[byte]);
 }
 
-/// Runs `checker guest`. Without the settings of a run, only starts a process on a host.
+/// Runs `checker guest`. Without the plan of a run, only starts a process on a host.
 pub fn guest() -> Result<(), String> {
     if !guest::connect() {
         return Err(String::from(
@@ -180,13 +180,12 @@ pub fn guest() -> Result<(), String> {
             let _ = fs::write(dir.path().join(OBSTACLE), obstacle);
         });
     }
-    let mut settings = Settings::read(dir.path()).map_err(|error| error.to_string())?;
-    let interrupts =
-        Interrupts::watch().map_err(|error| Error::io("signals")(error).to_string())?;
-    let run = local::perform(&mut settings, &dir, None, &interrupts, false);
+    let plan = Plan::read(dir.path()).map_err(|error| error.to_string())?;
+    let options = RunOptions::new(dir.path()).map_err(|error| error.to_string())?;
+    let run = local::perform(&plan, &dir, &options);
     guest::end_record();
 
-    let system_version = settings.system_version;
+    let system_version = Plan::read(dir.path()).ok().and_then(|stored| stored.system_version);
     let seen = match &run {
         Ok((record, _)) => Seen { record: Some(record.clone()), error: None, system_version },
         Err(FailedRun { error, record }) => Seen {

@@ -7,20 +7,20 @@
 //! ```
 //! The guest has its files in memory, at the same path in each run. They are copied to the store at its end.
 
-use std::fs;
-use std::io;
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
 use std::time::Instant;
+use std::{fs, io};
 
 use quorate_scheduler::Summary;
 use quorate_scheduler::isolation::DIR;
 
-use super::{FailedRun, PerformedRun};
+use super::{FailedRun, PerformedRun, RunOptions};
 use crate::error::Error;
-use crate::interrupts::Interrupts;
 use crate::nodes;
-use crate::storage::{Calls, Determinism, RunDir, Settings};
+use crate::output::print_once;
+use crate::plan::Plan;
+use crate::storage::{Calls, RunDir};
 use crate::verdict::record::{Event, Fact, RunRecord};
 use crate::verdict::{BAD_ARGUMENTS, CHECKER_FAILED};
 
@@ -31,7 +31,7 @@ mod inside;
 mod watchdog;
 
 use environment::Environment;
-pub(crate) use environment::clean_values;
+pub(crate) use environment::{clean_values, named_values};
 pub(crate) use frozen::Frozen;
 pub(crate) use inputs::{changed_files, hash as hash_of_file};
 use inside::{Ended, Seen};
@@ -51,34 +51,33 @@ impl Drop for Scheduler {
     }
 }
 
-/// Performs a run whose settings are complete, in the new directory `dir`.
+/// Performs a run in the new directory `dir`.
 pub(super) fn perform(
-    settings: &mut Settings,
+    plan: &Plan,
     dir: &RunDir,
-    interrupts: &Interrupts,
-    is_latest: bool,
+    options: &RunOptions,
 ) -> Result<PerformedRun, FailedRun> {
-    let own = settings.deterministic.clone().unwrap_or_default();
-    let earlier = own.repeats.as_deref().and_then(Calls::read);
+    let interrupts = &options.interrupts;
+    let earlier = plan.original.repeats.as_deref().and_then(Calls::read);
     if let Some(warning) = earlier.as_ref().and_then(inputs::warning) {
-        settings.remark(warning);
+        print_once(warning);
     }
-    dir.write_settings(settings).map_err(Error::io("the store"))?;
+    dir.write_plan(plan).map_err(Error::io("the store"))?;
 
     let started = Instant::now();
-    let variables = environment::of(settings);
-    let (scheduler, Ended { summary, mut seen, log, .. }) =
-        run(settings, &variables, dir, interrupts).inspect_err(|failed| {
+    let variables = environment::of(plan);
+    let (scheduler, Ended { summary, mut seen, log, .. }) = run(plan, &variables, dir, options)
+        .inspect_err(|failed| {
             if failed.record.is_none() {
                 let _ = dir.clone().remove();
             }
         })?;
     let calls = calls(&summary, &variables, started.elapsed().as_secs_f64(), earlier.as_ref());
     for line in log.lines().map(String::from).chain(summary.refusals.iter().cloned()) {
-        settings.remark(line);
+        print_once(line);
     }
-    let cause = other_release(&own)
-        .or_else(|| other_node_program(settings, &own))
+    let cause = other_release(plan)
+        .or_else(|| other_node_program(plan))
         .or_else(|| inputs::likely_cause(earlier.as_ref()?, &calls))
         .or(calls.caveats.first().cloned());
     if let Some(seen) = &mut seen {
@@ -88,38 +87,39 @@ pub(super) fn perform(
     let mut frozen = summary
         .frozen
         .as_ref()
-        .map(|processes| Frozen::new(scheduler, processes, dir, own.stop_at));
+        .map(|processes| Frozen::new(scheduler, processes, dir, options.stop_at));
     if seen.is_none()
-        && own.stop_at.is_some()
+        && options.stop_at.is_some()
         && let Some(frozen) = frozen.take()
     {
         if let Some(call) = &calls.difference {
-            settings.remark(difference(call, cause.as_deref()));
+            print_once(difference(call, cause.as_deref()));
         }
         frozen.hold(interrupts).map_err(Error::io("standard error"))?;
         return Err(FailedRun { error: Error::Stopped, record: None });
     }
 
-    let record = record_of(seen, settings, dir);
+    let system_version = seen.as_ref().and_then(|seen| seen.system_version.clone());
+    let record = record_of(seen, dir);
     if record.as_ref().is_err_and(|failed| failed.error.is_refusal()) {
         let _ = dir.clone().remove();
-    } else if is_latest && calls.repeated != Some(false) {
+    } else if options.is_latest && calls.repeated != Some(false) {
         // Otherwise the next replay of the latest run would compare with this one.
-        dir.make_latest(&settings.store).map_err(Error::io("the store"))?;
+        dir.make_latest(&options.store).map_err(Error::io("the store"))?;
     }
     let record = record.inspect_err(|_| {
-        if settings.is_new_search_seed() && interrupts.received() {
+        if plan.is_new_search_seed() && interrupts.received() {
             return;
         }
         for caveat in &calls.caveats {
-            settings.remark(format!("may not repeat: {caveat}"));
+            print_once(format!("may not repeat: {caveat}"));
         }
     })?;
-    dir.write_settings(settings).map_err(Error::io("the store"))?;
+    dir.write_plan(&Plan { system_version, ..plan.clone() }).map_err(Error::io("the store"))?;
 
     Ok(PerformedRun {
         record,
-        remarks: lines_of(&calls, cause.as_deref(), &own, dir),
+        remarks: lines_of(&calls, cause.as_deref(), plan, options, dir),
         calls: Some(calls),
         cluster: None,
         frozen: frozen.map(super::Frozen::Scheduled),
@@ -147,20 +147,13 @@ fn add_limits(seen: &mut Seen, summary: &Summary) {
     }
 }
 
-/// Unpacks the result of the guest, and adds the version of the system to `settings`.
-fn record_of(
-    seen: Option<Seen>,
-    settings: &mut Settings,
-    dir: &RunDir,
-) -> Result<RunRecord, FailedRun> {
+/// Unpacks the result of the guest.
+fn record_of(seen: Option<Seen>, dir: &RunDir) -> Result<RunRecord, FailedRun> {
     match seen {
         Some(Seen { record, error: Some((code, message)), .. }) => {
             Err(FailedRun { error: Error::WithCode(code, message), record: record.map(Box::new) })
         }
-        Some(Seen { record: Some(record), system_version, .. }) => {
-            settings.system_version = system_version;
-            Ok(record)
-        }
+        Some(Seen { record: Some(record), .. }) => Ok(record),
         _ => {
             let message = format!("the run ended without a result; see {}", dir.path().display());
             Err(Error::WithCode(CHECKER_FAILED, message).into())
@@ -169,8 +162,8 @@ fn record_of(
 }
 
 /// A sentence if another release of the checker has made the run that this one must repeat.
-fn other_release(own: &Determinism) -> Option<String> {
-    let version = Settings::other_version(own.repeats.as_deref()?)?;
+fn other_release(plan: &Plan) -> Option<String> {
+    let version = Plan::other_version(plan.original.repeats.as_deref()?)?;
     Some(format!(
         "checker {} made that run, so only its operations and faults are replayed; to repeat it exactly, use that release",
         version.escape_debug()
@@ -179,26 +172,26 @@ fn other_release(own: &Determinism) -> Option<String> {
 
 /// A sentence if a replay has another `--node-bin` than its run. The path of a program is one of its
 /// inputs.
-fn other_node_program(settings: &Settings, own: &Determinism) -> Option<String> {
-    let stored = Settings::read(own.repeats.as_deref()?).ok()?;
+fn other_node_program(plan: &Plan) -> Option<String> {
+    let stored = Plan::read(plan.original.repeats.as_deref()?).ok()?;
     let sentence =
         "--node-bin differs from that run; to repeat it, put the same build at the same path";
-    (stored.node_bin != settings.node_bin).then(|| sentence.to_string())
+    (stored.node_bin != plan.node_bin).then(|| sentence.to_string())
 }
 
 /// Runs the scheduler. A failure without a record has left nothing in `dir`.
 fn run(
-    settings: &Settings,
+    plan: &Plan,
     variables: &Environment,
     dir: &RunDir,
-    interrupts: &Interrupts,
+    options: &RunOptions,
 ) -> Result<(Scheduler, Ended), FailedRun> {
     let before_run = |error| FailedRun { error, record: None };
     let failed = |error| before_run(Error::io("the scheduler")(error));
-    let mut command = command(settings, dir).map_err(before_run)?;
+    let mut command = command(plan, dir, options).map_err(before_run)?;
     let mut scheduler = Scheduler(command.env_clear().envs(variables).spawn().map_err(failed)?);
 
-    let line = match watchdog::wait(&mut scheduler.0, settings, dir, interrupts).map_err(failed)? {
+    let line = match watchdog::wait(&mut scheduler.0, plan, dir, options).map_err(failed)? {
         Waited::Line(line) => line,
         Waited::Late => return Err(before_run(nodes::Error::Cancelled.into())),
         Waited::Killed(silence) => {
@@ -227,18 +220,17 @@ fn run(
 }
 
 /// The command `checker schedule` for a run.
-fn command(settings: &Settings, dir: &RunDir) -> Result<Command, Error> {
-    let own = settings.deterministic.as_ref().expect("the run is deterministic");
+fn command(plan: &Plan, dir: &RunDir, options: &RunOptions) -> Result<Command, Error> {
     let mut command = Command::new(std::env::current_exe().map_err(Error::io("the scheduler"))?);
-    command.arg(SCHEDULE).arg(format!("--turn={}", own.turn));
-    command.args(own.stop_at.map(|time| format!("--stop-at-ns={}", time.as_nanos())));
-    if let Some(earlier) = &own.repeats {
+    command.arg(SCHEDULE).arg(format!("--turn={}", options.turn));
+    command.args(options.stop_at.map(|time| format!("--stop-at-ns={}", time.as_nanos())));
+    if let Some(earlier) = &plan.original.repeats {
         command.arg("--repeats").arg(earlier);
     }
-    if settings.stored_description.is_some() {
+    if plan.original.description.is_some() {
         command.arg("--restore-description");
     }
-    if let Some(file) = trace_file(own, dir) {
+    if let Some(file) = trace_file(options, dir) {
         let unwritable = |error| {
             format!("--trace-calls {}: {error}; give a file that can be written", file.display())
         };
@@ -251,8 +243,8 @@ fn command(settings: &Settings, dir: &RunDir) -> Result<Command, Error> {
     Ok(command)
 }
 
-fn trace_file(own: &Determinism, dir: &RunDir) -> Option<std::path::PathBuf> {
-    own.trace.clone().map(|file| {
+fn trace_file(options: &RunOptions, dir: &RunDir) -> Option<std::path::PathBuf> {
+    options.trace.clone().map(|file| {
         if file.as_os_str().is_empty() { dir.path().join(crate::storage::TRACE) } else { file }
     })
 }
@@ -280,27 +272,35 @@ fn calls(
 }
 
 /// The lines about determinism in the output of a run.
-fn lines_of(calls: &Calls, cause: Option<&str>, own: &Determinism, dir: &RunDir) -> String {
+fn lines_of(
+    calls: &Calls,
+    cause: Option<&str>,
+    plan: &Plan,
+    options: &RunOptions,
+    dir: &RunDir,
+) -> String {
     let Calls { calls: count, hash, virtual_s, real_s, .. } = calls;
     let mut lines = vec![format!(
         "deterministic: {virtual_s:.1} virtual s in {real_s:.1} s · {count} calls · hash {hash}"
     )];
-    lines.extend(own.repeats.as_ref().map(|_| match (calls.repeated, &calls.difference) {
-        (Some(true), _) => String::from("repeated exactly"),
-        (Some(false), Some(call)) => difference(call, cause),
-        (Some(false), None) => {
-            String::from("not repeated: the hash differs from that of the earlier run")
+    lines.extend(plan.original.repeats.as_ref().map(|_| {
+        match (calls.repeated, &calls.difference) {
+            (Some(true), _) => String::from("repeated exactly"),
+            (Some(false), Some(call)) => difference(call, cause),
+            (Some(false), None) => {
+                String::from("not repeated: the hash differs from that of the earlier run")
+            }
+            (None, _) => String::from("not compared: the earlier run has no record of its calls"),
         }
-        (None, _) => String::from("not compared: the earlier run has no record of its calls"),
     }));
-    let original = own.repeats.as_ref().filter(|_| calls.repeated == Some(false));
+    let original = plan.original.repeats.as_ref().filter(|_| calls.repeated == Some(false));
     lines.extend(original.map(|dir| format!("the original run: {}", dir.display())));
     lines.extend(calls.caveats.iter().map(|caveat| format!("may not repeat: {caveat}")));
-    lines.extend(own.stop_at.map(|time| {
+    lines.extend(options.stop_at.map(|time| {
         let time = time.as_secs_f64();
         format!("not stopped: the run ended before {time:.3} s; take a time from its history")
     }));
-    lines.extend(trace_file(own, dir).map(|file| format!("calls: {}", file.display())));
+    lines.extend(trace_file(options, dir).map(|file| format!("calls: {}", file.display())));
     lines.iter().map(|line| format!("  {line}\n")).collect()
 }
 

@@ -6,14 +6,15 @@ use std::io::{self, BufRead, BufReader, Write};
 use std::path::Path;
 use std::process::{Child, ChildStdout};
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use quorate_scheduler::isolation::DIR;
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::interrupts::Interrupts;
 use crate::nodes;
-use crate::storage::{HISTORY, RunDir, Settings, copy};
+use crate::plan::Plan;
+use crate::run::RunOptions;
+use crate::storage::{HISTORY, RunDir, copy};
 
 /// Before its line of JSON, the scheduler prints one of these bytes whenever it is alive, and the other
 /// one when its run is over. Both are white space.
@@ -45,15 +46,14 @@ enum Output {
 /// Waits for `scheduler`, and passes an interrupt on to it.
 pub(super) fn wait(
     scheduler: &mut Child,
-    settings: &Settings,
+    plan: &Plan,
     dir: &RunDir,
-    interrupts: &Interrupts,
+    options: &RunOptions,
 ) -> io::Result<Waited> {
     let stdout = scheduler.stdout.take().expect("it is piped");
     let (sender, outputs) = mpsc::channel();
     std::thread::Builder::new().spawn(move || read_outputs(stdout, &sender))?;
 
-    let deadline = settings.deterministic.as_ref().and_then(|mode| mode.deadline);
     let mut is_interrupted = false;
     let mut silence = Some(Duration::ZERO);
     loop {
@@ -67,17 +67,17 @@ pub(super) fn wait(
         }
         let Some(silence) = silence else { continue };
 
-        if interrupts.received() && !is_interrupted {
+        if options.interrupts.received() && !is_interrupted {
             is_interrupted = true;
             // After an error, the scheduler has ended, which its output shows.
             let _ = scheduler.stdin.as_ref().expect("it is piped").write(&[0]);
         }
-        if deadline.is_some_and(|deadline| Instant::now() >= deadline) {
+        if options.is_late() {
             kill(scheduler);
             return Ok(Waited::Late);
         }
         if silence > if is_interrupted { SILENCE_AFTER_INTERRUPT_MAX } else { SILENCE_MAX } {
-            save_logs(scheduler, settings, dir);
+            save_logs(scheduler, plan, dir);
             kill(scheduler);
             return Ok(Waited::Killed(silence));
         }
@@ -114,11 +114,11 @@ fn kill(scheduler: &mut Child) {
 }
 
 /// Copies the history and the logs out of the memory of the run, as far as they exist.
-fn save_logs(scheduler: &Child, settings: &Settings, dir: &RunDir) {
+fn save_logs(scheduler: &Child, plan: &Plan, dir: &RunDir) {
     let Some(init) = init_of(scheduler) else { return };
     let inside = RunDir::at(Path::new(&format!("/proc/{}/root{DIR}", init.as_raw_nonzero())));
     let _ = copy(&inside.history(), &dir.path().join(HISTORY));
-    for id in settings.ids() {
+    for id in plan.ids() {
         let log = nodes::log(&dir.nodes(), id);
         let _ = fs::create_dir_all(log.parent().expect("a log is in a directory"));
         let _ = copy(&nodes::log(&inside.nodes(), id), &log);

@@ -113,7 +113,7 @@ fn new_process<'a>(
     let mut processes = checks.processes.borrow_mut();
     let earlier = processes.entry(node).or_default();
     let number = FINAL_READERS
-        + *earlier * u64::from(context.settings.nodes)
+        + *earlier * u64::from(context.plan.nodes)
         + u64::from(context.index_of(node));
     *earlier += 1;
 

@@ -88,7 +88,7 @@ impl FinalChecks<'_> {
 
         if self.may_restart()
             && policy.final_operations.has_writes()
-            && self.context.settings.harshest_restart().is_some()
+            && self.context.plan.harshest_restart().is_some()
         {
             operations::write_before_restart(self)?;
         }

@@ -7,23 +7,22 @@ use super::FinalChecks;
 use crate::error::Error;
 use crate::faults::kinds::kill::{KILL, POWER_LOSS};
 use crate::faults::{Aim, Kind, Target};
+use crate::plan::Plan;
 use crate::run::context::RunContext;
 use crate::run::seccomp;
-use crate::storage::Settings;
 
 /// Returns whether the nodes are ready again.
 pub(super) fn run(checks: &FinalChecks<'_>) -> Result<bool, Error> {
-    let RunContext { settings, nodes, recorder, .. } = checks.context;
+    let RunContext { plan, nodes, recorder, .. } = checks.context;
     let mut ids = nodes.ids();
-    let kind = settings.harshest_restart().unwrap_or(KILL);
-    if settings.harshest_restart().is_none() {
-        let may_kill =
-            settings.subject().refusal(KILL, settings.workload, settings.nodes).is_none();
+    let kind = plan.harshest_restart().unwrap_or(KILL);
+    if plan.harshest_restart().is_none() {
+        let may_kill = plan.subject().refusal(KILL, plan.workload, plan.nodes).is_none();
         ids.retain(|id| may_kill && nodes.has_met_disk_failure(*id));
     }
 
     seccomp::record_if_inexact(checks.context, kind, recorder.now_ns());
-    let at_once = if hits_all_nodes(settings, kind) { ids.len() } else { 1 };
+    let at_once = if hits_all_nodes(plan, kind) { ids.len() } else { 1 };
     for ids in ids.chunks(at_once) {
         let names: Vec<String> = ids.iter().map(|NodeId(id)| format!("n{id}")).collect();
         recorder.note(&format!("{kind} before the final reads: {}", names.join(" ")));
@@ -42,11 +41,11 @@ pub(super) fn run(checks: &FinalChecks<'_>) -> Result<bool, Error> {
 }
 
 /// Whether the run's faults of this kind may hit all nodes at once.
-fn hits_all_nodes(settings: &Settings, kind: Kind) -> bool {
+fn hits_all_nodes(plan: &Plan, kind: Kind) -> bool {
     let may_hit_all = |aim: Option<Aim>| match aim {
         Some(aim) => aim == Aim::Nodes(Target::All),
         None => kind != KILL,
     };
-    settings.nemesis.contains(&kind)
-        && settings.requests_of(kind).iter().any(|request| may_hit_all(request.aim))
+    plan.nemesis.contains(&kind)
+        && plan.requests_of(kind).iter().any(|request| may_hit_all(request.aim))
 }

@@ -19,7 +19,7 @@ use crate::assertions::Assertions;
 use crate::error::Error;
 use crate::load::Recorder;
 use crate::nodes::{CommandKind, Nodes, TestCommand, TestCommands};
-use crate::storage::Settings;
+use crate::plan::Plan;
 use crate::verdict::record::{CommandRecord, Fact};
 
 mod process;
@@ -30,7 +30,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// The commands of one run.
 pub(super) struct CommandRunner<'a> {
     commands: &'a TestCommands,
-    settings: &'a Settings,
+    plan: &'a Plan,
     nodes: &'a Nodes,
     recorder: &'a Recorder,
     facts: &'a Facts,
@@ -65,7 +65,7 @@ impl Drop for EndOnDrop<'_> {
 impl<'a> CommandRunner<'a> {
     /// `None` if the system has no commands. `log`: the file for their output.
     pub fn new(
-        settings: &'a Settings,
+        plan: &'a Plan,
         nodes: &'a Nodes,
         recorder: &'a Recorder,
         facts: &'a Facts,
@@ -78,7 +78,7 @@ impl<'a> CommandRunner<'a> {
         let state = Mutex::new(State { records: records.collect(), ..State::default() });
         Some(CommandRunner {
             commands,
-            settings,
+            plan,
             nodes,
             recorder,
             facts,
@@ -91,8 +91,7 @@ impl<'a> CommandRunner<'a> {
 
     /// Runs one of the `first_` commands. Returns whether the load may start.
     pub fn run_first(&self, is_cancelled: &dyn Fn() -> bool) -> bool {
-        let chosen =
-            Rng::with_seed(self.settings.seed).choice(self.of_kinds(&[CommandKind::First]));
+        let chosen = Rng::with_seed(self.plan.seed).choice(self.of_kinds(&[CommandKind::First]));
         let Some(index) = chosen else { return true };
         self.run_once(index, is_cancelled);
         self.state().records[index].succeeded > 0
@@ -110,7 +109,7 @@ impl<'a> CommandRunner<'a> {
 
     fn start_load<'scope>(&'scope self, scope: &'scope Scope<'scope, '_>) -> io::Result<()> {
         use CommandKind::{Anytime, ParallelDriver, SerialDriver, SingletonDriver};
-        let mut random = Rng::with_seed(!self.settings.seed);
+        let mut random = Rng::with_seed(!self.plan.seed);
         let driver = random.choice(self.of_kinds(&[ParallelDriver, SerialDriver, SingletonDriver]));
         let singleton = driver.filter(|index| self.command(*index).kind == SingletonDriver);
         let repeated = if singleton.is_some() {
@@ -119,7 +118,7 @@ impl<'a> CommandRunner<'a> {
             self.of_kinds(&[ParallelDriver, SerialDriver, Anytime])
         };
 
-        for lane in 0..self.settings.command_lanes() {
+        for lane in 0..self.plan.command_lanes() {
             // Even the shortest load has a driver.
             let first = if lane == 0 { driver } else { None };
             let repeated = repeated.clone();
@@ -204,7 +203,7 @@ impl<'a> CommandRunner<'a> {
             }
 
             // Lanes wake at the same moments. Otherwise short commands would hardly ever overlap.
-            let interval = self.settings.pause_between_commands();
+            let interval = self.plan.pause_between_commands();
             let now = self.recorder.started().elapsed();
             let next_tick = (now.div_duration_f64(interval) + random.f64()).ceil();
             let pause = interval.mul_f64(next_tick).saturating_sub(now);

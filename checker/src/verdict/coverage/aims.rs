@@ -2,17 +2,11 @@
 //! a kind, the kill of a follower would make up for that of a leader which is never replaced.
 
 use super::{Gap, OK_MIN, QUORUM_NS_MIN, Remedy};
-use crate::faults::kinds::kill::{KILL, POWER_LOSS};
-use crate::faults::kinds::{partition::PARTITION, pause::PAUSE};
-use crate::faults::{FaultRequest, Idle, Kind};
+use crate::faults::kinds::kill::KILL;
+use crate::faults::{FaultRequest, Idle};
 use crate::plan::Policy;
 use crate::verdict::record::{InjectedFault, LoadRecord};
 use crate::verdict::rules::AIM_UNTESTED;
-
-/// Whether faults of this kind take their nodes away completely, so that others must take over.
-pub(crate) fn needs_failover(kind: Kind) -> bool {
-    [KILL, PAUSE, PARTITION, POWER_LOSS].contains(&kind)
-}
 
 pub(super) fn gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
     // The workload has no writes, or another rule reports that none succeeds.
@@ -75,7 +69,7 @@ pub(crate) fn fault_without_failover(policy: &Policy, load: &LoadRecord) -> Opti
         overlapping.count() == 1
     };
     load.faults.iter().position(|fault| {
-        needs_failover(fault.fault.kind())
+        fault.fault.kind().needs_failover
             && is_claimed(fault, policy)
             && u128::from(fault.record.quorum_ns) >= policy.recovery_timeout.as_nanos()
             && fault.writes.first_ok_ns.is_none_or(|time_ns| time_ns > fault.held_until_ns)
@@ -109,7 +103,7 @@ fn suspected_node(fault: &InjectedFault, policy: &Policy) -> Option<u16> {
     let kind = fault.fault.kind();
     let is_random = FaultRequest::of_one_node(kind, false).is_met_by(&fault.fault);
     let is_suspect = !policy.load.finds_leader || fault.record.quorum_ns >= QUORUM_NS_MIN;
-    if needs_failover(kind) && is_random && is_suspect {
+    if kind.needs_failover && is_random && is_suspect {
         fault.minority.first().copied()
     } else {
         None

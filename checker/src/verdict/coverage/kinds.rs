@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use super::{Gap, OK_MIN, QUORUM_NS_MIN, Remedy, shortage};
-use crate::faults::kinds::{links, partition::PARTITION};
 use crate::faults::{FaultRequest, Idle, Kind};
 use crate::load::Tally;
 use crate::plan::Policy;
@@ -13,10 +12,6 @@ use crate::verdict::rules::{FAULT_MISSING, KIND_UNTESTED};
 /// After this many faults without an effect, a run repeats none of an unnamed kind that may be
 /// [`Idle::Unused`]. If no fault of that kind had an effect, it is left out.
 const IDLE_MAX: usize = 3;
-
-/// The kinds that affect only messages.
-const OF_LINKS: [Kind; 5] =
-    [PARTITION, links::LOSS, links::DELAY, links::DUPLICATE, links::REORDER];
 
 /// `has_successes`: whether the whole load has enough successes of each function.
 pub(super) fn gaps(policy: &Policy, load: &LoadRecord, has_successes: bool) -> Vec<Gap> {
@@ -83,7 +78,7 @@ pub(crate) fn left_out(policy: &Policy, load: &LoadRecord) -> Vec<(Kind, &'stati
     if policy.load.may_need_no_peers && load.are_links_unused {
         let kinds: BTreeSet<Kind> =
             load.faults.iter().map(|injected| injected.fault.kind()).collect();
-        for kind in kinds.into_iter().filter(|kind| OF_LINKS.contains(kind)) {
+        for kind in kinds.into_iter().filter(|kind| kind.affects_only_messages) {
             left_out
                 .push((kind, "no node has sent a message to another node, so they have no effect"));
         }

@@ -15,7 +15,6 @@ mod commands;
 mod kinds;
 
 pub(super) use aims::fault_without_failover;
-pub(crate) use aims::needs_failover;
 pub(crate) use kinds::{absent_function, left_out};
 
 /// The least number of successes of each function, and of operations that overlap.

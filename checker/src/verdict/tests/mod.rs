@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::record::{Event, Fact, FinalFailure, InjectedFault, LoadRecord, RunRecord};
 use super::{HistoryVerdict, Outcome, Verdict, decide};
-use crate::command_line::tests::campaign;
+use crate::command_line::tests::plan_of;
 use crate::faults::kinds::kill::POWER_LOSS;
 use crate::faults::{Fault, FaultRequest};
 use crate::load::{FaultRecord, Tally, WritesDuringFault};
@@ -17,6 +17,13 @@ mod manual;
 mod properties;
 
 const SECOND: u64 = 1_000_000_000;
+
+/// Random numbers from `SEED`, or from a fixed seed.
+pub(crate) fn seeded() -> fastrand::Rng {
+    let seed = std::env::var("SEED").map_or(1, |seed| seed.parse().expect("SEED is a number"));
+    eprintln!("SEED={seed}");
+    fastrand::Rng::with_seed(seed)
+}
 
 /// The numbers of reads, writes and compare-and-sets.
 pub(crate) fn tally(counts: [u64; 3]) -> Tally {
@@ -60,10 +67,7 @@ pub(crate) fn changed(fault: Fault, change: impl FnOnce(&mut InjectedFault)) -> 
 
 /// The policy of a run of `checker run` with these options.
 fn policy_of(options: &str) -> Policy {
-    let mut settings = campaign(&format!("{options} --seed 1")).expect(options).settings;
-    settings.complete(&settings.ids(), || Ok(())).expect("the faults are possible");
-    settings.complete_schedule();
-    Policy::of(&settings)
+    Policy::of(&plan_of(&format!("{options} --seed 1")))
 }
 
 /// The policy of three nodes that survive kills, with these requested faults.

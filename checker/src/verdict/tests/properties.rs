@@ -10,9 +10,7 @@ const CASES: usize = 3_000;
 
 /// Calls `check` with random runs. It returns whether the run was one that the property is about.
 fn for_random_runs(mut check: impl FnMut(&Policy, RunRecord, HistoryVerdict, &mut Rng) -> bool) {
-    let seed = std::env::var("SEED").map_or(1, |seed| seed.parse().expect("SEED is a number"));
-    println!("SEED={seed}");
-    let random = &mut Rng::with_seed(seed);
+    let random = &mut seeded();
     let policy = policy("kill");
 
     let mut relevant = 0;

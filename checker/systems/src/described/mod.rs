@@ -1,12 +1,11 @@
 //! Systems that a description starts, such as etcd. Their nodes run in a [`sandbox`](crate::sandbox).
 
-use std::io;
 use std::net::{SocketAddr, TcpStream};
 use std::path::PathBuf;
 use std::process::{Command, ExitStatus};
 use std::sync::{Arc, Mutex, Once};
-use std::thread;
 use std::time::Duration;
+use std::{io, thread};
 
 use quorate_client::wire::NodeId;
 use quorate_harness::internal::client::Mistake;
@@ -47,6 +46,7 @@ mod subject;
 mod template;
 mod test_commands;
 mod trial;
+mod values;
 mod without_sandbox;
 mod workloads;
 

@@ -80,7 +80,13 @@ impl Source {
         if nodes < fault.nodes {
             return Some(format!("needs at least {} nodes", fault.nodes));
         }
-        self.meets(&fault.needs).err()
+        None
+    }
+
+    /// What this machine lacks for a fault of the description, with the remedy.
+    #[doc(hidden)]
+    pub fn unmet_needs(&self, kind: Kind) -> Option<String> {
+        self.meets(&self.checked().faults.get(kind.name)?.needs).err()
     }
 }
 

@@ -42,6 +42,21 @@ enum Distribution {
 struct Settings<'a>(&'a BTreeMap<String, String>);
 
 impl Options {
+    /// All that can change a verdict. The contents of the program count elsewhere, and its path does not.
+    pub(crate) fn values(self) -> String {
+        let program = PathBuf::new();
+        format!(
+            "{:?}",
+            Options {
+                program,
+                logs_stderr: false,
+                logs_sent: false,
+                logs_delivered: false,
+                ..self
+            }
+        )
+    }
+
     /// `cwd`: the directory at which a relative path of the program starts. Errors are one line.
     pub(crate) fn parse(set: &BTreeMap<String, String>, cwd: &Path) -> Result<Options, String> {
         use Distribution::{Constant, Exponential, Uniform};

@@ -101,6 +101,12 @@ impl RunningCluster {
         Ok(RunningCluster { file: None, nodes, groups, faults, prefix: Prefix::draw() })
     }
 
+    /// Its nodes and its faults, for the identity of a test.
+    pub fn values(&self) -> serde_json::Value {
+        let addresses = Vec::from_iter(self.nodes.iter().map(|node| node.address));
+        serde_json::json!([addresses, self.groups, self.faults.leader, self.faults.faults])
+    }
+
     /// The ids of all nodes, ascending.
     pub fn ids(&self) -> Vec<NodeId> {
         self.nodes.iter().map(|node| NodeId(node.id)).collect()

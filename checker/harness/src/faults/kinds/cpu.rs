@@ -5,7 +5,8 @@ use std::io;
 use super::{Hold, Injection, Kind, Row, Scene};
 
 /// Nodes are stopped for 90 of 100 ms.
-pub const CPU: Kind = Kind(&Row::new("cpu", |_| Ok(Box::new(Cpu::default()))));
+pub const CPU: Kind =
+    Kind(&Row { needs_only_signals: true, ..Row::new("cpu", |_| Ok(Box::new(Cpu::default()))) });
 
 /// How long a node with little processor time runs, and how long it is stopped.
 const RUNS_MS: u64 = 10;

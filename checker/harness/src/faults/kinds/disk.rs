@@ -6,16 +6,22 @@ use quorate_client::wire::NodeId;
 use serde::{Deserialize, Serialize};
 
 use super::Target::{All, Leader, One};
-use super::{Aims, Blocks, Fault, Hold, Idle, Injection, Kind, Needs, Others, Row, Scene, Traits};
-use super::{Controls, aimed, for_all, in_turn, member, reached};
+use super::{
+    Aims, Blocks, Controls, Fault, Hold, Idle, Injection, Kind, Needs, Others, Row, Scene, Traits,
+    aimed, for_all, in_turn, member, reached,
+};
 use crate::disk::DiskFault;
 
 /// Writes that need more space fail.
-pub const FULL: Kind =
-    Kind(&Row { idle: Idle::Unused("no node needed more space during them"), ..row("disk-full") });
+pub const FULL: Kind = Kind(&Row {
+    spaced_weight: Some(0.6),
+    idle: Idle::Unused("no node needed more space during them"),
+    ..row("disk-full")
+});
 
 /// Each sync takes longer.
 pub const SLOW: Kind = Kind(&Row {
+    is_quick: true,
     idle: Idle::Unused("no node synced its disk during them"),
     aims: Aims::revealing(&[All, Leader]),
     ..row("disk-slow")
@@ -23,6 +29,7 @@ pub const SLOW: Kind = Kind(&Row {
 
 /// One write or sync fails.
 pub const ERROR: Kind = Kind(&Row {
+    spaced_weight: Some(0.6),
     needs: Needs::Disks,
     idle: Idle::Unused("no node wrote to its disk during them"),
     hits_calls: true,

@@ -5,11 +5,19 @@ use std::time::Duration;
 
 use super::Target::{All, Leader};
 use super::voters::{self, KillVoters};
-use super::{Aims, Fault, Hold, Idle, Injection, Kind, Needs, Row, Scene, Traits};
-use super::{few, in_turn, reached};
+use super::{
+    Aims, Fault, Hold, Idle, Injection, Kind, Needs, Row, Scene, Traits, few, in_turn, reached,
+};
+use crate::faults::kind::Restart;
 
 /// A few nodes get SIGKILL; or voters do, where that is possible.
 pub const KILL: Kind = Kind(&Row {
+    needs_only_signals: true,
+    needs_failover: true,
+    is_essential_alone: true,
+    is_essential_in_cluster: true,
+    restart: Some(Restart::OneByOne),
+    spaced_weight: Some(2.0),
     variants: &["kill", voters::VARIANT],
     hits_calls: true,
     draw: |kind, options| {
@@ -24,6 +32,8 @@ pub const KILL: Kind = Kind(&Row {
 
 /// All nodes are killed at once.
 pub const RESTART_ALL: Kind = Kind(&Row {
+    needs_only_signals: true,
+    restart: Some(Restart::Together),
     aims: Aims::Nothing,
     draw: |kind, _| Box::new(move |_| Fault::new(kind)),
     ..Row::new("restart-all", |fault| Ok(Kill::of(fault)))
@@ -31,6 +41,11 @@ pub const RESTART_ALL: Kind = Kind(&Row {
 
 /// Nodes are killed at once, and their writes that were not synced are undone.
 pub const POWER_LOSS: Kind = Kind(&Row {
+    needs_failover: true,
+    is_essential_alone: true,
+    is_quick: true,
+    restart: Some(Restart::WithoutUnsyncedWrites),
+    spaced_weight: Some(4.0),
     needs: Needs::Disks,
     // A node may have no unsynced writes when its power fails.
     idle: Idle::Lossless,
@@ -43,8 +58,12 @@ pub const POWER_LOSS: Kind = Kind(&Row {
 });
 
 /// The largest process of each node is killed, as if memory had run out. The node may then end.
-pub const MEMORY: Kind =
-    Kind(&Row { needs: Needs::Processes, ..Row::new("memory", |fault| Ok(Kill::of(fault))) });
+pub const MEMORY: Kind = Kind(&Row {
+    needs_only_signals: true,
+    spaced_weight: Some(0.6),
+    needs: Needs::Processes,
+    ..Row::new("memory", |fault| Ok(Kill::of(fault)))
+});
 
 struct Kill {
     kind: Kind,

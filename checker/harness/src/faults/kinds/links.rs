@@ -5,19 +5,28 @@ use quorate_lab::internal::Late;
 use serde::{Deserialize, Serialize};
 
 use super::Target::{All, Leader};
-use super::{Aims, Bag, Blocks, Fault, Injection, Kind, Links, Needs, Options, Row, Scene};
-use super::{Supply, Traits, late};
+use super::{
+    Aims, Bag, Blocks, Fault, Injection, Kind, Links, Needs, Options, Row, Scene, Supply, Traits,
+    late,
+};
 use crate::proxy::{Link, LinkFaults};
 
 /// Datagrams are dropped, often several in a row.
-pub const LOSS: Kind = Kind(&row("loss"));
+pub const LOSS: Kind = Kind(&Row { affects_only_messages: true, ..row("loss") });
 /// Datagrams are delayed.
-pub const DELAY: Kind = Kind(&Row { variants: &[VARIANT, late::OF_MESSAGES], ..row("delay") });
+pub const DELAY: Kind = Kind(&Row {
+    affects_only_messages: true,
+    variants: &[VARIANT, late::OF_MESSAGES],
+    ..row("delay")
+});
 /// Datagrams arrive twice, or again much later.
-pub const DUPLICATE: Kind =
-    Kind(&Row { variants: &[VARIANT, late::OF_COPIES], ..row("duplicate") });
+pub const DUPLICATE: Kind = Kind(&Row {
+    affects_only_messages: true,
+    variants: &[VARIANT, late::OF_COPIES],
+    ..row("duplicate")
+});
 /// Datagrams arrive out of order.
-pub const REORDER: Kind = Kind(&row("reorder"));
+pub const REORDER: Kind = Kind(&Row { affects_only_messages: true, ..row("reorder") });
 /// Datagrams are changed or truncated.
 pub const CORRUPT: Kind = Kind(&Row { needs: Needs::Checksums, ..row("corrupt") });
 /// TCP connections are reset.

@@ -6,11 +6,14 @@ use std::io;
 
 use quorate_client::wire::NodeId;
 
-use super::{Aims, Fault, Hold, Idle, Injection, Kind, Needs, Others, Row, Scene, Target, Traits};
-use super::{for_all, in_turn, reached};
+use super::{
+    Aims, Fault, Hold, Idle, Injection, Kind, Needs, Others, Row, Scene, Target, Traits, for_all,
+    in_turn, reached,
+};
 
 /// A member gets a new disk.
 pub const MEMBER: Kind = Kind(&Row {
+    spaced_weight: Some(2.0),
     needs: Needs::Members,
     nodes_min: 3,
     // A member is not replaced while another one is.

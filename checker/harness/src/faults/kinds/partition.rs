@@ -2,12 +2,16 @@
 
 use std::io;
 
-use super::{Aim, Aims, Blocks, Fault, Injection, Kind, Links, Row, Scene, Shape, Traits};
-use super::{cut, in_turn};
+use super::{
+    Aim, Aims, Blocks, Fault, Injection, Kind, Links, Row, Scene, Shape, Traits, cut, in_turn,
+};
 use crate::proxy::Link;
 
 /// Links are cut in one of the [`Shape`]s.
 pub const PARTITION: Kind = Kind(&Row {
+    affects_only_messages: true,
+    needs_failover: true,
+    is_essential_in_cluster: true,
     nodes_min: 2,
     aims: Aims::Links,
     variants: &["partition", HOLD],

@@ -6,12 +6,16 @@
 
 use std::{io, iter};
 
-use super::{Fault, Hold, Injection, Kind, Links, Row, Scene, Target, Traits};
-use super::{cut_off, few, in_turn};
+use super::{
+    Fault, Hold, Injection, Kind, Links, Row, Scene, Target, Traits, cut_off, few, in_turn,
+};
 
 /// Nodes are paused. A suspended leader is drawn twice as often as the others, because only this
 /// fault finds a leader that answers reads without confirming its leadership.
 pub const PAUSE: Kind = Kind(&Row {
+    needs_only_signals: true,
+    needs_failover: true,
+    is_essential_in_cluster: true,
     variants: &["pause", SUSPEND],
     draw: |kind, options| {
         let nodes = options.nodes.len();

@@ -1,41 +1,24 @@
-//! The settings of a run, and their form in `test.json`.
+//! The plan of one run: its nodes, its load and the schedule of its faults.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Range, RangeInclusive};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use quorate_lab::internal::budget::Budgets;
 use quorate_lab::internal::disk::Rules;
 use quorate_systems::running::RunningCluster;
 use serde::{Deserialize, Serialize};
-use serde_json::Value as Json;
 
-use super::Determinism;
-use super::error::{Error, read};
 use crate::described::Source;
 use crate::faults::{FaultRequest, Kind, Schedule};
 use crate::nodes::CrashSelection;
-use crate::plan::BudgetOption;
 use crate::transactions::Level;
 use crate::workloads::{Phases, Workload};
 
-pub const TEST: &str = "test.json";
-
-/// The format of the files of a run, which [`TEST`] contains. Raise it only if an earlier program would
-/// misread them, and keep reading the earlier formats. A run without the number has format 1.
-/// Format 2 is for workloads that are not basic; format 3 is for those of Maelstrom; format 4 is for running
-/// clusters; format 5 is for the seeds of a search, and for runs without a client; other runs are written in format 1.
-const FORMAT: u64 = 5;
-
-/// The version of this program, which [`TEST`] contains for information.
-const VERSION: &str = env!("CARGO_PKG_VERSION");
-
-/// The fields that only an exact replay needs.
-const OF_EXACT_REPLAY: [&str; 4] = ["is_all", "has_opening", "is_shrinking", "node_bin"];
-
-/// The settings of a run. A field that an earlier release did not store needs a default.
+/// All that a run is to do. A field that an earlier release did not store needs a default.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Settings {
+pub struct Plan {
     /// The command line that starts a run with this configuration.
     pub command: String,
     /// The system under test, unless it is Quorate.
@@ -75,29 +58,23 @@ pub struct Settings {
     pub stop_at_first: bool,
     /// Whether the schedule comes from an earlier run instead of the seed.
     pub is_replay: bool,
-    /// The faults, which are drawn when the run starts.
+    /// The faults.
     pub schedule: Schedule,
     /// The faults that the user has named, with their aims.
     #[serde(default)]
     pub requests: Vec<FaultRequest>,
-    /// The part of the schedule whose faults are chosen. Each waits until the system has recovered.
-    #[serde(default)]
-    pub chosen_ms: Range<u64>,
-    /// The start of the short faults at crash points that end the schedule. Each waits as a chosen one does.
+    /// The part of the schedule whose faults are targeted. Each waits until the system has recovered.
+    #[serde(rename = "chosen_ms", default)]
+    pub targeted_ms: Range<u64>,
+    /// The start of the short faults at crash points that end the schedule. Each waits as a targeted one does.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sweep_from_ms: Option<u64>,
     /// The rules of the disks, if these are simulated whatever the faults are.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk: Option<Rules>,
-    /// Whether `--disk` was given.
-    #[serde(skip)]
-    pub needs_stated_disk: bool,
-    /// The limits on what the nodes may use, which are set when the run starts.
+    /// The limits on what the nodes may use. Early releases did not store them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub budgets: Option<Budgets>,
-    /// The values of `--budget`.
-    #[serde(skip)]
-    pub budget_options: Vec<BudgetOption>,
     /// What decides the crash points that faults hit.
     #[serde(rename = "aiming", default, skip_serializing_if = "is_default")]
     pub crash_selection: CrashSelection,
@@ -128,33 +105,54 @@ pub struct Settings {
     /// Whether the user has named no faults, so that the run has the default kinds.
     #[serde(default, skip_serializing_if = "is_default")]
     pub has_default_faults: bool,
-    /// Whether a new schedule starts with chosen faults, instead of ending with the missing ones.
+    /// Whether a new schedule starts with targeted faults, instead of ending with the missing ones.
     #[serde(default)]
     pub has_opening: bool,
     /// Whether the run only tests if a violation shows, and so gets no further faults.
     #[serde(default)]
     pub is_shrinking: bool,
-    /// The copy of the description's files in an earlier run, if their own directory no longer exists.
-    #[serde(skip)]
-    pub stored_description: Option<PathBuf>,
-    /// The command that replays the run, if its directory will be moved.
-    #[serde(skip)]
-    pub stated_replay: Option<String>,
-    /// Directory for the results of all runs.
-    #[serde(skip)]
-    pub store: PathBuf,
     /// The node program; by default `quorate-node` beside this program, or on PATH.
     #[serde(default)]
     pub node_bin: Option<PathBuf>,
-    /// Start times of the operations of the replayed run, by client, in nanoseconds since its start.
+    /// The identity of the test, if the run belongs to a campaign.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub campaign: Option<String>,
     #[serde(skip)]
+    pub original: OriginalRun,
+}
+
+/// What a replay takes from its original run, beside the plan. It is empty in a new run.
+#[derive(Clone, Debug, Default)]
+pub struct OriginalRun {
+    /// Its directory, if the replay must repeat it exactly.
+    pub repeats: Option<PathBuf>,
+    /// Of a deterministic run: the names of its variables, and the paths of its programs and scripts.
+    pub variables: Option<BTreeSet<String>>,
+    pub programs: BTreeSet<String>,
+    /// Its copy of the description's files, if their own directory no longer exists.
+    pub description: Option<PathBuf>,
+    /// Start times of its operations, by client, in nanoseconds since its start.
     pub starts: Arc<[Vec<u64>]>,
+}
+
+/// The settings of a deterministic run: the field `deterministic` of `test.json`.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Determinism {
+    /// Selects one of the orders of threads for the seed. A new run has 0.
+    pub order: u64,
+    /// The time of day at the start, in seconds since 1970.
+    pub date_s: u64,
+    /// Whether clock faults change the monotonic clock, whatever the system.
+    pub sets_monotonic_clock: bool,
+    /// With `--clean-env`: the variables of the run, except for secret ones.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub environment: Option<BTreeMap<String, String>>,
 }
 
 /// A run that lasts exactly its time limit, whatever its faults and operations have covered by then.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct AsMaelstrom {
-    /// Operations per second, with random pauses; 0 means none. It replaces [`Settings::rate`].
+    /// Operations per second, with random pauses; 0 means none. It replaces [`Plan::rate`].
     pub rate: f64,
 }
 
@@ -163,63 +161,16 @@ pub struct AsMaelstrom {
 pub struct SearchSeed {
     /// The time in which the system replaces its leader, as the search has measured it.
     pub failover_ms: u64,
-    /// Operations per second of the clients that only read, if they do not share [`Settings::rate`]. The others then
+    /// Operations per second of the clients that only read, if they do not share [`Plan::rate`]. The others then
     /// mostly write.
     pub reader_rate: Option<u32>,
     /// The times of the schedule between its storms, at which every node must serve again.
     pub calms_ms: Vec<u64>,
-    /// The seed that has drawn the later faults, if the run continues that of [`Settings::seed`].
+    /// The seed that has drawn the later faults, if the run continues that of [`Plan::seed`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub continued_by: Option<u64>,
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
-}
-
-impl Settings {
-    /// Reads the settings of the run in `dir`.
-    pub fn read(dir: &Path) -> Result<Settings, Error> {
-        let file = dir.join(TEST);
-        let test: Json = read(&file)?;
-        let why = match (test["version"].as_str(), test.get("format").map(Json::as_u64)) {
-            (Some(_), None | Some(Some(1..=FORMAT))) => None,
-            (Some(version), Some(Some(found))) if found > FORMAT => Some(format!(
-                "found format {found}, expected format {FORMAT}; version {} wrote it: use that \
-                 version or a newer one",
-                version.escape_debug()
-            )),
-            (Some(_), _) => {
-                Some(String::from("unknown format; expected a file that `checker run` wrote"))
-            }
-            (None, _) => Some(String::from("no version; expected a file that `checker run` wrote")),
-        };
-        if let Some(why) = why {
-            return Err(Error::malformed(&file, why));
-        }
-        serde_json::from_value(test).map_err(|error| Error::malformed(&file, error))
-    }
-
-    /// The version of the checker that has made the run in `dir`, unless it is this one.
-    pub(crate) fn other_version(dir: &Path) -> Option<String> {
-        let test: Json = read(&dir.join(TEST)).ok()?;
-        test["version"].as_str().filter(|version| *version != VERSION).map(String::from)
-    }
-
-    /// The contents of [`TEST`].
-    pub fn json(&self) -> Json {
-        let mut json = serde_json::to_value(self).expect("all keys are text");
-        json["format"] = match self.workload {
-            workload if self.search.is_some() || !workload.has_clients() => FORMAT.into(),
-            _ if self.running.is_some() => 4.into(),
-            workload if workload.is_basic => 1.into(),
-            workload if !workload.is_of_maelstrom() => 2.into(),
-            _ => 3.into(),
-        };
-        if let (None, Some(fields)) = (&self.deterministic, json.as_object_mut()) {
-            fields.retain(|name, _| !OF_EXACT_REPLAY.contains(&name.as_str()));
-        }
-        json["version"] = VERSION.into();
-        json
-    }
 }

@@ -1,28 +1,24 @@
-//! The properties of a run that follow from its settings.
+//! The properties of a run that follow from its plan.
 
-use std::collections::BTreeSet;
 use std::path::Path;
-use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
 use quorate_consistency::internal::Weak;
-use quorate_lab::internal::lock::lock;
 use quorate_systems::maelstrom;
 use quorate_systems::quorate::LocalCluster;
 use quorate_systems::running::RunningSubject;
 
+use super::System;
 use crate::checking;
 use crate::described::Source;
-use crate::error::Error;
-use crate::faults::{self, Kind, Needs, Schedule};
+use crate::faults::{Kind, Needs, Schedule};
 use crate::history::Keyed;
-use crate::nodes::clocks::Library;
 use crate::nodes::subject::{Profile, Subject};
-use crate::stdio;
-use crate::storage::{RunDir, Settings};
+use crate::plan::Plan;
+use crate::storage::RunDir;
 use crate::transactions::Level;
-use crate::workloads::{Generator, Phases, RateLimit, SeenValues};
+use crate::workloads::{Generator, RateLimit, SeenValues, Workload};
 
 /// The default directory for results.
 pub const DEFAULT_STORE: &str = "store";
@@ -34,49 +30,22 @@ const NAMED_KINDS_MAX: usize = 3;
 const LANES_BESIDE_CLIENTS: usize = 2;
 const PAUSE_BESIDE_CLIENTS: Duration = Duration::from_secs(1);
 
-impl Settings {
+impl Plan {
     /// Duration of the load.
     pub fn time_limit(&self) -> Duration {
         Duration::from_millis(self.time_limit_ms)
     }
 
-    /// Lets the load vary, in phases that depend on the seed.
-    pub fn draw_phases(&mut self) {
-        // A single program that takes one request after another has no races to provoke.
-        let is_serial = self.nodes == 1 && self.system.as_ref().is_some_and(Source::is_embedded);
-        let peak_rate = if is_serial { self.rate } else { self.workload.peak_rate };
-        self.phases = Phases::draw(self.seed, self.rate, peak_rate, self.keys);
-    }
-
-    /// Returns the settings of the same new test with another seed.
-    pub fn with_seed(&self, seed: u64) -> Settings {
-        let mut settings = Settings { seed, command: self.command_with_seed(seed), ..self.clone() };
-        if seed != self.seed && !self.phases.is_empty() {
-            settings.draw_phases();
-        }
-        settings
-    }
-
-    /// The command line of the same new test with another seed.
-    pub fn command_with_seed(&self, seed: u64) -> String {
-        self.command.replacen(&format!(" --seed {}", self.seed), &format!(" --seed {seed}"), 1)
-    }
-
-    /// Selects the kinds of faults, and draws the schedule of a new run. `ids`: all nodes. `disks`: fails
-    /// with the reason if this machine cannot simulate disks. Returns the library that sets clocks, if
-    /// the run needs it.
-    pub fn complete(
-        &mut self,
-        ids: &[NodeId],
-        disks: impl FnOnce() -> Result<(), String>,
-    ) -> Result<Option<Library>, Error> {
-        let library = self.select_faults(disks)?;
-        if !self.is_replay && self.search.is_none() {
-            self.schedule = faults::draw(self.seed, &self.options(ids));
-        }
+    /// The level that the system promises in this workload, if it is not the strictest.
+    pub(crate) fn promised_level(&self) -> Option<Level> {
         let promise = self.profile().promises.remove(self.workload.name);
-        self.consistency = Level::all().find(|level| Some(level.name()) == promise);
-        Ok(library)
+        Level::all().find(|level| Some(level.name()) == promise)
+    }
+
+    /// Whether the only node could run directly on this machine.
+    pub(crate) fn may_run_without_sandbox(&self) -> bool {
+        let is_single = self.nodes == 1 && self.running.is_none() && self.deterministic.is_none();
+        is_single && self.system.as_ref().is_some_and(Source::can_run_without_sandbox)
     }
 
     /// Replaces the faults, and sets the kinds to theirs.
@@ -87,8 +56,7 @@ impl Settings {
 
     /// Whether the run is a seed of a search, and no replay of one. Most such runs are removed at once.
     pub(crate) fn is_new_search_seed(&self) -> bool {
-        let repeats = self.deterministic.as_ref().is_some_and(|mode| mode.repeats.is_some());
-        self.search.is_some() && !self.is_replay && !repeats
+        self.search.is_some() && !self.is_replay && self.original.repeats.is_none()
     }
 
     /// Whether its command gives the same test. That of a replay or of a continuation does not.
@@ -96,23 +64,16 @@ impl Settings {
         !self.is_replay && self.search.as_ref().is_none_or(|search| search.continued_by.is_none())
     }
 
-    /// Prints a line about the test. The many runs of a deterministic campaign print each line only once.
-    pub(crate) fn remark(&self, line: String) {
-        static PRINTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
-        if self.deterministic.is_none() || lock(&PRINTED).insert(line.clone()) {
-            stdio::print_error(line);
-        }
-    }
-
     /// The system under test.
     pub(crate) fn subject(&self) -> Box<dyn Subject> {
-        if let Some(running) = self.running_subject() {
-            return Box::new(running);
-        }
-        match &self.system {
-            Some(source) => Box::new(source.clone()),
-            None => Box::new(LocalCluster::under_test(self.node_bin.clone(), self.partitions)),
-        }
+        let system = System {
+            description: self.system.clone(),
+            running: self.running.clone(),
+            node_bin: self.node_bin.clone(),
+            partitions: self.partitions,
+            ..System::default()
+        };
+        subject_of(system, self.workload)
     }
 
     /// The system under test, if the user runs it.
@@ -240,14 +201,11 @@ impl Settings {
     }
 
     /// Returns the command that replays the run whose results are in `dir`.
-    pub fn replay_command(&self, dir: &RunDir) -> String {
-        if let Some(command) = &self.stated_replay {
-            return command.clone();
-        }
+    pub fn replay_command(&self, dir: &RunDir, store: &Path) -> String {
         let path = |path: &Path| quorate_terminal::quoted(&path.to_string_lossy());
         let mut command = format!("checker run --replay {}", path(dir.path()));
-        if self.store != Path::new(DEFAULT_STORE) {
-            command += &format!(" --store {}", path(&self.store));
+        if store != Path::new(DEFAULT_STORE) {
+            command += &format!(" --store {}", path(store));
         }
         if let Some(program) = &self.node_bin {
             command += &format!(" --node-bin {}", path(program));
@@ -295,6 +253,14 @@ impl Settings {
             generator = generator.preferring_writes();
         }
         if self.functions().contains(&"cas") { generator } else { generator.without_cas() }
+    }
+}
+
+pub(super) fn subject_of(system: System, workload: &'static Workload) -> Box<dyn Subject> {
+    match (system.running, system.description) {
+        (Some(cluster), source) => Box::new(RunningSubject { cluster, source, workload }),
+        (None, Some(source)) => Box::new(source),
+        (None, None) => Box::new(LocalCluster::under_test(system.node_bin, system.partitions)),
     }
 }
 

@@ -1,0 +1,52 @@
+//! `checker run --seeds`: a campaign in which each seed has the same nodes and kinds of faults, and gets a row.
+
+use super::jobs::Jobs;
+use super::results::{describe_gaps, summary_line};
+use super::row::Row;
+use super::table::Table;
+use super::{causes, print_pages};
+use crate::error::Error;
+use crate::storage::Label;
+use crate::{output, stdio};
+
+/// Runs the seeds, prints their results, and returns the exit code.
+pub(super) fn run(jobs: &mut Jobs<'_>) -> Result<u8, Error> {
+    let campaign = jobs.campaign;
+    match campaign.budget.map(humantime::format_duration) {
+        Some(time) => {
+            stdio::print_error(format_args!("search from seed {} for {time}", jobs.seeds.first()))
+        }
+        None => stdio::print_error(jobs.seeds),
+    }
+    jobs.resume();
+    jobs.run()?;
+    let decision = jobs.finish()?;
+
+    let is_interrupted = jobs.options.interrupts.received();
+    let mut rows = jobs.rows();
+    if campaign.has_many_seeds() || campaign.budget.is_some() {
+        rows.retain(Row::has_run);
+    }
+    if rows.is_empty() && campaign.budget.is_some() && !is_interrupted {
+        stdio::print_error(
+            "checker: no seed ended in time; raise --for, or lower --rate or --time-limit. If a node may be stuck, run without --for, which names it",
+        );
+    }
+    print_pages(&campaign.output.store, jobs.seeds);
+
+    let table = Table { label: &Label::of(&jobs.outline), rows: &rows };
+    let results = &jobs.journal().results;
+    let mut text = if campaign.has_many_seeds() {
+        causes::describe(&table, &results.findings)
+    } else {
+        table.to_string()
+    };
+    text += &results.untested();
+    if !is_interrupted {
+        text += &describe_gaps(&decision);
+    }
+    text += &summary_line(&decision, rows.iter().map(|row| (row.word(), 1)));
+    text += if is_interrupted { " · interrupted\n" } else { "\n" };
+    stdio::print(output::with_colour(&text)).map_err(Error::io("standard output"))?;
+    Ok(decision.code())
+}

@@ -1,0 +1,113 @@
+//! A single run, new or replayed, which has the terminal for itself.
+
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use super::execute::execute;
+use super::junit::{Junit, Suite};
+use super::row::{Row, State};
+use super::{OutputOptions, check_running_cluster, shrink, worker};
+use crate::error::Error;
+use crate::interrupts::Interrupts;
+use crate::plan::{Plan, Planned, Replay};
+use crate::run::{Frozen, RunOptions};
+use crate::storage::{self, Results};
+use crate::verdict::{BAD_ARGUMENTS, Verdict};
+use crate::{doctor, nodes, output, stdio};
+
+/// The command line of `checker run --replay`.
+pub struct ReplayRequest {
+    pub replay: Replay,
+    /// The `--tries` of `--shrink`, which keeps only a run with the same verdict.
+    pub shrink_tries: Option<u32>,
+    /// As in [`RunOptions`].
+    pub stop_at: Option<Duration>,
+    pub trace: Option<PathBuf>,
+    pub output: OutputOptions,
+}
+
+impl ReplayRequest {
+    pub(super) fn run(&self) -> Result<u8, Error> {
+        let dir = &self.replay.dir;
+        let plan = plan_replay(&self.replay)?;
+        if self.stop_at.is_some() && plan.original.repeats.is_none() {
+            let why = "--stop-at needs a run with --deterministic; this one ran in real time";
+            return Err(Error::Replay(storage::Error::malformed(&dir.join(storage::TEST), why)));
+        }
+        if let Some(tries) = self.shrink_tries {
+            if plan.running.is_some() {
+                let why = "--shrink needs nodes that the checker starts; for a running cluster, leave it out";
+                return Err(Error::WithCode(BAD_ARGUMENTS, why.to_string()));
+            }
+            let has_crashed =
+                Results::read(dir).is_ok_and(|results| results.verdict == Verdict::Crashed);
+            let wanted = if has_crashed { Verdict::Crashed } else { Verdict::Invalid };
+            return shrink(wanted, plan, tries, &self.output.store).map(Verdict::code);
+        }
+
+        check_running_cluster(&plan)?;
+        let junit = Junit::new(self.output.junit.as_deref(), &plan);
+        junit.start(&[Row::planned(plan.seed, plan.command.clone())])?;
+        stdio::print_error(output::introduction(&plan));
+        let options = RunOptions {
+            stop_at: self.stop_at,
+            trace: self.trace.clone(),
+            ..self.output.run_options()?
+        };
+        run(&plan, &options, &junit)
+    }
+}
+
+/// Plans a replay on this machine, and prints the remarks.
+pub fn plan_replay(replay: &Replay) -> Result<Plan, Error> {
+    let Planned { plan, remarks } = replay.plan(doctor::machine_for)?;
+    remarks.into_iter().for_each(output::print_once);
+    Ok(plan)
+}
+
+/// Prints the results, and returns the exit code.
+pub(super) fn run(plan: &Plan, options: &RunOptions, junit: &Junit<'_>) -> Result<u8, Error> {
+    print_start(plan);
+    let started = Instant::now();
+    let result = worker::run_here(plan, options);
+    let row = Row {
+        took: started.elapsed(),
+        state: result.state,
+        ..Row::planned(plan.seed, plan.command.clone())
+    };
+    junit.write(|name| Suite::of_rows(name, std::slice::from_ref(&row)))?;
+    match row.state {
+        State::Finished(run) => {
+            stdio::print(output::with_colour(&run.text)).map_err(Error::io("standard output"))?;
+            hold(result.frozen, &options.interrupts)?;
+            Ok(run.verdict.code())
+        }
+        State::NotRun => Err(nodes::Error::Cancelled.into()),
+        State::Failed { error, exit_code, .. } => Err(Error::WithCode(exit_code, error)),
+    }
+}
+
+/// Runs a test, prints the results and returns the verdict. Call it only from the main thread,
+/// because nodes end with the thread that starts them.
+pub fn run_once(plan: &Plan, store: &Path) -> Result<Verdict, Error> {
+    let options = RunOptions { is_latest: true, ..RunOptions::new(store)? };
+    print_start(plan);
+    let run = execute(plan.clone(), &options)?;
+    stdio::print(run.headline + &run.details).map_err(Error::io("standard output"))?;
+    hold(run.frozen, &options.interrupts)?;
+    Ok(run.results.verdict)
+}
+
+/// Prints the seed and the caveats of a run.
+pub(super) fn print_start(plan: &Plan) {
+    stdio::print_error(format_args!("seed {}", plan.seed));
+    for caveat in plan.caveats() {
+        stdio::print_error(caveat);
+    }
+}
+
+/// Lets the user inspect the nodes if they are frozen, and then ends them.
+pub(super) fn hold(frozen: Option<Frozen>, interrupts: &Interrupts) -> Result<(), Error> {
+    let Some(frozen) = frozen else { return Ok(()) };
+    stdio::ignore_closed_pipe(frozen.hold(interrupts)).map_err(Error::io("standard error"))
+}

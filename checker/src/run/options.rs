@@ -1,0 +1,52 @@
+//! How this process performs a run. None of it belongs to the plan, or is stored.
+
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use crate::error::Error;
+use crate::interrupts::Interrupts;
+
+#[derive(Clone)]
+pub(crate) struct RunOptions {
+    /// The directory for the results of all runs.
+    pub store: PathBuf,
+    pub interrupts: Interrupts,
+    /// Whether to link `latest` to the run.
+    pub is_latest: bool,
+    /// Whether a valid run keeps the data of its nodes.
+    pub keeps_data: bool,
+    /// The command that replays the run, if its directory will be moved.
+    pub replay_command: Option<String>,
+
+    // Only for deterministic runs.
+    /// Selects the processor.
+    pub turn: usize,
+    /// The real time at which the run is abandoned.
+    pub deadline: Option<Instant>,
+    /// The time in the history at which to freeze the nodes.
+    pub stop_at: Option<Duration>,
+    /// The file for the calls in words; an empty path for `calls.txt` in the directory of the run.
+    pub trace: Option<PathBuf>,
+}
+
+impl RunOptions {
+    /// Also starts to watch for interrupts.
+    pub fn new(store: &Path) -> Result<RunOptions, Error> {
+        Ok(RunOptions {
+            store: store.to_path_buf(),
+            interrupts: Interrupts::watch().map_err(Error::io("signals"))?,
+            is_latest: false,
+            keeps_data: false,
+            replay_command: None,
+            // Checkers that run side by side should not all take the first processor.
+            turn: std::process::id() as usize,
+            deadline: None,
+            stop_at: None,
+            trace: None,
+        })
+    }
+
+    pub fn is_late(&self) -> bool {
+        self.deadline.is_some_and(|deadline| Instant::now() >= deadline)
+    }
+}

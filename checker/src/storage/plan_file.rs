@@ -1,0 +1,69 @@
+//! The plan of a run as the file `test.json`.
+
+use std::path::Path;
+
+use serde_json::Value as Json;
+
+use super::error::{Error, read};
+use crate::plan::Plan;
+
+pub const TEST: &str = "test.json";
+
+/// The format of the files of a run, which [`TEST`] contains. Raise it only if an earlier program would
+/// misread them, and keep reading the earlier formats. A run without the number has format 1.
+/// Format 2 is for workloads that are not basic; format 3 is for those of Maelstrom; format 4 is for running
+/// clusters; format 5 is for the seeds of a search, and for runs without a client; other runs are written in format 1.
+const FORMAT: u64 = 5;
+
+/// The version of this program, which [`TEST`] contains for information.
+const VERSION: &str = env!("CARGO_PKG_VERSION");
+
+/// The fields that only an exact replay needs.
+const OF_EXACT_REPLAY: [&str; 4] = ["is_all", "has_opening", "is_shrinking", "node_bin"];
+
+impl Plan {
+    /// Reads the plan of the run in `dir`.
+    pub fn read(dir: &Path) -> Result<Plan, Error> {
+        let file = dir.join(TEST);
+        let test: Json = read(&file)?;
+        let why = match (test["version"].as_str(), test.get("format").map(Json::as_u64)) {
+            (Some(_), None | Some(Some(1..=FORMAT))) => None,
+            (Some(version), Some(Some(found))) if found > FORMAT => Some(format!(
+                "found format {found}, expected format {FORMAT}; version {} wrote it: use that \
+                 version or a newer one",
+                version.escape_debug()
+            )),
+            (Some(_), _) => {
+                Some(String::from("unknown format; expected a file that `checker run` wrote"))
+            }
+            (None, _) => Some(String::from("no version; expected a file that `checker run` wrote")),
+        };
+        if let Some(why) = why {
+            return Err(Error::malformed(&file, why));
+        }
+        serde_json::from_value(test).map_err(|error| Error::malformed(&file, error))
+    }
+
+    /// The version of the checker that has made the run in `dir`, unless it is this one.
+    pub(crate) fn other_version(dir: &Path) -> Option<String> {
+        let test: Json = read(&dir.join(TEST)).ok()?;
+        test["version"].as_str().filter(|version| *version != VERSION).map(String::from)
+    }
+
+    /// The contents of [`TEST`].
+    pub fn json(&self) -> Json {
+        let mut json = serde_json::to_value(self).expect("all keys are text");
+        json["format"] = match self.workload {
+            workload if self.search.is_some() || !workload.has_clients() => FORMAT.into(),
+            _ if self.running.is_some() => 4.into(),
+            workload if workload.is_basic => 1.into(),
+            workload if !workload.is_of_maelstrom() => 2.into(),
+            _ => 3.into(),
+        };
+        if let (None, Some(fields)) = (&self.deterministic, json.as_object_mut()) {
+            fields.retain(|name, _| !OF_EXACT_REPLAY.contains(&name.as_str()));
+        }
+        json["version"] = VERSION.into();
+        json
+    }
+}

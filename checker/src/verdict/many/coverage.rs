@@ -1,0 +1,115 @@
+//! The minimum coverage of a search. No seed is extended for it; all seeds together must have it.
+
+use std::collections::BTreeMap;
+
+use quorate_terminal::counted;
+use serde::{Deserialize, Serialize};
+
+use super::rules::{self, Rule};
+use crate::faults::Kind;
+use crate::nodes::CommandKind;
+use crate::plan::Plan;
+use crate::verdict::coverage::OK_MIN;
+
+/// What a whole search must cover.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct Requirements {
+    /// The kinds of faults that it may draw.
+    pub kinds: Vec<Kind>,
+    /// Those that the user has named, and those that any system meets. Each must have an effect.
+    named_kinds: Vec<Kind>,
+    usual_kinds: Vec<Kind>,
+    needs_overlap: bool,
+}
+
+/// What the seeds have covered together.
+#[derive(Default)]
+pub(crate) struct Covered {
+    /// These three count only valid seeds: a run without final reads has not tested its faults.
+    pub successes: BTreeMap<String, u64>,
+    pub overlapping: u64,
+    pub faults: BTreeMap<Kind, u64>,
+    /// Whether the nodes send messages to each other, or should.
+    pub needs_links: bool,
+    /// The test commands, each with whether it has run to its end under the faults of the test.
+    pub commands: BTreeMap<String, bool>,
+    /// `None` without drivers.
+    pub has_driver_succeeded: Option<bool>,
+    /// `None` if no assertion must be reached, and none was.
+    pub has_reached_assertion: Option<bool>,
+}
+
+impl Requirements {
+    pub fn of(outline: &Plan) -> Requirements {
+        let mut usual_kinds = outline.nemesis.clone();
+        usual_kinds.retain(|kind| {
+            if outline.nodes == 1 { kind.is_essential_alone } else { kind.is_essential_in_cluster }
+        });
+        Requirements {
+            kinds: outline.nemesis.clone(),
+            named_kinds: outline.named_kinds(),
+            usual_kinds,
+            needs_overlap: outline.concurrency > 1 && outline.workload.has_clients(),
+        }
+    }
+}
+
+impl Covered {
+    pub fn unfinished_commands(&self) -> impl Iterator<Item = &str> {
+        let unfinished = self.commands.iter().filter(|(_, has_ended)| !**has_ended);
+        unfinished.map(|(name, _)| name.as_str())
+    }
+}
+
+/// Each rule that the search breaks, with its remedy.
+pub(super) fn gaps(requirements: &Requirements, covered: &Covered) -> Vec<(Rule, String)> {
+    let mut gaps = Vec::new();
+    if let Some((function, count)) = covered.successes.iter().find(|(_, count)| **count < OK_MIN) {
+        let operations = counted(*count, &format!("{function} operation"));
+        gaps.push((
+            rules::FEW_SUCCESSES,
+            format!("only {operations} succeeded; search for longer, or check the client"),
+        ));
+    }
+    if covered.has_driver_succeeded == Some(false) {
+        let reason =
+            "no driver succeeded in any seed; if they need longer, raise `command_timeout`";
+        gaps.push((rules::FEW_SUCCESSES, reason.to_string()));
+    }
+    if requirements.needs_overlap && covered.overlapping < OK_MIN {
+        let reason = "too few operations overlapped; raise --rate or --concurrency";
+        gaps.push((rules::NO_OVERLAP, reason.to_string()));
+    }
+
+    let is_ending = |name: &&str| CommandKind::of(name).is_some_and(CommandKind::is_ending);
+    if let Some(what) = missing_fault(requirements, covered) {
+        let reason = format!(
+            "no {what} had an effect in a valid seed; search for longer, or change --nemesis"
+        );
+        gaps.push((rules::FAULT_MISSING, reason));
+    } else if let Some(name) = covered.unfinished_commands().find(is_ending) {
+        let reason = format!(
+            "the command {name} ran to its end in no seed with a fault; search for longer. After a killed \
+             command, only eventually_ commands run"
+        );
+        gaps.push((rules::ENDING_MISSING, reason));
+    }
+    if covered.has_reached_assertion == Some(false) {
+        let reason = "no assertion was reached; check that the system serves, or search for longer";
+        gaps.push((rules::NOTHING_REACHED, reason.to_string()));
+    }
+    gaps
+}
+
+fn missing_fault(requirements: &Requirements, covered: &Covered) -> Option<String> {
+    let usual = requirements.usual_kinds.iter();
+    let possible = usual.filter(|kind| !kind.affects_only_messages || covered.needs_links);
+    let mut required = requirements.named_kinds.iter().chain(possible);
+    match required.find(|kind| !covered.faults.contains_key(kind)) {
+        Some(kind) => Some(format!("{kind} fault")),
+        None if covered.faults.is_empty() && !requirements.kinds.is_empty() => {
+            Some(String::from("fault"))
+        }
+        None => None,
+    }
+}

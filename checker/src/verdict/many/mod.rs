@@ -1,0 +1,171 @@
+//! The one function that decides for many runs. Exit codes, texts, pages and JUnit files all show its result.
+
+use std::collections::BTreeSet;
+
+use super::{CHECKER_FAILED, Verdict};
+
+mod coverage;
+pub(super) mod rules;
+
+pub(crate) use coverage::{Covered, Requirements};
+use rules::Rule;
+
+/// All that the verdict on many runs depends on. None of it depends on their order.
+#[derive(Default)]
+pub(crate) struct ManyRuns<'a> {
+    /// The results that occur, also in surveys.
+    pub results: BTreeSet<RunResult>,
+    pub valid_seeds: u64,
+    pub vacuous_seeds: u64,
+    pub search: Option<(&'a Requirements, &'a Covered)>,
+    /// The reason why a search could run no seed.
+    pub obstacle: Option<&'a str>,
+    /// The file that has changed while the seeds ran.
+    pub changed_file: Option<&'a str>,
+    pub is_interrupted: bool,
+    /// A sentence for each gap in the seeds, if they must be complete.
+    pub missing: &'a [String],
+}
+
+/// The result of one run. Of several runs of a seed, the greatest counts.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum RunResult {
+    /// It has no verdict.
+    Failed,
+    Valid,
+    /// It is vacuous only because too little has happened in it.
+    LacksCoverage,
+    Other(Verdict),
+}
+
+/// The rules that many runs have broken, in the order of their table.
+#[derive(Clone, Debug)]
+pub(crate) struct Decision(Vec<BrokenRule>);
+
+#[derive(Clone, Debug)]
+struct BrokenRule {
+    rule: Rule,
+    /// A sentence with the remedy; `None` if a single run explains it.
+    reason: Option<String>,
+}
+
+pub(crate) fn decide_many(runs: &ManyRuns<'_>) -> Decision {
+    let of_runs = runs.results.iter().filter_map(|result| result.rule(runs.search.is_some()));
+    let mut broken = Vec::from_iter(of_runs.map(|rule| BrokenRule { rule, reason: None }));
+
+    let mut gaps = Vec::new();
+    if let Some(file) = runs.changed_file {
+        let reason = format!(
+            "{file} has changed while the seeds ran; run them again, and leave it alone meanwhile"
+        );
+        gaps.push((rules::BUILD_CHANGED, reason));
+    }
+    if runs.is_interrupted {
+        gaps.push((
+            rules::INTERRUPTED,
+            String::from("it did not run to its end; --resume continues it"),
+        ));
+    }
+    gaps.extend(runs.missing.iter().map(|gap| (rules::SEEDS_MISSING, format!("missing: {gap}"))));
+
+    if !runs.results.contains(&RunResult::Valid) {
+        if broken.is_empty() {
+            gaps.push((
+                rules::NO_VALID_RUN,
+                runs.obstacle.unwrap_or("no seed was valid").to_string(),
+            ));
+        }
+    } else if let Some((requirements, covered)) = runs.search {
+        if runs.vacuous_seeds > runs.valid_seeds {
+            let all = runs.vacuous_seeds + runs.valid_seeds;
+            gaps.push((
+                rules::MOSTLY_VACUOUS,
+                format!("most seeds were vacuous: {} of {all}", runs.vacuous_seeds),
+            ));
+        }
+        gaps.extend(coverage::gaps(requirements, covered));
+    }
+
+    broken.extend(gaps.into_iter().map(|(rule, reason)| BrokenRule { rule, reason: Some(reason) }));
+    Decision::of_all([Decision(broken)])
+}
+
+impl RunResult {
+    pub fn of(verdict: Verdict) -> RunResult {
+        if verdict == Verdict::Valid { RunResult::Valid } else { RunResult::Other(verdict) }
+    }
+
+    /// Whether such a run alone keeps its campaign from being valid.
+    pub fn fails_campaign(self, is_search: bool) -> bool {
+        self.rule(is_search).is_some()
+    }
+
+    pub fn verdict_in_summary(self) -> Verdict {
+        self.rule(false).map_or(Verdict::Valid, |rule| rule.verdict_of_summary)
+    }
+
+    pub fn is_accusation(self) -> bool {
+        matches!(self, RunResult::Other(verdict) if verdict.is_accusation())
+    }
+
+    fn rule(self, is_search: bool) -> Option<Rule> {
+        Some(match self {
+            RunResult::Valid | RunResult::Other(Verdict::Valid) => return None,
+            RunResult::LacksCoverage if is_search => return None,
+            RunResult::LacksCoverage | RunResult::Other(Verdict::Vacuous) => rules::RUN_VACUOUS,
+            RunResult::Failed => rules::RUN_FAILED,
+            RunResult::Other(Verdict::Unknown) => rules::RUN_UNKNOWN,
+            RunResult::Other(Verdict::Unreadable) => rules::FILE_UNREADABLE,
+            RunResult::Other(Verdict::Crashed) => rules::RUN_CRASHED,
+            RunResult::Other(Verdict::Invalid) => rules::RUN_INVALID,
+            RunResult::Other(Verdict::Unproven) => rules::RUN_UNPROVEN,
+        })
+    }
+}
+
+impl Decision {
+    /// The decision on several tests together.
+    pub fn of_all(parts: impl IntoIterator<Item = Decision>) -> Decision {
+        let mut all = Vec::from_iter(parts.into_iter().flat_map(|part| part.0));
+        all.sort_by_key(|broken| rules::ALL.iter().position(|rule| *rule == broken.rule));
+        Decision(all)
+    }
+
+    /// `None` if a failed run prevents a verdict.
+    pub fn verdict(&self) -> Option<Verdict> {
+        self.0.first().map_or(Some(Verdict::Valid), |broken| broken.rule.verdict)
+    }
+
+    pub fn verdict_of_summary(&self) -> Verdict {
+        self.0.first().map_or(Verdict::Valid, |broken| broken.rule.verdict_of_summary)
+    }
+
+    pub fn code(&self) -> u8 {
+        self.verdict().map_or(CHECKER_FAILED, Verdict::code)
+    }
+
+    pub fn word(&self) -> &'static str {
+        self.verdict().map_or("failed", Verdict::name)
+    }
+
+    /// A sentence for each broken rule that no single run explains, with the name of the rule.
+    pub fn gaps(&self) -> Vec<String> {
+        self.0.iter().filter_map(BrokenRule::sentence).collect()
+    }
+
+    /// The gaps that explain a vacuous verdict, without those that a text shows in any case.
+    pub fn shown_gaps(&self) -> Vec<String> {
+        let is_shown = |broken: &&BrokenRule| match broken.rule {
+            rules::INTERRUPTED | rules::SEEDS_MISSING => false,
+            rules::BUILD_CHANGED => true,
+            _ => self.verdict() == Some(Verdict::Vacuous),
+        };
+        self.0.iter().filter(is_shown).filter_map(BrokenRule::sentence).collect()
+    }
+}
+
+impl BrokenRule {
+    fn sentence(&self) -> Option<String> {
+        Some(format!("{} [{}]", self.reason.as_ref()?, self.rule.name))
+    }
+}
