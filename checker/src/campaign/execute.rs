@@ -25,6 +25,8 @@ pub(super) struct FinishedRun {
     /// A reason why a deterministic run may not repeat.
     pub caveat: Option<String>,
     pub outcome: Outcome,
+    /// Whether an interrupt or the deadline came before its nodes had ended.
+    pub was_cut_short: bool,
     pub disks: Disks,
     pub load: LoadRecord,
     /// Number of starts of nodes.
@@ -76,7 +78,7 @@ pub(super) fn execute(mut plan: Plan, options: &RunOptions) -> Result<FinishedRu
             });
             conclude_failure(&plan, &dir, &run.record, error, options)
         }),
-        Err(_) if plan.is_new_search_seed() && options.interrupts.received() => {
+        Err(_) if is_abandoned(&plan, options) && !has_violation(&plan, &dir) => {
             // If this fails, only an unfinished run remains.
             let _ = dir.remove();
             Err(nodes::Error::Cancelled.into())
@@ -86,6 +88,18 @@ pub(super) fn execute(mut plan: Plan, options: &RunOptions) -> Result<FinishedRu
         }
         Err(FailedRun { error, record: None }) => Err(error),
     }
+}
+
+/// Whether the run was cut short, and counts only if it has evidence.
+pub(super) fn is_abandoned(plan: &Plan, options: &RunOptions) -> bool {
+    (plan.deterministic.is_some() && options.is_late())
+        || (plan.is_new_search_seed() && options.interrupts.received())
+}
+
+/// Whether the history that remains of a failed run is invalid.
+fn has_violation(plan: &Plan, dir: &RunDir) -> bool {
+    let checked = checking::check_file(&plan.checking(), &dir.history(), "");
+    checked.is_ok_and(|checked| checked.verdict == Verdict::Invalid)
 }
 
 /// Lets the run be replayed where the directory of its description is missing.
@@ -106,6 +120,7 @@ fn conclude(
     run: &mut PerformedRun,
     options: &RunOptions,
 ) -> Result<FinishedRun, Error> {
+    let was_cut_short = options.is_cut_short();
     let history = dir.history();
     let name = history.to_string_lossy();
     let checked =
@@ -149,6 +164,7 @@ fn conclude(
         details,
         caveat: run.calls.as_ref().and_then(|calls| calls.caveats.first().cloned()),
         outcome: outcome.clone(),
+        was_cut_short,
         disks: record.disks.clone(),
         load: record.load.clone(),
         starts: record.starts,

@@ -356,8 +356,7 @@ impl<'a> Jobs<'a> {
         result: SeedResult,
     ) -> Result<(), Error> {
         let is_search = self.campaign.test.is_search();
-        let is_cut_short =
-            self.options.interrupts.received() && !row.state.result().is_accusation();
+        let is_cut_short = self.options.interrupts.received() && !row.has_evidence();
         let is_listed = !is_cut_short || !self.campaign.has_many_seeds();
         if is_listed && !is_search {
             shared.rows.insert(row.seed, row.clone());

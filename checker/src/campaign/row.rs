@@ -41,6 +41,9 @@ pub(crate) struct Finished {
     /// Whether it is vacuous only because too little has happened in it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub lacks_only_coverage: bool,
+    /// Whether it counts even if it was cut short.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_evidence: bool,
     pub operations: u64,
     /// Numbers of the faults with an effect, and of all.
     pub faults: (usize, usize),
@@ -67,6 +70,7 @@ impl Finished {
         Finished {
             verdict: run.results.verdict,
             lacks_only_coverage: run.outcome.lacks_only_coverage(),
+            has_evidence: run.outcome.has_evidence(),
             operations: run.results.totals.invoked,
             faults: (faults.iter().filter(|fault| fault.affected > 0).count(), faults.len()),
             reason: run.main_reason.clone(),
@@ -110,6 +114,10 @@ impl Row {
 
     pub fn verdict(&self) -> Option<Verdict> {
         self.finished().map(|finished| finished.verdict)
+    }
+
+    pub fn has_evidence(&self) -> bool {
+        self.finished().is_some_and(|run| run.has_evidence)
     }
 
     pub fn has_run(&self) -> bool {
@@ -164,6 +172,7 @@ impl From<Verdict> for State {
         State::Finished(Finished {
             verdict,
             lacks_only_coverage: false,
+            has_evidence: verdict.is_accusation(),
             operations: 0,
             faults: (0, 0),
             reason: None,

@@ -15,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::coverage::SeedCoverage;
+use super::execute::is_abandoned;
 use super::orders::execute_and_confirm;
 use super::row::{Finished, State};
 use crate::error::Error;
@@ -72,6 +73,10 @@ pub(super) fn run_here(plan: &Plan, options: &RunOptions) -> SeedResult {
         }
     };
 
+    if is_abandoned(plan, options) && run.was_cut_short && !run.outcome.has_evidence() {
+        Finished::of(&run).remove();
+        return Error::from(nodes::Error::Cancelled).into();
+    }
     if !options.keeps_data {
         run.remove_data_if_valid(plan);
     }

@@ -142,6 +142,9 @@ fn doubt(finding: &Finding) -> Option<String> {
         Fact::InexactFault { limit } => format!("here {limit}"),
         Fact::PacketsDropped { what } | Fact::SchedulerLimit { what } => what.clone(),
         Fact::CommandFailed { error } => format!("the cause may be a command of a fault: {error}"),
+        Fact::LoadInterrupted => String::from(
+            "the interrupt has left out the time and the restart that a system may need",
+        ),
         Fact::ClusterOfUser => String::from(
             "a fault from outside the checker may be the cause; heal your faults before the load ends",
         ),

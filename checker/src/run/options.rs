@@ -46,6 +46,10 @@ impl RunOptions {
         })
     }
 
+    pub fn is_cut_short(&self) -> bool {
+        self.interrupts.received() || self.is_late()
+    }
+
     pub fn is_late(&self) -> bool {
         self.deadline.is_some_and(|deadline| Instant::now() >= deadline)
     }

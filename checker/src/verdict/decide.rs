@@ -93,6 +93,24 @@ pub(crate) fn decide(policy: &Policy, record: &RunRecord, history: HistoryVerdic
 }
 
 impl Outcome {
+    /// Whether the run has seen something that counts even if it was cut short, or was only a survey.
+    pub fn has_evidence(&self) -> bool {
+        self.findings.iter().any(|finding| match &finding.waiver {
+            None => {
+                finding.rule.verdict.is_accusation()
+                    || matches!(finding.fact(), Some(Fact::CommandFailed { .. }))
+            }
+            // After an interrupt, the scheduler ends slow nodes as it does at a budget.
+            Some(used) => {
+                finding.rule.verdict == Verdict::Invalid
+                    && !matches!(
+                        used.basis.fact,
+                        Fact::LoadInterrupted | Fact::BudgetExceeded { .. }
+                    )
+            }
+        })
+    }
+
     /// Whether the run is vacuous only because too little has happened in it.
     pub fn lacks_only_coverage(&self) -> bool {
         let mut standing = self.findings.iter().filter(|finding| finding.verdict().is_some());

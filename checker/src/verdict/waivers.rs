@@ -5,8 +5,8 @@ use super::Verdict;
 use super::decide::Finding;
 use super::record::{Event, Fact, RunRecord};
 use super::rules::{
-    FINAL_READ_FAILED, FINAL_WRITE_FAILED, NODE_EXITED, NODE_SILENT, Rule, VIOLATION,
-    WRITES_STALLED,
+    COMMAND, FINAL_READ_FAILED, FINAL_WRITE_FAILED, NO_FAILOVER, NODE_EXITED, NODE_SILENT,
+    REPLICA_BEHIND, Rule, UNAVAILABLE, VIOLATION, WRITES_STALLED,
 };
 
 #[derive(Debug)]
@@ -23,13 +23,30 @@ pub(crate) struct Waiver {
 }
 
 /// The first one that applies to a finding is used.
-pub(super) static ALL: [Waiver; 7] = [
+pub(super) static ALL: [Waiver; 8] = [
     Waiver {
         name: "disk-failure",
         rules: Some(&[NODE_EXITED, NODE_SILENT, FINAL_READ_FAILED, FINAL_WRITE_FAILED]),
         verdict: None,
         starts: |fact, finding| matches!(fact, Fact::DiskFailed { node, .. } if finding.node() == Some(*node)),
         ends: |fact, finding| matches!(fact, Fact::DiskRecovered { node } if finding.node() == Some(*node)),
+    },
+    // An interrupt skips the waits and the restarts that these demands rest on.
+    Waiver {
+        name: "interrupt",
+        rules: Some(&[
+            COMMAND,
+            UNAVAILABLE,
+            NODE_SILENT,
+            WRITES_STALLED,
+            NO_FAILOVER,
+            FINAL_READ_FAILED,
+            FINAL_WRITE_FAILED,
+            REPLICA_BEHIND,
+        ]),
+        verdict: Some(Verdict::Vacuous),
+        starts: |fact, _| matches!(fact, Fact::LoadInterrupted),
+        ends: never,
     },
     Waiver {
         name: "unreliable-client",

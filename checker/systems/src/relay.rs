@@ -7,8 +7,9 @@ use std::net::{Ipv4Addr, TcpListener};
 use std::os::unix::process::ExitStatusExt;
 use std::path::PathBuf;
 use std::process::{ChildStdin, ChildStdout, Command, Stdio};
-use std::sync::mpsc::{self, Receiver, Sender};
+use std::sync::mpsc::{self, Sender};
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 use std::{fs, thread};
 
 use serde_json::{Value as Json, json};
@@ -22,6 +23,10 @@ pub const SUBCOMMAND: &str = "relay";
 
 /// The port of the relay.
 pub(crate) const PORT: u16 = 7070;
+
+/// The time after which the first read is first repeated, and the longest such time.
+const REPEAT_MIN: Duration = Duration::from_secs(1);
+const REPEAT_MAX: Duration = Duration::from_secs(4);
 
 /// The bytes that are kept of a line that is too long.
 const EXCERPT_BYTES: usize = 1_000;
@@ -68,10 +73,8 @@ pub fn relay(words: &[String], line_bytes: u64, long_line: PathBuf) -> io::Resul
 
 impl Store {
     fn listen(self: Arc<Store>) -> io::Result<()> {
-        let value = json!([key_name(crate::described::PROBED_KEY), null]);
-        let probe = json!({ "f": "read", "process": 0, "type": "invoke", "value": value, "workload": "register" });
         // Lines before the first reply go to the first client, which reports them.
-        let mut early = self.send(probe)?.recv().map_err(io::Error::other)?;
+        let mut early = self.await_first_reply()?;
         early.truncate(
             early[..early.len() - 1].iter().rposition(|it| *it == b'\n').map_or(0, |at| at + 1),
         );
@@ -83,8 +86,9 @@ impl Store {
                 stream.set_nodelay(true)?;
                 (&stream).write_all(&early)?;
                 for line in BufReader::new(&stream).lines() {
-                    let reply = store.send(serde_json::from_str(&line?)?)?.recv();
-                    (&stream).write_all(&reply.map_err(io::Error::other)?)?;
+                    let (client, reply) = mpsc::channel();
+                    store.send(serde_json::from_str(&line?)?, client)?;
+                    (&stream).write_all(&reply.recv().map_err(io::Error::other)?)?;
                 }
                 Ok(())
             });
@@ -92,16 +96,31 @@ impl Store {
         Ok(())
     }
 
-    /// Passes a request on, and returns the source of its reply.
-    fn send(&self, mut request: Json) -> io::Result<Receiver<Vec<u8>>> {
-        let ((input, count), (client, reply)) = (&mut *lock(&self.input), mpsc::channel());
+    /// Repeats a read until there is a reply. A replicated store may drop requests while it has no leader.
+    fn await_first_reply(&self) -> io::Result<Vec<u8>> {
+        let value = json!([key_name(crate::described::PROBED_KEY), null]);
+        let read = json!({ "f": "read", "process": 0, "type": "invoke", "value": value, "workload": "register" });
+        let (client, replies) = mpsc::channel();
+        let mut timeout = REPEAT_MIN;
+        loop {
+            self.send(read.clone(), client.clone())?;
+            if let Ok(reply) = replies.recv_timeout(timeout) {
+                return Ok(reply);
+            }
+            timeout = REPEAT_MAX.min(2 * timeout);
+        }
+    }
+
+    /// Passes a request on. Its reply goes to `client`.
+    fn send(&self, mut request: Json, client: Sender<Vec<u8>>) -> io::Result<()> {
+        let (input, count) = &mut *lock(&self.input);
         *count += 1;
         request
             .as_object_mut()
             .ok_or(io::ErrorKind::InvalidData)?
             .insert("id".into(), json!(count));
         lock(&self.pending).push_back((*count, client));
-        input.write_all(format!("{request}\n").as_bytes()).map(|()| reply)
+        input.write_all(format!("{request}\n").as_bytes())
     }
 
     /// A reply with an `id` may overtake others. One without belongs to the oldest request.

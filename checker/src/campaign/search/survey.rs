@@ -95,7 +95,7 @@ fn perform(jobs: &Jobs<'_>, plan: &Plan) -> Row {
 
 /// Adds a run to the journal if it has a new finding. Otherwise returns it.
 fn count(jobs: &mut Jobs<'_>, plan: &Plan, row: &Row) -> Result<Option<Finished>, Error> {
-    if !row.state.result().is_accusation() || jobs.journal().results.findings.has_cause_of(row) {
+    if !row.has_evidence() || jobs.journal().results.findings.has_cause_of(row) {
         return Ok(row.finished().cloned());
     }
     let remark = jobs.remark_on(plan, row);

@@ -17,7 +17,6 @@ use quorate_scheduler::isolation::DIR;
 
 use super::{FailedRun, PerformedRun, RunOptions};
 use crate::error::Error;
-use crate::nodes;
 use crate::output::print_once;
 use crate::plan::Plan;
 use crate::storage::{Calls, RunDir};
@@ -103,12 +102,12 @@ pub(super) fn perform(
     let record = record_of(seen, dir);
     if record.as_ref().is_err_and(|failed| failed.error.is_refusal()) {
         let _ = dir.clone().remove();
-    } else if options.is_latest && calls.repeated != Some(false) {
+    } else if options.is_latest && !options.is_late() && calls.repeated != Some(false) {
         // Otherwise the next replay of the latest run would compare with this one.
         dir.make_latest(&options.store).map_err(Error::io("the store"))?;
     }
     let record = record.inspect_err(|_| {
-        if plan.is_new_search_seed() && interrupts.received() {
+        if options.is_late() || (plan.is_new_search_seed() && interrupts.received()) {
             return;
         }
         for caveat in &calls.caveats {
@@ -193,7 +192,6 @@ fn run(
 
     let line = match watchdog::wait(&mut scheduler.0, plan, dir, options).map_err(failed)? {
         Waited::Line(line) => line,
-        Waited::Late => return Err(before_run(nodes::Error::Cancelled.into())),
         Waited::Killed(silence) => {
             let what = format!(
                 "the virtual time stood still for {} s, so the run was killed; see the logs in {}",

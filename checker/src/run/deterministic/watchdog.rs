@@ -31,8 +31,6 @@ const SILENCE_AFTER_INTERRUPT_MAX: Duration = Duration::from_secs(20);
 pub(super) enum Waited {
     /// The result of the scheduler; empty if it has ended without one.
     Line(String),
-    /// The deadline of the campaign has passed.
-    Late,
     /// The scheduler was killed after this time without a heartbeat.
     Killed(Duration),
 }
@@ -43,7 +41,8 @@ enum Output {
     Line(String),
 }
 
-/// Waits for `scheduler`, and passes an interrupt on to it.
+/// Waits for `scheduler`, and passes an interrupt on to it. The deadline acts as an interrupt, so that
+/// the run keeps what it has seen.
 pub(super) fn wait(
     scheduler: &mut Child,
     plan: &Plan,
@@ -67,14 +66,10 @@ pub(super) fn wait(
         }
         let Some(silence) = silence else { continue };
 
-        if options.interrupts.received() && !is_interrupted {
+        if options.is_cut_short() && !is_interrupted {
             is_interrupted = true;
             // After an error, the scheduler has ended, which its output shows.
             let _ = scheduler.stdin.as_ref().expect("it is piped").write(&[0]);
-        }
-        if options.is_late() {
-            kill(scheduler);
-            return Ok(Waited::Late);
         }
         if silence > if is_interrupted { SILENCE_AFTER_INTERRUPT_MAX } else { SILENCE_MAX } {
             save_logs(scheduler, plan, dir);

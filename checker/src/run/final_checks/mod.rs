@@ -59,6 +59,10 @@ pub(super) fn run(context: &RunContext<'_>, interrupts: &Interrupts) -> u64 {
         processes: RefCell::default(),
     };
 
+    if checks.ignores_interrupt {
+        // It may have come just after the load.
+        context.facts.add_once(Fact::LoadInterrupted);
+    }
     if let Err(error) = checks.run()
         && !context.check_aborted()
     {
@@ -102,7 +106,9 @@ impl FinalChecks<'_> {
             FinalOperations::ReadsAndWrites => operations::read_and_write(self)?,
             FinalOperations::ReadsAfter(wait) => settled::read(self, wait)?,
         }
-        if let Some(commands) = self.context.commands {
+        if let Some(commands) = self.context.commands
+            && !self.ignores_interrupt
+        {
             commands.run_last(&|| self.is_cancelled());
         }
         if policy.compares_replicas && nodes.given_up().is_empty() {

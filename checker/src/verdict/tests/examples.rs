@@ -136,3 +136,31 @@ fn default_kinds_count_as_unnamed() {
     assert_eq!(policy_of("--nodes 3").load.unnamed.len(), 3);
     assert_eq!(policy_of("--nemesis kill,pause,partition").load.unnamed, []);
 }
+
+#[test]
+fn after_an_interrupt_only_what_needs_no_preparation_accuses() {
+    for (fact, verdict) in facts(2).into_iter().filter(|(_, verdict)| verdict.is_accusation()) {
+        let verdict_at = |time_s| {
+            judged(&policy("kill"), &record(&[(5, Fact::LoadInterrupted), (time_s, fact.clone())]))
+                .0
+        };
+        let stands = verdict == Invalid
+            || matches!(fact, Fact::NodeExited { .. } | Fact::ProtocolError { .. });
+        assert_eq!(verdict_at(4), verdict, "{fact:?}");
+        assert_eq!(verdict_at(6), if stands { verdict } else { Vacuous }, "{fact:?}");
+    }
+    let interrupted = record(&[(5, Fact::LoadInterrupted)]);
+    assert!(decide(&policy("kill"), &interrupted, history(Invalid)).has_evidence());
+}
+
+#[test]
+fn of_all_facts_a_search_tolerates_only_a_node_that_stays_down() {
+    for (fact, _) in facts(2) {
+        let outcome = decide(&policy("kill"), &record(&[(5, fact.clone())]), history(Valid));
+        assert_eq!(
+            outcome.lacks_only_coverage(),
+            matches!(fact, Fact::NodeGivenUp { .. }),
+            "{fact:?}"
+        );
+    }
+}
