@@ -31,7 +31,7 @@ def write_shards(options: argparse.Namespace, directory: Path) -> None:
     for number in range(1, options.shards + 1):
         shard = {"number": number, "count": options.shards}
         header["start"] |= {"seeds": {"first": 1, "count": options.seeds, "shard": shard}, "has_time_limit": False}
-        lines = [header]
+        lines = [header, *(entry for entry in entries if "build" in entry or "files" in entry)]
         for index, seed in enumerate(range(number, options.seeds + 1, options.shards)):
             lines.append({"seed": models[index % len(models)] | {"seed": seed, "ended_ms": seed}})
         lines.append({"end": {"obstacle": None}})

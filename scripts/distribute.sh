@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Usage: scripts/distribute.sh HOSTS SYSTEM [OPTIONS OF checker search]
 # Runs one search on several machines, with GNU parallel over SSH, and merges the results.
-#   HOSTS   a file with one login on each line: [USER@]HOST, a whole command such as `ssh -p 2222 HOST`, or `:`
+#   HOSTS   a file with one login on each line: [USER@]HOST[:PORT], a whole command such as `ssh -p 2222 HOST`, or `:`
 #           for this machine. Or logins that are separated by commas. Logins must not ask for a password
 #   SYSTEM  a built-in system, or a description. The whole directory of a description is copied to each host,
 #           except for `store` and its hidden entries
@@ -50,8 +50,14 @@ fi
 # A host runs one shard at a time, on all its cores, so a count such as `8/` does not apply.
 mapfile -t hosts < <(sed -E 's/#.*//; s/^\s+|\s+$//g; s,^[0-9]+/,,; /^$/d' <<<"$listed" | awk '!seen[$0]++')
 [ ${#hosts[@]} -gt 0 ] || refuse "$1 names no host; write one on each line"
-for host in "${hosts[@]}"; do
-    [[ ${host##* } =~ ^[[:alnum:]_:][[:alnum:]_.:@%-]*$ ]] || refuse "'$host' is no login; expected [USER@]HOST"
+for index in "${!hosts[@]}"; do
+    host=${hosts[index]}
+    [[ ${host##* } =~ ^[[:alnum:]_:][[:alnum:]_.:@%-]*$ ]] || refuse "'$host' is no login; expected [USER@]HOST[:PORT]"
+    [[ $host != *' '* ]] || command -v -- "${host%% *}" >/dev/null ||
+        refuse "'$host' is neither one login nor a command such as ssh; write one host on each line"
+    if [[ $host =~ ^([^:\ ]+):([0-9]+)$ ]]; then
+        hosts[index]="${PARALLEL_SSH:-ssh} -p ${BASH_REMATCH[2]} ${BASH_REMATCH[1]}"
+    fi
 done
 
 system=$2 files=${FILES-}
@@ -139,12 +145,26 @@ END
     touch "$place/home"
 }
 
-name_changed_file() { # says if the copy, which a continued search tests, is out of date
-    local changed=''
-    [ -z "$files" ] || changed=$(rsync -rlcn --out-format %n "${skipped[@]}" "$files/" "$place/test/" | awk 'NR == 1')
-    cmp -s "$bin/checker" "$place/bin/checker" || changed=checker
-    [ -z "$changed" ] ||
-        say "$changed has changed, but the search continues with its old copy; for a new search, set STORE to a new directory"
+# If the copy is out of date, all shards start again with a new one. Each then finds out which of its seeds still count.
+refresh_copy() {
+    local changed='the copy of the test' journal
+    if [ -O "$place/home" ]; then
+        changed=''
+        [ -z "$files" ] ||
+            changed=$(rsync -rlcn --delete --out-format %n "${skipped[@]}" "$files/" "$place/test/" | awk 'NR == 1')
+        local program
+        for program in "$place"/bin/*; do
+            cmp -s "$program" "$bin/${program##*/}" || changed=${program##*/}
+        done
+        [ -n "$changed" ] || return 0
+        fetch_local_shards
+    fi
+    copy_files
+    [ -s "$plan/shards" ] || return 0
+    say "${changed#deleting } has changed, so all shards check their seeds; for a new build, set STORE to a new directory"
+    for journal in "$store"/shards/*/campaign-*.jsonl; do
+        [ ! -f "$journal" ] || sed -i '/^{"end":/d' "$journal"
+    done
 }
 
 # --- Hosts ---------------------------------------------------------------------------------------
@@ -164,7 +184,7 @@ on_host() { # on_host LOGIN SCRIPT
 prepare_host() {
     local host=${1##* } output
     if [ "$1" != : ] && ! output=$(on_host "$1" "mkdir -p -m 700 $place $place/shards && test -O $place" 2>&1 &&
-        rsync -az --exclude /home --exclude /shards -e "$(ssh_of "$1")" "$place/" "$host:$place/" 2>&1 &&
+        rsync -acz --delete --exclude /home --exclude /shards -e "$(ssh_of "$1")" "$place/" "$host:$place/" 2>&1 &&
         rsync -rlptuz -e "$(ssh_of "$1")" "$host:$place/shards" "$store/" 2>&1); then
         say "leaving out $host, which is unreachable or cannot take the files: $(head -n 1 <<<"$output")"
         return
@@ -242,7 +262,9 @@ plan=$store/plan
 place=$(<"$plan/place")
 [[ $place =~ ^/var/tmp/checker-[[:alnum:]]+$ ]] || refuse "$plan is damaged; set STORE to a new directory"
 skipped=(--exclude '/.*' --exclude /store --exclude "/$(realpath --relative-to="${files:-.}" "$store")")
-if [ -O "$place/home" ]; then name_changed_file; else copy_files; fi
+[ ! -e "$plan/finished" ] ||
+    refuse "$store has a finished search, perhaps of another build; set STORE to a new directory, or use checker summary"
+refresh_copy
 
 export place store PARALLEL_SHELL=$BASH PARALLEL='--will-cite --plain'
 export -f say ssh_of on_host prepare_host

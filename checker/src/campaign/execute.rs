@@ -83,6 +83,10 @@ pub(super) fn execute(mut plan: Plan, options: &RunOptions) -> Result<FinishedRu
             let _ = dir.remove();
             Err(nodes::Error::Cancelled.into())
         }
+        Err(FailedRun { error, .. }) if options.is_quiet => {
+            let _ = dir.remove();
+            Err(error)
+        }
         Err(FailedRun { error, record: Some(record) }) => {
             Err(conclude_failure(&plan, &dir, &record, error, options))
         }
@@ -146,7 +150,12 @@ fn conclude(
     let results = output.results();
     output.write_files(&results, run.calls.as_ref()).map_err(Error::io("the store"))?;
     let mut details = output.details(&checked);
-    if outcome.verdict != Verdict::Valid || !plan.is_new_search_seed() {
+    let is_kept = if options.is_quiet {
+        outcome.verdict == Verdict::Invalid
+    } else {
+        outcome.verdict != Verdict::Valid || !plan.is_new_search_seed()
+    };
+    if is_kept {
         match report::write(dir.path(), &checked) {
             Ok(file) => details += &format!("  report: {}\n", file.display()),
             // The verdict stands without a report.

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use quorate_lab::internal::lock::lock;
 use quorate_terminal::counted;
 
+use super::build::{Base, Build};
 use super::journal::{FORMAT, Header, Journal};
 use super::junit::{Junit, Suite};
 use super::merge::StoredJournal;
@@ -21,6 +22,7 @@ use crate::nodes::CrashPoints;
 use crate::plan::{self, Machine, Mode, Plan, SearchPlanner};
 use crate::run::RunOptions;
 use crate::stdio;
+use crate::storage::Calls;
 use crate::verdict::many::{Decision, Requirements, RunResult};
 
 /// After this many consecutive runs without a verdict, further ones would probably fail, too.
@@ -40,6 +42,7 @@ pub(super) struct Jobs<'a> {
     pub seeds: Seeds,
     pub machine: Machine,
     pub outline: Plan,
+    pub base: Base,
     pub options: RunOptions,
     pub started: Instant,
     junit: Junit<'a>,
@@ -121,6 +124,7 @@ impl<'a> Jobs<'a> {
         });
         let started = Instant::now();
         let jobs = Jobs {
+            base: Base::of(&outline),
             campaign,
             id,
             seeds,
@@ -136,11 +140,13 @@ impl<'a> Jobs<'a> {
         Ok(jobs)
     }
 
-    /// Takes over the seeds of the earlier journals.
-    pub fn resume(&mut self) {
-        let earlier = std::mem::take(&mut self.earlier);
+    /// Records the result of the survey, and takes over the earlier seeds of that build.
+    pub fn set_build_and_resume(&mut self, build: Build) -> Result<(), Error> {
+        let earlier =
+            resume::of_build(std::mem::take(&mut self.earlier), &build, &self.base, self.seeds);
+        self.journal().set_build(build).map_err(Error::io("the store"))?;
         if earlier.is_empty() {
-            return;
+            return Ok(());
         }
         let (merged, rows) = resume::finished(&earlier, self.seeds);
         stdio::print_error(format_args!(
@@ -151,6 +157,7 @@ impl<'a> Jobs<'a> {
         shared.journal.results = merged.results;
         shared.queue.resumed = merged.finished;
         shared.rows = rows;
+        Ok(())
     }
 
     pub fn journal(&mut self) -> &mut Journal {
@@ -210,7 +217,7 @@ impl<'a> Jobs<'a> {
     /// Ends the journal and the JUnit file.
     pub fn finish(&mut self) -> Result<Decision, Error> {
         let is_interrupted = self.options.interrupts.received();
-        if !is_interrupted {
+        if !is_interrupted && self.journal().results.changed_file.is_none() {
             self.journal().end().map_err(Error::io("the store"))?;
         }
         let decision = self.journal().results.decide(is_interrupted, &[]);
@@ -356,7 +363,10 @@ impl<'a> Jobs<'a> {
         result: SeedResult,
     ) -> Result<(), Error> {
         let is_search = self.campaign.test.is_search();
-        let is_cut_short = self.options.interrupts.received() && !row.has_evidence();
+        self.check_build(&mut shared.journal, row).map_err(Error::io("the store"))?;
+        let is_changed = shared.journal.results.changed_file.is_some();
+        let is_cut_short =
+            (self.options.interrupts.received() || is_changed) && !row.has_evidence();
         let is_listed = !is_cut_short || !self.campaign.has_many_seeds();
         if is_listed && !is_search {
             shared.rows.insert(row.seed, row.clone());
@@ -392,6 +402,16 @@ impl<'a> Jobs<'a> {
         journal
             .add_seed(row, result.coverage, self.remark_on(plan, row))
             .map_err(Error::io("the store"))
+    }
+
+    /// Adds the files of a run to the build, and notes if a known one has changed.
+    fn check_build(&self, journal: &mut Journal, row: &Row) -> std::io::Result<()> {
+        if let Some(name) = journal.build.changed_file(&self.base) {
+            journal.results.changed_file = Some(name.to_string());
+        } else if let Some(calls) = row.finished().and_then(|run| Calls::read(run.dir.path())) {
+            journal.add_files(self.base.files_of(&calls))?;
+        }
+        Ok(())
     }
 
     /// A line about an accusation that may come from the choices of a search.

@@ -11,6 +11,7 @@ use std::time::{Duration, SystemTime};
 use serde::{Deserialize, Serialize};
 
 use super::Seeds;
+use super::build::{Build, Files};
 use super::coverage::SeedCoverage;
 use super::results::CampaignResults;
 use super::row::{Row, State};
@@ -29,6 +30,10 @@ const EXTENSION: &str = ".jsonl";
 pub(super) enum Entry {
     /// The first line.
     Start(Header),
+    /// It comes before the first seed.
+    Build(Build),
+    /// The files that the next seed was the first to use.
+    Files(Files),
     Seed(SeedEntry),
     /// The smallest run of a seed, or the seed itself with a remark.
     Shrunk(SeedEntry),
@@ -79,6 +84,7 @@ pub(super) struct Journal {
     file: File,
     store: PathBuf,
     has_entries: bool,
+    pub build: Build,
     pub results: CampaignResults,
 }
 
@@ -103,10 +109,26 @@ impl Journal {
         let path = store.join(format!("{PREFIX}{time}-{:08x}{EXTENSION}", fastrand::u32(..)));
         let file =
             File::options().append(true).create_new(true).open(&path).map_err(located(&path))?;
-        let mut journal =
-            Journal { path, file, store: store.to_path_buf(), has_entries: false, results };
+        let mut journal = Journal {
+            path,
+            file,
+            store: store.to_path_buf(),
+            has_entries: false,
+            build: Build::default(),
+            results,
+        };
         journal.append(&Entry::Start(header))?;
         Ok(journal)
+    }
+
+    pub fn set_build(&mut self, build: Build) -> io::Result<()> {
+        self.build = build.clone();
+        self.append(&Entry::Build(build))
+    }
+
+    pub fn add_files(&mut self, files: Files) -> io::Result<()> {
+        let new = self.build.add(files);
+        if new.is_empty() { Ok(()) } else { self.append(&Entry::Files(new)) }
     }
 
     /// Adds a seed that has run. In a search, removes its directory unless it is one of the first of a cause.

@@ -11,6 +11,7 @@ use serde_json::Value as Json;
 use super::journal::{Entry, FORMAT, Header, SeedEntry};
 use super::results::CampaignResults;
 use super::row::{Finished, Row, State};
+use super::{Build, Seeds};
 use crate::storage::RunDir;
 use crate::verdict::many::RunResult;
 use crate::verdict::{Verdict, rules};
@@ -28,6 +29,8 @@ pub(crate) struct StoredJournal {
     /// Parsed entries would take several times the memory.
     text: String,
     lines: Vec<Line>,
+    /// The positions of the lines about its build.
+    build_lines: Vec<std::ops::Range<usize>>,
 }
 
 /// A line with a seed or a shrunk run.
@@ -83,6 +86,7 @@ impl StoredJournal {
             obstacle: None,
             text: String::new(),
             lines: Vec::new(),
+            build_lines: Vec::new(),
         };
 
         let mut end = 0;
@@ -96,14 +100,46 @@ impl StoredJournal {
                     ))
                 };
                 journal.damage.get_or_insert_with(describe);
+                // It may have listed files of later seeds.
+                if end < text.len() && !line.starts_with(r#"{"seed""#) {
+                    journal.build_lines.clear();
+                }
             }
         }
         Ok(StoredJournal { text, ..journal })
     }
 
+    pub fn build(&self) -> Build {
+        let mut build = Build::unknown("their journal does not list the programs");
+        for bytes in &self.build_lines {
+            match serde_json::from_str(&self.text[bytes.clone()]) {
+                Ok(Entry::Build(surveyed)) => build = surveyed,
+                Ok(Entry::Files(files)) => build.later.extend(files),
+                _ => unreachable!("the line was parsed before"),
+            }
+        }
+        build
+    }
+
+    /// Whether it has one of these seeds, or a run that belongs to all.
+    pub(super) fn has_results_for(&self, seeds: Seeds) -> bool {
+        self.lines.iter().any(|line| match line.run {
+            RunOf::Seed(seed) => seeds.contains(seed),
+            RunOf::Survey | RunOf::Shrinking => true,
+        })
+    }
+
+    pub(super) fn keep_only_accusations(&mut self) {
+        self.lines.retain(|line| line.result.is_accusation());
+    }
+
     fn add_line(&mut self, line: &str, bytes: std::ops::Range<usize>) -> Option<()> {
         let (entry, is_seed) = match serde_json::from_str(line).ok()? {
             Entry::Start(_) => return None,
+            Entry::Build(_) | Entry::Files(_) => {
+                self.build_lines.push(bytes);
+                return Some(());
+            }
             Entry::Seed(entry) => (self.upgraded(entry), true),
             Entry::Shrunk(entry) => (entry, false),
             Entry::End { obstacle } => {
@@ -199,7 +235,7 @@ impl StoredJournal {
     }
 }
 
-/// Merges journals of one test; at least one. Of several runs of a seed, the worst counts. `is_wanted`: selects
+/// Merges journals of one test; at least one, the oldest first. Of several runs of a seed, the worst counts. `is_wanted`: selects
 /// the seeds by their number and verdict. `visit`: gets each selected run, unless it does not
 /// count although it has a cause of its own.
 pub(crate) fn merge(
@@ -227,7 +263,11 @@ pub(crate) fn merge(
     }
 
     let mut results = CampaignResults::new(journals[0].header.requirements.clone());
-    results.obstacle = journals.iter().find_map(|journal| journal.obstacle.clone());
+    // A later process may have overcome the obstacle of a shard.
+    let latest = BTreeMap::from_iter(
+        journals.iter().map(|journal| (journal.header.seeds.shard().number, journal)),
+    );
+    results.obstacle = latest.values().find_map(|journal| journal.obstacle.clone());
     let mut merged = Merged { results, finished: BTreeSet::new(), repeated: 0 };
     for (index, (journal, line)) in lines.iter().enumerate() {
         let SeedEntry { seed, took_ms, state, coverage, remark, .. } = journal.entry(line);

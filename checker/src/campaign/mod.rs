@@ -11,6 +11,7 @@ use crate::verdict::BAD_ARGUMENTS;
 use crate::{doctor, output, report, stdio, summary};
 
 mod behaviour;
+mod build;
 mod causes;
 mod coverage;
 mod execute;
@@ -33,6 +34,7 @@ mod single;
 mod table;
 mod worker;
 
+pub(crate) use build::Build;
 pub(crate) use coverage::{AssertionCoverage, Coverage};
 pub(crate) use findings::Cause;
 use jobs::Jobs;

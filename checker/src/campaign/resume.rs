@@ -4,10 +4,14 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
+use quorate_terminal::printable::printable;
+
 use super::Seeds;
+use super::build::{Base, Build, Comparison};
 use super::journal::is_journal;
 use super::merge::{Merged, Role, StoredJournal, merge};
 use super::row::Row;
+use crate::output::print_once;
 use crate::stdio;
 use crate::verdict::many::RunResult;
 
@@ -36,6 +40,32 @@ pub(super) fn read_journals(store: &Path, test: &str, name: &str) -> Vec<StoredJ
              of the checker, so all seeds run",
         );
     }
+    journals
+}
+
+/// The journals whose results count for the present build. Prints why others do not.
+pub(super) fn of_build(
+    mut journals: Vec<StoredJournal>,
+    present: &Build,
+    base: &Base,
+    seeds: Seeds,
+) -> Vec<StoredJournal> {
+    journals.retain_mut(|journal| {
+        if !journal.has_results_for(seeds) {
+            return false;
+        }
+        let (why, is_kept) = match journal.build().compare(present, base) {
+            Comparison::Same => return true,
+            Comparison::Other(why) => (why, false),
+            // It may be the same build, and a second run of a seed may miss its bug.
+            Comparison::Unknown(why) => {
+                journal.keep_only_accusations();
+                (why, journal.has_results_for(seeds))
+            }
+        };
+        print_once(format!("earlier seeds run again: {}", printable(&why)));
+        is_kept
+    });
     journals
 }
 

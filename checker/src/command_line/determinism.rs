@@ -7,7 +7,6 @@ use clap::Args;
 use quorate_terminal::duration::seconds;
 
 use crate::plan::Determinism;
-use crate::run::deterministic::DATE_S;
 
 #[derive(Args, Clone)]
 #[command(next_help_heading = "Deterministic runs (docs/tasks/deterministic.md)")]
@@ -54,17 +53,12 @@ impl DeterminismLine {
     pub fn settings(&self) -> Option<Determinism> {
         (self.deterministic || self.stop_at.is_some() || self.trace_calls.is_some()).then(|| {
             Determinism {
-                date_s: self.date.unwrap_or(DATE_S),
+                date_s: self.date.unwrap_or(Determinism::usual().date_s),
                 sets_monotonic_clock: self.monotonic,
                 ..Determinism::default()
             }
         })
     }
-}
-
-/// The settings of the scheduler without any of these options.
-pub(super) fn usual() -> Determinism {
-    Determinism { date_s: DATE_S, ..Determinism::default() }
 }
 
 /// The longest time that an option may name, in seconds.

@@ -14,7 +14,7 @@ use super::{Given, Stop, manual, typed, unusable};
 use crate::campaign::{OutputOptions, Request};
 use crate::checking::test_options::strongest;
 use crate::faults::kinds::ALL;
-use crate::plan::{AsMaelstrom, BudgetOption, Mode, SeedCommand};
+use crate::plan::{AsMaelstrom, BudgetOption, Determinism, Mode, SeedCommand};
 use crate::workloads::maelstrom;
 use crate::{serve, stdio};
 
@@ -254,7 +254,7 @@ impl TestLine {
             // The checker's interval is from start to start.
             nemesis_interval: Some(self.nemesis_interval * 3 / 2),
             budgets: self.budgets.clone(),
-            deterministic: self.deterministic.then(super::determinism::usual),
+            deterministic: self.deterministic.then(Determinism::usual),
             ..TestOptions::default()
         })
     }

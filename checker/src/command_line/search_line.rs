@@ -13,7 +13,7 @@ use super::test_options::{Concurrency, TestOptions, concurrency, workloads};
 use super::{Given, determinism, load, manual, typed};
 use crate::campaign::{OutputOptions, Request, Shard};
 use crate::described::Source;
-use crate::plan::{BudgetOption, Fixed, Mode, SearchOptions, SeedCommand, Technique};
+use crate::plan::{BudgetOption, Determinism, Fixed, Mode, SearchOptions, SeedCommand, Technique};
 
 const USUAL_TIME: Duration = Duration::from_secs(300);
 
@@ -163,7 +163,7 @@ impl SearchLine {
             budgets: self.budgets,
             stop_at_first: self.stop_at_first,
             nemesis: if self.nemesis.is_empty() { vec![String::from("all")] } else { self.nemesis },
-            deterministic: Some(determinism::usual()),
+            deterministic: Some(Determinism::usual()),
             clean_env: true,
             ..TestOptions::default()
         };

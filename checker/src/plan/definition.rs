@@ -16,6 +16,9 @@ use crate::nodes::CrashSelection;
 use crate::transactions::Level;
 use crate::workloads::{Phases, Workload};
 
+/// The default time of day at the start: 15 January 2027.
+const DATE_S: u64 = 1_799_971_200;
+
 /// All that a run is to do. A field that an earlier release did not store needs a default.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Plan {
@@ -169,6 +172,13 @@ pub struct SearchSeed {
     /// The seed that has drawn the later faults, if the run continues that of [`Plan::seed`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub continued_by: Option<u64>,
+}
+
+impl Determinism {
+    /// The settings without any option.
+    pub fn usual() -> Determinism {
+        Determinism { date_s: DATE_S, ..Determinism::default() }
+    }
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {

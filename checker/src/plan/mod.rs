@@ -22,6 +22,7 @@ mod replay;
 mod schedule;
 mod search;
 mod selection;
+mod survey;
 mod test;
 
 pub(crate) use budgets::BudgetOption;
@@ -32,6 +33,7 @@ pub use properties::DEFAULT_STORE;
 pub(crate) use properties::is_pinned;
 pub(crate) use replay::Replay;
 pub(crate) use search::{Fixed, SearchOptions, SearchPlanner, Technique};
+pub(crate) use survey::survey;
 pub(crate) use test::{Faults, Load, Mode, SeedCommand, System, Test};
 
 /// A plan, with a sentence for each thing that it leaves out or warns of.

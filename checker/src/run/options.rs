@@ -19,6 +19,8 @@ pub(crate) struct RunOptions {
     pub replay_command: Option<String>,
 
     // Only for deterministic runs.
+    /// Whether the run prints nothing, and leaves nothing if it fails.
+    pub is_quiet: bool,
     /// Selects the processor.
     pub turn: usize,
     /// The real time at which the run is abandoned.
@@ -40,6 +42,7 @@ impl RunOptions {
             replay_command: None,
             // Checkers that run side by side should not all take the first processor.
             turn: std::process::id() as usize,
+            is_quiet: false,
             deadline: None,
             stop_at: None,
             trace: None,

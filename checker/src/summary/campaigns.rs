@@ -9,7 +9,7 @@ use quorate_terminal::counted;
 use quorate_terminal::printable::printable;
 
 use super::missing;
-use crate::campaign::{Header, Merged, Role, Row, StoredJournal, Suite, merge};
+use crate::campaign::{Build, Header, Merged, Role, Row, StoredJournal, Suite, merge};
 use crate::verdict::many::Decision;
 
 /// Up to this number, each seed of `checker run` gets a row in the table, and a case in the JUnit file.
@@ -55,7 +55,9 @@ impl Campaigns {
             }
         }
 
-        let mut groups = Vec::from_iter(by_test.into_values());
+        let mut groups = Vec::from_iter(
+            by_test.into_values().flat_map(|journals| campaigns.split_by_build(journals)),
+        );
         groups.sort_by_key(|journals| {
             journals.last().and_then(|last| last.path.file_name()).map(ToOwned::to_owned)
         });
@@ -69,6 +71,29 @@ impl Campaigns {
             campaigns.tests.push(test);
         }
         campaigns
+    }
+
+    /// Groups the journals of one test, so that no seed of one build stands in for that of another.
+    fn split_by_build(&mut self, journals: Vec<StoredJournal>) -> Vec<Vec<StoredJournal>> {
+        let mut groups: Vec<(Build, Vec<StoredJournal>)> = Vec::new();
+        for journal in journals {
+            let build = journal.build();
+            if let Some((known, group)) =
+                groups.iter_mut().rfind(|(known, _)| known.difference(&build).is_none())
+            {
+                known.absorb(build);
+                group.push(journal);
+                continue;
+            }
+            if let Some((known, group)) = groups.last() {
+                self.warnings.push(format!(
+                    "{} and {} are of different builds, and are not merged: {}; use a new store for each build",
+                    group[0].path.display(), journal.path.display(), known.difference(&build).unwrap_or_default()
+                ));
+            }
+            groups.push((build, vec![journal]));
+        }
+        groups.into_iter().map(|(_, group)| group).collect()
     }
 
     fn merge_test(&mut self, journals: &[StoredJournal]) -> MergedTest {
@@ -115,7 +140,9 @@ impl Campaigns {
     /// `others`: the first journal of each other test that lacks shards.
     fn warn_of_mixed_shards(&mut self, file: &Path, header: &Header, others: &[(PathBuf, Header)]) {
         let plan = |header: &Header| (header.seeds.of_all_shards(), header.seeds.shard().count);
-        if let Some((other_file, _)) = others.iter().find(|(_, other)| plan(other) == plan(header))
+        if let Some((other_file, _)) = others
+            .iter()
+            .find(|(_, other)| plan(other) == plan(header) && other.test != header.test)
         {
             self.warnings.push(format!(
                 "{} and {} are shards of different tests, and are not merged; give all shards the same options, files, programs and kinds of faults",

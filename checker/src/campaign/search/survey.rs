@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use crate::campaign::jobs::Jobs;
 use crate::campaign::row::{Finished, Row, State};
-use crate::campaign::{plan_replay, worker};
+use crate::campaign::{Build, plan_replay, worker};
 use crate::error::Error;
 use crate::plan::{Plan, Replay};
 use crate::run::RunOptions;
@@ -29,7 +29,11 @@ pub(super) fn run(jobs: &mut Jobs<'_>) -> Result<(), Error> {
     let plan = planner.survey();
     let plan_of_five = planner.wants_five_nodes().then(|| planner.trial(5));
     let first = with_hint_if_slow(|| perform(jobs, &plan));
-    jobs.resume();
+    let build = match first.finished() {
+        Some(run) => Build::of_survey(&run.dir, &jobs.base),
+        None => Build::unknown("the first run did not end"),
+    };
+    jobs.set_build_and_resume(build)?;
 
     let Some(run) = first.finished() else {
         let obstacle = match first.state {

@@ -3,9 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
-use std::time::SystemTime;
 
 use quorate_lab::internal::lock::lock;
 use quorate_scheduler::isolation::DIR;
@@ -27,9 +27,12 @@ pub(super) fn hashes(paths: &[String], digits: usize) -> BTreeMap<String, String
 }
 
 pub(crate) fn hash(path: impl AsRef<Path>) -> Option<String> {
-    static KNOWN: Mutex<BTreeMap<(PathBuf, SystemTime), String>> = Mutex::new(BTreeMap::new());
+    // A build may restore the time of a modification, but not that of a change.
+    type Version = (PathBuf, u64, i64, i64);
+    static KNOWN: Mutex<BTreeMap<Version, String>> = Mutex::new(BTreeMap::new());
     let path = path.as_ref();
-    let key = (path.to_path_buf(), fs::metadata(path).and_then(|file| file.modified()).ok()?);
+    let file = fs::metadata(path).ok().filter(fs::Metadata::is_file)?;
+    let key = (path.to_path_buf(), file.ino(), file.ctime(), file.ctime_nsec());
     let mut known = lock(&KNOWN);
     if !known.contains_key(&key) {
         let mut hasher = blake3::Hasher::new();

@@ -37,9 +37,6 @@ use inside::{Ended, Seen};
 pub use inside::{GUEST, SCHEDULE, ScheduleLine, guest, probe, schedule};
 use watchdog::Waited;
 
-/// The default time of day at the start: 15 January 2027.
-pub const DATE_S: u64 = 1_799_971_200;
-
 /// The process `checker schedule`. It ends, with all processes of its run, when its input is closed.
 struct Scheduler(Child);
 
@@ -72,8 +69,8 @@ pub(super) fn perform(
             }
         })?;
     let calls = calls(&summary, &variables, started.elapsed().as_secs_f64(), earlier.as_ref());
-    for line in log.lines().map(String::from).chain(summary.refusals.iter().cloned()) {
-        print_once(line);
+    if !options.is_quiet {
+        log.lines().map(String::from).chain(summary.refusals.iter().cloned()).for_each(print_once);
     }
     let cause = other_release(plan)
         .or_else(|| other_node_program(plan))
@@ -107,7 +104,10 @@ pub(super) fn perform(
         dir.make_latest(&options.store).map_err(Error::io("the store"))?;
     }
     let record = record.inspect_err(|_| {
-        if options.is_late() || (plan.is_new_search_seed() && interrupts.received()) {
+        if options.is_quiet
+            || options.is_late()
+            || (plan.is_new_search_seed() && interrupts.received())
+        {
             return;
         }
         for caveat in &calls.caveats {

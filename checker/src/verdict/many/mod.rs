@@ -68,12 +68,11 @@ pub(crate) fn decide_many(runs: &ManyRuns<'_>) -> Decision {
     }
     gaps.extend(runs.missing.iter().map(|gap| (rules::SEEDS_MISSING, format!("missing: {gap}"))));
 
-    if !runs.results.contains(&RunResult::Valid) {
-        if broken.is_empty() {
-            gaps.push((
-                rules::NO_VALID_RUN,
-                runs.obstacle.unwrap_or("no seed was valid").to_string(),
-            ));
+    if let Some(obstacle) = runs.obstacle {
+        gaps.push((rules::NOT_STARTED, obstacle.to_string()));
+    } else if !runs.results.contains(&RunResult::Valid) {
+        if broken.is_empty() && runs.changed_file.is_none() {
+            gaps.push((rules::NO_VALID_RUN, String::from("no seed was valid")));
         }
     } else if let Some((requirements, covered)) = runs.search {
         if runs.vacuous_seeds > runs.valid_seeds {

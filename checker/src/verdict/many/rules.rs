@@ -40,8 +40,10 @@ rules! {
         "a run is vacuous; in a search, for another reason than its coverage";
     BUILD_CHANGED, "build-changed", Some(Vacuous), Vacuous,
         "a program or a file of the test changed while the seeds ran";
+    NOT_STARTED, "not-started", Some(Vacuous), Vacuous,
+        "the first run of a search did not start, or did not end in time";
     NO_VALID_RUN, "no-valid-run", Some(Vacuous), Vacuous,
-        "no run is valid, as in a search whose system does not start";
+        "no run is valid";
     INTERRUPTED, "interrupted", Some(Vacuous), Vacuous,
         "the campaign was interrupted";
     SEEDS_MISSING, "seeds-missing", Some(Vacuous), Vacuous,

@@ -1,5 +1,7 @@
 //! `checker run --seeds`: a campaign in which each seed has the same nodes and kinds of faults, and gets a row.
 
+use std::time::Instant;
+
 use super::jobs::Jobs;
 use super::results::{describe_gaps, summary_line};
 use super::row::Row;
@@ -8,6 +10,8 @@ use super::{causes, print_pages};
 use crate::error::Error;
 use crate::storage::Label;
 use crate::{output, stdio};
+
+mod survey;
 
 /// Runs the seeds, prints their results, and returns the exit code.
 pub(super) fn run(jobs: &mut Jobs<'_>) -> Result<u8, Error> {
@@ -18,8 +22,13 @@ pub(super) fn run(jobs: &mut Jobs<'_>) -> Result<u8, Error> {
         }
         None => stdio::print_error(jobs.seeds),
     }
-    jobs.resume();
+    let (build, finding) = survey::run(jobs);
+    jobs.set_build_and_resume(build)?;
+    jobs.started = Instant::now();
     jobs.run()?;
+    if let Some(row) = finding {
+        add_unless_known(jobs, &row)?;
+    }
     let decision = jobs.finish()?;
 
     let is_interrupted = jobs.options.interrupts.received();
@@ -39,7 +48,10 @@ pub(super) fn run(jobs: &mut Jobs<'_>) -> Result<u8, Error> {
     let mut text = if campaign.has_many_seeds() {
         causes::describe(&table, &results.findings)
     } else {
-        table.to_string()
+        let survey = results.findings.deciding_survey().and_then(Row::finished);
+        survey
+            .map_or(String::new(), |run| format!("the survey before the first seed:\n{}", run.text))
+            + &table.to_string()
     };
     text += &results.untested();
     if !is_interrupted {
@@ -49,4 +61,16 @@ pub(super) fn run(jobs: &mut Jobs<'_>) -> Result<u8, Error> {
     text += if is_interrupted { " · interrupted\n" } else { "\n" };
     stdio::print(output::with_colour(&text)).map_err(Error::io("standard output"))?;
     Ok(decision.code())
+}
+
+/// Counts the violation of the survey, unless a seed has shown one, too.
+fn add_unless_known(jobs: &mut Jobs<'_>, survey: &Row) -> Result<(), Error> {
+    let journal = jobs.journal();
+    if journal.results.findings.results().all(|result| result != survey.state.result()) {
+        return journal.add_survey(survey, None).map_err(Error::io("the store"));
+    }
+    if let Some(run) = survey.finished() {
+        run.remove();
+    }
+    Ok(())
 }
