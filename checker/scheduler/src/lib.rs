@@ -63,6 +63,8 @@ pub struct Options {
     pub stall_max: Option<Duration>,
     /// Is called about once in a real second, until the scheduler halts the run or hangs.
     pub heartbeat: Option<fn()>,
+    /// Files below this directory look like terminals to `fstat`, so that the C library flushes each line.
+    pub line_buffered_dir: Option<std::path::PathBuf>,
 }
 
 /// What happened in a run.

@@ -23,8 +23,8 @@ use crate::verdict::record::AssertionRecord;
 const BEHAVIOURS_MAX: usize = 100_000;
 const KNOWN_ASSERTIONS_MAX: usize = 20_000;
 
-/// The most assertions that a terminal lists as not reached.
-const UNREACHED_LISTED_MAX: usize = 20;
+/// The most assertions that a terminal lists as not reached, and about the most things as ignored.
+const LISTED_MAX: usize = 20;
 
 /// What one seed has covered. In a journal, the sets and the assertions lack what earlier lines have.
 /// The verdict does not depend on those.
@@ -57,6 +57,8 @@ pub(crate) struct SeedCoverage {
     /// The names of the user's commands, each with whether it has run to its end.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     commands: BTreeMap<String, bool>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    ignored: Vec<String>,
     /// As in [`Covered`].
     #[serde(skip_serializing_if = "Option::is_none")]
     has_driver_succeeded: Option<bool>,
@@ -80,6 +82,8 @@ pub(crate) struct Coverage {
     seeds_until_newest: u64,
     /// By their ids.
     pub assertions: BTreeMap<String, AssertionCoverage>,
+    /// What the runs have not taken for a check.
+    ignored: BTreeSet<String>,
     /// One point for each seed that has reached something new.
     pub growth: Vec<Growth>,
 }
@@ -140,6 +144,7 @@ impl SeedCoverage {
             behaviours: behaviour::of_run(&run.dir, plan, points),
             assertions: run.results.assertions.clone(),
             commands: commands.map(|command| (command.name.clone(), command.has_ended())).collect(),
+            ignored: run.ignored.clone(),
             has_driver_succeeded: drivers.map(|driver| driver.succeeded > 0).max(),
             has_reached_assertion: has_reached_any(&run.results.assertions),
         }
@@ -195,6 +200,9 @@ impl Coverage {
 
     /// Adds only what counts once, however many runs reach it.
     pub fn add_novelties(&mut self, number: u64, seed: SeedCoverage) {
+        if self.ignored.len() < LISTED_MAX {
+            self.ignored.extend(seed.ignored);
+        }
         self.crash_points.extend(seed.crash_points);
         self.hit_crash_points.extend(seed.hit_crash_points);
         if !seed.behaviours.is_subset(&self.behaviours) {
@@ -235,6 +243,7 @@ impl Coverage {
 
     /// Removes from a seed what [`Coverage::add`] would ignore.
     pub fn remove_known(&self, seed: &mut SeedCoverage) {
+        seed.ignored.retain(|what| !self.ignored.contains(what));
         seed.crash_points.retain(|point| !self.crash_points.contains(point));
         seed.hit_crash_points.retain(|point| !self.hit_crash_points.contains(point));
         seed.behaviours.retain(|behaviour| !self.behaviours.contains(behaviour));
@@ -257,14 +266,20 @@ impl Coverage {
             .max()
     }
 
-    /// A line with the kinds that never had an effect in a valid seed, and one with the commands that never
-    /// ended; empty if there are none.
+    /// Lines with the kinds that never had an effect in a valid seed, with what was ignored, and with the
+    /// commands that never ended; empty if there are none.
     pub fn untested(&self, requirements: Option<&Requirements>) -> String {
         let mut kinds = requirements.map_or(Vec::new(), |search| search.kinds.clone());
         kinds.retain(|kind| !self.covered.faults.contains_key(kind));
         let mut text = String::new();
         if !kinds.is_empty() && !self.covered.faults.is_empty() {
             text += &format!("  not drawn, or without an effect: {}\n", Kind::join(&kinds, ", "));
+        }
+        if !self.ignored.is_empty() {
+            text += &format!(
+                "  ignored: {}\n",
+                printable(&Vec::from_iter(self.ignored.iter().cloned()).join(", "))
+            );
         }
         let commands = Vec::from_iter(self.covered.unfinished_commands()).join(", ");
         if !commands.is_empty() {
@@ -288,10 +303,10 @@ impl Coverage {
             self.assertions.len(),
             unreached.len()
         );
-        for known in unreached.iter().take(UNREACHED_LISTED_MAX) {
+        for known in unreached.iter().take(LISTED_MAX) {
             text += &format!("    not reached: {}\n", printable(&known.assertion.to_string()));
         }
-        if unreached.len() > UNREACHED_LISTED_MAX {
+        if unreached.len() > LISTED_MAX {
             text += "    the page of the summary lists more\n";
         }
         text

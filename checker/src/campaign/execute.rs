@@ -27,6 +27,7 @@ pub(super) struct FinishedRun {
     pub outcome: Outcome,
     /// Whether an interrupt or the deadline came before its nodes had ended.
     pub was_cut_short: bool,
+    pub ignored: Vec<String>,
     pub disks: Disks,
     pub load: LoadRecord,
     /// Number of starts of nodes.
@@ -174,6 +175,7 @@ fn conclude(
         caveat: run.calls.as_ref().and_then(|calls| calls.caveats.first().cloned()),
         outcome: outcome.clone(),
         was_cut_short,
+        ignored: record.ignored.clone(),
         disks: record.disks.clone(),
         load: record.load.clone(),
         starts: record.starts,

@@ -48,6 +48,9 @@ impl Output<'_> {
         let mut json = results.json(&plan.all_functions());
         json["findings"] =
             self.outcome.causes().into_iter().map(|finding| self.finding_json(finding)).collect();
+        if !record.ignored.is_empty() {
+            json["ignored"] = json!(record.ignored);
+        }
         json["overlapping"] = record.load.availability.overlapping.into();
         json["mismatches"] = self.mismatches().into();
         json["client_mistakes"] = json!(record.client_mistakes);

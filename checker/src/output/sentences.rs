@@ -79,6 +79,9 @@ impl Output<'_> {
                     self.environment_hint(name)
                 )
             }
+            Fact::TestCommandMisspelt { name, prefix } => format!(
+                "the command {name} never runs; start its name with {prefix}, or with helper_ if it is no check"
+            ),
             Fact::TestCommandNotStarted { name, error } => format!(
                 "the command {name} could not start a program: {error}; install it, or correct the command"
             ),

@@ -59,6 +59,9 @@ impl Output<'_> {
             }
             self.write_commands(out)?;
             self.write_assertions(out)?;
+            if !self.record.ignored.is_empty() {
+                writeln!(out, "  ignored: {}", printable(&self.record.ignored.join(", ")))?;
+            }
             self.write_faults(out)?;
             self.write_coverage(out)?;
             self.write_running_cluster(out)?;
@@ -126,6 +129,8 @@ impl Output<'_> {
     fn write_commands(&self, out: &mut Vec<u8>) -> io::Result<()> {
         let commands = &self.record.commands;
         let has_kill = CommandRecord::has_kill(commands);
+        let has_ending =
+            commands.iter().any(|command| command.kind.is_ending() && command.has_ended());
         for CommandRecord { name, kind, succeeded, failed, killed, .. } in commands {
             let counts = [(succeeded, "succeeded"), (failed, "failed"), (killed, "killed")];
             let counts = counts.iter().filter(|(count, _)| **count > 0);
@@ -135,6 +140,9 @@ impl Output<'_> {
                 _ if *kind == CommandKind::Finally && has_kill => {
                     String::from("not run, because a command was killed")
                 }
+                _ if kind.is_ending() && has_ending => String::from(
+                    "not run, because each seed has one ending; --seeds runs the others",
+                ),
                 _ => String::from("not run"),
             };
             writeln!(out, "  {}: {text}", printable(name))?;

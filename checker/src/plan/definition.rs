@@ -117,6 +117,9 @@ pub struct Plan {
     /// The node program; by default `quorate-node` beside this program, or on PATH.
     #[serde(default)]
     pub node_bin: Option<PathBuf>,
+    /// Whether the seed selects one of the test commands that end a run. In release 0.4, all of them ran.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub has_one_ending: bool,
     /// The identity of the test, if the run belongs to a campaign.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub campaign: Option<String>,

@@ -26,6 +26,7 @@ fn plan_of(machine: &str, line: &str, seed: u64) -> Option<Plan> {
 /// A hash of the stored plan, without what depends on the release or on this machine.
 fn hash_of(plan: &Plan) -> String {
     let mut stored = plan.json();
+    stored.as_object_mut().expect("a map").remove("has_one_ending");
     stored["version"].take();
     stored["system"] = json!(plan.system.as_ref().map(|system| (&system.name, &system.set)));
     stored["running"] = json!(plan.running.as_ref().map(|cluster| &cluster.nodes));

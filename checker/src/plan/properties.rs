@@ -26,6 +26,9 @@ pub const DEFAULT_STORE: &str = "store";
 /// The most kinds of faults that the name of a run lists.
 const NAMED_KINDS_MAX: usize = 3;
 
+/// The root of 3, in 2^-64. Unlike a remainder, it gives every ending to the seeds of each shard.
+const ENDING_STEP: u64 = 0xbb67_ae85_84ca_a73b;
+
 /// Beside clients: the most commands that run at the same time, and the mean pause after each.
 const LANES_BESIDE_CLIENTS: usize = 2;
 const PAUSE_BESIDE_CLIENTS: Duration = Duration::from_secs(1);
@@ -225,6 +228,16 @@ impl Plan {
         } else {
             0
         }
+    }
+
+    /// Those of the possible endings that this run has.
+    pub(crate) fn select_endings(&self, possible: Vec<usize>) -> Vec<usize> {
+        if !self.has_one_ending {
+            return possible;
+        }
+        let seed = self.search.as_ref().and_then(|search| search.continued_by).unwrap_or(self.seed);
+        let index = super::search::position(seed, ENDING_STEP) * possible.len() as f64;
+        Vec::from_iter(possible.get(index as usize).copied())
     }
 
     /// The mean time from the end of a command to the start of the next one in its lane.

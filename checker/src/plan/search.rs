@@ -417,7 +417,7 @@ impl<'a> SearchPlanner<'a> {
 }
 
 /// A number from 0 to below 1. Those of consecutive seeds are evenly spread.
-fn position(seed: u64, step: u64) -> f64 {
+pub(super) fn position(seed: u64, step: u64) -> f64 {
     (seed.wrapping_mul(step) >> 11) as f64 / (1u64 << 53) as f64
 }
 

@@ -21,6 +21,7 @@ pub(crate) fn survey(test: &Test, outline: Plan, machine: &Machine) -> Plan {
         concurrency: outline.concurrency.min(CLIENTS_MAX),
         phases: Phases::default(),
         background_bytes_max: None,
+        has_one_ending: false,
         stop_at_first: false,
         ends_at_violation: false,
         // As a shrunk run, it has exactly its schedule.

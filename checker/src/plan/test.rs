@@ -97,6 +97,7 @@ impl Test {
         Plan {
             command: self.command.with_seed(seed),
             seed,
+            has_one_ending: system.description.as_ref().is_some_and(Source::has_commands),
             system: system.description,
             running: system.running,
             node_bin: system.node_bin,

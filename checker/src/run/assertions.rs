@@ -33,6 +33,7 @@ pub(super) fn add_to_record(reported: Reported, record: &mut RunRecord) {
     // They come first, because they name the cause of an exit that follows them.
     failures.sort_by_key(|event| event.time_ns);
     record.events.splice(..0, failures);
+    record.ignored.extend(reported.ignored);
     if let Some(error) = reported.mistake {
         record.add_at_end(Fact::AssertionUnreadable { error });
     }

@@ -207,6 +207,7 @@ fn test(
                 commands.drive_during(run_load_and_final_checks)?;
             }
             record.commands = commands.records();
+            record.ignored = commands.report_ignored();
         }
     }
     context.check_aborted();

@@ -38,6 +38,9 @@ pub(crate) struct RunRecord {
     pub assertions: Vec<AssertionRecord>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub commands: Vec<CommandRecord>,
+    /// Programs, files and events of the user that are no checks, in words.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub ignored: Vec<String>,
 }
 
 /// How the runs of one of the user's commands have ended.
@@ -157,6 +160,11 @@ pub(crate) enum Fact {
     /// A line of assertions is malformed, and so may hide a failure.
     AssertionUnreadable {
         error: String,
+    },
+    /// A program in the directory of the commands has nearly this prefix, and never runs.
+    TestCommandMisspelt {
+        name: String,
+        prefix: String,
     },
     TestCommandFailed {
         name: String,

@@ -71,7 +71,10 @@ rules! {
         "the client recorded wrong results, lacks a final operation, or caused the failures \
          itself";
     ASSERTION_UNREADABLE, "assertion-unreadable", Vacuous,
-        "a line of assertions is malformed or too long, and so may hide a failure";
+        "a line of assertions is malformed, too long, cut off, buffered or in another file, and so \
+         may hide a failure";
+    COMMAND_MISSPELT, "command-misspelt", Vacuous,
+        "a program among the description's `commands` has nearly the name of a command";
 
     // The minimum coverage.
     NODE_STAYED_DOWN, "incomplete", Vacuous, is_coverage: true,
@@ -120,6 +123,7 @@ pub(super) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Optio
         Fact::Alarm { .. } => ALARM,
         Fact::AssertionFailed { .. } => ASSERTION,
         Fact::AssertionUnreadable { .. } => ASSERTION_UNREADABLE,
+        Fact::TestCommandMisspelt { .. } => COMMAND_MISSPELT,
         Fact::TestCommandFailed { .. } => COMMAND,
         Fact::TestCommandTimedOut { .. } => COMMAND_TIMEOUT,
         Fact::NodeExited { .. } => NODE_EXITED,

@@ -6,15 +6,25 @@ use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
 use std::os::fd::AsFd;
 use std::path::{Path, PathBuf};
-use std::time::SystemTime;
+use std::thread;
+use std::time::{Duration, SystemTime};
 
 use quorate_scheduler::guest;
+
+use super::line::KEY;
 
 /// The file of SDKs. In a sandbox, it leads each process to a file that is named after its id.
 pub(super) const OF_SDKS: &str = "process.jsonl";
 
 /// The file to which programs without an SDK append.
 const OF_OTHERS: &str = "sdk.jsonl";
+
+/// The part of any other file that is searched for assertions, and the most such files.
+const OTHER_FILE_BYTES_MAX: u64 = 1 << 20;
+const OTHER_FILES_MAX: usize = 100;
+
+/// How long a program that still runs may take to end its last line.
+const LAST_LINE_WAIT: Duration = Duration::from_millis(100);
 
 pub(super) struct Directory {
     pub path: PathBuf,
@@ -71,6 +81,45 @@ impl Directory {
         }
     }
 
+    /// For each file that a program has opened, whether it has any bytes.
+    pub fn opened_files(&self) -> Vec<bool> {
+        let files =
+            self.positions.keys().filter_map(|name| fs::metadata(self.path.join(name)).ok());
+        // The sandbox marks the file that only leads to the others.
+        files.filter(|file| !file.permissions().readonly()).map(|file| file.len() > 0).collect()
+    }
+
+    /// The names of the files that are not read, each with whether it has assertions.
+    pub fn other_files(&self) -> Vec<(String, bool)> {
+        let entries = |dir: &Path| fs::read_dir(dir).into_iter().flatten().flatten();
+        let mut pending = Vec::from_iter(
+            entries(&self.path).filter(|entry| !self.positions.contains_key(&entry.file_name())),
+        );
+        let mut others = Vec::new();
+        while others.len() < OTHER_FILES_MAX
+            && let Some(entry) = pending.pop()
+        {
+            let path = entry.path();
+            if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
+                pending.extend(entries(&path));
+                continue;
+            }
+            let mut start = Vec::new();
+            if path.is_file() {
+                // A file that cannot be read is still named.
+                let _ = File::open(&path)
+                    .and_then(|file| file.take(OTHER_FILE_BYTES_MAX).read_to_end(&mut start));
+            }
+            let name = path.strip_prefix(&self.path).expect("the search has started there");
+            others.push((
+                name.to_string_lossy().into_owned(),
+                String::from_utf8_lossy(&start).contains(KEY),
+            ));
+        }
+        others.sort();
+        others
+    }
+
     /// Removes the directory, unless it holds something. After an error, only empty files remain.
     pub fn remove_if_empty(&self) {
         for (name, position) in &self.positions {
@@ -93,11 +142,6 @@ impl Directory {
     }
 
     fn file_names(&self) -> Vec<OsString> {
-        let has_assertions = |name: &OsStr| {
-            name == OF_SDKS
-                || name == OF_OTHERS
-                || name.as_encoded_bytes().iter().all(u8::is_ascii_digit)
-        };
         let entries = fs::read_dir(&self.path).into_iter().flatten().flatten();
         let files = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_file()));
         let mut names = Vec::from_iter(files.map(|entry| entry.file_name()));
@@ -140,8 +184,18 @@ impl Position {
         let mut bytes = Vec::new();
         while limits.left_bytes > 0 {
             bytes.clear();
-            let size_bytes =
-                (&mut input).take(limits.line_bytes).read_until(b'\n', &mut bytes)? as u64;
+            (&mut input).take(limits.line_bytes).read_until(b'\n', &mut bytes)?;
+            let room_bytes = limits.line_bytes - bytes.len() as u64;
+            let is_open = has_ended
+                && room_bytes > 0
+                && bytes.last().is_some_and(|last| !b"}\n".contains(last));
+            if is_open {
+                thread::sleep(LAST_LINE_WAIT);
+                // This reads past the limit of `input`, and so is its last line.
+                BufReader::new(input.get_mut().get_mut().take(room_bytes))
+                    .read_until(b'\n', &mut bytes)?;
+            }
+            let size_bytes = bytes.len() as u64;
             let is_whole = bytes.ends_with(b"\n");
             let is_too_long = !is_whole && size_bytes == limits.line_bytes;
             if size_bytes == 0 || !(is_whole || is_too_long || has_ended) {
@@ -165,4 +219,8 @@ impl Position {
         }
         Ok(())
     }
+}
+
+fn has_assertions(name: &OsStr) -> bool {
+    name == OF_SDKS || name == OF_OTHERS || name.as_encoded_bytes().iter().all(u8::is_ascii_digit)
 }

@@ -3,9 +3,28 @@
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
+use super::json;
+
 /// The most characters that are kept of an id, a message or a place, and of the details.
 const TEXT_CHARS_MAX: usize = 300;
 const DETAILS_CHARS_MAX: usize = 1_000;
+
+/// The key of an assertion, and the start of the keys of all events of the SDKs themselves.
+pub(super) const KEY: &str = "antithesis_assert";
+const SDK_PREFIX: &str = "antithesis_";
+
+/// Fields whose default would turn a failure into a pass.
+const DECISIVE_FIELDS: [&str; 2] = ["assert_type", "must_hit"];
+
+/// What a line contains.
+#[derive(PartialEq, Eq, Debug)]
+pub(super) enum Parsed {
+    Assertion(Assertion, Evaluation),
+    /// An event of the user's own, with its name.
+    Event(String),
+    /// A blank line, or an event of the SDK.
+    Nothing,
+}
 
 /// An assertion in the code of a node, a client or a command.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -71,29 +90,21 @@ enum AssertType {
     Reachability,
 }
 
-/// Returns `None` for a blank line, and for another event than an assertion. Fails with the mistake.
-/// `may_be_cut_off`: whether to ignore a line that lacks only its end.
-pub(super) fn parse(
-    line: &[u8],
-    may_be_cut_off: bool,
-) -> Result<Option<(Assertion, Evaluation)>, String> {
+/// Fails with the mistake.
+pub(super) fn parse(line: &[u8]) -> Result<Parsed, String> {
     let text = String::from_utf8_lossy(line);
     // A file has zeros where another process has emptied it.
     let text = text.trim_matches(|c: char| c.is_whitespace() || ['\0', '\u{feff}'].contains(&c));
     if text.is_empty() {
-        return Ok(None);
+        return Ok(Parsed::Nothing);
     }
-    let event = match parse_json(text) {
-        Ok(event) => event,
-        Err(error) if error.is_eof() && may_be_cut_off => return Ok(None),
-        Err(_) => return Err(format!("it is not JSON: {}", cut(text, 80))),
-    };
-    let Some(fields) = event.get("antithesis_assert") else {
-        if event.get("condition").is_some() && event.get("message").is_some() {
-            return Err(String::from("its fields must be inside \"antithesis_assert\""));
+    let event = json::parse(text).map_err(|_| format!("it is not JSON: {}", cut(text, 80)))?;
+    let Some(fields) = event.get(KEY) else { return parse_other_event(&event) };
+    for expected in DECISIVE_FIELDS.into_iter().filter(|name| fields.get(name).is_none()) {
+        if let Some(found) = keys(fields).find(|key| is_similar(key, expected)) {
+            return Err(format!("it has {found:?} in place of {expected:?}"));
         }
-        return Ok(None);
-    };
+    }
 
     let fields = Fields::deserialize(fields).map_err(|error| cut(&error.to_string(), 200))?;
     let message = fields.message.as_ref().or(fields.id.as_ref()).ok_or("it has no \"message\"")?;
@@ -103,7 +114,36 @@ pub(super) fn parse(
         kind: fields.kind(),
         place: cut(&fields.place(), TEXT_CHARS_MAX),
     };
-    Ok(Some((assertion, fields.evaluation()?)))
+    Ok(Parsed::Assertion(assertion, fields.evaluation()?))
+}
+
+/// Fails if the event seems to be meant as an assertion.
+fn parse_other_event(event: &Json) -> Result<Parsed, String> {
+    let name = cut(keys(event).next().map_or("", String::as_str), 80);
+    if keys(event).any(|key| is_similar(key, KEY)) || has_assertion_inside(event) {
+        return Err(format!("its fields must be inside {KEY:?}, but its first key is {name:?}"));
+    }
+    Ok(if name.starts_with(SDK_PREFIX) { Parsed::Nothing } else { Parsed::Event(name) })
+}
+
+fn has_assertion_inside(value: &Json) -> bool {
+    match value {
+        Json::Array(values) => values.iter().any(has_assertion_inside),
+        Json::Object(fields) => {
+            let has_name = fields.contains_key("message") || fields.contains_key("id");
+            let has_claim = value["condition"].is_boolean() || fields.contains_key("assert_type");
+            (has_name && has_claim) || fields.values().any(has_assertion_inside)
+        }
+        _ => false,
+    }
+}
+
+fn keys(value: &Json) -> impl Iterator<Item = &String> {
+    value.as_object().into_iter().flat_map(|fields| fields.keys())
+}
+
+fn is_similar(key: &str, expected: &str) -> bool {
+    key.len() < 2 * expected.len() && strsim::osa_distance(&key.to_lowercase(), expected) <= 2
 }
 
 /// As in `sorted (always in node.py:7)`.
@@ -178,16 +218,6 @@ impl Fields {
     }
 }
 
-/// Also accepts the words that Python writes for numbers which JSON lacks.
-fn parse_json(text: &str) -> serde_json::Result<Json> {
-    serde_json::from_str(text).or_else(|_| {
-        let words = ["-Infinity", "Infinity", "NaN"];
-        serde_json::from_str(
-            &words.iter().fold(text.to_string(), |text, word| text.replace(word, "null")),
-        )
-    })
-}
-
 /// The start of a text, on one line.
 fn cut(text: &str, chars_max: usize) -> String {
     let start: String = text.chars().take(chars_max).collect();
@@ -199,8 +229,11 @@ fn cut(text: &str, chars_max: usize) -> String {
 mod tests {
     use super::*;
 
-    fn parse_fields(fields: &str) -> Result<Option<(Assertion, Evaluation)>, String> {
-        parse(format!(r#"{{"antithesis_assert":{{"message":"m",{fields}}}}}"#).as_bytes(), true)
+    fn parse_fields(fields: &str) -> Result<Evaluation, String> {
+        match parse(format!(r#"{{"antithesis_assert":{{"message":"m",{fields}}}}}"#).as_bytes())? {
+            Parsed::Assertion(_, evaluation) => Ok(evaluation),
+            other => panic!("{other:?}"),
+        }
     }
 
     #[test]
@@ -221,7 +254,7 @@ mod tests {
             (r#""condition":true,"assert_type":"reachability","must_hit":false"#, failed()),
             (r#""assert_type":"reachability","must_hit":false,"hit":false"#, Declared),
         ] {
-            assert_eq!(parse_fields(fields).expect(fields).expect(fields).1, expected, "{fields}");
+            assert_eq!(parse_fields(fields).expect(fields), expected, "{fields}");
         }
     }
 
@@ -230,12 +263,22 @@ mod tests {
         for fields in [r#""hit":true"#, r#""condition":"false""#, r#""assert_type":"never""#, "{"] {
             assert!(parse_fields(fields).is_err(), "{fields}");
         }
-        assert!(parse(br#"{"message":"m","condition":false}"#, true).is_err());
         assert!(parse_fields(r#""condition":False"#).is_err());
-        assert!(parse(b"{\"cut", false).is_err());
-        assert_eq!(parse(b"{\"cut", true), Ok(None));
-        for line in ["", " \r\n", "\u{feff}{\"antithesis_sdk\":{}}\r\n", "\0\0{\"event\":1}"] {
-            assert_eq!(parse(line.as_bytes(), false), Ok(None), "{line}");
+        assert!(parse_fields(r#""assert_type":"reachability","mustHit":false"#).is_err());
+        for line in [
+            r#"{"message":"m","condition":false}"#,
+            r#"{"antithesis_asert":{}}"#,
+            r#"{"assert":{"message":"m","condition":false}}"#,
+            r#"[{"antithesis_assert":{"message":"m","condition":false}}]"#,
+            r#"{"cut"#,
+        ] {
+            assert!(parse(line.as_bytes()).is_err(), "{line}");
         }
+        for line in
+            ["", " \r\n", "\u{feff}{\"antithesis_sdk\":{}}\r\n", r#"{"antithesis_setup":{}}"#]
+        {
+            assert_eq!(parse(line.as_bytes()), Ok(Parsed::Nothing), "{line}");
+        }
+        assert_eq!(parse(b"\0\0{\"event\":1}"), Ok(Parsed::Event(String::from("event"))));
     }
 }

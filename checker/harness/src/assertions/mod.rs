@@ -3,7 +3,7 @@
 //! Old SDKs empty their file when they start. So each start of a program gets a new directory, outside the
 //! simulated disk. In a sandbox, each of its processes even gets a file of its own.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, Weak};
 use std::time::{Duration, Instant, SystemTime};
@@ -16,14 +16,15 @@ use quorate_scheduler::guest;
 use crate::lock::lock;
 
 mod files;
+mod json;
 mod line;
 
 use files::{Contents, Directory, Limits, Line};
-use line::Evaluation;
 pub use line::{Assertion, AssertionKind};
+use line::{Evaluation, Parsed};
 
 /// The directory below that of the nodes.
-const DIR: &str = "assertions";
+pub const DIR: &str = "assertions";
 
 const DIRECTORY_VARIABLE: &str = "ANTITHESIS_OUTPUT_DIR";
 
@@ -32,6 +33,11 @@ pub const VARIABLES: [&str; 2] = [SDK_FILE_VARIABLE, DIRECTORY_VARIABLE];
 
 /// The most assertions of a run. Further ones count only if they are the first to fail.
 const ASSERTIONS_MAX: usize = 10_000;
+
+/// The most events and files that are named as ignored.
+const IGNORED_MAX: usize = 10;
+
+const FLUSH_REMEDY: &str = "a failure may be lost in its buffer; flush after each line, or for C and C++ use --deterministic";
 
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
@@ -58,6 +64,8 @@ pub struct Reported {
     pub assertions: BTreeMap<String, Evaluations>,
     /// The first line that could not be read, with the remedy.
     pub mistake: Option<String>,
+    /// Events and files that are no assertions, as in `the event "start"`.
+    pub ignored: BTreeSet<String>,
 }
 
 /// The first pass and the first failure of an assertion.
@@ -91,6 +99,24 @@ struct Collector {
     open: Vec<(Directory, Weak<()>)>,
     polled: Instant,
     reported: Reported,
+    /// By the reporter.
+    deliveries: BTreeMap<String, Deliveries>,
+}
+
+/// What became of the files that a program has opened.
+#[derive(Default)]
+struct Deliveries {
+    empty_files: u64,
+    filled_files: u64,
+    /// Whether it has once ended by itself, which flushes its buffers.
+    has_exited: bool,
+}
+
+impl Deliveries {
+    /// A few empty files may come from kills between an `open` and a `write`.
+    fn seem_buffered(&self) -> bool {
+        !self.has_exited && self.empty_files >= self.filled_files.max(1)
+    }
 }
 
 impl Assertions {
@@ -105,6 +131,7 @@ impl Assertions {
             open: Vec::new(),
             polled: Instant::now(),
             reported: Reported::default(),
+            deliveries: BTreeMap::new(),
         })))))
     }
 
@@ -125,6 +152,13 @@ impl Assertions {
         let in_use = Arc::new(());
         collector.open.push((Directory::new(dir, reporter.to_string()), Arc::downgrade(&in_use)));
         Ok(AssertionFiles { variables, _in_use: in_use })
+    }
+
+    /// Notes that a program has ended by itself.
+    pub fn note_exit(&self, reporter: &str) {
+        if let Some(collector) = &self.0 {
+            lock(collector).deliveries.entry(reporter.to_string()).or_default().has_exited = true;
+        }
     }
 
     /// Reads the new lines, unless the previous reading is recent.
@@ -150,6 +184,14 @@ impl Assertions {
         let Some(collector) = &self.0 else { return Reported::default() };
         let mut collector = lock(collector);
         collector.read(true);
+        if let Some((reporter, _)) =
+            collector.deliveries.iter().find(|(_, files)| files.seem_buffered())
+        {
+            let mistake = format!(
+                "{reporter} opened its file of assertions, but no line arrived, so {FLUSH_REMEDY}"
+            );
+            collector.reported.mistake.get_or_insert(mistake);
+        }
         // Fails unless it is empty.
         let _ = fs::remove_dir(&collector.dir);
         collector.reported.clone()
@@ -164,7 +206,7 @@ impl std::fmt::Debug for Assertions {
 
 impl Collector {
     fn read(&mut self, is_last_reading: bool) {
-        let Collector { open, limits, reported, meter, .. } = self;
+        let Collector { open, limits, reported, meter, deliveries, .. } = self;
         let line_max = Size(limits.line_bytes);
         open.retain_mut(|(directory, in_use)| {
             let is_in_use = in_use.strong_count() > 0;
@@ -177,6 +219,12 @@ impl Collector {
                 directory.discard_unread();
             }
             if has_ended {
+                let of_reporter = deliveries.entry(reporter).or_default();
+                for is_filled in directory.opened_files() {
+                    of_reporter.filled_files += u64::from(is_filled);
+                    of_reporter.empty_files += u64::from(!is_filled);
+                }
+                reported.add_other_files(directory);
                 directory.remove_if_empty();
             }
             !has_ended
@@ -190,11 +238,29 @@ impl Reported {
         self.assertions.values().find(|evaluations| evaluations.failure.is_some())
     }
 
+    fn add_other_files(&mut self, directory: &Directory) {
+        for (name, has_assertions) in directory.other_files() {
+            if has_assertions {
+                let reporter = &directory.reporter;
+                self.mistake.get_or_insert(format!("{reporter} wrote assertions to {name:?}, which is not read; append them to a plain file sdk.jsonl"));
+            } else {
+                self.ignore(format!("the file {name:?} in ${DIRECTORY_VARIABLE}"));
+            }
+        }
+    }
+
+    fn ignore(&mut self, what: String) {
+        if self.ignored.len() < IGNORED_MAX {
+            self.ignored.insert(what);
+        }
+    }
+
     fn add(&mut self, line: &Line<'_>, reporter: &str, line_max: &Size) {
         let with_remedy = |why| format!("{why}; write one object of JSON on each line");
         let parsed = match line.contents {
-            Contents::Whole(bytes) => line::parse(bytes, false).map_err(with_remedy),
-            Contents::CutOff(bytes) => line::parse(bytes, true).map_err(with_remedy),
+            Contents::Whole(bytes) => line::parse(bytes).map_err(with_remedy),
+            Contents::CutOff(bytes) => line::parse(bytes)
+                .map_err(|why| format!("{why}; the line is cut off, so {FLUSH_REMEDY}")),
             Contents::TooLong => Err(format!(
                 "it has over {line_max}; end each line, or raise the limit with --budget line=SIZE"
             )),
@@ -203,10 +269,11 @@ impl Reported {
             }
         };
         match parsed {
-            Ok(Some((assertion, evaluation))) => {
+            Ok(Parsed::Assertion(assertion, evaluation)) => {
                 self.evaluate(assertion, evaluation, line.time, reporter)
             }
-            Ok(None) => {}
+            Ok(Parsed::Event(name)) => self.ignore(format!("the event {name:?}")),
+            Ok(Parsed::Nothing) => {}
             Err(why) => {
                 let Line { file, number, .. } = line;
                 let describe = || {
@@ -274,8 +341,9 @@ mod tests {
     fn failure_survives_a_restart_a_broken_line_and_an_endless_one() {
         let long = "x".repeat(250);
         for (texts, mistake) in [
-            (&[FAILED, ""][..], None),
-            (&[&format!("{FAILED}\r\n\n{{\"cut")], None),
+            (&[FAILED, "\n", ""][..], None),
+            (&[FAILED, ""], Some("no line arrived")),
+            (&[&format!("{FAILED}\r\n\n{{\"cut")], Some("is cut off")),
             (&[&format!("{{\n{FAILED}\n")], Some("process.jsonl:1: it is not JSON")),
             (&[&format!("\n{long}\n{FAILED}\n")], Some("process.jsonl:2: it has over 100 bytes")),
         ] {

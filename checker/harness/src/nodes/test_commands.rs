@@ -12,8 +12,10 @@ use crate::sandbox::Host;
 pub struct TestCommands {
     /// Ascending by name.
     pub all: Vec<TestCommand>,
-    /// The names of the other executable files, except for helpers. One may be misspelt.
+    /// The names of the other programs, except for helpers.
     pub ignored: Vec<String>,
+    /// Those that seem to be meant as commands, each with the likely prefix.
+    pub misspelt: Vec<(String, &'static str)>,
     /// The host of the clients; `None` if they run on the only node.
     pub host: Option<Host>,
     /// Their working directory.
@@ -74,6 +76,25 @@ impl CommandKind {
         found.map(|(kind, _)| *kind)
     }
 
+    /// The prefix that a file with another name was probably meant to have.
+    pub fn similar_prefix(name: &str) -> Option<&'static str> {
+        let name = name.to_lowercase();
+        let words = Vec::from_iter(
+            name.split(|c: char| !c.is_alphabetic()).filter(|word| !word.is_empty()),
+        );
+        let starts = [1, 2].map(|count| words[..words.len().min(count)].concat());
+        CommandKind::PREFIXES.iter().map(|(_, prefix)| *prefix).find(|prefix| {
+            let letters = prefix.replace('_', "");
+            let distance_max = if letters.len() <= 5 { 1 } else { 2 };
+            let is_near = |start: &String| {
+                start.starts_with(&letters) || strsim::osa_distance(start, &letters) <= distance_max
+            };
+            // As in `parallel_write` or `driver_write`.
+            let has_part = prefix.split_inclusive('_').any(|part| name.starts_with(part));
+            starts.iter().any(is_near) || has_part
+        })
+    }
+
     /// Whether such a command ends a run.
     pub fn is_ending(self) -> bool {
         matches!(self, CommandKind::Eventually | CommandKind::Finally)
@@ -85,5 +106,35 @@ impl CommandKind {
             self,
             CommandKind::ParallelDriver | CommandKind::SerialDriver | CommandKind::SingletonDriver
         )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn near_misses_of_prefixes_are_recognised() {
+        for name in [
+            "finally-check",
+            "finaly_check",
+            "final_check.py",
+            "FinallyCheck",
+            "finally.sh",
+            "01_first_a",
+            "frist_a",
+            "paralel_driver_a",
+            "serial_write",
+            "driver_write",
+            "any_time_a",
+            "eventual_a",
+        ] {
+            assert!(CommandKind::similar_prefix(name).is_some(), "{name}");
+        }
+        for name in
+            ["README", "list_keys", "find_leader", "driver.py", "server", "event_loop.py", "7"]
+        {
+            assert_eq!(CommandKind::similar_prefix(name), None, "{name}");
+        }
     }
 }

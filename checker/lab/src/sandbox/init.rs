@@ -8,9 +8,8 @@ use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::Stdio;
 use std::sync::mpsc::{self, Sender};
-use std::thread;
 use std::time::{Duration, SystemTime};
-use std::{fs, process};
+use std::{fs, process, thread};
 
 use quorate_scheduler::guest;
 use rustix::fs::{Mode, OFlags, open};
@@ -174,10 +173,12 @@ fn isolate(name: &str) -> io::Result<()> {
 /// Makes `file` lead each process to another file beside it, which is named after the id of that process.
 /// The text of the link `/proc/self` is this id, and Linux resolves it where the link is mounted.
 fn separate_by_process(file: &Path) -> io::Result<()> {
-    fs::File::create_new(file)?;
+    let covered = fs::File::create_new(file)?;
     let link =
         open("/proc/self", OFlags::PATH | OFlags::NOFOLLOW | OFlags::CLOEXEC, Mode::empty())?;
-    Ok(mount_bind(format!("/proc/self/fd/{}", link.as_raw_fd()), file)?)
+    mount_bind(format!("/proc/self/fd/{}", link.as_raw_fd()), file)?;
+    // The checker must not take it for a file that a program has opened and left empty.
+    Ok(rustix::fs::fchmod(covered, Mode::RUSR | Mode::RGRP | Mode::ROTH)?)
 }
 
 /// Copies the output of a command to standard error, each line with the time and a prefix. After

@@ -70,6 +70,26 @@ fn is_unchanged(world: &World, call: &Call, dir: Fd, path: Address, flags: i32) 
     }
 }
 
+/// See [`Options::line_buffered_dir`](crate::Options::line_buffered_dir).
+fn is_line_buffered(world: &World, call: &Call, fd: Fd) -> bool {
+    let descriptors = world.descriptors(call.tid);
+    let Some(dir) = &world.line_buffered_dir else { return false };
+    matches!(descriptors.get(fd), Some(Descriptor::Memory(_)))
+        && descriptors.path(fd).is_some_and(|path| path.starts_with(dir))
+}
+
+/// glibc takes a device with the number of pseudo-terminals for a terminal, without asking it.
+fn change_to_terminal(world: &mut World, fields: &mut Fields) {
+    const TERMINAL_MAJOR: u32 = 136;
+    change_stat(world, fields);
+    let mode = fields.int(offset_of!(libc::stat, st_mode));
+    if mode & S_IFMT == libc::S_IFREG {
+        fields
+            .set(offset_of!(libc::stat, st_mode), &(mode & !S_IFMT | libc::S_IFCHR).to_le_bytes());
+        fields.set(offset_of!(libc::stat, st_rdev), &makedev(TERMINAL_MAJOR, 0).to_le_bytes());
+    }
+}
+
 /// `stat` and `lstat`.
 pub(super) fn stat(world: &mut World, call: &mut Call) -> Outcome {
     let (path, result): (Address, Address) = call.arguments();
@@ -84,7 +104,8 @@ pub(super) fn fstat(world: &mut World, call: &mut Call) -> Outcome {
     if is_unchanged_file(world, call, fd) {
         return Ok(Action::Pass);
     }
-    execute_and_change::<libc::stat>(world, call, result, change_stat)
+    let change = if is_line_buffered(world, call, fd) { change_to_terminal } else { change_stat };
+    execute_and_change::<libc::stat>(world, call, result, change)
 }
 
 pub(super) fn newfstatat(world: &mut World, call: &mut Call) -> Outcome {
@@ -92,7 +113,13 @@ pub(super) fn newfstatat(world: &mut World, call: &mut Call) -> Outcome {
     if is_unchanged(world, call, dir, path, flags) {
         return Ok(Action::Pass);
     }
-    execute_and_change::<libc::stat>(world, call, result, change_stat)
+    let is_terminal = flags & AT_EMPTY_PATH != 0 && is_line_buffered(world, call, dir);
+    execute_and_change::<libc::stat>(
+        world,
+        call,
+        result,
+        if is_terminal { change_to_terminal } else { change_stat },
+    )
 }
 
 pub(super) fn statx(world: &mut World, call: &mut Call) -> Outcome {

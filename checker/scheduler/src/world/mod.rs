@@ -92,6 +92,7 @@ pub struct World {
     busiest: Vec<String>,
     stop_at_ns: Option<u64>,
     heartbeat: Option<fn()>,
+    pub line_buffered_dir: Option<std::path::PathBuf>,
     page: Page,
     leaves: instructions::Leaves,
     tracer: tracer::Tracer,
@@ -102,7 +103,16 @@ pub struct World {
 
 impl World {
     pub fn start(command: Command, options: Options, filters: &Filters) -> io::Result<World> {
-        let Options { seed, date_s, expected, trace, stop_at_ns, stall_max, heartbeat } = options;
+        let Options {
+            seed,
+            date_s,
+            expected,
+            trace,
+            stop_at_ns,
+            stall_max,
+            heartbeat,
+            line_buffered_dir,
+        } = options;
         isolation::check_own_namespace()?;
         let mut choices = Rng::with_seed(seed);
         let page = Page::create(choices.u64(..), &filters.of_programs)?;
@@ -150,6 +160,7 @@ impl World {
             busiest: Vec::new(),
             stop_at_ns,
             heartbeat,
+            line_buffered_dir,
             page,
             leaves: Default::default(),
             tracer: Default::default(),

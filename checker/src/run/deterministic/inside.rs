@@ -114,6 +114,7 @@ fn run(line: &ScheduleLine) -> io::Result<Ended> {
     options.expected = line.repeats.as_ref().and_then(|dir| fs::read(dir.join(CHECKPOINTS)).ok());
     options.trace = line.trace.as_ref().map(File::create).transpose()?;
     options.stop_at_ns = line.stop_at_ns;
+    options.line_buffered_dir = Some(RunDir::at(inside).nodes().join(crate::assertions::DIR));
     options.heartbeat = Some(|| print_byte(HEARTBEAT));
     let plan = line.dir.as_deref().map(Plan::read).transpose().map_err(io::Error::other)?;
     isolation::prepare()

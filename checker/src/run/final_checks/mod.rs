@@ -124,6 +124,7 @@ impl FinalChecks<'_> {
             && !self.context.has_seen_violation()
             && self.context.nodes.given_up().is_empty()
             && !self.ignores_interrupt
+            && !self.context.commands.is_some_and(|commands| commands.forbids_restart())
     }
 
     /// Heals the network, and starts the nodes that have exited, to read their data. Returns whether

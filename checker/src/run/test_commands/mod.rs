@@ -1,7 +1,7 @@
 //! Runs the user's own commands. Each run of a command is one operation of the history.
 //!
 //! ```text
-//!   one first_ ─► drivers and anytime_, under faults ─► heal ─► every eventually_ ─► every finally_
+//!   one first_ ─► drivers and anytime_, under faults ─► heal ─► one eventually_ or finally_
 //! ```
 
 use std::io;
@@ -22,6 +22,7 @@ use crate::nodes::{CommandKind, Nodes, TestCommand, TestCommands};
 use crate::plan::Plan;
 use crate::verdict::record::{CommandRecord, Fact};
 
+mod ending;
 mod process;
 
 /// Interval at which a wait for commands checks whether it is cancelled.
@@ -150,32 +151,6 @@ impl<'a> CommandRunner<'a> {
         self.changed.notify_all();
     }
 
-    /// Ends the commands of the load: only `finally_` commands need them to end by themselves.
-    pub fn end_running(&self, is_cancelled: &dyn Fn() -> bool) {
-        let has = |kind| !self.of_kinds(&[kind]).is_empty();
-        let has_driver_succeeded = self
-            .state()
-            .records
-            .iter()
-            .any(|record| record.kind.is_driver() && record.succeeded > 0);
-        if has(CommandKind::Finally) || !has(CommandKind::Eventually) || !has_driver_succeeded {
-            self.await_running(is_cancelled);
-        }
-        self.kill_running();
-    }
-
-    /// Runs the `eventually_` commands, and then the `finally_` commands.
-    pub fn run_last(&self, is_cancelled: &dyn Fn() -> bool) {
-        for index in self.of_kinds(&[CommandKind::Eventually]) {
-            self.run_once(index, is_cancelled);
-        }
-        if !CommandRecord::has_kill(&self.records()) {
-            for index in self.of_kinds(&[CommandKind::Finally]) {
-                self.run_once(index, is_cancelled);
-            }
-        }
-    }
-
     /// Kills all commands, and waits until each is recorded.
     fn kill_running(&self) {
         let jobs = self.state().running.clone();
@@ -183,6 +158,15 @@ impl<'a> CommandRunner<'a> {
             job.kill();
         }
         drop(self.changed.wait_while(self.state(), |state| !state.running.is_empty()));
+    }
+
+    /// Records the misspelt commands, and returns all programs that are no commands, in words.
+    pub fn report_ignored(&self) -> Vec<String> {
+        for (name, prefix) in &self.commands.misspelt {
+            self.facts
+                .add(Fact::TestCommandMisspelt { name: name.clone(), prefix: prefix.to_string() });
+        }
+        self.commands.ignored.iter().map(|name| format!("{name} among the commands")).collect()
     }
 
     pub fn records(&self) -> Vec<CommandRecord> {
@@ -248,22 +232,28 @@ impl<'a> CommandRunner<'a> {
 
     /// Waits until no command runs. At the timeout, records and kills those that do.
     fn await_running(&self, is_cancelled: &dyn Fn() -> bool) {
+        if let Some(index) = self.find_overdue(is_cancelled) {
+            let name = self.command(index).name.clone();
+            let timeout_ms = self.commands.timeout.as_millis() as u64;
+            self.facts.add_once(Fact::TestCommandTimedOut { name, timeout_ms });
+            self.kill_running();
+        }
+    }
+
+    /// Waits until no command runs. At the timeout, returns the position of one that does.
+    fn find_overdue(&self, is_cancelled: &dyn Fn() -> bool) -> Option<usize> {
         let deadline = Instant::now() + self.commands.timeout;
         while !is_cancelled() {
             let waited = self
                 .changed
                 .wait_timeout_while(self.state(), POLL_INTERVAL, |state| !state.running.is_empty());
             let (state, _) = waited.unwrap_or_else(PoisonError::into_inner);
-            let Some(&(index, _)) = state.running.first() else { return };
-            drop(state);
-
+            let &(index, _) = state.running.first()?;
             if Instant::now() >= deadline {
-                let name = self.command(index).name.clone();
-                let timeout_ms = self.commands.timeout.as_millis() as u64;
-                self.facts.add_once(Fact::TestCommandTimedOut { name, timeout_ms });
-                return self.kill_running();
+                return Some(index);
             }
         }
+        None
     }
 
     /// The positions of the commands of these kinds.

@@ -67,6 +67,9 @@ impl CommandRunner<'_> {
         };
         self.recorder.complete(process, &commands::run(name), &completion);
 
+        if !matches!(completion, Completion::Indeterminate(_)) {
+            self.assertions.note_exit(name);
+        }
         let mut state = self.state();
         let record = &mut state.records[index];
         match completion {

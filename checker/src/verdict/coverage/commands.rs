@@ -14,24 +14,23 @@ pub(super) fn gap(policy: &Policy, record: &RunRecord) -> Option<Gap> {
 
     let has_kill = CommandRecord::has_kill(commands);
     let has = |kind| commands.iter().any(|command| command.kind == kind);
-    let is_missing = |command: &&CommandRecord| {
-        let is_due = command.kind == CommandKind::Eventually
-            || (command.kind == CommandKind::Finally && !has_kill);
-        is_due && !command.has_ended()
-    };
+    let endings = Vec::from_iter(commands.iter().filter(|command| command.kind.is_ending()));
+    let is_ending_due = has(CommandKind::Eventually) || (has(CommandKind::Finally) && !has_kill);
+    // A search needs that only of all its seeds together.
+    let needs_driver = !drivers.is_empty() && !policy.is_search_seed;
 
-    let (rule, reason) = if !drivers.is_empty()
-        && drivers.iter().all(|driver| driver.succeeded == 0)
-    {
+    let (rule, reason) = if needs_driver && drivers.iter().all(|driver| driver.succeeded == 0) {
         (FEW_SUCCESSES, String::from("no driver succeeded; see nodes/commands.log"))
-    } else if let Some(command) = commands.iter().find(is_missing) {
-        (FINAL_CHECK_MISSING, format!("the command {} did not run to its end", command.name))
+    } else if !policy.has_client && latest_success_ns.is_none() {
+        (FEW_SUCCESSES, String::from("no command succeeded; see nodes/commands.log"))
+    } else if is_ending_due && !endings.iter().any(|command| command.has_ended()) {
+        (FINAL_CHECK_MISSING, String::from("no eventually_ or finally_ command ran to its end"))
     } else if has_kill && has(CommandKind::Finally) && !has(CommandKind::Eventually) {
         let reason = "a command was killed, so no finally_ command ran; add an eventually_ command that allows for kills";
         (FINAL_CHECK_MISSING, String::from(reason))
     } else if !policy.has_client && first_fault_ns > latest_success_ns {
         let reason =
-            "all commands had ended before the first fault; add an eventually_ or finally_ command";
+            "no command succeeded after the first fault; add an eventually_ or finally_ command";
         (KIND_UNTESTED, String::from(reason))
     } else {
         return None;

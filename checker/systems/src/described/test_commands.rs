@@ -37,6 +37,7 @@ const STORED_FILES_MAX: usize = 1_000;
 struct Listing {
     commands: Vec<TestCommand>,
     ignored: Vec<String>,
+    misspelt: Vec<(String, &'static str)>,
 }
 
 #[doc(hidden)]
@@ -173,12 +174,25 @@ impl Description {
 
         let mut commands = Vec::new();
         let mut ignored = Vec::new();
-        for file in entries.flatten().map(|entry| entry.path()).filter(|path| !path.is_dir()) {
+        let mut misspelt = Vec::new();
+        for file in entries.flatten().map(|entry| entry.path()) {
             let name = file.file_name().unwrap_or_default().to_string_lossy().into_owned();
+            if name.starts_with(HELPER) || name == "__pycache__" {
+                continue;
+            }
+            if file.is_dir() {
+                if has_commands_inside(&file) {
+                    ignored.push(name + "/");
+                }
+                continue;
+            }
             // Editors and patches leave such copies.
             let is_copy = ["~", ".orig", ".bak"].iter().any(|end| name.ends_with(end));
             let Some(kind) = CommandKind::of(&name).filter(|_| !is_copy) else {
-                if !name.starts_with(HELPER) && access(&file, Access::EXEC_OK).is_ok() {
+                if is_program(&file) {
+                    if !is_copy && let Some(prefix) = CommandKind::similar_prefix(&name) {
+                        misspelt.push((name.clone(), prefix));
+                    }
                     ignored.push(name);
                 }
                 continue;
@@ -199,14 +213,17 @@ impl Description {
             ));
         }
         if matches!(self.client, ClientName::None)
-            && !commands.iter().any(|command| command.kind.is_driver())
+            && !commands
+                .iter()
+                .any(|command| command.kind.is_driver() || command.kind == CommandKind::Anytime)
         {
             return Err(format!(
                 "commands: {shown} has no driver, so nothing would use the system; add a parallel_driver_ file, or a client"
             ));
         }
         ignored.sort();
-        Ok(Listing { commands, ignored })
+        misspelt.sort();
+        Ok(Listing { commands, ignored, misspelt })
     }
 }
 
@@ -214,9 +231,10 @@ impl Config {
     /// The commands of the run, if the description has any. Call it in the sandbox.
     pub(super) fn test_commands(&self) -> Result<Option<TestCommands>, String> {
         let description = &self.description;
-        let Listing { commands: all, ignored } = description
-            .list_commands(&self.names)
-            .map_err(|why| format!("{}: {why}", self.name))?;
+        let Listing { commands: all, ignored, misspelt } =
+            description
+                .list_commands(&self.names)
+                .map_err(|why| format!("{}: {why}", self.name))?;
         if all.is_empty() {
             return Ok(None);
         }
@@ -233,6 +251,7 @@ impl Config {
         Ok(Some(TestCommands {
             all,
             ignored,
+            misspelt,
             host,
             dir,
             variables: vec![("NODES", self.names.names().join(",")), ("SETTINGS", settings)],
@@ -240,6 +259,19 @@ impl Config {
             delay_faults: description.delays_faults(),
         }))
     }
+}
+
+fn has_commands_inside(dir: &Path) -> bool {
+    let mut entries = fs::read_dir(dir).into_iter().flatten().flatten();
+    entries.any(|entry| CommandKind::of(&entry.file_name().to_string_lossy()).is_some())
+}
+
+/// Whether a file is executable, or is a script that lacks only the permission.
+fn is_program(file: &Path) -> bool {
+    let mut start = [0; 2];
+    let is_read =
+        file.is_file() && File::open(file).and_then(|mut file| file.read_exact(&mut start)).is_ok();
+    access(file, Access::EXEC_OK).is_ok() || (is_read && start == *b"#!")
 }
 
 /// Fails with the cause and the remedy if Linux would not start the file.

@@ -1,0 +1,49 @@
+//! The end of the test commands of a run.
+//!
+//! Source: Antithesis' reference of test commands. One `eventually_` or `finally_` command ends a timeline, and
+//! may destroy its state. The first kills the commands that still run; the second needs them all to have ended.
+
+use super::CommandRunner;
+use crate::nodes::CommandKind::{Eventually, Finally};
+use crate::verdict::record::CommandRecord;
+
+impl CommandRunner<'_> {
+    /// Ends the commands of the load.
+    pub fn end_running(&self, is_cancelled: &dyn Fn() -> bool) {
+        let needs_all = self.endings().iter().any(|index| self.command(*index).kind == Finally);
+        if self.of_kinds(&[Eventually]).is_empty() {
+            self.await_running(is_cancelled);
+        } else {
+            // A driver that outlasts every load would otherwise never reach its own checks.
+            self.find_overdue(&|| is_cancelled() || (!needs_all && self.has_driver_succeeded()));
+        }
+        self.kill_running();
+    }
+
+    /// Whether the ending tests that servers recover by themselves, which a restart would do for them.
+    pub fn forbids_restart(&self) -> bool {
+        let has_servers = self.commands.host.is_some();
+        self.plan.has_one_ending
+            && has_servers
+            && self.endings().iter().any(|index| self.command(*index).kind == Eventually)
+    }
+
+    pub fn run_last(&self, is_cancelled: &dyn Fn() -> bool) {
+        for index in self.endings() {
+            self.run_once(index, is_cancelled);
+        }
+    }
+
+    /// The positions of the commands that would end the run now.
+    fn endings(&self) -> Vec<usize> {
+        let mut possible = self.of_kinds(&[Eventually]);
+        if !CommandRecord::has_kill(&self.records()) {
+            possible.extend(self.of_kinds(&[Finally]));
+        }
+        self.plan.select_endings(possible)
+    }
+
+    fn has_driver_succeeded(&self) -> bool {
+        self.state().records.iter().any(|record| record.kind.is_driver() && record.succeeded > 0)
+    }
+}
