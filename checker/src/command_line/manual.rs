@@ -20,7 +20,7 @@ pub(super) const CODES: &str = "\
 Exit codes (each command uses some of them):
   0    valid, or done
   1    invalid: found a violation, which is printed
-  2    unknown: the check reached its limit on time or memory
+  2    unknown: the check, a node or a test command reached a limit
   3    vacuous: too few results to prove anything
   4    crashed: a node ended unexpectedly, or the system did not recover
   254  bad arguments

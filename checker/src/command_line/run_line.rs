@@ -262,6 +262,7 @@ mod tests {
     fn ordinary_spellings_give_the_same_plan() {
         for (usual, other) in [
             ("", "Quorate"),
+            ("", "quorate-node"),
             ("--partitions 2", "quorate --groups 2"),
             ("postgres", "PostgreSQL"),
             (

@@ -106,7 +106,10 @@ impl TestOptions {
     /// Reads the description of the system; `None` for Quorate.
     fn source(&self) -> Result<Option<Source>, String> {
         let Some(name) = &self.system else { return Ok(None) };
-        if name.eq_ignore_ascii_case("quorate") && !Path::new(name).is_file() {
+        // A file `quorate-node` is the program, and no description.
+        if name == "quorate-node"
+            || (name.eq_ignore_ascii_case("quorate") && !Path::new(name).is_file())
+        {
             if !self.set.is_empty() {
                 return Err(String::from("--set: Quorate has no settings; leave it out"));
             }

@@ -149,10 +149,7 @@ fn install(
         assertions: assertions.clone(),
     };
     let installed = plan.subject().install(&site).map_err(Error::from);
-    if installed.as_ref().is_err_and(Error::is_refusal) {
-        // A refused run has left nothing to look at. If this fails, only an empty run remains.
-        let _ = dir.clone().remove();
-    } else if options.is_latest {
+    if options.is_latest && !installed.as_ref().is_err_and(Error::is_refusal) {
         dir.make_latest(&options.store).map_err(Error::io("the store"))?;
     }
     let (system, proxy) = installed?;

@@ -11,7 +11,7 @@
 // The code below only records facts. It never names a verdict; `tests/runs/borders.rs` checks that.
 
 use crate::plan;
-use crate::storage::RunDir;
+use crate::storage::{RunDir, TEST};
 
 mod alarms;
 mod assertions;
@@ -55,7 +55,12 @@ pub(crate) fn perform(
     if plan.deterministic.is_some() {
         return deterministic::perform(plan, dir, options);
     }
-    let (record, cluster) = local::perform(plan, dir, options)?;
+    let (record, cluster) = local::perform(plan, dir, options).inspect_err(|failed| {
+        if failed.error.is_refusal() && !dir.path().join(TEST).exists() {
+            // A refused run has left nothing to look at. If this fails, only an empty run remains.
+            let _ = dir.clone().remove();
+        }
+    })?;
     Ok(PerformedRun {
         record,
         calls: None,

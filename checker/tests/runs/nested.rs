@@ -59,6 +59,7 @@ fn nested_process_gets_faults_in_real_time() {
 fn nested_process_gets_faults_in_virtual_time() {
     let cases = [
         ("--deterministic --nemesis pause,kill", "delayed"),
+        ("--deterministic --nemesis pause", "continued"),
         ("--deterministic --nemesis cpu", "delayed"),
         ("--deterministic --nemesis memory", "ended with -9"),
     ];

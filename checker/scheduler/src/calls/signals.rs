@@ -82,6 +82,16 @@ fn send(
         return Ok(Action::Pass);
     }
 
+    if signal == SIGCONT && receivers.iter().any(|pid| notices_continuation(*pid, thread)) {
+        world.expect_continuation();
+        execute(world, call)?;
+        for pid in receivers {
+            world.set_paused(pid, false);
+            world.signalled(pid, thread);
+        }
+        return Ok(Action::Done);
+    }
+
     match signal {
         SIGSTOP | SIGCONT => {
             for pid in receivers {
@@ -107,6 +117,12 @@ fn send(
     // The caller may have stopped or killed itself.
     call.skip(0);
     Ok(Action::Done)
+}
+
+/// Whether a process has a handler for SIGCONT, or may wait for it. The others need no real signal.
+fn notices_continuation(pid: Tid, thread: Option<Tid>) -> bool {
+    let status = Status::of(thread.unwrap_or(pid));
+    (status.signals("SigCgt") | status.signals("SigBlk")) & (1 << (SIGCONT - 1)) != 0
 }
 
 pub(super) fn pause(world: &mut World, call: &mut Call) -> Outcome {

@@ -38,6 +38,8 @@ pub struct Tracer {
     early: BTreeSet<Tid>,
     /// Whether any thread may be starting, or outside.
     has_strays: bool,
+    /// Whether a real SIGCONT was sent.
+    has_continuations: bool,
     /// Whether there was a free thread.
     has_free: bool,
     /// Whether the next thread to run ends its process.
@@ -62,7 +64,9 @@ impl World {
             match sys::wait(awaited, true) {
                 // A thread that loads a program takes the id of its process.
                 Some((who, status)) if who == tid || (who, status) == (pid, Status::Executed) => {
-                    if self.steps_on(who, status) {
+                    if self.steps_on(who, status)
+                        || self.skips_continuation(who, status, until_return)
+                    {
                         continue;
                     }
                     if let Some(stop) = self.arrive(who, status) {
@@ -118,6 +122,22 @@ impl World {
             sys::step(tid);
         }
         needs_step
+    }
+
+    /// Call it before a real SIGCONT.
+    pub fn expect_continuation(&mut self) {
+        self.tracer.has_continuations = true;
+    }
+
+    /// After SIGCONT, the kernel stops each thread of the receiver once, to inform its tracer. Lets it run on.
+    fn skips_continuation(&self, tid: Tid, status: Status, until_return: bool) -> bool {
+        let is_notice = self.tracer.has_continuations
+            && status == Status::Paused
+            && self.tracer.suspension.is_none();
+        if is_notice {
+            sys::resume(tid, until_return, 0);
+        }
+        is_notice
     }
 
     fn is_stepping(&self, tid: Tid) -> bool {

@@ -97,7 +97,7 @@ pub(super) fn perform(
 
     let system_version = seen.as_ref().and_then(|seen| seen.system_version.clone());
     let record = record_of(seen, dir);
-    if record.as_ref().is_err_and(|failed| failed.error.is_refusal()) {
+    if record.as_ref().is_err_and(|failed| failed.record.is_none()) {
         let _ = dir.clone().remove();
     } else if options.is_latest && !options.is_late() && calls.repeated != Some(false) {
         // Otherwise the next replay of the latest run would compare with this one.
@@ -149,6 +149,10 @@ fn add_limits(seen: &mut Seen, summary: &Summary) {
 /// Unpacks the result of the guest.
 fn record_of(seen: Option<Seen>, dir: &RunDir) -> Result<RunRecord, FailedRun> {
     match seen {
+        // Only a refusal has no record.
+        Some(Seen { record: None, error: Some((CHECKER_FAILED, message)), .. }) => {
+            Err(FailedRun { error: Error::Unscheduled(message), record: None })
+        }
         Some(Seen { record, error: Some((code, message)), .. }) => {
             Err(FailedRun { error: Error::WithCode(code, message), record: record.map(Box::new) })
         }

@@ -133,3 +133,20 @@ CASE(wait_ends_or_restarts_at_a_signal) {
     LATER(100, kill(child, SIGKILL));
     SHOW(waitpid(child, NULL, 0) == child);
 }
+
+CASE(sigcont_reaches_its_handler_and_its_waiter) {
+    pid_t own = getpid();
+    catch_signal(SIGCONT, 0);
+    SHOW(raise(SIGCONT));
+    SHOW(signals_seen);
+    SHOW(kill(own, SIGCONT));
+    SHOW(signals_seen);
+
+    sigset_t none, set = block_signal(SIGCONT);
+    sigemptyset(&none);
+    LATER(10, kill(own, SIGSTOP); kill(own, SIGCONT));
+    SHOW(sigsuspend(&none));
+    SHOW(signals_seen);
+    LATER(10, kill(own, SIGCONT));
+    SHOW(sigtimedwait(&set, NULL, &SPEC_MS(20000)));
+}
