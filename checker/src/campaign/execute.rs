@@ -2,11 +2,11 @@
 
 use crate::error::Error;
 use crate::output::{self, Output};
-use crate::plan::{Plan, Policy};
+use crate::plan::{Plan, Policy, volume};
 use crate::run::{self, FailedRun, Frozen, PerformedRun, RunOptions};
 use crate::storage::{self, Disks, Results, RunDir};
 use crate::verdict::record::{CheckerPart, Fact, LoadRecord, RunRecord};
-use crate::verdict::{HistoryVerdict, Outcome, Verdict, decide};
+use crate::verdict::{BAD_ARGUMENTS, HistoryVerdict, Outcome, Verdict, decide};
 use crate::{checking, clean, nodes, report, stdio};
 
 pub(super) struct FinishedRun {
@@ -64,6 +64,8 @@ pub(super) fn execute(mut plan: Plan, options: &RunOptions) -> Result<FinishedRu
         cluster.draw_prefix();
     }
     if let Some(running) = plan.running_subject() {
+        // Each seed of a campaign leaves less room to the next.
+        running.check_risks(volume(&plan)).map_err(|why| Error::WithCode(BAD_ARGUMENTS, why))?;
         stdio::print_error(output::announce_own_data(&running));
     }
     let dir = RunDir::create(&options.store, &plan.name()).map_err(Error::io("the store"))?;

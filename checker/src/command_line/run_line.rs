@@ -193,6 +193,7 @@ impl RunLine {
         let mut before = vec![String::from("checker run")];
         if let Some(dir) = self.replay {
             let replay = Replay {
+                accepted_risks: self.running.accept_risk,
                 dir,
                 command: [before, without(&["shrink", "tries"])].concat().join(" "),
                 stop_at_first: self.stop_at_first,

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use quorate_systems::running::{FaultFile, RunningCluster};
+use quorate_systems::running::{FaultFile, Risk, RunningCluster};
 
 use super::Given;
 use super::faults::Selected;
@@ -27,6 +27,10 @@ pub(super) struct RunningClusterLine {
     /// [default: no faults]
     #[arg(long, value_name = "FILE", conflicts_with = "replay")]
     faults: Option<PathBuf>,
+
+    /// Run although that may harm other users of the cluster in these ways: replication, eviction or quota
+    #[arg(long, value_name = "RISKS", value_delimiter = ',')]
+    pub accept_risk: Vec<Risk>,
 }
 
 impl RunningClusterLine {
@@ -68,7 +72,7 @@ impl RunningClusterLine {
         let faults = self.faults.as_deref().map(FaultFile::read).transpose()?.unwrap_or_default();
         // A mistake must show before the wait for the nodes.
         select(&faults, nemesis)?;
-        let cluster = match &self.cluster {
+        let mut cluster = match &self.cluster {
             Some(file) if is_quorate => RunningCluster::of_cluster_file(file, faults)?,
             Some(_) => {
                 return Err(String::from(
@@ -82,6 +86,7 @@ impl RunningClusterLine {
             }
             None => RunningCluster::of_endpoints(&self.endpoints, faults)?,
         };
+        cluster.accepted_risks.clone_from(&self.accept_risk);
         Ok(Some(cluster))
     }
 }

@@ -39,9 +39,14 @@ pub(crate) fn not_tested(plan: &Plan) -> Option<String> {
     } else {
         format!("faults other than {}", Kind::join(&plan.nemesis, ", "))
     };
+    let failover = if plan.nodes > 1 && !plan.nemesis.is_empty() {
+        "a failover, which no fault of yours demands; "
+    } else {
+        ""
+    };
     let values = if plan.value_bytes.is_none() { "large values; " } else { "" };
     Some(format!(
-        "{faults}; a restart before the final reads; {values}the logs and files of the nodes"
+        "{faults}; a restart before the final reads; {failover}{values}the logs and files of the nodes"
     ))
 }
 

@@ -3,10 +3,12 @@
 use std::str::FromStr;
 
 use quorate_lab::internal::budget::Budgets;
+use quorate_systems::running::Volume;
 use quorate_terminal::duration::{self, Unit};
 
 use crate::arguments::size_bytes;
 use crate::plan::Plan;
+use crate::workloads::Values;
 
 /// A log gets its budget once for each started period of this many seconds of load.
 const LOG_PERIOD_S: u64 = 600;
@@ -106,11 +108,7 @@ fn default_budgets(plan: &Plan, memory_bytes: u64) -> Budgets {
 
 /// Several times the messages of a design in which each node passes everything on to all others.
 fn default_messages(plan: &Plan) -> u64 {
-    let rate = match plan.rate {
-        0 => UNLIMITED_RATE,
-        rate if plan.phases.is_empty() => rate,
-        rate => rate.max(plan.workload.peak_rate),
-    };
+    let rate = peak_rate(plan);
     let pairs = f64::from(plan.nodes).powi(2);
     let value_kib = plan.value_bytes.as_ref().map_or(0, |sizes| sizes.end() >> 10) as f64;
 
@@ -118,6 +116,31 @@ fn default_messages(plan: &Plan) -> u64 {
     let idle_per_second = 500.0 * pairs * f64::from(plan.partitions);
     let per_second = idle_per_second + f64::from(rate) * per_operation;
     MESSAGES_MIN + ((per_second * plan.time_limit().as_secs_f64()) as u64).min(VALUE_MAX)
+}
+
+fn peak_rate(plan: &Plan) -> u32 {
+    match plan.rate {
+        0 => UNLIMITED_RATE,
+        rate if plan.phases.is_empty() => rate,
+        rate => rate.max(plan.workload.peak_rate),
+    }
+}
+
+/// Estimates the space that a run takes in a running cluster.
+pub(crate) fn volume(plan: &Plan) -> Volume {
+    const OVERHEAD_BYTES: u64 = 200;
+    let entry_bytes =
+        OVERHEAD_BYTES + plan.value_bytes.as_ref().map_or(0, |sizes| *sizes.end() as u64);
+    // Every second client only reads, but a transaction has several writes.
+    let writes = u64::from(peak_rate(plan)) * plan.time_limit().as_secs();
+    let written_bytes = writes.saturating_mul(entry_bytes);
+    let has_fixed_keys = plan.workload.is_basic && plan.workload.values == Values::Replaced;
+    let live_bytes = if has_fixed_keys {
+        (plan.keys + plan.concurrency) as u64 * entry_bytes
+    } else {
+        written_bytes
+    };
+    Volume { written_bytes, live_bytes }
 }
 
 #[cfg(test)]

@@ -25,7 +25,7 @@ mod selection;
 mod survey;
 mod test;
 
-pub(crate) use budgets::BudgetOption;
+pub(crate) use budgets::{BudgetOption, volume};
 pub(crate) use definition::{AsMaelstrom, Determinism, OriginalRun, Plan, SearchSeed};
 pub(crate) use machine::{Machine, WITHOUT_SANDBOX};
 pub(crate) use policy::{FinalOperations, Policy};

@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
+use quorate_systems::running::Risk;
 use quorate_terminal::printable::printable;
 use serde::Deserialize;
 use serde_json::Value as Json;
@@ -46,6 +47,7 @@ pub struct Replay {
     /// Present to repeat a run from real time in virtual time.
     pub deterministic: Option<Determinism>,
     pub budgets: Vec<BudgetOption>,
+    pub accepted_risks: Vec<Risk>,
 }
 
 impl Replay {
@@ -88,6 +90,9 @@ impl Replay {
     fn with_options(&self, stored: Plan) -> Plan {
         let Replay { dir, command, stop_at_first, node_bin, deterministic, .. } = self.clone();
         let mut plan = Plan { campaign: None, ..stored };
+        if let Some(cluster) = &mut plan.running {
+            cluster.accepted_risks.extend(&self.accepted_risks);
+        }
         if plan.deterministic.is_none() {
             return Plan {
                 command,

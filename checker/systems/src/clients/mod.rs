@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use crate::nodes::NotReady;
+use crate::running::risks::{Hazard, Volume};
 
 mod etcd;
 pub(crate) mod http;
@@ -42,6 +43,8 @@ pub(crate) struct BuiltIn {
 pub(crate) struct Running {
     /// Checks without a write that a node serves. Returns the id of its cluster, if that is known.
     pub check: fn(&Target<'_>) -> Result<Option<String>, NotReady>,
+    /// Finds out without a write how a run may harm the other users of a node.
+    pub hazards: fn(&Target<'_>, Volume) -> io::Result<Vec<Hazard>>,
     /// Creates the schema with this name for the tables of a run. `None` in a store of keys.
     pub create_schema: Option<ForPrefix>,
     /// Removes all that has this prefix.

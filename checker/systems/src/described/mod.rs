@@ -105,7 +105,7 @@ struct Config {
     dir: PathBuf,
     meter: Meter,
     assertions: Assertions,
-    /// Reports the first timeout of `leader`.
+    /// Reports the first timeout or missing program of `leader`.
     leader_warning: Arc<Once>,
 }
 
@@ -203,6 +203,11 @@ impl Config {
                     Err(Failure::TimedOut(why)) => {
                         self.leader_warning.call_once(|| warn_of_leader(&why));
                         return None;
+                    }
+                    Err(Failure::Hopeless(why)) => {
+                        self.leader_warning
+                            .call_once(|| stdio::print_error(format_args!("checker: {why}")));
+                        (false, String::new())
                     }
                     holds => (holds.is_ok(), String::new()),
                 }

@@ -14,6 +14,7 @@ use crate::clients::program::Mistakes;
 use crate::clients::{Access, BuiltIn, Client, ForPrefix};
 use crate::lock::lock;
 use crate::nodes::{NotReady, StatusReader};
+use crate::running::risks::{Hazard, Volume};
 use crate::running::{ANY_NODE, Connector, REQUEST_TIMEOUT, RunningCluster, delete_each, retry};
 use crate::subject::{Profile, Serving, Site, Subject};
 
@@ -162,6 +163,16 @@ impl Connector for RunningDescribed {
             count => Err(NotReady::Yet(format!(
                 "--endpoints: found {count} primaries; name one primary and its replicas"
             ))),
+        }
+    }
+
+    fn hazards(&self, id: NodeId, volume: Volume) -> Result<Vec<Hazard>, String> {
+        match self.config.description.client {
+            ClientName::BuiltIn(client) if self.config.description.serves(id.0) => {
+                (client.running.hazards)(&self.config.target(id, REQUEST_TIMEOUT), volume)
+                    .map_err(|error| error.to_string())
+            }
+            _ => Ok(Vec::new()),
         }
     }
 

@@ -8,16 +8,21 @@ use std::time::Duration;
 use quorate_client::client::{
     self, Cause, Cluster, Done, Outcome, Pipeline, Request, Secret, Table,
 };
+use quorate_client::internal::status::Status;
 use quorate_client::internal::view::View;
 use quorate_client::wire::{GroupId, NodeId};
 
 use super::{QuorateClient, StatusClient};
 use crate::clients::{Access, Client};
 use crate::nodes::{NotReady, StatusReader};
+use crate::running::risks::{Hazard, Risk, Volume, lack_of_space};
 use crate::running::{ANY_NODE, Connector, REQUEST_TIMEOUT, RunningCluster, delete_each, retry};
 
 /// How long a node may take to list the members.
 const MEMBERS_TIMEOUT: Duration = Duration::from_millis(500);
+
+/// About the memory of a key beside its value. A status has the size of the values only as of the latest snapshot.
+const KEY_BYTES: u64 = 200;
 
 pub(crate) struct RunningQuorate {
     cluster: Cluster,
@@ -92,6 +97,27 @@ impl RunningQuorate {
 }
 
 impl Connector for RunningQuorate {
+    fn hazards(&self, id: NodeId, volume: Volume) -> Result<Vec<Hazard>, String> {
+        let client = client::Client::connect(&self.cluster, self.secret.as_ref(), REQUEST_TIMEOUT);
+        let Outcome::Ok(json) = client.map_err(|error| error.to_string())?.status(id) else {
+            return Err(String::from("it reports no status"));
+        };
+        let status = Status::parse(&json).ok_or("its status is malformed")?;
+        // Only `quorate-etcd` has a quota.
+        let Some(quota_bytes) = status.front.quota_bytes else { return Ok(Vec::new()) };
+        let used_bytes: u64 = status
+            .groups
+            .iter()
+            .map(|replica| replica.snapshot_bytes + replica.keys as u64 * KEY_BYTES)
+            .sum();
+        Ok(Vec::from_iter(lack_of_space(
+            Risk::Quota,
+            "quota",
+            quota_bytes.saturating_sub(used_bytes),
+            volume.live_bytes,
+        )))
+    }
+
     fn check(&self, id: NodeId) -> Result<(), NotReady> {
         let client = client::Client::connect(&self.cluster, self.secret.as_ref(), REQUEST_TIMEOUT);
         match client.map_err(|error| error.to_string())?.status(id) {

@@ -3,17 +3,21 @@
 //! A fault must not outlive its run. So one shell runs both its commands, and starts the second one
 //! when its input ends: because the fault is over, or because the checker has ended, even by SIGKILL.
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Seek, SeekFrom, Write};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, ChildStdout, Command, Stdio};
+use std::sync::Mutex;
 use std::time::SystemTime;
 
 use quorate_client::wire::NodeId;
 
 use super::RunningCluster;
 use crate::faults::Kind;
+use crate::lock::lock;
+use crate::stdio;
 use crate::text::printable;
 
 /// Takes a timeout, and prints the exit code of each command. The commands inherit neither
@@ -36,6 +40,9 @@ const KILLED: i32 = 137;
 /// The timeout of the command that finds the leader, in seconds.
 const LEADER_TIMEOUT_S: &str = "3";
 
+/// The commands whose output the user has seen once.
+static SHOWN: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+
 /// A fault of one node. It is healed on drop.
 pub(super) struct ActiveFault {
     kind: Kind,
@@ -48,12 +55,40 @@ pub(super) struct ActiveFault {
 }
 
 /// Whether `command` succeeds for a node; `None` if it does not end in time.
-pub(super) fn leads(cluster: &RunningCluster, id: NodeId, command: &str) -> Option<bool> {
+pub(super) fn leads(
+    cluster: &RunningCluster,
+    id: NodeId,
+    command: &str,
+    errors: Stdio,
+) -> Option<bool> {
     let mut shell = for_node("timeout", cluster, id);
     shell.args(["-k", "1", LEADER_TIMEOUT_S, "sh", "-c", command]);
-    let status =
-        shell.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).status().ok()?;
+    let status = shell.stdin(Stdio::null()).stdout(Stdio::null()).stderr(errors).status().ok()?;
     (status.code()? != TIMED_OUT).then_some(status.success())
+}
+
+/// Warns if the command that finds the leader succeeds for no node, with its last error.
+pub(super) fn check_leader(cluster: &RunningCluster, log: &Path) -> io::Result<()> {
+    let Some(command) = &cluster.faults.leader else { return Ok(()) };
+    for id in cluster.ids() {
+        if leads(cluster, id, command, File::create(log)?.into()) == Some(true) {
+            return Ok(());
+        }
+    }
+    let error =
+        last_line(BufReader::new(File::open(log)?)).unwrap_or(String::from("it printed no error"));
+    stdio::print_error(format_args!(
+        "checker: `leader` succeeds for no node: {error}; correct it, or faults miss the leader"
+    ));
+    Ok(())
+}
+
+fn last_line(log: impl BufRead) -> Option<String> {
+    let lines = log.split(b'\n').map_while(Result::ok);
+    lines
+        .filter(|line| !line.trim_ascii().is_empty())
+        .last()
+        .map(|line| printable(line.trim_ascii()))
 }
 
 /// Fails with the words of the shell if it cannot parse `command`. Executes nothing.
@@ -125,7 +160,18 @@ impl ActiveFault {
     fn await_command(&mut self, field: &str) -> Result<(), String> {
         let line = (&mut self.exit_codes).lines().next().and_then(Result::ok);
         let mut why = match line.and_then(|line| line.parse().ok()) {
-            Some(0) => return Ok(()),
+            Some(0) => {
+                // The exit code is only that of the last program of a command.
+                if let Some(last) = last_line(&mut self.log)
+                    && lock(&SHOWN).insert(format!("{}.{field}", self.kind))
+                {
+                    stdio::print_error(format_args!(
+                        "`faults.{}.{field}` succeeded on n{}, and printed: {last}",
+                        self.kind, self.node.0
+                    ));
+                }
+                return Ok(());
+            }
             Some(TIMED_OUT) => {
                 format!("it did not end within its `timeout` of {} s", self.timeout_s)
             }
@@ -136,9 +182,8 @@ impl ActiveFault {
             None => String::from("its shell was killed"),
         };
 
-        let lines = (&mut self.log).split(b'\n').map_while(Result::ok);
-        if let Some(last) = lines.filter(|line| !line.trim_ascii().is_empty()).last() {
-            why += &format!(": {}", printable(last.trim_ascii()));
+        if let Some(last) = last_line(&mut self.log) {
+            why += &format!(": {last}");
         }
         Err(format!("`faults.{}.{field}` fails on n{}: {why}", self.kind, self.node.0))
     }

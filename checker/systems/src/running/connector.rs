@@ -5,6 +5,7 @@ use std::{io, thread};
 
 use quorate_client::wire::NodeId;
 
+use super::risks::{Hazard, Volume};
 use crate::clients::{Access, Client};
 use crate::nodes::{NotReady, StatusReader};
 use crate::text::printable;
@@ -30,6 +31,9 @@ pub(crate) trait Connector: Send + Sync {
     fn check_roles(&self) -> Result<(), NotReady> {
         Ok(())
     }
+
+    /// How a run may harm the other users of a node. Writes nothing.
+    fn hazards(&self, id: NodeId, volume: Volume) -> Result<Vec<Hazard>, String>;
 
     /// Creates the tables of the run, if the system has tables.
     fn prepare(&self) -> Result<(), String> {

@@ -13,11 +13,13 @@ use serde::{Deserialize, Serialize};
 mod commands;
 mod connector;
 mod fault_file;
+pub(crate) mod risks;
 mod subject;
 mod system;
 
 pub(crate) use connector::{ANY_NODE, Connector, REQUEST_TIMEOUT, delete_each, retry};
 pub use fault_file::FaultFile;
+pub use risks::{Risk, Volume};
 pub use subject::RunningSubject;
 
 const NODES_MAX: usize = 32;
@@ -33,6 +35,9 @@ pub struct RunningCluster {
     pub groups: Vec<Vec<u16>>,
     /// The user's commands for faults.
     pub faults: FaultFile,
+    /// The values of `--accept-risk`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub accepted_risks: Vec<Risk>,
     prefix: Prefix,
 }
 
@@ -72,6 +77,7 @@ impl RunningCluster {
             nodes: nodes.collect(),
             groups,
             faults,
+            accepted_risks: Vec::new(),
             prefix: Prefix::draw(),
         })
     }
@@ -98,7 +104,14 @@ impl RunningCluster {
             nodes.push(node);
         }
         let groups = vec![nodes.iter().map(|node| node.id).collect()];
-        Ok(RunningCluster { file: None, nodes, groups, faults, prefix: Prefix::draw() })
+        Ok(RunningCluster {
+            file: None,
+            nodes,
+            groups,
+            faults,
+            accepted_risks: Vec::new(),
+            prefix: Prefix::draw(),
+        })
     }
 
     /// Its nodes and its faults, for the identity of a test.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use quorate_terminal::printable::printable;
 
 use super::system::RunningSystem;
-use super::{Connector, FaultFile, RunningCluster, retry};
+use super::{Connector, FaultFile, RunningCluster, Volume, retry};
 use crate::clients::program::Mistakes;
 use crate::described::{RunningDescribed, Source};
 use crate::faults::Kind;
@@ -47,6 +47,25 @@ impl RunningSubject {
                 retry(|| connector.check(id).map_err(with_remedy)).map_err(located)?;
             }
             retry(|| connector.check_roles())
+        })
+    }
+
+    /// Fails with one line if the run may harm other users in a way that its user has not accepted.
+    pub fn check_risks(&self, volume: Volume) -> Result<(), String> {
+        self.with_connector(|connector| {
+            for id in self.cluster.ids() {
+                let node = format!("n{} at {}", id.0, self.cluster.node(id).endpoint);
+                let hazards = retry(|| Ok(connector.hazards(id, volume)?));
+                let hazards = hazards.map_err(|why| {
+                    format!("{node}: cannot read its limits: {why}; check that it serves")
+                })?;
+                if let Some((risk, why)) =
+                    hazards.iter().find(|(risk, _)| !self.cluster.accepted_risks.contains(risk))
+                {
+                    return Err(format!("{node}: {why}, or add --accept-risk {}", risk.name()));
+                }
+            }
+            Ok(())
         })
     }
 
@@ -155,6 +174,8 @@ impl Subject for RunningSubject {
     fn install(&self, site: &Site) -> Result<(Box<dyn System>, Proxy), Error> {
         let mistakes = Arc::<Mistakes>::default();
         let connector = self.connector(site, mistakes.clone()).map_err(nodes::Error::InitFailed)?;
+        super::commands::check_leader(&self.cluster, &site.dir.join("leader.log"))
+            .map_err(|error| Error::Io("the store", error))?;
         connector.prepare().map_err(nodes::Error::InitFailed)?;
 
         let system = RunningSystem::new(self.cluster.clone(), connector, mistakes, &site.dir);

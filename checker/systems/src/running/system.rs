@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::process::{Command, Stdio};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use std::{io, thread};
@@ -53,7 +53,10 @@ impl RunningSystem {
         let cluster = self.cluster.clone();
         Ok(Box::new(move |id| {
             thread::sleep(pause);
-            Some(vec![replica(commands::leads(&cluster, id, &command)?, String::new())])
+            Some(vec![replica(
+                commands::leads(&cluster, id, &command, Stdio::null())?,
+                String::new(),
+            )])
         }))
     }
 }

@@ -5,9 +5,31 @@ use std::{env, io};
 use super::{Postgres, Rejection, Rows};
 use crate::clients::{Running, Target, needs_password};
 use crate::nodes::NotReady;
+use crate::running::risks::{Hazard, Risk, Volume};
 
 pub(super) const RUNNING: Running =
-    Running { check, create_schema: Some(create_schema), remove, needs_leader: false };
+    Running { check, hazards, create_schema: Some(create_schema), remove, needs_leader: false };
+
+/// What sees every table of a database: its kind, the query for its names, and its effect on a run.
+/// Source: PostgreSQL's manual, "Logical Replication", "Logical Decoding" and "Event Triggers".
+const CONSUMERS: [(&str, &str, &str); 3] = [
+    (
+        "publication",
+        "SELECT pubname FROM pg_publication WHERE puballtables",
+        "is for all tables, so its subscribers would stop at those of the run",
+    ),
+    (
+        "replication slot",
+        "SELECT slot_name FROM pg_replication_slots WHERE database = current_database() AND plugin <> 'pgoutput'",
+        "would pass the run's changes on to its reader",
+    ),
+    (
+        "event trigger",
+        "SELECT evtname FROM pg_event_trigger WHERE evtenabled IN ('O', 'A') AND evtevent LIKE 'ddl%' \
+         AND (evttags IS NULL OR evttags && '{CREATE TABLE,CREATE SCHEMA}')",
+        "would act on the run's tables, and may publish them",
+    ),
+];
 
 /// The parameters of a session, which finds no tables outside `schema`.
 pub(super) fn parameters(schema: &str) -> Vec<(&'static str, String)> {
@@ -39,6 +61,19 @@ fn check(target: &Target<'_>) -> Result<Option<String>, NotReady> {
         return Err(refused("the user may not create a schema"));
     }
     Ok(None)
+}
+
+fn hazards(target: &Target<'_>, _: Volume) -> io::Result<Vec<Hazard>> {
+    let mut hazards = Vec::new();
+    for (what, query, effect) in CONSUMERS {
+        for name in execute(target, query)?.into_iter().flatten() {
+            hazards.push((
+                Risk::Replication,
+                format!("the {what} {name} {effect}; name another database in PGDATABASE"),
+            ));
+        }
+    }
+    Ok(hazards)
 }
 
 fn create_schema(target: &Target<'_>, schema: &str) -> io::Result<()> {

@@ -6,9 +6,10 @@ use std::io;
 use super::{Redis, Reply};
 use crate::clients::{Running, Target, needs_password};
 use crate::nodes::NotReady;
+use crate::running::risks::{Hazard, Risk, Volume, lack_of_space};
 
 pub(super) const RUNNING: Running =
-    Running { check, create_schema: None, remove, needs_leader: true };
+    Running { check, hazards, create_schema: None, remove, needs_leader: true };
 
 /// Connects to a server, if it is a master.
 pub(super) fn master(target: &Target<'_>) -> io::Result<Redis> {
@@ -36,6 +37,27 @@ fn check(target: &Target<'_>) -> Result<Option<String>, NotReady> {
         }
         _ => Ok(None),
     }
+}
+
+/// Source: Redis' manual, "Key eviction". A replica applies its own limit after a failover.
+fn hazards(target: &Target<'_>, volume: Volume) -> io::Result<Vec<Hazard>> {
+    let reply = Redis::open(target.address, target.timeout)?.call(&["INFO", "memory"])?;
+    let Reply::Bulk(fields) = reply else {
+        return Ok(vec![(
+            Risk::Eviction,
+            String::from("it does not report its memory; allow INFO memory"),
+        )]);
+    };
+    let field =
+        |name: &str| fields.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(':'));
+    let bytes = |name: &str| field(name).and_then(|text| text.parse::<u64>().ok()).unwrap_or(0);
+    if bytes("maxmemory") == 0 {
+        return Ok(Vec::new());
+    }
+    let risk =
+        if field("maxmemory_policy") == Some("noeviction") { Risk::Quota } else { Risk::Eviction };
+    let free_bytes = bytes("maxmemory").saturating_sub(bytes("used_memory"));
+    Ok(Vec::from_iter(lack_of_space(risk, "maxmemory", free_bytes, volume.live_bytes)))
 }
 
 fn remove(target: &Target<'_>, prefix: &str) -> io::Result<()> {
