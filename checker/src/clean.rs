@@ -10,15 +10,18 @@ use serde_json::Value as Json;
 use crate::error::Error;
 use crate::nodes::subject::Subject;
 use crate::plan::Plan;
-use crate::stdio;
 use crate::storage::HISTORY;
 use crate::verdict::{BAD_ARGUMENTS, CHECKER_FAILED};
 use crate::workloads::key_number;
+use crate::{passwords, stdio};
 
 /// Removes the data of the run in `dir`, and prints what that was.
 pub fn clean(dir: &Path) -> Result<(), Error> {
     let refused = |why: String| Error::WithCode(BAD_ARGUMENTS, format!("{}: {why}", dir.display()));
-    let plan = Plan::read(dir).map_err(|error| Error::WithCode(error.code(), error.to_string()))?;
+    let mut plan =
+        Plan::read(dir).map_err(|error| Error::WithCode(error.code(), error.to_string()))?;
+    // The client may work without those that are missing.
+    let has_passwords = passwords::restore_plan(&mut plan);
     let Some(subject) = plan.running_subject() else {
         return Err(refused(String::from(
             "this run started its own nodes; name a run with --cluster or --endpoints",
@@ -35,7 +38,8 @@ pub fn clean(dir: &Path) -> Result<(), Error> {
     let own_data = subject.own_data();
     let removed = subject.remove_data(&Vec::from_iter(keys));
     removed.map_err(|why| {
-        Error::WithCode(CHECKER_FAILED, format!("cannot remove {own_data}: {why}"))
+        let hint = if has_passwords { String::new() } else { format!("; {}", passwords::MISSING) };
+        Error::WithCode(CHECKER_FAILED, format!("cannot remove {own_data}: {why}{hint}"))
     })?;
     stdio::print_error(format_args!("removed {own_data}"));
     Ok(())

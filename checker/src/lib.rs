@@ -47,6 +47,7 @@ mod doctor;
 mod error;
 mod interrupts;
 mod output;
+mod passwords;
 mod plan;
 mod program;
 pub mod report;

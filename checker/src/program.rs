@@ -10,8 +10,8 @@ use crate::described::{Source, TrialError, try_description, write_new};
 use crate::run::deterministic;
 use crate::verdict::{BAD_ARGUMENTS, CHECKER_FAILED, Verdict};
 use crate::{
-    benchmark, bundle, checking, clean, doctor, error, guard, report, sandbox, serve, stdio,
-    storage, summary,
+    benchmark, bundle, checking, clean, doctor, error, guard, passwords, report, sandbox, serve,
+    stdio, storage, summary,
 };
 
 /// The exit code of `checker try` if the description, the client or the system does not work.
@@ -23,6 +23,7 @@ pub fn main() -> ExitCode {
     if let Some(code) = quorate_terminal::generate::run_if_requested(command_line::grammar) {
         return code;
     }
+    passwords::learn_from_process();
     let ended = panic::catch_unwind(AssertUnwindSafe(|| {
         command_line::parse(std::env::args_os()).and_then(|(command, given)| run(command, given))
     }));
@@ -32,6 +33,10 @@ pub fn main() -> ExitCode {
 
 /// Runs a subcommand, and returns its exit code. `given`: the options that it was given.
 fn run(command: Command, given: Given) -> Result<u8, Stop> {
+    // The output of internal commands is for the checker, and that of `verify` is about the user's own file.
+    if !matches!(command, Command::Internal(_) | Command::Verify(_)) {
+        stdio::set_filter(passwords::mask);
+    }
     Ok(match command {
         Command::Verify(line) => code(checking::verify(&line.settings(&given)?), failed),
         Command::Run(line) => perform(&line.request(&given)?),
@@ -74,6 +79,7 @@ fn run_internal(command: InternalCommand) -> u8 {
 }
 
 fn try_system(source: &Source) -> u8 {
+    passwords::learn_from_description(source);
     let without_sandbox =
         source.nodes() == 1 && source.can_run_without_sandbox() && doctor::probe().hosts.is_err();
     if without_sandbox {

@@ -56,12 +56,15 @@ impl Contents {
             (None, Some(path)) => Err(*path),
             (None, None) => Ok(Selection::default()),
         };
-        let description = description.map_err(|path| {
+        let mut description = description.map_err(|path| {
             let why = "--include needs a text file below 1 MiB, relative to the directory of the \
                        description and inside it, or a part of the run, as in run/nodes/1/NAME";
             storage::Error::malformed(path, why.to_string())
         })?;
 
+        for text in description.files.values_mut() {
+            *text = crate::passwords::mask(text);
+        }
         let omitted = description.omitted.iter().map(|(name, why)| (name.into(), *why)).collect();
         let mut contents = Contents {
             run: RunDir::at(dir),

@@ -29,7 +29,7 @@ pub(super) fn repeat(
     let mode = plan.deterministic.as_mut().expect("the run is deterministic");
     mode.environment.get_or_insert(values);
 
-    match find_again(&plan, verdict, ORDERS_MAX, &options) {
+    match find_again(&crate::passwords::mask_plan(plan), verdict, ORDERS_MAX, &options) {
         Ok(Some(dir)) => Ok(dir),
         Ok(None) => Err(format!(
             "with only the files of the bundle and a clean environment, none of {ORDERS_MAX} orders of threads is {}",

@@ -10,7 +10,7 @@ use crate::plan::{DEFAULT_STORE, Plan, Replay};
 use crate::scratch::Scratch;
 use crate::storage::{self, Results, RunDir};
 use crate::verdict::Verdict;
-use crate::{checking, stdio};
+use crate::{checking, passwords, stdio};
 
 mod contents;
 mod exact;
@@ -50,6 +50,7 @@ pub fn write(
             format!("the run is {}; name one that is invalid or crashed", verdict.name()),
         ));
     }
+    passwords::learn_from_plan(&first);
     // A wrong path must not show only after the run was shrunk.
     Contents::select(dir, &first, included).map_err(Error::Bundle)?;
 
@@ -102,7 +103,9 @@ pub fn write(
     let listing = contents.listing(&plan);
     let is_exact = exactness.as_ref().map(Result::is_ok);
     let text = issue(&plan, &results, contents.run(), is_exact) + "\n## Files\n\n" + &listing;
-    fs::write(to.join(ISSUE), text).map_err(Error::file(&to))?;
+    // An earlier release may have written the run.
+    passwords::mask_run(&plan, &RunDir::at(&to.join(RUN))).map_err(Error::io("the bundle"))?;
+    fs::write(to.join(ISSUE), passwords::mask(&text)).map_err(Error::file(&to))?;
 
     let replayed = match exactness {
         None => String::new(),

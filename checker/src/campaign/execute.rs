@@ -7,7 +7,7 @@ use crate::run::{self, FailedRun, Frozen, PerformedRun, RunOptions};
 use crate::storage::{self, Disks, Results, RunDir};
 use crate::verdict::record::{CheckerPart, Fact, LoadRecord, RunRecord};
 use crate::verdict::{BAD_ARGUMENTS, HistoryVerdict, Outcome, Verdict, decide};
-use crate::{checking, clean, nodes, report, stdio};
+use crate::{checking, clean, nodes, passwords, report, stdio};
 
 pub(super) struct FinishedRun {
     pub dir: RunDir,
@@ -60,6 +60,7 @@ impl FinishedRun {
 /// Runs a test and writes the results to the store.
 /// In real time, call it only from the main thread, because nodes end with the thread that starts them.
 pub(super) fn execute(mut plan: Plan, options: &RunOptions) -> Result<FinishedRun, Error> {
+    passwords::learn_from_plan(&plan);
     if let Some(cluster) = &mut plan.running {
         cluster.draw_prefix();
     }
@@ -70,8 +71,10 @@ pub(super) fn execute(mut plan: Plan, options: &RunOptions) -> Result<FinishedRu
     }
     let dir = RunDir::create(&options.store, &plan.name()).map_err(Error::io("the store"))?;
     store_description(&plan, &dir)?;
+    mask_passwords(&plan, &dir);
 
     let performed = run::perform(&plan, &dir, options);
+    mask_passwords(&plan, &dir);
 
     match performed {
         Ok(mut run) => conclude(&plan, &dir, &mut run, options).map_err(|error| {
@@ -107,6 +110,12 @@ pub(super) fn is_abandoned(plan: &Plan, options: &RunOptions) -> bool {
 fn has_violation(plan: &Plan, dir: &RunDir) -> bool {
     let checked = checking::check_file(&plan.checking(), &dir.history(), "");
     checked.is_ok_and(|checked| checked.verdict == Verdict::Invalid)
+}
+
+fn mask_passwords(plan: &Plan, dir: &RunDir) {
+    if let Err(error) = passwords::mask_run(plan, dir) {
+        stdio::print_error(format_args!("checker: a password may remain in the run: {error}"));
+    }
 }
 
 /// Lets the run be replayed where the directory of its description is missing.

@@ -15,6 +15,7 @@ use super::build::{Build, Files};
 use super::coverage::SeedCoverage;
 use super::results::CampaignResults;
 use super::row::{Row, State};
+use crate::passwords;
 use crate::stdio::located;
 use crate::storage::{RunDir, time_in_name};
 use crate::verdict::many::Requirements;
@@ -222,8 +223,13 @@ impl Journal {
 
     fn append(&mut self, entry: &Entry) -> io::Result<()> {
         let mut line =
-            serde_json::to_vec(entry).map_err(|error| located(&self.path)(error.into()))?;
-        line.push(b'\n');
-        self.file.write_all(&line).map_err(located(&self.path))
+            serde_json::to_string(entry).map_err(|error| located(&self.path)(error.into()))?;
+        if passwords::occur_in(&line) {
+            let mut json = serde_json::json!(entry);
+            passwords::mask_json(&mut json);
+            line = json.to_string();
+        }
+        line.push('\n');
+        self.file.write_all(line.as_bytes()).map_err(located(&self.path))
     }
 }

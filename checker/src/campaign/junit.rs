@@ -13,6 +13,7 @@ use super::results::CampaignResults;
 use super::row::{Row, State};
 use crate::error::Error;
 use crate::faults::Kind;
+use crate::passwords;
 use crate::plan::Plan;
 use crate::stdio::located;
 use crate::storage::{Label, replace_file};
@@ -75,7 +76,7 @@ pub(crate) fn write_suites(file: &Path, suites: &[Suite]) -> io::Result<()> {
 
 impl<'a> Junit<'a> {
     pub fn new(file: Option<&'a Path>, plan: &Plan) -> Junit<'a> {
-        Junit { file, name: name_of(plan) }
+        Junit { file, name: passwords::mask(&name_of(plan)) }
     }
 
     /// Writes the file before the first run, so that a killed job leaves no stale one.
@@ -191,6 +192,8 @@ fn serialize_seconds<S: serde::Serializer>(time: &Duration, to: S) -> Result<S::
 fn xml(suites: &[Suite]) -> String {
     let total = Counts::of(suites.iter().flat_map(|suite| &suite.cases));
     let suites = Vec::from_iter(suites.iter().map(|suite| (suite, Counts::of(suite.cases.iter()))));
+    let mut suites = serde_json::json!(suites);
+    passwords::mask_json(&mut suites);
     let mut environment = Environment::new();
     environment.set_undefined_behavior(UndefinedBehavior::Strict);
     // The name ends in `xml`, which turns on escaping.

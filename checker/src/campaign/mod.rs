@@ -8,7 +8,7 @@ use crate::error::Error;
 use crate::plan::{self, Plan, Planned, Test};
 use crate::run::RunOptions;
 use crate::verdict::BAD_ARGUMENTS;
-use crate::{doctor, output, report, stdio, summary};
+use crate::{doctor, output, passwords, report, stdio, summary};
 
 mod behaviour;
 mod build;
@@ -100,6 +100,7 @@ impl Campaign {
     fn run(&self) -> Result<u8, Error> {
         let Campaign { test, seed, .. } = self;
         let requested = test.requested(*seed);
+        passwords::learn_from_plan(&requested);
         let mut junit = Junit::new(self.output.junit.as_deref(), &requested);
         let first = Row::planned(*seed, requested.command);
         junit.start(std::slice::from_ref(&first))?;

@@ -69,6 +69,9 @@ impl RunningClusterLine {
             }
             return Ok(None);
         }
+        if let Some(file) = &self.faults {
+            crate::passwords::learn_from_file(file);
+        }
         let faults = self.faults.as_deref().map(FaultFile::read).transpose()?.unwrap_or_default();
         // A mistake must show before the wait for the nodes.
         select(&faults, nemesis)?;

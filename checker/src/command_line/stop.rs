@@ -23,7 +23,7 @@ impl Stop {
             return self.0.report();
         }
         // An error may quote the name of a file, which a shell has put there for `*`.
-        let text = self.to_string();
+        let text = crate::passwords::mask(&self.to_string());
         crate::stdio::print_error(text.split('\n').map(printable).collect::<Vec<_>>().join("\n"));
         ExitCode::from(self.code())
     }

@@ -120,6 +120,7 @@ impl TestOptions {
                 "--partitions, --groups and --node-bin cannot be used with {name}; they are for Quorate"
             ));
         }
+        crate::passwords::learn_from_file(Path::new(name));
         let read = if self.running.is_given() { Source::read_client } else { Source::read };
         read(name, &self.set).map(Some)
     }

@@ -24,6 +24,7 @@ use crate::described::VALUE_BYTES_MAX;
 use crate::error::Error;
 use crate::faults::{Clock, Needs, Step};
 use crate::load::BACKGROUND_PROCESSES;
+use crate::passwords;
 use crate::plan::{Determinism, Plan};
 use crate::storage::{self, Calls, Disks, RunDir};
 use crate::workloads::{Generator, Operation, Origin};
@@ -60,6 +61,7 @@ impl Replay {
         let dir = &self.dir;
         let mut plan = self.with_options(Plan::read(dir).map_err(Error::Replay)?);
         let mut remarks = Vec::from_iter(find_description(&mut plan, dir)?);
+        remarks.extend(restore_passwords(&mut plan, dir)?);
         remarks.extend(take_edits_of_bundle(&mut plan, dir));
         let checked = plan.subject().check().and_then(|()| check(&plan));
         let checked = checked.and_then(|()| plan.phases.check(plan.keys));
@@ -115,6 +117,17 @@ impl Replay {
         plan.node_bin = node_bin.or(plan.node_bin);
         plan
     }
+}
+
+/// Nodes that the checker starts may also work with a placeholder as their password, as they do in a bundle.
+fn restore_passwords(plan: &mut Plan, dir: &Path) -> Result<Option<String>, Error> {
+    if dir.join("..").join(ISSUE).is_file() || passwords::restore_plan(plan) {
+        return Ok(None);
+    }
+    if plan.running.is_some() {
+        return Err(Error::Replay(storage::Error::malformed(dir, passwords::MISSING)));
+    }
+    Ok(Some(format!("the replay uses a placeholder: {}", passwords::MISSING)))
 }
 
 /// If the directory of the description is gone, takes its files from the run in `dir`, and says so.

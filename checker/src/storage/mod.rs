@@ -23,6 +23,7 @@ use std::{fs, io};
 use quorate_client::wire::NodeId;
 use serde::{Deserialize, Serialize};
 
+use crate::passwords;
 use crate::plan::Plan;
 use crate::stdio::located;
 
@@ -133,9 +134,11 @@ impl RunDir {
         self.0.join(LEADERS)
     }
 
-    /// Writes the plan of the run.
+    /// Writes the plan of the run, without its passwords.
     pub(crate) fn write_plan(&self, plan: &Plan) -> io::Result<()> {
-        self.write(TEST, &plan.json())
+        let mut stored = plan.json();
+        passwords::mask_plan_json(&mut stored);
+        replace_file(&self.0.join(TEST), &format!("{stored:#}\n"))
     }
 
     /// Writes the results of the run.
@@ -150,8 +153,9 @@ impl RunDir {
 
     fn write(&self, name: &str, contents: &impl Serialize) -> io::Result<()> {
         let file = self.0.join(name);
-        let json = serde_json::to_string_pretty(contents).expect("all keys are text");
-        replace_file(&file, &(json + "\n"))
+        let mut json = serde_json::to_value(contents).expect("all keys are text");
+        passwords::mask_json(&mut json);
+        replace_file(&file, &format!("{json:#}\n"))
     }
 }
 

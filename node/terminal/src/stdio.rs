@@ -4,6 +4,9 @@
 use std::fmt;
 use std::io::{self, ErrorKind, StdoutLock, Write};
 use std::path::Path;
+use std::sync::OnceLock;
+
+static FILTER: OnceLock<fn(&str) -> String> = OnceLock::new();
 
 /// Standard output. Ignores a closed pipe, but returns other errors, such as a full disk.
 pub struct Stdout(StdoutLock<'static>);
@@ -28,13 +31,27 @@ impl Write for Stdout {
 /// Prints to standard output.
 pub fn print(text: impl fmt::Display) -> io::Result<()> {
     let mut out = Stdout::lock();
-    write!(out, "{text}").and_then(|()| out.flush())
+    match FILTER.get() {
+        Some(filter) => out.write_all(filter(&text.to_string()).as_bytes())?,
+        None => write!(out, "{text}")?,
+    }
+    out.flush()
 }
 
 /// Prints a line to standard error. Ignores errors, because there is no other place to report them.
 pub fn print_error(line: impl fmt::Display) {
+    let mut line = format!("{line}\n");
+    if let Some(filter) = FILTER.get() {
+        line = filter(&line);
+    }
     // One write per line, so that lines of different threads do not mix.
-    let _ = io::stderr().write_all(format!("{line}\n").as_bytes());
+    let _ = io::stderr().write_all(line.as_bytes());
+}
+
+/// Passes all later text of [`print()`] and [`print_error`] through `filter`. Only the first call counts.
+#[doc(hidden)]
+pub fn set_filter(filter: fn(&str) -> String) {
+    FILTER.get_or_init(|| filter);
 }
 
 /// Returns `written`, but success if its error is a closed pipe.

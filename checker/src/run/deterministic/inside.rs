@@ -2,6 +2,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, Read};
+use std::os::fd::AsFd;
 use std::path::{Path, PathBuf};
 use std::process::{self, Command, Stdio};
 use std::time::Duration;
@@ -17,7 +18,7 @@ use crate::described::Source;
 use crate::plan::Plan;
 use crate::run::{FailedRun, RunOptions, budgets, local};
 use crate::stdio::{self, located};
-use crate::storage::{CHECKPOINTS, HISTORY, LEADERS, RunDir, copy};
+use crate::storage::{CHECKPOINTS, HISTORY, LEADERS, RunDir, TEST, copy};
 use crate::verdict::CHECKER_FAILED;
 use crate::verdict::record::RunRecord;
 
@@ -116,7 +117,7 @@ fn run(line: &ScheduleLine) -> io::Result<Ended> {
     options.stop_at_ns = line.stop_at_ns;
     options.line_buffered_dir = Some(RunDir::at(inside).nodes().join(crate::assertions::DIR));
     options.heartbeat = Some(|| print_byte(HEARTBEAT));
-    let plan = line.dir.as_deref().map(Plan::read).transpose().map_err(io::Error::other)?;
+    let plan = line.dir.is_some().then(read_plan).transpose()?;
     isolation::prepare()
         .map_err(|error| io::Error::other(crate::sandbox::Error::Namespaces(error).to_string()))?;
     if let Some((plan, dir)) = plan.zip(line.dir.as_deref()) {
@@ -132,12 +133,8 @@ fn run(line: &ScheduleLine) -> io::Result<Ended> {
         options.stall_max = plan.budgets.map(|budgets| Duration::from_secs(budgets.stall_s));
         budgets::create_limited_dirs(&plan, &RunDir::at(inside))?;
         // A replay has other values here.
-        RunDir::at(inside).write_plan(&Plan {
-            command: String::new(),
-            system_version: None,
-            campaign: None,
-            ..plan
-        })?;
+        let plan = Plan { command: String::new(), system_version: None, campaign: None, ..plan };
+        fs::write(inside.join(TEST), plan.json().to_string())?;
     }
     let log = File::create(inside.join(LOG))?;
     command.arg(GUEST);
@@ -160,6 +157,21 @@ fn run(line: &ScheduleLine) -> io::Result<Ended> {
         log: String::from_utf8_lossy(&fs::read(inside.join(LOG))?).into_owned(),
         obstacle: fs::read_to_string(inside.join(OBSTACLE)).ok(),
     })
+}
+
+/// The first bytes of the scheduler's input: the length of the plan, and the plan.
+pub(super) fn encode_plan(plan: &Plan) -> Vec<u8> {
+    let text = plan.json().to_string();
+    [&text.len().to_le_bytes(), text.as_bytes()].concat()
+}
+
+fn read_plan() -> io::Result<Plan> {
+    // Without a buffer, because any further byte is an interrupt.
+    let mut input = File::from(io::stdin().as_fd().try_clone_to_owned()?);
+    let mut length = [0; size_of::<usize>()];
+    input.read_exact(&mut length)?;
+    let text = io::read_to_string(input.take(usize::from_le_bytes(length) as u64))?;
+    Ok(serde_json::from_value(serde_json::from_str(&text)?)?)
 }
 
 fn print_byte(byte: u8) {

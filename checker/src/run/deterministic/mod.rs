@@ -7,6 +7,7 @@
 //! ```
 //! The guest has its files in memory, at the same path in each run. They are copied to the store at its end.
 
+use std::io::Write;
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
 use std::time::Instant;
@@ -193,6 +194,8 @@ fn run(
     let failed = |error| before_run(Error::io("the scheduler")(error));
     let mut command = command(plan, dir, options).map_err(before_run)?;
     let mut scheduler = Scheduler(command.env_clear().envs(variables).spawn().map_err(failed)?);
+    // The stored plan lacks its passwords. After an error, the scheduler has ended, which its output shows.
+    let _ = scheduler.0.stdin.as_ref().expect("it is piped").write_all(&inside::encode_plan(plan));
 
     let line = match watchdog::wait(&mut scheduler.0, plan, dir, options).map_err(failed)? {
         Waited::Line(line) => line,

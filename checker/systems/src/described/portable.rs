@@ -75,7 +75,12 @@ impl Source {
         (!self.has_files_inside()).then_some(&self.here)
     }
 
-    /// That directory, if this machine lacks it.
+    /// The file from which the description was read, unless its files are inside it.
+    pub fn original_file(&self) -> Option<PathBuf> {
+        self.own_directory().map(|_| self.cwd.join(&self.name))
+    }
+
+    /// The directory of the description, if this machine lacks it.
     pub fn missing_directory(&self) -> Option<&Path> {
         self.own_directory().filter(|dir| !dir.is_dir())
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use quorate_terminal::duration;
@@ -9,7 +10,7 @@ use serde::{Deserialize, Deserializer, Serialize, de};
 use serde_json::Value as Json;
 
 use super::commands::check_syntax;
-use crate::described::{decode, parse_toml};
+use crate::described::{READABLE_BY_ALL, decode, parse_toml};
 use crate::faults::Kind;
 use crate::faults::kinds::own;
 
@@ -23,6 +24,9 @@ const VARIABLES: [(&str, &str); 4] =
 pub struct FaultFile {
     /// The directory of the file, in which its commands run.
     pub(super) dir: PathBuf,
+    /// The file itself, from which a replay takes the passwords.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    file: Option<PathBuf>,
     /// A command that succeeds only for the leader.
     pub(super) leader: Option<String>,
     pub(super) faults: BTreeMap<String, Commands>,
@@ -71,10 +75,28 @@ impl FaultFile {
         }
 
         let mut dir = std::path::absolute(file).map_err(unreadable)?;
+        let file = Some(dir.clone());
         dir.pop();
-        let faults = FaultFile { dir, leader, faults };
+        let faults = FaultFile { dir, file, leader, faults };
         faults.check().map_err(|why| format!("{name}: {why}"))?;
         Ok(faults)
+    }
+
+    /// The present contents of its file, if that can be read.
+    pub fn read_again(&self) -> Option<FaultFile> {
+        FaultFile::read(self.file.as_ref().filter(|file| file.is_file())?).ok()
+    }
+
+    /// Whether other users may not read its file.
+    pub fn is_private(&self) -> bool {
+        let metadata = self.file.as_ref().and_then(|file| file.metadata().ok());
+        metadata.is_some_and(|file| file.permissions().mode() & READABLE_BY_ALL == 0)
+    }
+
+    /// All its shell commands.
+    pub fn commands(&self) -> impl Iterator<Item = &str> {
+        let of_faults = self.faults.values().flat_map(|commands| [&commands.run, &commands.heal]);
+        of_faults.chain(&self.leader).map(String::as_str)
     }
 
     /// Its kinds of faults, each with how long it lasts.
@@ -97,8 +119,7 @@ impl FaultFile {
             }
         }
 
-        let of_faults = self.faults.values().flat_map(|commands| [&commands.run, &commands.heal]);
-        for command in of_faults.chain(&self.leader) {
+        for command in self.commands() {
             for rest in command.split("{{").skip(1) {
                 let word = rest.trim_start().split([' ', '|', '}']).next();
                 if let Some((name, variable)) =

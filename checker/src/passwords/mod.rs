@@ -1,0 +1,218 @@
+//! Keeps passwords out of results and messages.
+//!
+//! The process learns them from all inputs of its test. Wherever it then prints or stores text, a placeholder
+//! takes the place of each. A replay learns them again, and puts them back.
+
+use std::collections::BTreeSet;
+use std::fs::{self, File};
+use std::io::{self, BufRead, BufReader, BufWriter, Write};
+use std::path::Path;
+use std::sync::Mutex;
+
+use quorate_lab::internal::lock::lock;
+use serde_json::Value as Json;
+
+mod patterns;
+mod plans;
+
+use patterns::Syntax;
+pub(crate) use plans::{
+    learn_from_description, learn_from_plan, mask_plan, mask_plan_json, mask_run, restore_plan,
+};
+
+/// The start of a placeholder. Two bytes of a hash follow: enough to tell a few passwords apart, but not to
+/// guess one. It needs no quotes in any language.
+const PLACEHOLDER: &str = "HIDDEN_PASSWORD_";
+
+/// A shorter password, a number, or one of these words may also occur by chance. It is masked only where it
+/// stands as a password.
+const DISTINCTIVE_BYTES_MIN: usize = 6;
+const COMMON_WORDS: [&str; 20] = [
+    "checker",
+    "client",
+    "cluster",
+    "consul",
+    "default",
+    "invalid",
+    "leader",
+    "localhost",
+    "mariadb",
+    "mongodb",
+    "password",
+    "postgres",
+    "quorate",
+    "rabbitmq",
+    "register",
+    "replica",
+    "secret",
+    "server",
+    "valkey",
+    "zookeeper",
+];
+
+/// Why [`restore_plan`] has failed.
+pub(crate) const MISSING: &str = "a run stores no password; restore the file that had it, or put it into the variable CHECKER_PASSWORD";
+
+static KNOWN: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+
+/// Learns the passwords in the arguments and the environment of this process.
+pub(crate) fn learn_from_process() {
+    let arguments =
+        Vec::from_iter(std::env::args_os().map(|word| word.to_string_lossy().into_owned()));
+    for pair in arguments.windows(2) {
+        learn_from_text(&pair[1], Syntax::Shell);
+        if pair[0].starts_with('-') {
+            learn_from_setting(&pair[0], &pair[1]);
+        }
+    }
+    for (name, value) in std::env::vars_os() {
+        learn_from_setting(&name.to_string_lossy(), &value.to_string_lossy());
+    }
+}
+
+/// Learns the passwords in a file that an error may quote.
+pub(crate) fn learn_from_file(file: &Path) {
+    learn_from_text(&read_small(file), Syntax::Shell);
+}
+
+/// Replaces each known password by its placeholder.
+pub(crate) fn mask(text: &str) -> String {
+    let known = lock(&KNOWN);
+    let mut present = Vec::from_iter(known.iter().filter(|password| text.contains(*password)));
+    // One may be a part of another.
+    present.sort_by_key(|password| std::cmp::Reverse(password.len()));
+
+    let mut masked = text.to_string();
+    for password in present {
+        if is_distinctive(password) {
+            masked = masked.replace(password, &placeholder(password));
+            continue;
+        }
+        for range in patterns::find(&masked, Syntax::Shell).into_iter().rev() {
+            if masked.get(range.clone()) == Some(password) {
+                masked.replace_range(range, &placeholder(password));
+            }
+        }
+    }
+    masked
+}
+
+/// As [`mask`], for all texts in a value, except for the paths by which the checker finds its runs.
+pub(crate) fn mask_json(value: &mut Json) {
+    change_texts(value, "", &|key, text| {
+        if ["dir", "store"].contains(&key) {
+            text.to_string()
+        } else if patterns::names_secret(key) && lock(&KNOWN).contains(text) {
+            placeholder(text)
+        } else {
+            mask(text)
+        }
+    });
+}
+
+/// Whether [`mask`] may change this text. If not, JSON can keep the order of its keys.
+pub(crate) fn occur_in(text: &str) -> bool {
+    lock(&KNOWN).iter().any(|password| text.contains(password))
+}
+
+fn restore(text: &str) -> String {
+    lock(&KNOWN)
+        .iter()
+        .fold(text.to_string(), |text, password| text.replace(&placeholder(password), password))
+}
+
+fn learn(password: &str) {
+    if password.trim().is_empty() || password.contains(PLACEHOLDER) {
+        return;
+    }
+    let in_json = Json::from(password).to_string();
+    let in_shell = password.replace('\'', r"'\''");
+    lock(&KNOWN).extend([
+        password.to_string(),
+        in_json[1..in_json.len() - 1].to_string(),
+        in_shell,
+    ]);
+}
+
+fn learn_from_setting(name: &str, value: &str) {
+    if patterns::names_secret(name) && patterns::is_literal(value) {
+        learn(value);
+    }
+    learn_from_text(value, Syntax::Shell);
+}
+
+fn learn_from_text(text: &str, syntax: Syntax) {
+    for range in patterns::find(text, syntax) {
+        let value = &text[range];
+        if let Some(name) = patterns::variable(value) {
+            learn(&std::env::var(name).unwrap_or_default());
+        } else if patterns::is_literal(value) {
+            learn(value);
+        }
+    }
+}
+
+fn placeholder(password: &str) -> String {
+    format!("{PLACEHOLDER}{}", &blake3::hash(password.as_bytes()).to_hex()[..4])
+}
+
+fn is_distinctive(password: &str) -> bool {
+    password.len() >= DISTINCTIVE_BYTES_MIN
+        && !password.bytes().all(|byte| byte.is_ascii_digit())
+        && !COMMON_WORDS.contains(&password.to_lowercase().as_str())
+}
+
+/// `change`: gets each text with its key.
+fn change_texts(value: &mut Json, key: &str, change: &dyn Fn(&str, &str) -> String) {
+    match value {
+        Json::String(text) => *text = change(key, text),
+        Json::Array(values) => values.iter_mut().for_each(|value| change_texts(value, key, change)),
+        Json::Object(fields) => {
+            fields.iter_mut().for_each(|(key, value)| change_texts(value, key, change))
+        }
+        _ => {}
+    }
+}
+
+/// Empty unless it is a plain file of the size of a configuration.
+fn read_small(file: &Path) -> String {
+    const BYTES_MAX: u64 = 1 << 20;
+    if !file.metadata().is_ok_and(|file| file.is_file() && file.len() <= BYTES_MAX) {
+        return String::new();
+    }
+    fs::read_to_string(file).unwrap_or_default()
+}
+
+/// Replaces a file that has a password.
+fn mask_file(path: &Path) -> io::Result<()> {
+    let lines = || File::open(path).map(|file| BufReader::new(file).split(b'\n'));
+    if !lines()?.map_while(Result::ok).any(|line| occur_in(&String::from_utf8_lossy(&line))) {
+        return Ok(());
+    }
+    let masked = tempfile::NamedTempFile::new_in(path.parent().expect("a file is in a directory"))?;
+    masked.as_file().set_permissions(path.metadata()?.permissions())?;
+    let mut output = BufWriter::new(masked);
+    for line in lines()? {
+        writeln!(output, "{}", mask(&String::from_utf8_lossy(&line?)))?;
+    }
+    output.into_inner()?.persist(path)?;
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn common_word_is_masked_only_as_a_password_and_all_can_be_restored() {
+        let text = "valkey --pass valkey; login db://ann:Tr0ub4dor@host; echo Tr0ub4dor";
+        learn_from_text(text, Syntax::Shell);
+        let masked = mask(text);
+        assert!(
+            masked.starts_with("valkey --pass HIDDEN_") && !masked.contains("Tr0ub4dor"),
+            "{masked}"
+        );
+        assert_eq!(mask(&masked), masked);
+        assert_eq!(restore(&masked), text);
+    }
+}

@@ -1,0 +1,173 @@
+//! The passwords in the inputs of a plan, and in the directory of its run.
+
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use quorate_lab::internal::lock::lock;
+use quorate_systems::running::FaultFile;
+use serde_json::{Value as Json, json};
+
+use super::patterns::{self, Syntax};
+use super::{
+    KNOWN, PLACEHOLDER, change_texts, learn, learn_from_file, learn_from_setting, learn_from_text,
+    mask_file, mask_json, read_small, restore,
+};
+use crate::described::{Omission, Source};
+use crate::nodes;
+use crate::plan::Plan;
+use crate::stdio::located;
+use crate::storage::{CHECKPOINTS, RunDir, TEST};
+
+/// The fields of a stored plan that have the user's own text.
+const USER_FIELDS: [&str; 8] = [
+    "/command",
+    "/system/text",
+    "/system/set",
+    "/system/companions",
+    "/system_version",
+    "/running/faults/leader",
+    "/running/faults/faults",
+    "/deterministic/environment",
+];
+
+/// The extensions of files in which a word without quotes is a name.
+const CODE_EXTENSIONS: [&str; 11] =
+    ["py", "js", "mjs", "cjs", "ts", "rb", "lua", "pl", "go", "java", "rs"];
+
+pub(crate) fn learn_from_plan(plan: &Plan) {
+    if let Some(system) = &plan.system {
+        learn_from_description(system);
+    }
+    if let Some(cluster) = &plan.running {
+        learn_from_faults(&cluster.faults);
+    }
+}
+
+pub(crate) fn mask_plan_json(stored: &mut Json) {
+    for field in USER_FIELDS {
+        if let Some(value) = stored.pointer_mut(field) {
+            mask_json(value);
+        }
+    }
+}
+
+/// The plan as a machine without its passwords would replay it.
+pub(crate) fn mask_plan(plan: Plan) -> Plan {
+    let mut stored = json!(plan);
+    mask_plan_json(&mut stored);
+    with_texts_of(stored, plan)
+}
+
+/// Puts back the passwords that the original files or this process have. Returns whether that were all.
+pub(crate) fn restore_plan(plan: &mut Plan) -> bool {
+    let mut stored = json!(plan);
+    if !stored.to_string().contains(PLACEHOLDER) {
+        return true;
+    }
+    if let Some(file) = plan.system.as_ref().and_then(Source::original_file) {
+        learn_from_file(&file);
+        if let Ok(original) = Source::read(&file.to_string_lossy(), &[]) {
+            learn_from_description(&original);
+        }
+    }
+    if let Some(original) = plan.running.as_ref().and_then(|cluster| cluster.faults.read_again()) {
+        learn_from_faults(&original);
+        // The file may no longer be private.
+        original
+            .commands()
+            .filter(|command| stored.to_string().contains(&super::placeholder(command)))
+            .for_each(learn);
+    }
+    change_texts(&mut stored, "", &|_, text| restore(text));
+    let is_complete = !stored.to_string().contains(PLACEHOLDER);
+    *plan = with_texts_of(stored, plan.clone());
+    is_complete
+}
+
+/// Masks the history, the logs and the copies of the user's files. The data of the nodes stays as they wrote it.
+pub(crate) fn mask_run(plan: &Plan, dir: &RunDir) -> io::Result<()> {
+    if lock(&KNOWN).is_empty() {
+        return Ok(());
+    }
+    let mut spared = vec![dir.path().join(TEST), dir.path().join(CHECKPOINTS)];
+    spared.extend(plan.ids().into_iter().map(|id| nodes::data(&dir.nodes(), id)));
+    mask_files_below(dir.path(), &spared)
+}
+
+fn mask_files_below(dir: &Path, spared: &[PathBuf]) -> io::Result<()> {
+    // A refused run has no directory.
+    for entry in fs::read_dir(dir).into_iter().flatten().flatten() {
+        let path = entry.path();
+        if spared.contains(&path) {
+            continue;
+        }
+        let kind = entry.file_type()?;
+        if kind.is_dir() {
+            mask_files_below(&path, spared)?;
+        } else if kind.is_file() {
+            mask_file(&path).map_err(located(&path))?;
+        }
+    }
+    Ok(())
+}
+
+fn with_texts_of(stored: Json, plan: Plan) -> Plan {
+    Plan {
+        original: plan.original,
+        ..serde_json::from_value(stored).expect("only texts have changed")
+    }
+}
+
+pub(crate) fn learn_from_description(system: &Source) {
+    for (name, value) in &system.set {
+        learn_from_setting(name, value);
+    }
+    // The others are built in, or come from a bundle.
+    let Some(dir) = system.own_directory() else { return };
+    let mut settings = system.defaults();
+    settings.extend(system.set.clone());
+    for (name, value) in &settings {
+        learn_from_setting(name, value);
+    }
+
+    let selection = system.select_files(&[]).unwrap_or_default();
+    for (name, text) in &selection.files {
+        learn_from_text(text, syntax_of(name, text));
+        for range in patterns::find(text, Syntax::Shell) {
+            let setting = text[range]
+                .split_once("set.")
+                .and_then(|(_, rest)| rest.split([' ', '|', '}']).next());
+            if let Some(value) = setting.and_then(|name| settings.get(name)) {
+                learn(value);
+            }
+        }
+    }
+    for (name, why) in &selection.omitted {
+        let text = read_small(&dir.join(name));
+        learn_from_text(&text, syntax_of(name, &text));
+        if *why == Omission::Secret && text.split_whitespace().count() == 1 {
+            learn(text.trim());
+        }
+    }
+}
+
+fn syntax_of(name: &str, text: &str) -> Syntax {
+    let extension = name.rsplit('.').next().unwrap_or_default();
+    let has_other_interpreter =
+        text.lines().next().is_some_and(|line| line.starts_with("#!") && !line.contains("sh"));
+    if CODE_EXTENSIONS.contains(&extension) || has_other_interpreter {
+        Syntax::Code
+    } else {
+        Syntax::Shell
+    }
+}
+
+fn learn_from_faults(faults: &FaultFile) {
+    for command in faults.commands() {
+        learn_from_text(command, Syntax::Shell);
+        // A password may stand anywhere in it.
+        if faults.is_private() {
+            learn(command);
+        }
+    }
+}
