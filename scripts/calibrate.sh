@@ -6,6 +6,8 @@
 #   SEED        the first seed; by default a fresh one
 #   SEEDS       number of deterministic runs of each row; by default 20
 #   REAL_SEEDS  number of runs of each row in real time; by default 2
+#   INTERRUPTS  number of the runs of each row and of each kind that run again, with Ctrl-C at a random moment;
+#               by default 2
 #   JOBS        number of deterministic runs side by side; by default one for each core.
 #               Beside them, three times as many run in real time, because those mostly wait
 #   BIN         directory with checker, quorate-node, examples/reference-store and examples/maelstrom-node;
@@ -15,7 +17,8 @@
 #   TABLE       another file with rows
 # Exit codes: 0 calibrated; 254 bad arguments; 1 a correct system is accused, more than 5 % of the runs of correct
 # systems are vacuous, a broken system is found in less than 80 % of its runs, or a run has no verdict, is
-# unknown, or is valid although its correct system should be vacuous.
+# unknown, or is valid although its correct system should be vacuous. Also if an interrupted run accuses a correct
+# system, loses a violation that it has seen, or does not end.
 set -euo pipefail
 case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
 
@@ -32,7 +35,8 @@ refuse() {
 read_row() { IFS=$'\t' read -r part form system switches options expected rule words <<<"$1"; }
 
 : "${SEED:=$((RANDOM * 32768 + RANDOM))}" "${SEEDS:=20}" "${REAL_SEEDS:=2}" "${JOBS:=$(nproc)}" "${TIMEOUT:=600}"
-for name in SEED SEEDS REAL_SEEDS JOBS TIMEOUT; do
+: "${INTERRUPTS:=2}"
+for name in SEED SEEDS REAL_SEEDS INTERRUPTS JOBS TIMEOUT; do
     [[ ${!name} =~ ^(0|[1-9][0-9]{0,17})$ ]] || refuse "$name is '${!name}'; expected a number of up to 18 digits"
 done
 runs_per_row=$((SEEDS + REAL_SEEDS))
@@ -93,6 +97,7 @@ run() { # run ROW NUMBER: writes the files output, seconds and verdict
     local verdicts=(valid invalid unknown vacuous crashed) verdict code=0 niceness=0 started=$SECONDS TIMEFORMAT='%U %S'
     select_run "$1" "$2"
     mkdir -p "$dir"
+    local started_us=${EPOCHREALTIME/[.,]/}
 
     # Runs in real time must not wait for the processor. The others do not notice.
     if [ "$2" -lt "$SEEDS" ] && [ "$REAL_SEEDS" -gt 0 ]; then niceness=15; fi
@@ -112,6 +117,29 @@ run() { # run ROW NUMBER: writes the files output, seconds and verdict
     else
         printf 'expected %s, but %s: %s\n %s\n' "$expected" "$verdict" "$dir/output" "$(printf ' %q' "${command[@]}")"
     fi
+
+    if ((($2 < SEEDS ? $2 : $2 - SEEDS) < INTERRUPTS)); then
+        RANDOM=$((SEED + 1000 * $1 + $2))
+        run_interrupted "$niceness" $((100 + (${EPOCHREALTIME/[.,]/} - started_us) * RANDOM / 32768000))
+    fi
+}
+
+run_interrupted() { # run_interrupted NICENESS MILLISECONDS: repeats the selected run, and writes the file interrupted
+    local code=0 result=right store=$dir/interrupted-store
+    nice -n "$1" timeout --foreground --preserve-status --signal INT --kill-after "$TIMEOUT" "$2e-3" \
+        "${command[@]}" --store "$store" >"$dir/interrupted-output" 2>&1 </dev/null || code=$?
+
+    if [[ $form == correct && $code == [14] ]]; then
+        result='accused'
+    elif [ "$code" = 137 ]; then
+        result='timed out'
+    elif [ "$code" != 1 ] && grep -qsE '"violation-seen"|"verdict": "invalid"' "$store"/latest/{record,results}.json; then
+        result='lost its violation'
+    elif [[ $code != [14] ]] && grep -qs '^checker: invalid' "$dir/interrupted-output"; then
+        result='lost its violation'
+    fi
+    echo "$result" >"$dir/interrupted"
+    if [ "$result" = right ]; then rm -rf "$store"; else echo "after Ctrl-C at $2 ms, $result: $dir/interrupted-output"; fi
 }
 
 run_all() { # run_all FIRST END JOBS: the runs of all rows with the numbers from FIRST to before END
@@ -177,6 +205,10 @@ echo
 echo "runs of correct systems: $correct_runs; accused: $accused; vacuous: $vacuous"
 echo "broken systems: $broken_rows; found: $found"
 echo "runs without a verdict, or valid without the expected evidence: $errors"
+read -r interrupted wrong < <(find "$results" -maxdepth 3 -name interrupted -exec cat {} + |
+    awk '$0 != "right" { wrong++ } END { print NR, wrong + 0 }')
+echo "interrupted runs: $interrupted; wrong: $wrong"
+errors=$((errors + wrong))
 
 if ((accused > 0 || 100 * vacuous > vacuous_percent_max * correct_runs || found < broken_rows || errors > 0)); then
     echo "not calibrated, after $SECONDS s"

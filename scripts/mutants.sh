@@ -367,7 +367,7 @@ for name in "${names[@]}"; do
 done
 : >"$place/models.tsv"
 copy_built_dependencies "$target/slow" "$place/target/slow"
-copy_built_dependencies "$target/debug" "$place/target/debug"
+[[ ! ${checks:-checker} =~ calibrate|checker ]] || copy_built_dependencies "$target/debug" "$place/target/debug"
 [[ ! ${checks:-run} =~ run|releases ]] || build_reference
 if [ -n "$control" ]; then
     printf 'Checks: scenarios simulate models disk run\nRun: --time-limit 20\nSeeds: 1\n' >"$place/none"

@@ -3,7 +3,7 @@
 # CI runs them after the gate. Lists what it proved, with the processor time of each test, and what it skipped.
 #   slow.sh          all of them
 #   slow.sh PATTERN  only the slow tests that match this extended regular expression, such as `runs search::`
-# Needs git and cargo; uses clippy, etcd, etcdctl, chromium and cargo-deny if they are installed.
+# Needs git and cargo; uses clippy, etcd, etcdctl, Redis, PostgreSQL, chromium and cargo-deny if they are installed.
 set -euo pipefail
 case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
 [[ $# -le 1 && ${1-} != -* ]] || {
@@ -55,9 +55,15 @@ waiting_lane() {
     optional etcdctl 'apt-get install etcd-client etcd-server' "snapshots move keys from etcd and back" \
         env BIN="$programs" scripts/etcd.sh switch
     if ! unshare --map-root-user --net ip tuntap add mode tun 2>/dev/null || ! command -v openssl >/dev/null; then
-        skip "the steps of a deployment (they need iproute2, openssl and user namespaces)"
+        skip "the steps of a deployment, and the risks in running clusters (they need iproute2, openssl and user namespaces)"
     else
         step "clusters serve through the steps of a deployment" env BIN="$programs" JOBS=3 scripts/deployment.sh 1 2 3
+        local risks=(checker/tests/risks.sh "$programs")
+        step "a run spares the quota of quorate-etcd" "${risks[@]}" quorate-etcd
+        optional etcd 'apt-get install etcd-server' "a run spares the quota of etcd" "${risks[@]}" etcd
+        optional redis-server 'apt-get install redis-server' "a run spares the memory of Redis" "${risks[@]}" redis
+        optional initdb 'conda install -c conda-forge postgresql' "a run spares the replication of PostgreSQL" \
+            "${risks[@]}" postgres
         if git cat-file -e '6e8fbaa^{commit}' 2>/dev/null; then
             step "a cluster of 6e8fbaa is upgraded member by member" env BIN="$programs" scripts/releases.sh etcd
         else

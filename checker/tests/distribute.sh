@@ -102,3 +102,11 @@ read -ra replay < <(sed -n 's/^  replay: checker //p' second.txt | head -n 1)
 "$BIN/checker" "${replay[@]}" >replay.txt 2>&1 && fail "the finding is valid at home"
 grep -q 'repeated exactly' replay.txt || fail "the finding does not repeat at home"
 cat second.txt
+
+refused() { # refused TEXT COMMAND...
+    local code=0
+    "${@:2}" >refused.txt 2>&1 || code=$?
+    if [ $code != 254 ] || ! grep -qF "$1" refused.txt; then fail "no refusal with '$1': $(<refused.txt)"; fi
+}
+refused 'has a finished search' env STORE="$(echo store/*)" "${search[@]}"
+refused 'one host on each line' "$distribute" '127.0.0.2 127.0.0.3' "my test/db.toml"

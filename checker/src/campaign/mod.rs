@@ -32,6 +32,8 @@ mod series;
 mod shrink;
 mod single;
 mod table;
+#[cfg(test)]
+mod tests;
 mod worker;
 
 pub(crate) use build::Build;

@@ -32,6 +32,7 @@ fn assert_calibration_within(
         Command::new(Path::new(env!("CARGO_MANIFEST_DIR")).join("../scripts/calibrate.sh"));
     script.arg(pattern).env("BIN", node.parent().expect("a directory")).env("STORE", dir.path());
     script.env("SEED", shared::seed());
+    script.env("INTERRUPTS", if pattern == "^slow" { "1" } else { "0" });
     script.env("SEEDS", "1").env("REAL_SEEDS", "0").env("TIMEOUT", timeout_s).env_remove("TABLE");
     if let Some(row) = own_row {
         let table = dir.path().join("table.tsv");

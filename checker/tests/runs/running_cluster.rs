@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::net::TcpListener;
-use std::os::unix::fs::symlink;
+use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
@@ -199,4 +199,28 @@ fn bad_input_gets_one_line_before_any_write() {
         assert_eq!(printed.lines().count(), 1, "{printed}");
     }
     assert_eq!(cluster.keys(), 0);
+}
+
+#[test]
+#[ignore = "slow"]
+fn private_faults_stay_out_of_the_store_and_their_errors_show() {
+    let cluster = Cluster::start(&[]);
+    let faults = "leader = 'no-such-program'\n[faults.a]\nrun = 'echo Marker7 >>ran; echo oops >&2'\nlasts = 1";
+    fs::write(cluster.file("faults.toml"), faults).expect("ours");
+    fs::set_permissions(cluster.file("faults.toml"), fs::Permissions::from_mode(0o600))
+        .expect("ours");
+    let line =
+        "run --cluster cluster.json --keys 1 --time-limit 2 --faults faults.toml --nemesis a:one";
+    cluster.expect(line, 0, &["and printed: oops", "`leader` succeeds for no node", "not found"]);
+
+    fs::remove_file(cluster.file("ran")).expect("ours");
+    cluster.expect("run --replay store/latest", 0, &[]);
+    assert!(cluster.read("ran").contains("Marker7"));
+    super::passwords::assert_no_password(&cluster.file("store"));
+    fs::remove_file(cluster.file("faults.toml")).expect("ours");
+    cluster.expect("run --replay store/latest", 254, &["restore the file"]);
+
+    let resume = "run --cluster cluster.json --keys 1 --time-limit 2 --seeds 1 --resume";
+    cluster.expect(resume, 0, &[]);
+    cluster.expect(resume, 0, &["earlier seeds run again", "run 1 of 1"]);
 }

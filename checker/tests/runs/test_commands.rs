@@ -87,8 +87,8 @@ fn each_prefix_runs_at_its_time_and_faults_spare_the_commands() {
         assert!(
             events[0].1.starts_with("first_") && events[1] == ("ok".into(), events[0].1.clone())
         );
-        assert_eq!(started[started.len() - 2..], ["eventually_a", "finally_a"]);
-        let mut repeated = started[1..started.len() - 2].to_vec();
+        assert_eq!(started[started.len() - 1..], ["finally_a"]);
+        let mut repeated = started[1..started.len() - 1].to_vec();
         repeated.sort();
         repeated.dedup();
         assert_eq!(repeated, ["anytime_a", "parallel_driver_a", "serial_driver_a"]);

@@ -1,6 +1,6 @@
 //! Holds the tables of the manual against those of the code.
 
-use crate::verdict::{Verdict, rules, waivers};
+use crate::verdict::{CHECKER_FAILED, Verdict, many, rules, waivers};
 
 /// The cells of the table whose first column has this heading.
 fn table(heading: &str) -> Vec<Vec<String>> {
@@ -33,4 +33,18 @@ fn manual_has_exactly_the_waivers_of_the_code() {
         let verdict = waiver.verdict.map_or("allowed", Verdict::name).to_string();
         assert_eq!(row[..3], [format!("`{}`", waiver.name), rules, verdict]);
     }
+}
+
+#[test]
+fn manual_has_exactly_the_rules_for_many_runs() {
+    let row = |rule: &many::rules::Rule| {
+        let code = rule.verdict.map_or(CHECKER_FAILED, Verdict::code);
+        [
+            format!("`{}`", rule.name),
+            code.to_string(),
+            rule.verdict_of_summary.code().to_string(),
+            rule.condition.into(),
+        ]
+    };
+    assert_eq!(table("rule for many runs"), Vec::from_iter(many::rules::ALL.iter().map(row)));
 }

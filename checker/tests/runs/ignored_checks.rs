@@ -1,0 +1,95 @@
+//! Nothing that a user wrote as a check is ignored in silence.
+
+use std::process::Command;
+
+use super::test_commands::{EMBEDDED, SERVER, project, ran};
+
+const RUN: &str = "run db.toml --time-limit 1 --nemesis none";
+const SEARCH: &str = "search db.toml --time-limit 3 --nemesis none --seed 1 --seeds 1";
+const DRIVER: (&str, &str) = ("serial_driver_a", "true");
+
+#[test]
+#[ignore = "slow"]
+fn near_miss_is_not_valid_and_all_else_is_named() {
+    let append = |key: &str, file: &str| {
+        format!(
+            r#"echo '{{"{key}":{{"message":"m","condition":false}}}}' >>"$ANTITHESIS_OUTPUT_DIR/{file}""#
+        )
+    };
+    for (name, script, code, part) in [
+        ("finally-check", "false", 3, "finally-check never runs; start its name with finally_"),
+        ("finally_a", &append("antithesis_asert", "sdk.jsonl"), 3, "antithesis_asert"),
+        (
+            "finally_a",
+            &append("antithesis_assert", "sdk.json"),
+            3,
+            "\"sdk.json\", which is not read",
+        ),
+        (
+            "finally_a",
+            r#"printf '{"antithesis_ass' >"$ANTITHESIS_SDK_LOCAL_OUTPUT""#,
+            3,
+            "is cut off",
+        ),
+        (
+            "finally_a",
+            r#"echo '{"up":1}' >"$ANTITHESIS_SDK_LOCAL_OUTPUT""#,
+            0,
+            "ignored: the event \"up\"",
+        ),
+        ("finally_a", r#": >>"$ANTITHESIS_OUTPUT_DIR/sdk.jsonl""#, 0, "valid"),
+        ("verify", "false", 0, "ignored: verify among the commands"),
+    ] {
+        let Some(project) = project(EMBEDDED, &[DRIVER, (name, script)]) else { return };
+        for line in [&format!("{RUN} --deterministic"), SEARCH] {
+            let said = ran(&project, line, code);
+            assert!(said.contains(part), "{said}");
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn assertion_in_the_buffer_of_a_killed_node_is_never_valid() {
+    let description =
+        SERVER.replace("sleep 1000", "{{here | quote}}/node").replace("'true'", "'test -e up'");
+    let Some(project) = project(&description, &[DRIVER]) else { return };
+    let source = r#"
+        #include <stdio.h>
+        #include <stdlib.h>
+        #include <unistd.h>
+        int main(void) {
+            FILE *file = fopen(getenv("ANTITHESIS_SDK_LOCAL_OUTPUT"), "w");
+            fputs("{\"antithesis_assert\":{\"message\":\"sorted\",\"condition\":false}}\n", file);
+            fopen("up", "w");
+            return pause();
+        }"#;
+    project.write("node.c", source);
+    assert!(
+        Command::new("cc")
+            .args(["node.c", "-o", "node"])
+            .current_dir(&project.dir)
+            .status()
+            .expect("cc runs")
+            .success()
+    );
+
+    assert!(
+        ran(&project, RUN, 3).contains("n1 opened its file of assertions, but no line arrived")
+    );
+    assert!(
+        ran(&project, &format!("{RUN} --deterministic"), 1).contains("assertion failed: sorted")
+    );
+}
+
+#[test]
+#[ignore = "slow"]
+fn search_that_reaches_no_declared_assertion_is_vacuous() {
+    for (hit, code) in [(false, 3), (true, 0)] {
+        let driver = format!(r#"report '"message":"sorted","condition":{hit},"hit":{hit}'"#);
+        let Some(project) = project(EMBEDDED, &[("serial_driver_a", &driver)]) else { return };
+        ran(&project, &format!("{SEARCH} --junit junit.xml"), code);
+        assert_eq!(project.read("junit.xml").contains("not reached: sorted"), !hit);
+        ran(&project, "summary", code);
+    }
+}
