@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::Mutex;
 use std::time::Duration;
 use std::{fs, io};
@@ -260,26 +261,28 @@ impl Source {
     /// Whether the checker can find the leader: by a command of the description, or by a built-in
     /// client.
     pub fn finds_leader(&self) -> bool {
-        let Description { leader, client, .. } = self.checked();
+        let Description { leader, client, .. } = &*self.checked();
         leader.is_some() || matches!(client, ClientName::BuiltIn(_))
     }
 
     /// The functions of basic workloads that the client supports.
     pub(crate) fn functions(&self) -> Vec<&'static str> {
-        self.checked().operations
+        self.checked().operations.clone()
     }
 
     /// Words in the log of a node that mean that the system is broken.
     pub fn alarms(&self) -> Vec<String> {
-        self.checked().alarm
+        self.checked().alarm.clone()
     }
 
-    pub(super) fn checked(&self) -> Description {
+    pub(super) fn checked(&self) -> Arc<Description> {
         // Each client asks for parts of it while the load runs, and parsing checks all templates.
-        static LATEST: Mutex<Option<(Source, Description)>> = Mutex::new(None);
+        static LATEST: Mutex<Option<(Source, Arc<Description>)>> = Mutex::new(None);
         let mut latest = lock(&LATEST);
         latest.take_if(|(source, _)| source != self);
-        let parse = || (self.clone(), self.description().expect("it was checked when it was read"));
+        let parse = || {
+            (self.clone(), Arc::new(self.description().expect("it was checked when it was read")))
+        };
         latest.get_or_insert_with(parse).1.clone()
     }
 
@@ -344,8 +347,8 @@ impl Source {
 
     /// The settings of the nodes, if these were written for Maelstrom.
     pub fn maelstrom(&self) -> Option<Options> {
-        let Description { maelstrom, set, .. } = self.checked();
-        maelstrom.then(|| Options::parse(&set, &self.cwd).expect("it was checked when it was read"))
+        let Description { maelstrom, set, .. } = &*self.checked();
+        maelstrom.then(|| Options::parse(set, &self.cwd).expect("it was checked when it was read"))
     }
 
     /// Whether the system is an embedded store.

@@ -94,7 +94,7 @@ pub struct Described {
 struct Config {
     /// The name of the description, for errors.
     name: String,
-    description: Description,
+    description: Arc<Description>,
     names: Names,
     /// The name of the workload.
     workload: String,

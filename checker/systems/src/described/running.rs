@@ -94,7 +94,7 @@ impl RunningDescribed {
         mistakes: Arc<Mistakes>,
     ) -> Result<RunningDescribed, String> {
         let mut config = Config::new(source, site).map_err(|error| error.to_string())?;
-        config.description.leader = None;
+        Arc::make_mut(&mut config.description).leader = None;
         config.names.hosts =
             cluster.nodes.iter().map(|node| (node.host(), node.address.ip())).collect();
         config.running = Some(cluster.clone());

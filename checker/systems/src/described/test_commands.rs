@@ -50,7 +50,7 @@ impl Source {
     /// The files of its commands and the root directories of its nodes, wherever these are.
     pub fn paths_of_commands_and_roots(&self) -> Vec<PathBuf> {
         let description = self.checked();
-        let names = Names { roles: description.roles, ..self.names_before_run() };
+        let names = Names { roles: description.roles.clone(), ..self.names_before_run() };
         let mut paths = self.files_of_commands();
         if let Some(root) = &description.root {
             paths.extend(
@@ -81,9 +81,14 @@ impl Source {
     /// The files in and below the directory, relative to the description.
     pub(super) fn files_of_commands(&self) -> Vec<String> {
         let description = self.checked();
-        let names =
-            Names { nodes: 1, here: String::from("."), set: description.set, ..Names::default() };
-        let dir = description.test_commands.and_then(|dir| names.fill(dir.get_ref(), 1).ok());
+        let names = Names {
+            nodes: 1,
+            here: String::from("."),
+            set: description.set.clone(),
+            ..Names::default()
+        };
+        let dir =
+            description.test_commands.as_ref().and_then(|dir| names.fill(dir.get_ref(), 1).ok());
         let Some(dir) = dir else { return Vec::new() };
         let dir = super::portable::normalized(Path::new(&dir)).unwrap_or(dir);
         if self.own_directory().is_none() {
