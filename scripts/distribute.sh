@@ -252,7 +252,8 @@ give_up() { # give_up REASON: ends a search that has run no seed, so that the ne
 
 # --- The search ----------------------------------------------------------------------------------
 
-command="$(quoted "$files" "$system" "${options[@]}")"
+# The options may contain a password.
+command=$(quoted "$files" "$system" "${options[@]}" | sha256sum)
 store=${STORE:-$(find_store)}
 # rsync would take a colon for the end of a host name.
 [[ $store == /* || ($store != -* && $store != *:*) ]] || store=./$store

@@ -26,6 +26,30 @@ const LOCAL: &str = "/usr/local";
 /// Variables that name the machine or lead to files, whose contents count in their place.
 const IGNORED_VARIABLES: [&str; 3] = ["HOME", "HOSTNAME", "PATH"];
 
+/// The starts of the variables that CI systems, batch systems and the checker set anew for each job.
+const JOB_VARIABLES: [&str; 20] = [
+    "ACTIONS_",
+    "AGENT_",
+    "BUILD",
+    "CHECKER_",
+    "CIRCLE_",
+    "DRONE_",
+    "EXECUTOR_",
+    "GITLAB_",
+    "HUDSON_",
+    "INVOCATION_ID",
+    "JENKINS_",
+    "JOB_",
+    "JOURNAL_STREAM",
+    "PARALLEL_",
+    "PBS_",
+    "RUN_",
+    "SLURM",
+    "SYSTEM",
+    "TEAMCITY_",
+    "TRAVIS_",
+];
+
 /// A private file up to this size may be a password, which a whole hash would give away.
 const SECRET_BYTES_MAX: u64 = 256;
 const SECRET_DIGITS: usize = 4;
@@ -51,6 +75,8 @@ pub(crate) struct Build {
     pub has_failed: bool,
     /// The reason why files may be missing.
     pub doubt: Option<String>,
+    /// The names of the journals that `--resume` could not show to be of this build.
+    pub rejected: Vec<String>,
 }
 
 /// Whether earlier results are of the present build. The texts are reasons.
@@ -131,7 +157,14 @@ impl Build {
         }
         let counts =
             |name: &str| self.machine == other.machine || !is_of_distribution(Path::new(name));
-        let replaced = || self.unmatched(other, counts).and(other.unmatched(self, counts));
+        let replaced = || {
+            let removed = self.unmatched(other, counts);
+            let added = other.unmatched(self, counts);
+            // On another machine, a file of the distribution may stand in for one of the user.
+            let are_comparable =
+                self.machine == other.machine && self.doubt.is_none() && other.doubt.is_none();
+            if are_comparable { added.or(removed) } else { removed.and(added) }
+        };
         Some(format!("{} differs", self.conflict(other, counts).or_else(replaced)?))
     }
 
@@ -166,15 +199,19 @@ impl Build {
         found.map(|(name, _)| name.as_str())
     }
 
-    /// A variable that differs, and whose name occurs in a file of the user. CI systems set many others.
+    /// A variable that differs. One of a job counts only if its name occurs in a file of the user.
     fn changed_variable<'a>(&'a self, present: &'a Build, base: &Base) -> Option<&'a String> {
         let mut names = BTreeSet::from_iter(self.variables.keys().chain(present.variables.keys()));
         names.retain(|name| {
             self.variables.get(*name) != present.variables.get(*name)
                 && !IGNORED_VARIABLES.contains(&name.as_str())
         });
-        if names.is_empty() {
-            return None;
+        let other = names
+            .iter()
+            .copied()
+            .find(|name| !JOB_VARIABLES.iter().any(|start| name.starts_with(start)));
+        if other.is_some() || names.is_empty() {
+            return other;
         }
         let files = present.surveyed.keys().chain(self.later.keys()).map(Path::new);
         files.filter(|file| !is_of_distribution(file)).find_map(|file| {

@@ -1,5 +1,7 @@
 //! The way of one run: from its plan to its record, its verdict and its results.
 
+use std::time::SystemTime;
+
 use crate::error::Error;
 use crate::output::{self, Output};
 use crate::plan::{Plan, Policy, volume};
@@ -76,7 +78,7 @@ pub(super) fn execute(mut plan: Plan, options: &RunOptions) -> Result<FinishedRu
     let performed = run::perform(&plan, &dir, options);
     mask_passwords(&plan, &dir);
 
-    match performed {
+    match performed.or_else(|failed| salvage(&plan, &dir, failed)) {
         Ok(mut run) => conclude(&plan, &dir, &mut run, options).map_err(|error| {
             run.record.add_at_end(Fact::CheckerFailed {
                 part: CheckerPart::Records,
@@ -84,7 +86,7 @@ pub(super) fn execute(mut plan: Plan, options: &RunOptions) -> Result<FinishedRu
             });
             conclude_failure(&plan, &dir, &run.record, error, options)
         }),
-        Err(_) if is_abandoned(&plan, options) && !has_violation(&plan, &dir) => {
+        Err(_) if is_abandoned(&plan, options) => {
             // If this fails, only an unfinished run remains.
             let _ = dir.remove();
             Err(nodes::Error::Cancelled.into())
@@ -106,10 +108,28 @@ pub(super) fn is_abandoned(plan: &Plan, options: &RunOptions) -> bool {
         || (plan.is_new_search_seed() && options.interrupts.received())
 }
 
-/// Whether the history that remains of a failed run is invalid.
-fn has_violation(plan: &Plan, dir: &RunDir) -> bool {
+/// Lets a run whose scheduler was killed have a verdict, if the history that remains is invalid.
+fn salvage(plan: &Plan, dir: &RunDir, failed: FailedRun) -> Result<PerformedRun, FailedRun> {
+    let (Error::Unscheduled(_), Some(killed)) = (&failed.error, &failed.record) else {
+        return Err(failed);
+    };
     let checked = checking::check_file(&plan.checking(), &dir.history(), "");
-    checked.is_ok_and(|checked| checked.verdict == Verdict::Invalid)
+    let Some(violation_ns) = checked.ok().and_then(|checked| checked.shows_at_ns()) else {
+        return Err(failed);
+    };
+    // An element of such a model is lost only if the final reads lack it.
+    if plan.checking().model.is_some() {
+        return Err(failed);
+    }
+    let mut record = RunRecord {
+        started_at: Some(SystemTime::now()),
+        ended_ns: violation_ns + 1,
+        ..RunRecord::default()
+    };
+    for fact in killed.facts() {
+        record.add_at_end(fact.clone());
+    }
+    Ok(PerformedRun::of_record(record))
 }
 
 fn mask_passwords(plan: &Plan, dir: &RunDir) {
@@ -147,6 +167,10 @@ fn conclude(
         run.freeze();
     }
     let frozen = run.end_unless_frozen();
+    if plan.deterministic.is_none() {
+        // The nodes have written their logs until now.
+        mask_passwords(plan, dir);
+    }
 
     let policy = &Policy::of(plan);
     let record = &run.record;
@@ -163,7 +187,7 @@ fn conclude(
     output.write_files(&results, run.calls.as_ref()).map_err(Error::io("the store"))?;
     let mut details = output.details(&checked);
     let is_kept = if options.is_quiet {
-        outcome.verdict == Verdict::Invalid
+        outcome.verdict.is_accusation()
     } else {
         outcome.verdict != Verdict::Valid || !plan.is_new_search_seed()
     };

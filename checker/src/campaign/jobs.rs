@@ -141,9 +141,9 @@ impl<'a> Jobs<'a> {
     }
 
     /// Records the result of the survey, and takes over the earlier seeds of that build.
-    pub fn set_build_and_resume(&mut self, build: Build) -> Result<(), Error> {
+    pub fn set_build_and_resume(&mut self, mut build: Build) -> Result<(), Error> {
         let earlier =
-            resume::of_build(std::mem::take(&mut self.earlier), &build, &self.base, self.seeds);
+            resume::of_build(std::mem::take(&mut self.earlier), &mut build, &self.base, self.seeds);
         self.journal().set_build(build).map_err(Error::io("the store"))?;
         if earlier.is_empty() {
             return Ok(());
@@ -407,7 +407,7 @@ impl<'a> Jobs<'a> {
     /// Adds the files of a run to the build, and notes if a known one has changed.
     fn check_build(&self, journal: &mut Journal, row: &Row) -> std::io::Result<()> {
         if let Some(name) = journal.build.changed_file(&self.base) {
-            journal.results.changed_file = Some(name.to_string());
+            journal.add_change(name.to_string())?;
         } else if let Some(calls) = row.finished().and_then(|run| Calls::read(run.dir.path())) {
             journal.add_files(self.base.files_of(&calls))?;
         }
@@ -426,10 +426,11 @@ impl<'a> Jobs<'a> {
     fn write_junit(&self, shared: &Shared, decision: Option<&Decision>) -> Result<(), Error> {
         self.junit.write(|name| {
             let results = &shared.journal.results;
+            let has_gaps = decision.is_some_and(|decision| !decision.gaps().is_empty());
             let decision = decision.cloned().unwrap_or_else(|| results.decide(true, &[]));
             let rows = (!self.campaign.test.is_search()).then(|| self.rows_so_far(shared));
             let mut suite = Suite::of_campaign(name, results, rows.as_deref());
-            if rows.is_none() || !decision.gaps().is_empty() {
+            if rows.is_none() || has_gaps {
                 let coverage = &results.coverage;
                 suite.add_coverage(
                     &decision,

@@ -35,6 +35,8 @@ pub(super) enum Entry {
     Build(Build),
     /// The files that the next seed was the first to use.
     Files(Files),
+    /// A file of the build has changed, which ends the campaign.
+    Changed(String),
     Seed(SeedEntry),
     /// The smallest run of a seed, or the seed itself with a remark.
     Shrunk(SeedEntry),
@@ -125,6 +127,11 @@ impl Journal {
     pub fn set_build(&mut self, build: Build) -> io::Result<()> {
         self.build = build.clone();
         self.append(&Entry::Build(build))
+    }
+
+    pub fn add_change(&mut self, file: String) -> io::Result<()> {
+        self.results.changed_file = Some(file.clone());
+        self.append(&Entry::Changed(file))
     }
 
     pub fn add_files(&mut self, files: Files) -> io::Result<()> {

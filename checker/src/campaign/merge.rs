@@ -26,6 +26,7 @@ pub(crate) struct StoredJournal {
     pub damage: Option<String>,
     /// The reason why its search could run no seed.
     pub obstacle: Option<String>,
+    changed_file: Option<String>,
     /// Parsed entries would take several times the memory.
     text: String,
     lines: Vec<Line>,
@@ -39,6 +40,7 @@ struct Line {
     ended_ms: u64,
     run: RunOf,
     result: RunResult,
+    has_evidence: bool,
     /// Present for an accusation.
     cause: Option<String>,
 }
@@ -84,6 +86,7 @@ impl StoredJournal {
             has_ended: false,
             damage: None,
             obstacle: None,
+            changed_file: None,
             text: String::new(),
             lines: Vec::new(),
             build_lines: Vec::new(),
@@ -129,13 +132,25 @@ impl StoredJournal {
         })
     }
 
-    pub(super) fn keep_only_accusations(&mut self) {
-        self.lines.retain(|line| line.result.is_accusation());
+    /// Forgets the results of these seeds, except for those with evidence.
+    pub fn reject(&mut self, seeds: Seeds) {
+        self.lines.retain(|line| {
+            line.has_evidence || !matches!(line.run, RunOf::Seed(seed) if seeds.contains(seed))
+        });
+        self.has_ended = false;
+    }
+
+    pub fn file_name(&self) -> String {
+        self.path.file_name().unwrap_or_default().to_string_lossy().into_owned()
     }
 
     fn add_line(&mut self, line: &str, bytes: std::ops::Range<usize>) -> Option<()> {
         let (entry, is_seed) = match serde_json::from_str(line).ok()? {
             Entry::Start(_) => return None,
+            Entry::Changed(file) => {
+                self.changed_file = Some(file);
+                return Some(());
+            }
             Entry::Build(_) | Entry::Files(_) => {
                 self.build_lines.push(bytes);
                 return Some(());
@@ -155,11 +170,13 @@ impl StoredJournal {
         } else {
             RunOf::Seed(entry.seed)
         };
+        let has_evidence = matches!(&entry.state, State::Finished(run) if run.has_evidence);
         let mut line = Line {
             bytes,
             ended_ms: entry.ended_ms,
             run,
             result: entry.state.result(),
+            has_evidence,
             cause: None,
         };
         if let State::Finished(finished) = entry.state
@@ -268,6 +285,7 @@ pub(crate) fn merge(
         journals.iter().map(|journal| (journal.header.seeds.shard().number, journal)),
     );
     results.obstacle = latest.values().find_map(|journal| journal.obstacle.clone());
+    results.changed_file = latest.values().find_map(|journal| journal.changed_file.clone());
     let mut merged = Merged { results, finished: BTreeSet::new(), repeated: 0 };
     for (index, (journal, line)) in lines.iter().enumerate() {
         let SeedEntry { seed, took_ms, state, coverage, remark, .. } = journal.entry(line);

@@ -43,10 +43,11 @@ pub(super) fn read_journals(store: &Path, test: &str, name: &str) -> Vec<StoredJ
     journals
 }
 
-/// The journals whose results count for the present build. Prints why others do not.
+/// The journals whose results count for the present build. Prints why others do not, and adds the
+/// doubtful ones to `present`.
 pub(super) fn of_build(
     mut journals: Vec<StoredJournal>,
-    present: &Build,
+    present: &mut Build,
     base: &Base,
     seeds: Seeds,
 ) -> Vec<StoredJournal> {
@@ -59,7 +60,8 @@ pub(super) fn of_build(
             Comparison::Other(why) => (why, false),
             // It may be the same build, and a second run of a seed may miss its bug.
             Comparison::Unknown(why) => {
-                journal.keep_only_accusations();
+                journal.reject(seeds);
+                present.rejected.push(journal.file_name());
                 (why, journal.has_results_for(seeds))
             }
         };
@@ -81,5 +83,6 @@ pub(super) fn finished(journals: &[StoredJournal], seeds: Seeds) -> (Merged, BTr
         }
     });
     merged.results.obstacle = None;
+    merged.results.changed_file = None;
     (merged, rows)
 }

@@ -12,6 +12,10 @@ use std::sync::Mutex;
 use quorate_lab::internal::lock::lock;
 use serde_json::Value as Json;
 
+use crate::described::Source;
+use crate::faults::Kind;
+use crate::workloads::Workload;
+
 mod patterns;
 mod plans;
 
@@ -24,36 +28,19 @@ pub(crate) use plans::{
 /// guess one. It needs no quotes in any language.
 const PLACEHOLDER: &str = "HIDDEN_PASSWORD_";
 
-/// A shorter password, a number, or one of these words may also occur by chance. It is masked only where it
-/// stands as a password.
+/// A shorter password, a number, or a word of the checker or of the test may also occur by chance. It is masked only
+/// where it stands as a password.
 const DISTINCTIVE_BYTES_MIN: usize = 6;
-const COMMON_WORDS: [&str; 20] = [
-    "checker",
-    "client",
-    "cluster",
-    "consul",
-    "default",
-    "invalid",
-    "leader",
-    "localhost",
-    "mariadb",
-    "mongodb",
-    "password",
-    "postgres",
-    "quorate",
-    "rabbitmq",
-    "register",
-    "replica",
-    "secret",
-    "server",
-    "valkey",
-    "zookeeper",
-];
+const COMMON_WORDS: &str = "checker client cluster crashed default invalid invoke leader localhost mismatch missing \
+    nemesis password process quorate replica search secret server timeout unknown vacuous";
 
 /// Why [`restore_plan`] has failed.
 pub(crate) const MISSING: &str = "a run stores no password; restore the file that had it, or put it into the variable CHECKER_PASSWORD";
 
 static KNOWN: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+
+/// The names and paths of the descriptions.
+static PUBLIC: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
 
 /// Learns the passwords in the arguments and the environment of this process.
 pub(crate) fn learn_from_process() {
@@ -135,7 +122,7 @@ fn learn(password: &str) {
 }
 
 fn learn_from_setting(name: &str, value: &str) {
-    if patterns::names_secret(name) && patterns::is_literal(value) {
+    if patterns::is_secret_setting(name, value) {
         learn(value);
     }
     learn_from_text(value, Syntax::Shell);
@@ -159,7 +146,16 @@ fn placeholder(password: &str) -> String {
 fn is_distinctive(password: &str) -> bool {
     password.len() >= DISTINCTIVE_BYTES_MIN
         && !password.bytes().all(|byte| byte.is_ascii_digit())
-        && !COMMON_WORDS.contains(&password.to_lowercase().as_str())
+        && !is_common(&password.to_lowercase())
+}
+
+fn is_common(word: &str) -> bool {
+    COMMON_WORDS.contains(word)
+        || Source::built_in_names().contains(word)
+        || Workload::all()
+            .any(|workload| workload.name == word || workload.function(word).is_some())
+        || word.parse::<Kind>().is_ok()
+        || lock(&PUBLIC).iter().any(|name| name.contains(word))
 }
 
 /// `change`: gets each text with its key.
@@ -193,7 +189,11 @@ fn mask_file(path: &Path) -> io::Result<()> {
     masked.as_file().set_permissions(path.metadata()?.permissions())?;
     let mut output = BufWriter::new(masked);
     for line in lines()? {
-        writeln!(output, "{}", mask(&String::from_utf8_lossy(&line?)))?;
+        for part in line?.utf8_chunks() {
+            output.write_all(mask(part.valid()).as_bytes())?;
+            output.write_all(part.invalid())?;
+        }
+        writeln!(output)?;
     }
     output.into_inner()?.persist(path)?;
     Ok(())

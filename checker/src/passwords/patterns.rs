@@ -75,13 +75,24 @@ pub(super) fn names_secret(name: &str) -> bool {
 
 /// Whether a value is itself a password, and not a switch, a path or a template.
 pub(super) fn is_literal(value: &str) -> bool {
+    !is_switch_or_path(value)
+        && value != "$"
+        && !["--", "{", "$(", "`", "%s"].iter().any(|start| value.starts_with(start))
+}
+
+/// Whether a variable or a setting holds a secret. `DB_AUTH=disabled` does not.
+pub(super) fn is_secret_setting(name: &str, value: &str) -> bool {
+    let is_word = value.len() <= 10 && value.bytes().all(|byte| byte.is_ascii_lowercase());
+    !is_switch_or_path(value)
+        && !value.starts_with("{{")
+        && (names_password(name) || (names_secret(name) && !is_word))
+}
+
+fn is_switch_or_path(value: &str) -> bool {
     let is_switch = ["yes", "no", "on", "off", "true", "false", "none", "0", "1"]
         .contains(&value.to_lowercase().as_str());
     let is_path = value.starts_with('/') && std::path::Path::new(value).exists();
-    !is_switch
-        && !is_path
-        && value != "$"
-        && !["--", "{", "$(", "`", "%s"].iter().any(|start| value.starts_with(start))
+    is_switch || is_path
 }
 
 /// The name in `$NAME` or `${NAME}`.

@@ -119,6 +119,8 @@ fn with_texts_of(stored: Json, plan: Plan) -> Plan {
 }
 
 pub(crate) fn learn_from_description(system: &Source) {
+    let file = system.original_file().map(|file| file.to_string_lossy().to_lowercase());
+    lock(&super::PUBLIC).insert(file.unwrap_or_else(|| system.name.to_lowercase()));
     for (name, value) in &system.set {
         learn_from_setting(name, value);
     }

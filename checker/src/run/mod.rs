@@ -61,11 +61,5 @@ pub(crate) fn perform(
             let _ = dir.clone().remove();
         }
     })?;
-    Ok(PerformedRun {
-        record,
-        calls: None,
-        remarks: String::new(),
-        cluster: Some(cluster),
-        frozen: None,
-    })
+    Ok(PerformedRun { cluster: Some(cluster), ..PerformedRun::of_record(record) })
 }

@@ -85,7 +85,7 @@ impl<'a> Pacing<'a> {
             Some(search) => self.follow_storms(search)?,
             None => self.follow_schedule()?,
         };
-        let has_reached_limit = may_continue && self.clock.wait_until(plan.time_limit_ms);
+        let has_reached_limit = may_continue && self.clock.wait_until(self.end_ms());
         if has_reached_limit && policy.pace.may_extend {
             self.extend()?;
         }
@@ -109,6 +109,19 @@ impl<'a> Pacing<'a> {
             are_links_unused: proxy.counters().values().all(|counts| counts.received == 0),
             faults: self.faults.injected(recorder),
         }
+    }
+
+    /// The end of the load in the time of the schedule, unless it is extended.
+    fn end_ms(&self) -> u64 {
+        // A kill at the very end would cure a server just as the final restart does.
+        const LOAD_AFTER_RESTART_MS: u64 = 5_000;
+        let RunContext { plan, commands, .. } = self.context;
+        if !commands.is_some_and(|commands| commands.forbids_restart()) {
+            return plan.time_limit_ms;
+        }
+        let restarts =
+            plan.schedule.steps.iter().filter(|step| step.fault.kind().restart.is_some());
+        restarts.map(|step| step.heal_ms + LOAD_AFTER_RESTART_MS).fold(plan.time_limit_ms, u64::max)
     }
 
     /// Executes all steps. Returns whether the load may continue.

@@ -20,6 +20,10 @@ pub(crate) struct PerformedRun {
 }
 
 impl PerformedRun {
+    pub fn of_record(record: RunRecord) -> PerformedRun {
+        PerformedRun { record, calls: None, remarks: String::new(), cluster: None, frozen: None }
+    }
+
     /// Freezes the nodes for a debugger, if they still run.
     pub fn freeze(&mut self) {
         if let Some(cluster) = &self.cluster

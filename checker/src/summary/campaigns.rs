@@ -76,8 +76,12 @@ impl Campaigns {
     /// Groups the journals of one test, so that no seed of one build stands in for that of another.
     fn split_by_build(&mut self, journals: Vec<StoredJournal>) -> Vec<Vec<StoredJournal>> {
         let mut groups: Vec<(Build, Vec<StoredJournal>)> = Vec::new();
+        // By the number of the shard, from its latest journal.
+        let mut rejections = BTreeMap::new();
         for journal in journals {
             let build = journal.build();
+            let seeds = journal.header.seeds;
+            rejections.insert(seeds.shard().number, (seeds, build.rejected.clone()));
             if let Some((known, group)) =
                 groups.iter_mut().rfind(|(known, _)| known.difference(&build).is_none())
             {
@@ -92,6 +96,12 @@ impl Campaigns {
                 ));
             }
             groups.push((build, vec![journal]));
+        }
+        for journal in groups.iter_mut().flat_map(|(_, group)| group) {
+            let name = journal.file_name();
+            for (seeds, _) in rejections.values().filter(|(_, rejected)| rejected.contains(&name)) {
+                journal.reject(*seeds);
+            }
         }
         groups.into_iter().map(|(_, group)| group).collect()
     }

@@ -178,7 +178,11 @@ impl Summary {
         for test in &self.campaigns.tests {
             // A campaign that was interrupted at once has no effect on the other runs of its store.
             let has_runs = test.merged.results.findings.results().next().is_some();
-            if test.is_search() || has_runs || self.must_be_complete {
+            if test.is_search()
+                || has_runs
+                || test.merged.results.changed_file.is_some()
+                || self.must_be_complete
+            {
                 decisions.push(test.decide(self.must_be_complete));
             }
         }

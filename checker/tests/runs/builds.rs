@@ -44,11 +44,15 @@ fn resume_counts_only_the_seeds_of_the_files_that_run_now() {
 
 #[test]
 #[ignore = "slow"]
-fn resume_notices_a_variable_that_a_program_names() {
+fn resume_notices_any_variable_but_those_of_ci_systems() {
     let Some(project) = with_library() else { return };
     let resume = format!("{VIRTUAL} --seeds 1 --resume");
     ran(&project, &resume, 0);
-    for (name, part) in [("JOB_NUMBER", "resuming after 1"), ("PLANTED_BUG", "invalid · 1 seed")] {
+    for (name, part) in [
+        ("JOB_NUMBER", "resuming after 1"),
+        ("DB_SYNC", "DB_SYNC has changed"),
+        ("PLANTED_BUG", "invalid · 1 seed"),
+    ] {
         let output = shared::checker()
             .current_dir(&project.dir)
             .args(resume.split(' '))
@@ -86,6 +90,7 @@ fn campaign_whose_program_changes_is_not_valid() {
         said.contains("../sound has changed while") && said.contains("1 seed: 1 valid"),
         "{said}"
     );
+    ran(&project, "summary", 3);
 }
 
 #[test]
@@ -104,4 +109,20 @@ fn named_default_fault_that_is_left_out_gets_a_line() {
     project.describe(&[SERVER, "unfair = 'kill'"]);
     let said = ran(&project, &VIRTUAL.replace("none", "kill,pause,partition"), 0);
     assert!(said.contains("leaving out kill") && said.contains("leaving out partition"), "{said}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn seeds_that_resume_has_rejected_do_not_complete_a_summary() {
+    let Some(project) = with_library() else { return };
+    let resume = format!("{VIRTUAL} --seeds 2 --resume");
+    ran(&project, &resume, 0);
+    let mut checker = shared::checker();
+    checker
+        .current_dir(&project.dir)
+        .args(resume.split(' '))
+        .args(["--for", "1ms"])
+        .env("DB_SYNC", "no");
+    assert!(checker.output().expect("it runs").status.success());
+    assert!(ran(&project, "summary --complete", 3).contains("missing: 1 seed: 2"));
 }

@@ -2,8 +2,8 @@
 
 use std::process::Command;
 
-use super::test_commands::{SERVER, project, ran};
-use super::{shared, text};
+use super::test_commands::{REPORT, SERVER, project, ran};
+use super::{shared, text, write_script};
 
 const SEARCH: &str = "search db.toml --no-shrink --seed 1 --jobs 1";
 const FAILURE: &str = r#"report '"message":"sorted","condition":false'"#;
@@ -89,4 +89,21 @@ fn deterministic_run_names_the_device_that_it_lacks() {
             text(&output)
         );
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn assertion_of_a_node_counts_in_the_survey_of_a_campaign() {
+    let description = SERVER.replace("sleep 1000", "{{here | quote}}/node");
+    let Some(project) = project(&description, &[("parallel_driver_a", "true")]) else { return };
+    let node = format!("{REPORT}\nmkdir \"$0.once\" && {FAILURE}\nexec sleep 1000");
+    write_script(&project.dir.join("node"), &node);
+    let said =
+        ran(&project, "run db.toml --time-limit 1 --nemesis none --seeds 1 --junit junit.xml", 1);
+    assert!(
+        said.contains("failed: sorted") && said.contains("invalid · 1 seed: 1 valid"),
+        "{said}"
+    );
+    assert!(project.read("junit.xml").contains(r#"failures="1""#));
+    ran(&project, "summary", 1);
 }

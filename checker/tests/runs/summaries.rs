@@ -164,6 +164,8 @@ fn damaged_files_and_shards_of_other_tests_get_one_line_and_hide_nothing() {
 fn campaign_that_is_refused_leaves_no_journal() {
     let Some(project) = project(SERVER, &[SOUND]) else { return };
     ran(&project, &format!("{RUN} --seeds 2 --junit db.toml/junit.xml"), 254);
+    assert!(!project.dir.join("store").exists());
+    ran(&project, "run --seeds 2 --node-bin missing", 254);
     assert_eq!(journals(&project.dir.join("store")), [""; 0].map(PathBuf::from));
 }
 

@@ -376,7 +376,8 @@ fn one_unreadable_assertion_leaves_a_search_vacuous() {
         3,
     );
     assert!(
-        said.contains("seed 1 may hide a failure") && said.contains("2 valid, 1 vacuous"),
+        said.contains("first in 1: finally_a wrote an unreadable assertion")
+            && said.contains("2 valid, 1 vacuous"),
         "{said}"
     );
     ran(&project, "summary", 3);

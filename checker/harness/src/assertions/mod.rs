@@ -37,7 +37,7 @@ const ASSERTIONS_MAX: usize = 10_000;
 /// The most events and files that are named as ignored.
 const IGNORED_MAX: usize = 10;
 
-const FLUSH_REMEDY: &str = "a failure may be lost in its buffer; flush after each line, or for C and C++ use --deterministic";
+const FLUSH_REMEDY: &str = "a failure may be lost in its buffer; write a line at the start, and flush each. With --deterministic, C and C++ need no flush";
 
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
@@ -115,7 +115,10 @@ struct Deliveries {
 impl Deliveries {
     /// A few empty files may come from kills between an `open` and a `write`.
     fn seem_buffered(&self) -> bool {
-        !self.has_exited && self.empty_files >= self.filled_files.max(1)
+        // In virtual time, kills are frequent, and the C library has no buffer.
+        let least =
+            if guest::is_scheduled() { self.filled_files + 1 } else { self.filled_files.max(1) };
+        !self.has_exited && self.empty_files >= least
     }
 }
 

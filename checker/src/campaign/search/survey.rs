@@ -63,14 +63,20 @@ pub(super) fn run(jobs: &mut Jobs<'_>) -> Result<(), Error> {
         && let Some(plan) = plan_of_five
     {
         let five = perform(jobs, &plan);
-        unwanted.extend(count(jobs, &plan, &five)?);
+        if five.verdict() == Some(Verdict::Crashed) {
+            // That is the usual end of a node that its description does not expect.
+            unwanted.extend(five.finished().cloned());
+        } else {
+            unwanted.extend(count(jobs, &plan, &five)?);
+        }
         if let Some(run) = five.finished().filter(|run| run.verdict == Verdict::Valid) {
             jobs.machine.runs_five_nodes = true;
             shortest = run.clone();
         } else if five.has_run() && !jobs.options.interrupts.received() {
             stdio::print_error(format_args!(
-                "leaving out five nodes: without faults, their run was {}; `checker run` with --nodes 5 shows why",
-                five.word()
+                "leaving out five nodes: without faults, their run was {}: {}; `checker run` with --nodes 5 shows more",
+                five.word(),
+                five.reason().unwrap_or_default()
             ));
         }
     }

@@ -5,6 +5,8 @@ use std::io::Read;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
+use quorate_terminal::printable::printable;
+
 use crate::campaign::build::Build;
 use crate::campaign::execute::{FinishedRun, execute};
 use crate::campaign::jobs::Jobs;
@@ -12,6 +14,8 @@ use crate::campaign::row::{Finished, Row, State};
 use crate::error::Error;
 use crate::plan::{self, Plan};
 use crate::run::RunOptions;
+use crate::stdio;
+use crate::verdict::record::Fact;
 use crate::verdict::{Verdict, rules};
 
 /// The real time for a survey, and for one on which `--resume` depends.
@@ -60,7 +64,16 @@ pub(super) fn run(jobs: &Jobs<'_>) -> (Build, Option<Row>) {
         build.doubt = build.doubt.or_else(|| gap(&run));
     }
     let finished = Finished::of(&run);
-    if !has_violation(&run) {
+    if !has_violation(&run, &jobs.outline) {
+        // The survey runs all endings in a row, which they need not survive.
+        let endings =
+            run.results.commands.iter().filter(|command| command.kind.is_ending()).count();
+        if finished.verdict.is_accusation() && endings <= 1 {
+            let reason = printable(finished.reason.as_deref().unwrap_or_default());
+            stdio::print_error(format_args!(
+                "not counted, because the survey is shorter than a seed: {reason}"
+            ));
+        }
         finished.remove();
         return (build, None);
     }
@@ -95,14 +108,15 @@ fn gap(run: &FinishedRun) -> Option<String> {
 }
 
 /// The survey is far shorter than the user's runs, so demands for progress do not apply to it. Test commands
-/// may have such demands, too.
-fn has_violation(run: &FinishedRun) -> bool {
-    run.outcome.findings.iter().any(|finding| {
-        let may_demand_progress = match finding.rule {
-            rules::UNAVAILABLE | rules::COMMAND => true,
-            rules::ASSERTION => !run.results.commands.is_empty(),
-            _ => false,
-        };
-        finding.verdict() == Some(Verdict::Invalid) && !may_demand_progress
+/// may have such demands, too. A node need not work in virtual time unless the user has asked for that.
+fn has_violation(run: &FinishedRun, outline: &Plan) -> bool {
+    let mut standing = run.outcome.findings.iter().filter(|finding| finding.waiver.is_none());
+    standing.any(|finding| match finding.fact() {
+        Some(Fact::AssertionFailed { reporter, .. }) => {
+            run.results.commands.iter().all(|command| command.name != *reporter)
+        }
+        Some(Fact::NodeExited { .. }) => outline.deterministic.is_some(),
+        Some(Fact::TestCommandFailed { .. }) => false,
+        _ => finding.rule.verdict == Verdict::Invalid && finding.rule != rules::UNAVAILABLE,
     })
 }

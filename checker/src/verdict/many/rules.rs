@@ -45,7 +45,7 @@ rules! {
     NO_VALID_RUN, "no-valid-run", Some(Vacuous), Vacuous,
         "no run is valid";
     INTERRUPTED, "interrupted", Some(Vacuous), Vacuous,
-        "the campaign was interrupted";
+        "the campaign was interrupted. A summary sees only its missing seeds";
     SEEDS_MISSING, "seeds-missing", Some(Vacuous), Vacuous,
         "`checker summary --complete` lacks a seed or a shard";
     MOSTLY_VACUOUS, "mostly-vacuous", Some(Vacuous), Vacuous,

@@ -227,6 +227,9 @@ impl Description {
             ));
         }
         ignored.sort();
+        misspelt.retain(|(name, _)| {
+            !commands.iter().any(|command| calls(&dir.join(&command.name), name))
+        });
         misspelt.sort();
         Ok(Listing { commands, ignored, misspelt })
     }
@@ -266,17 +269,28 @@ impl Config {
     }
 }
 
+/// Whether a script runs or imports the file with this name.
+fn calls(script: &Path, name: &str) -> bool {
+    let text = fs::read_to_string(script).unwrap_or_default();
+    let module = name.trim_end_matches(".py");
+    [format!("/{name}"), format!("import {module}"), format!("from {module} ")]
+        .iter()
+        .any(|call| text.contains(call))
+}
+
 fn has_commands_inside(dir: &Path) -> bool {
     let mut entries = fs::read_dir(dir).into_iter().flatten().flatten();
     entries.any(|entry| CommandKind::of(&entry.file_name().to_string_lossy()).is_some())
 }
 
-/// Whether a file is executable, or is a script that lacks only the permission.
+/// Whether a file is executable, or is a script.
 fn is_program(file: &Path) -> bool {
     let mut start = [0; 2];
     let is_read =
         file.is_file() && File::open(file).and_then(|mut file| file.read_exact(&mut start)).is_ok();
-    access(file, Access::EXEC_OK).is_ok() || (is_read && start == *b"#!")
+    access(file, Access::EXEC_OK).is_ok()
+        || (is_read && start == *b"#!")
+        || file.extension().is_some_and(|end| end == "py" || end == "sh")
 }
 
 /// Fails with the cause and the remedy if Linux would not start the file.
