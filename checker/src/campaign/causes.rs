@@ -10,7 +10,15 @@ use super::table::Table;
 /// The most seeds that all get a line in the table.
 const LISTED_MAX: usize = 20;
 
-pub(super) fn describe(table: &Table<'_>, findings: &Findings) -> String {
+pub(super) fn describe(table: &Table<'_>, survey: Option<&Row>) -> String {
+    // In the order of the seeds, whichever has ended first.
+    let mut findings = Findings::default();
+    for row in table.rows {
+        findings.add(row, None);
+    }
+    if let Some(row) = survey {
+        findings.add_survey(row, None);
+    }
     let mut text = findings.worst().map(|run| run.text.clone()).unwrap_or_default();
     text += &findings.to_string();
 

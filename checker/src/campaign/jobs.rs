@@ -220,6 +220,7 @@ impl<'a> Jobs<'a> {
         if !is_interrupted && self.journal().results.changed_file.is_none() {
             self.journal().end().map_err(Error::io("the store"))?;
         }
+        self.journal().results.is_part = self.seeds.shard().count > 1;
         let decision = self.journal().results.decide(is_interrupted, &[]);
         self.write_junit(&lock(&self.shared), Some(&decision))?;
         Ok(decision)

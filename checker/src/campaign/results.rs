@@ -21,6 +21,8 @@ pub(crate) struct CampaignResults {
     pub obstacle: Option<String>,
     /// The file of the test that has changed while the seeds ran.
     pub changed_file: Option<String>,
+    /// Whether other shards have further seeds.
+    pub is_part: bool,
 }
 
 impl CampaignResults {
@@ -31,6 +33,7 @@ impl CampaignResults {
             requirements,
             obstacle: None,
             changed_file: None,
+            is_part: false,
         }
     }
 
@@ -51,6 +54,7 @@ impl CampaignResults {
             valid_seeds: self.findings.valid(),
             vacuous_seeds: self.findings.count_of(Some(Verdict::Vacuous)),
             search: self.requirements.as_ref().map(|search| (search, &self.coverage.covered)),
+            whole_series: (!self.is_part).then_some(&self.coverage.covered),
             obstacle: self.obstacle.as_deref(),
             changed_file: self.changed_file.as_deref(),
             is_interrupted,

@@ -34,6 +34,10 @@ const DISTINCTIVE_BYTES_MIN: usize = 6;
 const COMMON_WORDS: &str = "checker client cluster crashed default invalid invoke leader localhost mismatch missing \
     nemesis password process quorate replica search secret server timeout unknown vacuous";
 
+/// The gap in a shortened text, and the least part of a password beside it that is masked.
+const ELLIPSIS: char = '…';
+const FRAGMENT_BYTES_MIN: usize = 3;
+
 /// Why [`restore_plan`] has failed.
 pub(crate) const MISSING: &str = "a run stores no password; restore the file that had it, or put it into the variable CHECKER_PASSWORD";
 
@@ -65,14 +69,14 @@ pub(crate) fn learn_from_file(file: &Path) {
 /// Replaces each known password by its placeholder.
 pub(crate) fn mask(text: &str) -> String {
     let known = lock(&KNOWN);
-    let mut present = Vec::from_iter(known.iter().filter(|password| text.contains(*password)));
+    let mut present = Vec::from_iter(known.iter().filter(|password| may_contain(text, password)));
     // One may be a part of another.
     present.sort_by_key(|password| std::cmp::Reverse(password.len()));
 
     let mut masked = text.to_string();
     for password in present {
         if is_distinctive(password) {
-            masked = masked.replace(password, &placeholder(password));
+            masked = mask_fragments(&masked.replace(password, &placeholder(password)), password);
             continue;
         }
         for range in patterns::find(&masked, Syntax::Shell).into_iter().rev() {
@@ -99,7 +103,37 @@ pub(crate) fn mask_json(value: &mut Json) {
 
 /// Whether [`mask`] may change this text. If not, JSON can keep the order of its keys.
 pub(crate) fn occur_in(text: &str) -> bool {
-    lock(&KNOWN).iter().any(|password| text.contains(password))
+    lock(&KNOWN).iter().any(|password| may_contain(text, password))
+}
+
+fn may_contain(text: &str, password: &str) -> bool {
+    text.contains(password) || text.contains(ELLIPSIS)
+}
+
+/// Masks the parts of a password that remain where a text was shortened.
+fn mask_fragments(text: &str, password: &str) -> String {
+    let mut masked = text.to_string();
+    if !text.contains(ELLIPSIS) {
+        return masked;
+    }
+    let hidden = placeholder(password);
+    for bytes in (FRAGMENT_BYTES_MIN..password.len()).rev() {
+        for space in ["", " "] {
+            if let Some(start) = password.get(..bytes) {
+                masked = masked.replace(
+                    &format!("{start}{space}{ELLIPSIS}"),
+                    &format!("{hidden}{space}{ELLIPSIS}"),
+                );
+            }
+            if let Some(end) = password.get(password.len() - bytes..) {
+                masked = masked.replace(
+                    &format!("{ELLIPSIS}{space}{end}"),
+                    &format!("{ELLIPSIS}{space}{hidden}"),
+                );
+            }
+        }
+    }
+    masked
 }
 
 fn restore(text: &str) -> String {
@@ -212,6 +246,8 @@ mod tests {
             masked.starts_with("valkey --pass HIDDEN_") && !masked.contains("Tr0ub4dor"),
             "{masked}"
         );
+        assert!(mask("long Tr0ub… line").starts_with("long HIDDEN_"));
+        assert_eq!(mask("long Tr0ub … b4dor line").matches(PLACEHOLDER).count(), 2);
         assert_eq!(mask(&masked), masked);
         assert_eq!(restore(&masked), text);
     }

@@ -157,6 +157,7 @@ fn after_name<'a>(before: &str, name: &str, rest: &'a str, syntax: Syntax) -> Op
     }
 
     let announces = match gap.trim() {
+        "=" if name == name.to_uppercase() && is_secret_setting(name, value_at(start)) => true,
         "=" => names_password(name),
         ":" => names_password(name) && (is_quoted || before.trim().is_empty()),
         "" | "," if is_option => {
@@ -211,6 +212,7 @@ mod tests {
             r#"run = "db --password \"X\"""#,
             r#"["db", "--password", "X"]"#,
             "PGPASSWORD=X psql",
+            "REDISCLI_AUTH=X true",
             "password = 'X'",
             "  password: X",
             r#"{"password": "X"}"#,

@@ -26,7 +26,7 @@ pub const DEFAULT_STORE: &str = "store";
 /// The most kinds of faults that the name of a run lists.
 const NAMED_KINDS_MAX: usize = 3;
 
-/// The root of 3, in 2^-64. Unlike a remainder, it gives every ending to the seeds of each shard.
+/// The root of 3, in 2^-64. Unlike a remainder, it gives every ending to each shard of a search.
 const ENDING_STEP: u64 = 0xbb67_ae85_84ca_a73b;
 
 /// Beside clients: the most commands that run at the same time, and the mean pause after each.
@@ -235,9 +235,15 @@ impl Plan {
         if !self.has_one_ending {
             return possible;
         }
-        let seed = self.search.as_ref().and_then(|search| search.continued_by).unwrap_or(self.seed);
-        let index = super::search::position(seed, ENDING_STEP) * possible.len() as f64;
-        Vec::from_iter(possible.get(index as usize).copied())
+        let index = match &self.search {
+            Some(search) => {
+                let position =
+                    super::search::position(search.continued_by.unwrap_or(self.seed), ENDING_STEP);
+                (position * possible.len() as f64) as usize
+            }
+            None => self.seed as usize % possible.len().max(1),
+        };
+        Vec::from_iter(possible.get(index).copied())
     }
 
     /// The mean time from the end of a command to the start of the next one in its lane.

@@ -32,6 +32,8 @@ pub(super) struct MergedTest {
     /// That of its first journal.
     pub header: Header,
     pub journals: usize,
+    /// The name of the latest one, which has its time.
+    pub latest_journal: String,
     pub merged: Merged,
     /// See [`missing::describe`].
     pub missing: Vec<String>,
@@ -108,7 +110,7 @@ impl Campaigns {
 
     fn merge_test(&mut self, journals: &[StoredJournal]) -> MergedTest {
         let mut rows = Vec::new();
-        let merged = merge(
+        let mut merged = merge(
             journals,
             |_, _| true,
             |row, role| {
@@ -138,9 +140,11 @@ impl Campaigns {
             }
         }
         let missing = missing::describe(journals, &merged.finished);
+        merged.results.is_part = !missing.is_empty();
         MergedTest {
             header: journals[0].header.clone(),
             journals: journals.len(),
+            latest_journal: journals[journals.len() - 1].file_name(),
             merged,
             missing,
             rows,

@@ -121,7 +121,11 @@ impl<'a> TestView<'a> {
                 .map(|(_, totals)| totals.to_string())
                 .unwrap_or_default(),
             command: &test.header.command,
-            journals: counted(test.journals as u64, "journal"),
+            journals: format!(
+                "{}, up to {}",
+                counted(test.journals as u64, "journal"),
+                test.latest_journal
+            ),
             gaps,
             causes: results.findings.causes().map(|cause| CauseView::of(cause, dir)).collect(),
             coverage: coverage.lines().map(|line| line.trim().to_string()).collect(),

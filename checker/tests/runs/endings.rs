@@ -15,6 +15,12 @@ fn each_seed_has_one_ending_and_a_search_needs_all() {
         ran(&project, &format!("{SEARCH} --seeds 1 --nemesis none"), 3)
             .contains("[ending-missing]")
     );
+    let campaign =
+        "run db.toml --time-limit 1 --nemesis none --deterministic --seed 1 --store series";
+    ran(&project, &format!("{campaign} --seeds 1"), 3);
+    ran(&project, "summary series", 3);
+    ran(&project, &format!("{campaign} --seeds 2 --shard 2/2"), 0);
+    ran(&project, "summary --complete series", 0);
     let said = ran(&project, "run db.toml --time-limit 1 --nemesis none --deterministic", 0);
     assert_eq!(said.matches("not run, because each seed has one ending").count(), 1, "{said}");
 }

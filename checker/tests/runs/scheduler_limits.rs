@@ -1,7 +1,8 @@
 //! Every deterministic run ends, and a limit of the scheduler is never the verdict on the system.
 
 use std::fs;
-use std::process::{Command, Stdio};
+use std::path::Path;
+use std::process::{Command, Output, Stdio};
 
 use quorate_scheduler::isolation::DIR;
 use rustix::process::{Pid, Signal, kill_process};
@@ -61,12 +62,10 @@ fn campaign_gives_up_its_seeds_when_its_time_is_over() {
     assert!(!project.dir.join("store/db-calm").exists());
 }
 
-#[test]
-#[ignore = "slow"]
-fn one_signal_ends_a_scheduler_that_hangs_and_saves_the_logs() {
-    let Some(project) = project() else { return };
+/// Stops the scheduler of a run, and then interrupts the checker.
+fn interrupt_with_stopped_scheduler(dir: &Path, options: &[&str]) -> Output {
     let mut command = shared::checker();
-    command.args(RUN.split(' ')).args(["--time-limit", "20h"]).current_dir(&project.dir);
+    command.args(RUN.split(' ')).args(["--time-limit", "20h"]).args(options).current_dir(dir);
     let checker = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("it runs");
 
     let child_of = |pid: i32| {
@@ -76,15 +75,31 @@ fn one_signal_ends_a_scheduler_that_hangs_and_saves_the_logs() {
             .parse::<i32>()
             .ok()
     };
-    let scheduler = eventually("the store has started", || {
+    let scheduler = eventually("the history has operations", || {
         let scheduler = child_of(child_of(checker.id() as i32)?)?;
-        let log = fs::read(format!("/proc/{scheduler}/root{DIR}/nodes/1/node.log")).ok()?;
-        if log.is_empty() { None } else { Pid::from_raw(scheduler) }
+        let history =
+            fs::read_to_string(format!("/proc/{scheduler}/root{DIR}/history.jsonl")).ok()?;
+        if history.lines().count() < 200 { None } else { Pid::from_raw(scheduler) }
     });
     kill_process(scheduler, Signal::STOP).expect("it is our descendant");
     kill_process(Pid::from_child(&checker), Signal::TERM).expect("it is our child");
 
-    let output = checker.wait_with_output().expect("it ends");
+    checker.wait_with_output().expect("it ends")
+}
+
+#[test]
+#[ignore = "slow"]
+fn violation_counts_although_the_scheduler_is_killed() {
+    let Some(project) = project() else { return };
+    let output = interrupt_with_stopped_scheduler(&project.dir, &["--set", "habits=forgets"]);
+    assert_eq!(output.status.code(), Some(1), "{}", text(&output));
+}
+
+#[test]
+#[ignore = "slow"]
+fn one_signal_ends_a_scheduler_that_hangs_and_saves_the_logs() {
+    let Some(project) = project() else { return };
+    let output = interrupt_with_stopped_scheduler(&project.dir, &[]);
     let said = text(&output);
     assert!(output.status.code() == Some(2) && said.contains("virtual time stood still"), "{said}");
     let logs = said.rsplit_once("see the logs in ").expect("their place").1.trim();

@@ -267,7 +267,7 @@ fn run_that_cannot_start_prints_one_line() {
     assert!(error.contains("no/such/program: no such program"), "{error}");
     let node = node().to_str().expect("a plain path");
     let (code, error) = said(&["--nodes", "1", "--nemesis", "partition", "--node-bin", node]);
-    assert_eq!((code, error.lines().count()), (Some(254), 2), "the seed and the error: {error}");
+    assert_eq!((code, error.lines().count()), (Some(254), 1), "{error}");
     let stored = fs::read_dir(store.path()).expect("ours").count();
     assert_eq!(stored, 0, "a refused run neither stays nor becomes the latest");
     // The message of another program is printed, whether it fails while it prepares files or later.

@@ -105,6 +105,9 @@ fn escape(line: &str) -> String {
             escaped.push(character);
         }
     }
+    if line.chars().nth(LINE_CHARS_MAX).is_some() {
+        escaped.push('…');
+    }
     escaped
 }
 

@@ -91,7 +91,9 @@ impl CommandKind {
             };
             // As in `parallel_write` or `driver_write`.
             let has_part = prefix.split_inclusive('_').any(|part| name.starts_with(part));
-            starts.iter().any(is_near) || has_part
+            // As in `check_finally`. Many names have the word "first".
+            let has_word = *prefix != "first_" && words.contains(&letters.as_str());
+            starts.iter().any(is_near) || has_part || has_word
         })
     }
 
@@ -117,6 +119,7 @@ mod tests {
     fn near_misses_of_prefixes_are_recognised() {
         for name in [
             "finally-check",
+            "check_finally",
             "finaly_check",
             "final_check.py",
             "FinallyCheck",

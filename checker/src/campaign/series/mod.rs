@@ -46,7 +46,7 @@ pub(super) fn run(jobs: &mut Jobs<'_>) -> Result<u8, Error> {
     let table = Table { label: &Label::of(&jobs.outline), rows: &rows };
     let results = &jobs.journal().results;
     let mut text = if campaign.has_many_seeds() {
-        causes::describe(&table, &results.findings)
+        causes::describe(&table, results.findings.deciding_survey())
     } else {
         let survey = results.findings.deciding_survey().and_then(Row::finished);
         survey

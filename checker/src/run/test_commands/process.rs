@@ -115,7 +115,8 @@ impl CommandRunner<'_> {
                 // A full disk ends the run through its history.
                 let _ = log.write_all(format!("{time} {name}: {text}\n").as_bytes());
             }
-            tail.push_back(text.chars().take(TAIL_LINE_CHARS_MAX).collect::<String>());
+            let start: String = text.chars().take(TAIL_LINE_CHARS_MAX).collect();
+            tail.push_back(if start.len() < text.len() { start + "…" } else { start });
             if tail.len() > TAIL_LINES {
                 tail.pop_front();
             }

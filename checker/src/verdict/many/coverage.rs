@@ -81,24 +81,29 @@ pub(super) fn gaps(requirements: &Requirements, covered: &Covered) -> Vec<(Rule,
         gaps.push((rules::NO_OVERLAP, reason.to_string()));
     }
 
-    let is_ending = |name: &&str| CommandKind::of(name).is_some_and(CommandKind::is_ending);
     if let Some(what) = missing_fault(requirements, covered) {
         let reason = format!(
-            "no {what} had an effect in a valid seed; search for longer, or change --nemesis"
+            "no {what} had an effect in a valid seed; search for longer, or change --nemesis or --time-limit"
         );
         gaps.push((rules::FAULT_MISSING, reason));
-    } else if let Some(name) = covered.unfinished_commands().find(is_ending) {
-        let reason = format!(
-            "the command {name} ran to its end in no seed with a fault; search for longer. After a killed \
-             command, only eventually_ commands run"
-        );
-        gaps.push((rules::ENDING_MISSING, reason));
+    } else {
+        gaps.extend(missing_ending(covered, "no seed with a fault"));
     }
     if covered.has_reached_assertion == Some(false) {
         let reason = "no assertion was reached; check that the system serves, or search for longer";
         gaps.push((rules::NOTHING_REACHED, reason.to_string()));
     }
     gaps
+}
+
+pub(super) fn missing_ending(covered: &Covered, seeds: &str) -> Option<(Rule, String)> {
+    let is_ending = |name: &&str| CommandKind::of(name).is_some_and(CommandKind::is_ending);
+    let name = covered.unfinished_commands().find(is_ending)?;
+    let reason = format!(
+        "the command {name} ran to its end in {seeds}; run more seeds. After a killed command, only \
+         eventually_ commands run"
+    );
+    Some((rules::ENDING_MISSING, reason))
 }
 
 fn missing_fault(requirements: &Requirements, covered: &Covered) -> Option<String> {

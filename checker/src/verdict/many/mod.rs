@@ -18,6 +18,8 @@ pub(crate) struct ManyRuns<'a> {
     pub valid_seeds: u64,
     pub vacuous_seeds: u64,
     pub search: Option<(&'a Requirements, &'a Covered)>,
+    /// Present for all seeds of another campaign, and not for a shard.
+    pub whole_series: Option<&'a Covered>,
     /// The reason why a search could run no seed.
     pub obstacle: Option<&'a str>,
     /// The file that has changed while the seeds ran.
@@ -83,6 +85,8 @@ pub(crate) fn decide_many(runs: &ManyRuns<'_>) -> Decision {
             ));
         }
         gaps.extend(coverage::gaps(requirements, covered));
+    } else if let Some(covered) = runs.whole_series {
+        gaps.extend(coverage::missing_ending(covered, "no seed"));
     }
 
     broken.extend(gaps.into_iter().map(|(rule, reason)| BrokenRule { rule, reason: Some(reason) }));

@@ -57,7 +57,8 @@ rules! {
     FAULT_MISSING, "fault-missing", Some(Vacuous), Vacuous,
         "a named or essential kind of fault had no effect in any valid seed of a search";
     ENDING_MISSING, "ending-missing", Some(Vacuous), Vacuous,
-        "an `eventually_` or `finally_` command ended in no seed of a search that had a fault";
+        "an `eventually_` or `finally_` command ended in no seed of a whole campaign, or in no seed \
+         of a search that had a fault";
     NOTHING_REACHED, "nothing-reached", Some(Vacuous), Vacuous,
         "a search knows assertions that must be reached, and reached no assertion";
 }
