@@ -52,7 +52,7 @@ mapfile -t hosts < <(sed -E 's/#.*//; s/^\s+|\s+$//g; s,^[0-9]+/,,; /^$/d' <<<"$
 [ ${#hosts[@]} -gt 0 ] || refuse "$1 names no host; write one on each line"
 for index in "${!hosts[@]}"; do
     host=${hosts[index]}
-    [[ ${host##* } =~ ^[[:alnum:]_:][[:alnum:]_.:@%-]*$ ]] || refuse "'$host' is no login; expected [USER@]HOST[:PORT]"
+    [[ ${host##* } =~ ^[[:alnum:]_:][[:alnum:]_.:@%-]*$ ]] || refuse "'$host' is not a login; expected [USER@]HOST[:PORT]"
     [[ $host != *' '* ]] || command -v -- "${host%% *}" >/dev/null ||
         refuse "'$host' is neither one login nor a command such as ssh; write one host on each line"
     if [[ $host =~ ^([^:\ ]+):([0-9]+)$ ]]; then

@@ -63,7 +63,7 @@ impl Findings {
         }
     }
 
-    /// Adds the finding of a survey. That is no seed, so it is not counted.
+    /// Adds the finding of a survey. That is not a seed, so it is not counted.
     pub fn add_survey(&mut self, row: &Row, remark: Option<String>) {
         let cause = self.causes.entry(self.key(row)).or_default();
         if cause.rows.is_empty() {

@@ -8,7 +8,7 @@ use crate::described::Omission;
 use crate::plan::System;
 use crate::run::deterministic::hash_of_file;
 
-/// Paths are no part of it, so that the shards of different machines agree.
+/// Paths are not part of it, so that the shards of different machines agree.
 pub(super) fn hash(system: &System) -> String {
     let mut texts = BTreeMap::new();
     let mut paths = Vec::new();

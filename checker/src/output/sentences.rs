@@ -80,7 +80,7 @@ impl Output<'_> {
                 )
             }
             Fact::TestCommandMisspelt { name, prefix } => format!(
-                "the command {name} never runs; start its name with {prefix}, or with helper_ if it is no check"
+                "the command {name} never runs; start its name with {prefix}, or with helper_ if it is not a check"
             ),
             Fact::TestCommandNotStarted { name, error } => format!(
                 "the command {name} could not start a program: {error}; install it, or correct the command"

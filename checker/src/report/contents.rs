@@ -38,7 +38,8 @@ pub(super) struct Contents<'a> {
 
 impl Contents<'_> {
     pub fn read<'a>(dir: &Path, checked: &'a CheckedFile<'a>) -> Result<Contents<'a>, Error> {
-        let (test, results) = (Plan::read(dir)?, Results::read(dir)?);
+        let test = Plan::read(dir)?;
+        let results = Results::read(dir)?;
         let started_at = humantime::parse_rfc3339(&results.begun_at)
             .map_err(|error| Error::malformed(&dir.join(storage::RESULTS), error))?;
         let history = dir.join(storage::HISTORY);

@@ -38,7 +38,7 @@ pub(crate) struct RunRecord {
     pub assertions: Vec<AssertionRecord>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub commands: Vec<CommandRecord>,
-    /// Programs, files and events of the user that are no checks, in words.
+    /// Programs, files and events of the user that are not checks, in words.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub ignored: Vec<String>,
 }

@@ -64,7 +64,7 @@ pub struct Reported {
     pub assertions: BTreeMap<String, Evaluations>,
     /// The first line that could not be read, with the remedy.
     pub mistake: Option<String>,
-    /// Events and files that are no assertions, as in `the event "start"`.
+    /// Events and files that are not assertions, as in `the event "start"`.
     pub ignored: BTreeSet<String>,
 }
 

@@ -298,8 +298,11 @@ fn lines_of(
             (None, _) => String::from("not compared: the earlier run has no record of its calls"),
         }
     }));
-    let original = plan.original.repeats.as_ref().filter(|_| calls.repeated == Some(false));
-    lines.extend(original.map(|dir| format!("the original run: {}", dir.display())));
+    if let Some(dir) = &plan.original.repeats
+        && calls.repeated == Some(false)
+    {
+        lines.push(format!("the original run: {}", dir.display()));
+    }
     lines.extend(calls.caveats.iter().map(|caveat| format!("may not repeat: {caveat}")));
     lines.extend(options.stop_at.map(|time| {
         let time = time.as_secs_f64();

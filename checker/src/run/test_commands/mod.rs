@@ -160,7 +160,7 @@ impl<'a> CommandRunner<'a> {
         drop(self.changed.wait_while(self.state(), |state| !state.running.is_empty()));
     }
 
-    /// Records the misspelt commands, and returns all programs that are no commands, in words.
+    /// Records the misspelt commands, and returns all programs that are not commands, in words.
     pub fn report_ignored(&self) -> Vec<String> {
         for (name, prefix) in &self.commands.misspelt {
             self.facts
