@@ -112,10 +112,17 @@ fn kill(scheduler: &mut Child) {
 fn save_logs(scheduler: &Child, plan: &Plan, dir: &RunDir) {
     let Some(init) = init_of(scheduler) else { return };
     let inside = RunDir::at(Path::new(&format!("/proc/{}/root{DIR}", init.as_raw_nonzero())));
-    let _ = copy(&inside.history(), &dir.path().join(HISTORY));
+    let _ = copy_whole_lines(&inside.history(), &dir.path().join(HISTORY));
     for id in plan.ids() {
         let log = nodes::log(&dir.nodes(), id);
         let _ = fs::create_dir_all(log.parent().expect("a log is in a directory"));
         let _ = copy(&nodes::log(&inside.nodes(), id), &log);
     }
+}
+
+/// The rest of the last line is still in a buffer of the run, and a history with half a line cannot be checked.
+fn copy_whole_lines(from: &Path, to: &Path) -> io::Result<()> {
+    let bytes = fs::read(from)?;
+    let end = bytes.iter().rposition(|&byte| byte == b'\n').map_or(0, |last| last + 1);
+    fs::write(to, &bytes[..end])
 }
