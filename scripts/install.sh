@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Packages all crates, installs the programs from these packages outside the checkout, and runs a test with them.
-# Then does the same with the last commit and the command of docs/start/install.md.
+# Then does the same with the last commit and the commands of docs/start/install.md.
 # Usage: install.sh [OPTION...]   (options of `cargo install`, such as --debug)
 #   FROM  the sources to test; by default 'packages git'
 # Needs cargo and git.
@@ -38,9 +38,11 @@ install_packages() {
 }
 
 install_from_git() {
-    local command
-    read -ra command < <(grep -m 1 '^cargo install ' "$root/docs/start/install.md")
-    CARGO_INSTALL_ROOT=$PWD "${command[@]/#URL/"file://$root"}" "$@"
+    local command installed=$PWD
+    git clone --quiet "$root" clone
+    grep '^cargo install ' clone/docs/start/install.md | while read -ra command; do
+        (cd clone && CARGO_INSTALL_ROOT=$installed "${command[@]}" "$@")
+    done
 }
 
 test_programs() (
