@@ -70,6 +70,18 @@ fn commands_print_what_the_manual_shows() {
     assert!(failures.is_empty(), "\n{}", failures.join("\n"));
 }
 
+/// After an update, cargo would install the old program from that directory.
+#[test]
+fn no_installation_from_git_keeps_its_target_directory() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    for page in pages(&root) {
+        let text = fs::read_to_string(root.join(&page)).expect("a page is text");
+        for line in text.lines().filter(|line| line.contains(" --git ")) {
+            assert!(!line.contains("--target-dir"), "{}: {line}", page.display());
+        }
+    }
+}
+
 /// The directory of the four programs.
 fn programs() -> &'static Path {
     shared::checker_path().parent().expect("a program is in a directory")
