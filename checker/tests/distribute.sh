@@ -108,5 +108,5 @@ refused() { # refused TEXT COMMAND...
     "${@:2}" >refused.txt 2>&1 || code=$?
     if [ $code != 254 ] || ! grep -qF "$1" refused.txt; then fail "no refusal with '$1': $(<refused.txt)"; fi
 }
-refused 'has a finished search' env STORE="$(echo store/*)" "${search[@]}"
+refused 'has a finished search' env STORE="$(echo store/distributed-*)" "${search[@]}"
 refused 'one host on each line' "$distribute" '127.0.0.2 127.0.0.3' "my test/db.toml"
