@@ -36,10 +36,10 @@ pub(in crate::campaign) struct Survey {
     build: OnceLock<Option<Build>>,
     /// Is set when the survey is over.
     failover: OnceLock<Option<Failover>>,
-    /// `None` until a run has shown it.
-    runs_five_nodes: Mutex<Option<bool>>,
-    /// The same for readers that must not wait for such a run.
-    fails_with_five_nodes: OnceLock<()>,
+    /// Is set by the first valid run with five nodes, or by their trial.
+    runs_five_nodes: OnceLock<bool>,
+    /// Is held during that trial, so that only one job runs it.
+    trial_of_five_lock: Mutex<()>,
     /// The calls of the trial, until another run has been compared with them.
     calls_to_repeat: Mutex<Option<Calls>>,
 }
@@ -64,8 +64,8 @@ impl Survey {
             failover_run,
             cache: Cache::open(store, test),
             build: OnceLock::new(),
-            runs_five_nodes: Mutex::new(None),
-            fails_with_five_nodes: OnceLock::new(),
+            runs_five_nodes: OnceLock::new(),
+            trial_of_five_lock: Mutex::new(()),
             calls_to_repeat: Mutex::new(None),
         }
     }
@@ -109,7 +109,7 @@ impl Survey {
     /// Adds what is known so far.
     pub fn add_results(&self, machine: &mut Machine) {
         machine.failover = self.failover.get().cloned().flatten();
-        machine.fails_with_five_nodes = self.fails_with_five_nodes.get().is_some();
+        machine.fails_with_five_nodes = self.runs_five_nodes.get() == Some(&false);
     }
 
     /// Returns whether a seed counts. It does not if it has five nodes, and these may fail without any fault.
@@ -126,13 +126,13 @@ impl Survey {
             return Ok(true);
         }
         let is_invalid = row.verdict() == Some(Verdict::Invalid);
-        let mut runs_five_nodes = lock(&self.runs_five_nodes);
+        let _guard = lock(&self.trial_of_five_lock);
         if row.verdict() == Some(Verdict::Valid) {
-            runs_five_nodes.get_or_insert(true);
+            self.runs_five_nodes.get_or_init(|| true);
             return Ok(true);
         }
-        if let Some(runs_five_nodes) = *runs_five_nodes {
-            return Ok(runs_five_nodes || is_invalid);
+        if let Some(runs_five_nodes) = self.runs_five_nodes.get() {
+            return Ok(*runs_five_nodes || is_invalid);
         }
 
         // The end of the time must not discard the finding of the seed.
@@ -148,9 +148,8 @@ impl Survey {
         }
 
         let is_valid = five.verdict() == Some(Verdict::Valid);
-        *runs_five_nodes = Some(is_valid);
+        self.runs_five_nodes.get_or_init(|| is_valid);
         if !is_valid {
-            self.fails_with_five_nodes.get_or_init(|| ());
             stdio::print_error(format_args!(
                 "leaving out five nodes: without faults, their run was {}: {}; `checker run` with --nodes 5 shows more",
                 five.word(),
