@@ -48,6 +48,12 @@ fn dropped_packets_excuse_everything() {
 
 #[test]
 #[ignore = "slow"]
+fn full_receive_buffer_drops_no_packet() {
+    run("fills,forgets", 1, &["invalid · "]);
+}
+
+#[test]
+#[ignore = "slow"]
 fn wait_in_real_time_excuses_a_crash_but_no_wrong_result() {
     run("waits,exits", 2, &["the verdict would be crashed", "waited in real time"]);
     run("waits,forgets", 1, &["waited in real time"]);

@@ -12,7 +12,9 @@ use crate::lock::lock;
 
 /// Files below `/proc/sys/net`, with their values.
 const SETTINGS: [(&str, &str); 15] = [
-    ("ipv4/tcp_rmem", "4194304 4194304 4194304"),
+    // Small packets can need more memory than the window that was offered. Linux then enlarges the buffer, up to
+    // the last number, and otherwise drops them. This is the largest with the same window scale.
+    ("ipv4/tcp_rmem", "4194304 4194304 8388607"),
     ("ipv4/tcp_wmem", "4194304 4194304 4194304"),
     ("ipv4/tcp_moderate_rcvbuf", "0"),
     ("ipv4/tcp_slow_start_after_idle", "0"),

@@ -1,5 +1,6 @@
 """A store with a file for each key. Its argument selects what else it does, separated by commas."""
 
+import contextlib
 import json
 import os
 import socket
@@ -29,6 +30,19 @@ if "overflows" in HABITS:
         with socket.socket() as client:
             client.setblocking(False)
             client.connect_ex(listener.getsockname())
+if "fills" in HABITS:
+    listener = socket.create_server(("127.0.0.1", 0))
+    sender = socket.create_connection(listener.getsockname())
+    receiver, _ = listener.accept()
+    sender.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    # Large packets open the window, and small ones then need more memory than the kernel has assumed.
+    for _ in range(100):
+        sender.sendall(bytes(200_000))
+        receiver.recv(200_000, socket.MSG_WAITALL)
+    sender.setblocking(False)
+    with contextlib.suppress(BlockingIOError):
+        while True:
+            sender.send(bytes(3_000))
 if "asks" in HABITS:
     os.sched_rr_get_interval(0)
 if "waits" in HABITS and not os.path.exists("fifo"):
