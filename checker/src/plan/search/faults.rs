@@ -9,7 +9,7 @@ use crate::faults::kinds::disk::{ERROR, FULL};
 use crate::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
 use crate::faults::kinds::partition::PARTITION;
 use crate::faults::{
-    self, CrashRounds, GAP_MS, Kind, Options, Pace, Schedule, Storm, draw_weighted,
+    self, CrashRounds, GAP_MS, Kind, Needs, Options, Pace, Schedule, Storm, draw_weighted,
 };
 use crate::plan::Plan;
 
@@ -204,6 +204,9 @@ impl SearchPlanner<'_> {
         }
         let mut kinds = Vec::from_iter((0..2).map(|_| draw_weighted(random, &weights)));
         kinds.extend(self.allowed(plan, &self.base.named_kinds()));
+        // Only this style has the faults of the description, so chance must not leave them out.
+        let unnamed = weights.iter().map(|(kind, _)| *kind).filter(|kind| !kinds.contains(kind));
+        kinds.extend(Vec::from_iter(unnamed.filter(|kind| kind.needs == Needs::Commands)));
         kinds.extend(random.choice(self.allowed(plan, further)));
         if self.base.nemesis.contains(&PARTITION) && random.u8(..3) == 0 {
             kinds.push(PARTITION);

@@ -164,6 +164,10 @@ fn one_rotation_has_each_style_each_setting_and_each_workload_without_an_anomaly
             seed.search.as_ref().is_some_and(|it| it.write_once_interval.is_some());
         assert_eq!(has_write_once_keys, seed.workload.name == "register");
     }
+    let kinds =
+        BTreeSet::from_iter(seeds.iter().flat_map(|seed| &seed.nemesis).map(|kind| kind.name));
+    assert!(kinds.is_superset(&["compact", "defragment", "rejoin"].into()), "{kinds:?}");
+
     let with_fencing = rotation("etcd --set fencing=on", None);
     assert!(with_fencing.iter().any(|seed| seed.workload.name == "lock"));
 }
