@@ -337,3 +337,17 @@ fn leader_command_that_starts_to_hang_is_reported_once() {
     assert_eq!(said.matches("`leader` did not end on n1 within 2 s").count(), 1, "{said}");
     assert!(said.contains("faults may miss the leader"), "{said}");
 }
+
+#[test]
+#[ignore = "slow"]
+fn program_of_a_store_may_be_a_file_beside_the_description() {
+    use std::os::unix::fs::PermissionsExt;
+
+    let Some(project) = super::repeats::project() else { return };
+    project.write("my-store", &format!("#!{}\n{}", project.python, super::repeats::STORE));
+    fs::set_permissions(project.dir.join("my-store"), fs::Permissions::from_mode(0o755))
+        .expect("ours");
+    project.describe(&["store = ['my-store', 'none']", "operations = ['read', 'write']"]);
+    let (code, said) = project.checker("try db.toml");
+    assert_eq!(code, 0, "{said}");
+}

@@ -138,9 +138,11 @@ impl Config {
         let Some(&first) = self.serving().first() else {
             return Err(format!("{name}: none of {nodes} nodes is in `clients`; raise --nodes"));
         };
+        let is_store = matches!(self.description.client, ClientName::Store(_));
+        let is_beside = |program: &str| Path::new(&self.names.here).join(program).is_file();
         match self.launch(first, Duration::ZERO)?.words.first() {
+            Some(program) if is_store && is_beside(program) => Ok(()),
             Some(program) if !exists(program, &self.names.here) => {
-                let is_store = matches!(self.description.client, ClientName::Store(_));
                 let field = if is_store { "store" } else { "client" };
                 Err(format!(
                     "{name}: {field}: no program {program:?}; install it, or correct the field `{field}`"
