@@ -38,6 +38,9 @@ const TREND_SEEDS_MIN: u64 = 40;
 pub(crate) struct SeedCoverage {
     /// The functions of its load, each with its successes.
     successes: BTreeMap<String, u64>,
+    /// The same for the rare functions, of which the verdict demands none.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    rare_successes: BTreeMap<String, u64>,
     overlapping: u64,
     /// The numbers of the faults that had an effect.
     faults: BTreeMap<Kind, u64>,
@@ -47,8 +50,11 @@ pub(crate) struct SeedCoverage {
     /// Only in format 1: whether a check of the user may have failed without a finding.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub may_hide_failure: bool,
-    /// `None` if the system names no leader.
+    /// `None` if no node was asked who leads, or none has claimed to.
     elections: Option<u64>,
+    /// Whether the nodes were asked, and none has claimed to lead.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    lacks_leader: bool,
     restarts: u64,
     /// Of a search.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -89,7 +95,12 @@ pub(crate) struct Coverage {
     /// The real time of all seeds together.
     pub time: Duration,
     pub covered: Covered,
-    elections: Option<u64>,
+    rare_successes: BTreeMap<String, u64>,
+    elections: u64,
+    /// Number of the seeds that have asked the nodes who leads, and so have counted elections.
+    seeds_with_leader: u64,
+    /// Whether some seed has asked in vain.
+    lacks_leader: bool,
     restarts: u64,
     styles: BTreeSet<String>,
     workloads: BTreeSet<String>,
@@ -145,20 +156,27 @@ impl SeedCoverage {
         // A command of the load may end after it.
         let ok: &Tally =
             if plan.workload.has_clients() { &run.load.ok } else { &run.results.totals.ok };
-        let successes = plan.functions().into_iter().map(|name| (name.to_string(), ok.of(name)));
+        let functions = plan.functions();
+        let counts = plan.all_functions().into_iter().map(|name| (name.to_string(), ok.of(name)));
+        let (successes, rare_successes) =
+            counts.partition(|(name, _)| functions.contains(&name.as_str()));
 
-        let has_leader = plan.nodes > 1 && plan.profile().finds_leader;
+        let asks_for_leader = plan.nodes > 1 && plan.profile().finds_leader;
+        let elections =
+            if asks_for_leader { crate::report::count_elections(run.dir.path()) } else { None };
         let points = &run.disks.crash_points;
         let hit_points = points.0.iter().filter(|(_, point)| point.hits() > 0);
         let commands = run.results.commands.iter();
         let drivers = commands.clone().filter(|command| command.kind.is_driver());
         SeedCoverage {
-            successes: successes.collect(),
+            successes,
+            rare_successes,
             overlapping: run.load.availability.overlapping,
             faults,
             needs_no_links: plan.workload.is_of_maelstrom() && run.load.are_links_unused,
             may_hide_failure: false,
-            elections: has_leader.then(|| crate::report::count_elections(run.dir.path())),
+            elections,
+            lacks_leader: asks_for_leader && elections.is_none(),
             restarts: run.starts.saturating_sub(plan.nodes.into()),
             style: plan.search.as_ref().and_then(|search| search.style.clone()),
             workload: Some(plan.workload.name.to_string()),
@@ -192,8 +210,10 @@ impl Coverage {
         self.seeds += 1;
         self.time += row.took;
         if let Some(elections) = seed.elections {
-            *self.elections.get_or_insert(0) += elections;
+            self.elections += elections;
+            self.seeds_with_leader += 1;
         }
+        self.lacks_leader |= seed.lacks_leader;
         self.restarts += seed.restarts;
         self.styles.extend(seed.style.clone());
         self.workloads.extend(seed.workload.clone());
@@ -219,6 +239,9 @@ impl Coverage {
             self.covered.overlapping += seed.overlapping;
             for (function, count) in &seed.successes {
                 *self.covered.successes.entry(function.clone()).or_default() += count;
+            }
+            for (function, count) in &seed.rare_successes {
+                *self.rare_successes.entry(function.clone()).or_default() += count;
             }
             for (kind, count) in &seed.faults {
                 *self.covered.faults.entry(*kind).or_default() += count;
@@ -370,8 +393,15 @@ impl Display for Coverage {
             return Ok(());
         }
         write!(f, "covered: {}", counted(self.seeds, "seed"))?;
-        if let Some(elections) = self.elections.filter(|count| *count > 0) {
-            write!(f, " · at least {}", counted(elections, "election"))?;
+        if self.elections > 0 {
+            write!(f, " · at least {}", counted(self.elections, "election"))?;
+            if self.seeds_with_leader < self.seeds {
+                write!(
+                    f,
+                    " in the {} that asked who leads",
+                    counted(self.seeds_with_leader, "seed")
+                )?;
+            }
         }
         write!(f, " · {}", counted(self.restarts, "restart"))?;
         if !self.crash_points.is_empty() {
@@ -379,10 +409,14 @@ impl Display for Coverage {
             write!(f, " · {} of {points} hit", self.hit_crash_points.len())?;
         }
         writeln!(f)?;
+        if self.lacks_leader && self.seeds_with_leader == 0 {
+            writeln!(f, "  no node has claimed to lead; `checker try` tests the field `leader`")?;
+        }
 
+        let successes = self.covered.successes.iter().chain(&self.rare_successes);
         let lists = [
             ("faults with an effect", Vec::from_iter(self.covered.faults.iter().map(numbered))),
-            ("successful operations", Vec::from_iter(self.covered.successes.iter().map(numbered))),
+            ("successful operations", Vec::from_iter(successes.map(numbered))),
         ];
         for (name, items) in lists.into_iter().filter(|(_, items)| !items.is_empty()) {
             writeln!(f, "  {name} in valid seeds: {}", items.join(", "))?;
@@ -451,4 +485,31 @@ fn has_reached_any(assertions: &[AssertionRecord]) -> Option<bool> {
 
 fn numbered((name, count): (impl Display, &u64)) -> String {
     format!("{count} {}", printable(&name.to_string()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::campaign::row::State;
+
+    fn first_line(elections: &[Option<u64>]) -> String {
+        let mut coverage = Coverage::default();
+        for (seed, elections) in (1..).zip(elections) {
+            let counts = SeedCoverage { elections: *elections, ..SeedCoverage::default() };
+            coverage.add(&Row::made(seed, State::NotRun), counts, false);
+        }
+        coverage.to_string().lines().next().expect("it has seeds").to_string()
+    }
+
+    #[test]
+    fn elections_name_their_seeds_unless_all_have_counted_them() {
+        assert_eq!(
+            first_line(&[Some(3), Some(0)]),
+            "covered: 2 seeds · at least 3 elections · 0 restarts"
+        );
+        assert_eq!(
+            first_line(&[Some(3), None]),
+            "covered: 2 seeds · at least 3 elections in the 1 seed that asked who leads · 0 restarts"
+        );
+    }
 }

@@ -112,6 +112,14 @@ fn decision(results: &CampaignResults) -> String {
 }
 
 #[test]
+fn search_without_any_finished_seed_asks_for_more_time() {
+    let store = tempfile::tempdir().expect("a directory");
+    let outcomes = Outcomes::draw(&mut seeded(), true);
+    let results = outcomes.run(store.path(), outcomes.shard(1, 1), &[], 0);
+    assert!(decision(&results).contains("no seed ended in time; raise --for"));
+}
+
+#[test]
 fn any_shards_kills_resumes_and_order_give_the_verdict_of_one_campaign() {
     let random = &mut seeded();
     let mut codes = BTreeSet::new();

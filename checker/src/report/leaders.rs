@@ -63,10 +63,11 @@ pub(super) enum State {
     Silent,
 }
 
-/// A lower limit of the elections in the run in `dir`, without the first one of each group; 0 if that cannot
-/// be read.
-pub(crate) fn count_elections(dir: &Path) -> u64 {
-    elections(&read(dir).unwrap_or_default())
+/// A lower limit of the elections in the run in `dir`, without the first one of each group; `None` if no node
+/// was seen to lead.
+pub(crate) fn count_elections(dir: &Path) -> Option<u64> {
+    let records = read(dir).unwrap_or_default();
+    records.iter().any(|record| record.leads).then(|| elections(&records))
 }
 
 /// A node repeats its claim after each silence. So a claim is new only if it has a new ballot, or if its node

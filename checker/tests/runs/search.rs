@@ -242,6 +242,41 @@ fn search_goes_on_without_a_failover_or_a_digest_and_names_each_cause_once() {
 
 #[test]
 #[ignore = "slow"]
+fn leader_test_that_never_succeeds_is_named() {
+    let Some(store) = store() else { return };
+    let file = changed_raft(store.path(), |text| text.replace(":6379/leader", ":6380/leader"));
+    let options = "--seed 1 --seeds 1 --time-limit 2 --nemesis partition";
+    let said = ran(&["search", &file], options, store.path(), 0);
+    assert!(said.contains("no node has claimed to lead; `checker try` tests"), "{said}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn try_shows_the_digest_or_its_failure() {
+    let Some(store) = store() else { return };
+    shared::example("raft-store");
+    for (command, line) in [
+        ("echo 17 9f3a", "n3 has the digest 9f3a at 17"),
+        ("exit 7", "replicas will not be compared: `digest` fails on n1"),
+    ] {
+        let file = changed_raft(store.path(), |text| format!("digest = '{command}'\n{text}"));
+        let output = shared::checker().args(["try", &file]).output().expect("it runs");
+        assert!(output.status.success() && text(&output).contains(line), "{}", text(&output));
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn coverage_counts_deletes() {
+    let Some(store) = store() else { return };
+    let options = "--seed 1 --seeds 1 --time-limit 2 --nemesis partition --workload register";
+    let said = ran(&["search"], options, store.path(), 0);
+    let line = said.lines().find(|line| line.contains("successful operations")).expect(&said);
+    assert!(line.ends_with(" delete") && !line.ends_with(" 0 delete"), "{said}");
+}
+
+#[test]
+#[ignore = "slow"]
 fn every_node_reads_the_keys_and_gives_its_digest_after_a_storm() {
     let Some(store) = store() else { return };
     let options = "--seed 1 --seeds 1 --nemesis partition --workload register --no-shrink";

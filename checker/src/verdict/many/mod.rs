@@ -74,7 +74,14 @@ pub(crate) fn decide_many(runs: &ManyRuns<'_>) -> Decision {
         gaps.push((rules::NOT_STARTED, obstacle.to_string()));
     } else if !runs.results.contains(&RunResult::Valid) {
         if broken.is_empty() && runs.changed_file.is_none() {
-            gaps.push((rules::NO_VALID_RUN, String::from("no seed was valid")));
+            let is_too_short =
+                runs.search.is_some() && runs.results.is_empty() && !runs.is_interrupted;
+            let reason = if is_too_short {
+                "no seed ended in time; raise --for, which includes the survey"
+            } else {
+                "no seed was valid"
+            };
+            gaps.push((rules::NO_VALID_RUN, String::from(reason)));
         }
     } else if let Some((requirements, covered)) = runs.search {
         if runs.vacuous_seeds > runs.valid_seeds {

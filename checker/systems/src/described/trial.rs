@@ -13,7 +13,7 @@ use crate::assertions::Assertions;
 use crate::budget::Meter;
 use crate::clients::program::Mistakes;
 use crate::clients::{Access, Client};
-use crate::nodes::{self, Nodes};
+use crate::nodes::{self, Digest, Nodes};
 use crate::proxy::Proxy;
 use crate::scratch::Scratch;
 use crate::stdio;
@@ -178,6 +178,7 @@ impl Trial {
                 }
             }
         }
+        self.read_digests()?;
         let leader = self.nodes.leader(0);
         match leader {
             Some(leader) => report(&format!("n{} leads", leader.0))?,
@@ -190,6 +191,22 @@ impl Trial {
             .then(|| source.failover() + PATIENCE);
         self.replace(leader.unwrap_or(NodeId(1)), workloads[0], patience)?;
         self.check_running()
+    }
+
+    /// Reports the field `digest` at each node. As in a run, its failure only leaves out the comparison.
+    fn read_digests(&self) -> Result<(), String> {
+        for id in self.nodes.ids() {
+            match self.nodes.system().digest(id) {
+                Some(Ok(Digest { position, value })) => {
+                    report(&printable(format!("n{} has the digest {value} at {position}", id.0)))?;
+                }
+                Some(Err(why)) => {
+                    return report(&printable(format!("replicas will not be compared: {why}")));
+                }
+                None => {}
+            }
+        }
+        Ok(())
     }
 
     /// Prints advice if a node still lacks the first value after [`TIMEOUT`]: the nodes may be
