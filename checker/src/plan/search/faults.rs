@@ -67,9 +67,12 @@ impl SearchPlanner<'_> {
             Style::Workload(_) if has_storms && (plan.nodes > 1 || !has_spaced) => {
                 self.draw_short_storm(plan, random)
             }
-            Style::Workload(_) => self.draw_spaced(plan, SHORT_FAULTS as u64, &[], random),
+            Style::Workload(_) => self.draw_spaced(plan, SHORT_FAULTS as u64, &[], &[], random),
             Style::Storm(_) | Style::FiveNodes(_) | Style::Spaced => {
-                self.draw_spaced(plan, SPACED_FAULTS, &[], random)
+                // No storm has the faults of the description, so chance must not leave them out here.
+                let mut own = self.allowed(plan, &self.base.nemesis);
+                own.retain(|kind| kind.needs == Needs::Commands);
+                self.draw_spaced(plan, SPACED_FAULTS + own.len() as u64, &own, &[], random)
             }
             Style::CrashPoints | Style::LargeData if has_crash_rounds => {
                 let failures = if style == Style::LargeData { &DISK_FAILURES[..] } else { &[] };
@@ -79,7 +82,7 @@ impl SearchPlanner<'_> {
                 self.draw_storms(plan, Pace::Clock, random)
             }
             Style::CrashPoints | Style::LargeData => {
-                self.draw_spaced(plan, SPACED_FAULTS, &DISK_FAILURES, random)
+                self.draw_spaced(plan, SPACED_FAULTS, &[], &DISK_FAILURES, random)
             }
             Style::LongFaults => self.draw_long_faults(plan, random),
         }
@@ -189,12 +192,13 @@ impl SearchPlanner<'_> {
         self.storm(&options, Pace::Clock).draw_each(random)
     }
 
-    /// `further`: kinds of which the seed has one, if it can.
+    /// The seed has all kinds of `all_of`, and one of `one_of` if it can.
     fn draw_spaced(
         &self,
         plan: &mut Plan,
         count: u64,
-        further: &[Kind],
+        all_of: &[Kind],
+        one_of: &[Kind],
         random: &mut Rng,
     ) -> Schedule {
         let mut weights = self.spaced_kinds();
@@ -204,10 +208,9 @@ impl SearchPlanner<'_> {
         }
         let mut kinds = Vec::from_iter((0..2).map(|_| draw_weighted(random, &weights)));
         kinds.extend(self.allowed(plan, &self.base.named_kinds()));
-        // Only this style has the faults of the description, so chance must not leave them out.
-        let unnamed = weights.iter().map(|(kind, _)| *kind).filter(|kind| !kinds.contains(kind));
-        kinds.extend(Vec::from_iter(unnamed.filter(|kind| kind.needs == Needs::Commands)));
-        kinds.extend(random.choice(self.allowed(plan, further)));
+        let missing = Vec::from_iter(all_of.iter().filter(|kind| !kinds.contains(kind)));
+        kinds.extend(missing);
+        kinds.extend(random.choice(self.allowed(plan, one_of)));
         if self.base.nemesis.contains(&PARTITION) && random.u8(..3) == 0 {
             kinds.push(PARTITION);
         }

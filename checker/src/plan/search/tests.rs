@@ -82,6 +82,25 @@ fn fault_of_a_description_occurs_only_in_its_workloads() {
 
 #[test]
 #[ignore = "slow"]
+fn spaced_seed_has_each_fault_of_a_description_and_a_short_one_does_not() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let file = dir.path().join("own.toml");
+    let faults = String::from_iter((1..=12).map(|n| format!("faults.f{n}.run = 'true'\n")));
+    std::fs::write(&file, format!("run = 'true'\nclient = 'redis'\nnodes = 1\n{faults}"))
+        .expect("ours");
+
+    for seed in rotation(&file.display().to_string(), None) {
+        let own = seed.nemesis.iter().filter(|kind| kind.needs == Needs::Commands).count();
+        match style(&seed).as_str() {
+            "spaced faults" => assert_eq!(own, 12, "seed {}", seed.seed),
+            "short" => assert!(own <= 2, "seed {}", seed.seed),
+            _ => {}
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow"]
 fn seed_has_the_same_run_in_each_shard_and_alone() {
     let in_search = &seeds("etcd --for 1m --shard 1/2", 5)[2];
     assert_eq!(in_search.command, "checker search etcd --seed 7 --seeds 1");
