@@ -97,7 +97,7 @@ pub(crate) struct Coverage {
     pub covered: Covered,
     rare_successes: BTreeMap<String, u64>,
     elections: u64,
-    /// Number of the seeds that have asked the nodes who leads, and so have counted elections.
+    /// Number of the seeds that have seen a leader, and so have counted elections.
     seeds_with_leader: u64,
     /// Whether some seed has asked in vain.
     lacks_leader: bool,
@@ -396,11 +396,7 @@ impl Display for Coverage {
         if self.elections > 0 {
             write!(f, " · at least {}", counted(self.elections, "election"))?;
             if self.seeds_with_leader < self.seeds {
-                write!(
-                    f,
-                    " in the {} that asked who leads",
-                    counted(self.seeds_with_leader, "seed")
-                )?;
+                write!(f, " in the {} that saw a leader", counted(self.seeds_with_leader, "seed"))?;
             }
         }
         write!(f, " · {}", counted(self.restarts, "restart"))?;
@@ -410,7 +406,10 @@ impl Display for Coverage {
         }
         writeln!(f)?;
         if self.lacks_leader && self.seeds_with_leader == 0 {
-            writeln!(f, "  no node has claimed to lead; `checker try` tests the field `leader`")?;
+            writeln!(
+                f,
+                "  no node has claimed to lead; for a description, `checker try` tests the field `leader`"
+            )?;
         }
 
         let successes = self.covered.successes.iter().chain(&self.rare_successes);
@@ -509,7 +508,7 @@ mod tests {
         );
         assert_eq!(
             first_line(&[Some(3), None]),
-            "covered: 2 seeds · at least 3 elections in the 1 seed that asked who leads · 0 restarts"
+            "covered: 2 seeds · at least 3 elections in the 1 seed that saw a leader · 0 restarts"
         );
     }
 }

@@ -10,6 +10,7 @@ use quorate_lab::internal::lock::lock;
 
 use super::context::RunContext;
 use crate::nodes::{Digest, Replica};
+use crate::stdio;
 use crate::verdict::record::Fact;
 
 /// The most positions that are remembered. Replicas are seldom far apart.
@@ -60,8 +61,19 @@ impl Digests {
         details.map(|detail| Fact::ReplicasDiffer { detail }).collect()
     }
 
+    /// Prints the failure, if there is one. Adds the field to `ignored` if it has compared nothing.
+    pub fn report_failure(&self, ignored: &mut Vec<String>) {
+        let Some(why) = self.failure() else { return };
+        if self.comparisons.is_empty() {
+            stdio::print_error(format_args!("checker: replicas are not compared: {why}"));
+            ignored.push(String::from("the field `digest`"));
+        } else {
+            stdio::print_error(format_args!("checker: some replicas are not compared: {why}"));
+        }
+    }
+
     /// The reason why the field `digest` has never worked at some node, or has compared nothing.
-    pub fn failure(&self) -> Option<&str> {
+    fn failure(&self) -> Option<&str> {
         let is_idle = !self.working.is_empty() && self.comparisons.is_empty();
         let idle = is_idle
             .then_some("`digest` has printed no position at two nodes; it must not name the node");

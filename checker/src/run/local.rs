@@ -208,10 +208,7 @@ fn test(
     }
     context.check_aborted();
     alarms.search(context);
-    if let Some(why) = lock(digests).failure() {
-        stdio::print_error(format_args!("checker: replicas are not compared: {why}"));
-        record.ignored.push(String::from("the field `digest`"));
-    }
+    lock(digests).report_failure(&mut record.ignored);
 
     if let Some(Err(error)) = observer.map(Observer::finish) {
         // Only the report needs this record.

@@ -247,7 +247,19 @@ fn leader_test_that_never_succeeds_is_named() {
     let file = changed_raft(store.path(), |text| text.replace(":6379/leader", ":6380/leader"));
     let options = "--seed 1 --seeds 1 --time-limit 2 --nemesis partition";
     let said = ran(&["search", &file], options, store.path(), 0);
-    assert!(said.contains("no node has claimed to lead; `checker try` tests"), "{said}");
+    assert!(said.contains("no node has claimed to lead; for a description"), "{said}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn digest_that_fails_at_one_node_still_compares_the_others() {
+    let Some(store) = store() else { return };
+    let digest = "digest = 'test {{node}} != n1 && echo 17 {{node}}'";
+    let file = changed_raft(store.path(), |text| format!("{digest}\n{text}"));
+    let options = "--deterministic --seed 1 --time-limit 1 --rate 30 --nemesis none";
+    let said = ran(&["run", &file], options, store.path(), 1);
+    assert!(said.contains("some replicas are not compared: `digest` fails on n1"), "{said}");
+    assert!(said.contains("nodes 2 and 3 are at 17") && !said.contains("ignored:"), "{said}");
 }
 
 #[test]
@@ -257,7 +269,7 @@ fn try_shows_the_digest_or_its_failure() {
     shared::example("raft-store");
     for (command, line) in [
         ("echo 17 9f3a", "n3 has the digest 9f3a at 17"),
-        ("exit 7", "replicas will not be compared: `digest` fails on n1"),
+        ("exit 7", "n3 will not be compared: `digest` fails on n3"),
     ] {
         let file = changed_raft(store.path(), |text| format!("digest = '{command}'\n{text}"));
         let output = shared::checker().args(["try", &file]).output().expect("it runs");

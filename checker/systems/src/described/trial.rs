@@ -193,7 +193,7 @@ impl Trial {
         self.check_running()
     }
 
-    /// Reports the field `digest` at each node. As in a run, its failure only leaves out the comparison.
+    /// Reports the field `digest` at each node. As in a run, its failure only leaves out that node.
     fn read_digests(&self) -> Result<(), String> {
         for id in self.nodes.ids() {
             match self.nodes.system().digest(id) {
@@ -201,7 +201,7 @@ impl Trial {
                     report(&printable(format!("n{} has the digest {value} at {position}", id.0)))?;
                 }
                 Some(Err(why)) => {
-                    return report(&printable(format!("replicas will not be compared: {why}")));
+                    report(&printable(format!("n{} will not be compared: {why}", id.0)))?;
                 }
                 None => {}
             }
