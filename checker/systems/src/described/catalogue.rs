@@ -155,4 +155,13 @@ mod tests {
             assert!(documented(&[weak.to_string()])[0].contains("stale reads"), "{name}");
         }
     }
+
+    #[test]
+    fn stale_reads_of_nats_are_documented_only_if_its_leader_can_be_cut_off() {
+        use crate::faults::kinds::{kill::KILL, partition::PARTITION};
+
+        let nats = Source::read("nats", &[]).expect("it is valid");
+        assert_eq!(nats.documented("register", &[KILL], 3), [""; 0]);
+        assert!(nats.documented("register", &[PARTITION], 3)[0].contains("stale reads"));
+    }
 }
