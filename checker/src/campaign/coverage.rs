@@ -99,7 +99,7 @@ pub(crate) struct Coverage {
     elections: u64,
     /// Number of the seeds that have seen a leader, and so have counted elections.
     seeds_with_leader: u64,
-    /// Whether some seed has asked in vain.
+    /// Whether some seed has asked who leads, and seen no leader.
     lacks_leader: bool,
     restarts: u64,
     styles: BTreeSet<String>,

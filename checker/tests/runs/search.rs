@@ -281,8 +281,10 @@ fn try_shows_the_digest_or_its_failure() {
 #[ignore = "slow"]
 fn coverage_counts_deletes() {
     let Some(store) = store() else { return };
-    let options = "--seed 1 --seeds 1 --time-limit 2 --nemesis partition --workload register";
-    let said = ran(&["search"], options, store.path(), 0);
+    shared::example("reference-store");
+    let file = RAFT.replace("raft.toml", "preallocated.toml");
+    let options = "--seed 1 --seeds 1 --time-limit 2 --nemesis kill --workload register";
+    let said = ran(&["search", &file], options, store.path(), 0);
     let line = said.lines().find(|line| line.contains("successful operations")).expect(&said);
     assert!(line.ends_with(" delete") && !line.ends_with(" 0 delete"), "{said}");
 }
