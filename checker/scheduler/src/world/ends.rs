@@ -12,7 +12,7 @@ impl World {
         if self.processes.contains_key(&pid) {
             self.end_waits(pid);
             sys::kill(pid, libc::SIGKILL);
-            self.wait_until(|world| !world.processes.contains_key(&pid));
+            self.await_end(pid);
         }
     }
 
@@ -46,8 +46,15 @@ impl World {
             }
         };
         while let Some(pid) = self.processes.keys().copied().find(|pid| is_dying(self, *pid)) {
-            self.wait_until(|world| !world.processes.contains_key(&pid));
+            self.await_end(pid);
         }
+    }
+
+    /// The process may have been the last user of a replaced disk, whose free thread then ends, too. That frees
+    /// memory, and the guest must not meet its lock of the heap.
+    fn await_end(&mut self, pid: Tid) {
+        self.wait_until(|world| !world.processes.contains_key(&pid));
+        self.await_free_threads();
     }
 
     /// Lets the first thread of a process end before the others. The kernel reports that only with the last one.
