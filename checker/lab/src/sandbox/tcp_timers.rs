@@ -1,8 +1,8 @@
 //! Sets up the network of a host so that nothing in it depends on real time: TCP never waits for a timer, and
 //! its windows and buffers have fixed sizes.
 
-use std::fs::{self, File};
-use std::io;
+use std::fs::File;
+use std::io::{self, Seek, Write};
 use std::net::Ipv4Addr;
 use std::os::fd::AsFd;
 use std::sync::Mutex;
@@ -12,9 +12,7 @@ use crate::lock::lock;
 
 /// Files below `/proc/sys/net`, with their values.
 const SETTINGS: [(&str, &str); 15] = [
-    // Small packets can need more memory than the window that was offered. Linux then enlarges the buffer, up to
-    // the last number, and otherwise drops them. This is the largest with the same window scale.
-    ("ipv4/tcp_rmem", "4194304 4194304 8388607"),
+    (RECEIVE_BUFFER, "4194304 4194304 4194304"),
     ("ipv4/tcp_wmem", "4194304 4194304 4194304"),
     ("ipv4/tcp_moderate_rcvbuf", "0"),
     ("ipv4/tcp_slow_start_after_idle", "0"),
@@ -30,6 +28,12 @@ const SETTINGS: [(&str, &str); 15] = [
     ("ipv4/tcp_synack_retries", "63"),
     ("ipv4/icmp_ratemask", "0"),
 ];
+
+const RECEIVE_BUFFER: &str = "ipv4/tcp_rmem";
+
+/// Small packets can need more memory than the window that was offered. Linux then enlarges the buffer, up to
+/// the last number, and otherwise drops them. This is the largest with the same window scale.
+const GROWING_RECEIVE_BUFFER: &str = "4194304 4194304 8388607";
 
 /// The kernel's counters of the TCP packets that a receiver has dropped. Only a timer would repeat these.
 const DROP_COUNTERS: [&str; 7] = [
@@ -70,7 +74,16 @@ pub(super) fn configure(address: Ipv4Addr) -> io::Result<()> {
     const MTU: u16 = 4;
     const QUEUE_LENGTH: u16 = 13;
     for (name, value) in SETTINGS {
-        fs::write(format!("/proc/sys/net/{name}"), value)?;
+        let mut file = File::create(format!("/proc/sys/net/{name}"))?;
+        file.write_all(value.as_bytes())?;
+        if name == RECEIVE_BUFFER {
+            // Outside the record of calls, so that the runs of earlier releases still repeat exactly.
+            file.rewind()?;
+            quorate_scheduler::guest::write_freely(
+                file.as_fd(),
+                GROWING_RECEIVE_BUFFER.as_bytes(),
+            )?;
+        }
     }
     lock(&STATISTICS).push((address, File::open("/proc/thread-self/net/netstat")?));
     // Its addresses would be random. The file is missing in a kernel without IPv6.
