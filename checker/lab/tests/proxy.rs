@@ -343,7 +343,7 @@ fn late_messages_pass_a_later_cut_and_all_arrive_when_lateness_ends() {
     let rig = Rig::new(1);
     let always =
         Lateness { latency_ms: 0, ordinary: 1000, notable: 1000, delay_ms: HOUR_MS, release_ms: 1 };
-    rig.proxy.set_lateness(Late::Original, Some(always));
+    rig.proxy.start_lateness(Late::Original, always, None);
     (0..40).for_each(|number| rig.send(&numbered(number)));
     await_received(&rig, 40);
     assert!(is_silent(&rig.b));
@@ -353,7 +353,7 @@ fn late_messages_pass_a_later_cut_and_all_arrive_when_lateness_ends() {
     let mut arrived = vec![receive(&rig.b).0];
     assert!(rig.counts().passed < 40);
 
-    rig.proxy.set_lateness(Late::Original, None);
+    rig.proxy.end_lateness(Late::Original);
     arrived.extend((1..40).map(|_| receive(&rig.b).0));
     arrived.sort();
     assert_eq!(arrived, Vec::from_iter((0..40).map(numbered)));

@@ -4,7 +4,7 @@ use std::fmt::Write;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::campaign::{plan_replay, shrink_with_same_cause};
+use crate::campaign::{plan_replay, shrink};
 use crate::error::Error;
 use crate::plan::{DEFAULT_STORE, Plan, Replay};
 use crate::scratch::Scratch;
@@ -17,9 +17,6 @@ mod exact;
 
 pub(crate) use contents::ISSUE;
 use contents::{Contents, RUN};
-
-/// The tries of each plan while the run is shrunk.
-const TRIES: u32 = 3;
 
 /// The command that replays a bundle, in its directory.
 const REPLAY: &str = "checker run --replay run";
@@ -64,7 +61,7 @@ pub fn write(
         let store = run.ancestors().nth(2).filter(|store| store.join("latest").is_symlink());
         let store = store.unwrap_or(Path::new(DEFAULT_STORE)).to_path_buf();
         let replay = plan_replay(&Replay::of(dir));
-        match replay.and_then(|plan| shrink_with_same_cause(verdict, plan, TRIES, &store)) {
+        match replay.and_then(|plan| shrink(dir, plan, None, &store)) {
             Ok(found) if found == verdict => run = store.join("latest"),
             Ok(_) => stdio::print_error("checker: the bundle has the whole run"),
             Err(error) => {
@@ -145,8 +142,7 @@ fn issue(plan: &Plan, results: &Results, run: &RunDir, is_exact: Option<bool>) -
         format!("after {}", crate::faults::Kind::join(&plan.nemesis, ", "))
     };
     let kernel = fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
-    let steps =
-        Vec::from_iter(plan.schedule.steps.iter().map(|step| step.to_string().trim().to_string()));
+    let faults = Vec::from_iter(results.faults.iter().map(ToString::to_string));
     let repeats = match is_exact {
         Some(true) => {
             "The run is deterministic: with the same programs, the faults strike at the same calls."
@@ -162,7 +158,7 @@ fn issue(plan: &Plan, results: &Results, run: &RunDir, is_exact: Option<bool>) -
         (
             "Faults",
             "The description in this directory has the commands of the nodes, and of any faults of its own.",
-            steps.join("\n"),
+            faults.join("\n"),
         ),
         (
             "Versions",

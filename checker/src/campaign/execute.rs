@@ -18,8 +18,6 @@ pub(super) struct FinishedRun {
     pub main_reason: Option<String>,
     /// A name that runs with the same kind of failure share.
     pub cause: Option<String>,
-    /// When the first violation becomes visible, in nanoseconds from the start of the history.
-    pub shows_at_ns: Option<u64>,
     /// Text with the verdict and the command to repeat the run.
     pub headline: String,
     /// Text with the reasons and the location of the results.
@@ -204,7 +202,6 @@ fn conclude(
         results,
         main_reason: output.main_reason(),
         cause: output.cause(),
-        shows_at_ns: shows_at_ns.into_iter().chain(own_failure_ns).min(),
         headline: output.headline(&checked) + &run.remarks,
         details,
         caveat: run.calls.as_ref().and_then(|calls| calls.caveats.first().cloned()),

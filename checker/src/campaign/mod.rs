@@ -49,7 +49,7 @@ pub(crate) use orders::{find_again, replay_quietly};
 pub(crate) use row::Row;
 use row::State;
 pub(crate) use seeds::{Seeds, Shard};
-pub(crate) use shrink::{shrink, shrink_with_same_cause};
+pub(crate) use shrink::{TRIES, shrink};
 pub(crate) use single::{ReplayRequest, plan_replay, run_once};
 pub(crate) use worker::{WORKER, WorkerLine, work};
 

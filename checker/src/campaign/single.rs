@@ -11,15 +11,16 @@ use crate::error::Error;
 use crate::interrupts::Interrupts;
 use crate::plan::{Plan, Planned, Replay};
 use crate::run::{Frozen, RunOptions};
-use crate::storage::{self, Results};
+use crate::storage;
 use crate::verdict::{BAD_ARGUMENTS, Verdict};
 use crate::{doctor, nodes, output, stdio};
 
 /// The command line of `checker run --replay`.
 pub struct ReplayRequest {
     pub replay: Replay,
-    /// The `--tries` of `--shrink`, which keeps only a run with the same verdict.
-    pub shrink_tries: Option<u32>,
+    /// `--shrink`, and its `--tries`.
+    pub shrinks: bool,
+    pub tries: Option<u32>,
     /// As in [`RunOptions`].
     pub stop_at: Option<Duration>,
     pub trace: Option<PathBuf>,
@@ -34,15 +35,12 @@ impl ReplayRequest {
             let why = "--stop-at needs a run with --deterministic; this one ran in real time";
             return Err(Error::Replay(storage::Error::malformed(&dir.join(storage::TEST), why)));
         }
-        if let Some(tries) = self.shrink_tries {
+        if self.shrinks {
             if plan.running.is_some() {
                 let why = "--shrink needs nodes that the checker starts; for a running cluster, leave it out";
                 return Err(Error::WithCode(BAD_ARGUMENTS, why.to_string()));
             }
-            let has_crashed =
-                Results::read(dir).is_ok_and(|results| results.verdict == Verdict::Crashed);
-            let wanted = if has_crashed { Verdict::Crashed } else { Verdict::Invalid };
-            return shrink(wanted, plan, tries, &self.output.store).map(Verdict::code);
+            return shrink(dir, plan, self.tries, &self.output.store).map(Verdict::code);
         }
 
         check_running_cluster(&plan)?;

@@ -116,16 +116,17 @@ pub struct RunLine {
     #[arg(help_heading = FINDINGS)]
     replay: Option<PathBuf>,
 
-    /// Remove faults from the run to replay while it is still invalid, or still crashes
+    /// Remove faults and clients from the run to replay, while it still fails with the same cause
     #[arg(long, requires = "replay")]
     #[arg(help_heading = FINDINGS)]
     shrink: bool,
 
-    /// Maximum number of runs to find a violation again after each change
-    #[arg(long, value_name = "K", requires = "shrink", default_value_t = 3,
+    /// Maximum number of runs to find a violation again after each change [default: 3, and up to 30 for a
+    /// short deterministic run]
+    #[arg(long, value_name = "K", requires = "shrink",
           value_parser = clap::value_parser!(u32).range(1..=1_000))]
     #[arg(help_heading = FINDINGS)]
-    tries: u32,
+    tries: Option<u32>,
 
     /// Change a limit at which the run ends as unknown, as in disk=8g: disk, log, line and queue in bytes,
     /// messages, or stall in seconds; may be repeated
@@ -203,7 +204,8 @@ impl RunLine {
             };
             return Ok(Request::Replay(Box::new(ReplayRequest {
                 replay,
-                shrink_tries: self.shrink.then_some(self.tries),
+                shrinks: self.shrink,
+                tries: self.tries,
                 stop_at: self.determinism.stop_at,
                 trace: self.determinism.trace_calls.map(Option::unwrap_or_default),
                 output,

@@ -112,7 +112,7 @@ pub fn replay(replay: &Replay) -> Result<Finding, Error> {
 pub fn shrink(Shrink { replay, tries }: &Shrink) -> Result<Finding, Error> {
     replay
         .current()
-        .and_then(|plan| campaign::shrink(Finding::Invalid, plan, *tries, &replay.store))
+        .and_then(|plan| campaign::shrink(&replay.dir, plan, Some(*tries), &replay.store))
         .map_err(Error::of)
 }
 
@@ -142,9 +142,11 @@ pub(super) fn plan_of(request: Request) -> Option<cli::Plan> {
             };
             let store = request.output.store.clone();
             let replay = Replay { dir, store, stop_at_first, node_bin, command };
-            match request.shrink_tries {
-                Some(tries) => Some(cli::Plan::Shrink(Shrink { replay, tries })),
-                None => is_plain(&request.output).then_some(cli::Plan::Replay(replay)),
+            if request.shrinks {
+                let tries = request.tries.unwrap_or(campaign::TRIES);
+                Some(cli::Plan::Shrink(Shrink { replay, tries }))
+            } else {
+                is_plain(&request.output).then_some(cli::Plan::Replay(replay))
             }
         }
     }

@@ -24,6 +24,7 @@ impl Output<'_> {
             verdict: outcome.verdict,
             exit_code: outcome.verdict.code(),
             reasons: self.reasons(),
+            cause: self.cause(),
             waivers: self.waivers(),
             ended_early: checked.is_none() || record.has(&Fact::LoadInterrupted),
             stopped_at_first: record.has(&Fact::NodesFrozen),

@@ -309,7 +309,7 @@ fn check_step(test: &Plan, step: &Step, last_ms: u64) -> Result<(), String> {
     // The list of kinds decides what a run prepares.
     let needs_preparation = matches!(kind.needs, Needs::Disks | Needs::Members)
         || fault.clock() == Some(Clock::Monotonic);
-    if needs_preparation && !test.nemesis.contains(&kind) {
+    if needs_preparation && step.has_effect() && !test.nemesis.contains(&kind) {
         return Err(format!("the fault needs \"{kind}\" in the field nemesis"));
     }
     fault.check()

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use quorate_client::wire::NodeId;
 
-use crate::faults::{Blocked, Event, EventKind, Fault, Idle, Schedule, Script};
+use crate::faults::{Blocked, Event, EventKind, Fault, Idle, Schedule, Script, Step};
 use crate::load::{Recorder, Tally};
 use crate::proxy::{Link, Triggered};
 use crate::verdict::record::InjectedFault;
@@ -29,6 +29,8 @@ pub(super) struct Faults {
     active: BTreeMap<usize, Blocked>,
     /// The faults by their numbers.
     started: Vec<StartedFault>,
+    /// See [`LoadRecord::steps`](crate::verdict::record::LoadRecord::steps).
+    pub steps: Vec<Step>,
     /// See [`Faults::take_outage`].
     has_outage: bool,
 }
@@ -55,6 +57,7 @@ impl Faults {
             numbers: BTreeMap::new(),
             active: BTreeMap::new(),
             started: Vec::new(),
+            steps: Vec::new(),
             has_outage: false,
         }
     }
@@ -95,6 +98,11 @@ impl Faults {
                 if let Some(leader) = leader {
                     text = format!("{text}, n{} leads", leader.0);
                 }
+                let mut struck = schedule.steps[step].clone();
+                struck.order.retain(|node| !nodes.contains(node));
+                struck.order.splice(..0, nodes.iter().copied());
+                self.steps.push(struck);
+
                 let minority = fault.blocked_minority(&nodes).iter().map(|node| node.0).collect();
                 let blocked = fault.blocks(nodes, links);
                 self.has_outage |= !blocked.nodes.is_empty() || !blocked.links.is_empty();

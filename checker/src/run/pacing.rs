@@ -124,6 +124,8 @@ impl<'a> Pacing<'a> {
             written_bytes: recorder.written_bytes() + sizes.total_bytes(),
             waits: self.clock.waits.clone(),
             message_events: proxy.collected_events(),
+            late_messages: proxy.drawn_late_counts(),
+            steps: self.faults.steps.clone(),
         }
     }
 
@@ -143,8 +145,7 @@ impl<'a> Pacing<'a> {
         if !commands.is_some_and(|commands| commands.forbids_restart()) {
             return plan.time_limit_ms;
         }
-        let restarts =
-            plan.schedule.steps.iter().filter(|step| step.fault.kind().restart.is_some());
+        let restarts = plan.schedule.faults().filter(|step| step.fault.kind().restart.is_some());
         restarts.map(|step| step.heal_ms + LOAD_AFTER_RESTART_MS).fold(plan.time_limit_ms, u64::max)
     }
 

@@ -13,7 +13,7 @@ pub const TEST: &str = "test.json";
 /// misread them, and keep reading the earlier formats. A run without the number has format 1.
 /// Format 2 is for workloads that are not basic; format 3 is for those of Maelstrom; format 4 is for running
 /// clusters; format 5 is for the seeds of a search, and for runs without a client; format 6 is for seeds
-/// that have a style; other runs are written in format 1.
+/// that have a style, and for shrunk storms; other runs are written in format 1.
 const FORMAT: u64 = 6;
 
 /// The version of this program, which [`TEST`] contains for information.
@@ -55,7 +55,7 @@ impl Plan {
     pub fn json(&self) -> Json {
         let mut json = serde_json::to_value(self).expect("all keys are text");
         json["format"] = match self.workload {
-            _ if self.has_audits() => FORMAT.into(),
+            _ if self.has_audits() || (self.is_shrinking && self.has_storm()) => FORMAT.into(),
             workload if self.search.is_some() || !workload.has_clients() => 5.into(),
             _ if self.running.is_some() => 4.into(),
             workload if workload.is_basic => 1.into(),

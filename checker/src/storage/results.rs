@@ -21,6 +21,9 @@ pub struct Results {
     pub exit_code: u8,
     /// Reasons for the verdict that do not come from the history, the worst first.
     pub reasons: Vec<String>,
+    /// A name that runs with the same kind of failure share.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cause: Option<String>,
     /// The waivers that were used.
     #[serde(default)]
     pub waivers: Vec<UsedWaiver>,

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::assertions::Assertion;
 use crate::client::Mistake;
-use crate::faults::{Fault, Kind};
+use crate::faults::{Fault, Kind, Step};
 use crate::load::{Availability, FaultRecord, Tally, Totals, WritesDuringFault};
 use crate::nodes::{CommandKind, Messages};
 use crate::storage::Disks;
@@ -315,6 +315,12 @@ pub(crate) struct LoadRecord {
     /// The events in the messages between nodes, while faults waited for a failover.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub message_events: BTreeSet<MessageEvent>,
+    /// For each fault that makes messages late, the number of those that it has drawn.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub late_messages: Vec<u32>,
+    /// The step of each of the `faults`, with the nodes that it has struck first in its order.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub steps: Vec<Step>,
 }
 
 /// Numbers of waits for an event.

@@ -134,20 +134,23 @@ impl Nemesis<'_> {
         now_ms: u64,
     ) -> io::Result<bool> {
         let injection = step.fault.injection();
-        if self.is_blocked(step, &*injection) {
+        if step.has_effect() && self.is_blocked(step, &*injection) {
             return Ok(false);
         }
         let preferred = trigger.wait(self.proxy, self.clock);
         if !self.clock.wait_until(0) {
             return Ok(false);
         }
-        let needs_leader =
-            step.fault.names_leader() || injection.traits().fixed_target == Some(Target::Leader);
-        let leader = if needs_leader { self.working_leader(number) } else { None };
 
-        let extent = Extent::new(step, self.order(step, &*injection, leader.or(preferred)), now_ms);
-        let active = ActiveFault { step: number, injection, extent, took_effect: false };
-        self.inject(active, leader, now_ms)?;
+        if step.has_effect() {
+            let needs_leader = step.fault.names_leader()
+                || injection.traits().fixed_target == Some(Target::Leader);
+            let leader = if needs_leader { self.working_leader(number) } else { None };
+            let order = self.order(step, &*injection, leader.or(preferred));
+            let extent = Extent::new(step, order, now_ms);
+            let active = ActiveFault { step: number, injection, extent, took_effect: false };
+            self.inject(active, leader, now_ms)?;
+        }
         self.proxy.note_fault();
         trigger.hold(self.proxy, self.clock);
         self.stood_ms += self.now_ms() - now_ms;

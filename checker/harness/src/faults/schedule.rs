@@ -39,6 +39,11 @@ pub struct Step {
 }
 
 impl Step {
+    /// Whether the step has a fault, and does not [only wait](Trigger::only_waits).
+    pub fn has_effect(&self) -> bool {
+        !self.trigger.is_some_and(|trigger| trigger.only_waits)
+    }
+
     /// For how long after its reported start the fault certainly holds its nodes.
     pub fn holds_ms(&self) -> u64 {
         // The nemesis may report a start this late, because it first searches for the leader.
@@ -56,8 +61,12 @@ impl Schedule {
 
     /// The kinds of its faults, ascending.
     pub fn kinds(&self) -> Vec<Kind> {
-        let kinds = BTreeSet::from_iter(self.steps.iter().map(|step| step.fault.kind()));
-        Vec::from_iter(kinds)
+        Vec::from_iter(BTreeSet::from_iter(self.faults().map(|step| step.fault.kind())))
+    }
+
+    /// The steps that have an effect.
+    pub fn faults(&self) -> impl Iterator<Item = &Step> {
+        self.steps.iter().filter(|step| step.has_effect())
     }
 
     /// Adds the steps of a schedule that starts at `start_ms`, which is after all own steps.

@@ -158,6 +158,7 @@ impl Storm<'_> {
             timeout_ms,
             prefers_busiest: self.options.nodes.len() > FAULTS,
             until_writes: Some(1),
+            only_waits: false,
         };
         let mut schedule = Schedule::default();
         for (turn, fault) in faults.iter().cycle().take(FAULTS).enumerate() {
@@ -388,6 +389,7 @@ impl Storm<'_> {
             timeout_ms: failovers * self.options.interval_ms,
             prefers_busiest: is_message || self.pace.is_relay() || random.f64() < 0.8,
             until_writes: None,
+            only_waits: false,
         };
         Step {
             at_ms: *time_ms.start(),

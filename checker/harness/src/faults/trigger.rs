@@ -31,6 +31,9 @@ pub struct Trigger {
     /// Number of successful writes for which the fault then lasts, before its planned duration starts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until_writes: Option<u16>,
+    /// Whether shrinking has removed the fault. The step still waits, because active faults last that long.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub only_waits: bool,
 }
 
 /// The event of a [`Trigger`].
@@ -168,6 +171,9 @@ impl Display for Trigger {
         }
         if let Some(count) = self.until_writes {
             write!(f, ", until {} later", counted(count.into(), "write"))?;
+        }
+        if self.only_waits {
+            f.write_str(", only its wait")?;
         }
         Ok(())
     }

@@ -127,6 +127,18 @@ pub struct FaultRecord {
     pub write_outage_ns: u64,
 }
 
+/// The fault as it has struck: `1.250 to 4.000 s  kill one: n2`.
+impl std::fmt::Display for FaultRecord {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let seconds = |time_ns: u64| time_ns as f64 / 1e9;
+        match self.healed {
+            Some(healed) => write!(f, "{:.3} to {:.3} s", seconds(self.started), seconds(healed))?,
+            None => write!(f, "from {:.3} s", seconds(self.started))?,
+        }
+        write!(f, "  {}", self.what)
+    }
+}
+
 impl FaultRecord {
     /// Creates the record of a fault that has had no effect yet.
     pub fn new(kind: Kind, what: String, started: u64) -> FaultRecord {

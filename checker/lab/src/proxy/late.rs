@@ -54,11 +54,20 @@ pub(super) enum Arrival {
     AfterFault,
 }
 
+struct Setting {
+    lateness: Lateness,
+    only: Option<Vec<u32>>,
+    /// Its position in [`LateMessages::drawn`].
+    number: usize,
+}
+
 /// Decides the delays, and keeps the messages of the type `M` that wait for a fault.
 pub(super) struct LateMessages<M> {
     /// The settings and the number of affected messages, by [`Late`].
-    settings: [Option<Lateness>; 2],
+    settings: [Option<Setting>; 2],
     affected: [u64; 2],
+    /// For each setting so far, the number of messages that it has drawn to be late.
+    pub drawn: Vec<u32>,
     random: Rng,
     awaiting: Vec<(Message, M)>,
     /// Whether the packets of streams get only their latency, until the next fault.
@@ -70,8 +79,9 @@ pub(super) struct LateMessages<M> {
 impl<M> LateMessages<M> {
     pub fn new(random: Rng) -> LateMessages<M> {
         LateMessages {
-            settings: [None; 2],
+            settings: [None, None],
             affected: [0; 2],
+            drawn: Vec::new(),
             random,
             awaiting: Vec::new(),
             are_streams_released: false,
@@ -83,9 +93,15 @@ impl<M> LateMessages<M> {
         self.settings.iter().any(Option::is_some)
     }
 
+    /// See [`Proxy::start_lateness`](super::Proxy::start_lateness).
+    pub fn start(&mut self, late: Late, lateness: Lateness, only: Option<Vec<u32>>) {
+        self.settings[late as usize] = Some(Setting { lateness, only, number: self.drawn.len() });
+        self.drawn.push(0);
+    }
+
     /// When nothing is late any more, all messages are released.
-    pub fn set(&mut self, late: Late, lateness: Option<Lateness>) {
-        self.settings[late as usize] = lateness;
+    pub fn end(&mut self, late: Late) {
+        self.settings[late as usize] = None;
         if !self.is_active() {
             self.released
                 .extend(self.awaiting.drain(..).map(|(_, packet)| (Duration::ZERO, packet)));
@@ -99,7 +115,7 @@ impl<M> LateMessages<M> {
 
     /// Draws when a message or its copy arrives. `None`: the message has no delay, or no copy.
     pub fn draw(&mut self, late: Late, message: Message) -> Option<Arrival> {
-        let lateness = self.settings[late as usize]?;
+        let Setting { lateness, only, number } = self.settings[late as usize].as_ref()?;
         if late == Late::Copy && message.is_of_stream {
             return None;
         }
@@ -112,11 +128,20 @@ impl<M> LateMessages<M> {
 
         let arrival = if self.random.f64() * 1000.0 < per_mille {
             let room = if message.is_notable { 2 * AWAITING_MAX } else { AWAITING_MAX };
-            if self.awaiting.len() < room && self.random.f64() < AWAITING_FAULT {
+            let arrival = if self.awaiting.len() < room && self.random.f64() < AWAITING_FAULT {
                 Arrival::AfterFault
             } else {
                 Arrival::After(delay(&mut self.random, lateness.delay_ms))
+            };
+
+            // A message that is not selected has had its draws, so that those of later messages stay.
+            let drawn = &mut self.drawn[*number];
+            let is_selected = only.as_ref().is_none_or(|only| only.binary_search(drawn).is_ok());
+            *drawn += 1;
+            if !is_selected {
+                return None;
             }
+            arrival
         } else if late == Late::Original {
             Arrival::After(delay(&mut self.random, lateness.latency_ms))
         } else {
@@ -140,9 +165,8 @@ impl<M> LateMessages<M> {
     /// Releases some of the messages that wait for a fault.
     pub fn release_some(&mut self) {
         self.are_streams_released = false;
-        let Some(Lateness { release_ms, .. }) = self.settings.into_iter().flatten().next() else {
-            return;
-        };
+        let Some(setting) = self.settings.iter().flatten().next() else { return };
+        let release_ms = setting.lateness.release_ms;
         for (message, packet) in std::mem::take(&mut self.awaiting) {
             if self.random.f64() < RELEASED_BY_FAULT {
                 self.released.push((delay(&mut self.random, release_ms), packet));
@@ -175,7 +199,7 @@ mod tests {
 
     fn late_messages(late: Late) -> LateMessages<u32> {
         let mut messages = LateMessages::new(Rng::with_seed(1));
-        messages.set(late, Some(LATENESS));
+        messages.start(late, LATENESS, None);
         messages
     }
 
@@ -195,6 +219,22 @@ mod tests {
         assert!((900..1_100).contains(&count(Late::Copy, false, false)));
         assert!((25..100).contains(&count(Late::Original, false, true)));
         assert_eq!(count(Late::Copy, true, true), 0);
+    }
+
+    #[test]
+    fn removed_message_changes_no_draw_of_another() {
+        let arrivals = |only| {
+            let mut messages = LateMessages::<u32>::new(Rng::with_seed(1));
+            messages.start(Late::Copy, LATENESS, only);
+            let arrivals = Vec::from_iter((0..20).map(|_| messages.draw(Late::Copy, DATAGRAM)));
+            assert_eq!(messages.drawn, [20]);
+            arrivals
+        };
+        let all = arrivals(None);
+        for (number, arrival) in arrivals(Some(vec![3, 17])).into_iter().enumerate() {
+            assert_eq!(arrival, all[number].filter(|_| [3, 17].contains(&number)));
+            assert!(all[number].is_some());
+        }
     }
 
     #[test]
@@ -224,7 +264,7 @@ mod tests {
         assert!((10..30).contains(&first.len()), "{first:?}");
         assert!(first.iter().all(|(delay, _)| (6..=300).contains(&delay.as_millis())));
 
-        messages.set(Late::Original, None);
+        messages.end(Late::Original);
         let rest = messages.take_released();
         assert!(rest.iter().all(|(delay, _)| delay.is_zero()));
         assert_eq!(first.len() + rest.len(), 50);

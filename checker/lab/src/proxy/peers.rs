@@ -95,8 +95,8 @@ impl Peers {
         self.traffic = None;
         self.trigger = None;
         self.holding.clear();
-        self.late.set(Late::Original, None);
-        self.late.set(Late::Copy, None);
+        self.late.end(Late::Original);
+        self.late.end(Late::Copy);
     }
 }
 
@@ -178,12 +178,23 @@ impl Proxy {
         });
     }
 
-    /// Sets how messages or their copies are late. When neither are, all late ones arrive at once.
-    pub fn set_lateness(&self, late: Late, lateness: Option<Lateness>) {
+    /// Makes messages or their copies late. `only`: of those that are drawn, the numbers of the only ones
+    /// to be late, ascending.
+    pub fn start_lateness(&self, late: Late, lateness: Lateness, only: Option<Vec<u32>>) {
         self.change(|links| {
-            links.peers.late.set(late, lateness);
+            links.peers.late.start(late, lateness, only);
             links.divert_peers();
         });
+    }
+
+    /// When neither messages nor copies are late any more, all late ones arrive at once.
+    pub fn end_lateness(&self, late: Late) {
+        self.change(|links| links.peers.late.end(late));
+    }
+
+    /// For each call of [`Proxy::start_lateness`], the number of messages that were drawn to be late.
+    pub fn drawn_late_counts(&self) -> Vec<u32> {
+        self.lock_links().peers.late.drawn.clone()
     }
 
     /// Number of messages that were delayed or copied so far.

@@ -140,5 +140,5 @@ fn shrink_findings(jobs: &mut Jobs<'_>) -> Result<(), Error> {
 fn shrink(run: &Finished, time: Duration, jobs: &Jobs<'_>) -> Result<Option<Finished>, Error> {
     let replay = Replay { node_bin: jobs.outline.node_bin.clone(), ..Replay::of(run.dir.path()) };
     let plan = Plan { campaign: Some(jobs.id.clone()), ..plan_replay(&replay)? };
-    shrink_finding(run.verdict, plan, time, &jobs.options)
+    shrink_finding(run.dir.path(), plan, time, &jobs.options)
 }

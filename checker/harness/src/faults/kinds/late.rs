@@ -4,6 +4,8 @@
 use std::io;
 
 use quorate_lab::internal::{Late, Lateness};
+use quorate_terminal::counted;
+use serde::{Deserialize, Serialize};
 
 use super::links::{DELAY, DUPLICATE};
 use super::{Blocks, Fault, Injection, Scene, Target, Traits};
@@ -15,6 +17,38 @@ pub(super) const OF_COPIES: &str = "late-copies";
 /// The longest accepted delay: an hour.
 const DELAY_MS_MAX: u32 = 3_600_000;
 
+#[derive(Serialize, Deserialize)]
+struct Parameters {
+    #[serde(flatten)]
+    lateness: Lateness,
+    /// After shrinking: the numbers of the drawn messages that are still late, from 0 and ascending.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    only: Option<Vec<u32>>,
+}
+
+impl Fault {
+    /// How the fault makes the messages between all nodes late, or their copies. `None` for other faults.
+    pub fn lateness(&self) -> Option<Lateness> {
+        self.late_parameters().map(|parameters| parameters.lateness)
+    }
+
+    /// The argument of [`Fault::with_only_messages`], if that has made this fault.
+    pub fn only_messages(&self) -> Option<Vec<u32>> {
+        self.late_parameters()?.only
+    }
+
+    /// Of the messages that a fault with a [lateness](Fault::lateness) draws, lets only those with these
+    /// ascending numbers be late.
+    pub fn with_only_messages(self, numbers: Vec<u32>) -> Fault {
+        let Some(lateness) = self.lateness() else { return self };
+        self.with(Parameters { lateness, only: Some(numbers) })
+    }
+
+    fn late_parameters(&self) -> Option<Parameters> {
+        if [OF_MESSAGES, OF_COPIES].contains(&self.variant) { self.parameters().ok() } else { None }
+    }
+}
+
 pub(in crate::faults) fn fault(late: Late, lateness: Lateness) -> Fault {
     let fault = match late {
         Late::Original => Fault::new(DELAY).named(OF_MESSAGES),
@@ -24,12 +58,14 @@ pub(in crate::faults) fn fault(late: Late, lateness: Lateness) -> Fault {
 }
 
 pub(super) fn build(fault: &Fault, late: Late) -> Result<Box<dyn Injection>, String> {
-    Ok(Box::new(LateMessages { late, lateness: fault.parameters()?, earlier: 0 }))
+    let Parameters { lateness, only } = fault.parameters()?;
+    Ok(Box::new(LateMessages { late, lateness, only, earlier: 0 }))
 }
 
 struct LateMessages {
     late: Late,
     lateness: Lateness,
+    only: Option<Vec<u32>>,
     /// Number of the messages that earlier faults have affected.
     earlier: u64,
 }
@@ -46,7 +82,10 @@ impl Injection for LateMessages {
     fn detail(&self) -> String {
         let Lateness { latency_ms, ordinary, notable, .. } = self.lateness;
         let [ordinary, notable] = [ordinary, notable].map(|chance| f64::from(chance) / 10.0);
-        let shares = format!("{notable} % of notable and {ordinary} % of other messages");
+        let shares = match &self.only {
+            Some(numbers) => counted(numbers.len() as u64, "message"),
+            None => format!("{notable} % of notable and {ordinary} % of other messages"),
+        };
         match self.late {
             Late::Original => format!(": latency up to {latency_ms} ms, {shares} late"),
             Late::Copy => format!(": late copies of {shares}"),
@@ -58,12 +97,15 @@ impl Injection for LateMessages {
         if latency_ms.max(delay_ms).max(release_ms) > DELAY_MS_MAX {
             return Err(format!("expected delays up to {DELAY_MS_MAX} ms"));
         }
+        if self.only.as_ref().is_some_and(|numbers| !numbers.is_sorted()) {
+            return Err(String::from("expected ascending numbers in the field only"));
+        }
         Ok(())
     }
 
     fn start(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
         self.earlier = scene.proxy.late_count(self.late);
-        scene.proxy.set_lateness(self.late, Some(self.lateness));
+        scene.proxy.start_lateness(self.late, self.lateness, self.only.clone());
         Ok(())
     }
 
@@ -72,7 +114,7 @@ impl Injection for LateMessages {
     }
 
     fn heal(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
-        scene.proxy.set_lateness(self.late, None);
+        scene.proxy.end_lateness(self.late);
         Ok(())
     }
 }

@@ -1,0 +1,462 @@
+//! Finds a smaller run with the same cause: with fewer faults, clients and late messages, and a shorter load.
+//!
+//! ```text
+//!   replay ─► the last faults ─► any faults ─► load ─► clients ─► late messages ─► replay with a capture
+//!                    ▲               │
+//!                    └─ if one went ─┘
+//! ```
+//! Each smaller plan starts from what has happened in the smallest run so far. The first try of a deterministic
+//! plan has the order of threads of that run, and so repeats it up to the first change. Further tries have other
+//! orders.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use quorate_consistency::internal::smallest::smallest;
+
+use super::execute::{FinishedRun, execute};
+use super::row::Finished;
+use crate::error::Error;
+use crate::plan::Plan;
+use crate::run::RunOptions;
+use crate::stdio;
+use crate::storage::{Calls, Results};
+use crate::verdict::Verdict;
+
+mod plans;
+mod removals;
+mod text;
+
+/// The usual number of tries of a plan, and the most that a short deterministic plan gets.
+pub(crate) const TRIES: u32 = 3;
+const TRIES_MAX: u32 = 30;
+
+/// The share of a limited time that the removal of faults may take.
+const FAULTS_SHARE: f64 = 0.8;
+
+/// The most runs that remove the late messages of one fault.
+const MESSAGE_RUNS_MAX: u32 = 20;
+
+/// Shrinks the finding in `dir`, prints the result and returns its verdict: vacuous if no replay had its cause.
+/// Call it only from the main thread, like [`super::run_once`]. `tries`: the argument of `--tries`.
+pub fn shrink(dir: &Path, plan: Plan, tries: Option<u32>, store: &Path) -> Result<Verdict, Error> {
+    let mut shrinker = Shrinker::new(dir, plan, &RunOptions::new(store)?);
+    shrinker.stated_tries = tries;
+    shrinker.prints_runs = true;
+
+    let (text, verdict) = match shrinker.run()? {
+        Some(smallest) => (smallest.text, smallest.verdict),
+        None => (text::without_violation(&shrinker), Verdict::Vacuous),
+    };
+    stdio::print(text).map_err(Error::io("standard output"))?;
+    Ok(verdict)
+}
+
+/// As [`shrink`], without output, and for about `time` at most. Returns the smallest run.
+pub(super) fn shrink_finding(
+    dir: &Path,
+    plan: Plan,
+    time: Duration,
+    options: &RunOptions,
+) -> Result<Option<Finished>, Error> {
+    Shrinker { time: Some(time), ..Shrinker::new(dir, plan, options) }.run()
+}
+
+struct Shrinker {
+    original: Plan,
+    verdict: Verdict,
+    /// Unknown until the first replay, if an earlier release has stored the run.
+    cause: Option<String>,
+    options: RunOptions,
+    stated_tries: Option<u32>,
+    prints_runs: bool,
+    started: Instant,
+    /// The time after which no try starts, and the share of it that the current stage may reach.
+    time: Option<Duration>,
+    time_share: f64,
+    /// Whether a try was left out for lack of time.
+    is_out_of_time: bool,
+    /// Numbers of the runs so far, and of the faults in the first replay.
+    runs: u32,
+    original_faults: usize,
+    smallest: Option<Reproduction>,
+    /// The faults of that run without which all tries have failed.
+    needed: BTreeSet<usize>,
+}
+
+/// A plan that showed the violation in `times` of `tries` runs, and one of these runs.
+struct Reproduction {
+    plan: Plan,
+    run: FinishedRun,
+    tries: u32,
+    times: u32,
+}
+
+impl Reproduction {
+    fn faults(&self) -> usize {
+        self.run.load.faults.len()
+    }
+
+    /// The time of its violation in the history.
+    fn shows_at_ns(&self) -> u64 {
+        let first = self.run.outcome.causes().first().map(|finding| finding.time_ns);
+        first.filter(|time_ns| *time_ns > 0).unwrap_or(u64::MAX)
+    }
+
+    /// The plan of what has happened until its violation.
+    fn until_violation(&self) -> Plan {
+        let mut plan = plans::as_happened(&self.plan, &self.run.load);
+        plans::end_after(&mut plan, &self.run.load, self.shows_at_ns());
+        plan
+    }
+
+    /// Lets each fault of `plan` hit the same crash point as in this run, whichever others are left.
+    fn with_crash_points(&self, mut plan: Plan) -> Plan {
+        if !self.run.disks.hits.is_empty() {
+            plan.crash_selection.repeated = Some(self.run.disks.hits.clone());
+        }
+        plan
+    }
+}
+
+impl Shrinker {
+    fn new(dir: &Path, original: Plan, options: &RunOptions) -> Shrinker {
+        let stored = Results::read(dir).ok().filter(|results| results.verdict.is_accusation());
+        Shrinker {
+            original,
+            verdict: stored.as_ref().map_or(Verdict::Invalid, |results| results.verdict),
+            cause: stored.and_then(|results| results.cause),
+            options: options.clone(),
+            stated_tries: None,
+            prints_runs: false,
+            started: Instant::now(),
+            time: None,
+            time_share: 1.0,
+            is_out_of_time: false,
+            runs: 0,
+            original_faults: 0,
+            smallest: None,
+            needed: BTreeSet::new(),
+        }
+    }
+
+    /// Returns the smallest run, which has become the latest of the store.
+    fn run(&mut self) -> Result<Option<Finished>, Error> {
+        // An error, such as a full disk, must not discard earlier results.
+        let shrunk = self.shrink();
+        let Some(smallest) = &self.smallest else { return shrunk.map(|()| None) };
+        if let Err(error) = shrunk
+            && !self.options.interrupts.received()
+        {
+            stdio::print_error(format_args!("checker: the shrinking ends early: {error}"));
+        }
+        Ok(Some(Finished { text: text::of_result(self), ..Finished::of(&smallest.run) }))
+    }
+
+    fn shrink(&mut self) -> Result<(), Error> {
+        if !self.replay_original()? {
+            return Ok(());
+        }
+        self.original_faults = self.smallest().faults();
+        loop {
+            self.time_share = FAULTS_SHARE;
+            self.remove_last_faults()?;
+            if self.remove_faults()? {
+                continue;
+            }
+
+            self.time_share = 1.0;
+            let faults = self.smallest().faults();
+            self.shorten()?;
+            if self.is_deterministic() {
+                self.remove_clients()?;
+            }
+            if self.smallest().faults() == faults {
+                break;
+            }
+        }
+
+        if self.is_deterministic() {
+            self.remove_late_messages()?;
+            self.replay_smallest()
+        } else {
+            self.count_again()
+        }
+    }
+
+    fn smallest(&self) -> &Reproduction {
+        self.smallest.as_ref().expect("the replay has shown the violation")
+    }
+
+    fn is_deterministic(&self) -> bool {
+        self.original.deterministic.is_some()
+    }
+
+    /// Returns whether the violation has shown again.
+    fn replay_original(&mut self) -> Result<bool, Error> {
+        let plan = self.original.clone();
+        let tries = self.stated_tries.unwrap_or(TRIES);
+        if !self.is_deterministic() {
+            return self.shows(&plan, tries);
+        }
+        let run = self.execute(plan.clone(), 1, tries)?;
+        if self.keep_if_smaller(plan.clone(), run, 1)? {
+            return Ok(true);
+        }
+        for number in 2..=tries {
+            if self.shows_in_try(&plan, number, tries)? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Removes the faults after the violation, and then ever more of those before it. Damage that earlier faults
+    /// have done recurs in a deterministic run, so one try suffices.
+    fn remove_last_faults(&mut self) -> Result<(), Error> {
+        let mut count = 1;
+        while count > 0 && self.smallest().faults() > 0 {
+            let smallest = self.smallest();
+            let all = smallest.faults();
+            let records = &smallest.run.results.faults;
+            let earlier = records.partition_point(|fault| fault.started <= smallest.shows_at_ns());
+
+            let kept = if earlier < all { earlier } else { all.saturating_sub(count) };
+            let mut plan = plans::without(&smallest.until_violation(), &Vec::from_iter(kept..all));
+            if earlier == all {
+                plans::trim_end(&mut plan);
+            }
+            if !self.is_deterministic() {
+                plan = smallest.with_crash_points(plan);
+            }
+
+            count = match (self.shows(&plan, 1)?, earlier < all) {
+                (true, true) => count,
+                (true, false) => 2 * count,
+                (false, true) => 0,
+                (false, false) => count.min(all) / 2,
+            };
+        }
+        Ok(())
+    }
+
+    /// Tries removals, the most promising first, until one succeeds. Returns whether one has.
+    fn remove_faults(&mut self) -> Result<bool, Error> {
+        let smallest = self.smallest();
+        let records = &smallest.run.results.faults;
+        let idle = (0..records.len()).filter(|number| records[*number].affected == 0).collect();
+        let plan = smallest.with_crash_points(smallest.until_violation());
+        let mut removals = removals::of(&plan, idle);
+
+        while self.may_start_run() {
+            let numbers = 0..removals.len();
+            let next = numbers.min_by(|a, b| removals[*a].cost().total_cmp(&removals[*b].cost()));
+            let Some(next) = next else { break };
+
+            let removal = &mut removals[next];
+            let tries = self.tries_of(&removal.plan);
+            removal.tries += 1;
+            let runs = self.runs;
+            if self.shows_in_try(&removal.plan, removal.tries, tries)? {
+                return Ok(true);
+            }
+            if removal.tries < tries || self.runs == runs || self.options.interrupts.received() {
+                continue;
+            }
+
+            let removed = removals.swap_remove(next).removed;
+            if removed.len() == 1 && removals.iter().all(|other| other.removed != removed) {
+                self.needed.insert(removed[0]);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Leaves out the load after the last fault, or else that after the violation, and the load before the first fault.
+    fn shorten(&mut self) -> Result<(), Error> {
+        let mut trims: Vec<fn(&mut Plan)> = vec![plans::trim_end, |_| {}];
+        if self.is_deterministic() {
+            trims.push(plans::trim_start);
+        }
+        for trim in trims {
+            let smallest = self.smallest();
+            let mut plan = smallest.with_crash_points(smallest.until_violation());
+            trim(&mut plan);
+            if 10 * plans::duration_ms(&plan) < 9 * plans::duration_ms(&smallest.plan) {
+                self.shows(&plan, self.stated_tries.unwrap_or(TRIES))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Halves the clients, and then removes one at a time, while the violation shows.
+    fn remove_clients(&mut self) -> Result<(), Error> {
+        let halve = |count: usize| count.div_ceil(2);
+        let remove_one = |count: usize| count - 1;
+        for reduce in [halve, remove_one] {
+            while self.smallest().plan.concurrency > 1 {
+                let smallest = self.smallest();
+                let mut plan = smallest.with_crash_points(smallest.until_violation());
+                plan.concurrency = reduce(plan.concurrency);
+                if !self.shows(&plan, self.stated_tries.unwrap_or(TRIES))? {
+                    break;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Removes single late messages and copies, the last ones first. Their numbers hold only for one order of
+    /// threads and one set of clients, so this stage comes last, and has one try for each plan.
+    fn remove_late_messages(&mut self) -> Result<(), Error> {
+        for (position, count) in
+            self.smallest().run.load.late_messages.clone().into_iter().enumerate()
+        {
+            let base = self.smallest().until_violation();
+            let steps = base.schedule.steps.iter().enumerate();
+            let mut background = steps.filter(|(_, step)| plans::is_background(step));
+            let Some((at, step)) = background.nth(position) else { break };
+
+            let mut numbers = step.fault.only_messages().unwrap_or_else(|| (0..count).collect());
+            numbers.reverse();
+            let runs_max = self.runs + MESSAGE_RUNS_MAX;
+            smallest(numbers, &mut |kept| {
+                if self.runs >= runs_max {
+                    return Ok(false);
+                }
+                let mut plan = base.clone();
+                let kept = kept.iter().rev().copied().collect();
+                plan.schedule.steps[at].fault = step.fault.clone().with_only_messages(kept);
+                self.shows(&plan, 1)
+            })?;
+        }
+        Ok(())
+    }
+
+    /// Replaces the smallest run by its replay, which records the packets and shows that it repeats.
+    fn replay_smallest(&mut self) -> Result<(), Error> {
+        let Reproduction { plan, run, .. } = self.smallest();
+        if plan.original.repeats.is_some() || self.options.interrupts.received() {
+            return Ok(());
+        }
+        let mut plan = plan.clone();
+        plan.original.repeats = Some(run.dir.path().to_path_buf());
+        let replay = execute(plan.clone(), &self.options)?;
+        if Calls::read(replay.dir.path()).is_some_and(|calls| calls.repeated == Some(true)) {
+            self.keep_if_smaller(plan, replay, 1).map(drop)
+        } else {
+            discard(replay)
+        }
+    }
+
+    /// Uses the remaining tries of the smallest plan to measure how often it shows the violation.
+    fn count_again(&mut self) -> Result<(), Error> {
+        let tries = self.stated_tries.unwrap_or(TRIES);
+        while self.smallest().tries < tries && self.may_start_run() {
+            let Reproduction { plan, tries: number, .. } = self.smallest();
+            let run = self.execute(plan.clone(), number + 1, tries)?;
+            let has_cause = self.has_cause(&run);
+            if let Some(smallest) = &mut self.smallest
+                && !run.was_cut_short
+            {
+                smallest.tries += 1;
+                smallest.times += u32::from(has_cause);
+            }
+            discard(run)?;
+        }
+        Ok(())
+    }
+
+    /// A short deterministic plan gets as much time as a long one, while several faults remain.
+    fn tries_of(&self, plan: &Plan) -> u32 {
+        if self.stated_tries.is_some() || !self.is_deterministic() {
+            return self.stated_tries.unwrap_or(TRIES);
+        }
+        let shortness = plans::duration_ms(&self.original) / plans::duration_ms(plan);
+        let factor = shortness.min(self.smallest().faults() as u64) as u32;
+        TRIES.saturating_mul(factor).clamp(TRIES, TRIES_MAX)
+    }
+
+    /// Whether one of `tries` runs of a plan shows the violation. It is then the smallest.
+    fn shows(&mut self, plan: &Plan, tries: u32) -> Result<bool, Error> {
+        for number in 1..=tries {
+            if self.shows_in_try(plan, number, tries)? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    fn shows_in_try(&mut self, plan: &Plan, number: u32, tries: u32) -> Result<bool, Error> {
+        if !self.may_start_run() {
+            return Ok(false);
+        }
+        let mut plan = Plan { is_shrinking: true, is_replay: true, ..plan.clone() };
+        match &mut plan.deterministic {
+            Some(mode) => {
+                mode.order = mode.order.wrapping_add(u64::from(number - 1));
+                plan.original.repeats = None;
+                plan.stop_at_first = false;
+                plan.ends_at_violation = true;
+            }
+            // One violation is enough, and no user inspects the nodes.
+            None => plan.stop_at_first = true,
+        }
+        let run = self.execute(plan.clone(), number, tries)?;
+        self.keep_if_smaller(plan, run, number)
+    }
+
+    fn may_start_run(&mut self) -> bool {
+        let limit = self.time.map(|time| time.mul_f64(self.time_share));
+        let is_late = limit.is_some_and(|limit| self.started.elapsed() >= limit);
+        self.is_out_of_time |= is_late;
+        !is_late && !self.options.interrupts.received()
+    }
+
+    fn execute(&mut self, plan: Plan, number: u32, tries: u32) -> Result<FinishedRun, Error> {
+        self.runs += 1;
+        let size = text::of_plan(self, &plan);
+        let mut run = execute(plan, &self.options)?;
+        run.frozen = None;
+        if self.prints_runs {
+            let verdict = run.results.verdict;
+            let is_other = verdict == self.verdict && !self.has_cause(&run);
+            let remark = if is_other { ", with another cause" } else { "" };
+            stdio::print_error(format_args!(
+                "{size}: try {number} of {tries}: {}{remark}",
+                verdict.name()
+            ));
+        }
+        Ok(run)
+    }
+
+    fn has_cause(&self, run: &FinishedRun) -> bool {
+        run.results.verdict == self.verdict && (self.cause.is_none() || self.cause == run.cause)
+    }
+
+    /// Makes a run the smallest if it has the cause, or else removes it. Returns whether it has.
+    fn keep_if_smaller(&mut self, plan: Plan, run: FinishedRun, tries: u32) -> Result<bool, Error> {
+        // An interrupted run would not repeat.
+        if !self.has_cause(&run) || (run.was_cut_short && self.smallest.is_some()) {
+            return discard(run).map(|()| false);
+        }
+        // At once, so that even a killed checker leaves its best run.
+        run.dir.make_latest(&self.options.store).map_err(Error::io("the store"))?;
+        self.cause = run.cause.clone();
+
+        let reproduction = Reproduction { plan, run, tries, times: 1 };
+        let faults = reproduction.faults();
+        if let Some(larger) = self.smallest.replace(reproduction) {
+            if larger.faults() != faults {
+                self.needed.clear();
+            }
+            discard(larger.run)?;
+        }
+        Ok(true)
+    }
+}
+
+fn discard(run: FinishedRun) -> Result<(), Error> {
+    run.dir.remove().map_err(Error::io("the store"))
+}

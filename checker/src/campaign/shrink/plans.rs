@@ -1,0 +1,196 @@
+//! Makes smaller plans from that of a run. The faults of a plan are numbered from 0, without the steps that
+//! only wait.
+
+use crate::faults::{GAP_MS, Schedule, Step, Trigger};
+use crate::plan::Plan;
+use crate::verdict::record::LoadRecord;
+
+/// How long the load continues after a violation, so that pending operations can complete.
+const MARGIN_MS: u64 = 1_000;
+
+const NS_PER_MS: u64 = 1_000_000;
+
+/// Returns the plan with the faults that have started in its run, each aimed at the nodes that it has struck.
+pub(super) fn as_happened(plan: &Plan, load: &LoadRecord) -> Plan {
+    let mut started = load.steps.iter().cloned();
+    let mut plan = plan.clone();
+    let mut steps = Vec::new();
+    for step in &plan.schedule.steps {
+        let struck = if step.has_effect() { started.next() } else { None };
+        steps.extend(struck.or_else(|| without_effect(step)));
+    }
+
+    // The other faults have extended the run. Each has waited for a recovery, as those of a sweep do.
+    for step in started {
+        let at_ms = plan.time_limit_ms.max(steps.last().map_or(0, |last| last.heal_ms)) + GAP_MS;
+        let heal_ms = at_ms + step.heal_ms - step.at_ms;
+        plan.sweep_from_ms.get_or_insert(at_ms);
+        plan.time_limit_ms = heal_ms + MARGIN_MS;
+        steps.push(Step { at_ms, heal_ms, ..step });
+    }
+
+    // Kills hit calls only on simulated disks.
+    plan.disk = plan.disk.or(plan.has_disks().then(Default::default));
+    plan.set_schedule(Schedule { steps });
+    plan
+}
+
+/// Returns the plan without the faults with these numbers.
+pub(super) fn without(plan: &Plan, removed: &[usize]) -> Plan {
+    let mut steps = Vec::new();
+    let mut numbers = 0..;
+    for step in &plan.schedule.steps {
+        if step.has_effect() && numbers.next().is_some_and(|number| removed.contains(&number)) {
+            steps.extend(without_effect(step));
+        } else {
+            steps.push(step.clone());
+        }
+    }
+    let mut plan = plan.clone();
+    plan.set_schedule(Schedule { steps });
+    plan
+}
+
+/// What remains of a removed step: its wait, if it has one.
+fn without_effect(step: &Step) -> Option<Step> {
+    let trigger = step.trigger.filter(|_| !is_background(step))?;
+    Some(Step { trigger: Some(Trigger { only_waits: true, ..trigger }), ..step.clone() })
+}
+
+/// Whether the fault lasts for a whole storm, beside its other faults.
+pub(super) fn is_background(step: &Step) -> bool {
+    step.fault.lateness().is_some()
+}
+
+/// Ends the load soon after `time_ns` of the history. `plan`: from [`as_happened`] with this `load`.
+pub(super) fn end_after(plan: &mut Plan, load: &LoadRecord, time_ns: u64) {
+    // The clock of the schedule stands still during waits, so it has advanced at most this much.
+    let mut end_ms = time_ns / NS_PER_MS;
+    for (step, fault) in plan.schedule.faults().zip(&load.faults) {
+        if let Some(since_ns) = time_ns.checked_sub(fault.record.started) {
+            end_ms = step.at_ms + since_ns / NS_PER_MS;
+        }
+    }
+    end_at(plan, end_ms + MARGIN_MS);
+}
+
+/// Leaves out the load and the waits after the last fault, but for the time that a recovery takes.
+pub(super) fn trim_end(plan: &mut Plan) {
+    let faults = plan.schedule.faults().filter(|step| !is_background(step));
+    let Some(healed_ms) = faults.map(|step| step.heal_ms).max() else { return };
+    plan.schedule.steps.retain(|step| step.has_effect() || step.at_ms <= healed_ms);
+    end_at(plan, healed_ms + MARGIN_MS + failover_ms(plan));
+}
+
+/// Leaves out the load and the waits before the first fault, but for the time in which a leader shows.
+pub(super) fn trim_start(plan: &mut Plan) {
+    let first = plan.schedule.faults().find(|step| !is_background(step));
+    let Some(first_ms) = first.map(|step| step.at_ms) else { return };
+    let skipped_ms = first_ms.saturating_sub(MARGIN_MS.max(failover_ms(plan)));
+    let earlier = |time_ms: &mut u64| *time_ms = time_ms.saturating_sub(skipped_ms);
+
+    let mut steps = std::mem::take(&mut plan.schedule.steps);
+    steps.retain(
+        |step| if step.has_effect() { step.heal_ms > first_ms } else { step.at_ms >= first_ms },
+    );
+    for step in &mut steps {
+        earlier(&mut step.at_ms);
+        earlier(&mut step.heal_ms);
+    }
+    plan.set_schedule(Schedule { steps });
+
+    plan.time_limit_ms = plan.time_limit_ms.saturating_sub(skipped_ms).max(MARGIN_MS);
+    earlier(&mut plan.targeted_ms.start);
+    earlier(&mut plan.targeted_ms.end);
+    if let Some(from_ms) = &mut plan.sweep_from_ms {
+        earlier(from_ms);
+    }
+    if let Some(search) = &mut plan.search {
+        search.calms_ms.retain(|calm_ms| *calm_ms > first_ms);
+        search.calms_ms.iter_mut().for_each(earlier);
+    }
+    if let Some(hits) = &mut plan.crash_selection.repeated {
+        hits.retain(|hit| hit.at_ms >= first_ms);
+        hits.iter_mut().for_each(|hit| earlier(&mut hit.at_ms));
+    }
+}
+
+/// An estimate of the duration of a run, with its start, its waits and its final checks.
+pub(super) fn duration_ms(plan: &Plan) -> u64 {
+    let waits = plan.schedule.steps.iter().filter(|step| step.trigger.is_some()).count() as u64;
+    plan.time_limit_ms + (waits + 3) * failover_ms(plan)
+}
+
+fn end_at(plan: &mut Plan, end_ms: u64) {
+    let mut steps = std::mem::take(&mut plan.schedule.steps);
+    steps.retain(|step| step.at_ms < end_ms);
+    for step in &mut steps {
+        step.heal_ms = step.heal_ms.min(end_ms);
+    }
+    plan.set_schedule(Schedule { steps });
+    plan.time_limit_ms = plan.time_limit_ms.min(end_ms);
+}
+
+fn failover_ms(plan: &Plan) -> u64 {
+    plan.search.as_ref().map_or(MARGIN_MS, |search| search.failover_ms)
+}
+
+#[cfg(test)]
+pub(super) mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::plan::SearchSeed;
+
+    /// A storm of partitions, each of which lasts until the next one has started.
+    pub fn storm(count: u64) -> Plan {
+        let step = |number| {
+            let trigger =
+                json!({"after": {"writes": 2}, "timeout_ms": 5000, "prefers_busiest": true});
+            json!({
+                "at_ms": 2_000 * number, "heal_ms": 2_000 * (number + 1) + 3,
+                "fault": {"partition": "one"}, "order": [1, 2, 3], "trigger": trigger,
+            })
+        };
+        let steps = serde_json::from_value((0..count).map(step).collect()).expect("steps");
+        let search = Some(SearchSeed { failover_ms: 500, ..SearchSeed::default() });
+        let mut plan = Plan { time_limit_ms: 2_000 * count + 5_000, search, ..Plan::default() };
+        plan.set_schedule(Schedule { steps });
+        plan
+    }
+
+    fn starts(plan: &Plan) -> Vec<(u64, bool)> {
+        plan.schedule.steps.iter().map(|step| (step.at_ms, step.has_effect())).collect()
+    }
+
+    #[test]
+    fn fault_keeps_the_wait_of_its_removed_successor() {
+        let mut plan = without(&storm(5), &[2, 3, 4]);
+        trim_end(&mut plan);
+        assert_eq!(starts(&plan), [(0, true), (2_000, true), (4_000, false)]);
+        assert_eq!(plan.schedule.steps[1], storm(5).schedule.steps[1]);
+
+        let mut plan = without(&plan, &[0]);
+        trim_start(&mut plan);
+        assert_eq!(starts(&plan), [(1_000, true), (3_000, false)]);
+        assert_eq!(plan.schedule.steps[0].heal_ms, 3_003);
+    }
+
+    #[test]
+    fn plan_has_the_faults_that_have_started_with_their_targets() {
+        let planned = storm(3);
+        let mut first = planned.schedule.steps[0].clone();
+        first.order.reverse();
+        let load = LoadRecord { steps: vec![first.clone()], ..LoadRecord::default() };
+        assert!(as_happened(&planned, &load).schedule.faults().eq([&first]));
+    }
+
+    #[test]
+    fn fault_that_has_extended_a_run_joins_its_schedule() {
+        let further = Step { trigger: None, ..storm(1).schedule.steps[0].clone() };
+        let load = LoadRecord { steps: vec![further], ..LoadRecord::default() };
+        let plan = as_happened(&storm(0), &load);
+        let [step] = &plan.schedule.steps[..] else { panic!("{:?}", plan.schedule) };
+        assert!(step.at_ms > 5_000 && step.heal_ms < plan.time_limit_ms && plan.is_targeted(step));
+    }
+}

@@ -1,0 +1,109 @@
+//! The sets of faults that the shrinker tries to remove, and the order of its tries.
+//!
+//! After the removal of a fault, a run takes another course, in which the remaining faults meet the bug only
+//! by chance. So one try proves little, and many tries of a short plan are worth more than one of a long plan.
+
+use std::collections::BTreeSet;
+
+use super::plans::{self, is_background};
+use crate::faults::Step;
+use crate::plan::Plan;
+
+/// The numbers of final faults that are tried without all earlier ones.
+const WINDOWS: [usize; 9] = [0, 1, 2, 3, 4, 6, 9, 14, 20];
+
+/// The numbers of equal parts, each of which is removed on its own.
+const PARTS: [usize; 3] = [2, 4, 8];
+
+/// A plan with fewer faults.
+pub(super) struct Removal {
+    /// The numbers of the faults that it lacks.
+    pub removed: Vec<usize>,
+    pub plan: Plan,
+    /// Number of its runs so far.
+    pub tries: u32,
+}
+
+impl Removal {
+    /// The cost of all tries including the next one, relative to the gain. Larger removals succeed less
+    /// often, so the gain grows only with the root of their size.
+    pub fn cost(&self) -> f64 {
+        let duration_ms = u64::from(self.tries + 1) * plans::duration_ms(&self.plan);
+        duration_ms as f64 / (self.removed.len() as f64).sqrt()
+    }
+}
+
+/// The removals for a plan, including that of each single fault. `idle`: the faults that had no effect.
+pub(super) fn of(plan: &Plan, idle: Vec<usize>) -> Vec<Removal> {
+    let faults = Vec::from_iter(plan.schedule.faults());
+    let all = Vec::from_iter(0..faults.len());
+    let (background, main): (Vec<usize>, Vec<usize>) =
+        all.iter().partition(|number| is_background(faults[**number]));
+
+    let mut sets = BTreeSet::from([all.clone(), idle, background]);
+    sets.extend(storms(plan, &faults));
+    sets.extend(WINDOWS.map(|count| before_last(&faults, &main, count)));
+    for parts in PARTS {
+        sets.extend(main.chunks(main.len().div_ceil(parts).max(1)).map(<[usize]>::to_vec));
+    }
+    sets.extend(all.iter().map(|number| vec![*number]));
+    sets.remove(&Vec::new());
+
+    let mut removals = Vec::new();
+    for removed in sets {
+        let with_waits = plans::without(plan, &removed);
+        // The bug may need the data that the load has written meanwhile, so both plans are tried. A replay in
+        // real time keeps the times of its operations, and so its faults must keep theirs.
+        if plan.deterministic.is_some() {
+            let mut shorter = with_waits.clone();
+            plans::trim_start(&mut shorter);
+            if 4 * plans::duration_ms(&shorter) < 3 * plans::duration_ms(&with_waits) {
+                removals.push(Removal { removed: removed.clone(), plan: shorter, tries: 0 });
+            }
+        }
+        removals.push(Removal { removed, plan: with_waits, tries: 0 });
+    }
+    removals
+}
+
+/// The faults of each storm.
+fn storms(plan: &Plan, faults: &[&Step]) -> Vec<Vec<usize>> {
+    let Some(search) = &plan.search else { return Vec::new() };
+    let mut storms = vec![Vec::new(); search.calms_ms.len() + 1];
+    for (number, step) in faults.iter().enumerate() {
+        storms[search.calms_ms.partition_point(|calm_ms| *calm_ms <= step.at_ms)].push(number);
+    }
+    storms
+}
+
+/// All faults but the last `count` of `main`, and the background of these.
+fn before_last(faults: &[&Step], main: &[usize], count: usize) -> Vec<usize> {
+    let (earlier, kept) = main.split_at(main.len().saturating_sub(count));
+    let first_ms = kept.first().map_or(0, |first| faults[*first].at_ms);
+    let is_removed = |number: &usize| {
+        let step = faults[*number];
+        earlier.contains(number) || (is_background(step) && step.heal_ms <= first_ms)
+    };
+    (0..faults.len()).filter(is_removed).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::campaign::shrink::plans::tests::storm;
+    use crate::plan::Determinism;
+
+    #[test]
+    fn last_faults_are_tried_first_and_each_fault_can_be_removed_alone() {
+        let mut plan = Plan { deterministic: Some(Determinism::usual()), ..storm(30) };
+        plan.search.as_mut().expect("it is a storm").calms_ms = vec![21_000];
+        let mut removals = of(&plan, Vec::new());
+        removals.sort_by(|one, other| one.cost().total_cmp(&other.cost()));
+
+        assert_eq!(removals[0].removed, Vec::from_iter(0..29));
+        assert_eq!(removals[0].plan.schedule.steps[0].at_ms, 1_000);
+        let has = |removed: Vec<usize>| removals.iter().any(|removal| removal.removed == removed);
+        assert!((0..30).all(|number| has(vec![number])));
+        assert!(has((0..11).collect()) && has((11..30).collect()), "whole storms");
+    }
+}

@@ -1,0 +1,85 @@
+//! The output of the shrinker.
+
+use quorate_terminal::counted;
+use quorate_terminal::printable::printable;
+
+use super::{Reproduction, Shrinker};
+use crate::plan::Plan;
+use crate::storage::Calls;
+
+/// The size of a plan that is tried.
+pub(super) fn of_plan(shrinker: &Shrinker, plan: &Plan) -> String {
+    let faults = plan.schedule.faults().count();
+    let mut text = match shrinker.smallest {
+        Some(_) => format!("{faults} of {}", counted(shrinker.original_faults as u64, "fault")),
+        None => counted(faults as u64, "planned fault"),
+    };
+    if plan.concurrency < shrinker.original.concurrency {
+        text += &format!(", {}", counted(plan.concurrency as u64, "client"));
+    }
+    let selections =
+        Vec::from_iter(plan.schedule.faults().filter_map(|step| step.fault.only_messages()));
+    if !selections.is_empty() {
+        text += &format!(", {}", counted(selections.concat().len() as u64, "selected message"));
+    }
+    text + &format!(", {:.1} s", plan.time_limit().as_secs_f64())
+}
+
+pub(super) fn without_violation(shrinker: &Shrinker) -> String {
+    let tries = counted(shrinker.runs.into(), "try");
+    let cause =
+        shrinker.cause.as_deref().map(|cause| format!(" with the cause \"{}\"", printable(cause)));
+    format!(
+        "no violation{} in {tries}, so there is nothing to shrink\n  a rare violation may need more --tries\n",
+        cause.unwrap_or_default()
+    )
+}
+
+/// Describes the smallest run.
+pub(super) fn of_result(shrinker: &Shrinker) -> String {
+    let Reproduction { plan, run, .. } = shrinker.smallest();
+    let faults = &run.results.faults;
+    let needed = shrinker.needed.len();
+    let word = if needed == faults.len() { "needed" } else { "left" };
+    let mut text = format!(
+        "{} · {} of {} {word} · {}\n  replay: {}\n",
+        shrinker.verdict.name(),
+        faults.len(),
+        counted(shrinker.original_faults as u64, "fault"),
+        other_sizes(shrinker).join(" · "),
+        plan.replay_command(&run.dir, &shrinker.options.store),
+    );
+
+    let so_far =
+        format!("tries have shown {needed} of {} needed", counted(faults.len() as u64, "fault"));
+    if shrinker.options.interrupts.received() {
+        text += &format!("  interrupted: {so_far}; a smaller run may exist\n");
+    } else if shrinker.is_out_of_time {
+        text += &format!("  out of time: {so_far}; to go on, add --shrink to the replay\n");
+    }
+    for (number, fault) in faults.iter().enumerate() {
+        let word = if shrinker.needed.contains(&number) { "needed" } else { "remains" };
+        text += &format!("  {word}: {}\n", printable(&fault.to_string()));
+    }
+    text + &run.details
+}
+
+fn other_sizes(shrinker: &Shrinker) -> Vec<String> {
+    let Reproduction { plan, run, tries, times } = shrinker.smallest();
+    let original = &shrinker.original;
+    let mut sizes = vec![if shrinker.is_deterministic() {
+        format!("{} of {}", plan.concurrency, counted(original.concurrency as u64, "client"))
+    } else {
+        format!("shows in {times} of {}", counted((*tries).into(), "try"))
+    }];
+    // The time limit of a storm does not count its waits.
+    if !original.has_storm() {
+        let [now, before] = [plan, original].map(|plan| plan.time_limit().as_secs_f64());
+        sizes.push(format!("{now:.1} of {before:.1} s of load"));
+    }
+    sizes.push(counted(run.results.totals.invoked, "operation"));
+    if Calls::read(run.dir.path()).is_some_and(|calls| calls.repeated == Some(true)) {
+        sizes.push(String::from("repeats exactly"));
+    }
+    sizes
+}
