@@ -2,6 +2,7 @@
 
 #![allow(missing_docs, reason = "its modules repeat documented ones")]
 
+pub use crate::explain::add_failed_insertion;
 pub use crate::explain::cycles::{CycleInWords, EdgeInWords, keys};
 pub use crate::explain::faults::{faults_around, faults_between};
 pub use crate::explain::lost::LostCommits;

@@ -107,9 +107,14 @@ impl KeyType for Object {
     }
 
     fn explain(history: &History, at: usize, found: &Classified) -> verdicts::Violation {
-        let violation = &found.violation;
+        let mut violation = found.violation.clone();
+        quorate_consistency::internal::add_failed_insertion(
+            history,
+            &history.objects[at],
+            &mut violation,
+        );
         let sentence = prefix(Object::name(history, at)) + &violation.sentence;
-        let rows = violation.operations.clone();
+        let rows = violation.operations;
         let missed_write = rows.iter().position(|row| Some(row.invoke) == found.missed_write);
         let words =
             verdicts::Violation::new(found.cause.name(), sentence, rows, Some(violation.offending));

@@ -108,3 +108,28 @@ fn each_unknown_dequeue_explains_one_missing_element() {
         assert!(output.code == Some(code) && output.out.contains(words), "{}", output.out);
     }
 }
+
+#[test]
+fn aborted_read_shows_the_failed_write_with_its_error() {
+    for (f, read, result) in
+        [("write", "read", "6"), ("add", "read", "[1 6]"), ("enqueue", "dequeue", "6")]
+    {
+        let failed = format!(
+            "{{:process 7 :type :invoke :f :{f} :value 6}}\n{{:process 7 :type :fail :f :{f} :value 6 :error :timeout}}\n"
+        );
+        let text = history(&format!("{f} 1")) + &failed + &history(&format!("{read} {result}"));
+        let output = verify_input(["-"], text.as_bytes());
+        assert_eq!(output.code, Some(1), "{f}: {}{}", output.out, output.err);
+        assert!(
+            output.out.contains("failed in line 4, with the error timeout. "),
+            "{}",
+            output.out
+        );
+        let is_row = |line: &str| line.split_whitespace().take(4).eq(["7", f, "6", "failed"]);
+        assert!(
+            output.out.lines().any(is_row) && output.out.contains("is `info`"),
+            "{}",
+            output.out
+        );
+    }
+}

@@ -8,7 +8,10 @@
 use std::fmt;
 
 pub use crate::compat::explain::*;
-use crate::history::{Action, Events, History, KeyHistory, Operation, Rank, Seen, Shown, Value};
+use crate::history::objects::{Data, Done};
+use crate::history::{
+    Action, Events, History, KeyHistory, ObjectHistory, Operation, Rank, Seen, Shown, Value,
+};
 use crate::linearizability::spec::{observed, written};
 use crate::linearizability::{Cause, Violation};
 use crate::objects;
@@ -41,7 +44,18 @@ impl<'a> Explainer<'a> {
     /// prove it.
     pub fn explain(&self, violation: &Violation) -> objects::Violation {
         let sentence = self.name() + &self.sentence(violation);
-        let operations = self.rows(violation);
+        let mut operations = self.rows(violation);
+        if let Some(write) = self.failed_write(violation) {
+            let Operation { process, invoke, complete, .. } = *write;
+            let result = String::from("failed");
+            operations.push(objects::Row {
+                process,
+                invoke,
+                complete,
+                call: self.call(write),
+                result,
+            });
+        }
         objects::Violation { sentence, operations, offending: violation.offending }
     }
 
@@ -91,7 +105,11 @@ impl<'a> Explainer<'a> {
         match (violation.cause, conflicting) {
             (Cause::Phantom, _) => format!("{saw}, which was never written"),
             (Cause::Aborted, _) => {
-                format!("{saw}, although the write of that value was reported as failed")
+                let details = self
+                    .failed_write(violation)
+                    .map(|write| failure(&self.history.events, write.complete));
+                let details = details.unwrap_or_default();
+                format!("{saw}, although the write of that value was reported as failed{details}")
             }
             (Cause::FromTheFuture, Some(other)) => format!(
                 "{saw}, {}before {}, {}, was invoked",
@@ -133,6 +151,25 @@ impl<'a> Explainer<'a> {
             }
             _ => format!("{saw}, but no order of these operations explains this result"),
         }
+    }
+
+    /// The failed write whose value an aborted read has returned.
+    fn failed_write(&self, violation: &Violation) -> Option<&'a Operation> {
+        if violation.cause != Cause::Aborted {
+            return None;
+        }
+        let read = observed(&violation.evidence[violation.offending].operation.action);
+        let has_value = |action| match action {
+            Action::Write(value) | Action::Append(value) | Action::Cas { new: value, .. } => {
+                read == Some(value)
+            }
+            Action::Read(_) => false,
+        };
+        let mut writes = self.history.events.failures.writes.iter();
+        let found = writes.find(|(key, write)| {
+            has_value(write.action) && self.history.keys[*key].key == self.key.key
+        });
+        found.map(|(_, write)| write)
     }
 
     /// The end of a sentence that calls the value of `newer` lost. Empty if it may be merely late.
@@ -194,6 +231,47 @@ impl<'a> Explainer<'a> {
     fn value(&self, value: Value) -> Shown<'a> {
         self.history.values.shown(value)
     }
+}
+
+/// Adds the failed add or enqueue to the explanation of an aborted read of an object.
+#[doc(hidden)]
+pub fn add_failed_insertion(
+    history: &History,
+    object: &ObjectHistory,
+    violation: &mut objects::Violation,
+) {
+    let explain = |failed: &Operation<Done>| {
+        let Data::One(value) = failed.action.data else { return None };
+        let function = failed.action.function.name();
+        let value = history.values.shown(value);
+        violation
+            .sentence
+            .strip_suffix(&format!(" returned {value}, the {function} of which failed"))?;
+
+        let Operation { process, invoke, .. } = *failed;
+        let mut completions = history.events.failures.of_objects.iter();
+        let (_, complete) =
+            *completions.find(|(other, rank)| *other == process && *rank > invoke)?;
+        let call = format!("{function} {value}");
+        Some(objects::Row { process, invoke, complete, call, result: String::from("failed") })
+    };
+    if let Some(row) = object.failed.iter().find_map(explain) {
+        violation.sentence += &failure(&history.events, row.complete);
+        violation.operations.push(row);
+    }
+}
+
+/// The end of a sentence about an operation that has failed at `complete`, and yet had an effect.
+fn failure(events: &Events, complete: Rank) -> String {
+    let line = events.line(complete).map(|line| format!(" in line {line}"));
+    let error = events.failures.error(complete);
+    let error = error.map(|error| format!(", with the error {}", Shown(Some(error.as_bytes()))));
+    format!(
+        "{}{}. Only an operation that certainly had no effect is `fail`; an unknown outcome, as after a timeout, \
+         is `info`",
+        line.unwrap_or_default(),
+        error.unwrap_or_default()
+    )
 }
 
 /// The node that served an operation, as in ` on n2`. Empty if it was not recorded.

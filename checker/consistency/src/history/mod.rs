@@ -14,6 +14,7 @@ mod edn;
 mod error;
 mod etcd;
 mod event;
+mod failures;
 mod gzip;
 pub(crate) mod intake;
 mod jsonl;
@@ -97,6 +98,7 @@ pub struct Events {
     notes: Notes,
     /// The role of each event in [`History::faults`].
     nemesis_roles: Vec<nemesis::Role>,
+    pub(crate) failures: failures::Failures,
 }
 
 /// An event that is not an operation of a client: usually the start or the end of a fault.

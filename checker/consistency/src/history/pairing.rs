@@ -172,6 +172,11 @@ impl Pairs<'_> {
             let history = (&mut self.history.values, &self.history.events);
             let taken = objects.take(at, event, self.options, history);
             if objects.are_certain() {
+                if event.kind == Kind::Fail {
+                    let failures = &mut self.history.events.failures;
+                    failures.of_objects.push((at.process, at.rank));
+                    failures.add_error(at.rank, &event.error);
+                }
                 return taken.map_err(malformed);
             }
             if taken.is_err() {
@@ -315,10 +320,20 @@ impl Pairs<'_> {
             Some(Action::Cas { new, .. }) => new,
             Some(Action::Read(_)) | None => Value::MISSING,
         };
-        if aborted != Value::MISSING {
+        let seen = self.observed(invoked, event);
+        if let Some(action) = invoked.action.filter(|_| aborted != Value::MISSING) {
             self.history.keys[invoked.key].aborted.push(aborted);
+            let failures = &mut self.history.events.failures;
+            failures.writes.push((
+                invoked.key,
+                Operation { process, invoke: invoked.rank, complete: rank, action },
+            ));
+            // A mismatch is a result, and too frequent for its text to be kept.
+            if seen.is_none() || !matches!(action, Action::Cas { .. }) {
+                failures.add_error(rank, &event.error);
+            }
         }
-        match (invoked.action, self.observed(invoked, event)) {
+        match (invoked.action, seen) {
             (Some(Action::Cas { old, new, .. }), Some(seen)) => {
                 self.keep(process, invoked, rank, Action::Cas { old, new, seen });
             }
