@@ -4,6 +4,7 @@
 
 pub use crate::proxy::late::{Late, Lateness};
 pub use crate::proxy::observer::Secrets;
+pub use crate::proxy::packet::Packet;
 pub use crate::proxy::traffic::MessageEvent;
 pub use crate::proxy::transport::Transport;
 pub use crate::sandbox::clock::check_time;

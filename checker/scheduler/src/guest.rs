@@ -6,10 +6,13 @@ use std::os::fd::{AsRawFd, BorrowedFd};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use crate::capture::Event;
+
 /// The first argument of the `prctl` call that carries a request. Linux refuses it.
 pub(crate) const MAGIC: u32 = 0x5155_4f52;
 
 static IS_SCHEDULED: AtomicBool = AtomicBool::new(false);
+static IS_CAPTURED: AtomicBool = AtomicBool::new(false);
 
 /// The reason why the scheduler has killed all processes but the guest.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -54,7 +57,8 @@ requests!(
     EndSoon,
     MarkLog,
     MarkLogCopier,
-    GetWriteAge
+    GetWriteAge,
+    Capture
 );
 
 impl Request {
@@ -80,13 +84,33 @@ fn tell(request: Request, arguments: [u64; 3]) -> bool {
 
 /// Looks for a scheduler. Returns whether this process is its guest.
 pub fn connect() -> bool {
-    IS_SCHEDULED.store(tell(Request::Connect, [0; 3]), Ordering::Relaxed);
+    let reply = ask(Request::Connect, [0; 3]);
+    IS_SCHEDULED.store(reply >= 0, Ordering::Relaxed);
+    IS_CAPTURED.store(reply > 0, Ordering::Relaxed);
     is_scheduled()
 }
 
 /// Whether [`connect`] has found a scheduler.
 pub fn is_scheduled() -> bool {
     IS_SCHEDULED.load(Ordering::Relaxed)
+}
+
+/// Whether the run has a [`Capture`](crate::capture::Capture).
+pub fn is_captured() -> bool {
+    IS_CAPTURED.load(Ordering::Relaxed)
+}
+
+/// Adds an event with its bytes to the capture, if the run has one. That takes no virtual time, and is not
+/// recorded. A free thread may call it too.
+pub fn capture(event: &Event, bytes: &[u8]) {
+    if !is_captured() {
+        return;
+    }
+    let mut message = serde_json::to_vec(event).expect("an event has no map");
+    let event_bytes = message.len();
+    message.extend(bytes);
+    let address = message.as_ptr().expose_provenance();
+    tell(Request::Capture, [address, event_bytes, bytes.len()].map(|number| number as u64));
 }
 
 /// Puts the processes that this thread starts, and their children, into a group. The guest is in group 0.

@@ -21,6 +21,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+pub mod capture;
 pub mod guest;
 pub mod isolation;
 
@@ -65,6 +66,8 @@ pub struct Options {
     pub heartbeat: Option<fn()>,
     /// Files below this directory look like terminals to `fstat`, so that the C library flushes each line.
     pub line_buffered_dir: Option<std::path::PathBuf>,
+    /// Gets the packets and the writes.
+    pub capture: Option<capture::Capture>,
 }
 
 /// What happened in a run.

@@ -6,7 +6,12 @@ use std::os::fd::OwnedFd;
 
 use rustix::io::{ioctl_fionread, read, write};
 
+use crate::capture::Event;
+
 type Address = u32;
+
+/// Sees each packet when it is sent, and when it arrives.
+type Watcher<'a> = &'a mut dyn FnMut(Event, &[u8]);
 
 #[derive(Default)]
 pub struct Network {
@@ -46,12 +51,12 @@ impl Network {
 
     /// Forwards packets, and the replies of the kernels to them, until there are none. `ready`: whether each
     /// host may have packets. The order does not depend on hosts that have none.
-    pub fn forward(&mut self, mut ready: Vec<bool>) {
+    pub fn forward(&mut self, mut ready: Vec<bool>, watcher: Watcher<'_>) {
         let mut buffer = std::mem::take(&mut self.buffer);
         buffer.resize(1 << 16, 0);
         while let Some(from) = ready.iter().position(|is_ready| *is_ready) {
             while let Ok(size_bytes) = read(&self.hosts[from].1, &mut buffer) {
-                if let Some(to) = self.pass_on(self.hosts[from].0, &buffer[..size_bytes]) {
+                if let Some(to) = self.pass_on(self.hosts[from].0, &buffer[..size_bytes], watcher) {
                     ready[to] = true;
                 }
             }
@@ -62,14 +67,15 @@ impl Network {
     }
 
     /// Returns the position of the host that has got the packet.
-    fn pass_on(&mut self, from: Address, packet: &[u8]) -> Option<usize> {
+    fn pass_on(&mut self, from: Address, packet: &[u8], watcher: Watcher<'_>) -> Option<usize> {
         let (to, _) = self.destination(packet)?;
         if packet[0] >> 4 != 4 || self.is_repeated_syn(packet) == Some(true) {
             return None;
         }
         self.datagrams += i64::from(i32::from(packet[9]) == libc::IPPROTO_UDP);
+        watcher(Event::Sent, packet);
         if !self.diverted.contains(&(from, to)) {
-            return self.deliver(packet);
+            return self.deliver(packet).inspect(|_| watcher(Event::Arrived, packet));
         }
         self.packets.push_back(packet.to_vec());
         None

@@ -25,6 +25,7 @@ use crate::lock::lock;
 
 mod cache;
 pub(crate) mod calls;
+mod capture;
 mod contents;
 mod damage;
 pub(crate) mod failpoint;
@@ -69,6 +70,8 @@ struct Shared {
 }
 
 struct State {
+    /// The number of its node; 0 until [`Disk::set_meter`].
+    node: u16,
     files: Files,
     /// `None` if the disk has no budget.
     quota: Option<Quota>,
@@ -99,6 +102,7 @@ impl Disk {
     /// power loss.
     pub fn mount_seeded(dir: &Path, seed: u64) -> io::Result<Disk> {
         let state = Mutex::new(State {
+            node: 0,
             files: Files::new(),
             quota: None,
             random: Rng::with_seed(seed),
@@ -201,7 +205,9 @@ impl Disk {
 impl Disk {
     /// Limits the memory of the disk of `node` to its budget.
     pub fn set_meter(&self, meter: Meter, node: NodeId) {
-        self.state().quota = Some(Quota::new(meter, node));
+        let mut state = self.state();
+        state.node = node.0;
+        state.quota = Some(Quota::new(meter, node));
     }
 
     /// Sets the rules by which unsynced changes are lost.
@@ -249,7 +255,11 @@ impl Disk {
     /// As [`Disk::lose_power`]. Returns what was undone, and the files that remain.
     pub fn cut_power(&self) -> io::Result<(Undone, Image)> {
         self.remount(|state| {
+            let before = guest::is_captured().then(|| state.files.clone());
             let undone = state.files.lose_power(&mut state.random);
+            if let Some(before) = before {
+                state.capture_losses(&before);
+            }
             let image = Image::of(&state.files);
             if let Some(quota) = &mut state.quota {
                 quota.retain(&image, &state.files);

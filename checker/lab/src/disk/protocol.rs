@@ -155,6 +155,12 @@ impl<'a> Request<'a> {
         if self.kind == kind::WRITE { &self.body[40..] } else { &[] }
     }
 
+    /// The position and the bytes of a write, as far as `reply` accepts them. `None` for other requests.
+    pub fn accepted(&self, reply: &Result<Vec<u8>, Errno>) -> Option<(u64, &[u8])> {
+        let body = reply.as_ref().ok().filter(|_| self.kind == kind::WRITE)?;
+        Some((u64_at(self.body, 8), &self.written()[..u32_at(body, 0) as usize]))
+    }
+
     /// Applies the first bytes of a write.
     pub fn write(&self, files: &mut Files, size_bytes: usize) -> Result<Vec<u8>, Errno> {
         let file = files.inode_mut(self.inode)?.change();

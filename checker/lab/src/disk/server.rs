@@ -9,6 +9,7 @@ use std::sync::{Arc, MutexGuard, PoisonError};
 use std::thread::{self, Scope};
 use std::time::Duration;
 
+use quorate_scheduler::capture::Event;
 use quorate_scheduler::guest;
 use rustix::fs::{FileType, Mode, OFlags};
 use rustix::io::Errno;
@@ -60,7 +61,9 @@ impl Mount {
                 thread::sleep(SLOW_SYNC);
             }
         }
-        self.state()?.files.sync_all();
+        let mut state = self.state()?;
+        state.files.sync_all();
+        guest::capture(&Event::SyncedAll(state.node), &[]);
         Ok(())
     }
 
@@ -189,10 +192,14 @@ impl State {
             return Err(Errno::NOSPC);
         }
         let is_full = self.faults.contains_key(&DiskFault::Full);
-        if is_full && request.depends_on_space(&self.files) && self.affects(DiskFault::Full) {
-            return request.without_space(&mut self.files);
-        }
-        request.apply(&mut self.files)
+        let reply =
+            if is_full && request.depends_on_space(&self.files) && self.affects(DiskFault::Full) {
+                request.without_space(&mut self.files)
+            } else {
+                request.apply(&mut self.files)
+            };
+        self.capture_request(request, &reply);
+        reply
     }
 
     /// Lets a write or a sync fail.
@@ -208,6 +215,7 @@ impl State {
             (String::from("EIO"), Err(Errno::IO))
         };
         self.caught.iter_mut().for_each(|caught| caught.call += &format!(": {error}"));
+        self.capture_request(request, &reply);
         reply
     }
 }

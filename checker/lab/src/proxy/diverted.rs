@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 use mio::event::Event;
 use mio::unix::SourceFd;
 use mio::{Interest, Registry, Token};
-use quorate_scheduler::guest;
+use quorate_scheduler::{capture, guest};
 use rustix::net::{AddressFamily, SocketFlags, SocketType, socketpair};
 
 use super::devices::Device;
@@ -95,7 +95,12 @@ impl Diverted {
     fn deliver(&self, packet: &[u8]) -> bool {
         let host =
             self.devices.iter().find(|device| Some(device.address) == packet::destination(packet));
-        host.is_some_and(|host| guest::write_freely(host.tun.as_fd(), packet).is_ok())
+        let has_arrived =
+            host.is_some_and(|host| guest::write_freely(host.tun.as_fd(), packet).is_ok());
+        if has_arrived {
+            guest::capture(&capture::Event::Arrived, packet);
+        }
+        has_arrived
     }
 
     /// Sends new packets through the switch, and those that are due again. A cut link keeps them until it heals.

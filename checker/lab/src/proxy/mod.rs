@@ -28,7 +28,7 @@ mod link_faults;
 mod links;
 mod message_trigger;
 pub(crate) mod observer;
-mod packet;
+pub(crate) mod packet;
 mod peers;
 mod sockets;
 mod switch;

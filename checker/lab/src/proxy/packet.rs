@@ -1,6 +1,6 @@
 //! Reads and damages IPv4 packets.
 
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, SocketAddrV4};
 
 use fastrand::Rng;
 
@@ -12,6 +12,49 @@ pub(super) const PACKET_BYTES_MAX: usize = 1 << 16;
 
 const TCP: u8 = 6;
 const UDP: u8 = 17;
+
+/// The parts of a packet that a reader needs.
+pub struct Packet<'a> {
+    /// The sender.
+    pub from: SocketAddrV4,
+    /// The receiver.
+    pub to: SocketAddrV4,
+    /// The bytes of the sending program.
+    pub payload: &'a [u8],
+    /// What the packet does to its TCP connection, in words.
+    pub change: Option<&'static str>,
+}
+
+impl Packet<'_> {
+    /// `None` unless `bytes` are an IPv4 packet of TCP or UDP with whole headers.
+    pub fn parse(bytes: &[u8]) -> Option<Packet<'_>> {
+        const FIN: u8 = 1;
+        const SYN: u8 = 2;
+        const RESET: u8 = 4;
+        const ACK: u8 = 16;
+
+        let to = destination(bytes)?;
+        let segment = bytes.get(header(bytes)..)?;
+        let (header_bytes, flags) = match bytes[9] {
+            TCP => (usize::from(segment.get(12)? >> 4) * 4, *segment.get(13)?),
+            UDP => (8, 0),
+            _ => return None,
+        };
+        let change = match flags {
+            _ if flags & RESET != 0 => Some("resets the connection"),
+            _ if flags & (SYN | ACK) == SYN => Some("opens a connection"),
+            _ if flags & FIN != 0 => Some("closes the connection"),
+            _ => None,
+        };
+        let port = |at: usize| Some(u16::from_be_bytes(*segment.get(at..)?.first_chunk()?));
+        Some(Packet {
+            from: SocketAddrV4::new(source(bytes)?, port(0)?),
+            to: SocketAddrV4::new(to, port(2)?),
+            payload: segment.get(header_bytes..)?,
+            change,
+        })
+    }
+}
 
 pub(super) fn source(packet: &[u8]) -> Option<Ipv4Addr> {
     Some((*packet.get(12..)?.first_chunk::<4>()?).into())
@@ -161,6 +204,19 @@ mod tests {
             assert!(!reset(&mut packet), "it resets already");
         }
         assert!(!reset(&mut packet(UDP, b"abcd")));
+    }
+
+    #[test]
+    fn payload_follows_the_headers_and_no_truncated_packet_panics() {
+        for protocol in [TCP, UDP] {
+            let bytes = packet(protocol, b"abc");
+            let parsed = Packet::parse(&bytes).expect("it is whole");
+            assert_eq!(
+                (parsed.payload, parsed.to.to_string()),
+                (&b"abc"[..], "10.77.0.2:80".into())
+            );
+            assert!((0..bytes.len() - 3).all(|size| Packet::parse(&bytes[..size]).is_none()));
+        }
     }
 
     #[test]

@@ -3,10 +3,17 @@
 use libc::{EAGAIN, EBADF};
 
 use super::{Action, Outcome};
+use crate::capture::Event;
 use crate::clock::{MILLISECOND, SECOND};
-use crate::guest::Request;
+use crate::guest::{MAGIC, Request};
 use crate::network::PacketSocket;
 use crate::world::{Call, Descriptor, Fd, World};
+
+/// Whether the call only reports an event, which must leave no trace in the run.
+pub(super) fn is_capture(call: &Call) -> bool {
+    let (option, request): (i32, u64) = call.arguments();
+    call.number == libc::SYS_prctl && option == MAGIC as i32 && request == Request::Capture as u64
+}
 
 pub(super) fn request(world: &mut World, call: &mut Call) -> Outcome {
     let (_, number, first, second, third): (u64, u64, u64, u64, u64) = call.arguments();
@@ -18,7 +25,9 @@ pub(super) fn request(world: &mut World, call: &mut Call) -> Outcome {
     let copy =
         |world: &World, fd: u64| world.descriptors(call.tid).copy(fd as Fd).map_err(|_| EBADF);
     match request {
-        Request::Connect | Request::Suspend => {}
+        Request::Connect => return Ok(Action::Reply(world.capture.is_some().into())),
+        Request::Suspend => {}
+        Request::Capture => world.capture_from_guest(call),
         Request::SetGroup => {
             add_clock(world, first as u16);
             world.thread_mut(call.tid).group_of_children = first as u16;
@@ -33,14 +42,17 @@ pub(super) fn request(world: &mut World, call: &mut Call) -> Outcome {
         }
         Request::Divert => {
             // What was sent before must not be affected.
-            world.network.forward(vec![true; world.network.hosts.len()]);
+            world.forward_packets(vec![true; world.network.hosts.len()]);
             world.network.diverted.insert((first as u32, second as u32));
         }
         Request::Restore if world.network.has_unread_packets() => return Err(EAGAIN.into()),
         Request::Restore => drop(world.network.diverted.remove(&(first as u32, second as u32))),
         Request::FreeNext => world.thread_mut(call.tid).frees_next = true,
         Request::AwaitFree => world.await_free_threads(),
-        Request::MarkOrigin => world.origin = Some(world.now),
+        Request::MarkOrigin => {
+            world.origin = Some(world.now);
+            world.capture(Event::Origin, Vec::new());
+        }
         Request::MarkLog => {
             let inode = match world.descriptors(call.tid).get(first as Fd).ok_or(EBADF)? {
                 Descriptor::Stream(stream) => Some(stream.inode),

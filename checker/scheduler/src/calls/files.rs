@@ -8,11 +8,15 @@ use libc::*;
 use rustix::fs::{SeekFrom, seek};
 
 use super::{Action, Outcome, buffers, execute, streams};
+use crate::capture::Event;
 use crate::procfs;
 use crate::world::{Call, Descriptor, Fd, Inode, Progress, Topic, World};
 
 /// The most random bytes for one call.
 const RANDOM_BYTES_MAX: u64 = 32 << 20;
+
+/// The most bytes of one write that a capture gets.
+const CAPTURED_BYTES_MAX: usize = 16 << 20;
 
 /// The position in the file that a call names; `None` if it uses the file's own.
 fn position(call: &Call) -> Option<u64> {
@@ -90,6 +94,10 @@ pub(super) fn write(world: &mut World, call: &mut Call) -> Outcome {
     let (fd, _, size): (Fd, u64, u64) = call.arguments();
     if size > 0 {
         note_change(world, call, fd);
+        if let Some(file) = world.captured_file(call) {
+            let bytes = buffers::written(call, CAPTURED_BYTES_MAX);
+            world.capture_write(call, file, position(call), bytes);
+        }
     }
     Ok(Action::Pass)
 }
@@ -138,6 +146,11 @@ pub(super) fn sync(world: &mut World, call: &mut Call) -> Outcome {
     if call.progress != Progress::Delayed {
         call.progress = Progress::Delayed;
         return Ok(Action::Stall(world.now + world.stalls.sync()));
+    }
+    if matches!(call.number, SYS_fsync | SYS_fdatasync)
+        && let Some(file) = world.captured_file(call)
+    {
+        world.capture(Event::Synced(file), Vec::new());
     }
     // `sync` would wait for all disks of the machine.
     Ok(if call.number == SYS_sync { Action::Reply(0) } else { Action::Pass })

@@ -32,6 +32,7 @@ impl World {
                 let (_, request, time_ns): (u64, u64, u64) = call.arguments();
                 match Request::with_number(request) {
                     Some(Request::Suspend) => self.suspend_running(time_ns),
+                    Some(Request::Capture) => self.capture_from_guest(call),
                     Some(Request::EndSoon) => self.real_time.start_ending(),
                     _ => {}
                 }

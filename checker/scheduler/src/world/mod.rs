@@ -9,6 +9,7 @@ use fastrand::Rng;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
+use crate::capture::Capture;
 use crate::clock::{Clock, MILLISECOND, NEVER, SECOND};
 use crate::filter::Filters;
 use crate::network::Network;
@@ -18,6 +19,7 @@ use crate::vdso::Page;
 use crate::{Frozen, Options, Summary, isolation, procfs};
 
 mod call;
+mod capturing;
 mod descriptors;
 mod ends;
 mod free;
@@ -72,6 +74,7 @@ pub struct World {
     pub sockets: Sockets,
     pub network: Network,
     pub record: Record,
+    pub capture: Option<Capture>,
     /// The random numbers of programs, and those of the scheduler.
     pub entropy: Rng,
     pub choices: Rng,
@@ -112,6 +115,7 @@ impl World {
             stall_max,
             heartbeat,
             line_buffered_dir,
+            capture,
         } = options;
         isolation::check_own_namespace()?;
         let mut choices = Rng::with_seed(seed);
@@ -146,6 +150,7 @@ impl World {
             sockets: Sockets::default(),
             network: Network::default(),
             record: Record::new(expected, trace),
+            capture,
             entropy: choices.fork(),
             stalls: Stalls::new(choices.fork()),
             choices,
@@ -286,7 +291,7 @@ impl World {
         self.network.flush();
         let (hosts, mut woken) = self.ready_files(true);
         if hosts.contains(&true) {
-            self.network.forward(hosts);
+            self.forward_packets(hosts);
             woken = self.ready_files(false).1;
         }
         let steps = self.steps;
@@ -371,8 +376,10 @@ impl World {
         &self.process_of(tid).descriptors
     }
 
+    /// A thread that copies a log has the true clock, so that no fault changes the times of the lines.
     pub fn clock_of(&self, tid: Tid) -> Clock {
-        self.clocks[usize::from(self.threads[&tid].group)]
+        let Thread { group, copies_log, .. } = self.threads[&tid];
+        self.clocks[if copies_log { 0 } else { usize::from(group) }]
     }
 
     /// The time of day that a thread reads, in nanoseconds since 1970.
