@@ -39,6 +39,7 @@ mod arguments;
 mod benchmark;
 mod bundle;
 mod campaign;
+mod capture;
 mod checking;
 mod clean;
 mod command_line;

@@ -118,11 +118,40 @@ def list_leads_to_the_messages_of_a_violation(page, directory):
         expect(page.locator("td.time")).to_have_text(re.compile(r"^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d$"))
         expect(page.locator("tr.invalid td").last).not_to_be_empty()
         page.get_by_role("link", name="invalid").click()
-        expect(page.locator(".event.marked").first).to_contain_text('"type":"broadcast"')
-        page.locator(".event.lost").first.click()
-        expect(page.locator("g.lost.chosen")).to_have_count(1)
-        page.locator("#messages").scroll_into_view_if_needed()
-        look(page, "messages")
+        expect(page.locator(".row.chosen")).to_contain_text("INCONSISTENT")
+        expect(page.locator(".row.chosen")).to_be_in_viewport()
+        look(page, "timeline")
+        page.locator("#filter").fill("dropped")
+        page.locator("[data-jump=fault-before]").click()
+        page.locator("#values tr.dropped").first.click()
+        expect(page.locator("#chosen-row")).to_contain_text("dropped")
+        expect(page.locator("#chosen-row")).to_contain_text("active faults: partition")
+        expect(page.locator("#chosen-row mark").first).to_be_visible()
+        expect(page.locator(".row.message:not(.dropped)")).to_have_count(0)
+        look(page, "dropped")
+
+
+def timeline_opens_its_folds_and_keeps_markup_as_text(page, directory):
+    shutil.copy(Path(__file__).parent / "runs/descriptions/leaky.py", directory)
+    description = f"store = ['{sys.executable}', '-S', 'leaky.py', 'none']\noperations = ['read', 'write']"
+    (directory / "db.toml").write_text(description)
+    options = "db.toml --deterministic --seed 1 --rate 200 --keys 2 --time-limit 2 --nemesis power-loss"
+    for arguments in [options, "--replay store/latest"]:
+        ran = subprocess.run([PROGRAMS / "checker", "run", *arguments.split()], cwd=directory, check=False, capture_output=True)
+        assert ran.returncode == 1, ran
+    page.goto((directory / "store/latest/report.html").as_uri())
+    expect(page.locator("#chosen-row")).to_contain_text("--stop-at")
+    expect(page.locator("#values summary").first).to_contain_text("n1 lost")
+    look(page, "lost-write")
+
+    height = "document.querySelector('.rows').offsetHeight"
+    folded = page.evaluate(height)
+    page.locator(".row.fold").first.click()
+    assert page.evaluate(height) > folded
+    page.locator("#filter").fill("alert")
+    expect(page.locator(".row.log").first).to_contain_text("<script>alert(1)</script>")
+    page.locator("#shows-logs").uncheck()
+    expect(page.locator(".row.log")).to_have_count(0)
 
 
 def summary_leads_from_a_cause_to_its_smallest_run(page, directory):
@@ -160,6 +189,7 @@ with sync_playwright() as playwright:
         link_opens_the_counterexample_at_its_faulty_step,
         handout_shows_the_state_after_each_step,
         list_leads_to_the_messages_of_a_violation,
+        timeline_opens_its_folds_and_keeps_markup_as_text,
         summary_leads_from_a_cause_to_its_smallest_run,
     ]:
         page, errors = browser.new_page(viewport=WINDOW), []

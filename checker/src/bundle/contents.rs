@@ -6,12 +6,14 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use quorate_systems::described::{Omission, READABLE_BY_ALL, Selection, Source, UNPACKED};
+use quorate_systems::maelstrom::journal;
 use quorate_terminal::printable::printable;
 
 use crate::checking::typed;
 use crate::plan::Plan;
+use crate::report::{self, Payloads};
 use crate::stdio::located;
-use crate::storage::{self, RESULTS, RunDir, TEST, TRACE, copy};
+use crate::storage::{self, REPORT, RESULTS, RunDir, TEST, TIMELINE, TRACE, copy};
 
 /// The directory of the run in a bundle.
 pub const RUN: &str = "run";
@@ -28,8 +30,11 @@ pub struct Contents {
     description: Selection,
     /// The files that are copied from the run.
     copied: Vec<PathBuf>,
-    omitted: BTreeMap<PathBuf, Omission>,
+    /// The other files, each with the reason.
+    omitted: BTreeMap<PathBuf, String>,
     includes_files_of_run: bool,
+    /// Those of [`payload_files`] that `--include` names.
+    included_payloads: Vec<PathBuf>,
 }
 
 impl Contents {
@@ -39,10 +44,13 @@ impl Contents {
         plan: &Plan,
         included: &[PathBuf],
     ) -> Result<Contents, storage::Error> {
+        // Shrinking makes these files anew.
+        let (included_payloads, included): (Vec<&PathBuf>, Vec<&PathBuf>) =
+            included.iter().partition(|path| payload_files().contains(path));
         let is_of_run =
             |path: &&Path| path.strip_prefix(RUN).is_ok_and(|name| dir.join(name).exists());
         let (of_run, of_description): (Vec<&Path>, Vec<&Path>) =
-            included.iter().map(PathBuf::as_path).partition(is_of_run);
+            included.into_iter().map(PathBuf::as_path).partition(is_of_run);
         let stored = RunDir::at(dir).description();
         let system = plan.system.as_ref().map(|system| {
             if system.missing_directory().is_some() && stored.is_dir() {
@@ -65,13 +73,15 @@ impl Contents {
         for text in description.files.values_mut() {
             *text = crate::passwords::mask(text);
         }
-        let omitted = description.omitted.iter().map(|(name, why)| (name.into(), *why)).collect();
+        let omitted =
+            description.omitted.iter().map(|(name, why)| (name.into(), why.to_string())).collect();
         let mut contents = Contents {
             run: RunDir::at(dir),
             description,
             copied: Vec::new(),
             omitted,
             includes_files_of_run: !of_run.is_empty(),
+            included_payloads: included_payloads.into_iter().cloned().collect(),
         };
         contents
             .select_from_run(plan, &of_run)
@@ -125,10 +135,14 @@ impl Contents {
                 }
                 if path.symlink_metadata()?.is_dir() {
                     dirs.push(path);
+                } else if payload_files().contains(&in_bundle)
+                    && !self.included_payloads.contains(&in_bundle)
+                {
+                    self.omitted.insert(in_bundle, String::from("has the bytes of messages"));
                 } else if !included.iter().any(|wanted| in_bundle.starts_with(wanted))
                     && let Some(omission) = Omission::of_file(root, name, public_mode)
                 {
-                    self.omitted.insert(in_bundle, omission);
+                    self.omitted.insert(in_bundle, omission.to_string());
                 } else if path.is_file() || path.is_symlink() {
                     self.copied.push(in_bundle);
                 }
@@ -144,9 +158,17 @@ impl Contents {
             fs::create_dir_all(file.parent().unwrap_or(to)).map_err(located(&file))?;
             io::Result::Ok(file)
         };
+        let hides_payloads = payload_files().iter().any(|name| self.omitted.contains_key(name));
         for name in &self.copied {
-            let original = self.run.path().join(name.strip_prefix(RUN).expect("it is of the run"));
-            copy(&original, &prepare(name)?).map_err(located(&original))?;
+            let name_in_run = name.strip_prefix(RUN).expect("it is of the run");
+            if !hides_payloads || ![REPORT, TIMELINE].map(Path::new).contains(&name_in_run) {
+                let original = self.run.path().join(name_in_run);
+                copy(&original, &prepare(name)?).map_err(located(&original))?;
+            }
+        }
+        if hides_payloads {
+            report::rebuild_into(self.run.path(), &to.join(RUN), Payloads::Hidden)
+                .map_err(io::Error::other)?;
         }
         remove_call_data(&to.join(RUN).join(RESULTS))?;
         for (name, text) in &self.description.files {
@@ -189,6 +211,11 @@ impl Contents {
         }
         text
     }
+}
+
+/// The paths in a bundle of the files with the bytes of messages and writes.
+fn payload_files() -> [PathBuf; 2] {
+    [Path::new(RUN).join(crate::capture::FILE), Path::new(RUN).join("nodes").join(journal::FILE)]
 }
 
 /// Returns the entries of a list of sorted `files`, each with its first file. A large directory of a node, such

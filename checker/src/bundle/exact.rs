@@ -24,6 +24,7 @@ pub(super) fn repeat(
     plan.system = system;
     plan.original.description = None;
     let mut options = RunOptions::new(store).map_err(|error| error.to_string())?;
+    options.captures = true;
     options.replay_command = Some(super::REPLAY.to_string());
     let values = deterministic::clean_values(plan.system.as_ref());
     let mode = plan.deterministic.as_mut().expect("the run is deterministic");

@@ -185,5 +185,5 @@ fn issue(plan: &Plan, results: &Results, run: &RunDir, is_exact: Option<bool>) -
             code.join("\n")
         );
     }
-    text + "\n`run/report.html` shows the run, `run/history.jsonl` has all requests and replies, and `run/nodes` the logs.\n"
+    text + "\n`run/report.html` shows the run on one timeline, `run/history.jsonl` has all requests and replies, and `run/nodes` the logs.\n"
 }

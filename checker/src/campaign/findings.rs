@@ -83,7 +83,7 @@ impl Findings {
         match remark {
             Some(remark) if cause.remarks.contains(&remark) => {}
             Some(remark) => cause.remarks.push(remark),
-            None if cause.shrunk.as_ref().is_some_and(|known| size(known) <= size(&row)) => {}
+            None if cause.shrunk.as_ref().is_some_and(|known| known.size() <= row.size()) => {}
             None => cause.shrunk = Some(row),
         }
     }
@@ -164,13 +164,12 @@ impl Cause {
 
     /// The shrunk run, or else the kept seed with the fewest faults.
     pub fn smallest(&self) -> &Row {
-        self.shrunk.iter().chain(&self.rows).min_by_key(|row| size(row)).expect("a cause has a row")
+        self.shrunk
+            .iter()
+            .chain(&self.rows)
+            .min_by_key(|row| row.size())
+            .expect("a cause has a row")
     }
-}
-
-fn size(row: &Row) -> Option<(usize, u64)> {
-    let Finished { faults: (_, faults), operations, .. } = row.finished()?;
-    Some((*faults, *operations))
 }
 
 /// A paragraph for each cause, after an empty line.

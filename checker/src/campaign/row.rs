@@ -112,6 +112,12 @@ impl Row {
         }
     }
 
+    /// The numbers of its faults and operations, by which runs are compared.
+    pub fn size(&self) -> Option<(usize, u64)> {
+        let Finished { faults: (_, faults), operations, .. } = self.finished()?;
+        Some((*faults, *operations))
+    }
+
     /// Removes the directory of its run, if that has finished.
     pub fn remove_run(&self) {
         if let Some(run) = self.finished() {

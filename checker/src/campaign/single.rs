@@ -50,6 +50,7 @@ impl ReplayRequest {
         let options = RunOptions {
             stop_at: self.stop_at,
             trace: self.trace.clone(),
+            captures: true,
             ..self.output.run_options()?
         };
         run(&plan, &options, &junit)

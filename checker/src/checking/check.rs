@@ -72,12 +72,6 @@ impl<'a> CheckedFile<'a> {
     pub fn first_violation(&self) -> Option<String> {
         self.violations().listed.next().map(|violation| violation.sentence)
     }
-
-    /// The stable name of the kind of the first violation, such as `stale-read`. `None` if nothing is
-    /// invalid.
-    pub fn first_violation_kind(&self) -> Option<String> {
-        self.violations().listed.next().map(|violation| violation.kind)
-    }
 }
 
 /// Reads and checks one file.
@@ -158,7 +152,8 @@ mod tests {
             (add, r#"[:k [1 "tea"]]"#, Some("unexpected-element")),
             (["write", "[:k 1]", "[:k 1]"], "[:k nil]", Some("stale-read")),
         ] {
-            let found = checked(&[change, ["read", "[:k nil]", result]]).first_violation_kind();
+            let checked = checked(&[change, ["read", "[:k nil]", result]]);
+            let found = checked.violations().listed.next().map(|violation| violation.kind);
             assert_eq!(found.as_deref(), kind, "{result}");
         }
     }

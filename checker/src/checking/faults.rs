@@ -24,7 +24,8 @@ pub fn faults_of(history: &History, violation: &Violation) -> Vec<String> {
     let (omitted, shown) = events.split_at(first_shown(&events));
     let mut lines = Vec::from_iter(shown.iter().map(|event| describe(history, event.fault)));
 
-    if let Some((rank, line)) = last_sign_of_data(history, violation) {
+    if let Some((rank, sentence)) = last_sign_of_data(history, violation) {
+        let line = time_prefix(history, history.events.time(rank)) + &sentence;
         let position = events.partition_point(|event| event.fault.before <= rank);
         // It helps only if the data has outlasted a fault.
         if position > 2 {
@@ -46,17 +47,16 @@ fn first_shown(events: &[NemesisEvent<'_>]) -> usize {
     first.max(events.len().saturating_sub(EVENTS_MAX))
 }
 
-/// The completion of the last operation that showed data which the offending one lacks, and a line about it.
-fn last_sign_of_data(history: &History, violation: &Violation) -> Option<(Rank, String)> {
+/// The completion of the last operation that showed data which the offending one lacks, and a sentence about it.
+pub fn last_sign_of_data(history: &History, violation: &Violation) -> Option<(Rank, String)> {
     let read = &violation.operations[violation.offending?];
     let (rank, process) = last_proof(history, read.invoke)?;
-    let line = format!(
-        "{}last sign of data that this read lacks: the operation of process {} in line {}",
-        time_prefix(history, history.events.time(rank)),
+    let sentence = format!(
+        "last sign of data that this read lacks: the operation of process {} in line {}",
         history.events.who(process),
         history.events.line(rank).unwrap_or(0)
     );
-    Some((rank, line))
+    Some((rank, sentence))
 }
 
 fn describe(history: &History, fault: &Fault) -> String {

@@ -25,7 +25,7 @@ mod verdicts;
 mod verify;
 
 pub use check::{CheckedFile, check_file, check_history};
-pub use faults::faults_of;
+pub use faults::{faults_of, last_sign_of_data};
 pub use models::Model;
 pub use output::explain;
 pub use settings::Settings;

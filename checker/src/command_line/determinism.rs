@@ -9,7 +9,7 @@ use quorate_terminal::duration::seconds;
 use crate::plan::Determinism;
 
 #[derive(Args, Clone)]
-#[command(next_help_heading = "Deterministic runs (docs/tasks/deterministic.md)")]
+#[command(next_help_heading = "Deterministic runs (docs/tasks/replay.md)")]
 pub(super) struct DeterminismLine {
     /// Run all programs one thread at a time, in virtual time, so that the same seed gives the same run
     #[arg(long)]

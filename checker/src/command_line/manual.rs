@@ -40,7 +40,8 @@ After a run, open store/latest/report.html. `checker doctor` lists the faults
 that work on this machine.
 
 Manual:
-  docs/tasks/runs.md           the output, replay, the files of a run
+  docs/tasks/runs.md           the output, the files of a run
+  docs/tasks/replay.md         replay, shrinking, the timeline
   docs/tasks/systems.md        built-in systems
   docs/tasks/own-system.md     how to test your own system
   docs/tasks/ci.md             many seeds in a CI system

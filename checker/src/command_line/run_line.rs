@@ -122,7 +122,7 @@ pub struct RunLine {
     shrink: bool,
 
     /// Maximum number of runs to find a violation again after each change [default: 3, and up to 30 for a
-    /// short deterministic run]
+    /// deterministic run with many faults]
     #[arg(long, value_name = "K", requires = "shrink",
           value_parser = clap::value_parser!(u32).range(1..=1_000))]
     #[arg(help_heading = FINDINGS)]

@@ -21,13 +21,36 @@ pub(super) fn likely_causes(disks: &Disks, plan: &Plan) -> Vec<String> {
             "a possible cause: the power loss of n{node} at {:.3} s{call}",
             *time_ns as f64 / 1e9
         )];
-        lines.extend(first(&undone.changes));
-        lines.push(match undone.beyond_ext4.first() {
-            None if undone.changes.is_empty() => {
-                String::from("it has undone nothing, so a kill could do the same")
-            }
-            Some(why) if is_strict => {
+        // Lost bytes come first. Many programs create and remove files only to test their directories.
+        let mut changes = undone.changes.clone();
+        changes.sort_by_key(|change| change.ends_with(" is undone"));
+        lines.extend(first(&changes));
+
+        // The damage of an earlier power loss may show only after a later one.
+        let is_earlier = |other: &&PowerLoss| {
+            other.node == *node && other.time_ns < *time_ns && !other.undone.changes.is_empty()
+        };
+        let earlier = Vec::from_iter(disks.power_losses.iter().filter(is_earlier));
+        if let Some(latest) = earlier.last() {
+            lines.push(format!(
+                "or one of its earlier power losses that undid changes: {}, the last at {:.3} s",
+                earlier.len(),
+                latest.time_ns as f64 / 1e9
+            ));
+        }
+        let beyond_ext4 =
+            earlier.iter().find(|loss| is_strict && !loss.undone.beyond_ext4.is_empty());
+        lines.push(match (undone.beyond_ext4.first(), beyond_ext4) {
+            (Some(why), _) if is_strict => {
                 format!("ext4 with its default options would not do this: {why}; try --disk ext4")
+            }
+            (_, Some(loss)) => format!(
+                "ext4 with its default options would not do what that at {:.3} s did: {}; try --disk ext4",
+                loss.time_ns as f64 / 1e9,
+                loss.undone.beyond_ext4[0]
+            ),
+            _ if undone.changes.is_empty() && earlier.is_empty() => {
+                String::from("it has undone nothing, so a kill could do the same")
             }
             _ => String::from("ext4 with its default options could do the same"),
         });
@@ -59,4 +82,29 @@ fn first(lines: &[String]) -> impl Iterator<Item = String> {
     let more = lines.len().checked_sub(LINES_MAX).filter(|more| *more > 0);
     let more = more.map(|more| format!("and {more} more; see results.json"));
     lines.iter().take(LINES_MAX).cloned().chain(more)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn ext4_is_blamed_only_if_it_could_have_caused_all_earlier_losses() {
+        let describe = |beyond_ext4: &[&str]| {
+            let disks = json!({"power_losses": [
+                {"time_ns": 1_000_000_000, "node": 1, "changes": ["a"], "beyond_ext4": beyond_ext4},
+                {"time_ns": 2_000_000_000, "node": 1, "changes": ["a"], "beyond_ext4": [], "disk": "x"},
+            ]});
+            likely_causes(&serde_json::from_value(disks).expect("disks"), &Plan::default()).concat()
+        };
+        assert!(describe(&[]).contains("could do the same"));
+        let text = describe(&["a is undone"]);
+        assert!(text.contains("would not do what that at 1.000 s did: a is undone"), "{text}");
+        assert!(
+            text.contains("undid changes: 1, the last at 1.000 s") && !text.contains("could do"),
+            "{text}"
+        );
+    }
 }

@@ -7,7 +7,7 @@ use serde_json::{Value as Json, json};
 
 use super::{Output, maelstrom};
 use crate::checking::{self, CheckedFile};
-use crate::storage::{Calls, Results};
+use crate::storage::{Calls, Results, StoredFinding};
 use crate::verdict::Finding;
 use crate::verdict::record::Fact;
 
@@ -25,6 +25,7 @@ impl Output<'_> {
             exit_code: outcome.verdict.code(),
             reasons: self.reasons(),
             cause: self.cause(),
+            findings: outcome.causes().into_iter().map(|finding| self.stored(finding)).collect(),
             waivers: self.waivers(),
             ended_early: checked.is_none() || record.has(&Fact::LoadInterrupted),
             stopped_at_first: record.has(&Fact::NodesFrozen),
@@ -47,8 +48,6 @@ impl Output<'_> {
     pub fn write_files(&self, results: &Results, calls: Option<&Calls>) -> io::Result<()> {
         let Output { plan, policy, dir, record, checked, .. } = self;
         let mut json = results.json(&plan.all_functions());
-        json["findings"] =
-            self.outcome.causes().into_iter().map(|finding| self.finding_json(finding)).collect();
         if !record.ignored.is_empty() {
             json["ignored"] = json!(record.ignored);
         }
@@ -81,13 +80,13 @@ impl Output<'_> {
         self.record.load.availability.failures.values().map(|failures| failures.mismatches).sum()
     }
 
-    fn finding_json(&self, finding: &Finding) -> Json {
-        json!({
-            "rule": finding.rule.name,
-            "verdict": finding.verdict(),
-            "time_ns": finding.time_ns,
-            "text": self.sentence(finding),
-        })
+    fn stored(&self, finding: &Finding) -> StoredFinding {
+        StoredFinding {
+            rule: finding.rule.name.to_string(),
+            verdict: finding.verdict(),
+            time_ns: finding.time_ns,
+            text: self.sentence(finding),
+        }
     }
 }
 

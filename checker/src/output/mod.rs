@@ -14,6 +14,7 @@ use crate::verdict::record::RunRecord;
 
 mod colour;
 mod disks;
+mod excerpts;
 mod files;
 mod introduction;
 mod maelstrom;

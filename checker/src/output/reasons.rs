@@ -2,8 +2,10 @@
 
 use quorate_terminal::counted;
 
-use super::sentences::lacks_successes;
+use super::excerpts::{fatal_message, without_numbers};
+use super::sentences::{is_exit_code, lacks_successes};
 use super::{Output, disks, seconds};
+use crate::checking::Violation;
 use crate::storage::UsedWaiver;
 use crate::verdict::record::Fact;
 use crate::verdict::{Evidence, Finding, Verdict, rules};
@@ -23,9 +25,19 @@ impl Output<'_> {
         let finding = *self.outcome.causes().first()?;
         let detail = match &finding.evidence {
             Evidence::History => {
-                self.checked.and_then(|checked| checked.first_violation_kind()).unwrap_or_default()
+                let first = self.checked.and_then(|checked| checked.violations().listed.next());
+                first.map(kind_of).unwrap_or_default()
             }
-            Evidence::Fact(Fact::NodeExited { status, .. }) => status.clone(),
+            Evidence::Fact(Fact::NodeExited { status, log_tail, .. }) => {
+                match fatal_message(log_tail, is_exit_code(status)) {
+                    Some(message) => format!("{status}: {}", without_numbers(&message)),
+                    None => status.clone(),
+                }
+            }
+            Evidence::Fact(Fact::NodeNotReady { error, .. } | Fact::StartFailed { error, .. }) => {
+                without_numbers(&fatal_message(error, false).unwrap_or_default())
+            }
+            Evidence::Fact(Fact::Alarm { line, .. }) => without_numbers(line),
             Evidence::Fact(Fact::AssertionFailed { assertion, .. }) => assertion.id.clone(),
             Evidence::Fact(Fact::TestCommandFailed { name, .. }) => name.clone(),
             _ => String::new(),
@@ -134,6 +146,15 @@ impl Output<'_> {
             _ => Vec::new(),
         }
     }
+}
+
+/// Each workload has its own name for acknowledged data that is gone. These count as one kind.
+fn kind_of(violation: Violation) -> String {
+    const KINDS_OF_LOSS: [&str; 4] = ["lost-write", "lost-element", "lost-adds", "lost-commit"];
+    // The explanation of a stale read says so if the write never came back.
+    let is_loss = KINDS_OF_LOSS.contains(&violation.kind.as_str())
+        || violation.sentence.contains(" was lost: ");
+    if is_loss { String::from("lost-data") } else { violation.kind }
 }
 
 /// Why a finding does not decide the verdict. The other waivers rest on a finding that says so.

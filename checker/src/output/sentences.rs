@@ -1,5 +1,6 @@
 //! The sentence for each finding.
 
+use super::excerpts::{fatal_message, on_clock_of_history};
 use super::{Output, seconds};
 use crate::described::COMMANDS_LOG;
 use crate::verdict::coverage::{Gap, Remedy};
@@ -32,13 +33,17 @@ impl Output<'_> {
         let timeout_s = self.policy.recovery_timeout.as_secs();
         match fact {
             Fact::StartFailed { error, .. } => format!("the load did not start: {error}"),
-            Fact::NodeExited { node, status, .. } => {
+            Fact::NodeExited { node, status, log_tail } => {
                 let is_after_load = self
                     .record
                     .time_of(&Fact::LoadEnded)
                     .is_some_and(|end_ns| end_ns < finding.time_ns);
                 let when = if is_after_load { "after" } else { "during" };
-                format!("node {node} ended unexpectedly {when} the load: {status}; see its log")
+                let why = match fatal_message(log_tail, is_exit_code(status)) {
+                    Some(message) => format!("its log says: {message}"),
+                    None => String::from("see its log"),
+                };
+                format!("node {node} ended unexpectedly {when} the load: {status}; {why}")
             }
             Fact::NodeUnresponsive { node } => format!("node {node} did not serve"),
             Fact::NodeSilent { node, since_ns, error, .. } if self.policy.has_outside_faults => {
@@ -132,8 +137,8 @@ impl Output<'_> {
                 };
                 format!("{failure}: {error}")
             }
-            Fact::NodeNotReady { error: text, .. }
-            | Fact::ProtocolError { error: text }
+            Fact::NodeNotReady { error, .. } => self.quoted(error),
+            Fact::ProtocolError { error: text }
             | Fact::AssertionUnreadable { error: text }
             | Fact::BudgetExceeded { what: text }
             | Fact::ReplicasDiffer { detail: text }
@@ -245,7 +250,8 @@ impl Output<'_> {
     /// The end of the log of the node or the command that a finding is about.
     pub(super) fn log_excerpt(&self, finding: &Finding) -> Option<String> {
         if let Some(Fact::TestCommandFailed { output_tail, .. }) = finding.fact() {
-            let excerpt = format!("its last lines in nodes/{COMMANDS_LOG}:\n{output_tail}");
+            let excerpt =
+                format!("its last lines in nodes/{COMMANDS_LOG}:\n{}", self.quoted(output_tail));
             return (!output_tail.is_empty()).then_some(excerpt);
         }
         let Evidence::Fact(
@@ -254,6 +260,7 @@ impl Output<'_> {
         else {
             return None;
         };
+        let log_tail = self.quoted(log_tail);
         if log_tail.is_empty() {
             None
         } else if self.record.messages.is_some() {
@@ -262,6 +269,18 @@ impl Output<'_> {
             Some(format!("the last lines of nodes/{node}/node.log:\n{log_tail}"))
         }
     }
+
+    /// Gives the lines of a log the times of the history, if the run has one.
+    fn quoted(&self, lines: &str) -> String {
+        self.record
+            .started_at
+            .map_or_else(|| lines.to_string(), |started| on_clock_of_history(lines, started))
+    }
+}
+
+/// Whether the status of a process that has ended is a code, and not a signal.
+pub(super) fn is_exit_code(status: &str) -> bool {
+    !status.contains("signal")
 }
 
 /// Whether a faster system or machine would have closed a gap.

@@ -175,22 +175,9 @@ impl Output<'_> {
             let count = counted(faults.len() as u64, "fault");
             writeln!(
                 out,
-                "  {kind}: {count}, {affected} affected; meanwhile {}",
+                "  {kind}: {count}, {affected} affected ({}); meanwhile {} succeeded",
+                affected_unit(faults),
                 self.by_function(&ok)
-            )?;
-        }
-        // In a line of its own, because scripts read the lines above.
-        if !by_kind.is_empty() {
-            let mut by_unit: BTreeMap<_, Vec<String>> = BTreeMap::new();
-            for (kind, faults) in &by_kind {
-                by_unit.entry(affected_unit(faults)).or_default().push(kind.to_string());
-            }
-            let units =
-                by_unit.iter().map(|(unit, kinds)| format!("{unit} ({})", kinds.join(", ")));
-            writeln!(
-                out,
-                "  units: \"affected\" counts {}; the other counts are operations",
-                Vec::from_iter(units).join(", ")
             )?;
         }
         write!(out, "{}", disks::crash_points(&self.record.disks))

@@ -214,6 +214,19 @@ fn read_small(file: &Path) -> String {
 }
 
 /// Replaces a file that has a password.
+/// Replaces the distinctive passwords in a binary file by stars, so that all sizes stay.
+fn overwrite_in_file(path: &Path) -> io::Result<()> {
+    let mut bytes = std::fs::read(path)?;
+    let mut has_changed = false;
+    for password in lock(&KNOWN).iter().filter(|password| is_distinctive(password)) {
+        for at in Vec::from_iter(memchr::memmem::find_iter(&bytes, password)) {
+            bytes[at..at + password.len()].fill(b'*');
+            has_changed = true;
+        }
+    }
+    if has_changed { std::fs::write(path, bytes) } else { Ok(()) }
+}
+
 fn mask_file(path: &Path) -> io::Result<()> {
     let lines = || File::open(path).map(|file| BufReader::new(file).split(b'\n'));
     if !lines()?.map_while(Result::ok).any(|line| occur_in(&String::from_utf8_lossy(&line))) {

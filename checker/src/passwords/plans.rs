@@ -89,7 +89,11 @@ pub(crate) fn mask_run(plan: &Plan, dir: &RunDir) -> io::Result<()> {
     if lock(&KNOWN).is_empty() {
         return Ok(());
     }
-    let mut spared = vec![dir.path().join(TEST), dir.path().join(CHECKPOINTS)];
+    let capture = dir.path().join(crate::capture::FILE);
+    if capture.exists() {
+        super::overwrite_in_file(&capture).map_err(located(&capture))?;
+    }
+    let mut spared = vec![dir.path().join(TEST), dir.path().join(CHECKPOINTS), capture];
     spared.extend(plan.ids().into_iter().map(|id| nodes::data(&dir.nodes(), id)));
     mask_files_below(dir.path(), &spared)
 }

@@ -3,14 +3,15 @@
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use super::leaders::{self, Leaders};
+use super::leaders::{self, LeaderRecord, Leaders};
 use super::logs::{self, Log};
 use super::operations::{self, Span};
 use super::rates::Rates;
 use super::selection::{self, Selection};
+use super::stops::{self, Stop};
 use super::violations::{self, ViolationView};
 use crate::checking::CheckedFile;
-use crate::plan::Plan;
+use crate::plan::{Plan, Policy};
 use crate::storage::{self, Error, Label, Results};
 use crate::workloads::Origin;
 
@@ -32,7 +33,11 @@ pub(super) struct Contents<'a> {
     pub core: Vec<usize>,
     pub selection: Selection,
     pub rates: Rates,
+    /// The changes of the nodes' claims to lead, and the intervals between them.
+    pub readings: Vec<LeaderRecord>,
     pub leaders: Leaders,
+    pub stops: Vec<Stop>,
+    pub has_capture: bool,
     pub logs: Vec<Log>,
 }
 
@@ -54,7 +59,7 @@ impl Contents<'_> {
         let (violations, violations_more) = violations::of(checked);
         let lines = violations.iter().flat_map(|one| &one.lines);
         let core: Vec<usize> = lines.filter_map(|&line| invoked_in(line, &spans)).collect();
-        let around = violations.first().map(|violation| violation.around(&checked.history));
+        let stops = stops::of(&results.faults, end_ns);
         // Otherwise the record is only a guess, by which no node leads.
         let readings =
             if test.profile().finds_leader { leaders::read(dir)? } else { Default::default() };
@@ -64,8 +69,11 @@ impl Contents<'_> {
             end_ns,
             selection: selection::select(&spans, &core, selection::OPERATIONS_MAX),
             rates: Rates::of(&spans, functions.len(), end_ns),
-            leaders: Leaders::of(&readings, end_ns),
-            logs: logs::read(dir, &test.ids(), started_at, around.as_ref())?,
+            leaders: Leaders::of(&readings, Policy::of(&test).pace.status_interval, &stops, end_ns),
+            readings,
+            stops,
+            has_capture: dir.join(crate::capture::FILE).exists(),
+            logs: logs::read(dir, &test.ids(), started_at)?,
             functions,
             label: Label::of(&test),
             test,

@@ -16,7 +16,12 @@ use crate::load::{
 use crate::plan::Plan;
 use crate::storage::Error;
 
-/// Returns the run as JSON. Escapes `<` as `\u003c`, because it can only occur in strings.
+/// Returns JSON in which `<` is escaped as `\u003c`. It can only occur in strings.
+pub(super) fn inert(value: &impl Serialize) -> String {
+    serde_json::to_string(value).expect("it has only text and numbers").replace('<', "\\u003c")
+}
+
+/// Returns the run as JSON.
 pub(super) fn json(contents: &Contents<'_>) -> Result<String, Error> {
     let Contents { test, results, spans, violations, selection, .. } = contents;
     let operations = Columns::of(contents);
@@ -33,7 +38,7 @@ pub(super) fn json(contents: &Contents<'_>) -> Result<String, Error> {
         rates: &contents.rates,
         leaders: &contents.leaders,
     };
-    Ok(serde_json::to_string(&run).expect("it has only text and numbers").replace('<', "\\u003c"))
+    Ok(inert(&run))
 }
 
 /// The data of a run. Times are microseconds since its start.

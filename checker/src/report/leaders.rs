@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::stops::Stop;
 use crate::storage::{self, Error};
 
 /// Maximum number of intervals that the page shows. Of a longer record, it shows the beginning.
@@ -19,6 +21,8 @@ pub(super) struct Leaders {
     pub rows: Vec<Row>,
     /// Time after which the record is not shown, because it is too long; microseconds.
     pub cut_us: Option<u64>,
+    /// The time from one reading of a node to the next, in microseconds.
+    pub interval_us: u64,
 }
 
 /// The record of one node in one group.
@@ -30,8 +34,8 @@ pub(super) struct Row {
     pub intervals: Vec<Interval>,
 }
 
-/// A time in which the state of a node did not change. Times are microseconds since the start of
-/// the run.
+/// The time from the first to the last of the readings of a node that were equal. Times are microseconds since
+/// the start of the run.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub(super) struct Interval {
     pub from: u64,
@@ -113,7 +117,13 @@ pub(super) fn read(dir: &Path) -> Result<Vec<LeaderRecord>, Error> {
 impl Leaders {
     /// Converts `records`, which are sorted by time, to intervals. Leaves out everything after
     /// `end_ns`, because nodes are observed slightly longer than the run.
-    pub fn of(records: &[LeaderRecord], end_ns: u64) -> Leaders {
+    pub fn of(
+        records: &[LeaderRecord],
+        interval: Duration,
+        stops: &[Stop],
+        end_ns: u64,
+    ) -> Leaders {
+        let interval_us = interval.as_micros() as u64;
         let records = &records[..records.partition_point(|record| record.time < end_ns)];
         let groups: BTreeSet<u64> = records.iter().filter_map(|record| record.group).collect();
         let mut rows: BTreeMap<(u64, u16), Vec<Interval>> = BTreeMap::new();
@@ -134,7 +144,8 @@ impl Leaders {
             {
                 let row = rows.entry((group, record.node)).or_default();
                 if let Some(last) = row.last_mut() {
-                    last.to = from;
+                    // Only changes are recorded. The reading before this one was the last that was equal.
+                    last.to = from.saturating_sub(interval_us).max(last.from);
                 }
                 row.push(Interval { from, to: from, state, ballot: record.ballot.clone() });
                 count += 1;
@@ -145,7 +156,11 @@ impl Leaders {
             row.iter_mut().last().expect("each row has at least one interval").to = end;
         }
         let row = |((group, node), intervals)| Row { group, node, intervals };
-        Leaders { rows: rows.into_iter().map(row).collect(), cut_us }
+        let mut rows = Vec::from_iter(rows.into_iter().map(row));
+        for row in &mut rows {
+            row.end_claims(stops);
+        }
+        Leaders { rows, cut_us, interval_us }
     }
 
     /// How often two nodes claimed to lead the same group at the same time, and the longest such
@@ -162,6 +177,25 @@ impl Leaders {
             }
         }
         (count, longest)
+    }
+}
+
+impl Row {
+    /// Ends each claim when its node is stopped, because a reading notices that only after its timeout.
+    fn end_claims(&mut self, stops: &[Stop]) {
+        for stop in stops.iter().filter(|stop| stop.node == self.node) {
+            let from_us = stop.from_ns / 1_000;
+            let started = self.intervals.partition_point(|interval| interval.from <= from_us);
+            let Some(claim) = self.intervals[..started].last_mut() else { continue };
+            // A claim that outlasts a short stop was read again afterwards.
+            if claim.state == State::Leads && claim.to > from_us {
+                let rest = Interval { from: stop.to_ns / 1_000, ..claim.clone() };
+                claim.to = from_us;
+                if rest.from < rest.to {
+                    self.intervals.insert(started, rest);
+                }
+            }
+        }
     }
 }
 
@@ -207,6 +241,25 @@ mod tests {
         LeaderRecord { time: time * 1_000, node, group: Some(0), leads, ballot: ballot.to_string() }
     }
 
+    /// The intervals if the readings have no pause between them.
+    fn without_pauses(records: &[LeaderRecord], end_ns: u64) -> Leaders {
+        Leaders::of(records, Duration::ZERO, &[], end_ns)
+    }
+
+    #[test]
+    fn claim_ends_with_its_last_reading_or_with_a_kill() {
+        let records =
+            [record(10, 1, true, "b1"), record(70, 2, true, "b2"), silent(90, 1), silent(95, 2)];
+        let claims = |stops: &[Stop]| {
+            let leaders = Leaders::of(&records, Duration::from_micros(10), stops, 100_000);
+            let ends = leaders.rows.iter().map(|row| row.intervals[0].to);
+            (Vec::from_iter(ends), leaders.overlapping_claims().0)
+        };
+        assert_eq!(claims(&[]), (vec![80, 85], 1));
+        let kill = Stop { node: 1, from_ns: 55_000, to_ns: 99_000, is_pause: false };
+        assert_eq!(claims(&[kill]), (vec![55, 85], 0));
+    }
+
     fn silent(time: u64, node: u16) -> LeaderRecord {
         LeaderRecord { group: None, ..record(time, node, false, "") }
     }
@@ -219,7 +272,7 @@ mod tests {
             silent(5, 1),
             record(7, 2, true, "b2.2"),
         ];
-        let leaders = Leaders::of(&records, 9_000);
+        let leaders = without_pauses(&records, 9_000);
         let found: Vec<_> =
             leaders.rows[0].intervals.iter().map(|i| (i.from, i.to, i.state)).collect();
         assert_eq!(found, [(1, 5, State::Leads), (5, 9, State::Silent)]);
@@ -236,15 +289,15 @@ mod tests {
             record(7, 3, true, "b3.3"),
             record(10, 1, false, "b3.3"),
         ];
-        assert_eq!(Leaders::of(&records, 20_000).overlapping_claims(), (2, 3));
+        assert_eq!(without_pauses(&records, 20_000).overlapping_claims(), (2, 3));
     }
 
     #[test]
     fn records_after_the_end_are_left_out() {
         let records =
             [record(1, 1, true, "b1.1"), record(12, 1, false, "b2.2"), record(13, 2, true, "b2.2")];
-        let leaders = Leaders::of(&records, 10_000);
-        assert_eq!(leaders, Leaders::of(&records[..1], 10_000));
+        let leaders = without_pauses(&records, 10_000);
+        assert_eq!(leaders, without_pauses(&records[..1], 10_000));
         assert_eq!((leaders.rows[0].intervals[0].to, leaders.overlapping_claims()), (10, (0, 0)));
         let both = [
             record(1, 1, true, "b1.1"),
@@ -252,13 +305,13 @@ mod tests {
             record(12, 1, true, "b3.1"),
             record(13, 2, true, "b3.1"),
         ];
-        assert_eq!(Leaders::of(&both, 10_000).overlapping_claims(), (1, 8));
+        assert_eq!(without_pauses(&both, 10_000).overlapping_claims(), (1, 8));
     }
 
     #[test]
     fn long_record_is_cut() {
         let flips = (0..100_000).map(|time| record(time, 1, time % 2 == 0, "b"));
-        let leaders = Leaders::of(&flips.collect::<Vec<_>>(), 100_000_000);
+        let leaders = without_pauses(&flips.collect::<Vec<_>>(), 100_000_000);
         assert_eq!(leaders.rows[0].intervals.len(), INTERVALS_MAX);
         assert_eq!(leaders.cut_us, Some(INTERVALS_MAX as u64));
     }

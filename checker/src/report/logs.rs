@@ -1,9 +1,7 @@
 //! Extracts of the node logs, with times relative to the start of the run.
 
-use std::collections::{BTreeMap, VecDeque};
 use std::fs::File;
 use std::io::{self, BufRead, BufReader};
-use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
@@ -18,9 +16,6 @@ const LAST_LINES: usize = 10;
 
 /// Maximum number of warnings and errors to show. The latest ones are shown.
 const WARNINGS: usize = 20;
-
-/// Maximum number of lines to show per node around a violation. The nearest ones are shown.
-const AROUND: usize = 60;
 
 /// Maximum length of a line, in characters. Longer lines are cut.
 const CHARS_MAX: usize = 400;
@@ -37,12 +32,6 @@ pub(super) struct Log {
     pub warnings_count: usize,
     /// The last lines of the log.
     pub last: Vec<Line>,
-    /// Lines around the first violation.
-    #[serde(skip)]
-    pub around: Vec<Line>,
-    /// Number of further lines around the violation.
-    #[serde(skip)]
-    pub around_more: usize,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
@@ -57,24 +46,9 @@ pub(super) struct Line {
     pub text: String,
 }
 
-/// The time around a violation, in nanoseconds since the start of the run.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Around {
-    pub from: i64,
-    pub to: i64,
-    /// The times of its first and last operation, and of the faults between them. Each gets an equal
-    /// share of the lines.
-    pub moments: Vec<i64>,
-}
-
 /// Reads the logs of all nodes that have one.
 /// `started`: start of the run by the system clock, which the logs use.
-pub(super) fn read(
-    dir: &Path,
-    ids: &[NodeId],
-    started: SystemTime,
-    around: Option<&Around>,
-) -> Result<Vec<Log>, Error> {
+pub(super) fn read(dir: &Path, ids: &[NodeId], started: SystemTime) -> Result<Vec<Log>, Error> {
     let mut logs = Vec::new();
     for &NodeId(node) in ids {
         let path = PathBuf::from("nodes").join(node.to_string()).join("node.log");
@@ -83,74 +57,44 @@ pub(super) fn read(
             continue;
         }
         let failed = |error| Error::io(&file, error);
-        let input = BufReader::new(File::open(&file).map_err(failed)?);
-        let mut log = scan(input, started, around).map_err(failed)?;
+        let mut log = scan(lines(&file, started).map_err(failed)?).map_err(failed)?;
         (log.node, log.path) = (node, path.to_string_lossy().into_owned());
         logs.push(log);
     }
     Ok(logs)
 }
 
-/// The first `most` lines of a log in each of `times`, which are ascending.
-pub(super) fn lines_in(
+/// The lines of a log.
+pub(super) fn lines(
     file: &Path,
     started: SystemTime,
-    times: &[RangeInclusive<i64>],
-    most: usize,
-) -> io::Result<Vec<(i64, String)>> {
-    let (mut found, mut counts) = (Vec::new(), vec![0; times.len()]);
-    for line in BufReader::new(File::open(file)?).split(b'\n') {
-        let line = line?;
-        let line = String::from_utf8_lossy(&line);
-        let (Some(time), text) = dated(line.trim_end(), started) else { continue };
-        if times.last().is_none_or(|last| time > *last.end()) {
-            break;
-        }
-        if let Some(at) =
-            times.iter().position(|it| it.contains(&time)).filter(|at| counts[*at] < most)
-        {
-            counts[at] += 1;
-            found.push((time, cut(text, CHARS_MAX)));
-        }
-    }
-    Ok(found)
+) -> io::Result<impl Iterator<Item = io::Result<Line>>> {
+    Ok(parse(BufReader::new(File::open(file)?), started))
 }
 
-/// Reads a log, and keeps only lines that may be shown.
-fn scan(input: impl BufRead, started: SystemTime, around: Option<&Around>) -> io::Result<Log> {
-    let mut log = Log::default();
+fn parse(input: impl BufRead, started: SystemTime) -> impl Iterator<Item = io::Result<Line>> {
     let mut time_ns = None;
-    // The lines that are nearest to each moment.
-    let mut near: BTreeMap<i64, VecDeque<Line>> = BTreeMap::new();
-    for (number, line) in (1..).zip(input.split(b'\n')) {
+    (1..).zip(input.split(b'\n')).map(move |(number, line)| {
         let line = line?;
         let text = String::from_utf8_lossy(&line);
         let (time, text) = dated(text.trim_end(), started);
         time_ns = time.or(time_ns);
         let is_warning = ["WARN", "ERROR"].iter().any(|level| text.starts_with(level));
-        let line = Line { number, time_ns, is_warning, text: cut(text, CHARS_MAX) };
-        if let Some(Around { from, to, moments }) = around
-            && let Some(time) = time_ns.filter(|time| (from..=to).contains(&time))
-            && let Some(&moment) = moments.iter().min_by_key(|moment| moment.abs_diff(time))
-        {
-            let lines = near.entry(moment).or_default();
-            lines.push_back(line.clone());
-            if lines.len() > AROUND / moments.len() {
-                if lines[0].time_ns.unwrap_or(0).abs_diff(moment) > time.abs_diff(moment) {
-                    lines.pop_front();
-                } else {
-                    lines.pop_back();
-                }
-                log.around_more += 1;
-            }
-        }
-        if is_warning {
+        Ok(Line { number, time_ns, is_warning, text: cut(text, CHARS_MAX) })
+    })
+}
+
+/// Keeps the last lines and the last warnings of a log.
+fn scan(lines: impl Iterator<Item = io::Result<Line>>) -> io::Result<Log> {
+    let mut log = Log::default();
+    for line in lines {
+        let line = line?;
+        if line.is_warning {
             log.warnings_count += 1;
             push_last(&mut log.warnings, line.clone(), WARNINGS);
         }
         push_last(&mut log.last, line, LAST_LINES);
     }
-    log.around = near.into_values().flatten().collect();
     let first = log.last.first().map_or(0, |line| line.number);
     log.warnings.retain(|line| line.number < first);
     Ok(log)
@@ -158,7 +102,7 @@ fn scan(input: impl BufRead, started: SystemTime, around: Option<&Around>) -> io
 
 /// Splits a line into its time, in nanoseconds after `started`, and its text. The time is `None` if
 /// the line has none.
-fn dated(line: &str, started: SystemTime) -> (Option<i64>, &str) {
+pub(crate) fn dated(line: &str, started: SystemTime) -> (Option<i64>, &str) {
     let Some((date, text)) = line.split_once(' ') else { return (None, line) };
     let Ok(time) = humantime::parse_rfc3339(date) else { return (None, line) };
     let since = match time.duration_since(started) {
@@ -183,14 +127,14 @@ mod tests {
         format!("2026-01-02T03:04:{second:02}.500000Z")
     }
 
-    fn of(text: &str, around: Option<&Around>) -> Log {
+    fn of(text: &str) -> Log {
         let started = humantime::parse_rfc3339(&at(10)).expect("a date");
-        scan(text.as_bytes(), started, around).expect("it can be read")
+        scan(parse(text.as_bytes(), started)).expect("it can be read")
     }
 
     #[test]
     fn times_are_relative_to_the_start_of_the_run() {
-        let log = of(&format!("{}  INFO a\nno date\n{}  WARN b=\"c\"\n", at(9), at(12)), None);
+        let log = of(&format!("{}  INFO a\nno date\n{}  WARN b=\"c\"\n", at(9), at(12)));
         let found: Vec<_> = log.last.iter().map(|line| (line.time_ns, &line.text[..])).collect();
         let second = 1_000_000_000;
         assert_eq!(
@@ -205,28 +149,14 @@ mod tests {
     }
 
     #[test]
-    fn last_lines_warnings_and_lines_near_the_violation_are_kept() {
+    fn last_lines_and_warnings_are_kept() {
         let mut text = format!("{} ERROR early\n", at(10));
         for second in 10..50 {
             for number in 0..10 {
                 text += &format!("{}  INFO {number}\n", at(second));
             }
         }
-        let second = 1_000_000_000;
-        let around = Around { from: 0, to: 30 * second, moments: vec![20 * second] };
-        let log = of(&text, Some(&around));
+        let log = of(&text);
         assert_eq!((log.last.len(), log.warnings[0].text.as_str()), (10, "ERROR early"));
-        assert_eq!((log.around.len(), log.around_more), (60, 311 - 60));
-        let near = |line: &Line| {
-            line.time_ns.is_some_and(|t| t.abs_diff(20 * second) <= 3 * second as u64)
-        };
-        assert!(log.around.iter().all(near), "{:?}", log.around);
-
-        let moments = vec![second, 10 * second, 30 * second];
-        let log = of(&text, Some(&Around { moments: moments.clone(), ..around }));
-        for moment in moments {
-            let lines = log.around.iter().filter(|line| line.time_ns == Some(moment));
-            assert_eq!(lines.count(), 10, "the write, the fault and the read all have their lines");
-        }
     }
 }

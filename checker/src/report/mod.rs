@@ -1,17 +1,19 @@
 //! `report.html`: the results of a run in one file that works without a network.
 //!
 //! ```text
-//!   test.json  history.jsonl  results.json  leaders.jsonl  nodes/N/node.log
-//!        └──────────┴──────┬──────┴─────────────┴──────────────┘
+//!   test.json  history.jsonl  results.json  leaders.jsonl  nodes/N/node.log  capture.pcapng
+//!        └──────────┴──────┬──────┴─────────────┴──────────────┴────────────────┘
 //!                          ▼
-//!                     report.html     verdict, counterexample, charts, tables, logs
+//!                     report.html     verdict, timeline, counterexample, charts, tables, logs
+//!                     timeline.txt    all rows of the timeline
 //! ```
 //! The report depends only on these files, so the same directory always gives the same bytes. All
 //! their contents are shown as text, never as markup: see `template.rs`.
 //!
 //! `histories.rs` makes the page of `checker verify --report` from the same parts.
 
-use std::fs;
+use std::fs::{self, File};
+use std::io::{BufWriter, Write};
 use std::path::{Path, PathBuf};
 
 use crate::checking::{self, CheckedFile};
@@ -20,16 +22,15 @@ use crate::plan::Plan;
 use crate::stdio;
 use crate::storage::{self, Error, Results};
 use crate::verdict::Verdict;
+use contents::Contents;
 
 mod contents;
 mod embedded;
 mod graph;
 mod histories;
-mod lamport;
 mod lanes;
 mod leaders;
 mod logs;
-mod messages;
 mod neighbours;
 mod operation_list;
 mod operations;
@@ -37,14 +38,19 @@ mod page;
 mod rates;
 mod runs;
 mod selection;
+mod stops;
 mod template;
 mod text;
+mod timeline;
 mod violations;
 
 pub(crate) use histories::Histories;
 pub(crate) use leaders::count_elections;
+pub(crate) use logs::dated;
 pub(crate) use runs::{INDEX, address, list_runs, write_list};
 pub(crate) use template::render_page;
+pub(crate) use timeline::Payloads;
+use timeline::Timeline;
 
 /// Writes the report of the run in `dir` again and prints its path. Returns `Valid` whatever the
 /// verdict on the run is.
@@ -57,6 +63,11 @@ pub fn print(dir: &Path) -> Result<Verdict, Error> {
 
 /// Checks the history of a run again and writes the report. Returns its path.
 pub fn rebuild(dir: &Path) -> Result<PathBuf, Error> {
+    rebuild_into(dir, dir, Payloads::Shown)
+}
+
+/// As [`rebuild`], but writes the files into the directory `to`.
+pub(crate) fn rebuild_into(dir: &Path, to: &Path, payloads: Payloads) -> Result<PathBuf, Error> {
     // Read first, to fail early: the check of the history may take minutes.
     let test = Plan::read(dir)?;
     Results::read(dir)?;
@@ -67,13 +78,36 @@ pub fn rebuild(dir: &Path) -> Result<PathBuf, Error> {
         ReadError::Io(error) => Error::io(&file, error),
         error => Error::malformed(&file, error),
     })?;
-    write(dir, &checked)
+    write_into(dir, &checked, to, payloads)
 }
 
 /// Writes the report of a run whose history has just been checked. Returns its path.
 pub(crate) fn write(dir: &Path, checked: &CheckedFile<'_>) -> Result<PathBuf, Error> {
-    let file = dir.join(storage::REPORT);
-    let page = page::page(dir, checked)?;
+    write_into(dir, checked, dir, Payloads::Shown)
+}
+
+fn write_into(
+    dir: &Path,
+    checked: &CheckedFile<'_>,
+    to: &Path,
+    payloads: Payloads,
+) -> Result<PathBuf, Error> {
+    let mut contents = Contents::read(dir, checked)?;
+    contents.has_capture &= payloads == Payloads::Shown;
+    let timeline = Timeline::of(dir, &contents, payloads)?;
+    if let Some(timeline) = &timeline {
+        let (verdict, sentence, _) = page::headline(&contents);
+        let file = to.join(storage::TIMELINE);
+        let write = || {
+            let mut out = BufWriter::new(File::create(&file)?);
+            timeline.write_text(&mut out, &format!("{}: {sentence}", verdict.name()))?;
+            out.flush()
+        };
+        write().map_err(|error| Error::io(&file, error))?;
+    }
+
+    let file = to.join(storage::REPORT);
+    let page = page::page(dir, &contents, timeline.map(|timeline| timeline.view(&contents)))?;
     fs::write(&file, page).map_err(|error| Error::io(&file, error))?;
     Ok(file)
 }

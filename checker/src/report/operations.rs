@@ -209,6 +209,12 @@ impl OperationTexts {
         Ok((call, result))
     }
 
+    /// Returns the invocation, and the completion or null.
+    pub fn events(&mut self, span: &Span) -> io::Result<(Json, Json)> {
+        let completed = span.completed_at.map(|at| self.line(at)).transpose()?;
+        Ok((self.line(span.invoked_at)?, completed.unwrap_or_default()))
+    }
+
     fn line(&mut self, at: u64) -> io::Result<Json> {
         // The line is mostly close to the current position, and then already in the buffer.
         let here = self.file.stream_position()?;

@@ -9,26 +9,26 @@ use quorate_terminal::counted;
 
 use super::contents::Contents;
 use super::embedded;
-use super::lamport::Diagram;
 use super::leaders::Leaders;
 use super::operations::Span;
 use super::rates;
 use super::selection::Selection;
 use super::template;
-use super::violations::{self, ViolationView};
-use crate::checking::CheckedFile;
+use super::timeline::View;
+use super::violations;
 use crate::explain::Duration;
-use crate::storage::{Disks, Error, Results};
+use crate::storage::{Disks, Error};
 use crate::verdict::Verdict;
 
 /// Maximum number of faults in the table; `results.json` has all.
 const FAULTS_MAX: usize = 500;
 
-const STYLE: [&str; 2] = [include_str!("vendor/uPlot.min.css"), template::STYLE];
+const STYLE: [&str; 3] =
+    [include_str!("vendor/uPlot.min.css"), template::STYLE, include_str!("page/timeline.css")];
 
 /// The scripts of the page, in the order of their dependencies. Each page contains a copy of uPlot,
 /// so it must contain the licence, too.
-const SCRIPTS: [&str; 7] = [
+const SCRIPTS: [&str; 8] = [
     concat!("/*\n", include_str!("vendor/uPlot.LICENSE"), "*/"),
     include_str!("vendor/uPlot.iife.min.js"),
     include_str!("page/view.js"),
@@ -36,27 +36,25 @@ const SCRIPTS: [&str; 7] = [
     include_str!("page/leaders.js"),
     include_str!("page/plots.js"),
     include_str!("page/buttons.js"),
+    include_str!("page/timeline.js"),
 ];
 
 /// Returns the report of the run in `dir` as HTML.
-pub(super) fn page(dir: &Path, checked: &CheckedFile<'_>) -> Result<String, Error> {
-    let contents = Contents::read(dir, checked)?;
-    let run = embedded::json(&contents)?;
-    Ok(template::render(
-        "page.html",
-        contents.context(run, &Disks::read(dir), Diagram::of(dir, &contents)?),
-    ))
+pub(super) fn page(
+    dir: &Path,
+    contents: &Contents<'_>,
+    timeline: Option<View>,
+) -> Result<String, Error> {
+    let run = embedded::json(contents)?;
+    Ok(template::render("page.html", contents.context(run, &Disks::read(dir), timeline)))
 }
 
 impl Contents<'_> {
     /// The variables of the template. `run`: the JSON for the scripts.
-    fn context(&self, run: String, disks: &Disks, diagram: Option<Diagram>) -> Safe {
+    fn context(&self, run: String, disks: &Disks, timeline: Option<View>) -> Safe {
         let Contents { test, results, spans, violations, leaders, rates, .. } = self;
-        let (verdict, sentence, reasons) = headline(self.checked, results, violations);
-        let (timeline, timeline_more) = match violations.first() {
-            Some(violation) => violation.timeline(&self.checked.history, &self.logs),
-            None => Default::default(),
-        };
+        let (verdict, sentence, reasons) = headline(self);
+        let drawing = timeline.as_ref().map(|timeline| embedded::inert(&timeline.drawing));
         let faults = &results.faults[..results.faults.len().min(FAULTS_MAX)];
         context! {
             style => Safe::from_safe_string(STYLE.join("\n")),
@@ -83,7 +81,9 @@ impl Contents<'_> {
             functions => Serde(rates::by_function(&self.functions, spans)),
             faults => Serde(faults),
             faults_more => results.faults.len() - faults.len(),
-            diagram => Serde(diagram),
+            is_of_maelstrom => test.maelstrom().is_some(),
+            has_capture => self.has_capture,
+            reading_interval_ns => leaders.interval_us * 1_000,
             follows_from_seed => test.follows_from_seed(),
             commands => Serde(&results.commands),
             has_client => test.workload.has_clients(),
@@ -91,17 +91,15 @@ impl Contents<'_> {
             crash_points => Serde(&disks.crash_points),
             power_losses => Serde(&disks.power_losses),
             logs => Serde(&self.logs),
-            timeline => Serde(&timeline), timeline_more,
+            timeline => Serde(&timeline),
+            drawing => Safe::from_safe_string(drawing.unwrap_or_default()),
         }
     }
 }
 
 /// Returns the verdict, its main reason, and further reasons.
-fn headline(
-    checked: &CheckedFile<'_>,
-    results: &Results,
-    violations: &[ViolationView],
-) -> (Verdict, String, Vec<String>) {
+pub(super) fn headline(contents: &Contents<'_>) -> (Verdict, String, Vec<String>) {
+    let Contents { checked, results, violations, .. } = contents;
     let mut reasons = results.reasons.clone();
     let (now, then) = (checked.verdict, results.history["verdict"].as_str().unwrap_or("missing"));
     let verdict = if now.name() == then { results.verdict } else { now };
@@ -155,10 +153,10 @@ fn thinned(spans: &[Span], selection: &Selection) -> String {
 
 fn overlapping_claims(leaders: &Leaders) -> String {
     match leaders.overlapping_claims() {
-        (0, _) => String::from("At no time did two nodes claim to lead the same group."),
+        (0, _) => String::from("The readings show no two nodes that led the same group at once."),
         (count, longest_us) => format!(
-            "Two nodes claimed to lead the same group at the same time: {}, for up to \
-             {}. This is not a violation: one of them had been replaced and did not know it yet.",
+            "Two nodes claimed to lead the same group at the same time: {}, for up to {}. \
+             The verdict does not depend on these claims.",
             counted(count as u64, "time"),
             Duration(i128::from(longest_us) * 1_000)
         ),

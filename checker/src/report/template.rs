@@ -17,7 +17,7 @@ const TEMPLATES: [(&str, &str); 8] = [
     ("head.html", include_str!("page/head.html")),
     ("counterexample.html", include_str!("page/counterexample.html")),
     ("lanes.html", include_str!("page/lanes.html")),
-    ("messages.html", include_str!("page/messages.html")),
+    ("timeline.html", include_str!("page/timeline.html")),
     ("runs.html", include_str!("page/runs.html")),
     ("summary.html", include_str!("page/summary.html")),
     ("page.html", include_str!("page/page.html")),

@@ -4,7 +4,6 @@ use quorate_terminal::counted;
 use serde::Serialize;
 
 use super::graph::Graph;
-use super::logs::{Around, Log};
 use crate::checking::{self, CheckedFile, Violation};
 use crate::history::{History, Rank};
 use crate::objects;
@@ -14,10 +13,6 @@ pub(super) const ROWS_MAX: usize = 40;
 
 /// Maximum number of reasons per counterexample. A proof by cases has several for each row.
 const REASONS_MAX: usize = 200;
-
-/// Times before and after a violation for which the page shows events.
-const BEFORE_NS: i64 = 3_000_000_000;
-const AFTER_NS: i64 = 1_000_000_000;
 
 /// A violation as the page shows it.
 #[derive(Clone, Debug, Serialize)]
@@ -36,6 +31,9 @@ pub(super) struct ViolationView {
     pub reasons_more: usize,
     /// The faults around the violation, one line each.
     pub faults: Vec<String>,
+    /// The time of the last operation that showed data which the offending one lacks, and a sentence about it.
+    #[serde(skip)]
+    pub last_sign: Option<(i64, String)>,
     /// A sentence about the other violations with the same cause.
     pub others: Option<String>,
     /// The time from the first invocation to the last completion, in nanoseconds.
@@ -61,6 +59,9 @@ pub(super) struct Row {
     pub completed: String,
     /// The line of the invocation; `None` if `invoked` is that line, for lack of a time.
     pub line: Option<u32>,
+    /// The times of the invocation and of the completion; 0 and `None` if they are unknown.
+    #[serde(skip)]
+    pub times_ns: (i64, Option<i64>),
     pub is_offending: bool,
     pub is_conflicting: bool,
     pub is_open: bool,
@@ -85,6 +86,9 @@ pub(super) fn guarantee(checked: &CheckedFile<'_>) -> String {
 
 pub(super) fn view(history: &History, violation: Violation) -> ViolationView {
     let faults = checking::faults_of(history, &violation);
+    let last_sign = checking::last_sign_of_data(history, &violation);
+    let last_sign =
+        last_sign.and_then(|(rank, sentence)| Some((history.events.time(rank)?, sentence)));
     let graph = |cycle| Graph::of(cycle, &violation.operations, &history.events);
     let graphs = violation.cycles.iter().map(graph).collect();
     let Violation {
@@ -115,6 +119,7 @@ pub(super) fn view(history: &History, violation: Violation) -> ViolationView {
             invoked,
             completed,
             line: history.events.time(operation.invoke).and(history.events.line(operation.invoke)),
+            times_ns: (ns(operation.invoke) as i64, history.events.time(operation.complete)),
             is_offending: Some(index) == offending,
             is_conflicting: Some(index) == conflicting,
             is_open: operation.complete == Rank::NEVER,
@@ -127,6 +132,7 @@ pub(super) fn view(history: &History, violation: Violation) -> ViolationView {
         has_unit: history.events.has_unit(),
         graphs,
         faults,
+        last_sign,
         others,
         rows_more: rows.len() - shown.len(),
         rows: shown.map(row).collect(),
@@ -136,75 +142,5 @@ pub(super) fn view(history: &History, violation: Violation) -> ViolationView {
         to_ns: rows.iter().map(|row| ns(end(row))).max().unwrap_or(0),
         lines: rows.iter().map(line).collect(),
         offending: offending.map(|index| line(&rows[index])),
-    }
-}
-
-#[derive(Clone, Debug, Serialize)]
-pub(super) struct TimelineEvent {
-    pub time_ns: i64,
-    /// The source: a node, the nemesis or a process.
-    pub source: String,
-    pub what: String,
-    /// CSS class: `node`, `warning`, `fault` or `core`.
-    pub class: &'static str,
-}
-
-impl ViolationView {
-    /// The time around the violation for which the page shows events.
-    pub fn around(&self, history: &History) -> Around {
-        /// With more events of the nemesis, each would get too few log lines.
-        const FAULT_EVENTS_MAX: usize = 6;
-
-        let from = self.from_ns as i64;
-        let to = self.to_ns as i64;
-        let of_faults = history
-            .faults
-            .iter()
-            .filter_map(|fault| fault.time)
-            .filter(|time| (from..=to).contains(time));
-        let moments = of_faults.take(FAULT_EVENTS_MAX).chain([from, to]).collect();
-        Around { from: from - BEFORE_NS, to: to + AFTER_NS, moments }
-    }
-
-    /// Returns the events of nodes, nemesis and operations around the violation, sorted by time,
-    /// and the number of log lines that are left out.
-    pub fn timeline(&self, history: &History, logs: &[Log]) -> (Vec<TimelineEvent>, usize) {
-        let Around { from, to, .. } = self.around(history);
-        let mut timeline = Vec::new();
-        for log in logs {
-            let lines = log.around.iter().map(|line| TimelineEvent {
-                time_ns: line.time_ns.unwrap_or(from),
-                source: format!("node {}", log.node),
-                what: line.text.clone(),
-                class: if line.is_warning { "warning" } else { "node" },
-            });
-            timeline.extend(lines);
-        }
-        let faults = history.faults.iter().filter_map(|fault| {
-            let time_ns = fault.time.filter(|time| (from..=to).contains(time))?;
-            let what = fault.text().to_string();
-            Some(TimelineEvent { time_ns, source: String::from("nemesis"), what, class: "fault" })
-        });
-        timeline.extend(faults);
-        for row in &self.rows {
-            let source = match row.node.as_str() {
-                "" => format!("process {}", row.process),
-                node => format!("process {} on {node}", row.process),
-            };
-            let mut add = |time: &str, what: String| {
-                let Ok(seconds) = time.parse::<f64>() else { return };
-                let time_ns = (seconds * 1e9) as i64;
-                timeline.push(TimelineEvent {
-                    time_ns,
-                    source: source.clone(),
-                    what,
-                    class: "core",
-                });
-            };
-            add(&row.invoked, format!("invokes {}", row.call));
-            add(&row.completed, format!("{} → {}", row.call, row.result));
-        }
-        timeline.sort_by_key(|event| event.time_ns);
-        (timeline, logs.iter().map(|log| log.around_more).sum())
     }
 }

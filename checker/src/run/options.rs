@@ -29,6 +29,8 @@ pub(crate) struct RunOptions {
     pub stop_at: Option<Duration>,
     /// The file for the calls in words; an empty path for `calls.txt` in the directory of the run.
     pub trace: Option<PathBuf>,
+    /// Whether to record the packets and the writes to disks.
+    pub captures: bool,
 }
 
 impl RunOptions {
@@ -46,6 +48,7 @@ impl RunOptions {
             deadline: None,
             stop_at: None,
             trace: None,
+            captures: false,
         })
     }
 

@@ -29,6 +29,12 @@ pub struct Calls {
     /// For a replay: whether it has repeated its run exactly, and otherwise the first call that differs.
     pub repeated: Option<bool>,
     pub difference: Option<String>,
+    /// For a replay: whether its history has the same bytes as that of its run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub same_history: Option<bool>,
+    /// The kernel, the processor, and the limits of the machine that programs can see.
+    #[serde(default)]
+    pub machine: BTreeMap<String, String>,
     /// A hash of each program that ran, by its path.
     pub programs: BTreeMap<String, String>,
     /// Two bytes of a hash of each other file of the machine that a program read, by its path.

@@ -7,8 +7,10 @@
 //!                           record.json     the facts from which the verdict was decided
 //!                           results.json    the verdict and its reasons
 //!                           calls.bin       of a deterministic run: checkpoints of its calls
+//!                           capture.pcapng  of its replay: the packets and the writes to disks
 //!                           description/    the user's description, and the files that it names
 //!                           report.html     the report for users
+//!                           timeline.txt    the rows of its timeline
 //!                           nodes/N/        log, cluster file and data of node N, and the rate of
 //!                                           its clock, if the run could set clocks
 //!   store/latest            link to the newest of these directories
@@ -41,13 +43,14 @@ pub(crate) use disks::{Disks, PowerLoss};
 pub use error::Error;
 pub(crate) use label::Label;
 pub(crate) use plan_file::TEST;
-pub(crate) use results::{Outage, RESULTS, Results, UsedWaiver};
+pub(crate) use results::{Outage, RESULTS, Results, StoredFinding, UsedWaiver};
 
 // Names of further files in the directory of a run.
 pub(crate) const HISTORY: &str = "history.jsonl";
 pub(crate) const LEADERS: &str = "leaders.jsonl";
 const RECORD: &str = "record.json";
 pub(crate) const REPORT: &str = "report.html";
+pub(crate) const TIMELINE: &str = "timeline.txt";
 
 /// The directory of one run.
 #[derive(Clone, Debug, Serialize, Deserialize)]

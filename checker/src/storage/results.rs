@@ -24,6 +24,9 @@ pub struct Results {
     /// A name that runs with the same kind of failure share.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cause: Option<String>,
+    /// The findings that decide the verdict, the most important first.
+    #[serde(default)]
+    pub findings: Vec<StoredFinding>,
     /// The waivers that were used.
     #[serde(default)]
     pub waivers: Vec<UsedWaiver>,
@@ -59,6 +62,15 @@ pub struct Results {
     pub history: Json,
 }
 
+/// A rule that applies to a run.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct StoredFinding {
+    pub rule: String,
+    pub verdict: Option<Verdict>,
+    pub time_ns: u64,
+    pub text: String,
+}
+
 /// A time in which operations failed or had to wait.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Outage {
@@ -83,6 +95,11 @@ impl Results {
     /// Reads the results of the run in `dir`.
     pub fn read(dir: &Path) -> Result<Results, Error> {
         read(&dir.join(RESULTS))
+    }
+
+    /// The time of the finding that decides the verdict, if that is known.
+    pub fn failure_ns(&self) -> Option<u64> {
+        self.findings.first().map(|finding| finding.time_ns).filter(|time_ns| *time_ns > 0)
     }
 
     /// The contents of [`RESULTS`]. `functions`: those whose successes it lists.

@@ -338,6 +338,8 @@ mod tests {
             fault
         });
         let results = Results {
+            cause: None,
+            findings: Vec::new(),
             outages: None,
             commands: Vec::new(),
             assertions: Vec::new(),

@@ -141,7 +141,8 @@ impl<'a> CauseView<'a> {
         let row = cause.smallest();
         let mut run = format!("seed {}", row.seed);
         if let Some(finished) = row.finished() {
-            if cause.shrunk.as_ref().is_some_and(|shrunk| std::ptr::eq(shrunk, row)) {
+            // Shrinking may have found nothing smaller.
+            if cause.rows.iter().all(|seed| row.size() < seed.size()) {
                 run += ", shrunk";
             }
             let (_, faults) = finished.faults;

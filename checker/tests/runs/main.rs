@@ -48,11 +48,13 @@ mod scheduler_limits;
 mod search;
 #[path = "../shared/mod.rs"]
 mod shared;
+mod shrinking;
 mod smoke;
 mod storage;
 mod summaries;
 mod systems;
 mod test_commands;
+mod timeline;
 mod turns;
 mod workloads;
 

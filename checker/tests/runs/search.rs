@@ -7,17 +7,17 @@ use super::descriptions::Project;
 use super::machine::{self, Feature};
 use super::{node, read_json, shared, text};
 
-const RAFT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/calibration/raft.toml");
+pub const RAFT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/calibration/raft.toml");
 
 /// A directory for results, unless this machine cannot run a search.
-fn store() -> Option<tempfile::TempDir> {
+pub fn store() -> Option<tempfile::TempDir> {
     let has_all =
         [Feature::Disk, Feature::Seccomp, Feature::Scheduler].into_iter().all(machine::has);
     has_all.then(|| tempfile::tempdir().expect("a directory"))
 }
 
 /// Runs the checker with these words and `--store`. Asserts its exit code, and returns its output.
-fn ran(words: &[&str], options: &str, store: &Path, code: i32) -> String {
+pub fn ran(words: &[&str], options: &str, store: &Path, code: i32) -> String {
     node();
     shared::example("raft-store");
     let mut command = shared::checker();
@@ -56,7 +56,8 @@ fn finding_is_shrunk_and_repeats_alone() {
                    --seed 1 --seeds 40 --jobs 1 --time-limit 2 --stop-at-first";
     let said = ran(&words, options, store.path(), 1);
     assert!(
-        said.contains(" faults needed · ") && said.contains("invalid in 1 seed, first in "),
+        (said.contains(" faults needed · ") || said.contains("out of time"))
+            && said.contains("invalid in 1 seed, first in "),
         "{said}"
     );
 

@@ -142,6 +142,7 @@ fn report_has_verdict_commands_counterexample_faults_and_logs_in_this_order() {
             "<span class=\"word\">invalid</span> key k: stale read: process 2&#x27;s <code>read k</code> returned a",
             "checker run --replay it",
             "checker run --seed 7",
+            "<h2>Timeline</h2>",
             "Counterexample",
             "<code>write k a</code>",
             "<code>write k b</code>",
@@ -154,10 +155,10 @@ fn report_has_verdict_commands_counterexample_faults_and_logs_in_this_order() {
             "kill leader: n1, n1 leads",
             "2.5 ms",
             "log of node 1",
-            "Around the violation",
+            "id=\"drawing\"",
             "invokes write k a",
-            "<code>kill leader: n1",
-            "suspected group=0 peer=&lt;1&gt;",
+            "\"kill leader: n1",
+            "suspected group=0 peer=\\u003c1>",
             "read k → a",
         ],
     );
@@ -187,7 +188,7 @@ fn lost_element_of_a_set_is_marked_in_the_charts() {
     let page = page(run_dir(&sets(json!([]))).path());
     let button = r#"data-from="3000000" data-to="6000000">violation"#;
     let rows = ["<code>add 1</code>", "<code>read</code>", "inconsistent"];
-    has_in_order(&page, &[&["key b: "], &rows[..], &[button, "Around the violation"]].concat());
+    has_in_order(&page, &[&["key b: "], &rows[..], &[button]].concat());
     let run = embedded(&page);
     assert_eq!((&run["core"], &run["offending"]), (&json!([1, 2]), &json!(2)));
 }
@@ -197,7 +198,7 @@ fn cycle_of_transactions_has_its_reasons_and_is_marked_in_the_charts() {
     let page = page(run_dir(&lists(json!([]))).path());
     let button = r#"data-from="3000000" data-to="6000000">violation"#;
     let rows = ["<code>T1: ", "<code>T2: ", "<li>T1 must precede T2", "<li>T2 must precede T1"];
-    has_in_order(&page, &[&rows[..], &[button, "Around the violation"]].concat());
+    has_in_order(&page, &[&rows[..], &[button]].concat());
     assert!(!page.contains("\"<b>"), "a key became markup");
     let run = embedded(&page);
     assert!([json!([1, 2]), json!([2, 1])].contains(&run["core"]), "{}", run["core"]);

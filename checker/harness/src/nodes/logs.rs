@@ -19,7 +19,8 @@ const SEARCHED_BYTES: u64 = 1 << 20;
 
 /// Words of the lines that Go, Rust and Java print above a stack trace. In a log, each line may start
 /// with its time and the name of its process.
-const TRACE_HEADINGS: [&str; 4] =
+#[doc(hidden)]
+pub const TRACE_HEADINGS: [&str; 4] =
     ["panic: ", "fatal error: ", " panicked at ", "Exception in thread "];
 
 impl<S: System + ?Sized> Nodes<S> {

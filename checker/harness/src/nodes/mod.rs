@@ -47,7 +47,6 @@ mod supervisor;
 mod system;
 mod test_commands;
 
-#[doc(hidden)]
 pub use change::MemberCalls;
 pub use change::MemberCommands;
 use change::{Change, Phase};
@@ -58,6 +57,8 @@ pub use error::Error;
 pub use event::{Listener, NodeEvent};
 pub use files::{data, log};
 pub use hosts::create_hosts;
+#[doc(hidden)]
+pub use logs::TRACE_HEADINGS;
 pub use quorate_lab::clocks;
 use state::NodeState;
 pub use supervisor::Health;

@@ -28,15 +28,22 @@ mod plans;
 mod removals;
 mod text;
 
-/// The usual number of tries of a plan, and the most that a short deterministic plan gets.
+/// The usual number of tries of a plan, and the most for a deterministic plan with many faults.
 pub(crate) const TRIES: u32 = 3;
 const TRIES_MAX: u32 = 30;
+
+/// After this many runs without a success, only single faults are still tried, with the usual number of tries.
+const FRUITLESS_RUNS_MAX: u32 = 100;
 
 /// The share of a limited time that the removal of faults may take.
 const FAULTS_SHARE: f64 = 0.8;
 
 /// The most runs that remove the late messages of one fault.
 const MESSAGE_RUNS_MAX: u32 = 20;
+
+/// In real time, chance decides which of these violations a missed write causes first. So they are one cause.
+const SIGNS_OF_MISSED_WRITE: [&str; 5] =
+    [" lost-data", " stale-read", " went-back", " double-cas", " interleaved"];
 
 /// Shrinks the finding in `dir`, prints the result and returns its verdict: vacuous if no replay had its cause.
 /// Call it only from the main thread, like [`super::run_once`]. `tries`: the argument of `--tries`.
@@ -100,8 +107,7 @@ impl Reproduction {
 
     /// The time of its violation in the history.
     fn shows_at_ns(&self) -> u64 {
-        let first = self.run.outcome.causes().first().map(|finding| finding.time_ns);
-        first.filter(|time_ns| *time_ns > 0).unwrap_or(u64::MAX)
+        self.run.results.failure_ns().unwrap_or(u64::MAX)
     }
 
     /// The plan of what has happened until its violation.
@@ -205,7 +211,7 @@ impl Shrinker {
             return Ok(true);
         }
         for number in 2..=tries {
-            if self.shows_in_try(&plan, number, tries)? {
+            if self.may_start_run() && self.try_once(&plan, number, tries)? {
                 return Ok(true);
             }
         }
@@ -215,30 +221,31 @@ impl Shrinker {
     /// Removes the faults after the violation, and then ever more of those before it. Damage that earlier faults
     /// have done recurs in a deterministic run, so one try suffices.
     fn remove_last_faults(&mut self) -> Result<(), Error> {
-        let mut count = 1;
-        while count > 0 && self.smallest().faults() > 0 {
+        let mut step = 1;
+        let mut kept_min = 0;
+        loop {
             let smallest = self.smallest();
             let all = smallest.faults();
             let records = &smallest.run.results.faults;
             let earlier = records.partition_point(|fault| fault.started <= smallest.shows_at_ns());
 
-            let kept = if earlier < all { earlier } else { all.saturating_sub(count) };
+            // The steps grow until a try fails. A bisection follows.
+            let kept = all.saturating_sub(step).max((kept_min + all) / 2).min(earlier);
+            if kept >= all || kept < kept_min {
+                return Ok(());
+            }
             let mut plan = plans::without(&smallest.until_violation(), &Vec::from_iter(kept..all));
-            if earlier == all {
+            if kept < earlier {
                 plans::trim_end(&mut plan);
+                step *= 2;
             }
             if !self.is_deterministic() {
                 plan = smallest.with_crash_points(plan);
             }
-
-            count = match (self.shows(&plan, 1)?, earlier < all) {
-                (true, true) => count,
-                (true, false) => 2 * count,
-                (false, true) => 0,
-                (false, false) => count.min(all) / 2,
-            };
+            if !self.shows(&plan, 1)? {
+                kept_min = kept + 1;
+            }
         }
-        Ok(())
     }
 
     /// Tries removals, the most promising first, until one succeeds. Returns whether one has.
@@ -249,19 +256,29 @@ impl Shrinker {
         let plan = smallest.with_crash_points(smallest.until_violation());
         let mut removals = removals::of(&plan, idle);
 
+        let fruitless_from = self.runs + FRUITLESS_RUNS_MAX;
         while self.may_start_run() {
+            let is_fruitless = self.runs >= fruitless_from;
+            if is_fruitless {
+                removals.retain(|removal| removal.removed.len() == 1);
+            }
             let numbers = 0..removals.len();
             let next = numbers.min_by(|a, b| removals[*a].cost().total_cmp(&removals[*b].cost()));
             let Some(next) = next else { break };
 
             let removal = &mut removals[next];
-            let tries = self.tries_of(&removal.plan);
-            removal.tries += 1;
-            let runs = self.runs;
-            if self.shows_in_try(&removal.plan, removal.tries, tries)? {
-                return Ok(true);
+            let tries = match self.stated_tries {
+                Some(tries) => tries,
+                None if is_fruitless || !self.is_deterministic() => TRIES,
+                None => TRIES_MAX.min(TRIES * (removal.plan.schedule.faults().count() as u32 + 1)),
+            };
+            if removal.tries < tries {
+                removal.tries += 1;
+                if self.try_once(&removal.plan, removal.tries, tries)? {
+                    return Ok(true);
+                }
             }
-            if removal.tries < tries || self.runs == runs || self.options.interrupts.received() {
+            if removal.tries < tries || self.options.interrupts.received() {
                 continue;
             }
 
@@ -342,7 +359,7 @@ impl Shrinker {
         }
         let mut plan = plan.clone();
         plan.original.repeats = Some(run.dir.path().to_path_buf());
-        let replay = execute(plan.clone(), &self.options)?;
+        let replay = execute(plan.clone(), &RunOptions { captures: true, ..self.options.clone() })?;
         if Calls::read(replay.dir.path()).is_some_and(|calls| calls.repeated == Some(true)) {
             self.keep_if_smaller(plan, replay, 1).map(drop)
         } else {
@@ -368,30 +385,17 @@ impl Shrinker {
         Ok(())
     }
 
-    /// A short deterministic plan gets as much time as a long one, while several faults remain.
-    fn tries_of(&self, plan: &Plan) -> u32 {
-        if self.stated_tries.is_some() || !self.is_deterministic() {
-            return self.stated_tries.unwrap_or(TRIES);
-        }
-        let shortness = plans::duration_ms(&self.original) / plans::duration_ms(plan);
-        let factor = shortness.min(self.smallest().faults() as u64) as u32;
-        TRIES.saturating_mul(factor).clamp(TRIES, TRIES_MAX)
-    }
-
     /// Whether one of `tries` runs of a plan shows the violation. It is then the smallest.
     fn shows(&mut self, plan: &Plan, tries: u32) -> Result<bool, Error> {
         for number in 1..=tries {
-            if self.shows_in_try(plan, number, tries)? {
+            if self.may_start_run() && self.try_once(plan, number, tries)? {
                 return Ok(true);
             }
         }
         Ok(false)
     }
 
-    fn shows_in_try(&mut self, plan: &Plan, number: u32, tries: u32) -> Result<bool, Error> {
-        if !self.may_start_run() {
-            return Ok(false);
-        }
+    fn try_once(&mut self, plan: &Plan, number: u32, tries: u32) -> Result<bool, Error> {
         let mut plan = Plan { is_shrinking: true, is_replay: true, ..plan.clone() };
         match &mut plan.deterministic {
             Some(mode) => {
@@ -417,7 +421,9 @@ impl Shrinker {
     fn execute(&mut self, plan: Plan, number: u32, tries: u32) -> Result<FinishedRun, Error> {
         self.runs += 1;
         let size = text::of_plan(self, &plan);
-        let mut run = execute(plan, &self.options)?;
+        // The first replay may stay the smallest run.
+        let captures = plan.original.repeats.is_some();
+        let mut run = execute(plan, &RunOptions { captures, ..self.options.clone() })?;
         run.frozen = None;
         if self.prints_runs {
             let verdict = run.results.verdict;
@@ -432,7 +438,15 @@ impl Shrinker {
     }
 
     fn has_cause(&self, run: &FinishedRun) -> bool {
-        run.results.verdict == self.verdict && (self.cause.is_none() || self.cause == run.cause)
+        let is_of_missed_write = |cause: &Option<String>| {
+            cause
+                .as_ref()
+                .is_some_and(|cause| SIGNS_OF_MISSED_WRITE.iter().any(|sign| cause.ends_with(sign)))
+        };
+        let is_alike = !self.is_deterministic()
+            && [&self.cause, &run.cause].into_iter().all(is_of_missed_write);
+        run.results.verdict == self.verdict
+            && (self.cause.is_none() || self.cause == run.cause || is_alike)
     }
 
     /// Makes a run the smallest if it has the cause, or else removes it. Returns whether it has.

@@ -3,7 +3,7 @@
 //! After the removal of a fault, a run takes another course, in which the remaining faults meet the bug only
 //! by chance. So one try proves little, and many tries of a short plan are worth more than one of a long plan.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use super::plans::{self, is_background};
 use crate::faults::Step;
@@ -22,14 +22,14 @@ pub(super) struct Removal {
     pub plan: Plan,
     /// Number of its runs so far.
     pub tries: u32,
+    /// Its gain, multiplied by an estimate of its chance in one run.
+    worth: f64,
 }
 
 impl Removal {
-    /// The cost of all tries including the next one, relative to the gain. Larger removals succeed less
-    /// often, so the gain grows only with the root of their size.
+    /// The duration of all tries including the next one, relative to their worth.
     pub fn cost(&self) -> f64 {
-        let duration_ms = u64::from(self.tries + 1) * plans::duration_ms(&self.plan);
-        duration_ms as f64 / (self.removed.len() as f64).sqrt()
+        f64::from(self.tries + 1) * plans::duration_ms(&self.plan) as f64 / self.worth
     }
 }
 
@@ -40,28 +40,43 @@ pub(super) fn of(plan: &Plan, idle: Vec<usize>) -> Vec<Removal> {
     let (background, main): (Vec<usize>, Vec<usize>) =
         all.iter().partition(|number| is_background(faults[**number]));
 
-    let mut sets = BTreeSet::from([all.clone(), idle, background]);
-    sets.extend(storms(plan, &faults));
-    sets.extend(WINDOWS.map(|count| before_last(&faults, &main, count)));
+    // Each set has a factor for its chance. The last faults have met the bug, so a plan without them has the least.
+    let mut sets = BTreeMap::new();
+    let mut others = vec![all.clone(), background];
+    others.extend(storms(plan, &faults));
     for parts in PARTS {
-        sets.extend(main.chunks(main.len().div_ceil(parts).max(1)).map(<[usize]>::to_vec));
+        others.extend(main.chunks(main.len().div_ceil(parts).max(1)).map(<[usize]>::to_vec));
     }
-    sets.extend(all.iter().map(|number| vec![*number]));
+    others.extend(all.iter().map(|number| vec![*number]));
+    for removed in others {
+        let has_last = main.last().is_some_and(|last| removed.contains(last));
+        sets.insert(removed, if has_last { 0.15 } else { 0.5 });
+    }
+    sets.extend(
+        WINDOWS
+            .map(|count| (before_last(&faults, &main, count), if count == 0 { 0.15 } else { 1.0 })),
+    );
+    sets.insert(idle, 2.0);
     sets.remove(&Vec::new());
 
     let mut removals = Vec::new();
-    for removed in sets {
+    for (removed, factor) in sets {
+        // The chance grows with the faults that stay, and the gain with the logarithm of their share.
+        let kept = (all.len() - removed.len() + 1) as f64;
+        let mut worth = factor * kept * ((all.len() + 1) as f64 / kept).ln();
         let with_waits = plans::without(plan, &removed);
+
         // The bug may need the data that the load has written meanwhile, so both plans are tried. A replay in
         // real time keeps the times of its operations, and so its faults must keep theirs.
         if plan.deterministic.is_some() {
             let mut shorter = with_waits.clone();
             plans::trim_start(&mut shorter);
             if 4 * plans::duration_ms(&shorter) < 3 * plans::duration_ms(&with_waits) {
-                removals.push(Removal { removed: removed.clone(), plan: shorter, tries: 0 });
+                removals.push(Removal { removed: removed.clone(), plan: shorter, tries: 0, worth });
+                worth /= 2.0;
             }
         }
-        removals.push(Removal { removed, plan: with_waits, tries: 0 });
+        removals.push(Removal { removed, plan: with_waits, tries: 0, worth });
     }
     removals
 }
@@ -100,7 +115,7 @@ mod tests {
         let mut removals = of(&plan, Vec::new());
         removals.sort_by(|one, other| one.cost().total_cmp(&other.cost()));
 
-        assert_eq!(removals[0].removed, Vec::from_iter(0..29));
+        assert_eq!(removals[0].removed, Vec::from_iter(0..26));
         assert_eq!(removals[0].plan.schedule.steps[0].at_ms, 1_000);
         let has = |removed: Vec<usize>| removals.iter().any(|removal| removal.removed == removed);
         assert!((0..30).all(|number| has(vec![number])));

@@ -53,7 +53,7 @@ const KEYS = {
 };
 document.addEventListener("keydown", (event) => {
   const action = KEYS[event.key];
-  if (!action || event.ctrlKey || event.metaKey || event.altKey) return;
+  if (!action || event.target.matches("input") || event.ctrlKey || event.metaKey || event.altKey) return;
   event.preventDefault();
   ACTIONS[action]();
 });
@@ -63,9 +63,3 @@ for (const media of ["(prefers-color-scheme: dark)", "print"]) {
   matchMedia(media).addEventListener("change", view.draw);
 }
 view.draw();
-
-for (const row of document.querySelectorAll("[data-message]")) {
-  const arrow = document.getElementById(`arrow-${row.dataset.message}`);
-  row.addEventListener("focus", () => arrow.classList.add("chosen"));
-  row.addEventListener("blur", () => arrow.classList.remove("chosen"));
-}

@@ -54,6 +54,10 @@ function drawInterval(context, colour, place, row, interval, top) {
   }
   context.fillStyle = NODE_COLOURS[(row.node - 1) % NODE_COLOURS.length];
   context.fillRect(left, top + 2, width, ROW_PX - 4);
+  // A single reading has no width.
+  context.beginPath();
+  context.arc(left, top + ROW_PX / 2, 4, 0, 2 * Math.PI);
+  context.fill();
   context.save();
   context.beginPath();
   context.rect(left, top, width - 2, ROW_PX);
@@ -68,7 +72,8 @@ const STATES = { leads: "claims to lead", follows: "does not lead", silent: "no 
 
 function intervalAt(us, y) {
   const row = rows[Math.floor(y / ROW_PX)];
-  const interval = row?.intervals.find((one) => one.from <= us && us <= one.to);
+  const near = (view.to - view.from) / 300;
+  const interval = row?.intervals.find((one) => one.from - near <= us && us <= one.to + near);
   if (!interval) return "";
   const ballot = interval.ballot ? `, ballot ${interval.ballot}` : "";
   const seconds = (time) => (time / 1e6).toFixed(3);

@@ -1,19 +1,23 @@
 //! The hidden subcommands of a deterministic run: the scheduler, and its guest.
 
+use std::cell::RefCell;
 use std::fs::{self, File};
 use std::io::{self, Read};
 use std::os::fd::AsFd;
 use std::path::{Path, PathBuf};
 use std::process::{self, Command, Stdio};
+use std::rc::Rc;
 use std::time::Duration;
 
 use clap::Args;
+use quorate_scheduler::capture::Capture;
 use quorate_scheduler::isolation::{self, DIR};
 use quorate_scheduler::{Options, Summary, guest};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::watchdog::{HEARTBEAT, RUN_OVER};
+use crate::capture::Recorder;
 use crate::described::Source;
 use crate::plan::Plan;
 use crate::run::{FailedRun, RunOptions, budgets, local};
@@ -42,6 +46,11 @@ pub struct ScheduleLine {
     trace: Option<PathBuf>,
     #[arg(long)]
     stop_at_ns: Option<u64>,
+    /// Whether to write a capture, and the time of the violation before which that matters most.
+    #[arg(long)]
+    capture: bool,
+    #[arg(long)]
+    violation_ns: Option<u64>,
     /// Whether to show the stored files of the description in their original directory, which is missing.
     #[arg(long)]
     restore_description: bool,
@@ -120,7 +129,12 @@ fn run(line: &ScheduleLine) -> io::Result<Ended> {
     let plan = line.dir.is_some().then(read_plan).transpose()?;
     isolation::prepare()
         .map_err(|error| io::Error::other(crate::sandbox::Error::Namespaces(error).to_string()))?;
+    let recorder = Rc::new(RefCell::new(None));
     if let Some((plan, dir)) = plan.zip(line.dir.as_deref()) {
+        if line.capture {
+            recorder.replace(Some(Recorder::new(&plan, line.violation_ns)));
+            options.capture = Some(capture(recorder.clone(), &plan));
+        }
         if line.restore_description
             && let Some(original) = plan.system.as_ref().and_then(Source::own_directory)
         {
@@ -148,6 +162,10 @@ fn run(line: &ScheduleLine) -> io::Result<Ended> {
         {
             copy(&inside.join(name), &dir.join(name)).map_err(located(dir))?;
         }
+        // The verdict stands without a capture.
+        if let Some(Err(error)) = recorder.take().map(|recorder| recorder.finish(dir)) {
+            stdio::print_error(format_args!("checker: the capture is incomplete: {error}"));
+        }
     }
     let seen =
         fs::read(inside.join(SEEN)).ok().and_then(|bytes| serde_json::from_slice(&bytes).ok());
@@ -157,6 +175,15 @@ fn run(line: &ScheduleLine) -> io::Result<Ended> {
         log: String::from_utf8_lossy(&fs::read(inside.join(LOG))?).into_owned(),
         obstacle: fs::read_to_string(inside.join(OBSTACLE)).ok(),
     })
+}
+
+fn capture(recorder: Rc<RefCell<Option<Recorder>>>, plan: &Plan) -> Capture {
+    let sink = move |time_ns, event, bytes| {
+        if let Some(recorder) = &mut *recorder.borrow_mut() {
+            recorder.add(time_ns, event, bytes);
+        }
+    };
+    Capture { sink: Box::new(sink), has_own_disks: plan.has_disks() }
 }
 
 /// The first bytes of the scheduler's input: the length of the plan, and the plan.

@@ -20,7 +20,7 @@ use super::{FailedRun, PerformedRun, RunOptions};
 use crate::error::Error;
 use crate::output::print_once;
 use crate::plan::Plan;
-use crate::storage::{Calls, RunDir};
+use crate::storage::{Calls, Results, RunDir};
 use crate::verdict::record::{Event, Fact, RunRecord};
 use crate::verdict::{BAD_ARGUMENTS, CHECKER_FAILED};
 
@@ -28,6 +28,7 @@ mod environment;
 mod frozen;
 mod inputs;
 mod inside;
+mod machine;
 mod watchdog;
 
 use environment::Environment;
@@ -69,7 +70,11 @@ pub(super) fn perform(
                 let _ = dir.clone().remove();
             }
         })?;
-    let calls = calls(&summary, &variables, started.elapsed().as_secs_f64(), earlier.as_ref());
+    let mut calls = calls(&summary, &variables, started.elapsed().as_secs_f64(), earlier.as_ref());
+    calls.same_history = plan.original.repeats.as_deref().map(|original| {
+        let [then, now] = [&RunDir::at(original), dir].map(|run| inputs::hash(run.history()));
+        now.is_some() && now == then
+    });
     if !options.is_quiet {
         log.lines().map(String::from).chain(summary.refusals.iter().cloned()).for_each(print_once);
     }
@@ -77,6 +82,12 @@ pub(super) fn perform(
         .or_else(|| other_node_program(plan))
         .or_else(|| inputs::likely_cause(earlier.as_ref()?, &calls))
         .or(calls.caveats.first().cloned());
+    let of_machine =
+        earlier.as_ref().and_then(|earlier| machine::differences(&earlier.machine, &calls.machine));
+    let cause = [cause, of_machine]
+        .into_iter()
+        .flatten()
+        .reduce(|first, second| first + "\n    " + &second);
     if let Some(seen) = &mut seen {
         add_limits(seen, &summary);
     }
@@ -232,6 +243,13 @@ fn command(plan: &Plan, dir: &RunDir, options: &RunOptions) -> Result<Command, E
     if let Some(earlier) = &plan.original.repeats {
         command.arg("--repeats").arg(earlier);
     }
+    if options.captures {
+        let earlier = plan.original.repeats.as_deref().and_then(|dir| Results::read(dir).ok());
+        let violation_ns = earlier.and_then(|results| results.failure_ns());
+        command
+            .arg("--capture")
+            .args(violation_ns.map(|time_ns| format!("--violation-ns={time_ns}")));
+    }
     if plan.original.description.is_some() {
         command.arg("--restore-description");
     }
@@ -269,6 +287,8 @@ fn calls(
         repeated: earlier.map(|it| (it.calls, &it.hash) == (summary.calls, &hash)),
         hash,
         difference: summary.difference.clone(),
+        same_history: None,
+        machine: machine::properties(),
         programs: inputs::hashes(&summary.programs, inputs::PROGRAM_DIGITS),
         files: inputs::hashes(&summary.files, inputs::FILE_DIGITS),
         counts: summary.counts.clone(),
@@ -288,6 +308,11 @@ fn lines_of(
     let mut lines = vec![format!(
         "deterministic: {virtual_s:.1} virtual s in {real_s:.1} s · {count} calls · hash {hash}"
     )];
+    if calls.repeated != Some(true) && calls.same_history == Some(true) {
+        lines.push(String::from(
+            "same history, byte for byte; the following is only about the system calls",
+        ));
+    }
     lines.extend(plan.original.repeats.as_ref().map(|_| {
         match (calls.repeated, &calls.difference) {
             (Some(true), _) => String::from("repeated exactly"),

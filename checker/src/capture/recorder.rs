@@ -1,0 +1,304 @@
+//! Turns the events of a run into frames with their fates, within a limit of memory.
+
+use std::collections::{HashMap, VecDeque};
+use std::io;
+use std::path::Path;
+
+use quorate_lab::internal::budget::Size;
+use quorate_scheduler::capture::{Event, FileId};
+use quorate_terminal::counted;
+
+use super::{Capture, Fate, Frame, WriteTarget, file};
+use crate::plan::Plan;
+
+/// The limit of a capture, and what each frame counts beside its bytes.
+const SIZE_BYTES_MAX: u64 = 256 << 20;
+const FRAME_BYTES: u64 = 100;
+
+/// A larger write becomes several frames, because Wireshark refuses a file with a larger one.
+const WRITE_BYTES_MAX: usize = 128 << 10;
+
+/// The timers of a deterministic run may add this much to the latency of a packet.
+const TIMER_SLACK_US: u64 = 2_000;
+
+/// The start of a packet, which identifies it: the IP header with its id, and the ports. No fault changes it.
+type PacketKey = [u8; 28];
+
+pub(crate) struct Recorder {
+    frames: VecDeque<Frame>,
+    size_bytes: u64,
+    size_bytes_max: u64,
+    /// Numbers of the frames that the limit has removed from the start, and kept from the end.
+    removed: u64,
+    refused: u64,
+    /// The time of the violation after the origin of the history, if it is known, and that origin.
+    violation_ns: Option<u64>,
+    origin_ns: Option<u64>,
+    latency_us: u64,
+    /// The numbers of frames, counted from the first one of the run: of each packet, and of the writes to
+    /// each file.
+    packets: HashMap<PacketKey, u64>,
+    writes: HashMap<FileId, FileWrites>,
+}
+
+#[derive(Default)]
+struct FileWrites {
+    all: VecDeque<u64>,
+    unsynced: VecDeque<u64>,
+}
+
+impl Recorder {
+    /// `violation_ns`: the time in the history up to which later frames replace the oldest ones.
+    pub fn new(plan: &Plan, violation_ns: Option<u64>) -> Recorder {
+        let latencies = plan.schedule.faults().filter_map(|step| step.fault.lateness());
+        let latency_ms = latencies.map(|lateness| lateness.latency_ms).max().unwrap_or(0);
+        Recorder {
+            frames: VecDeque::new(),
+            size_bytes: 0,
+            size_bytes_max: SIZE_BYTES_MAX,
+            removed: 0,
+            refused: 0,
+            violation_ns,
+            origin_ns: None,
+            latency_us: u64::from(latency_ms) * 1_000 + TIMER_SLACK_US,
+            packets: HashMap::new(),
+            writes: HashMap::new(),
+        }
+    }
+
+    pub fn add(&mut self, time_ns: u64, event: Event, bytes: Vec<u8>) {
+        match event {
+            Event::Origin => self.origin_ns = Some(time_ns),
+            Event::Sent => self.send(time_ns, bytes),
+            Event::Arrived => self.arrive(time_ns, bytes),
+            Event::Written { file, path, offset } => {
+                self.write(time_ns, file, &path, offset, &bytes)
+            }
+            Event::Synced(file) => self.settle(time_ns, Fate::Synced, |other| other == file),
+            Event::SyncFailed(file) => {
+                self.settle(time_ns, Fate::SyncFailed, |other| other == file)
+            }
+            Event::SyncedAll(node) => self.settle(time_ns, Fate::Synced, |file| file.node == node),
+            Event::Lost(file, start, end) => {
+                let unsynced = self.writes.get(&file).map(|writes| writes.unsynced.clone());
+                self.lose(time_ns, unsynced.unwrap_or_default(), start, end);
+            }
+            Event::Removed(file) => {
+                let writes = self.writes.remove(&file).unwrap_or_default();
+                self.lose(time_ns, writes.all, 0, u64::MAX);
+            }
+            Event::PowerLost(node) => {
+                self.settle(time_ns, Fate::Survived, |file| file.node == node)
+            }
+        }
+    }
+
+    /// Writes the capture into the directory of the run.
+    pub fn finish(self, dir: &Path) -> io::Result<()> {
+        file::write(&dir.join(file::FILE), &self.into_capture())
+    }
+
+    fn into_capture(self) -> Capture {
+        let limit = Size(self.size_bytes_max);
+        let mut gaps = Vec::new();
+        if self.removed > 0 {
+            let first_ns = self.frames.front().map_or(0, |frame| frame.time_ns);
+            let first_s =
+                (first_ns as i64 - self.origin_ns.unwrap_or(first_ns) as i64) as f64 / 1e9;
+            let count = counted(self.removed, "frame");
+            gaps.push(format!(
+                "The capture has reached its limit of {limit}, and lacks {count} before {first_s:.3} s."
+            ));
+        }
+        if self.refused > 0 {
+            let count = counted(self.refused, "frame");
+            gaps.push(format!(
+                "The capture has reached its limit of {limit}, and lacks {count} after the violation."
+            ));
+        }
+        Capture { frames: self.frames.into(), gaps }
+    }
+
+    fn send(&mut self, time_ns: u64, bytes: Vec<u8>) {
+        let key = bytes.first_chunk().copied();
+        let number =
+            self.push(Frame { time_ns, bytes, write: None, fate: Fate::Dropped, delay_us: 0 });
+        self.packets.extend(key.zip(number));
+    }
+
+    fn arrive(&mut self, time_ns: u64, bytes: Vec<u8>) {
+        let latency_us = self.latency_us;
+        let number = bytes.first_chunk().and_then(|key: &PacketKey| self.packets.get(key).copied());
+        let Some(frame) = number.and_then(|number| self.frame(number)) else { return };
+
+        let delay_us = (time_ns - frame.time_ns) / 1_000;
+        if frame.fate != Fate::Dropped {
+            self.push(Frame { time_ns, bytes, write: None, fate: Fate::Copied, delay_us });
+            return;
+        }
+        frame.delay_us = delay_us;
+        frame.fate = if frame.bytes != bytes {
+            Fate::Damaged
+        } else if delay_us > latency_us {
+            Fate::Late
+        } else {
+            Fate::Delivered
+        };
+    }
+
+    fn write(&mut self, time_ns: u64, file: FileId, path: &str, offset: Option<u64>, bytes: &[u8]) {
+        let path = path.split_once("/data/").map_or(path, |(_, below_data)| below_data);
+        for (start, part) in (0..).step_by(WRITE_BYTES_MAX).zip(bytes.chunks(WRITE_BYTES_MAX)) {
+            let offset = offset.map(|offset| offset + start);
+            let write =
+                Some(Box::new(WriteTarget { node: file.node, path: path.to_string(), offset }));
+            let frame =
+                Frame { time_ns, bytes: part.to_vec(), write, fate: Fate::Unsynced, delay_us: 0 };
+            let Some(number) = self.push(frame) else { continue };
+
+            let writes = self.writes.entry(file).or_default();
+            for numbers in [&mut writes.all, &mut writes.unsynced] {
+                numbers.drain(..numbers.partition_point(|number| *number < self.removed));
+                numbers.push_back(number);
+            }
+        }
+    }
+
+    /// Gives their fate to the unsynced writes of the selected files.
+    fn settle(&mut self, time_ns: u64, fate: Fate, is_selected: impl Fn(FileId) -> bool) {
+        let selected = self.writes.iter_mut().filter(|(file, _)| is_selected(**file));
+        let numbers = Vec::from_iter(selected.flat_map(|(_, writes)| writes.unsynced.drain(..)));
+        for number in numbers {
+            if let Some(frame) = self.frame(number).filter(|frame| frame.fate == Fate::Unsynced) {
+                frame.fate = fate;
+                frame.delay_us = (time_ns - frame.time_ns) / 1_000;
+            }
+        }
+    }
+
+    /// Marks those of the writes with these `numbers` that had some of the bytes from `start` to before `end`.
+    fn lose(&mut self, time_ns: u64, numbers: VecDeque<u64>, start: u64, end: u64) {
+        for number in numbers {
+            let Some(frame) = self.frame(number) else { continue };
+            let Some(offset) = frame.write.as_ref().and_then(|write| write.offset) else {
+                continue;
+            };
+            let write_end = offset + frame.bytes.len() as u64;
+            if offset < end && start < write_end {
+                let is_whole = start <= offset && write_end <= end;
+                frame.fate = if is_whole { Fate::Lost } else { Fate::PartlyLost };
+                frame.delay_us = (time_ns - frame.time_ns) / 1_000;
+            }
+        }
+    }
+
+    /// Returns the number of the frame, unless the limit refuses it.
+    fn push(&mut self, frame: Frame) -> Option<u64> {
+        let size_of = |frame: &Frame| frame.bytes.len() as u64 + FRAME_BYTES;
+        let violation_ns =
+            self.origin_ns.zip(self.violation_ns).map(|(origin, after)| origin + after);
+        let is_full = self.size_bytes + size_of(&frame) > self.size_bytes_max;
+        if self.refused > 0
+            || (is_full && violation_ns.is_some_and(|time_ns| frame.time_ns > time_ns))
+        {
+            self.refused += 1;
+            return None;
+        }
+
+        self.size_bytes += size_of(&frame);
+        while self.size_bytes > self.size_bytes_max
+            && let Some(oldest) = self.frames.pop_front()
+        {
+            self.size_bytes -= size_of(&oldest);
+            if let Some(key) = oldest.bytes.first_chunk()
+                && self.packets.get(key) == Some(&self.removed)
+            {
+                self.packets.remove(key);
+            }
+            self.removed += 1;
+        }
+        self.frames.push_back(frame);
+        Some(self.removed + self.frames.len() as u64 - 1)
+    }
+
+    fn frame(&mut self, number: u64) -> Option<&mut Frame> {
+        self.frames.get_mut(number.checked_sub(self.removed)? as usize)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const MS: u64 = 1_000_000;
+
+    fn fates(recorder: Recorder) -> Vec<String> {
+        recorder.into_capture().frames.iter().map(Frame::comment).collect()
+    }
+
+    #[test]
+    fn packet_has_the_fate_of_its_arrivals() {
+        let mut recorder = Recorder::new(&Plan::default(), None);
+        for id in 0..4 {
+            recorder.add(0, Event::Sent, vec![id; 40]);
+        }
+        recorder.add(MS, Event::Arrived, vec![0; 40]);
+        recorder.add(2 * MS, Event::Arrived, [[3; 30], [9; 30]].concat());
+        recorder.add(70 * MS, Event::Arrived, vec![1; 40]);
+        recorder.add(90 * MS, Event::Arrived, vec![0; 40]);
+        let expected = [
+            "delivered after 1.000 ms",
+            "late by 70.000 ms",
+            "dropped",
+            "damaged, and delivered after 2.000 ms",
+            "copied, and delivered again after 90.000 ms",
+        ];
+        assert_eq!(fates(recorder), expected);
+    }
+
+    #[test]
+    fn write_is_synced_or_lost_with_its_own_bytes() {
+        let mut recorder = Recorder::new(&Plan::default(), None);
+        let [log, other] = [1, 2].map(|inode| FileId { node: 1, inode });
+        let write = |file, offset| Event::Written { file, path: "f".into(), offset: Some(offset) };
+        let events = [
+            write(log, 0),
+            write(other, 0),
+            Event::Synced(log),
+            write(log, 10),
+            write(log, 20),
+            write(log, 30),
+            Event::Lost(log, 25, 40),
+            Event::PowerLost(1),
+            write(log, 25),
+            Event::Removed(other),
+        ];
+        for (time_ms, event) in (0..).zip(events) {
+            recorder.add(time_ms * MS, event, vec![0; 10]);
+        }
+        let expected = [
+            "write of n1 at 0, synced after 2.000 ms: f",
+            "write of n1 at 0, lost by a power loss after 8.000 ms: f",
+            "write of n1 at 10, not synced, but kept by a power loss after 4.000 ms: f",
+            "write of n1 at 20, partly lost by a power loss after 2.000 ms: f",
+            "write of n1 at 30, lost by a power loss after 1.000 ms: f",
+            "write of n1 at 25, not synced: f",
+        ];
+        assert_eq!(fates(recorder), expected);
+    }
+
+    #[test]
+    fn flood_keeps_the_part_before_the_violation_and_names_the_rest() {
+        let mut recorder = Recorder::new(&Plan::default(), Some(500 * MS));
+        recorder.size_bytes_max = 100 * (40 + FRAME_BYTES);
+        recorder.add(0, Event::Origin, Vec::new());
+        for number in 1..=1_000u64 {
+            recorder.add(number * MS, Event::Sent, number.to_le_bytes().repeat(5));
+        }
+        assert_eq!(recorder.packets.len(), 100);
+        let Capture { frames, gaps } = recorder.into_capture();
+        assert!(frames.iter().map(|frame| frame.time_ns / MS).eq(401..=500));
+        assert!(gaps[0].ends_with("lacks 400 frames before 0.401 s."), "{gaps:?}");
+        assert!(gaps[1].ends_with("lacks 500 frames after the violation."), "{gaps:?}");
+    }
+}

@@ -1,0 +1,87 @@
+//! Reads the last lines of a log, which a finding quotes: their fatal message, and their times.
+
+use std::time::SystemTime;
+
+use crate::nodes::TRACE_HEADINGS;
+use crate::report::dated;
+
+/// Parts of the words with which programs say why they end, in lower case.
+const FATAL_WORDS: [&str; 8] =
+    ["fatal", "panic", "error", "assert", "exception", "abort", "corrupt", "cannot"];
+
+const MESSAGE_CHARS_MAX: usize = 300;
+
+/// The line that most likely says why a node has ended. `has_exit_code`: whether it has ended itself, in which
+/// case its last line is the best guess.
+pub(super) fn fatal_message(log_tail: &str, has_exit_code: bool) -> Option<String> {
+    let lines = log_tail.lines().map(|line| dated(line, SystemTime::UNIX_EPOCH).1.trim());
+    let lines = Vec::from_iter(lines.filter(|line| !line.is_empty()));
+    let is_heading = |line: &&str| TRACE_HEADINGS.iter().any(|heading| line.contains(heading));
+    let is_fatal = |line: &&&str| FATAL_WORDS.iter().any(|word| line.to_lowercase().contains(word));
+
+    let message = match lines.iter().position(is_heading) {
+        // Rust prints its message in the second line.
+        Some(at) if lines[at].ends_with(':') => lines[at..lines.len().min(at + 2)].join(" "),
+        Some(at) => lines[at].to_string(),
+        None => {
+            lines.iter().rfind(is_fatal).or(lines.last().filter(|_| has_exit_code))?.to_string()
+        }
+    };
+    Some(message.chars().take(MESSAGE_CHARS_MAX).collect())
+}
+
+/// The words of a message, without those that have digits. These differ between two crashes with one cause.
+pub(super) fn without_numbers(message: &str) -> String {
+    let words = message.split(|c: char| !c.is_alphanumeric());
+    let words =
+        words.filter(|word| !word.is_empty() && !word.contains(|c: char| c.is_ascii_digit()));
+    Vec::from_iter(words).join(" ")
+}
+
+/// Replaces the date of each line by its time in the history, which began at `started`.
+pub(super) fn on_clock_of_history(log_tail: &str, started: SystemTime) -> String {
+    let convert = |line| match dated(line, started) {
+        (Some(time_ns), text) => format!("{:.3} s  {text}", time_ns as f64 / 1e9),
+        (None, text) => text.to_string(),
+    };
+    Vec::from_iter(log_tail.lines().map(convert)).join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn crashes_share_a_cause_only_if_their_messages_differ_in_numbers() {
+        let cause = |lines: &[&str], has_exit_code| {
+            let dated =
+                Vec::from_iter(lines.iter().map(|line| format!("2027-01-15T00:00:01.5Z {line}")));
+            fatal_message(&dated.join("\n"), has_exit_code).map(|message| without_numbers(&message))
+        };
+        for (lines, has_exit_code, expected) in [
+            (
+                &["fatal: bad record at 0x1f in log-7", "bye"][..],
+                true,
+                Some("fatal bad record at in log"),
+            ),
+            (
+                &["thread 'main' (7) panicked at a.rs:1:5:", "index 9", "note: error"],
+                true,
+                Some("thread main panicked at a rs index"),
+            ),
+            (&["panic: nil map", "...", "errors.go:7"], true, Some("panic nil map")),
+            (&["serving", "the log ends at 7"], true, Some("the log ends at")),
+            (&["serving"], false, None),
+            (&[], true, None),
+        ] {
+            assert_eq!(cause(lines, has_exit_code).as_deref(), expected);
+        }
+    }
+
+    #[test]
+    fn quoted_lines_have_the_times_of_the_history() {
+        let started = humantime::parse_rfc3339("2027-01-15T00:00:00.290Z").expect("a date");
+        let quoted = on_clock_of_history("2027-01-15T00:00:08.947Z sent\n...", started);
+        assert_eq!(quoted, "8.657 s  sent\n...");
+    }
+}

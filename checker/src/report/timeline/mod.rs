@@ -1,0 +1,214 @@
+//! The timeline of a run: its faults, logs, messages and writes, and the operations of its counterexample,
+//! all on the clock of its history.
+//!
+//! ```text
+//!   history, results ─┐
+//!   logs ─────────────┼─► rows ─► mark values ─► fold routine ─┬─► timeline.txt   all rows
+//!   capture, journal ─┘                                        └─► the page       those that fit
+//! ```
+
+use std::path::Path;
+use std::time::UNIX_EPOCH;
+
+use super::contents::Contents;
+use crate::capture::{self, Fate};
+use crate::storage::Error;
+use crate::verdict::Verdict;
+
+mod events;
+mod frames;
+mod journal;
+mod log_lines;
+mod payload;
+mod routine;
+mod text;
+mod values;
+mod view;
+
+pub(super) use view::View;
+
+/// The column of all clients. Those of the nodes follow.
+const CLIENTS: usize = 0;
+
+/// Whether the bytes of messages and writes are shown. They may be secret.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Payloads {
+    Shown,
+    Hidden,
+}
+
+pub(super) struct Timeline {
+    columns: Columns,
+    /// Ascending by time.
+    rows: Vec<Row>,
+    /// The time at which the page opens.
+    focus_ns: i64,
+    /// The values of the counterexample; at most as many as [`Row::values`] has bits.
+    values: Vec<String>,
+    /// Sentences about what the rows lack.
+    notes: Vec<String>,
+    has_messages: bool,
+    payloads: Payloads,
+}
+
+/// The names of the columns.
+struct Columns(Vec<String>);
+
+struct Row {
+    time_ns: i64,
+    kind: Kind,
+    /// Its column, and that of the receiver of a message. Events of the whole cluster have none.
+    from: Option<usize>,
+    to: Option<usize>,
+    /// What has happened, without the fate and the payload.
+    text: String,
+    /// Of a message or a write: its fate, and the delay of that in microseconds.
+    fate: Option<(Fate, u64)>,
+    payload: Vec<u8>,
+    /// One bit for each of [`Timeline::values`] that it contains.
+    values: u8,
+    /// Whether the page folds it.
+    is_routine: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+enum Kind {
+    Fault,
+    /// An operation of the counterexample, or a finding.
+    Violation,
+    Log,
+    /// A reading of the leader.
+    Claim,
+    Message,
+    /// The end of the way of a late message.
+    Arrival,
+    Write,
+}
+
+impl Timeline {
+    /// `None` for a valid run without a record of messages.
+    pub fn of(
+        dir: &Path,
+        contents: &Contents<'_>,
+        payloads: Payloads,
+    ) -> Result<Option<Timeline>, Error> {
+        let capture = capture::read(dir);
+        let has_messages = capture.is_some() || journal::exists(dir);
+        let is_valid = contents.results.verdict == Verdict::Valid && contents.violations.is_empty();
+        if is_valid && !has_messages {
+            return Ok(None);
+        }
+
+        let violation_ns = contents.violations.first().map(|violation| violation.to_ns);
+        let failure_ns = violation_ns.or(contents.results.failure_ns()).unwrap_or(contents.end_ns);
+        let nodes = contents.test.ids().into_iter().map(|id| format!("n{}", id.0));
+        let mut timeline = Timeline {
+            columns: Columns([String::from("clients")].into_iter().chain(nodes).collect()),
+            rows: Vec::new(),
+            focus_ns: if is_valid { 0 } else { failure_ns as i64 },
+            values: Vec::new(),
+            notes: Vec::new(),
+            has_messages,
+            payloads,
+        };
+
+        let origin_ns =
+            contents.started_at.duration_since(UNIX_EPOCH).unwrap_or_default().as_nanos() as i64;
+        timeline.add_events(contents);
+        timeline.add_logs(dir, contents)?;
+        match capture {
+            Some(capture) => timeline.add_frames(capture, contents, origin_ns),
+            None if !has_messages => timeline.notes.extend(how_to_record(contents)),
+            None => {}
+        }
+        timeline.add_journal(dir, origin_ns)?;
+        timeline.rows.sort_by_key(|row| row.time_ns);
+        // Logs and the page have only microseconds.
+        for row in &mut timeline.rows {
+            row.time_ns -= row.time_ns.rem_euclid(1_000);
+        }
+
+        timeline.mark_values(contents)?;
+        routine::mark(&mut timeline.rows);
+        Ok(Some(timeline))
+    }
+
+    /// Adds a message, and another row for its arrival if that is late.
+    fn add_message(&mut self, row: Row) {
+        if let Some((Fate::Late, delay_us)) = row.fate {
+            self.rows.push(Row {
+                time_ns: row.time_ns + delay_us as i64 * 1_000,
+                kind: Kind::Arrival,
+                text: row.text.clone(),
+                payload: row.payload.clone(),
+                ..row
+            });
+        }
+        self.rows.push(row);
+    }
+
+    /// The sender and the receiver of a row in words: `n1 -> n2`.
+    fn source(&self, row: &Row) -> String {
+        let names = &self.columns.0;
+        match (row.from, row.to) {
+            (Some(from), Some(to)) => format!("{} -> {}", names[from], names[to]),
+            (Some(from), None) => names[from].clone(),
+            (None, _) => String::new(),
+        }
+    }
+}
+
+impl Columns {
+    fn of_node(&self, node: u16) -> Option<usize> {
+        let name = format!("n{node}");
+        self.0.iter().position(|column| *column == name)
+    }
+}
+
+impl Row {
+    fn new(time_ns: i64, kind: Kind, from: Option<usize>, text: String) -> Row {
+        Row {
+            time_ns,
+            kind,
+            from,
+            to: None,
+            text,
+            fate: None,
+            payload: Vec::new(),
+            values: 0,
+            is_routine: false,
+        }
+    }
+
+    fn fate(&self) -> Option<Fate> {
+        self.fate.map(|(fate, _)| fate)
+    }
+
+    /// Its fate in words; empty if it has none.
+    fn label(&self) -> String {
+        let Some((fate, delay_us)) = self.fate else { return String::new() };
+        let sent_s = (self.time_ns - delay_us as i64 * 1_000) as f64 / 1e9;
+        match fate {
+            _ if self.kind == Kind::Arrival => format!("arrives late, sent at {sent_s:.6} s"),
+            Fate::Copied => format!("a copy arrives, sent at {sent_s:.6} s"),
+            Fate::Delivered if delay_us < 500 => String::from("delivered"),
+            _ => fate.with_delay(delay_us).to_string(),
+        }
+    }
+
+    fn has_client(&self) -> bool {
+        self.from == Some(CLIENTS) || self.to == Some(CLIENTS)
+    }
+}
+
+fn how_to_record(contents: &Contents<'_>) -> Option<String> {
+    let Contents { test, results, .. } = contents;
+    if test.running.is_some() || test.without_sandbox {
+        return None;
+    }
+    let option = if test.deterministic.is_some() { "" } else { " --deterministic" };
+    Some(format!(
+        "This run has no record of its messages. A replay has one: `{}{option}`",
+        results.replay
+    ))
+}

@@ -1,0 +1,253 @@
+//! The part of a timeline that fits into a page.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::Serialize;
+
+use super::text::PAYLOAD_CHARS_MAX;
+use super::{CLIENTS, Kind, Payloads, Row, Timeline};
+use crate::capture::Fate;
+use crate::report::contents::Contents;
+use crate::report::text::cut;
+
+/// The room in the page for the rows that it shows at first, and that for routine ones.
+const NOTABLE_BYTES_MAX: usize = 800_000;
+const ROUTINE_BYTES_MAX: usize = 700_000;
+
+/// The most characters of the payload of a routine row, and of the text of any row.
+const ROUTINE_CHARS_MAX: usize = 160;
+const TEXT_CHARS_MAX: usize = 600;
+
+/// The most rows in the list of a value, and the characters of their payloads.
+const VALUE_ROWS_MAX: usize = 40;
+const VALUE_CHARS_MAX: usize = 130;
+
+#[derive(Serialize)]
+pub(in crate::report) struct View {
+    /// For the script, as JSON.
+    #[serde(skip)]
+    pub drawing: Drawing,
+    notes: Vec<String>,
+    has_messages: bool,
+    has_writes: bool,
+    values: Vec<ValueTrace>,
+}
+
+#[derive(Serialize)]
+pub(in crate::report) struct Drawing {
+    columns: Vec<String>,
+    focus_us: i64,
+    values: Vec<String>,
+    /// The command that replays the run, if `--stop-at` works for it.
+    replay: Option<String>,
+    /// The times in which a node did not run: its column, the start and the end in microseconds, and a word.
+    stops: Vec<(usize, u64, u64, &'static str)>,
+    rows: Vec<DrawnRow>,
+    /// Number of the rows after the last one that are left out.
+    omitted_after: usize,
+}
+
+/// The time in microseconds, the kind, the two columns, the class and the words of the fate, the text, whether it
+/// is routine, and the number of the rows just before it that are left out.
+#[derive(Serialize)]
+struct DrawnRow(
+    i64,
+    &'static str,
+    Option<usize>,
+    Option<usize>,
+    &'static str,
+    String,
+    String,
+    u8,
+    usize,
+);
+
+/// The sends and the writes that contain a value.
+#[derive(Serialize)]
+struct ValueTrace {
+    value: String,
+    /// For each node, the fates of its writes of the value. Empty if no write at all was recorded.
+    disks: Vec<(String, String)>,
+    rows: Vec<ValueRow>,
+    omitted: usize,
+}
+
+#[derive(Serialize)]
+struct ValueRow {
+    time_ns: i64,
+    source: String,
+    class: &'static str,
+    fate: String,
+    text: String,
+}
+
+impl Timeline {
+    pub(in crate::report) fn view(&self, contents: &Contents<'_>) -> View {
+        let has_writes = self.rows.iter().any(|row| row.kind == Kind::Write);
+        let mut drawing = self.drawing(contents);
+        let mut notes = self.notes.clone();
+        if self.payloads == Payloads::Hidden {
+            notes.push(String::from(
+                "The bytes of messages and writes are left out; a replay shows them.",
+            ));
+        }
+        if drawing.rows.len() < self.rows.len() {
+            notes.push(format!(
+                "The page has the {} rows that matter most or are nearest to the violation; timeline.txt has all {}.",
+                drawing.rows.len(),
+                self.rows.len()
+            ));
+        }
+        if contents.test.deterministic.is_some() {
+            drawing.replay = Some(contents.results.replay.clone());
+        }
+
+        let count = if self.has_messages { self.values.len() } else { 0 };
+        let values = (0..count).map(|number| self.trace(number, has_writes)).collect();
+        View { drawing, notes, has_messages: self.has_messages, has_writes, values }
+    }
+
+    fn drawing(&self, contents: &Contents<'_>) -> Drawing {
+        let mut rows = Vec::new();
+        let mut next = 0;
+        for (at, mut row) in self.fitting_rows() {
+            row.8 = at - next;
+            rows.push(row);
+            next = at + 1;
+        }
+        let stops = contents.stops.iter().filter_map(|stop| {
+            Some((
+                self.columns.of_node(stop.node)?,
+                stop.from_ns / 1_000,
+                stop.to_ns / 1_000,
+                stop.word(),
+            ))
+        });
+        Drawing {
+            columns: self.columns.0.clone(),
+            focus_us: self.focus_ns / 1_000,
+            values: self.values.clone(),
+            replay: None,
+            stops: stops.collect(),
+            rows,
+            omitted_after: self.rows.len() - next,
+        }
+    }
+
+    /// The rows for the page by their positions: first the faults and the findings, and then the rows that are
+    /// nearest to a finding.
+    fn fitting_rows(&self) -> BTreeMap<usize, DrawnRow> {
+        let findings = self.rows.iter().filter(|row| row.kind == Kind::Violation);
+        let moments = BTreeSet::from_iter(findings.map(|row| row.time_ns).chain([self.focus_ns]));
+        let rank = |row: &Row| {
+            // Causes come before their effects, so earlier rows count as nearer.
+            let next =
+                moments.range(row.time_ns..).next().map(|moment| moment.abs_diff(row.time_ns));
+            let previous = moments
+                .range(..row.time_ns)
+                .next_back()
+                .map(|moment| 2 * moment.abs_diff(row.time_ns));
+            let is_central = matches!(row.kind, Kind::Fault | Kind::Violation);
+            (!is_central, row.values == 0, next.into_iter().chain(previous).min())
+        };
+        let mut order = Vec::from_iter(0..self.rows.len());
+        order.sort_by_cached_key(|at| rank(&self.rows[*at]));
+
+        let mut fitting = BTreeMap::new();
+        for (is_routine, mut room_bytes) in [(false, NOTABLE_BYTES_MAX), (true, ROUTINE_BYTES_MAX)]
+        {
+            for &at in order.iter().filter(|at| self.rows[**at].is_routine == is_routine) {
+                let row = self.drawn(&self.rows[at]);
+                let size_bytes = crate::report::embedded::inert(&row).len();
+                let Some(left_bytes) = room_bytes.checked_sub(size_bytes) else { break };
+                room_bytes = left_bytes;
+                fitting.insert(at, row);
+            }
+        }
+        fitting
+    }
+
+    fn drawn(&self, row: &Row) -> DrawnRow {
+        let chars_max = if row.is_routine { ROUTINE_CHARS_MAX } else { PAYLOAD_CHARS_MAX };
+        DrawnRow(
+            row.time_ns.div_euclid(1_000),
+            row.kind.name(),
+            row.from,
+            row.to,
+            class_of(row),
+            row.label(),
+            cut(&self.description(row, u8::MAX, chars_max), TEXT_CHARS_MAX),
+            row.is_routine.into(),
+            0,
+        )
+    }
+
+    fn trace(&self, number: usize, has_writes: bool) -> ValueTrace {
+        let bit = 1 << number;
+        let all = Vec::from_iter(self.rows.iter().filter(|row| row.values & bit != 0));
+
+        // Replies to readers and repeated sends would crowd out the others, so each link gets its turn.
+        let mut counts = BTreeMap::new();
+        let mut ranked = Vec::new();
+        for (at, row) in all.iter().enumerate() {
+            let count =
+                counts.entry((row.kind.name(), row.from, row.to, class_of(row))).or_insert(0);
+            *count += if row.to == Some(CLIENTS) { 4 } else { 1 };
+            ranked.push((row.time_ns > self.focus_ns, *count, at));
+        }
+        ranked.sort_unstable();
+        let shown =
+            BTreeSet::from_iter(ranked.into_iter().take(VALUE_ROWS_MAX).map(|(_, _, at)| at));
+
+        let listed = |row: &Row| ValueRow {
+            time_ns: row.time_ns,
+            source: self.source(row),
+            class: class_of(row),
+            fate: if row.kind == Kind::Log { String::from("logged") } else { row.label() },
+            text: self.description(row, bit, VALUE_CHARS_MAX),
+        };
+        let nodes = (CLIENTS + 1..self.columns.0.len()).filter(|_| has_writes);
+        ValueTrace {
+            value: self.values[number].clone(),
+            disks: nodes
+                .map(|column| (self.columns.0[column].clone(), self.on_disk(&all, column)))
+                .collect(),
+            omitted: all.len() - shown.len(),
+            rows: shown.into_iter().map(|at| listed(all[at])).collect(),
+        }
+    }
+
+    /// The fates of the writes of a node among `rows` until the violation, in words.
+    fn on_disk(&self, rows: &[&Row], column: usize) -> String {
+        let mut fates = Vec::new();
+        for row in rows {
+            let Some((fate, delay_us)) = row.fate else { continue };
+            if row.kind != Kind::Write || row.from != Some(column) || row.time_ns > self.focus_ns {
+                continue;
+            }
+            let word = match fate {
+                _ if row.time_ns + delay_us as i64 * 1_000 > self.focus_ns => "not synced",
+                Fate::Synced => "synced",
+                Fate::Lost => "lost",
+                Fate::PartlyLost => "partly lost",
+                Fate::SyncFailed => "sync failed",
+                _ => "not synced",
+            };
+            if !fates.contains(&word) {
+                fates.push(word);
+            }
+        }
+        if fates.is_empty() { String::from("no write found") } else { fates.join(", ") }
+    }
+}
+
+/// The class of a row in the style sheet.
+fn class_of(row: &Row) -> &'static str {
+    match row.fate() {
+        Some(Fate::Dropped) => "dropped",
+        Some(Fate::Late) => "late",
+        Some(Fate::Copied) => "copied",
+        Some(Fate::Damaged | Fate::Lost | Fate::PartlyLost | Fate::SyncFailed) => "lost",
+        Some(Fate::Delivered | Fate::Synced | Fate::Unsynced | Fate::Survived) | None => "",
+    }
+}

@@ -1,0 +1,146 @@
+//! A finding explains itself: its capture, its timeline, its cause, and what its replay says.
+
+use std::fs;
+use std::io::{self, Write};
+use std::process::Command;
+
+use super::descriptions::Project;
+use super::machine::{self, Feature};
+use super::repeats::expect;
+use super::search::{RAFT, ran, store};
+use super::{read_json, text};
+
+const RUN: &str =
+    "run db.toml --deterministic --seed 1 --rate 60 --keys 2 --concurrency 2 --time-limit 2";
+const REPLAY: &str = "run --replay store/latest";
+const EXACT: &[&str] = &["\n  repeated exactly\n"];
+
+fn project() -> Option<Project> {
+    if ![Feature::Scheduler, Feature::Disk].into_iter().all(machine::has) {
+        return None;
+    }
+    let project = Project::new()?;
+    project.write("leaky.py", include_str!("descriptions/leaky.py"));
+    project.describe(&[
+        "store = ['PYTHON', '-S', 'leaky.py', '{{set.habit}}']",
+        "operations = ['read', 'write']",
+        "set.habit = 'none'",
+    ]);
+    Some(project)
+}
+
+#[test]
+#[ignore = "slow"]
+fn replay_records_the_lost_write_and_a_bundle_leaves_out_its_bytes() {
+    let Some(project) = project() else { return };
+    expect(&project, "", &format!("{RUN} --nemesis power-loss"), 1, &[]);
+    let before = project.read("store/latest/timeline.txt");
+    assert!(
+        before.contains("no record of its messages") && before.contains("INCONSISTENT"),
+        "{before}"
+    );
+    assert_eq!(
+        read_json(&project.dir.join("store/latest/results.json"))["cause"],
+        "violation lost-data"
+    );
+
+    expect(&project, "", REPLAY, 1, EXACT);
+    let timeline = project.read("store/latest/timeline.txt");
+    let is_lost_write = |line: &str| line.starts_with('*') && line.contains("lost by a power loss");
+    assert!(timeline.lines().any(is_lost_write), "{timeline}");
+    assert!(timeline.contains(r"PAYLOAD </script>\x1b[2J\xff"), "{timeline}");
+    let page = project.read("store/latest/report.html");
+    assert!(page.contains("Where the values went") && page.contains("<b>n1</b> lost"));
+    for text in [&page, &timeline] {
+        assert!(!text.contains('\x1b'));
+    }
+    assert!(!page.contains("<script>alert") && !page.contains("PAYLOAD </script>"));
+
+    let omitted = "run/capture.pcapng: has the bytes of messages";
+    expect(&project, "", "bundle store/latest --no-shrink --to plain", 0, &[omitted]);
+    assert!(!project.dir.join("plain/run/capture.pcapng").exists());
+    for file in ["plain/run/report.html", "plain/run/timeline.txt"] {
+        let text = project.read(file);
+        assert!(text.contains("lost by a power loss") && !text.contains("PAYLOAD"), "{file}");
+    }
+
+    let line = "bundle store/latest --no-shrink --include run/capture.pcapng --to whole";
+    expect(&project, "", line, 0, &["repeated exactly"]);
+    for file in ["capture.pcapng", "report.html", "timeline.txt"] {
+        assert!(project.read(&format!("whole/run/{file}")).contains("PAYLOAD"), "{file}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn two_crashes_with_one_exit_code_are_two_causes() {
+    let Some(project) = project() else { return };
+    let line = format!("{RUN} --nemesis none --set habit=crashes --seeds 10");
+    let said = expect(&project, "", &line, 4, &[]);
+    let causes = Vec::from_iter(said.lines().filter(|line| line.starts_with("crashed in ")));
+    assert_eq!(causes.len(), 2, "{said}");
+    for message in ["its log says: fatal: bad record", "its log says: fatal: no space for page"] {
+        assert!(causes.iter().any(|cause| cause.contains(message)), "{said}");
+    }
+    assert!(
+        !said.contains("2027-01-15T"),
+        "the quoted lines have the clock of the history: {said}"
+    );
+}
+
+#[test]
+#[ignore = "slow"]
+fn replay_with_a_further_log_line_has_the_same_history_and_names_the_other_machine() {
+    let Some(project) = project() else { return };
+    expect(&project, "", &format!("{RUN} --nemesis power-loss"), 1, &[]);
+    let file = project.dir.join("store/latest/results.json");
+    let mut results = read_json(&file);
+    results["deterministic"]["machine"]["the kernel"] = "2.6.32".into();
+    fs::write(file, results.to_string()).expect("ours");
+    project.write("setting", "");
+
+    let parts = ["same history", "this machine differs: the kernel is ", ", and was 2.6.32\n"];
+    expect(&project, "", REPLAY, 1, &parts);
+}
+
+#[test]
+#[ignore = "slow"]
+fn capture_of_a_storm_has_each_fate_and_changes_nothing() {
+    let Some(store) = store() else { return };
+    let options = "--set bug=read-old-round --nemesis partition,delay,duplicate --workload register --seed 1 \
+                   --seeds 100 --jobs 1 --stop-at-first --no-shrink";
+    ran(&["search", RAFT], options, store.path(), 1);
+    let latest = store.path().join("latest");
+    assert!(!latest.join("capture.pcapng").exists(), "a search records nothing");
+
+    let said =
+        ran(&["run", "--replay", latest.to_str().expect("a plain path")], "", store.path(), 1);
+    assert!(said.contains(EXACT[0]), "{said}");
+    let timeline = fs::read_to_string(latest.join("timeline.txt")).expect("it was written");
+    for part in [
+        "[delivered",
+        "[dropped]",
+        "[late by ",
+        "[arrives late",
+        "[a copy arrives",
+        "[synced after ",
+    ] {
+        assert!(timeline.contains(part), "{part}");
+    }
+
+    let mut tshark = Command::new("tshark");
+    tshark
+        .arg("-r")
+        .arg(latest.join("capture.pcapng"))
+        .args(["-Y", r#"udp && frame.comment == "dropped""#]);
+    let Ok(output) = tshark.output() else {
+        // The test harness would hide the output of `eprintln!`.
+        let skipped =
+            writeln!(io::stderr(), "skipped: Wireshark reads a capture (apt-get install tshark)");
+        return skipped.expect("standard error is open");
+    };
+    let is_dropped_datagram =
+        |line: &&str| line.contains("[dropped]") && line.contains(" 7000>7000 ");
+    let count = timeline.lines().filter(is_dropped_datagram).count();
+    assert_eq!(String::from_utf8_lossy(&output.stdout).lines().count(), count, "{}", text(&output));
+}
