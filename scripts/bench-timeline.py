@@ -11,6 +11,7 @@ import random
 import shutil
 import struct
 import subprocess
+import sys
 import tempfile
 import time
 from datetime import datetime
@@ -30,10 +31,10 @@ def padded(content: bytes) -> bytes:
 def block(time_ns: int, payload: bytes, fate: bytes) -> bytes:
     udp = struct.pack("!HHHH", 7000, 7000, 8 + len(payload), 0) + payload
     packet = struct.pack("!BBHIBBH", 0x45, 0, 20 + len(udp), 0, 64, 17, 0) + bytes([10, 77, 0, 1, 10, 77, 0, 2]) + udp
-    body = struct.pack("=5I", 0, time_ns >> 32, time_ns & 0xFFFFFFFF, len(packet), len(packet)) + padded(packet)
-    body += struct.pack("=HH", COMMENT, len(fate)) + padded(fate) + bytes(4)
-    size = struct.pack("=I", len(body) + 12)
-    return struct.pack("=I", ENHANCED_PACKET_BLOCK) + size + body + size
+    body = struct.pack("<5I", 0, time_ns >> 32, time_ns & 0xFFFFFFFF, len(packet), len(packet)) + padded(packet)
+    body += struct.pack("<HH", COMMENT, len(fate)) + padded(fate) + bytes(4)
+    size = struct.pack("<I", len(body) + 12)
+    return struct.pack("<I", ENHANCED_PACKET_BLOCK) + size + body + size
 
 
 def flood(run: Path, count: int) -> None:
@@ -71,6 +72,8 @@ def main() -> None:
             started = time.monotonic()
             subprocess.run([options.checker, "report", run], check=True, stdout=subprocess.DEVNULL)
             written_s = time.monotonic() - started
+            if (run / "timeline.txt").read_bytes().count(b"\n") < count:
+                sys.exit("bench-timeline.py: the timeline lacks packets; name the replay of a deterministic run")
             report = run / "report.html"
             size_mb = report.stat().st_size / 1e6
             print(f"{count} further packets: {size_mb:.2f} MB, written in {written_s:.1f} s, opened in {seconds_to_open(report):.2f} s")

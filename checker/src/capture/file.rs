@@ -5,7 +5,6 @@ use std::io::{self, BufWriter, Write};
 use std::path::Path;
 use std::time::Duration;
 
-use pcap_file::DataLink;
 use pcap_file::pcapng::blocks::enhanced_packet::{EnhancedPacketBlock, EnhancedPacketOption};
 use pcap_file::pcapng::blocks::interface_description::{
     InterfaceDescriptionBlock, InterfaceDescriptionOption, InterfaceTsResolution,
@@ -13,6 +12,7 @@ use pcap_file::pcapng::blocks::interface_description::{
 use pcap_file::pcapng::blocks::opt_common::CommonOption;
 use pcap_file::pcapng::blocks::section_header::{SectionHeaderBlock, SectionHeaderOption};
 use pcap_file::pcapng::{Block, PcapNgReader, PcapNgWriter};
+use pcap_file::{DataLink, Endianness};
 
 use super::{Capture, Frame};
 
@@ -27,6 +27,7 @@ pub(super) fn write(path: &Path, capture: &Capture) -> io::Result<()> {
         |gap: &String| SectionHeaderOption::Common(CommonOption::Comment(gap.clone().into()));
     let section = SectionHeaderBlock {
         options: capture.gaps.iter().map(comment).collect(),
+        endianness: Endianness::Little,
         ..Default::default()
     };
     let file = BufWriter::new(File::create(path)?);

@@ -74,11 +74,9 @@ impl Recorder {
             Event::Written { file, path, offset } => {
                 self.write(time_ns, file, &path, offset, &bytes)
             }
-            Event::Synced(file) => self.settle(time_ns, Fate::Synced, |other| other == file),
-            Event::SyncFailed(file) => {
-                self.settle(time_ns, Fate::SyncFailed, |other| other == file)
-            }
-            Event::SyncedAll(node) => self.settle(time_ns, Fate::Synced, |file| file.node == node),
+            Event::Synced(file) => self.settle(time_ns, file, Fate::Synced),
+            Event::SyncFailed(file) => self.settle(time_ns, file, Fate::SyncFailed),
+            Event::SyncedAll(node) => self.settle_all(time_ns, node, Fate::Synced),
             Event::Lost(file, start, end) => {
                 let unsynced = self.writes.get(&file).map(|writes| writes.unsynced.clone());
                 self.lose(time_ns, unsynced.unwrap_or_default(), start, end);
@@ -87,9 +85,7 @@ impl Recorder {
                 let writes = self.writes.remove(&file).unwrap_or_default();
                 self.lose(time_ns, writes.all, 0, u64::MAX);
             }
-            Event::PowerLost(node) => {
-                self.settle(time_ns, Fate::Survived, |file| file.node == node)
-            }
+            Event::PowerLost(node) => self.settle_all(time_ns, node, Fate::Survived),
         }
     }
 
@@ -164,10 +160,16 @@ impl Recorder {
         }
     }
 
-    /// Gives their fate to the unsynced writes of the selected files.
-    fn settle(&mut self, time_ns: u64, fate: Fate, is_selected: impl Fn(FileId) -> bool) {
-        let selected = self.writes.iter_mut().filter(|(file, _)| is_selected(**file));
-        let numbers = Vec::from_iter(selected.flat_map(|(_, writes)| writes.unsynced.drain(..)));
+    fn settle_all(&mut self, time_ns: u64, node: u16, fate: Fate) {
+        for file in Vec::from_iter(self.writes.keys().copied().filter(|file| file.node == node)) {
+            self.settle(time_ns, file, fate);
+        }
+    }
+
+    /// Gives their fate to the unsynced writes of a file.
+    fn settle(&mut self, time_ns: u64, file: FileId, fate: Fate) {
+        let Some(writes) = self.writes.get_mut(&file) else { return };
+        let numbers = std::mem::take(&mut writes.unsynced);
         for number in numbers {
             if let Some(frame) = self.frame(number).filter(|frame| frame.fate == Fate::Unsynced) {
                 frame.fate = fate;

@@ -1,5 +1,6 @@
 //! Reads the last lines of a log, which a finding quotes: their fatal message, and their times.
 
+use std::path::Path;
 use std::time::SystemTime;
 
 use crate::nodes::TRACE_HEADINGS;
@@ -30,9 +31,15 @@ pub(super) fn fatal_message(log_tail: &str, has_exit_code: bool) -> Option<Strin
     Some(message.chars().take(MESSAGE_CHARS_MAX).collect())
 }
 
-/// The words of a message, without those that have digits. These differ between two crashes with one cause.
-pub(super) fn without_numbers(message: &str) -> String {
-    let words = message.split(|c: char| !c.is_alphanumeric());
+/// The words of a message, without directories and without words that have digits. These differ between two
+/// crashes with one cause. `run`: the directory of the run, whose name may have spaces.
+pub(super) fn stable_words(message: &str, run: &Path) -> String {
+    let mut message = message.to_string();
+    for dir in run.canonicalize().ok().as_deref().into_iter().chain([run]) {
+        message = message.replace(&*dir.to_string_lossy(), "");
+    }
+    let names = message.split_whitespace().filter_map(|word| word.rsplit('/').next());
+    let words = names.flat_map(|name| name.split(|c: char| !c.is_alphanumeric()));
     let words =
         words.filter(|word| !word.is_empty() && !word.contains(|c: char| c.is_ascii_digit()));
     Vec::from_iter(words).join(" ")
@@ -56,7 +63,8 @@ mod tests {
         let cause = |lines: &[&str], has_exit_code| {
             let dated =
                 Vec::from_iter(lines.iter().map(|line| format!("2027-01-15T00:00:01.5Z {line}")));
-            fatal_message(&dated.join("\n"), has_exit_code).map(|message| without_numbers(&message))
+            fatal_message(&dated.join("\n"), has_exit_code)
+                .map(|message| stable_words(&message, Path::new("my store/run")))
         };
         for (lines, has_exit_code, expected) in [
             (
@@ -71,6 +79,7 @@ mod tests {
             ),
             (&["panic: nil map", "...", "errors.go:7"], true, Some("panic nil map")),
             (&["serving", "the log ends at 7"], true, Some("the log ends at")),
+            (&["cannot open my store/run/nodes/1/wal"], true, Some("cannot open wal")),
             (&["serving"], false, None),
             (&[], true, None),
         ] {

@@ -2,7 +2,7 @@
 
 use quorate_terminal::counted;
 
-use super::excerpts::{fatal_message, without_numbers};
+use super::excerpts::{fatal_message, stable_words};
 use super::sentences::{is_exit_code, lacks_successes};
 use super::{Output, disks, seconds};
 use crate::checking::Violation;
@@ -23,6 +23,7 @@ impl Output<'_> {
     /// A name that runs with the same kind of failure share.
     pub fn cause(&self) -> Option<String> {
         let finding = *self.outcome.causes().first()?;
+        let words = |message: &str| stable_words(message, self.dir.path());
         let detail = match &finding.evidence {
             Evidence::History => {
                 let first = self.checked.and_then(|checked| checked.violations().listed.next());
@@ -30,19 +31,19 @@ impl Output<'_> {
             }
             Evidence::Fact(Fact::NodeExited { status, log_tail, .. }) => {
                 match fatal_message(log_tail, is_exit_code(status)) {
-                    Some(message) => format!("{status}: {}", without_numbers(&message)),
+                    Some(message) => format!("{status}: {}", words(&message)),
                     None => status.clone(),
                 }
             }
             Evidence::Fact(Fact::NodeNotReady { error, .. } | Fact::StartFailed { error, .. }) => {
-                without_numbers(&fatal_message(error, false).unwrap_or_default())
+                words(&fatal_message(error, false).unwrap_or_default())
             }
-            Evidence::Fact(Fact::Alarm { line, .. }) => without_numbers(line),
+            Evidence::Fact(Fact::Alarm { line, .. }) => words(line),
             Evidence::Fact(Fact::AssertionFailed { assertion, .. }) => assertion.id.clone(),
             Evidence::Fact(Fact::TestCommandFailed { name, .. }) => name.clone(),
             _ => String::new(),
         };
-        Some(format!("{} {detail}", finding.rule.name))
+        Some(format!("{} {detail}", finding.rule.name).trim_end().to_string())
     }
 
     /// The reasons for the verdict that do not come from the history, the worst first.

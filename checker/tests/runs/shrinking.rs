@@ -14,6 +14,7 @@ fn interrupted_shrinking_keeps_its_best_run_and_calls_no_untried_fault_needed() 
                    --stop-at-first --no-shrink";
     ran(&["search", RAFT], options, store.path(), 1);
     let latest = store.path().join("latest");
+    assert!(!latest.join("capture.pcapng").exists(), "the seeds of a search record nothing");
     let original = read_json(&latest.join("results.json"));
     let started = original["faults"].as_array().expect("a list").len();
 

@@ -105,16 +105,14 @@ fn replay_with_a_further_log_line_has_the_same_history_and_names_the_other_machi
 
 #[test]
 #[ignore = "slow"]
-fn capture_of_a_storm_has_each_fate_and_changes_nothing() {
+fn capture_has_each_fate_and_changes_nothing() {
     let Some(store) = store() else { return };
-    let options = "--set bug=read-old-round --nemesis partition,delay,duplicate --workload register --seed 1 \
-                   --seeds 100 --jobs 1 --stop-at-first --no-shrink";
-    ran(&["search", RAFT], options, store.path(), 1);
+    let options = "--deterministic --nemesis partition,delay,duplicate --rate 30 --seed 1";
+    ran(&["run", RAFT], options, store.path(), 0);
     let latest = store.path().join("latest");
-    assert!(!latest.join("capture.pcapng").exists(), "a search records nothing");
 
     let said =
-        ran(&["run", "--replay", latest.to_str().expect("a plain path")], "", store.path(), 1);
+        ran(&["run", "--replay", latest.to_str().expect("a plain path")], "", store.path(), 0);
     assert!(said.contains(EXACT[0]), "{said}");
     let timeline = fs::read_to_string(latest.join("timeline.txt")).expect("it was written");
     for part in [

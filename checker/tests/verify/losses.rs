@@ -121,7 +121,7 @@ fn aborted_read_shows_the_failed_write_with_its_error() {
         let output = verify_input(["-"], text.as_bytes());
         assert_eq!(output.code, Some(1), "{f}: {}{}", output.out, output.err);
         assert!(
-            output.out.contains("failed in line 4, with the error timeout. "),
+            output.out.contains(r#"failed in line 4, with the error ":timeout". "#),
             "{}",
             output.out
         );

@@ -155,13 +155,17 @@ fn report_has_verdict_commands_counterexample_faults_and_logs_in_this_order() {
             "kill leader: n1, n1 leads",
             "2.5 ms",
             "log of node 1",
-            "id=\"drawing\"",
-            "invokes write k a",
-            "\"kill leader: n1",
-            "suspected group=0 peer=\\u003c1>",
-            "read k → a",
         ],
     );
+    let (_, drawing) = page.split_once(r#"id="drawing">"#).expect("it has a timeline");
+    let drawing: Json =
+        serde_json::from_str(drawing.split("</script>").next().expect("it ends")).expect("JSON");
+    let rows = Vec::from_iter(
+        drawing["rows"].as_array().expect("a list").iter().map(|row| row[6].to_string()),
+    );
+    let events =
+        ["invokes write k a", "kill leader: n1", "suspected group=0 peer=<1>", "read k → a"];
+    has_in_order(&(rows.concat() + r#"<script type="application/json""#), &events);
     let run = embedded(&page);
     assert_eq!(run["core"], json!([0, 1, 2]));
     assert_eq!(run["offending"], 2);
@@ -228,7 +232,7 @@ fn markup_in_values_stays_text() {
     fs::write(&results, text).expect("it can be written");
     let page = page(dir.path());
     assert!(!page.contains("<script>alert") && !page.contains("<img"), "a value became markup");
-    assert_eq!(page.matches("</script>").count(), 2, "only the page's own scripts");
+    assert_eq!(page.matches("</script>").count(), 3, "only the page's own scripts");
     assert!(!page.contains("<b>leader"));
     let run = embedded(&page);
     let call = run["operations"]["call"][0].as_str().expect("a string");

@@ -115,7 +115,7 @@ mod tests {
         let mut removals = of(&plan, Vec::new());
         removals.sort_by(|one, other| one.cost().total_cmp(&other.cost()));
 
-        assert_eq!(removals[0].removed, Vec::from_iter(0..26));
+        assert_eq!(removals[0].removed, Vec::from_iter(0..28));
         assert_eq!(removals[0].plan.schedule.steps[0].at_ms, 1_000);
         let has = |removed: Vec<usize>| removals.iter().any(|removal| removal.removed == removed);
         assert!((0..30).all(|number| has(vec![number])));

@@ -8,7 +8,7 @@ function showTimeline(drawing) {
   const TEXT_PX_MIN = 560;
   // Fewer hidden rows get no line, which would take more room than they do. The box "routine" shows them.
   const FOLDED_MIN = 20;
-  // Of more log lines in a row than this, as at a start, only the first and last ones and the warnings are shown.
+  // Of more log lines in a row than this, as at a start, only the first and last ones and new warnings are shown.
   const LOG_LINES_MAX = 12;
   const WARNING = /warn|error|fatal|panic|exception|fail/i;
   // A click on a fold opens at most this many rows at each of its ends.
@@ -63,6 +63,8 @@ function showTimeline(drawing) {
   // The log lines in the middle of long sequences of them.
   function innerLogLines() {
     const inner = new Set();
+    const known = new Set();
+    const isNew = (text) => known.size < known.add(text.replace(/\d/g, "")).size;
     let sequence = [];
     for (const row of [...all.filter((row) => !row.isRoutine), { kind: "end" }]) {
       if (row.kind === "log" || row.kind === "status") {
@@ -71,7 +73,8 @@ function showTimeline(drawing) {
       }
       const middle = sequence.length > LOG_LINES_MAX ? sequence.slice(1, -3) : [];
       for (const line of middle) {
-        if (!WARNING.test(line.text) && !hasValue(line.text)) inner.add(line);
+        const isNotable = (WARNING.test(line.text) && isNew(line.text)) || hasValue(line.text);
+        if (!isNotable) inner.add(line);
       }
       sequence = [];
     }
