@@ -47,7 +47,8 @@ pub(super) fn run(
         seen_values: &plan.seen_values(),
         rate_limit: &plan.rate_limit(recorder.started()),
         clients: plan.concurrency,
-        started: Instant::now(),
+        // The recorded times of a replay count from the start of the history.
+        started: if plan.original.starts.is_empty() { Instant::now() } else { recorder.started() },
         is_over,
     };
     let reader_rate_limit = plan.reader_rate_limit();
