@@ -191,9 +191,9 @@ pub fn mark_log(log: BorrowedFd<'_>) {
 }
 
 /// Declares that this thread only copies from a log. It then runs as soon as it can, outside the order of
-/// the other threads. Any process may call it.
-pub fn mark_log_copier() {
-    tell(Request::MarkLogCopier, [0; 3]);
+/// the other threads. Any process may call it. Returns whether it has a scheduler; its clock is then the true one.
+pub fn mark_log_copier() -> bool {
+    tell(Request::MarkLogCopier, [0; 3])
 }
 
 /// The virtual time since a program last wrote to a file. The guest itself sees only real times of files.

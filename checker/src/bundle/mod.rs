@@ -142,7 +142,8 @@ fn issue(plan: &Plan, results: &Results, run: &RunDir, is_exact: Option<bool>) -
         format!("after {}", crate::faults::Kind::join(&plan.nemesis, ", "))
     };
     let kernel = fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
-    let faults = Vec::from_iter(results.faults.iter().map(ToString::to_string));
+    let mut faults = Vec::from_iter(results.faults.iter().map(ToString::to_string));
+    faults.extend(run.final_restarts(results));
     let repeats = match is_exact {
         Some(true) => {
             "The run is deterministic: with the same programs, the faults strike at the same calls."

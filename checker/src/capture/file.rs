@@ -120,7 +120,7 @@ mod tests {
         let bytes = std::fs::read(&path).expect("it is there");
         std::fs::write(&path, &bytes[..bytes.len() - 9]).expect("it can be written");
         let damaged = read(dir.path()).expect("it is there");
-        assert_eq!(damaged.frames, capture.frames[..21]);
-        assert!(damaged.gaps[1].contains("damaged after frame 21"), "{:?}", damaged.gaps);
+        assert_eq!(damaged.frames, capture.frames[..23]);
+        assert!(damaged.gaps[1].contains("damaged after frame 23"), "{:?}", damaged.gaps);
     }
 }

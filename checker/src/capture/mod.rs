@@ -53,6 +53,8 @@ pub(crate) enum Fate {
     /// A further arrival of a packet.
     Copied,
     Dropped,
+    /// It was sent so shortly before the end of the record that it may still have arrived.
+    Pending,
 
     // Of writes.
     Unsynced,
@@ -65,12 +67,13 @@ pub(crate) enum Fate {
 }
 
 /// Each fate with its words. If they end in a space, the delay follows.
-const FATES: [(Fate, &str); 11] = [
+const FATES: [(Fate, &str); 12] = [
     (Fate::Delivered, "delivered after "),
     (Fate::Late, "late by "),
     (Fate::Damaged, "damaged, and delivered after "),
     (Fate::Copied, "copied, and delivered again after "),
     (Fate::Dropped, "dropped"),
+    (Fate::Pending, "not delivered by the end"),
     (Fate::Unsynced, "not synced"),
     (Fate::Synced, "synced after "),
     (Fate::SyncFailed, "sync failed after "),

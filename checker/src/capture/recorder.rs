@@ -34,6 +34,8 @@ pub(crate) struct Recorder {
     /// The time of the violation after the origin of the history, if it is known, and that origin.
     violation_ns: Option<u64>,
     origin_ns: Option<u64>,
+    /// The time of the latest event.
+    end_ns: u64,
     latency_us: u64,
     /// The numbers of frames, counted from the first one of the run: of each packet, and of the writes to
     /// each file.
@@ -60,6 +62,7 @@ impl Recorder {
             refused: 0,
             violation_ns,
             origin_ns: None,
+            end_ns: 0,
             latency_us: u64::from(latency_ms) * 1_000 + TIMER_SLACK_US,
             packets: HashMap::new(),
             writes: HashMap::new(),
@@ -67,6 +70,7 @@ impl Recorder {
     }
 
     pub fn add(&mut self, time_ns: u64, event: Event, bytes: Vec<u8>) {
+        self.end_ns = time_ns;
         match event {
             Event::Origin => self.origin_ns = Some(time_ns),
             Event::Sent => self.send(time_ns, bytes),
@@ -94,7 +98,14 @@ impl Recorder {
         file::write(&dir.join(file::FILE), &self.into_capture())
     }
 
-    fn into_capture(self) -> Capture {
+    fn into_capture(mut self) -> Capture {
+        let recent_ns = self.end_ns.saturating_sub(self.latency_us * 1_000);
+        for frame in self.frames.iter_mut().rev().take_while(|frame| frame.time_ns > recent_ns) {
+            if frame.fate == Fate::Dropped {
+                frame.fate = Fate::Pending;
+            }
+        }
+
         let limit = Size(self.size_bytes_max);
         let mut gaps = Vec::new();
         if self.removed > 0 {
@@ -127,7 +138,7 @@ impl Recorder {
         let number = bytes.first_chunk().and_then(|key: &PacketKey| self.packets.get(key).copied());
         let Some(frame) = number.and_then(|number| self.frame(number)) else { return };
 
-        let delay_us = (time_ns - frame.time_ns) / 1_000;
+        let delay_us = time_ns / 1_000 - frame.time_ns / 1_000;
         if frame.fate != Fate::Dropped {
             self.push(Frame { time_ns, bytes, write: None, fate: Fate::Copied, delay_us });
             return;
@@ -248,12 +259,14 @@ mod tests {
         recorder.add(2 * MS, Event::Arrived, [[3; 30], [9; 30]].concat());
         recorder.add(70 * MS, Event::Arrived, vec![1; 40]);
         recorder.add(90 * MS, Event::Arrived, vec![0; 40]);
+        recorder.add(90 * MS, Event::Sent, vec![5; 40]);
         let expected = [
             "delivered after 1.000 ms",
             "late by 70.000 ms",
             "dropped",
             "damaged, and delivered after 2.000 ms",
             "copied, and delivered again after 90.000 ms",
+            "not delivered by the end",
         ];
         assert_eq!(fates(recorder), expected);
     }

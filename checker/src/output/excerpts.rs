@@ -6,43 +6,67 @@ use std::time::SystemTime;
 use crate::nodes::TRACE_HEADINGS;
 use crate::report::dated;
 
-/// Parts of the words with which programs say why they end, in lower case.
-const FATAL_WORDS: [&str; 8] =
-    ["fatal", "panic", "error", "assert", "exception", "abort", "corrupt", "cannot"];
+/// Parts of the words with which programs say why they end, in lower case. Harmless lines may have the weaker ones.
+const FATAL_WORDS: [&str; 5] = ["fatal", "panic", "assert", "abort", "corrupt"];
+const WEAKER_WORDS: [&str; 3] = ["error", "exception", "cannot"];
 
 const MESSAGE_CHARS_MAX: usize = 300;
 
 /// The line that most likely says why a node has ended. `has_exit_code`: whether it has ended itself, in which
-/// case its last line is the best guess.
+/// case it has probably said why.
 pub(super) fn fatal_message(log_tail: &str, has_exit_code: bool) -> Option<String> {
     let lines = log_tail.lines().map(|line| dated(line, SystemTime::UNIX_EPOCH).1.trim());
-    let lines = Vec::from_iter(lines.filter(|line| !line.is_empty()));
-    let is_heading = |line: &&str| TRACE_HEADINGS.iter().any(|heading| line.contains(heading));
-    let is_fatal = |line: &&&str| FATAL_WORDS.iter().any(|word| line.to_lowercase().contains(word));
-
-    let message = match lines.iter().position(is_heading) {
-        // Rust prints its message in the second line.
-        Some(at) if lines[at].ends_with(':') => lines[at..lines.len().min(at + 2)].join(" "),
-        Some(at) => lines[at].to_string(),
-        None => {
-            lines.iter().rfind(is_fatal).or(lines.last().filter(|_| has_exit_code))?.to_string()
-        }
+    let lines = Vec::from_iter(lines.filter(|line| line.contains(char::is_alphanumeric)));
+    let last_with = |words: &[&str]| {
+        lines.iter().rposition(|line| words.iter().any(|word| line.to_lowercase().contains(word)))
     };
-    Some(message.chars().take(MESSAGE_CHARS_MAX).collect())
+
+    // The frames below the heading of a stack trace may have any word in their names.
+    let is_heading = |line: &&str| TRACE_HEADINGS.iter().any(|heading| line.contains(heading));
+    let heading = lines.iter().position(is_heading).filter(|at| last_with(&["fatal"]) <= Some(*at));
+    let mut at = heading.or_else(|| last_with(&FATAL_WORDS));
+    if has_exit_code {
+        at = at.or_else(|| last_with(&WEAKER_WORDS)).or(lines.len().checked_sub(1));
+    }
+    let at = at?;
+
+    let shown = if lines[at].ends_with(':') {
+        // Rust prints its message in the next line.
+        &lines[at..lines.len().min(at + 2)]
+    } else if !lines[at].contains(' ') {
+        // Python prints the failed statement above an error without a message.
+        &lines[at.saturating_sub(1)..=at]
+    } else {
+        &lines[at..=at]
+    };
+    Some(shown.join(" ").chars().take(MESSAGE_CHARS_MAX).collect())
 }
 
-/// The words of a message, without directories and without words that have digits. These differ between two
+/// The words of a message, without directories and without numbers other than lines of source code. These differ between two
 /// crashes with one cause. `run`: the directory of the run, whose name may have spaces.
 pub(super) fn stable_words(message: &str, run: &Path) -> String {
     let mut message = message.to_string();
     for dir in run.canonicalize().ok().as_deref().into_iter().chain([run]) {
         message = message.replace(&*dir.to_string_lossy(), "");
     }
-    let names = message.split_whitespace().filter_map(|word| word.rsplit('/').next());
-    let words = names.flat_map(|name| name.split(|c: char| !c.is_alphanumeric()));
-    let words =
-        words.filter(|word| !word.is_empty() && !word.contains(|c: char| c.is_ascii_digit()));
-    Vec::from_iter(words).join(" ")
+    let mut words = Vec::new();
+    for name in message.split_whitespace().filter_map(|word| word.rsplit('/').next()) {
+        let parts = name.split(|c: char| !c.is_alphanumeric());
+        words.extend(
+            parts.filter(|word| !word.is_empty() && !word.contains(|c: char| c.is_ascii_digit())),
+        );
+        words.extend(line_of_source(name));
+    }
+    words.join(" ")
+}
+
+/// The number of the line in a place such as `raft.rs:120:5`.
+fn line_of_source(word: &str) -> Option<&str> {
+    const EXTENSIONS: [&str; 9] = [".rs", ".go", ".c", ".cc", ".cpp", ".h", ".java", ".py", ".zig"];
+    let (file, rest) = word.split_once(':')?;
+    let line = rest.split(|c: char| !c.is_ascii_digit()).next()?;
+    (!line.is_empty() && EXTENSIONS.iter().any(|extension| file.ends_with(extension)))
+        .then_some(line)
 }
 
 /// Replaces the date of each line by its time in the history, which began at `started`.
@@ -75,12 +99,19 @@ mod tests {
             (
                 &["thread 'main' (7) panicked at a.rs:1:5:", "index 9", "note: error"],
                 true,
-                Some("thread main panicked at a rs index"),
+                Some("thread main panicked at a rs 1 index"),
             ),
             (&["panic: nil map", "...", "errors.go:7"], true, Some("panic nil map")),
             (&["serving", "the log ends at 7"], true, Some("the log ends at")),
             (&["cannot open my store/run/nodes/1/wal"], true, Some("cannot open wal")),
-            (&["serving"], false, None),
+            (
+                &["assert a < b", "       ^^^^^", "AssertionError"],
+                true,
+                Some("assert a b AssertionError"),
+            ),
+            (&["fatal: bad sum", "shutting down after an error"], true, Some("fatal bad sum")),
+            (&["Exception in thread x", "FATAL bad log"], true, Some("FATAL bad log")),
+            (&["healthy, errors=0", "cannot reach metrics"], false, None),
             (&[], true, None),
         ] {
             assert_eq!(cause(lines, has_exit_code).as_deref(), expected);

@@ -85,6 +85,12 @@ impl Output<'_> {
             rule: finding.rule.name.to_string(),
             verdict: finding.verdict(),
             time_ns: finding.time_ns,
+            since_ns: match finding.fact() {
+                Some(Fact::NodeSilent { since_ns, .. } | Fact::WritesStalled { since_ns, .. }) => {
+                    Some(*since_ns)
+                }
+                _ => None,
+            },
             text: self.sentence(finding),
         }
     }

@@ -213,7 +213,6 @@ fn read_small(file: &Path) -> String {
     fs::read_to_string(file).unwrap_or_default()
 }
 
-/// Replaces a file that has a password.
 /// Replaces the distinctive passwords in a binary file by stars, so that all sizes stay.
 fn overwrite_in_file(path: &Path) -> io::Result<()> {
     let mut bytes = std::fs::read(path)?;
@@ -227,6 +226,7 @@ fn overwrite_in_file(path: &Path) -> io::Result<()> {
     if has_changed { std::fs::write(path, bytes) } else { Ok(()) }
 }
 
+/// Replaces a file that has a password.
 fn mask_file(path: &Path) -> io::Result<()> {
     let lines = || File::open(path).map(|file| BufReader::new(file).split(b'\n'));
     if !lines()?.map_while(Result::ok).any(|line| occur_in(&String::from_utf8_lossy(&line))) {

@@ -37,7 +37,9 @@ pub(super) struct Contents<'a> {
     pub readings: Vec<LeaderRecord>,
     pub leaders: Leaders,
     pub stops: Vec<Stop>,
+    /// Whether the files with the bytes of messages lie beside the report.
     pub has_capture: bool,
+    pub has_journal: bool,
     pub logs: Vec<Log>,
 }
 
@@ -72,6 +74,7 @@ impl Contents<'_> {
             leaders: Leaders::of(&readings, Policy::of(&test).pace.status_interval, &stops, end_ns),
             readings,
             stops,
+            has_journal: dir.join("nodes").join(quorate_systems::maelstrom::journal::FILE).exists(),
             has_capture: dir.join(crate::capture::FILE).exists(),
             logs: logs::read(dir, &test.ids(), started_at)?,
             functions,

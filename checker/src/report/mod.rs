@@ -94,6 +94,7 @@ fn write_into(
 ) -> Result<PathBuf, Error> {
     let mut contents = Contents::read(dir, checked)?;
     contents.has_capture &= payloads == Payloads::Shown;
+    contents.has_journal &= payloads == Payloads::Shown;
     let timeline = Timeline::of(dir, &contents, payloads)?;
     if let Some(timeline) = &timeline {
         let (verdict, sentence, _) = page::headline(&contents);

@@ -83,6 +83,7 @@ impl Contents<'_> {
             faults_more => results.faults.len() - faults.len(),
             is_of_maelstrom => test.maelstrom().is_some(),
             has_capture => self.has_capture,
+            has_journal => self.has_journal,
             reading_interval_ns => leaders.interval_us * 1_000,
             follows_from_seed => test.follows_from_seed(),
             commands => Serde(&results.commands),

@@ -68,6 +68,9 @@ pub struct StoredFinding {
     pub rule: String,
     pub verdict: Option<Verdict>,
     pub time_ns: u64,
+    /// The start of the outage that it reports.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub since_ns: Option<u64>,
     pub text: String,
 }
 

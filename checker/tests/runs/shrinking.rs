@@ -3,8 +3,10 @@
 use std::io::{BufRead, BufReader};
 use std::process::Stdio;
 
+use rustix::process::{Pid, Signal, kill_process};
+
 use super::search::{RAFT, ran, store};
-use super::{interrupt, read_json, shared, text};
+use super::{read_json, shared, text};
 
 #[test]
 #[ignore = "slow"]
@@ -25,7 +27,10 @@ fn interrupted_shrinking_keeps_its_best_run_and_calls_no_untried_fault_needed() 
     let mut lines =
         BufReader::new(checker.stderr.take().expect("it is piped")).lines().map_while(Result::ok);
     assert!(lines.by_ref().filter(|line| line.contains(": try ")).nth(1).is_some());
-    interrupt(&checker);
+    // As the program `timeout` does.
+    for _ in 0..2 {
+        kill_process(Pid::from_child(&checker), Signal::INT).expect("it runs");
+    }
     lines.for_each(drop);
     let output = checker.wait_with_output().expect("it ends");
     let said = text(&output);

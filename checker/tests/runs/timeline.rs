@@ -49,6 +49,12 @@ fn replay_records_the_lost_write_and_a_bundle_leaves_out_its_bytes() {
     let is_lost_write = |line: &str| line.starts_with('*') && line.contains("lost by a power loss");
     assert!(timeline.lines().any(is_lost_write), "{timeline}");
     assert!(timeline.contains(r"PAYLOAD </script>\x1b[2J\xff"), "{timeline}");
+    assert!(
+        timeline.contains("has a wrong clock")
+            && !timeline.contains("-3600.")
+            && !timeline.contains("-3599."),
+        "{timeline}"
+    );
     let page = project.read("store/latest/report.html");
     assert!(page.contains("Where the values went") && page.contains("<b>n1</b> lost"));
     for text in [&page, &timeline] {
@@ -83,7 +89,7 @@ fn two_crashes_with_one_exit_code_are_two_causes() {
         assert!(causes.iter().any(|cause| cause.contains(message)), "{said}");
     }
     assert!(
-        !said.contains("2027-01-15T"),
+        !said.contains("\n    2027-01-15T"),
         "the quoted lines have the clock of the history: {said}"
     );
 }
@@ -141,4 +147,30 @@ fn capture_has_each_fate_and_changes_nothing() {
         |line: &&str| line.contains("[dropped]") && line.contains(" 7000>7000 ");
     let count = timeline.lines().filter(is_dropped_datagram).count();
     assert_eq!(String::from_utf8_lossy(&output.stdout).lines().count(), count, "{}", text(&output));
+}
+
+#[test]
+#[ignore = "slow"]
+fn shrinking_names_the_restart_before_the_final_reads_and_keeps_a_crash_in_another_store() {
+    let Some(project) = project() else { return };
+    expect(&project, "", &format!("{RUN} --nemesis none --set habit=crashes"), 4, &[]);
+    let cause = read_json(&project.dir.join("store/latest/results.json"))["cause"].clone();
+    let parts =
+        ["crashed · 0 of 0 faults needed", "repeats exactly", cause.as_str().expect("a text")];
+    expect(&project, "", &format!("{REPLAY} --shrink --store other"), 4, &parts);
+
+    // The run has no fault, so only the restart at its end can lose the writes.
+    expect(&project, "", &format!("{RUN} --nemesis power-loss"), 1, &[]);
+    let file = project.dir.join("store/latest/test.json");
+    let mut plan = read_json(&file);
+    plan["schedule"]["steps"] = serde_json::json!([]);
+    plan["is_shrinking"] = true.into();
+    fs::write(file, plan.to_string()).expect("ours");
+    expect(
+        &project,
+        "",
+        &format!("{REPLAY} --shrink"),
+        1,
+        &["\n  also: ", " s  power-loss before the final reads: n1"],
+    );
 }

@@ -45,6 +45,9 @@ const NOT_STARTED: u8 = 127;
 /// The variable with the file to which Antithesis' SDKs write their assertions.
 pub const SDK_FILE_VARIABLE: &str = "ANTITHESIS_SDK_LOCAL_OUTPUT";
 
+/// In virtual time, the time with which a line starts is wrong or rounded if it is older than this.
+const OWN_TIME_AGE_MAX: Duration = Duration::from_micros(5);
+
 /// A longer line of output becomes several lines of the log.
 const LINE_BYTES_MAX: u64 = 64 << 10;
 
@@ -122,8 +125,8 @@ fn run_commands(commands: &[String], before_exit: fn()) -> io::Result<u8> {
         let name = if commands.len() > 2 { format!("{}: ", pair[0]) } else { String::new() };
         let is_open: Sender<()> = is_open.clone();
         thread::spawn(move || {
-            guest::mark_log_copier();
-            copy_output(output, &name, limit_bytes.unwrap_or(u64::MAX));
+            let is_on_time = guest::mark_log_copier();
+            copy_output(output, &name, limit_bytes.unwrap_or(u64::MAX), is_on_time);
             drop(is_open);
         });
     }
@@ -182,17 +185,22 @@ fn separate_by_process(file: &Path) -> io::Result<()> {
 }
 
 /// Copies the output of a command to standard error, each line with the time and a prefix. After
-/// `limit_bytes`, lets the command wait until the checker ends the run.
-fn copy_output(output: PipeReader, prefix: &str, limit_bytes: u64) {
+/// `limit_bytes`, lets the command wait until the checker ends the run. `is_on_time`: whether this thread
+/// reads each line at once, and has a clock that no fault changes.
+fn copy_output(output: PipeReader, prefix: &str, limit_bytes: u64, is_on_time: bool) {
     let mut output = BufReader::new(output);
     let mut copied_bytes = 0;
     while copied_bytes <= limit_bytes {
         let Some(lines) = next_lines(&mut output) else { return };
-        let start = format!("{} {prefix}", humantime::format_rfc3339_micros(SystemTime::now()));
+        let now = SystemTime::now();
+        let start = format!("{} {prefix}", humantime::format_rfc3339_micros(now));
+        let is_right = |time: SystemTime| {
+            !is_on_time || now.duration_since(time).is_ok_and(|age| age < OWN_TIME_AGE_MAX)
+        };
         let mut text = String::new();
         for line in String::from_utf8_lossy(&lines).lines() {
             // The lines of Quorate already start with the time, in the same format.
-            if !prefix.is_empty() || !starts_with_time(line) {
+            if !prefix.is_empty() || !own_time(line).is_some_and(is_right) {
                 text += &start;
             }
             text += line.trim_end();
@@ -218,6 +226,6 @@ fn next_lines(output: &mut BufReader<PipeReader>) -> Option<Vec<u8>> {
     (!lines.is_empty()).then_some(lines)
 }
 
-fn starts_with_time(line: &str) -> bool {
-    line.split_once(' ').is_some_and(|(first, _)| humantime::parse_rfc3339(first).is_ok())
+fn own_time(line: &str) -> Option<SystemTime> {
+    humantime::parse_rfc3339(line.split_once(' ')?.0).ok()
 }

@@ -152,6 +152,9 @@ pub(super) fn sync(world: &mut World, call: &mut Call) -> Outcome {
     {
         world.capture(Event::Synced(file), Vec::new());
     }
+    if matches!(call.number, SYS_sync | SYS_syncfs) && world.captures_writes_of(call) {
+        world.capture(Event::SyncedAll(world.threads[&call.tid].group), Vec::new());
+    }
     // `sync` would wait for all disks of the machine.
     Ok(if call.number == SYS_sync { Action::Reply(0) } else { Action::Pass })
 }

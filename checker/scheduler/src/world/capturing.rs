@@ -37,16 +37,22 @@ impl World {
         }
     }
 
-    /// The file of a call, if the scheduler captures its writes: it is a node's, and no log.
-    pub fn captured_file(&self, call: &Call) -> Option<FileId> {
+    /// Whether the scheduler captures the writes of the calling thread: it is a node's, and copies no log.
+    pub fn captures_writes_of(&self, call: &Call) -> bool {
         let thread = &self.threads[&call.tid];
-        if self.capture.as_ref()?.has_own_disks || thread.group == 0 || thread.copies_log {
+        let is_wanted = self.capture.as_ref().is_some_and(|capture| !capture.has_own_disks);
+        is_wanted && thread.group != 0 && !thread.copies_log
+    }
+
+    /// The file of a call, if the scheduler captures its writes.
+    pub fn captured_file(&self, call: &Call) -> Option<FileId> {
+        if !self.captures_writes_of(call) {
             return None;
         }
         let Descriptor::Memory(inode) = self.descriptors(call.tid).get(call.fd())? else {
             return None;
         };
-        let file = FileId { node: thread.group, inode: inode.number };
+        let file = FileId { node: self.threads[&call.tid].group, inode: inode.number };
         (!self.inodes.logs.contains(&inode)).then_some(file)
     }
 

@@ -9,7 +9,7 @@
 //! plan has the order of threads of that run, and so repeats it up to the first change. Further tries have other
 //! orders.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -27,6 +27,8 @@ use crate::verdict::Verdict;
 mod plans;
 mod removals;
 mod text;
+
+use removals::Removal;
 
 /// The usual number of tries of a plan, and the most for a deterministic plan with many faults.
 pub(crate) const TRIES: u32 = 3;
@@ -73,7 +75,8 @@ pub(super) fn shrink_finding(
 struct Shrinker {
     original: Plan,
     verdict: Verdict,
-    /// Unknown until the first replay, if an earlier release has stored the run.
+    /// If an earlier release has stored the run, only the rule is known until the first replay.
+    rule: Option<String>,
     cause: Option<String>,
     options: RunOptions,
     stated_tries: Option<u32>,
@@ -84,12 +87,14 @@ struct Shrinker {
     time_share: f64,
     /// Whether a try was left out for lack of time.
     is_out_of_time: bool,
+    /// Whether [`MESSAGE_RUNS_MAX`] has left out a try.
+    has_untried_messages: bool,
     /// Numbers of the runs so far, and of the faults in the first replay.
     runs: u32,
     original_faults: usize,
     smallest: Option<Reproduction>,
-    /// The faults of that run without which all tries have failed.
-    needed: BTreeSet<usize>,
+    /// The faults of that run without which all tries have failed, each with the number of these.
+    needed: BTreeMap<usize, u32>,
 }
 
 /// A plan that showed the violation in `times` of `tries` runs, and one of these runs.
@@ -132,6 +137,7 @@ impl Shrinker {
         Shrinker {
             original,
             verdict: stored.as_ref().map_or(Verdict::Invalid, |results| results.verdict),
+            rule: stored.as_ref().and_then(|results| Some(results.findings.first()?.rule.clone())),
             cause: stored.and_then(|results| results.cause),
             options: options.clone(),
             stated_tries: None,
@@ -140,10 +146,11 @@ impl Shrinker {
             time: None,
             time_share: 1.0,
             is_out_of_time: false,
+            has_untried_messages: false,
             runs: 0,
             original_faults: 0,
             smallest: None,
-            needed: BTreeSet::new(),
+            needed: BTreeMap::new(),
         }
     }
 
@@ -282,9 +289,9 @@ impl Shrinker {
                 continue;
             }
 
-            let removed = removals.swap_remove(next).removed;
+            let Removal { removed, tries, .. } = removals.swap_remove(next);
             if removed.len() == 1 && removals.iter().all(|other| other.removed != removed) {
-                self.needed.insert(removed[0]);
+                self.needed.insert(removed[0], tries);
             }
         }
         Ok(false)
@@ -340,6 +347,7 @@ impl Shrinker {
             let runs_max = self.runs + MESSAGE_RUNS_MAX;
             smallest(numbers, &mut |kept| {
                 if self.runs >= runs_max {
+                    self.has_untried_messages = true;
                     return Ok(false);
                 }
                 let mut plan = base.clone();
@@ -423,7 +431,8 @@ impl Shrinker {
         let size = text::of_plan(self, &plan);
         // The first replay may stay the smallest run.
         let captures = plan.original.repeats.is_some();
-        let mut run = execute(plan, &RunOptions { captures, ..self.options.clone() })?;
+        let is_quiet = self.smallest.is_some() && self.is_deterministic();
+        let mut run = execute(plan, &RunOptions { captures, is_quiet, ..self.options.clone() })?;
         run.frozen = None;
         if self.prints_runs {
             let verdict = run.results.verdict;
@@ -445,7 +454,9 @@ impl Shrinker {
         };
         let is_alike = !self.is_deterministic()
             && [&self.cause, &run.cause].into_iter().all(is_of_missed_write);
+        let rule = run.results.findings.first().map(|finding| &finding.rule);
         run.results.verdict == self.verdict
+            && (self.rule.is_none() || self.rule.as_ref() == rule)
             && (self.cause.is_none() || self.cause == run.cause || is_alike)
     }
 

@@ -58,9 +58,27 @@ pub(super) fn of_result(shrinker: &Shrinker) -> String {
         text += &format!("  out of time: {so_far}; to go on, add --shrink to the replay\n");
     }
     for (number, fault) in faults.iter().enumerate() {
-        let word = if shrinker.needed.contains(&number) { "needed" } else { "remains" };
+        let word = if shrinker.needed.contains_key(&number) { "needed" } else { "remains" };
         text += &format!("  {word}: {}\n", printable(&fault.to_string()));
     }
+    let restarts = run.dir.final_restarts(&run.results);
+    for restart in &restarts {
+        text += &format!("  also: {}\n", printable(restart));
+    }
+    if !restarts.is_empty() {
+        text += "    a run has this restart as long as it has a fault of that kind; it may be the cause by itself\n";
+    }
+    if shrinker.has_untried_messages {
+        text += "  not every late message was tried alone; to go on, add --shrink to the replay\n";
+    }
+    text += &format!("  cause: {}", printable(run.cause.as_deref().unwrap_or_default()));
+    if let Some(tries) = shrinker.needed.values().min() {
+        text += &format!(
+            "; it did not show in {} without each needed fault",
+            counted((*tries).into(), "try")
+        );
+    }
+    text += "\n";
     text + &run.details
 }
 
@@ -75,7 +93,7 @@ fn other_sizes(shrinker: &Shrinker) -> Vec<String> {
     // The time limit of a storm does not count its waits.
     if !original.has_storm() {
         let [now, before] = [plan, original].map(|plan| plan.time_limit().as_secs_f64());
-        sizes.push(format!("{now:.1} of {before:.1} s of load"));
+        sizes.push(format!("time limit {now:.1} of {before:.1} s"));
     }
     sizes.push(counted(run.results.totals.invoked, "operation"));
     if Calls::read(run.dir.path()).is_some_and(|calls| calls.repeated == Some(true)) {

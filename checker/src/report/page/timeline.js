@@ -41,7 +41,7 @@ function showTimeline(drawing) {
 
   // Appends a text, with a mark on each value of the counterexample.
   const escaped = drawing.values.map((value) => value.replace(/[^\w]/g, "\\$&"));
-  const valuePattern = new RegExp(`(?<![\\d#]|\\d\\.)(${escaped.join("|")})(?!\\d|\\.\\d)`);
+  const valuePattern = new RegExp(`(?<![\\d#]|\\d\\.|[" >][nc]|(?:_id|_to)": ?)(${escaped.join("|")})(?!\\d|\\.\\d)`);
   const hasValue = (text) => escaped.length > 0 && valuePattern.test(text);
   function appendMarked(parent, text) {
     const parts = hasValue(text) ? text.split(valuePattern) : [text];
@@ -55,7 +55,9 @@ function showTimeline(drawing) {
     const hasWanted = !words.every(isExcluding);
     const matches = (row) => {
       const text = `${row.kind} ${row.names} ${row.fate} ${row.label} ${row.text}`.toLowerCase();
-      return words.every((word) => (isExcluding(word) ? !text.includes(word.slice(1)) : text.includes(word)));
+      // The name of a column may also occur by chance in a payload.
+      const has = (word) => (drawing.columns.includes(word) ? row.names.split(" ").includes(word) : text.includes(word));
+      return words.every((word) => (isExcluding(word) ? !has(word.slice(1)) : has(word)));
     };
     return { hasWanted, matches };
   }
@@ -101,7 +103,7 @@ function showTimeline(drawing) {
       fold = { hidden: [], omitted: 0 };
     };
     for (const row of all) {
-      fold.omitted += hasWanted ? 0 : row.omitted;
+      fold.omitted += row.omitted;
       const isCentral = !(row.kind in showsKind) && !row.isRoutine;
       if (!isCentral && (showsKind[row.kind] === false || !matches(row))) continue;
       if ((row.isRoutine || inner.has(row)) && !showsRoutine && !row.isOpened) {
@@ -111,7 +113,7 @@ function showTimeline(drawing) {
       endFold();
       lines.push(row);
     }
-    fold.omitted += hasWanted ? 0 : drawing.omitted_after;
+    fold.omitted += drawing.omitted_after;
     endFold();
     body.style.height = `${lines.length * ROW_PX}px`;
   }
@@ -119,8 +121,9 @@ function showTimeline(drawing) {
   function placeColumns() {
     const count = drawing.columns.length;
     const roomPx = frame.clientWidth - TIME_PX - TEXT_PX_MIN;
-    columnPx = Math.min(Math.max(roomPx / Math.max(count - 1, 1), 44), 130);
+    columnPx = Math.min(Math.max(roomPx / Math.max(count - 1, 1), 24), 130);
     const names = drawing.columns.map((name, at) => element("span", "", name, { left: xOf(at) }));
+    names[0].style.left = `${xOf(0) - (columnPx < 44 ? 16 : 0)}px`;
     const head = frame.querySelector(".columns");
     head.replaceChildren(element("span", "", "s", { left: 60 }), ...names);
     for (const part of [head, body]) part.style.minWidth = `${xOf(count - 1) + TEXT_PX_MIN - 20}px`;
@@ -205,7 +208,7 @@ function showTimeline(drawing) {
     const title = element("p", "");
     title.append(element("b", "", `${seconds(row.us)} s  ${row.names}  ${row.label} `), text);
 
-    const active = faults.filter((fault) => fault.from <= row.us && row.us <= fault.to);
+    const active = faults.filter((fault) => fault.from <= row.us && row.us < fault.to);
     const what = active.map((fault) => fault.what).join(" · ") || "none";
     const parts = [title, element("p", "note", `active faults: ${what}`)];
     if (drawing.replay && row.us >= 0) {
@@ -229,8 +232,10 @@ function showTimeline(drawing) {
   const before = (kind) => lines.slice(0, Math.max(lines.indexOf(chosen), 0)).findLast(isKind(kind));
   const after = (kind) => lines.slice(lines.indexOf(chosen) + 1).find(isKind(kind));
   const atFocus = (line) => line.kind === "finding" && line.us === drawing.focus_us;
+  // The cause of an outage may follow its start.
+  const focusShare = drawing.is_outage ? 0.3 : 0.85;
   const JUMPS = {
-    focus: () => jumpTo(lines.findLast(atFocus) ?? lastUntil(drawing.focus_us), 0.85),
+    focus: () => jumpTo(lines.findLast(atFocus) ?? lastUntil(drawing.focus_us), focusShare),
     "finding-before": () => jumpTo(before("finding"), 0.5),
     "finding-after": () => jumpTo(after("finding"), 0.5),
     "fault-before": () => jumpTo(before("fault"), 0.5),

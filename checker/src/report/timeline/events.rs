@@ -5,21 +5,25 @@ use crate::report::contents::Contents;
 use crate::report::violations::ViolationView;
 use crate::verdict::rules;
 
-/// The start of a note of the nemesis that only repeats its fault.
+/// The start of a note of the nemesis whose time is not that of the effect, but that at which it was noticed.
 const EFFECT: &str = "took effect: ";
 
 impl Timeline {
     pub(super) fn add_events(&mut self, contents: &Contents<'_>) {
         for fault in &contents.checked.history.faults {
-            if let Some(time_ns) = fault.time {
-                let row = Row::new(time_ns, Kind::Fault, None, fault.text().to_string());
-                self.rows.push(Row { is_routine: row.text.starts_with(EFFECT), ..row });
+            if let Some(time_ns) = fault.time.filter(|_| !fault.text().starts_with(EFFECT)) {
+                self.rows.push(Row::new(time_ns, Kind::Fault, None, fault.text().to_string()));
             }
         }
         for finding in &contents.results.findings {
             if finding.rule != rules::VIOLATION.name && finding.time_ns > 0 {
                 let time_ns = finding.time_ns as i64;
-                self.rows.push(Row::new(time_ns, Kind::Violation, None, finding.text.clone()));
+                let text = format!("the checker notices: {}", finding.text);
+                self.rows.push(Row::new(time_ns, Kind::Violation, None, text));
+            }
+            if let Some(since_ns) = finding.since_ns {
+                let text = String::from("the outage starts");
+                self.rows.push(Row::new(since_ns as i64, Kind::Violation, None, text));
             }
         }
         for claim in contents.readings.iter().filter(|reading| reading.leads) {
@@ -51,7 +55,11 @@ impl Timeline {
                 self.rows.push(Row::new(time_ns, Kind::Violation, column, text));
             }
         }
-        if let Some((time_ns, sentence)) = &violation.last_sign {
+        let is_completion =
+            |time_ns| violation.rows.iter().any(|operation| operation.times_ns.1 == Some(time_ns));
+        if let Some((time_ns, sentence)) = &violation.last_sign
+            && !is_completion(*time_ns)
+        {
             self.rows.push(Row::new(*time_ns, Kind::Violation, Some(CLIENTS), sentence.clone()));
         }
     }

@@ -72,6 +72,10 @@ impl Timeline {
         }
 
         let late_us = LATE_US_MIN.max(LATE_FACTOR * median_delay_us(&messages));
+        let times_us = messages
+            .iter()
+            .flat_map(|message| message.arrivals_us.iter().chain([&message.sent_us]));
+        let end_us = times_us.copied().max().unwrap_or(0);
         for Message { id, sent_us, by, src, dest, body, arrivals_us } in messages {
             let from = Some(self.column_of(&by));
             let to = Some(self.column_of(&dest));
@@ -81,6 +85,7 @@ impl Timeline {
                 Row { to, fate: Some(fate), payload: body.clone(), ..row }
             };
             let fate = match arrivals_us.first().map(|arrival_us| arrival_us.abs_diff(sent_us)) {
+                None if end_us.abs_diff(sent_us) <= late_us / 2 => (Fate::Pending, 0),
                 None => (Fate::Dropped, 0),
                 Some(delay_us) if delay_us > late_us => (Fate::Late, delay_us),
                 Some(delay_us) => (Fate::Delivered, delay_us),

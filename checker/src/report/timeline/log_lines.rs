@@ -49,9 +49,9 @@ impl Timeline {
             }
         }
 
-        // In a deterministic run, the checker adds the true time to each line. Quorate writes its own.
+        // In a deterministic run, each line starts with the true time.
         let test = &contents.test;
-        let has_true_times = test.deterministic.is_some() && test.system.is_some();
+        let has_true_times = test.deterministic.is_some();
         if !has_true_times && test.schedule.faults().any(|step| step.fault.clock().is_some()) {
             let note =
                 "Faults have changed the clocks of nodes, so their log lines may be out of place.";

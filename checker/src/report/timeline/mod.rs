@@ -41,8 +41,9 @@ pub(super) struct Timeline {
     columns: Columns,
     /// Ascending by time.
     rows: Vec<Row>,
-    /// The time at which the page opens.
+    /// The time of the failure, and the start of its outage if it is one. The page opens at the earlier one.
     focus_ns: i64,
+    outage_ns: Option<i64>,
     /// The values of the counterexample; at most as many as [`Row::values`] has bits.
     values: Vec<String>,
     /// Sentences about what the rows lack.
@@ -100,12 +101,14 @@ impl Timeline {
         }
 
         let violation_ns = contents.violations.first().map(|violation| violation.to_ns);
+        let outage_ns = contents.results.findings.first().and_then(|finding| finding.since_ns);
         let failure_ns = violation_ns.or(contents.results.failure_ns()).unwrap_or(contents.end_ns);
         let nodes = contents.test.ids().into_iter().map(|id| format!("n{}", id.0));
         let mut timeline = Timeline {
             columns: Columns([String::from("clients")].into_iter().chain(nodes).collect()),
             rows: Vec::new(),
             focus_ns: if is_valid { 0 } else { failure_ns as i64 },
+            outage_ns: outage_ns.filter(|_| violation_ns.is_none()).map(|time_ns| time_ns as i64),
             values: Vec::new(),
             notes: Vec::new(),
             has_messages,
@@ -114,6 +117,8 @@ impl Timeline {
 
         let origin_ns =
             contents.started_at.duration_since(UNIX_EPOCH).unwrap_or_default().as_nanos() as i64;
+        // With whole microseconds, a time and a delay add up to the time of the arrival.
+        let origin_ns = origin_ns / 1_000 * 1_000;
         timeline.add_events(contents);
         timeline.add_logs(dir, contents)?;
         match capture {
@@ -124,12 +129,15 @@ impl Timeline {
         timeline.add_journal(dir, origin_ns)?;
         timeline.rows.sort_by_key(|row| row.time_ns);
         // Logs and the page have only microseconds.
-        for row in &mut timeline.rows {
-            row.time_ns -= row.time_ns.rem_euclid(1_000);
+        let times_ns = timeline.rows.iter_mut().map(|row| &mut row.time_ns);
+        for time_ns in times_ns.chain([&mut timeline.focus_ns]).chain(&mut timeline.outage_ns) {
+            *time_ns = (*time_ns + 500).div_euclid(1_000) * 1_000;
         }
 
         timeline.mark_values(contents)?;
-        routine::mark(&mut timeline.rows);
+        let starts = contents.stops.iter().filter(|stop| !stop.is_pause);
+        let starts = starts.map(|stop| (stop.from_ns as i64, timeline.columns.of_node(stop.node)));
+        routine::mark(&mut timeline.rows, starts.collect());
         Ok(Some(timeline))
     }
 
@@ -206,7 +214,11 @@ fn how_to_record(contents: &Contents<'_>) -> Option<String> {
     if test.running.is_some() || test.without_sandbox {
         return None;
     }
-    let option = if test.deterministic.is_some() { "" } else { " --deterministic" };
+    let option = if test.deterministic.is_some() || test.maelstrom().is_some() {
+        ""
+    } else {
+        " --deterministic"
+    };
     Some(format!(
         "This run has no record of its messages. A replay has one: `{}{option}`",
         results.replay

@@ -13,7 +13,7 @@ pub(super) fn is_text(bytes: &[u8]) -> bool {
     let start = &bytes[..bytes.len().min(64)];
     let count =
         start.iter().filter(|byte| is_printable(**byte) || byte.is_ascii_whitespace()).count();
-    10 * count >= 8 * start.len()
+    10 * count >= 8 * start.len() && !start.contains(&0)
 }
 
 /// Returns about `chars_max` characters. If the byte at `wanted` is beyond them, half of them are from
@@ -52,7 +52,7 @@ fn show(bytes: &[u8], is_text: bool, chars_max: usize) -> (String, usize) {
                 0 => write!(text, "{}", rest[..1].escape_ascii()),
                 _ => write!(text, "{}", String::from_utf8_lossy(&rest[..count])),
             }
-        } else if printable >= TEXT_BYTES_MIN {
+        } else if printable >= TEXT_BYTES_MIN || is_short_value(rest) {
             at += printable;
             write!(text, " '{}' ", String::from_utf8_lossy(&rest[..printable]))
         } else if zeros > ZEROS_MAX {
@@ -67,6 +67,11 @@ fn show(bytes: &[u8], is_text: bool, chars_max: usize) -> (String, usize) {
         text.push_str("...");
     }
     (if is_text { text } else { Vec::from_iter(text.split_whitespace()).join(" ") }, at)
+}
+
+/// Whether `bytes` start with one of the shortest values that clients write, such as `2.3`.
+fn is_short_value(bytes: &[u8]) -> bool {
+    matches!(bytes, [b'0'..=b'9', b'.', b'0'..=b'9', ..])
 }
 
 fn is_printable(byte: u8) -> bool {
@@ -85,6 +90,7 @@ mod tests {
         );
         let binary = [&[0, 0, 1, 0xff, 4][..], b"8.17", &[0; 20], &[0x1b]].concat();
         assert_eq!(preview(&binary, None, 80), "000001ff 04 '8.17' 00*20 1b");
+        assert_eq!(preview(b"a long name\x002.3\0", None, 80), "'a long name' 00 '2.3' 00");
         let all = Vec::from_iter(0..=255);
         assert!(preview(&all, None, 900).bytes().all(is_printable));
     }

@@ -1,8 +1,8 @@
 //! Decides which rows are routine, without knowledge of the system.
 //!
 //! Rows have the same *shape* if they differ only in their numbers. A frequent shape, such as a heartbeat, is
-//! shown once on each link after each fault, because that shows who talks to whom. A rare one is always shown,
-//! and so is a message on which its receiver may have acted.
+//! shown once on each link after each fault, because that shows who talks to whom. A rare one is shown more
+//! often, and so is each message on which its receiver may have acted.
 
 use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -13,6 +13,9 @@ use crate::capture::Fate;
 /// A shape is rare if it has at most this many rows in the run, and at most this many for each event of a fault.
 const RARE_ROWS_MIN: usize = 30;
 const RARE_ROWS_OF_FAULT: usize = 6;
+
+/// How many messages of a rare shape are shown on each link after each fault.
+const RARE_ROWS_ON_LINK: u32 = 3;
 
 /// How many rows with a value of the counterexample are shown on each link after each fault.
 const VALUE_ROWS_MAX: u32 = 2;
@@ -26,10 +29,33 @@ const REACTION_NS: i64 = 25_000_000;
 const BEFORE_LOG_LINE: usize = 1;
 const BEFORE_REPLY: usize = 3;
 
-/// `rows`: ascending by time, with their values.
-pub(super) fn mark(rows: &mut [Row]) {
+/// The most files whose first write after a start is shown.
+const FILES_MAX: usize = 4;
+
+/// `rows`: ascending by time, with their values. `kills`: the time and the column of each end of a node, ascending.
+pub(super) fn mark(rows: &mut [Row], kills: Vec<(i64, Option<usize>)>) {
     mark_repetitions(rows);
+    show_recoveries(rows, kills);
     show_possible_causes(rows);
+}
+
+/// The first write to a file after a crash shows what the node has made of the file's end.
+fn show_recoveries(rows: &mut [Row], kills: Vec<(i64, Option<usize>)>) {
+    let mut kills = kills.into_iter().peekable();
+    let mut written: HashMap<Option<usize>, Vec<u64>> = HashMap::new();
+    for row in rows.iter_mut().filter(|row| row.kind == Kind::Write) {
+        while let Some((_, column)) = kills.next_if(|(time_ns, _)| *time_ns < row.time_ns) {
+            written.insert(column, Vec::new());
+        }
+        let file = shape(row);
+        if let Some(files) = written
+            .get_mut(&row.from)
+            .filter(|files| files.len() < FILES_MAX && !files.contains(&file))
+        {
+            files.push(file);
+            row.is_routine = false;
+        }
+    }
 }
 
 fn show_possible_causes(rows: &mut [Row]) {
@@ -72,7 +98,7 @@ fn mark_repetitions(rows: &mut [Row]) {
     for shape in &shapes {
         *counts.entry(*shape).or_default() += 1;
     }
-    let is_fault = |row: &Row| row.kind == Kind::Fault && !row.is_routine;
+    let is_fault = |row: &Row| row.kind == Kind::Fault;
     let faults = rows.iter().filter(|row| is_fault(row)).count();
     let rare_max = RARE_ROWS_MIN.max(RARE_ROWS_OF_FAULT * faults);
 
@@ -90,21 +116,23 @@ fn mark_repetitions(rows: &mut [Row]) {
         *count += 1;
 
         row.is_routine = match row.kind {
-            _ if row.values != 0 => *count > VALUE_ROWS_MAX && !is_lost(row),
-            Kind::Write => !is_lost(row) || *count > 1,
+            _ if row.values != 0 => *count > VALUE_ROWS_MAX && !is_unsafe(row),
+            Kind::Write => !is_unsafe(row) || *count > 1,
             _ if row.has_client() => true,
+            Kind::Message | Kind::Arrival if *count > RARE_ROWS_ON_LINK => true,
             _ => *count > 1 && counts[&shape] > rare_max,
         };
     }
 }
 
-fn is_lost(row: &Row) -> bool {
-    matches!(row.fate(), Some(Fate::Lost | Fate::PartlyLost | Fate::SyncFailed))
+/// Whether a fault has met a write before it was durable.
+fn is_unsafe(row: &Row) -> bool {
+    matches!(row.fate(), Some(Fate::Lost | Fate::PartlyLost | Fate::SyncFailed | Fate::Survived))
 }
 
 fn shape(row: &Row) -> u64 {
     let mut hasher = DefaultHasher::new();
-    if row.kind == Kind::Log || row.payload.is_empty() {
+    if matches!(row.kind, Kind::Log | Kind::Write) || row.payload.is_empty() {
         words(row.text.as_bytes()).for_each(|word| word.hash(&mut hasher));
     } else if payload::is_text(&row.payload) {
         let letters = words(&row.payload).flatten().take(SHAPE_LETTERS);
@@ -144,11 +172,22 @@ mod tests {
                 Row::new(rows[at].time_ns - 1, Kind::Log, Some(column), String::from("leads")),
             );
         }
-        mark(&mut rows);
+        mark(&mut rows, Vec::new());
         assert_eq!(
             Vec::from_iter((0..rows.len()).filter(|at| !rows[*at].is_routine)),
             [0, 49, 50, 71]
         );
+    }
+
+    #[test]
+    fn first_write_to_each_file_after_a_kill_is_shown() {
+        let write = |time_ns, file| Row {
+            fate: Some((Fate::Synced, 0)),
+            ..Row::new(time_ns, Kind::Write, Some(1), format!("writes 9 B to {file} at {time_ns}"))
+        };
+        let mut rows = [write(1, "log"), write(3, "log"), write(4, "log"), write(5, "vote")];
+        mark(&mut rows, vec![(0, Some(2)), (2, Some(1))]);
+        assert_eq!(rows.map(|row| row.is_routine), [true, false, true, false]);
     }
 
     #[test]
@@ -161,7 +200,7 @@ mod tests {
         rows.extend([Fate::Copied; 2].map(|fate| message("vote 7", fate)));
         rows[50].values = 1;
 
-        mark(&mut rows);
+        mark(&mut rows, Vec::new());
         let shown = Vec::from_iter((0..rows.len()).filter(|at| !rows[*at].is_routine));
         assert_eq!(shown, [0, 50, 100, 101, 201, 301, 302]);
     }

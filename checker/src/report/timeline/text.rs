@@ -7,7 +7,7 @@ use quorate_terminal::printable::printable;
 use super::{Kind, Payloads, Row, Timeline, payload};
 
 /// The most characters of a payload.
-pub(super) const PAYLOAD_CHARS_MAX: usize = 400;
+pub(super) const PAYLOAD_CHARS_MAX: usize = 1_500;
 
 impl Timeline {
     /// Writes one line for each row. `headline`: the verdict with its reason.

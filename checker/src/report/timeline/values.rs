@@ -69,7 +69,7 @@ fn of_counterexample(contents: &Contents<'_>) -> std::io::Result<Vec<String>> {
 
         // A read of a whole set or list would add all that was ever written.
         let result = &completed["value"][1];
-        if operation.is_offending && !result.is_array() {
+        if operation.is_offending && argument.is_array() && !result.is_array() {
             add_leaves(result, &mut values);
         }
     }

@@ -16,11 +16,11 @@ const ROUTINE_BYTES_MAX: usize = 700_000;
 
 /// The most characters of the payload of a routine row, and of the text of any row.
 const ROUTINE_CHARS_MAX: usize = 160;
-const TEXT_CHARS_MAX: usize = 600;
+const TEXT_CHARS_MAX: usize = 1_800;
 
 /// The most rows in the list of a value, and the characters of their payloads.
 const VALUE_ROWS_MAX: usize = 40;
-const VALUE_CHARS_MAX: usize = 130;
+const VALUE_CHARS_MAX: usize = 200;
 
 #[derive(Serialize)]
 pub(in crate::report) struct View {
@@ -37,6 +37,7 @@ pub(in crate::report) struct View {
 pub(in crate::report) struct Drawing {
     columns: Vec<String>,
     focus_us: i64,
+    is_outage: bool,
     values: Vec<String>,
     /// The command that replays the run, if `--stop-at` works for it.
     replay: Option<String>,
@@ -93,7 +94,7 @@ impl Timeline {
         }
         if drawing.rows.len() < self.rows.len() {
             notes.push(format!(
-                "The page has the {} rows that matter most or are nearest to the violation; timeline.txt has all {}.",
+                "The page and its filter have the {} rows that are nearest to the faults and the violation; timeline.txt has all {}.",
                 drawing.rows.len(),
                 self.rows.len()
             ));
@@ -116,16 +117,16 @@ impl Timeline {
             next = at + 1;
         }
         let stops = contents.stops.iter().filter_map(|stop| {
-            Some((
-                self.columns.of_node(stop.node)?,
-                stop.from_ns / 1_000,
-                stop.to_ns / 1_000,
-                stop.word(),
-            ))
+            let column = self.columns.of_node(stop.node)?;
+            let to_ns = self
+                .first_activity(column, stop.from_ns)
+                .map_or(stop.to_ns, |ns| ns.min(stop.to_ns));
+            Some((column, stop.from_ns / 1_000, to_ns / 1_000, stop.word()))
         });
         Drawing {
             columns: self.columns.0.clone(),
-            focus_us: self.focus_ns / 1_000,
+            focus_us: self.outage_ns.unwrap_or(self.focus_ns) / 1_000,
+            is_outage: self.outage_ns.is_some(),
             values: self.values.clone(),
             replay: None,
             stops: stops.collect(),
@@ -134,21 +135,36 @@ impl Timeline {
         }
     }
 
+    /// The time at which a node that was stopped at `stopped_ns` is next seen to run. That may be before its
+    /// fault is healed, because the fault may strike again during the recovery.
+    fn first_activity(&self, column: usize, stopped_ns: u64) -> Option<u64> {
+        /// The last lines of a node may reach its log this much later.
+        const LAG_NS: u64 = 50_000_000;
+        let first = self.rows.partition_point(|row| row.time_ns < (stopped_ns + LAG_NS) as i64);
+        let is_activity = |row: &&Row| match row.kind {
+            Kind::Log | Kind::Write => true,
+            Kind::Message => !row.payload.is_empty() && row.fate() != Some(Fate::Copied),
+            _ => false,
+        };
+        let mut of_node = self.rows[first..].iter().filter(|row| row.from == Some(column));
+        of_node.find(is_activity).map(|row| row.time_ns as u64)
+    }
+
     /// The rows for the page by their positions: first the faults and the findings, and then the rows that are
-    /// nearest to a finding.
+    /// nearest to one of these.
     fn fitting_rows(&self) -> BTreeMap<usize, DrawnRow> {
-        let findings = self.rows.iter().filter(|row| row.kind == Kind::Violation);
-        let moments = BTreeSet::from_iter(findings.map(|row| row.time_ns).chain([self.focus_ns]));
+        let is_central = |row: &Row| matches!(row.kind, Kind::Fault | Kind::Violation);
+        let events = self.rows.iter().filter(|row| is_central(row) && row.time_ns <= self.focus_ns);
+        let moments = BTreeSet::from_iter(events.map(|row| row.time_ns).chain([self.focus_ns]));
         let rank = |row: &Row| {
-            // Causes come before their effects, so earlier rows count as nearer.
             let next =
                 moments.range(row.time_ns..).next().map(|moment| moment.abs_diff(row.time_ns));
-            let previous = moments
-                .range(..row.time_ns)
-                .next_back()
-                .map(|moment| 2 * moment.abs_diff(row.time_ns));
-            let is_central = matches!(row.kind, Kind::Fault | Kind::Violation);
-            (!is_central, row.values == 0, next.into_iter().chain(previous).min())
+            let previous =
+                moments.range(..row.time_ns).next_back().map(|moment| moment.abs_diff(row.time_ns));
+            // In a long run, the events near the failure count more.
+            let distance_ns = next.into_iter().chain(previous).min().unwrap_or(0);
+            let failure_ns = self.outage_ns.unwrap_or(self.focus_ns);
+            (!is_central(row), row.values == 0, distance_ns + row.time_ns.abs_diff(failure_ns) / 10)
         };
         let mut order = Vec::from_iter(0..self.rows.len());
         order.sort_by_cached_key(|at| rank(&self.rows[*at]));
@@ -184,7 +200,10 @@ impl Timeline {
 
     fn trace(&self, number: usize, has_writes: bool) -> ValueTrace {
         let bit = 1 << number;
-        let all = Vec::from_iter(self.rows.iter().filter(|row| row.values & bit != 0));
+        let is_later_reply = |row: &Row| row.time_ns > self.focus_ns && row.has_client();
+        let all = Vec::from_iter(
+            self.rows.iter().filter(|row| row.values & bit != 0 && !is_later_reply(row)),
+        );
 
         // Replies to readers and repeated sends would crowd out the others, so each link gets its turn.
         let mut counts = BTreeMap::new();
@@ -248,6 +267,7 @@ fn class_of(row: &Row) -> &'static str {
         Some(Fate::Late) => "late",
         Some(Fate::Copied) => "copied",
         Some(Fate::Damaged | Fate::Lost | Fate::PartlyLost | Fate::SyncFailed) => "lost",
-        Some(Fate::Delivered | Fate::Synced | Fate::Unsynced | Fate::Survived) | None => "",
+        Some(Fate::Delivered | Fate::Pending | Fate::Synced | Fate::Unsynced | Fate::Survived)
+        | None => "",
     }
 }

@@ -10,6 +10,7 @@ use crate::faults::{Aim, Kind, Target};
 use crate::plan::Plan;
 use crate::run::context::RunContext;
 use crate::run::seccomp;
+use crate::storage::FINAL_RESTART;
 
 /// Returns whether the nodes are ready again.
 pub(super) fn run(checks: &FinalChecks<'_>) -> Result<bool, Error> {
@@ -25,7 +26,7 @@ pub(super) fn run(checks: &FinalChecks<'_>) -> Result<bool, Error> {
     let at_once = if hits_all_nodes(plan, kind) { ids.len() } else { 1 };
     for ids in ids.chunks(at_once) {
         let names: Vec<String> = ids.iter().map(|NodeId(id)| format!("n{id}")).collect();
-        recorder.note(&format!("{kind} before the final reads: {}", names.join(" ")));
+        recorder.note(&format!("{kind}{FINAL_RESTART}{}", names.join(" ")));
         if kind == POWER_LOSS {
             nodes.lose_power_now(ids).map_err(Error::io("a disk"))?;
         } else {
