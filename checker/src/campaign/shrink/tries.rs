@@ -1,0 +1,116 @@
+//! Runs the plans of the shrinker, and keeps the smallest run that has the cause.
+
+use super::{Reproduction, Shrinker, text};
+use crate::campaign::execute::{FinishedRun, execute};
+use crate::error::Error;
+use crate::plan::Plan;
+use crate::run::RunOptions;
+use crate::stdio;
+
+/// In real time, chance decides which of these violations a missed write causes first. So they are one cause.
+const SIGNS_OF_MISSED_WRITE: [&str; 5] =
+    [" lost-data", " stale-read", " went-back", " double-cas", " interleaved"];
+
+impl Shrinker {
+    /// Whether one of `tries` runs of a plan shows the violation. It is then the smallest.
+    pub(super) fn shows(&mut self, plan: &Plan, tries: u32) -> Result<bool, Error> {
+        for number in 1..=tries {
+            if self.may_start_run() && self.try_once(plan, number, tries)? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    pub(super) fn try_once(&mut self, plan: &Plan, number: u32, tries: u32) -> Result<bool, Error> {
+        let mut plan = Plan { is_shrinking: true, is_replay: true, ..plan.clone() };
+        match &mut plan.deterministic {
+            Some(mode) => {
+                mode.order = mode.order.wrapping_add(u64::from(number - 1));
+                plan.original.repeats = None;
+                plan.stop_at_first = false;
+                plan.ends_at_violation = true;
+            }
+            // One violation is enough, and no user inspects the nodes.
+            None => plan.stop_at_first = true,
+        }
+        let run = self.execute(plan.clone(), number, tries)?;
+        self.keep_if_smaller(plan, run, number)
+    }
+
+    pub(super) fn may_start_run(&mut self) -> bool {
+        let limit = self.time.map(|time| time.mul_f64(self.time_share));
+        let is_late = limit.is_some_and(|limit| self.started.elapsed() >= limit);
+        self.is_out_of_time |= is_late;
+        !is_late && !self.options.interrupts.received()
+    }
+
+    pub(super) fn execute(
+        &mut self,
+        plan: Plan,
+        number: u32,
+        tries: u32,
+    ) -> Result<FinishedRun, Error> {
+        self.runs += 1;
+        let size = text::of_plan(self, &plan);
+        // The first replay may stay the smallest run.
+        let captures = plan.original.repeats.is_some();
+        let is_quiet = self.smallest.is_some() && self.is_deterministic();
+        let mut run = execute(plan, &RunOptions { captures, is_quiet, ..self.options.clone() })?;
+        run.frozen = None;
+        if self.prints_runs {
+            let verdict = run.results.verdict;
+            let is_other = verdict == self.verdict && !self.has_cause(&run);
+            let remark = if is_other { ", with another cause" } else { "" };
+            stdio::print_error(format_args!(
+                "{size}: try {number} of {tries}: {}{remark}",
+                verdict.name()
+            ));
+        }
+        Ok(run)
+    }
+
+    pub(super) fn has_cause(&self, run: &FinishedRun) -> bool {
+        let is_of_missed_write = |cause: &Option<String>| {
+            cause
+                .as_ref()
+                .is_some_and(|cause| SIGNS_OF_MISSED_WRITE.iter().any(|sign| cause.ends_with(sign)))
+        };
+        let is_alike = !self.is_deterministic()
+            && [&self.cause, &run.cause].into_iter().all(is_of_missed_write);
+        let rule = run.results.findings.first().map(|finding| &finding.rule);
+        run.results.verdict == self.verdict
+            && (self.rule.is_none() || self.rule.as_ref() == rule)
+            && (self.cause.is_none() || self.cause == run.cause || is_alike)
+    }
+
+    /// Makes a run the smallest if it has the cause, or else removes it. Returns whether it has.
+    pub(super) fn keep_if_smaller(
+        &mut self,
+        plan: Plan,
+        run: FinishedRun,
+        tries: u32,
+    ) -> Result<bool, Error> {
+        // An interrupted run would not repeat.
+        if !self.has_cause(&run) || (run.was_cut_short && self.smallest.is_some()) {
+            return discard(run).map(|()| false);
+        }
+        // At once, so that even a killed checker leaves its best run.
+        run.dir.make_latest(&self.options.store).map_err(Error::io("the store"))?;
+        self.cause = run.cause.clone();
+
+        let reproduction = Reproduction { plan, run, tries, times: 1 };
+        let faults = reproduction.faults();
+        if let Some(larger) = self.smallest.replace(reproduction) {
+            if larger.faults() != faults {
+                self.needed.clear();
+            }
+            discard(larger.run)?;
+        }
+        Ok(true)
+    }
+}
+
+pub(super) fn discard(run: FinishedRun) -> Result<(), Error> {
+    run.dir.remove().map_err(Error::io("the store"))
+}
