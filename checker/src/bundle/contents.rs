@@ -44,7 +44,7 @@ impl Contents {
         plan: &Plan,
         included: &[PathBuf],
     ) -> Result<Contents, storage::Error> {
-        // Shrinking makes these files anew.
+        // These need not exist yet: a replay writes them.
         let (included_payloads, included): (Vec<&PathBuf>, Vec<&PathBuf>) =
             included.iter().partition(|path| payload_files().contains(path));
         let is_of_run =

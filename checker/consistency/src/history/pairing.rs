@@ -321,7 +321,9 @@ impl Pairs<'_> {
             Some(Action::Read(_)) | None => Value::MISSING,
         };
         let seen = self.observed(invoked, event);
-        if let Some(action) = invoked.action.filter(|_| aborted != Value::MISSING) {
+        if aborted != Value::MISSING
+            && let Some(action) = invoked.action
+        {
             self.history.keys[invoked.key].aborted.push(aborted);
             let failures = &mut self.history.events.failures;
             failures.writes.push((

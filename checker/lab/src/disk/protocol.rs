@@ -157,7 +157,10 @@ impl<'a> Request<'a> {
 
     /// The position and the bytes of a write, as far as `reply` accepts them. `None` for other requests.
     pub fn accepted(&self, reply: &Result<Vec<u8>, Errno>) -> Option<(u64, &[u8])> {
-        let body = reply.as_ref().ok().filter(|_| self.kind == kind::WRITE)?;
+        if self.kind != kind::WRITE {
+            return None;
+        }
+        let body = reply.as_ref().ok()?;
         Some((u64_at(self.body, 8), &self.written()[..u32_at(body, 0) as usize]))
     }
 

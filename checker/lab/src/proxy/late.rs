@@ -232,7 +232,7 @@ mod tests {
         };
         let all = arrivals(None);
         for (number, arrival) in arrivals(Some(vec![3, 17])).into_iter().enumerate() {
-            assert_eq!(arrival, all[number].filter(|_| [3, 17].contains(&number)));
+            assert_eq!(arrival, if [3, 17].contains(&number) { all[number] } else { None });
             assert!(all[number].is_some());
         }
     }

@@ -53,7 +53,10 @@ pub(super) fn without(plan: &Plan, removed: &[usize]) -> Plan {
 
 /// What remains of a removed step: its wait, if it has one.
 fn without_effect(step: &Step) -> Option<Step> {
-    let trigger = step.trigger.filter(|_| !is_background(step))?;
+    if is_background(step) {
+        return None;
+    }
+    let trigger = step.trigger?;
     Some(Step { trigger: Some(Trigger { only_waits: true, ..trigger }), ..step.clone() })
 }
 

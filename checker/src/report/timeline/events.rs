@@ -11,7 +11,9 @@ const EFFECT: &str = "took effect: ";
 impl Timeline {
     pub(super) fn add_events(&mut self, contents: &Contents<'_>) {
         for fault in &contents.checked.history.faults {
-            if let Some(time_ns) = fault.time.filter(|_| !fault.text().starts_with(EFFECT)) {
+            if let Some(time_ns) = fault.time
+                && !fault.text().starts_with(EFFECT)
+            {
                 self.rows.push(Row::new(time_ns, Kind::Fault, None, fault.text().to_string()));
             }
         }

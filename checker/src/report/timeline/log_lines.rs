@@ -26,7 +26,7 @@ impl Timeline {
                 logs::lines(&file, contents.started_at).map_err(|error| Error::io(&file, error))?
             {
                 let line = line.map_err(|error| Error::io(&file, error))?;
-                let Some(time_ns) = line.time_ns.filter(|_| later < AFTER_MAX) else {
+                let (Some(time_ns), ..AFTER_MAX) = (line.time_ns, later) else {
                     omitted += 1;
                     continue;
                 };

@@ -101,14 +101,17 @@ impl Timeline {
         }
 
         let violation_ns = contents.violations.first().map(|violation| violation.to_ns);
-        let outage_ns = contents.results.findings.first().and_then(|finding| finding.since_ns);
+        let outage_ns = match contents.results.findings.first() {
+            Some(finding) if violation_ns.is_none() => finding.since_ns,
+            _ => None,
+        };
         let failure_ns = violation_ns.or(contents.results.failure_ns()).unwrap_or(contents.end_ns);
         let nodes = contents.test.ids().into_iter().map(|id| format!("n{}", id.0));
         let mut timeline = Timeline {
             columns: Columns([String::from("clients")].into_iter().chain(nodes).collect()),
             rows: Vec::new(),
             focus_ns: if is_valid { 0 } else { failure_ns as i64 },
-            outage_ns: outage_ns.filter(|_| violation_ns.is_none()).map(|time_ns| time_ns as i64),
+            outage_ns: outage_ns.map(|time_ns| time_ns as i64),
             values: Vec::new(),
             notes: Vec::new(),
             has_messages,

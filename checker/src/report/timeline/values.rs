@@ -14,7 +14,7 @@ const VALUES_MAX: usize = 4;
 /// A shorter value would be found in all kinds of bytes.
 const VALUE_BYTES_MIN: usize = 3;
 
-/// The numbers after these keys of Maelstrom are no values.
+/// The numbers after these keys of Maelstrom are ids of messages.
 const KEYS_OF_IDS: [&[u8]; 2] = [br#""msg_id":"#, br#""in_reply_to":"#];
 
 impl Timeline {

@@ -225,7 +225,7 @@ impl Timeline {
             fate: if row.kind == Kind::Log { String::from("logged") } else { row.label() },
             text: self.description(row, bit, VALUE_CHARS_MAX),
         };
-        let nodes = (CLIENTS + 1..self.columns.0.len()).filter(|_| has_writes);
+        let nodes = if has_writes { CLIENTS + 1..self.columns.0.len() } else { 0..0 };
         ValueTrace {
             value: self.values[number].clone(),
             disks: nodes
