@@ -3,7 +3,7 @@
 import json
 import os
 import sys
-from datetime import datetime, timedelta, timezone
+import time
 from pathlib import Path
 
 CRASHES = sys.argv[1] == "crashes"
@@ -12,7 +12,7 @@ SETTING = Path(__file__).with_name("setting")
 if SETTING.exists():
     print("found a setting", file=sys.stderr)
 print("started <script>alert(1)</script> \x1b[2J", file=sys.stderr)
-print(f"{datetime.now(timezone.utc) - timedelta(hours=1):%Y-%m-%dT%H:%M:%SZ} has a wrong clock", file=sys.stderr)
+print(time.strftime("%Y-%m-%dT%H:%M:%SZ has a wrong clock", time.gmtime(time.time() - 3600)), file=sys.stderr)
 for count, line in enumerate(sys.stdin):
     request = json.loads(line)
     key, value = request["value"]
