@@ -87,7 +87,7 @@ struct Shrinker {
     is_out_of_time: bool,
     /// Whether [`MESSAGE_RUNS_MAX`] has left out a try.
     has_untried_messages: bool,
-    /// Numbers of the runs so far, and of the faults in the first replay.
+    /// Numbers of the runs so far, and of the faults that have started in the original run.
     runs: u32,
     original_faults: usize,
     smallest: Option<Reproduction>,
@@ -136,6 +136,7 @@ impl Shrinker {
             original,
             verdict: stored.as_ref().map_or(Verdict::Invalid, |results| results.verdict),
             rule: stored.as_ref().and_then(|results| Some(results.findings.first()?.rule.clone())),
+            original_faults: stored.as_ref().map_or(0, |results| results.faults.len()),
             cause: stored.and_then(|results| results.cause),
             options: options.clone(),
             stated_tries: None,
@@ -146,7 +147,6 @@ impl Shrinker {
             is_out_of_time: false,
             has_untried_messages: false,
             runs: 0,
-            original_faults: 0,
             smallest: None,
             needed: BTreeMap::new(),
         }
@@ -169,7 +169,8 @@ impl Shrinker {
         if !self.replay_original()? {
             return Ok(());
         }
-        self.original_faults = self.smallest().faults();
+        // A replay in real time ends at its first violation, and so may have fewer faults.
+        self.original_faults = self.original_faults.max(self.smallest().faults());
         loop {
             self.time_share = FAULTS_SHARE;
             self.remove_last_faults()?;
