@@ -33,6 +33,7 @@ mod logging;
 pub(crate) mod memory;
 pub(crate) mod observed;
 pub(crate) mod peers;
+mod pending_writes;
 pub(crate) mod probe;
 mod recorder;
 pub(crate) mod recovery;
@@ -120,6 +121,7 @@ impl Server {
         // same node changes nothing.
         let (cluster, secret, address) = startup::load(member, run.listen)?;
         let mut socket = Socket::bind(address).map_err(|error| Failure::Bind(address, error))?;
+        socket.reply_from_asked_addresses();
         socket.register(poll.registry(), SOCKET).map_err(machine("cannot wait for datagrams"))?;
         let (secret, waker, drops) = (secret.as_ref(), Arc::new(waker), socket.kernel_drops());
         let driver = startup::open(
@@ -210,7 +212,7 @@ impl Server {
 
     /// Waits for a datagram, a timer or another thread. Returns whether there was a signal to stop.
     fn wait(&mut self) -> Result<bool, Failure> {
-        let until = self.driver.groups.next_timer();
+        let until = self.driver.next_timer();
         let timeout = match self.socket.has_more() || self.driver.has_more() {
             true => Duration::ZERO,
             false => until.saturating_duration_since(Instant::now()),

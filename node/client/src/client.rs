@@ -29,7 +29,6 @@ mod request;
 mod requests;
 mod search;
 mod secrets;
-mod send_window;
 mod sessions;
 pub(crate) mod transport;
 

@@ -19,6 +19,9 @@ pub mod client {
         pub fn mismatch(self) -> Option<Mismatch> {
             Mismatch::ALL.into_iter().find(|mismatch| Cause::from(*mismatch) == self)
         }
+
+        /// The link was still carrying the request at its deadline.
+        pub const SLOW_LINK: Cause = Cause::Socket(ErrorKind::TimedOut);
     }
 
     impl From<Mismatch> for Cause {

@@ -11,12 +11,15 @@ pub use crate::config::secret::Holder;
 pub use crate::loopback::{free_addresses, free_ports, private_ip};
 pub use crate::wire::client::members_digest;
 pub use crate::wire::format::{ClusterId, Format};
+pub use crate::wire::frame::OwnedFrame;
 pub use crate::wire::greeting::{DUPLICATE, Greeting, Probe};
 pub use crate::wire::keyring::Keyring;
 pub use crate::wire::keys::first_word;
 pub use crate::wire::notice::Notice;
+pub use crate::wire::peer_link::PeerLink;
 pub use crate::wire::reassembly::Received;
 pub use crate::wire::repair::Missing;
+pub use crate::wire::stream::Stream;
 pub use crate::wire::token::challenge_in;
 pub use crate::wire::votes::votes_in;
 /// The status of a node.

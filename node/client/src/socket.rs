@@ -8,6 +8,7 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 #[cfg(target_os = "linux")]
 use rustix::net::sockopt::{self, Ipv4PathMtuDiscovery, Ipv6PathMtuDiscovery};
 use socket2::{Domain, Protocol, SockRef, Type};
+use std::collections::HashMap;
 use std::fs;
 use std::io::{self, IoSliceMut};
 use std::net::{IpAddr, SocketAddr};
@@ -24,6 +25,17 @@ const MERGED_BYTES_MAX: usize = 1 << 16;
 /// About the largest number of datagrams that [`Socket::receive`] passes on before it returns, so
 /// that the node can write its log and reply.
 const TURN_MAX: usize = 512;
+
+/// The number of remote addresses after which the older half of [`AskedAddresses`] is forgotten.
+const ASKED_MAX: usize = 8_192;
+
+/// For each remote address, the local one to which it has last sent. A firewall or NAT on the way lets a reply
+/// pass only from that address, and the kernel may choose another.
+#[derive(Default)]
+struct AskedAddresses {
+    recent: HashMap<SocketAddr, IpAddr>,
+    older: HashMap<SocketAddr, IpAddr>,
+}
 
 /// Counts of datagrams. Sizes do not include the headers of UDP and lower layers.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
@@ -49,6 +61,8 @@ pub struct Socket {
     /// Whether datagrams may be waiting. The kernel reports this only once.
     ready: bool,
     buffers: Vec<u8>,
+    /// None if the kernel chooses the source address of each datagram.
+    asked: Option<AskedAddresses>,
     /// The counts so far.
     pub traffic: Traffic,
     /// Whether a failure was already logged.
@@ -83,7 +97,23 @@ impl Socket {
         }
         let buffers = vec![0; BATCH_SIZE * MERGED_BYTES_MAX];
         let (traffic, is_ipv6) = (Traffic::default(), address.is_ipv6());
-        Ok(Socket { socket, state, is_ipv6, ready: true, buffers, traffic, is_reported: false })
+        Ok(Socket {
+            socket,
+            state,
+            is_ipv6,
+            ready: true,
+            buffers,
+            asked: None,
+            traffic,
+            is_reported: false,
+        })
+    }
+
+    /// Sends to each address from the local one that it has used, if the socket has all local addresses.
+    pub fn reply_from_asked_addresses(&mut self) {
+        if self.socket.local_addr().is_ok_and(|bound| bound.ip().is_unspecified()) {
+            self.asked = Some(AskedAddresses::default());
+        }
     }
 
     /// Returns the size of the kernel's buffer for received datagrams, if the kernel has granted less than
@@ -150,6 +180,9 @@ impl Socket {
                     IpAddr::V4(ip) => (ip, meta.addr.port()).into(),
                     IpAddr::V6(_) => meta.addr,
                 };
+                if let (Some(asked), Some(local)) = (&mut self.asked, meta.dst_ip) {
+                    asked.insert(from, local);
+                }
                 // An empty datagram has no chunk, but it counts as a datagram.
                 let empty = received.is_empty().then_some(received);
                 for datagram in received.chunks(meta.stride.max(1)).chain(empty) {
@@ -168,22 +201,30 @@ impl Socket {
 
     /// Sends the datagrams of `run`. Those that the kernel refuses are lost, as on any network.
     pub fn send(&mut self, to: SocketAddr, run: &Run<'_>) {
-        let to = match to {
+        let source = self.asked.as_ref().and_then(|asked| asked.get(to));
+        let destination = match to {
             SocketAddr::V4(to) if self.is_ipv6 => (to.ip().to_ipv6_mapped(), to.port()).into(),
             to => to,
         };
         let transmit = Transmit {
-            destination: to,
+            destination,
             ecn: None,
             contents: run.contents,
             segment_size: Some(run.datagram_bytes),
-            src_ip: None,
+            src_ip: source,
         };
         let count = run.contents.len().div_ceil(run.datagram_bytes) as u64;
         match self.state.try_send((&self.socket).into(), &transmit) {
             Ok(()) => {
                 self.traffic.sent += count;
                 self.traffic.sent_bytes += run.contents.len() as u64;
+            }
+            // The host may have lost that address.
+            Err(error)
+                if source.is_some() && count == 1 && error.kind() != io::ErrorKind::WouldBlock =>
+            {
+                self.asked.iter_mut().for_each(|asked| asked.remove(to));
+                self.send(to, run);
             }
             // The kernel refuses a run of datagrams that exceed the path's MTU. One by one, they
             // can be fragmented.
@@ -215,6 +256,24 @@ impl Socket {
             // Programs of earlier releases filter their log by this target.
             warn!(target: "node::socket", %error, "{what}; further errors are not logged");
         }
+    }
+}
+
+impl AskedAddresses {
+    fn insert(&mut self, remote: SocketAddr, local: IpAddr) {
+        if self.recent.len() == ASKED_MAX {
+            self.older = std::mem::take(&mut self.recent);
+        }
+        self.recent.insert(remote, local);
+    }
+
+    fn get(&self, remote: SocketAddr) -> Option<IpAddr> {
+        self.recent.get(&remote).or_else(|| self.older.get(&remote)).copied()
+    }
+
+    fn remove(&mut self, remote: SocketAddr) {
+        self.recent.remove(&remote);
+        self.older.remove(&remote);
     }
 }
 
@@ -305,6 +364,23 @@ mod tests {
         assert_eq!(sockopt::ipv6_mtu_discover(&socket), Ok(Ipv6PathMtuDiscovery::DONT));
         let socket = Socket::bind("127.0.0.1:0".parse().unwrap()).expect("loopback").socket;
         assert_eq!(sockopt::ip_mtu_discover(&socket), Ok(Ipv4PathMtuDiscovery::DONT));
+    }
+
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn reply_comes_from_the_address_that_was_asked() {
+        for all in ["0.0.0.0:0", "[::]:0"] {
+            let mut socket = Socket::bind(all.parse().unwrap()).expect("a free port");
+            socket.reply_from_asked_addresses();
+            let asked =
+                SocketAddr::from(([127, 0, 0, 9], socket.socket.local_addr().unwrap().port()));
+            let client = UdpSocket::bind("127.0.0.1:0").expect("loopback");
+            client.send_to(b"request", asked).expect("loopback");
+            socket.wait(Duration::from_secs(10)).expect("the kernel waits");
+            socket.receive(|_, _| {});
+            socket.send_one(client.local_addr().unwrap(), b"reply");
+            assert_eq!(client.recv_from(&mut [0; 9]).unwrap(), (5, asked));
+        }
     }
 
     #[test]

@@ -17,7 +17,7 @@
 //! | 18 | 8 | boot: number of starts of the source, 4, and its disk, 4; of a client: random |
 //! | 26 | 8 | packet number: consecutive for each destination, of a client from a random one on; a challenge repeats that of the request |
 //! | 34 | 8 | cluster id; 0 if the source does not know it yet |
-//! | 42 | 4 | in a request: digest of the last *joined* frame from the destination; otherwise 0 |
+//! | 42 | 4 | in a request: digest of the last *joined* frame from the destination; between nodes: the source if it has streams; otherwise 0 |
 //! | 46 | 12 | nonce |
 //! | 58 | ... | frames: length of the content, 2; kind, 1; flags, 1; group, 4; content |
 //! | -16 | 16 | tag of the cipher, with the header as associated data; in format 3: keyed BLAKE3 of everything before it, truncated |
@@ -47,6 +47,9 @@
 //! | *all but challenges* | | |
 //! | fragment | 0 | message number 8, offset 4, total size 4, kind of the message 1, part of it * |
 //! | missing | 18 | message number 8, then for each missing part its offset 4 and its end 4 |
+//! | segment | 22 | stream 8, offset 8, bytes of the stream *; without bytes, a probe; the group is 0 |
+//! | ack | 23 | stream 8, highest packet number with a segment 8, end of the complete bytes 8 |
+//! | | | then for up to 32 later ranges their start 4 and end 4, counted from that end; flag 1: stream dropped |
 //! | *node* | | *ballot* is round 8, node 2, priority 1; *round* is boot 8, number 8 |
 //! | prepare | 1 | ballot |
 //! | promise, hello | 2, 3 | promised ballot, accepted ballot, accepted 8, decided 8, first 8 |
@@ -69,7 +72,7 @@
 //! | | | flag 8: the sender is not a founder |
 //! | probe, echo | 20, 21 | the probed address as IPv6 16, scope 4, port 2; boot 8 and time 8 of the prober |
 //! | *request, challenge* | | |
-//! | token | 32 | time of creation 8, hash 8; if the client has none, zero, or time 0 and the text `format 4` |
+//! | token | 32 | time of creation 8, hash 8; if the client has none, zero, or time 0 and the text `format 4`; flag 1: the client has streams |
 //! | *request* | | *each begins with client 8, number 8* |
 //! | write | 33 | entry *; or a barrier, which is handled as a read |
 //! | read | 34 | key * |
@@ -89,13 +92,19 @@
 //! | | | with request number 0: not a redirect, but the addresses for a client whose digest differs |
 //!
 //! Entries, commands and replies have the same layout as in the log; see [`Command`] and [`Reply`].
-//! A message that does not fit into a datagram is split into fragments, each with the flags and the
+//!
+//! A message that does not fit into a datagram travels in a *stream* if the receiver has streams. A node
+//! shows that to other nodes in the header, and to clients by bit 62 of the time in its tokens. Only then
+//! may a client set the flag of its token frame. A stream consists of messages: size of the content, 4; kind, 1;
+//! flags, 1; group, 4; content. Its number is that of a packet, so a later stream has a higher one, and replaces
+//! the earlier. A packet has at most one segment.
+//!
+//! For any other receiver, the message is split into fragments, each with the flags and the
 //! group of the message. Every fragment but the last has at least 64 bytes of the message. The
 //! message number is a hash of the content that all attempts to send the message have in common, so
 //! fragments of different attempts complete each other. When the last fragment arrives and others
 //! are missing, the receiver reports the missing parts, and the sender sends these again, followed
-//! by the last one. Releases before 0.4 do that only between nodes, and ignore other reports. After a
-//! report, both ends send the next packets in which a message ends three times, with the same number.
+//! by the last one. Releases before 0.4 do that only between nodes, and ignore other reports.
 //!
 //! The duties of a receiver, in the order of checking:
 //! - It drops a packet with another format, cluster tag or destination, an unknown source or a wrong tag:
@@ -122,7 +131,7 @@ mod cipher;
 pub(crate) mod client;
 mod drops;
 pub(crate) mod format;
-mod frame;
+pub(crate) mod frame;
 pub(crate) mod greeting;
 mod inbox;
 mod introduction;
@@ -132,8 +141,10 @@ mod message;
 pub(crate) mod notice;
 mod packer;
 mod packet;
+pub(crate) mod peer_link;
 pub(crate) mod reassembly;
 pub(crate) mod repair;
+pub(crate) mod stream;
 pub(crate) mod token;
 pub(crate) mod votes;
 mod window;

@@ -5,8 +5,8 @@
 //! | addresses, with small buffers | 5 KiB | 20 MiB | the client idle for longest proves its address again |
 //! | requests that wait for a reply | | 28 MiB | the oldest gets none, so its client repeats it |
 //! | incomplete requests | 2 MiB | 56 MiB | the client idle for longest repeats them |
-//! | large replies, kept to repair lost fragments | 2 MiB | 8 MiB | the oldest are forgotten, so their clients repeat the request |
-//! | replies that wait for a later turn | 2 MiB | 32 MiB | the client gets *busy*, later nothing |
+//! | large replies to earlier releases, kept to repair lost fragments | 2 MiB | 8 MiB | the oldest are forgotten, so their clients repeat the request |
+//! | replies that wait for a later turn, or for their acknowledgement | 2 MiB | 32 MiB | the client gets *busy*, later nothing |
 //! | copies of groups for backups | | 4 copies of the map, shared with it but for later writes | the backup starts again |
 //! | the status of the node | | 132 KiB | it is created once per turn, for all requests |
 //! | lines of the node's log | | 2 MiB | lines are dropped and counted |

@@ -8,11 +8,13 @@ use super::buffers::{INCOMPLETE_OF_ONE_BYTES_MAX, INCOMPLETE_OF_ONE_MAX, KEPT_BY
 use super::restores::Call;
 use crate::protocol::{GroupId, NodeId};
 use crate::wire::{
-    Dropped, Keys, Packer, Reassembly, Reply, Response, ResponseBody, Run, TooLarge, Window,
+    Dropped, Drops, Keys, Packer, Packet, Reassembly, Reply, Response, ResponseBody, Run, TooLarge,
+    Window,
 };
-use quorate_client::internal::{Format, Missing, members_digest};
+use quorate_client::internal::{Format, Missing, OwnedFrame, Stream, members_digest};
 use std::collections::{HashMap, VecDeque};
 use std::net::SocketAddr;
+use std::time::Instant;
 
 /// The addresses of verified clients, and the requests that wait for a reply.
 /// Invariant: `incomplete_bytes` and `kept_bytes` are the sums of those of all links.
@@ -31,6 +33,11 @@ pub struct Clients {
     kept_bytes: usize,
     /// The places of the links that keep replies for repairs, in the order in which they started to.
     keeping: VecDeque<usize>,
+    datagram_bytes: usize,
+    /// When the first stream must act, as of the last flush.
+    next_timer: Option<Instant>,
+    /// Whether the last flush has left large replies for the next turn.
+    has_deferred: bool,
 }
 
 /// The state of one client address.
@@ -38,7 +45,7 @@ struct Link {
     address: SocketAddr,
     outbox: Outbox,
     reassembly: Reassembly,
-    /// The size of `reassembly` after the last packet.
+    /// The size of its incomplete requests after the last packet.
     incomplete_bytes: usize,
     /// The size of the replies that its packer kept for repairs after the last flush.
     kept_bytes: usize,
@@ -53,7 +60,13 @@ struct Link {
 /// Replies that wait to be sent to one address.
 struct Outbox {
     packer: Packer,
-    /// The size of the large replies in `packer`, and of the small ones after them.
+    /// The large requests and replies. A reply has its client and its request number as the label.
+    stream: Stream<(u64, u64)>,
+    /// Whether the client can receive a stream. Earlier releases get fragments.
+    has_stream: bool,
+    /// Whether the link is in [`Replies::waiting`].
+    is_waiting: bool,
+    /// The size of the large replies in `packer` or `stream`, and of the small ones after them.
     replied_bytes: usize,
     /// Whether the commands of this client are [renumbered](super::service::renumbered).
     is_renumbered: bool,
@@ -64,7 +77,7 @@ struct Outbox {
 #[derive(Default)]
 struct Replies {
     callers: Callers,
-    /// The places of links with replies to send. It may contain removed links and duplicates.
+    /// The places of links with replies to send, or with a stream that is not idle.
     waiting: Vec<usize>,
     replied_bytes: usize,
     /// Nodes that joined the running cluster, whose addresses clients may not know.
@@ -99,7 +112,7 @@ pub struct Responder<'a> {
 
 impl Clients {
     /// Creates an empty set of clients.
-    pub fn new() -> Clients {
+    pub fn new(datagram_bytes: usize) -> Clients {
         Clients {
             links: Vec::new(),
             places: HashMap::new(),
@@ -109,6 +122,9 @@ impl Clients {
             incomplete_bytes: 0,
             kept_bytes: 0,
             keeping: VecDeque::new(),
+            datagram_bytes,
+            next_timer: None,
+            has_deferred: false,
         }
     }
 
@@ -160,14 +176,17 @@ impl Clients {
     /// exceed the limit for incomplete requests, drops those of the client that has sent nothing
     /// for longest; it will repeat them if it still runs.
     pub fn settle(&mut self, place: usize) {
-        let Link { reassembly, incomplete_bytes, .. } = &mut self.links[place];
+        let Link { reassembly, outbox, incomplete_bytes, .. } = &mut self.links[place];
         reassembly.release();
-        self.incomplete_bytes += reassembly.size_bytes();
-        self.incomplete_bytes -= std::mem::replace(incomplete_bytes, reassembly.size_bytes());
+        outbox.stream.release();
+        let size_bytes = reassembly.size_bytes() + outbox.stream.incomplete_bytes();
+        self.incomplete_bytes += size_bytes;
+        self.incomplete_bytes -= std::mem::replace(incomplete_bytes, size_bytes);
         while self.incomplete_bytes > INCOMPLETE_BYTES_MAX {
             let links = self.links.iter_mut().filter(|link| link.incomplete_bytes > 0);
             let silent = links.min_by_key(|link| link.last_packet).expect("the sum is not zero");
             silent.reassembly = reassembly_of_one();
+            silent.outbox.stream.drop_incomplete();
             self.incomplete_bytes -= std::mem::take(&mut silent.incomplete_bytes);
         }
     }
@@ -192,27 +211,47 @@ impl Clients {
 
     /// Sends all small replies and some of the large ones. Sending all of them at once would keep
     /// the node from its peers for longer than an election takes.
-    pub fn flush(&mut self, run_max: usize, mut send: impl FnMut(SocketAddr, &Run<'_>)) {
+    pub fn flush(
+        &mut self,
+        now: Instant,
+        run_max: usize,
+        mut send: impl FnMut(SocketAddr, &Run<'_>),
+    ) {
         let Clients { links, replies: Replies { waiting, replied_bytes, .. }, keeping, .. } = self;
-        let before_bytes = *replied_bytes;
+        let mut large_bytes = 0;
+        let mut unfinished = Vec::new();
+        self.next_timer = None;
         waiting.retain(|place| {
             let Link { address, outbox, kept_bytes, .. } = &mut links[*place];
-            if outbox.replied_bytes > 0 && before_bytes - *replied_bytes >= FLUSH_BYTES {
+            let is_large = outbox.replied_bytes > 0;
+            if is_large && large_bytes >= FLUSH_BYTES {
                 return true;
             }
-            *replied_bytes -= std::mem::take(&mut outbox.replied_bytes);
-            if !outbox.packer.is_empty() {
-                outbox.packer.seal(run_max).for_each(|run| send(*address, &run));
-                outbox.packer.release();
+            let sent_bytes = outbox.flush(now, run_max, |run| send(*address, run));
+            if is_large {
+                large_bytes += sent_bytes;
             }
+            let freed_bytes = outbox.replied_bytes.saturating_sub(outbox.stream.queued_bytes());
+            outbox.replied_bytes -= freed_bytes;
+            *replied_bytes -= freed_bytes;
 
             let kept_before = std::mem::replace(kept_bytes, outbox.packer.kept_bytes());
             self.kept_bytes = self.kept_bytes + *kept_bytes - kept_before;
             if kept_before == 0 && *kept_bytes > 0 {
                 keeping.push_back(*place);
             }
+
+            let timer = outbox.stream.next_timer();
+            outbox.is_waiting = timer.is_some();
+            if let Some(timer) = timer {
+                self.next_timer = Some(self.next_timer.map_or(timer, |earlier| earlier.min(timer)));
+                unfinished.push(*place);
+            }
             false
         });
+        self.has_deferred = !waiting.is_empty();
+        // Behind those that had to wait.
+        waiting.append(&mut unfinished);
 
         while self.kept_bytes > KEPT_BYTES_MAX {
             let oldest = &mut links[keeping.pop_front().expect("the sum is not zero")];
@@ -223,13 +262,25 @@ impl Clients {
 
     /// Whether replies remain for the next turn.
     pub fn has_replies(&self) -> bool {
-        !self.replies.waiting.is_empty()
+        self.has_deferred
+    }
+
+    /// Returns when the next flush is due, unless a packet arrives before.
+    pub fn next_timer(&self) -> Option<Instant> {
+        self.next_timer
     }
 
     fn add(&mut self, address: SocketAddr, packer: Packer) -> usize {
         let link = Link {
             address,
-            outbox: Outbox { packer, replied_bytes: 0, is_renumbered: false },
+            outbox: Outbox {
+                packer,
+                stream: Stream::new(self.datagram_bytes),
+                has_stream: false,
+                is_waiting: false,
+                replied_bytes: 0,
+                is_renumbered: false,
+            },
             reassembly: reassembly_of_one(),
             incomplete_bytes: 0,
             kept_bytes: 0,
@@ -244,6 +295,7 @@ impl Clients {
             let (place, _) = oldest.expect("there are links");
             let forgotten = std::mem::replace(&mut self.links[place], link);
             self.places.remove(&forgotten.address);
+            self.links[place].outbox.is_waiting = forgotten.outbox.is_waiting;
             self.incomplete_bytes -= forgotten.incomplete_bytes;
             self.kept_bytes -= forgotten.kept_bytes;
             self.keeping.retain(|other| *other != place);
@@ -294,7 +346,41 @@ impl Callers {
     }
 }
 
+impl Outbox {
+    /// Sends all datagrams that are due. Returns their size.
+    fn flush(&mut self, now: Instant, run_max: usize, mut send: impl FnMut(&Run<'_>)) -> usize {
+        self.stream.transmit(&mut self.packer, now);
+        self.stream.release();
+        let mut sent_bytes = 0;
+        for run in self.packer.seal(if self.stream.allows_offload() { run_max } else { 1 }) {
+            sent_bytes += run.contents.len();
+            send(&run);
+        }
+        self.packer.release();
+        sent_bytes
+    }
+}
+
 impl Responder<'_> {
+    /// Handles the frames of a stream in a new packet. Returns the requests that they complete.
+    pub fn receive(
+        &mut self,
+        packet: &Packet<'_>,
+        now: Instant,
+        drops: &mut Drops,
+    ) -> Vec<OwnedFrame> {
+        self.outbox.has_stream = packet.offers_streams();
+        if !self.outbox.has_stream {
+            self.outbox.stream.drop_queue();
+            return Vec::new();
+        }
+        if let Err(reason) = self.outbox.stream.receive(packet, now) {
+            drops.count(reason);
+        }
+        self.wake();
+        self.outbox.stream.take_messages()
+    }
+
     /// Sets the format of the replies, and whether the commands of this client are renumbered.
     pub fn set_format(&mut self, format: Format, is_renumbered: bool) {
         self.outbox.packer.set_format(format);
@@ -326,6 +412,13 @@ impl Responder<'_> {
     /// return the result again; and nothing at all if too many small replies wait behind its large
     /// ones. Then it repeats its requests.
     pub fn give(&mut self, mut response: Response) {
+        let label = (response.client, response.number);
+        // The client has repeated its request while the reply was on its way.
+        if response.body.payload_bytes() > 0
+            && self.outbox.stream.queued().any(|queued| *queued == label)
+        {
+            return;
+        }
         if !self.has_room(response.body.payload_bytes()) {
             let is_result =
                 matches!(&response.body, ResponseBody::Reply(reply) if reply.is_result());
@@ -341,7 +434,14 @@ impl Responder<'_> {
         if let ResponseBody::Redirect(leader) = response.body {
             response.body = redirect(leader, &self.replies.joined);
         }
-        if let Err(TooLarge { size_bytes }) = self.packer().response(&response) {
+        self.wake();
+        let Outbox { packer, stream, has_stream, .. } = &mut *self.outbox;
+        let packed = if *has_stream {
+            stream.response(packer, &response, label).map(drop)
+        } else {
+            packer.response(&response)
+        };
+        if let Err(TooLarge { size_bytes }) = packed {
             // Values are limited when they are written, and a status is shortened to fit.
             tracing::error!(size_bytes, "a reply is too large to be sent");
         }
@@ -363,10 +463,15 @@ impl Responder<'_> {
 
     /// Returns the packer, whose contents the next flush will send.
     fn packer(&mut self) -> &mut Packer {
-        if self.outbox.packer.is_empty() {
+        self.wake();
+        &mut self.outbox.packer
+    }
+
+    /// Includes this client in the next flush.
+    fn wake(&mut self) {
+        if !std::mem::replace(&mut self.outbox.is_waiting, true) {
             self.replies.waiting.push(self.place);
         }
-        &mut self.outbox.packer
     }
 
     /// Reserves space for a reply, if the client has enough left. No client can use more than a
@@ -394,9 +499,7 @@ impl Responder<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::wire::{
-        CLIENT, DATAGRAM_BYTES, MESSAGE_BYTES_MAX, Packet, Reply, Request, RequestBody,
-    };
+    use crate::wire::{CLIENT, DATAGRAM_BYTES, MESSAGE_BYTES_MAX, Reply, Request, RequestBody};
 
     /// The limit for the replies that wait for one client.
     const ONE_BYTES_MAX: usize = 2 * REPLY_BYTES_MAX / REPLY_SHARE;
@@ -428,13 +531,13 @@ mod tests {
 
     fn sent(clients: &mut Clients) -> Vec<SocketAddr> {
         let mut sent = Vec::new();
-        clients.flush(1, |address, _| sent.push(address));
+        clients.flush(Instant::now(), 1, |address, _| sent.push(address));
         sent
     }
 
     #[test]
     fn replies_go_to_their_clients_in_shared_datagrams() {
-        let mut clients = Clients::new();
+        let mut clients = Clients::new(DATAGRAM_BYTES);
         let calls = [1, 2, 1].map(|port| request(&mut clients, port));
         for (number, call) in calls.into_iter().enumerate() {
             clients.reply(call, number as u64, GroupId(0), ResponseBody::Busy);
@@ -445,7 +548,7 @@ mod tests {
 
     #[test]
     fn new_address_replaces_the_one_idle_for_longest() {
-        let mut clients = Clients::new();
+        let mut clients = Clients::new(DATAGRAM_BYTES);
         let calls: Vec<u64> = (0..CLIENTS_MAX).map(|port| request(&mut clients, port)).collect();
         request(&mut clients, 0);
         request(&mut clients, CLIENTS_MAX);
@@ -458,7 +561,7 @@ mod tests {
 
     #[test]
     fn pending_requests_are_limited() {
-        let mut clients = Clients::new();
+        let mut clients = Clients::new(DATAGRAM_BYTES);
         let calls: Vec<u64> = (0..=CALLERS_MAX).map(|_| request(&mut clients, 1)).collect();
         clients.reply(calls[0], 1, GroupId(0), ResponseBody::Busy);
         assert!(sent(&mut clients).is_empty());
@@ -468,7 +571,7 @@ mod tests {
 
     #[test]
     fn repeated_packet_is_dropped_even_if_its_client_was_forgotten() {
-        let mut clients = Clients::new();
+        let mut clients = Clients::new(DATAGRAM_BYTES);
         assert!(admit(&mut clients, 0, 5, 7).is_ok());
         assert_eq!(admit(&mut clients, 0, 5, 7), Err(Dropped::Replayed));
         assert!(admit(&mut clients, 0, 5, 6).is_ok(), "overtaken, but new");
@@ -484,7 +587,7 @@ mod tests {
 
     #[test]
     fn clients_may_follow_each_other_at_one_address() {
-        let mut clients = Clients::new();
+        let mut clients = Clients::new(DATAGRAM_BYTES);
         assert!(admit(&mut clients, 0, 5, 700).is_ok());
         assert!(admit(&mut clients, 0, 6, 0).is_ok(), "another client, which counts from zero");
         assert_eq!(admit(&mut clients, 0, 5, 701), Err(Dropped::Unverified), "the first again");
@@ -505,7 +608,7 @@ mod tests {
 
     #[test]
     fn large_replies_are_bounded_and_one_client_leaves_room_for_the_next() {
-        let mut clients = Clients::new();
+        let mut clients = Clients::new(DATAGRAM_BYTES);
         let greedy = give_large(&mut clients, 0, 10_000);
         assert!(greedy > 900_000 && greedy <= ONE_BYTES_MAX, "{greedy}");
         for port in 1..100 {
@@ -516,9 +619,9 @@ mod tests {
         let (modest, waiting_bytes) = (request(&mut clients, 100), clients.replies.replied_bytes);
         clients.reply(modest, 1, GroupId(0), ResponseBody::Busy);
         let mut turns = Vec::new();
-        while clients.has_replies() {
+        while turns.is_empty() || clients.has_replies() {
             let (mut sent_bytes, mut served) = (0, Vec::new());
-            clients.flush(64, |address, run| {
+            clients.flush(Instant::now(), 64, |address, run| {
                 sent_bytes += run.contents.len();
                 served.push(address);
             });
@@ -533,7 +636,7 @@ mod tests {
 
     #[test]
     fn small_replies_behind_large_ones_are_bounded() {
-        let mut clients = Clients::new();
+        let mut clients = Clients::new(DATAGRAM_BYTES);
         assert!(give_large(&mut clients, 0, 100) > 900_000);
         let number = clients.clock;
         let place = admit(&mut clients, 0, 1, number).expect("a new packet");
@@ -542,14 +645,14 @@ mod tests {
             responder.give(Response { client: 7, number, group, body: ResponseBody::Busy });
         }
         let mut sent_bytes = 0;
-        clients.flush(64, |_, run| sent_bytes += run.contents.len());
+        clients.flush(Instant::now(), 64, |_, run| sent_bytes += run.contents.len());
         assert!(sent_bytes < ONE_BYTES_MAX * 11 / 10, "{sent_bytes} bytes");
         assert_eq!(clients.replies.replied_bytes, 0);
     }
 
     #[test]
     fn replies_that_are_kept_for_repairs_are_bounded() {
-        let mut clients = Clients::new();
+        let mut clients = Clients::new(DATAGRAM_BYTES);
         let json: std::sync::Arc<str> = "x".repeat(60_000).into();
         for port in 1..300 {
             let call = request(&mut clients, port);
@@ -566,7 +669,7 @@ mod tests {
     #[test]
     #[ignore = "slow"]
     fn incomplete_requests_of_all_clients_are_bounded() {
-        let mut clients = Clients::new();
+        let mut clients = Clients::new(DATAGRAM_BYTES);
         let keys = Keys::new(b"", 0, CLIENT, [NodeId(1)]);
         let entry = vec![7; MESSAGE_BYTES_MAX - 100];
         for port in 0..600 {

@@ -5,6 +5,7 @@ use super::copies::Copies;
 use super::gate::{Gate, peer_of};
 use super::groups::Groups;
 use super::peers::{Outgoing, Peers, Screened, Sender};
+use super::pending_writes::PendingWrites;
 use super::recorder::Recorder;
 use super::refusals::Refusals;
 use super::restores::{Call, Restores};
@@ -13,14 +14,14 @@ use super::service::{self, Service, renumbered};
 use super::status::{self, Process};
 use crate::config::{Cluster, Secret};
 use crate::kv::mvcc::Entry;
-use crate::protocol::{Body, Index, Members, NodeId, Outcome};
+use crate::protocol::{Body, Envelope, Index, Members, NodeId, Outcome};
 use crate::socket::{Socket, Traffic};
 use crate::wire::{
-    CLIENT, Dropped, Drops, Inbox, Mismatch, Packer, Packet, PacketKind, Reply, Request,
-    RequestBody, Response, ResponseBody, Token, Tokens,
+    CLIENT, Dropped, Drops, Mismatch, Packer, Packet, PacketKind, Reply, Request, RequestBody,
+    Response, ResponseBody, Token, Tokens,
 };
 use quorate_client::internal::{ClusterId, DUPLICATE, Format, Greeting, Notice, challenge_in};
-use quorate_client::internal::{Received, Refresher, is_unresolved};
+use quorate_client::internal::{OwnedFrame, PeerLink, Received, Refresher, is_unresolved};
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -50,7 +51,10 @@ pub struct Driver {
     pub groups: Groups,
     /// The links to other nodes, by ascending id.
     links: Vec<Link>,
+    /// Memory for the messages of a packet.
+    envelopes: Vec<Envelope>,
     clients: Clients,
+    pending_writes: PendingWrites,
     copies: Copies,
     /// The status of the node, if it was requested in this turn. All clients get the same one.
     report: Option<Arc<str>>,
@@ -65,8 +69,7 @@ pub struct Driver {
 /// The datagrams from and to another node.
 struct Link {
     node: NodeId,
-    packer: Packer,
-    inbox: Inbox,
+    peer: PeerLink,
     /// The address that the embedder has for the node.
     located: Option<SocketAddr>,
 }
@@ -98,7 +101,9 @@ impl Driver {
             peers,
             recorder,
             groups,
-            clients: Clients::new(),
+            envelopes: Vec::new(),
+            clients: Clients::new(datagram_bytes),
+            pending_writes: PendingWrites::default(),
             copies: Copies::default(),
             report: None,
             challenges: Vec::new(),
@@ -122,8 +127,8 @@ impl Driver {
             && node != process.node
         {
             gate.keyring.add(node);
-            let packer = Packer::new(gate.keys(), node, process.boot, 0, *datagram_bytes);
-            links.insert(at, Link { node, packer, inbox: Inbox::default(), located: None });
+            let peer = PeerLink::new(gate.keys(), node, process.boot, *datagram_bytes);
+            links.insert(at, Link { node, peer, located: None });
         }
     }
 
@@ -131,7 +136,7 @@ impl Driver {
     pub fn replace_secret(&mut self, secret: Secret) {
         self.gate.replace(secret, self.groups.now());
         self.peers.set_encrypts_all(self.gate.requires_encryption());
-        self.links.iter_mut().for_each(|link| link.packer.set_keys(self.gate.keys()));
+        self.links.iter_mut().for_each(|link| link.peer.set_keys(self.gate.keys()));
     }
 
     /// Adopts the disks and addresses of the current members.
@@ -238,14 +243,10 @@ impl Driver {
             Screened::Ours => {
                 let at = self.links.binary_search_by_key(&node, |link| link.node);
                 let link = &mut self.links[at.expect("there are keys only for links and clients")];
-                let (groups, mut malformed) = (&mut self.groups, 0);
-                link.inbox.receive(packet, &mut self.drops, |frame| match frame.envelope(packet) {
-                    Ok(envelope) => groups.message(envelope),
-                    Err(_) => malformed += 1,
-                });
-                link.packer.set_format(format);
-                link.inbox.repair(&mut link.packer);
-                (0..malformed).for_each(|_| self.drops.count(Dropped::Malformed));
+                link.peer.receive(packet, self.groups.now(), &mut self.drops, &mut self.envelopes);
+                for envelope in self.envelopes.drain(..) {
+                    self.groups.message(envelope, link.peer.pull_bytes());
+                }
             }
         }
         true
@@ -306,7 +307,9 @@ impl Driver {
         }
         self.report_addresses();
         self.copies.tidy(&mut self.groups);
-        self.groups.act()?;
+        self.groups.act(|replica| {
+            self.links.iter().for_each(|link| link.peer.note_transit(replica, now));
+        })?;
         self.restores.forget_marks();
         if self.groups.log_changes() {
             self.update_members();
@@ -350,7 +353,9 @@ impl Driver {
 
     /// Sends the output of this turn.
     pub fn send(&mut self, socket: &mut Socket) {
-        let Driver { groups, peers, links, clients, gate, process, restores, .. } = self;
+        let Driver {
+            groups, peers, links, clients, gate, process, restores, pending_writes, ..
+        } = self;
         let (keys, mut datagram) = (gate.keys(), Vec::new());
         peers.send(groups.now(), |Outgoing { to, address, greeting, format, is_duplicate }| {
             let number = if is_duplicate { DUPLICATE } else { 0 };
@@ -363,13 +368,13 @@ impl Driver {
                 if let Ok(at) = links.binary_search_by_key(&envelope.to, |link| link.node)
                     && let Some((_, format)) = peers.route(envelope.to)
                 {
-                    links[at].packer.set_format(format);
-                    let packed = links[at].packer.message(envelope);
-                    packed.expect("replicas limit the size of messages");
+                    links[at].peer.set_format(format);
+                    links[at].peer.message(envelope);
                 }
             },
             |replica, given| {
                 let Some((client, call)) = clients.caller(given.client) else { return };
+                pending_writes.remove((client, given.number));
                 let body = match given.outcome {
                     Outcome::Reply(_) if call == Call::Barrier => service::barrier(replica),
                     Outcome::Reply(_) if restores.refuses(replica, client, call) => {
@@ -383,16 +388,27 @@ impl Driver {
             },
         );
         let run_max = socket.run_max();
-        for Link { node, packer, .. } in links.iter_mut().filter(|link| !link.packer.is_empty()) {
-            let (route, runs) = (peers.route(*node), packer.seal(run_max));
-            runs.zip(route.iter().cycle()).for_each(|(run, (to, _))| socket.send(*to, &run));
+        // Not the time of the turn, or the work in it would count as a part of each round trip.
+        let now = Instant::now();
+        for Link { node, peer, .. } in links {
+            for run in peer.transmit(now, run_max) {
+                if let Some((address, _)) = peers.route(*node) {
+                    socket.send(address, &run);
+                }
+            }
         }
-        clients.flush(run_max, |address, run| socket.send(address, run));
+        clients.flush(now, run_max, |address, run| socket.send(address, run));
         for (address, datagram) in self.challenges.drain(..) {
             socket.send_one(address, &datagram);
         }
         self.refusals.send(|address, datagram| socket.send_one(address, datagram));
         self.traffic = socket.traffic;
+    }
+
+    /// Returns when a replica or a stream must act.
+    pub fn next_timer(&self) -> Instant {
+        let of_streams = self.links.iter().filter_map(|link| link.peer.next_timer());
+        of_streams.chain(self.clients.next_timer()).fold(self.groups.next_timer(), Instant::min)
     }
 
     /// Whether more can be sent without waiting for an event.
@@ -417,7 +433,17 @@ impl Driver {
         };
         let Some(place) = self.admit(packet, received, (format, secret)) else { return true };
         let Driver {
-            process, service, peers, groups, copies, report, drops, gate, restores, ..
+            process,
+            service,
+            peers,
+            groups,
+            copies,
+            report,
+            drops,
+            gate,
+            restores,
+            pending_writes,
+            ..
         } = self;
         let (admission, (reassembly, mut responder)) = (&peers.admission, self.clients.at(place));
         // All nodes of a cluster must renumber alike, and those of format 3 do not.
@@ -426,7 +452,8 @@ impl Driver {
         responder.set_keys(&gate.keyring.keys()[secret]);
         let (mut is_first, embedder) = (true, process.embedder.as_deref());
         let is_full = service::is_full(embedder, groups.at(0).replica());
-        for frame in packet.frames() {
+        let streamed = responder.receive(packet, groups.now(), drops);
+        for frame in packet.frames().chain(streamed.iter().map(OwnedFrame::frame)) {
             let request = match reassembly.receive(packet.boot, frame) {
                 Ok(Received::Whole(frame)) => frame.request().map_err(Dropped::from),
                 Ok(Received::Fragment) => continue,
@@ -454,6 +481,11 @@ impl Driver {
                 Ok(at) => {
                     if std::mem::take(&mut is_first) {
                         responder.announce(packet.format, client, group);
+                    }
+                    if let Body::Write(entry) = body
+                        && !pending_writes.admit((client, number), entry.len(), groups.now())
+                    {
+                        return None;
                     }
                     groups.request(at, responder.register(client, call), number, body);
                     None
@@ -524,12 +556,13 @@ impl Driver {
     ) -> Option<usize> {
         // Above zero: see `Tokens::token`.
         let now_us = 1 + self.process.started.elapsed().as_micros() as u64;
+        let token_time = Token::OFFERS_STREAMS | now_us;
         let Driver { gate, process, datagram_bytes, tokens, clients, .. } = self;
         let keys = &gate.keyring.keys()[secret];
         // The address may have had an earlier packer, whose packet numbers must not be used again.
         let fresh = || Packer::new(keys, CLIENT, process.boot, now_us, *datagram_bytes);
         let admitted = tokens
-            .verify(packet, from, now_us)
+            .verify(packet, from, token_time)
             .and_then(|token_us| clients.admit(from, (token_us, packet.number), fresh));
         let reason = match admitted {
             Ok(place) => return Some(place),
@@ -538,7 +571,7 @@ impl Driver {
         self.drops.count(reason);
         if reason == Dropped::Unverified {
             debug!(%from, "challenged a client at an address not verified yet");
-            let (token, mut datagram) = (tokens.token(from, now_us), Vec::new());
+            let (token, mut datagram) = (tokens.token(from, token_time), Vec::new());
             challenge_in(format, keys, process.boot, token, packet.number, &mut datagram);
             // A malformed request can be smaller than a challenge, which must not amplify it.
             if datagram.len() <= received.len() {

@@ -243,12 +243,14 @@ impl Groups {
         self.now
     }
 
-    /// Handles a message of a peer. Drops it if this node has no replica of the group.
-    pub fn message(&mut self, mut envelope: Envelope) {
+    /// Handles a message of a peer. Drops it if this node has no replica of the group. `pull_bytes`: the size
+    /// of the reply, if the message is a pull.
+    pub fn message(&mut self, mut envelope: Envelope, pull_bytes: usize) {
         if let Some(at) = self.position(envelope.group) {
             let Envelope { group, from, message: what, .. } = &envelope;
             trace!(group = group.0, from = from.0, %what, "received");
             let Group { replica, output, synced, .. } = &mut self.groups[at];
+            replica.set_pull_bytes(pull_bytes);
             let (synced, handling) = match self.recovering.contains(&at) {
                 true => (*synced, recovery::receive(replica, &envelope, output)),
                 false => (*synced, Handling::Step),
@@ -306,9 +308,12 @@ impl Groups {
     }
 
     /// Runs due timers, writes records, and reports durable writes to the replicas. After an error
-    /// the node must stop.
-    pub fn act(&mut self) -> io::Result<()> {
+    /// the node must stop. `note_transit` tells a replica which of its messages are still on their way.
+    pub fn act(&mut self, note_transit: impl Fn(&mut Replica<Store>)) -> io::Result<()> {
         while let Some((at, timer)) = self.timers.fire(self.now) {
+            if timer == Timer::Retransmit {
+                note_transit(&mut self.groups[at].replica);
+            }
             self.step(at, Input::Timeout(timer));
             if timer == Timer::Heartbeat {
                 let Group { replica, output, leaders, .. } = &mut self.groups[at];

@@ -1,32 +1,31 @@
-//! The client's socket, and the state of its link to each node: format, token, fragments.
+//! The client's socket, and the state of its link to each node: format, token, stream.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::thread;
 use std::time::{Duration, Instant};
 
 use super::directory::Directory;
 use super::secrets::{Refreshed, Secrets, TRIAL};
-use super::transport::{Event, Transport};
+use super::transport::{Event, Transport, Upload};
 use crate::config::{Cluster, Refresher, Secret, is_unresolved};
 use crate::protocol::DiskId;
 use crate::socket::{Socket, Traffic};
 use crate::wire::reassembly::Received;
+use crate::wire::stream::Stream;
 use crate::wire::{
-    Dropped, Format, MESSAGE_BYTES_MAX, Mismatch, NodeId, Notice, Packer, Packet, PacketKind,
-    Reassembly, Request, RequestBody, ResponseBody, Token, Window,
+    Dropped, Format, Frame, MESSAGE_BYTES_MAX, Mismatch, NodeId, Notice, Packer, Packet,
+    PacketKind, Reassembly, Request, RequestBody, ResponseBody, Token, Window,
 };
 
 /// The largest number of incomplete replies kept for each node: those that arrive at the same time,
 /// and copies.
 const PARTIAL_MAX: usize = 64;
 
-/// The number of datagrams of large messages sent without a pause. The default receive buffer on
-/// Linux holds about 90.
-const BURST: usize = 32;
-/// The pause after a burst, in which a node can read it. Such pauses limit a client to 35 MB/s, and a node
-/// with a large buffer needs none, so they are made only after a loss.
-const BURST_PAUSE: Duration = Duration::from_millis(1);
+/// A stream takes further requests while it holds less than this, or less than two congestion windows.
+const QUEUED_BYTES_MIN: usize = 64 << 10;
+
+/// Smaller requests never wait for room in a stream.
+const SMALL_BYTES_MAX: usize = 1_000;
 
 /// After this time without a packet from a node, the client assumes that the node has restarted and
 /// no longer accepts its token.
@@ -56,10 +55,6 @@ pub struct Link {
     /// The links to all nodes, by ascending id.
     peers: Vec<Peer>,
     datagram_bytes: usize,
-    /// Datagrams of large messages sent since the last pause.
-    in_burst: usize,
-    /// False if the caller limits the large requests in flight, and must never be blocked.
-    pub(super) may_pause: bool,
 }
 
 struct Peer {
@@ -78,6 +73,10 @@ struct Peer {
     /// notice cannot bring back a leaked secret.
     has_latest: bool,
     packer: Packer,
+    /// The large requests, with their numbers as labels, and the large replies.
+    stream: Stream<u64>,
+    /// Whether the latest request may have followed a loss. It is then sent without segmentation offload.
+    is_after_loss: bool,
     reassembly: Reassembly,
     /// The packets of the node. Their copies must not cause the same repair again.
     window: Window,
@@ -108,8 +107,6 @@ impl Link {
             lost_since: None,
             peers: Vec::new(),
             datagram_bytes,
-            in_burst: 0,
-            may_pause: true,
         };
         for node in cluster.all_nodes() {
             let written = [node.address].into_iter().filter(|address| !is_unresolved(*address));
@@ -138,6 +135,11 @@ impl Link {
         }
     }
 
+    fn peer(&self, node: NodeId) -> Option<&Peer> {
+        let at = self.peers.binary_search_by_key(&node, |peer| peer.node).ok()?;
+        Some(&self.peers[at])
+    }
+
     /// Returns the number that identifies this client in its requests.
     pub(super) fn client(&self) -> u64 {
         self.client
@@ -158,6 +160,7 @@ impl Link {
         if self.socket.has_more() {
             return Ok(());
         }
+        let until = self.next_timer().map_or(until, |timer| timer.min(until));
         let timeout = until.saturating_duration_since(Instant::now());
         match self.socket.wait(timeout) {
             Err(error) if error.kind() == io::ErrorKind::Interrupted => Ok(()),
@@ -188,6 +191,8 @@ impl Transport for Link {
             secret: (0, Instant::now()),
             has_latest: false,
             packer: Packer::new(keys, node, self.boot, first, self.datagram_bytes),
+            stream: Stream::new(self.datagram_bytes),
+            is_after_loss: false,
             reassembly: Reassembly::new(PARTIAL_MAX * MESSAGE_BYTES_MAX, PARTIAL_MAX),
             window: Window::default(),
         };
@@ -195,7 +200,7 @@ impl Transport for Link {
         self.peers.insert(at, peer);
     }
 
-    /// A large request is sent at once. The node executes a request only if its packet has a token.
+    /// The node executes a request only if its packet has a token.
     /// After a long silence the token is left out. A node that refuses a token cannot know whether
     /// it accepted a copy of the same packet before it restarted. It never accepts a packet without
     /// a token.
@@ -208,7 +213,6 @@ impl Transport for Link {
         after_loss: bool,
     ) -> bool {
         self.follow_secret(None, now);
-        let is_paced = self.may_pause && after_loss;
         let at = self.peers.binary_search_by_key(&node, |peer| peer.node);
         let peer = &mut self.peers[at.expect("requests go only to nodes of the cluster")];
         if now > *self.lost_since.get_or_insert(now) + LOST_MAX {
@@ -217,17 +221,23 @@ impl Transport for Link {
         let address = self.directory.select(node, now);
         if address != peer.address || peer.token.is_some() && now > peer.last_received + SILENCE_MAX
         {
-            peer.flush(&mut self.socket);
+            peer.send_packed(&mut self.socket);
             peer.present(None);
             peer.address = address;
         }
-        let Some(address) = address else { return false };
+        if address.is_none() {
+            return false;
+        }
         if matches!(peer.token, Some((_, true))) || self.secrets.require_encryption() {
             peer.packer.set_format(self.directory.format(node));
         }
         // A packet without a token only gets a challenge. It may be unencrypted, so it has no key or value.
         let body = if peer.token.is_some() { request.body } else { RequestBody::Status };
         let request = &Request { body, ..*request };
+        peer.is_after_loss = after_loss;
+        if peer.has_stream() {
+            return peer.stream_request(request);
+        }
         let size_bytes = match body {
             RequestBody::Write(bytes)
             | RequestBody::Read(bytes)
@@ -239,26 +249,48 @@ impl Transport for Link {
         // Small requests share datagrams.
         let is_long = size_bytes > self.datagram_bytes - OVERHEAD_BYTES;
         if is_long {
-            peer.flush(&mut self.socket);
+            peer.send_packed(&mut self.socket);
         }
         peer.packer.request(request).expect("submit checked the sizes");
         if is_long {
-            let run_max = self.socket.run_max().min(if is_paced { BURST } else { usize::MAX });
-            for run in peer.packer.seal(run_max) {
-                self.socket.send(address, &run);
-                self.in_burst += run.contents.len().div_ceil(run.datagram_bytes);
-                if is_paced && self.in_burst >= BURST {
-                    thread::sleep(BURST_PAUSE);
-                    self.in_burst = 0;
-                }
-            }
+            peer.send_packed(&mut self.socket);
         }
         peer.token.is_some()
     }
 
+    fn has_room(&self, node: NodeId, size_bytes: usize) -> bool {
+        // A request for a silent node must reach its timeout, and go on to another one.
+        size_bytes <= SMALL_BYTES_MAX
+            || self.peer(node).is_none_or(|peer| peer.has_room() || peer.stream.is_stalled())
+    }
+
+    fn upload(&self, node: NodeId, number: u64) -> Upload {
+        match self.peer(node).filter(|peer| peer.stream.queued().any(|queued| *queued == number)) {
+            Some(peer) if peer.stream.is_stalled() => Upload::Stalled,
+            Some(_) => Upload::Progressing,
+            None => Upload::Ended,
+        }
+    }
+
+    fn has_congestion_control(&self) -> bool {
+        self.peers.iter().all(|peer| peer.token.is_none() || peer.has_stream())
+    }
+
+    fn next_timer(&self) -> Option<Instant> {
+        let streaming = self.peers.iter().filter(|peer| peer.has_stream());
+        streaming.filter_map(|peer| peer.stream.next_timer()).min()
+    }
+
     fn flush(&mut self) {
+        let now = Instant::now();
         for peer in &mut self.peers {
-            peer.flush(&mut self.socket);
+            if peer.has_stream() {
+                peer.packer.set_format(self.directory.format(peer.node));
+                // The program may not call the client again for a long time.
+                peer.stream.acknowledge(&mut peer.packer);
+                peer.stream.transmit(&mut peer.packer, now);
+            }
+            peer.send_packed(&mut self.socket);
         }
     }
 
@@ -303,26 +335,13 @@ impl Transport for Link {
                 peer.present(token.map(|token| (token, has_format_4)));
                 take(peer.node, Event::Challenge);
             }
-            // Without a token, a packet may be unencrypted, and the node would ignore it.
-            let may_repair = peer.is_first_copy(&packet) && peer.token.is_some();
-            for frame in packet.frames() {
-                let whole = match peer.reassembly.receive(packet.boot, frame) {
-                    Ok(Received::Whole(whole)) => whole,
-                    Ok(Received::Gaps(missing)) if may_repair => {
-                        peer.packer.report(&missing);
-                        continue;
-                    }
-                    Ok(Received::Report(missing)) if may_repair => {
-                        peer.packer.repair(&missing);
-                        continue;
-                    }
-                    _ => continue,
-                };
-                let Ok(response) = whole.response() else { continue };
+            let node = peer.node;
+            peer.receive(&packet, now, |frame| {
+                let Ok(response) = frame.response() else { return };
                 if response.client != *client {
-                    continue;
+                    return;
                 }
-                directory.learn((peer.node, source, packet.format), &response.body, now);
+                directory.learn((node, source, packet.format), &response.body, now);
                 match &response.body {
                     ResponseBody::Joined { nodes, .. } => {
                         joined.extend(nodes.iter().map(|it| it.0))
@@ -330,8 +349,8 @@ impl Transport for Link {
                     ResponseBody::Redirect(_) => {}
                     _ => *lost_since = None,
                 }
-                take(peer.node, Event::Response(response));
-            }
+                take(node, Event::Response(response));
+            });
         });
         while let Some((node, addresses)) = self.refresher.result() {
             self.directory.set_written(node, addresses, now);
@@ -354,6 +373,51 @@ impl Peer {
         (self.token, self.token_since) = (token, self.packer.next_number());
         self.packer.set_format(Format::Three);
         self.packer.present(token.map_or(Token::OFFER, |(token, _)| token));
+        self.packer.set_has_stream(self.has_stream());
+        // The node may have forgotten what it has received, and would then take a request twice.
+        self.stream.drop_queue();
+    }
+
+    /// Whether the node has offered streams with the token in use.
+    fn has_stream(&self) -> bool {
+        self.token.is_some_and(|(token, has_format_4)| has_format_4 && token.offers_streams())
+    }
+
+    fn has_room(&self) -> bool {
+        self.stream.queued_bytes() < QUEUED_BYTES_MIN.max(2 * self.stream.window_bytes())
+    }
+
+    /// Packs a request, or queues it in the stream. Returns false if that is full, or still holds the request.
+    fn stream_request(&mut self, request: &Request<'_>) -> bool {
+        let is_queued = self.stream.queued().any(|number| *number == request.number);
+        let is_large =
+            matches!(request.body, RequestBody::Write(entry) if entry.len() > SMALL_BYTES_MAX);
+        if is_queued || is_large && !self.has_room() {
+            return false;
+        }
+        let sent = self.stream.request(&mut self.packer, request, request.number);
+        sent.expect("submit checked the sizes");
+        true
+    }
+
+    /// Passes the messages that a packet of the node completes to `take`.
+    fn receive(&mut self, packet: &Packet<'_>, now: Instant, mut take: impl FnMut(Frame<'_>)) {
+        let is_first_copy = self.is_first_copy(packet);
+        // Without a token, a packet may be unencrypted, and the node would ignore it.
+        let may_repair = is_first_copy && self.token.is_some();
+        for frame in packet.frames() {
+            match self.reassembly.receive(packet.boot, frame) {
+                Ok(Received::Whole(whole)) => take(whole),
+                Ok(Received::Gaps(missing)) if may_repair => self.packer.report(&missing),
+                Ok(Received::Report(missing)) if may_repair => self.packer.repair(&missing),
+                _ => {}
+            }
+        }
+        if is_first_copy && self.stream.receive(packet, now).is_ok() {
+            while let Some(frame) = self.stream.next_message() {
+                take(frame);
+            }
+        }
     }
 
     /// Whether this is a packet with responses that has not arrived before.
@@ -365,9 +429,11 @@ impl Peer {
         packet.kind == PacketKind::Response && self.window.admit(packet.boot, packet.number)
     }
 
-    fn flush(&mut self, socket: &mut Socket) {
+    fn send_packed(&mut self, socket: &mut Socket) {
         if let Some(address) = self.address.filter(|_| !self.packer.is_empty()) {
-            self.packer.seal(socket.run_max()).for_each(|run| socket.send(address, &run));
+            let allows_offload = self.stream.allows_offload() && !self.is_after_loss;
+            let run_max = if allows_offload { socket.run_max() } else { 1 };
+            self.packer.seal(run_max).for_each(|run| socket.send(address, &run));
         }
     }
 }

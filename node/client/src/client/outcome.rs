@@ -98,6 +98,10 @@ impl fmt::Display for Cause {
             Cause::UnexpectedReply => {
                 write!(f, "unexpected reply: node and client may differ in version or limits")
             }
+            &Cause::SLOW_LINK => write!(
+                f,
+                "the link to the node is too slow for this request; raise the timeout, or send less at a time"
+            ),
             Cause::Socket(kind) => match self.mismatch() {
                 Some(mismatch) => write!(f, "refused: {mismatch}"),
                 None => write!(f, "the client's socket failed: {kind}"),

@@ -17,7 +17,6 @@ use super::link::Link;
 use super::outcome::{Cause, Failure, Outcome};
 use super::request::{Done, Kind, Request};
 use super::requests::{Completion, Query, Requests};
-use super::send_window::SendWindow;
 use super::sessions::WINDOW;
 use super::transport::Transport;
 use crate::config::{Cluster, Secret};
@@ -40,8 +39,8 @@ pub struct Sizes {
     pub small_bytes_max: usize,
     /// Larger operations are sent in parts of this size.
     pub part_bytes: usize,
-    /// The most bytes of larger operations and parts in flight. After timeouts it shrinks to one part,
-    /// which fits the default buffer of a socket.
+    /// The most bytes of larger operations and parts in flight. A node of an earlier release gets one part
+    /// at a time, which fits the default buffer of a socket.
     pub window_bytes: usize,
     /// The number of results that the store remembers for a session.
     pub results_max: u64,
@@ -104,7 +103,6 @@ pub struct Proposer<T = Link> {
     /// The requests in flight for large operations, by their own tag.
     sent: BTreeMap<u64, Sent>,
     sent_bytes: usize,
-    window: SendWindow,
     /// The last key of `large` or `sent`.
     count: u64,
     finished: VecDeque<(u64, Result<Receipt, Unfinished>)>,
@@ -137,8 +135,7 @@ impl Proposer {
         secret: Option<&Secret>,
         timeout: Duration,
     ) -> io::Result<Proposer> {
-        let mut link = Link::new(cluster, secret)?;
-        link.may_pause = false;
+        let link = Link::new(cluster, secret)?;
         let requests = Requests::new(cluster, link.client(), timeout, Instant::now());
         Ok(Proposer::new(link, requests, SIZES, timeout))
     }
@@ -210,7 +207,6 @@ impl<T: Transport> Proposer<T> {
             waiting: VecDeque::new(),
             sent: BTreeMap::new(),
             sent_bytes: 0,
-            window: SendWindow::new(sizes.part_bytes, sizes.window_bytes),
             count: 0,
             finished: VecDeque::new(),
             completed: VecDeque::new(),
@@ -346,8 +342,8 @@ impl<T: Transport> Proposer<T> {
             self.requests.exchange(&mut self.link);
             let has_room = self.take_completions();
             if !has_room && self.requests.unsent() == 0 && !self.link.has_more() {
-                let next_check = self.requests.next_check();
-                return self.first_deadline().map_or(next_check, |it| it.min(next_check));
+                let timers = self.first_deadline().into_iter().chain(self.link.next_timer());
+                return timers.fold(self.requests.next_check(), Instant::min);
             }
         }
     }
@@ -381,11 +377,9 @@ impl<T: Transport> Proposer<T> {
 
     /// Sends the next parts of the oldest operations, so that few parts wait in the store for their join.
     fn fill_window(&mut self, now: Instant) {
-        if let Some(time) = self.requests.take_large_timeout() {
-            self.window.note_timeout(time);
-        }
         let part_bytes = self.sizes.part_bytes;
-        let window_bytes = self.window.size_bytes(now);
+        let window_bytes =
+            if self.link.has_congestion_control() { self.sizes.window_bytes } else { part_bytes };
         while let Some(&id) = self.waiting.front() {
             let Some(large) = self.large.get_mut(&id).filter(|large| large.has_unsent(part_bytes))
             else {

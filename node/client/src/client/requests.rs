@@ -1,6 +1,7 @@
 //! The state of all requests of a client. Time and responses are passed in from outside.
 
 mod steering;
+mod uploads;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -24,7 +25,7 @@ const PLACE_BITS: u32 = 20;
 /// The largest number of sessions of one client in one group. A session allows over a hundred
 /// commands in flight; a group holds some thousands of sessions for all clients.
 const SESSIONS_MAX: usize = 64;
-/// For how long a repeated request counts as a sign that large bursts get lost.
+/// For how long a repeated request counts as a sign that the path damages batches of datagrams.
 const LOSS_REMEMBERED: Duration = Duration::from_secs(5);
 
 /// The outcome of a request, with its tag.
@@ -74,8 +75,8 @@ pub(super) struct Requests {
     responded: Option<Instant>,
     /// When a request was last repeated after a timeout.
     repeated: Option<Instant>,
-    /// See [`Requests::take_large_timeout`].
-    large_timeout: Option<Instant>,
+    /// Places and numbers of the large requests that wait for room in their link, oldest first.
+    blocked: VecDeque<(usize, u64)>,
     /// The node whose response has ended a request last, since the latest submission.
     pub served_by: Option<NodeId>,
     /// The only node that gets requests. Those that it redirects fail as [`Failure::NotSent`].
@@ -116,6 +117,10 @@ struct Pending {
     is_queued: bool,
     /// How often the request was sent with a token, so that a node may have accepted it.
     sent_count: u32,
+    /// Whether the request is in `blocked`.
+    is_blocked: bool,
+    /// Whether the link was still delivering the request at its last timeout.
+    was_uploading: bool,
 }
 
 impl Requests {
@@ -147,7 +152,7 @@ impl Requests {
             refusals: BTreeMap::new(),
             responded: None,
             repeated: None,
-            large_timeout: None,
+            blocked: VecDeque::new(),
             served_by: None,
             pinned: None,
         }
@@ -208,11 +213,6 @@ impl Requests {
         self.repeated.is_some_and(|at| now < at + LOSS_REMEMBERED)
     }
 
-    /// Returns when a request of several datagrams was repeated, if one was since the last call.
-    pub fn take_large_timeout(&mut self) -> Option<Instant> {
-        self.large_timeout.take()
-    }
-
     /// Adds a request of level 2. `encode` appends it to a buffer; a command without its session.
     pub fn submit_encoded(
         &mut self,
@@ -237,6 +237,7 @@ impl Requests {
         link.flush();
         let now = link.now();
         link.receive(now, |node, event| self.handle_event(node, event, now));
+        self.postpone_uploads(link, now);
         self.check_time(now);
         self.send(link);
         link.flush();
@@ -244,32 +245,36 @@ impl Requests {
 
     /// Packs the requests that are due.
     pub fn send(&mut self, link: &mut impl Transport) {
-        if self.to_send.is_empty() {
+        if self.to_send.is_empty() && self.blocked.is_empty() {
             return;
         }
         let now = link.now();
-        let mut after_loss = self.has_repeated(now);
-        for place in self.to_send.drain(..) {
-            let pending = &mut self.pending[place];
-            pending.is_queued = false;
-            let Pending { number, kind, group, ref bytes, .. } = *pending;
-            if let Some(search) = &pending.search
-                && number != 0
-            {
-                let body = kind.body(bytes, search.is_guess());
-                let request = wire::Request { client: self.client, number, group, body };
-                if pending.sent_count > 0 && search.has_timed_out() {
-                    self.repeated = Some(now);
-                    after_loss = true;
-                    if bytes.len() > self.limits.datagram_bytes {
-                        self.large_timeout = Some(now);
-                    }
-                }
-                let has_token = link.send(search.target(), &request, now, after_loss);
-                let is_query = matches!(body, RequestBody::Route(_));
-                pending.sent_count += u32::from(has_token && !is_query);
+        self.send_blocked(link, now);
+        let mut to_send = std::mem::take(&mut self.to_send);
+        for place in to_send.drain(..) {
+            self.pending[place].is_queued = false;
+            if self.has_room(link, place) {
+                self.send_one(link, place, now);
+            } else {
+                self.block(place);
             }
         }
+        self.to_send = to_send;
+    }
+
+    fn send_one(&mut self, link: &mut impl Transport, place: usize, now: Instant) {
+        self.pending[place].is_blocked = false;
+        let Pending { number, kind, group, ref bytes, ref search, sent_count, .. } =
+            self.pending[place];
+        let Some(search) = search.as_ref().filter(|_| number != 0) else { return };
+        if sent_count > 0 && search.has_timed_out() {
+            self.repeated = Some(now);
+        }
+        let body = kind.body(bytes, search.is_guess());
+        let request = wire::Request { client: self.client, number, group, body };
+        let has_token = link.send(search.target(), &request, now, self.has_repeated(now));
+        let is_query = matches!(body, RequestBody::Route(_));
+        self.pending[place].sent_count += u32::from(has_token && !is_query);
     }
 
     /// Handles an event from a node.
@@ -334,7 +339,10 @@ impl Requests {
 
     /// Returns why a request got no reply before its deadline: a refusal, if there was nothing else.
     fn cause_of_silence(&self, place: usize) -> Cause {
-        let Pending { kind, started, search, .. } = &self.pending[place];
+        let Pending { kind, started, search, was_uploading, .. } = &self.pending[place];
+        if *was_uploading {
+            return Cause::SLOW_LINK;
+        }
         let only = search.as_ref().filter(|_| !kind.has_leader()).map(Search::target);
         let is_cause = |node: NodeId| match only {
             Some(only) => node == only,
@@ -479,6 +487,7 @@ impl Requests {
         let pending = &mut self.pending[place];
         let (left, ticket) = (std::mem::replace(&mut pending.group, group), pending.ticket.take());
         (pending.number, pending.sent_count) = (number, 0);
+        pending.is_blocked = false;
         ticket.into_iter().for_each(|ticket| self.groups[left.0 as usize].sessions.done(ticket));
         self.start(place, now);
         self.assign_sessions(left, now);
@@ -596,6 +605,8 @@ impl Pending {
             search: None,
             is_queued: false,
             sent_count: 0,
+            is_blocked: false,
+            was_uploading: false,
         }
     }
 
@@ -603,6 +614,8 @@ impl Pending {
     /// request uses both.
     fn vacate(&mut self) {
         (self.number, self.sent_count, self.ticket, self.search) = (0, 0, None, None);
+        self.is_blocked = false;
+        self.was_uploading = false;
         self.bytes.clear();
     }
 }

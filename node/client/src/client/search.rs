@@ -138,6 +138,18 @@ impl Search {
         self.until
     }
 
+    /// Waits for the target for another timeout, or for `least`, because the request has not been with it for
+    /// long. Half of the remaining time is left for other nodes.
+    pub fn postpone(&mut self, least: Duration, now: Instant) {
+        let half = self.deadline.saturating_duration_since(now) / 2;
+        self.until = (now + self.wait.max(least.min(half))).min(self.deadline);
+    }
+
+    /// Whether the search waits for a reply of its target, and not for the end of a pause.
+    pub fn awaits_reply(&self) -> bool {
+        self.awaited != Awaited::Pause
+    }
+
     /// Selects the next node, after the time of `until` has passed.
     pub fn time_out(&mut self, now: Instant) {
         if self.awaited == Awaited::Reply {

@@ -19,6 +19,17 @@ pub enum Event {
     Listed,
 }
 
+/// The state of a request that exceeds a datagram.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Upload {
+    /// The link is still delivering it, and the node acknowledges that.
+    Progressing,
+    /// The node does not acknowledge anything.
+    Stalled,
+    /// The link does not hold the request.
+    Ended,
+}
+
 /// The clock of a client, and its way to the nodes. A node accepts each sent request at most once.
 pub trait Transport {
     /// Returns the time.
@@ -31,9 +42,29 @@ pub trait Transport {
     fn add(&mut self, node: NodeId);
 
     /// Sends a request, at the latest in [`Transport::flush`]. Returns whether the node may execute it.
-    /// `after_loss`: whether a request was repeated lately, perhaps because a burst was too large.
+    /// `after_loss`: whether a request was repeated lately, perhaps because the path damages batches.
     fn send(&mut self, node: NodeId, request: &Request<'_>, now: Instant, after_loss: bool)
     -> bool;
+
+    /// Whether the link to a node can take a request with a key or command of this size now.
+    fn has_room(&self, _node: NodeId, _size_bytes: usize) -> bool {
+        true
+    }
+
+    /// Returns the state of the request with this number on the link to a node.
+    fn upload(&self, _node: NodeId, _number: u64) -> Upload {
+        Upload::Ended
+    }
+
+    /// Whether large requests to all nodes adapt to their paths. Those to earlier releases do not.
+    fn has_congestion_control(&self) -> bool {
+        true
+    }
+
+    /// Returns when [`Transport::flush`] has more to send, unless a datagram arrives before.
+    fn next_timer(&self) -> Option<Instant> {
+        None
+    }
 
     /// Sends the requests that wait. A failure to send counts as a lost datagram.
     fn flush(&mut self);

@@ -2,7 +2,7 @@
 
 use crate::bytes::Reader;
 use crate::fields::Writer;
-use crate::protocol::Malformed;
+use crate::protocol::{Malformed, NodeId};
 use std::fmt;
 use std::num::NonZeroU64;
 
@@ -28,7 +28,7 @@ pub enum Format {
         /// The cluster of the sender; none if it does not know its cluster yet.
         cluster_id: Option<ClusterId>,
         /// In a request: the [digest](super::members_digest) of the addresses that the client has last
-        /// received from this node. Otherwise zero.
+        /// received from this node. Between nodes: see [`Format::offering_streams`]. Otherwise zero.
         members: u32,
     },
 }
@@ -66,6 +66,17 @@ impl Format {
     /// Returns format 4 for a packet that is not a request.
     pub fn of(cluster_id: Option<ClusterId>) -> Format {
         Format::Four { cluster_id, members: 0 }
+    }
+
+    /// Returns this format for the packets with which `source` shows another node that it has streams. The
+    /// mark is its id, because an earlier release copies the format of a packet into its repairs.
+    pub(super) fn offering_streams(self, source: NodeId) -> Format {
+        match self {
+            Format::Three => Format::Three,
+            Format::Four { cluster_id, .. } => {
+                Format::Four { cluster_id, members: source.0.into() }
+            }
+        }
     }
 
     /// Returns the cluster of a node that sent a packet in this format.

@@ -30,6 +30,8 @@ pub(super) mod kind {
     pub const LEAD: u8 = 19;
     pub const PROBE: u8 = 20;
     pub const ECHO: u8 = 21;
+    pub const SEGMENT: u8 = 22;
+    pub const ACK: u8 = 23;
 
     pub const TOKEN: u8 = 32;
     pub const WRITE: u8 = 33;
@@ -73,6 +75,17 @@ impl Token {
     /// The header of a token frame.
     pub(super) const HEAD: Head = Head { kind: kind::TOKEN, flags: 0, group: GroupId(0) };
 
+    /// The header of the token frame of a client that has a stream.
+    pub(super) const HEAD_WITH_STREAM: Head = Head { flags: 1, ..Token::HEAD };
+    /// A node that has streams sets this bit in the time of its tokens. Earlier clients never read a token.
+    #[doc(hidden)]
+    pub const OFFERS_STREAMS: u64 = 1 << 62;
+
+    /// Whether the node that made this token has streams.
+    pub(crate) fn offers_streams(&self) -> bool {
+        Reader(&self.0).u64().is_ok_and(|time| time & Token::OFFERS_STREAMS != 0)
+    }
+
     /// Appends a token frame to `bytes`.
     pub(super) fn put(&self, bytes: &mut Vec<u8>) {
         Token::HEAD.put(&self.0, bytes);
@@ -84,6 +97,25 @@ impl Token {
 pub struct Frame<'a> {
     pub(super) head: Head,
     pub(super) content: &'a [u8],
+}
+
+/// A [`Frame`] that owns its content.
+pub struct OwnedFrame {
+    head: Head,
+    content: Vec<u8>,
+}
+
+impl From<Frame<'_>> for OwnedFrame {
+    fn from(frame: Frame<'_>) -> OwnedFrame {
+        OwnedFrame { head: frame.head, content: frame.content.to_vec() }
+    }
+}
+
+impl OwnedFrame {
+    /// Returns the frame.
+    pub fn frame(&self) -> Frame<'_> {
+        Frame { head: self.head, content: &self.content }
+    }
 }
 
 impl Head {

@@ -21,19 +21,30 @@ pub struct Inbox {
 impl Inbox {
     /// Passes each message of an authentic packet of this peer to `take`, in order. Counts what it
     /// drops: a packet that was seen before, and fragments that do not fit their message.
-    pub fn receive(
+    pub fn receive(&mut self, packet: &Packet<'_>, drops: &mut Drops, take: impl FnMut(Frame<'_>)) {
+        if self.admit(packet) {
+            self.reassemble(packet, drops, take);
+        } else {
+            drops.count(Dropped::Replayed);
+        }
+    }
+
+    /// Records a packet. Returns whether it is new.
+    pub(super) fn admit(&mut self, packet: &Packet<'_>) -> bool {
+        if DiskId::of_boot(packet.boot) != DiskId::of_boot(self.window.boot()) {
+            // Boots of different disks have no order. The peer may have been replaced.
+            self.window = Window::default();
+        }
+        self.window.admit(packet.boot, packet.number)
+    }
+
+    /// Passes each message that a new packet completes to `take`, except those of a stream.
+    pub(super) fn reassemble(
         &mut self,
         packet: &Packet<'_>,
         drops: &mut Drops,
         mut take: impl FnMut(Frame<'_>),
     ) {
-        if DiskId::of_boot(packet.boot) != DiskId::of_boot(self.window.boot()) {
-            // Boots of different disks have no order. The peer may have been replaced.
-            self.window = Window::default();
-        }
-        if !self.window.admit(packet.boot, packet.number) {
-            return drops.count(Dropped::Replayed);
-        }
         for frame in packet.frames() {
             match self.reassembly.receive(packet.boot, frame) {
                 Ok(Received::Whole(whole)) => take(whole),

@@ -9,10 +9,10 @@
 use super::cipher::Nonces;
 use super::client::{Request, Response};
 use super::format::Format;
-use super::frame::{Head, Token, kind};
+use super::frame::{Frame, Head, Token, kind};
 use super::keys::Keys;
 use super::packet::{Header, PacketKind, Sealer};
-use super::repair::{Copies, Large, Missing, Sent};
+use super::repair::{Large, Missing, Sent};
 use super::{
     DATAGRAM_BYTES_MAX, DATAGRAM_BYTES_MIN, FRAGMENT_BYTES_MIN, FRAGMENT_HEADER_BYTES,
     FRAME_HEADER_BYTES, MESSAGE_BYTES_MAX, TAG_BYTES, TOKEN_FRAME_BYTES, first_word, message,
@@ -31,6 +31,8 @@ pub struct Packer {
     header: Header,
     sealer: Sealer,
     token: Token,
+    /// Whether the token frames say that this client has a stream.
+    has_stream: bool,
     datagram_bytes: usize,
     /// The number of the next packet.
     number: u64,
@@ -42,7 +44,6 @@ pub struct Packer {
     aside: Vec<u8>,
     /// Messages that the peer may report as incomplete.
     sent: Sent,
-    copies: Copies,
     /// Whether `seal` has returned the packets, so that the next message may overwrite them.
     sealed: bool,
 }
@@ -79,13 +80,13 @@ impl Packer {
             header: Header { kind, source, destination: to, cluster, boot, format: Format::Three },
             sealer: Sealer::new(keys, to, boot),
             token: Token::NONE,
+            has_stream: false,
             datagram_bytes,
             number,
             bytes: Vec::new(),
             ends: Vec::new(),
             aside: Vec::new(),
             sent: Sent::default(),
-            copies: Copies::default(),
             sealed: false,
         }
     }
@@ -146,10 +147,6 @@ impl Packer {
             self.number += 1;
             start = *end;
         }
-        for packet in self.copies.packets.iter().flat_map(|packet| [packet; Copies::COUNT]) {
-            self.bytes.extend_from_within(packet.clone());
-            self.ends.push(self.bytes.len());
-        }
         self.sealed = true;
         Runs { bytes: &self.bytes, start: 0, ends: &self.ends, datagrams_max }
     }
@@ -161,6 +158,19 @@ impl Packer {
         encode: impl FnOnce(&mut Vec<u8>) -> (u8, u8),
     ) -> Result<(), TooLarge> {
         assert_eq!(kind, self.header.kind, "not for this peer");
+        if let Some(Frame { head, .. }) = self.pack_if_small(group, encode)? {
+            self.cut(head);
+        }
+        Ok(())
+    }
+
+    /// Packs a message that fits a datagram. Returns any other one. `encode` appends its content, and returns
+    /// its kind and flags.
+    pub(super) fn pack_if_small(
+        &mut self,
+        group: GroupId,
+        encode: impl FnOnce(&mut Vec<u8>) -> (u8, u8),
+    ) -> Result<Option<Frame<'_>>, TooLarge> {
         self.resume();
         // Most messages fit. They are encoded in place, and their length is filled in afterwards.
         let at = self.bytes.len();
@@ -170,8 +180,7 @@ impl Packer {
         let (head, size_bytes) = (Head { kind, flags, group }, self.bytes.len() - content);
         if self.bytes.len() + TAG_BYTES <= self.start() + self.datagram_bytes {
             self.bytes[at..content].copy_from_slice(&head.encode(size_bytes));
-            self.copies.note_end_of_message();
-            return Ok(());
+            return Ok(None);
         }
         self.aside.clear();
         self.aside.extend_from_slice(&self.bytes[content..]);
@@ -180,15 +189,52 @@ impl Packer {
             return Err(TooLarge { size_bytes });
         }
         let empty = self.datagram_bytes - self.prologue() - TAG_BYTES - FRAME_HEADER_BYTES;
-        if size_bytes <= empty {
+        if size_bytes > empty {
+            return Ok(Some(Frame { head, content: &self.aside }));
+        }
+        self.close();
+        self.open();
+        head.put(&self.aside, &mut self.bytes);
+        Ok(None)
+    }
+
+    /// Packs a frame of a stream, which must fit a datagram.
+    pub(super) fn small_frame(&mut self, encode: impl FnOnce(&mut Vec<u8>) -> (u8, u8)) {
+        let packed = self.pack_if_small(GroupId(0), encode);
+        assert!(matches!(packed, Ok(None)), "the frames of a stream fit a datagram");
+    }
+
+    /// As [`Packer::small_frame`], and then closes the packet. Returns its number.
+    pub(super) fn last_frame(&mut self, encode: impl FnOnce(&mut Vec<u8>) -> (u8, u8)) -> u64 {
+        self.small_frame(encode);
+        let number = self.open_number();
+        self.close();
+        number
+    }
+
+    /// Returns the size of the largest content that fits the open packet. If that is less than `least_bytes`,
+    /// opens another one first.
+    pub(super) fn room_bytes(&mut self, least_bytes: usize) -> usize {
+        self.resume();
+        let room_bytes = |packer: &Packer| {
+            let taken = packer.bytes.len() + FRAME_HEADER_BYTES + TAG_BYTES;
+            (packer.start() + packer.datagram_bytes).saturating_sub(taken)
+        };
+        if room_bytes(self) < least_bytes {
             self.close();
             self.open();
-            head.put(&self.aside, &mut self.bytes);
-            self.copies.note_end_of_message();
-        } else {
-            self.cut(head);
         }
-        Ok(())
+        room_bytes(self)
+    }
+
+    /// Returns the number of the packet that gets the next frame, if it has room.
+    pub(super) fn open_number(&self) -> u64 {
+        if self.sealed { self.number } else { self.number + self.ends.len() as u64 }
+    }
+
+    /// Sets whether later packets say that this client has a stream. An earlier release would drop them.
+    pub(crate) fn set_has_stream(&mut self, has_stream: bool) {
+        self.has_stream = has_stream;
     }
 
     /// Packs the message in `aside` in fragments.
@@ -230,9 +276,6 @@ impl Packer {
                 .bytes(piece);
             offset += piece.len();
         }
-        if offset == content.len() {
-            self.copies.note_end_of_message();
-        }
     }
 
     /// Opens a packet unless one is open.
@@ -263,7 +306,8 @@ impl Packer {
     fn open(&mut self) {
         self.header.put(&mut self.bytes);
         if self.header.kind.has_token() {
-            self.token.put(&mut self.bytes);
+            let head = if self.has_stream { Token::HEAD_WITH_STREAM } else { Token::HEAD };
+            head.put(&self.token.0, &mut self.bytes);
         }
     }
 
@@ -277,14 +321,12 @@ impl Packer {
 
     fn close(&mut self) {
         self.bytes.extend_from_slice(&[0; TAG_BYTES]);
-        self.copies.note_closed_packet(self.start()..self.bytes.len());
         self.ends.push(self.bytes.len());
     }
 
     fn clear(&mut self) {
         self.bytes.clear();
         self.ends.clear();
-        self.copies.packets.clear();
         self.sealed = false;
     }
 }
@@ -293,14 +335,12 @@ impl Packer {
 impl Packer {
     /// Packs a report for the peer: which parts of one of its messages did not arrive.
     pub fn report(&mut self, missing: &Missing) {
-        self.copies.note_loss();
         self.pack(self.header.kind, missing.group, |bytes| missing.encode(bytes))
             .expect("a report fits into a datagram");
     }
 
     /// Packs the parts that the peer reported missing, if the message is still known.
     pub fn repair(&mut self, missing: &Missing) {
-        self.copies.note_loss();
         let Some(message) = self.sent.take(missing.number) else { return };
         let end = message.content.len();
         // A node must accept each sent request at most once. So one byte of it is never sent again: the

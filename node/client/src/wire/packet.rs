@@ -46,6 +46,8 @@ pub struct Packet<'a> {
     /// The format of the packet.
     #[doc(hidden)]
     pub format: Format,
+    /// Whether the token frame says that the client has a stream.
+    has_stream_flag: bool,
     /// The encoded frames, whose lengths are valid.
     frames: &'a [u8],
 }
@@ -77,6 +79,14 @@ impl<'a> Packet<'a> {
     pub fn claims_node(datagram: &[u8]) -> bool {
         datagram.starts_with(&MAGIC)
             && Unopened::claimed_source(datagram).is_some_and(|source| source != CLIENT)
+    }
+
+    /// Whether the source, a node or a client, can receive a stream.
+    #[doc(hidden)]
+    pub fn offers_streams(&self) -> bool {
+        let is_marked = self.kind == PacketKind::Node
+            && self.format == self.format.offering_streams(self.source);
+        self.format != Format::Three && (is_marked || self.has_stream_flag)
     }
 
     /// Returns the frames in order, without the token. Some may be fragments; see
@@ -168,14 +178,24 @@ impl<'a> Unopened<'a> {
     pub fn with_frames(self, frames: &'a [u8]) -> Result<Packet<'a>, Dropped> {
         let Unopened { source, destination, boot, number, format, .. } = self;
         let kind = PacketKind::decode(self.kind, source, destination)?;
-        let (token, frames) = kind.split_token(frames)?;
+        let (token, has_stream_flag, frames) = kind.split_token(frames)?;
         if self.protection != format.protection()
             || !are_sound(frames)
             || (kind == PacketKind::Challenge) != frames.is_empty()
         {
             return Err(Dropped::Malformed);
         }
-        Ok(Packet { kind, source, destination, boot, number, token, format, frames })
+        Ok(Packet {
+            kind,
+            source,
+            destination,
+            boot,
+            number,
+            token,
+            format,
+            has_stream_flag,
+            frames,
+        })
     }
 }
 
@@ -205,17 +225,19 @@ impl PacketKind {
         matches!(self, PacketKind::Request | PacketKind::Challenge)
     }
 
-    fn split_token(self, frames: &[u8]) -> Result<(Option<Token>, &[u8]), Malformed> {
+    /// Returns the token, whether its frame has the flag of a stream, and the other frames.
+    fn split_token(self, frames: &[u8]) -> Result<(Option<Token>, bool, &[u8]), Malformed> {
         if !self.has_token() {
-            return Ok((None, frames));
+            return Ok((None, false, frames));
         }
         let mut from = Reader(frames);
         let frame = Frame::take(&mut from)?;
         let token = Token(frame.content.try_into().map_err(|_| Malformed)?);
-        match frame.head == Token::HEAD {
-            true => Ok((Some(token), from.rest())),
-            false => Err(Malformed),
+        let has_stream = self == PacketKind::Request && frame.head == Token::HEAD_WITH_STREAM;
+        if frame.head != Token::HEAD && !has_stream {
+            return Err(Malformed);
         }
+        Ok((Some(token), has_stream, from.rest()))
     }
 }
 

@@ -47,7 +47,7 @@ struct Piece {
 pub enum Received<'a> {
     /// A complete message.
     Whole(Frame<'a>),
-    /// A fragment of a message that is not complete yet.
+    /// A fragment of a message that is not complete yet, or a frame of a stream.
     Fragment,
     /// The last fragment of a message that lacks these parts. Report them to the peer.
     Gaps(Missing),
@@ -113,6 +113,7 @@ impl Reassembly {
                 Some(head) => Ok(Received::Whole(Frame { head, content: &self.whole })),
                 None => Ok(self.missing(boot, frame).map_or(Received::Fragment, Received::Gaps)),
             },
+            kind::SEGMENT | kind::ACK => Ok(Received::Fragment),
             _ => Ok(Received::Whole(frame)),
         }
     }

@@ -1,8 +1,6 @@
-//! Repairs large messages: the receiver reports the missing parts, and the sender sends only these
-//! again. Without this, a message of 52 datagrams would be sent again completely, after a timeout.
-//!
-//! No report covers the end of a message, a small message, or a report itself. So after each report, both
-//! ends send the next such datagrams several times: see [`Copies`].
+//! Repairs large messages between us and a release before 0.5, which has no stream: the receiver reports the
+//! missing parts, and the sender sends only these again. Without this, a message of 52 datagrams would be
+//! sent again completely, after a timeout.
 
 use super::FRAGMENT_BYTES_MIN;
 use super::frame::{Head, kind};
@@ -34,40 +32,6 @@ pub(super) struct Large {
 pub(super) struct Sent {
     messages: VecDeque<Large>,
     size_bytes: usize,
-}
-
-/// Chooses the datagrams that are sent several times. The receiver drops the copies by their packet number.
-/// Only reports allow copies, and only a few, so they add little to a link that is overloaded.
-#[derive(Clone, Default)]
-pub(super) struct Copies {
-    /// The number of further datagrams that get copies.
-    credit: u32,
-    /// Whether a message ends in the open packet.
-    has_end: bool,
-    /// The positions of the packets to copy, in the bytes of the packer.
-    pub packets: Vec<Range<usize>>,
-}
-
-impl Copies {
-    /// The copies of each chosen datagram. At 10 % loss, one of 1,000 messages then waits for a timeout.
-    pub const COUNT: usize = 2;
-    /// Enough for the ends of a window of large messages, and for their replies.
-    const CREDIT: u32 = 64;
-
-    pub fn note_loss(&mut self) {
-        self.credit = Copies::CREDIT;
-    }
-
-    pub fn note_end_of_message(&mut self) {
-        self.has_end = true;
-    }
-
-    pub fn note_closed_packet(&mut self, packet: Range<usize>) {
-        if std::mem::take(&mut self.has_end) && self.credit > 0 {
-            self.credit -= 1;
-            self.packets.push(packet);
-        }
-    }
 }
 
 impl Missing {

@@ -1,25 +1,39 @@
-//! The rate of writes with large values over a link that loses datagrams, at random and in bursts.
+//! Replicas with large values, over links that lose datagrams at random, or have a limited rate and queue.
 //! Time is virtual and losses follow from a seed, so the same code always gives the same numbers.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
+use std::time::{Duration, Instant};
 
 use fastrand::Rng;
-use quorate_client::wire::{DATAGRAM_BYTES, Drops, Inbox, Keys, Packer, Packet};
+use quorate_client::internal::{ClusterId, Format, Keyring, PeerLink};
+use quorate_client::wire::{DATAGRAM_BYTES, Drops};
 use quorate_core::kv::{Command, Operation, Store};
 use quorate_core::protocol::{
     Body, Config, GroupId, Input, Members, NodeId, Outcome, Output, Replica, Request, Synced, Timer,
 };
 
-const LATENCY_US: u64 = 200;
 const SYNC_US: u64 = 500;
 const TICK_US: u64 = 25_000;
 const RETRANSMIT_US: u64 = 8_000;
 const IN_FLIGHT: u64 = 4;
-/// The default receive buffer on Linux, in datagrams of 1,200 bytes. The rest of a burst is lost.
-const BUFFER_DATAGRAMS: u64 = 92;
-/// The time that the lossy link needs for each datagram.
-const FORWARD_US: u64 = 10;
+
+/// The link to the last node.
+#[derive(Clone, Copy, Debug)]
+struct Path {
+    lost_percent: u8,
+    /// The delay of each datagram, on all links.
+    latency_us: u64,
+    mbit_per_s: u64,
+    /// A datagram that would wait for longer is lost.
+    queue_us: u64,
+    /// Whether the nodes have streams, or send fragments as release 0.4 does.
+    has_streams: bool,
+}
+
+/// A local network. Its queue is the default receive buffer on Linux, 92 datagrams of 1,200 bytes.
+const LOCAL: Path =
+    Path { lost_percent: 0, latency_us: 200, mbit_per_s: 960, queue_us: 920, has_streams: true };
 
 /// Node 1 leads. All datagrams to the last node pass through the lossy link.
 struct Cluster {
@@ -28,8 +42,11 @@ struct Cluster {
     now_us: u64,
     sequence: u64,
     random: Rng,
-    /// The percentage of datagrams that the lossy link loses.
-    lost: u8,
+    epoch: Instant,
+    path: Path,
+    /// The bytes that were sent to the last node, the lost ones included.
+    sent_bytes: u64,
+    elections: u64,
     /// When the link will have forwarded all datagrams in its buffer.
     forwarded_us: u64,
     value: Vec<u8>,
@@ -41,9 +58,11 @@ struct Cluster {
 
 struct Node {
     replica: Replica<Store>,
-    keys: Keys,
+    keyring: Keyring,
     /// The links of this node, by the position of the other node.
-    links: BTreeMap<usize, (Packer, Inbox)>,
+    links: BTreeMap<usize, PeerLink>,
+    /// When the links are woken next.
+    wake_us: Option<u64>,
     running: [bool; 2],
     reachable: bool,
 }
@@ -52,6 +71,7 @@ struct Node {
 enum Event {
     Datagram(usize, Vec<u8>),
     Timeout(Timer),
+    Wake,
     Synced(Moment),
 }
 
@@ -76,7 +96,7 @@ impl Ord for Moment {
 }
 
 impl Cluster {
-    fn new(count: u16, lost: u8, value_bytes: usize) -> Cluster {
+    fn new(count: u16, path: Path, value_bytes: usize) -> Cluster {
         let ids = || (1..=count).map(NodeId);
         let mut outs = Vec::new();
         let nodes = ids().map(|id| {
@@ -85,13 +105,19 @@ impl Cluster {
             let mut out = Output::default();
             let replica = Replica::create(config, Store::default(), &mut out);
             outs.push(out);
-            let keys = Keys::new(b"secret", 7, id, ids());
+            let mut keyring = Keyring::new([&b"secret"[..]], 7, id);
+            ids().filter(|to| *to != id).for_each(|to| keyring.add(to));
             let link = |to: NodeId| {
-                let packer = Packer::new(&keys, to, 1, 0, DATAGRAM_BYTES);
-                (usize::from(to.0) - 1, (packer, Inbox::default()))
+                let mut link = PeerLink::new(&keyring.keys()[0], to, 1, DATAGRAM_BYTES);
+                link.set_format(if path.has_streams {
+                    Format::of(ClusterId::new(7))
+                } else {
+                    Format::Three
+                });
+                (usize::from(to.0) - 1, link)
             };
             let links = ids().filter(|to| *to != id).map(link).collect();
-            Node { replica, keys, links, running: [false; 2], reachable: true }
+            Node { replica, keyring, links, wake_us: None, running: [false; 2], reachable: true }
         });
         let mut cluster = Cluster {
             nodes: nodes.collect(),
@@ -99,7 +125,10 @@ impl Cluster {
             now_us: 0,
             sequence: 0,
             random: Rng::with_seed(1),
-            lost,
+            epoch: Instant::now(),
+            path,
+            sent_bytes: 0,
+            elections: 0,
             forwarded_us: 0,
             value: vec![b'x'; value_bytes],
             requests: 0,
@@ -110,6 +139,10 @@ impl Cluster {
         cluster
     }
 
+    fn now(&self) -> Instant {
+        self.epoch + Duration::from_micros(self.now_us)
+    }
+
     fn after(&mut self, delay_us: u64, at: usize, event: Event) {
         self.sequence += 1;
         self.events.push(Reverse((self.now_us + delay_us, self.sequence, at, event)));
@@ -118,9 +151,9 @@ impl Cluster {
     fn carry_out(&mut self, at: usize, mut out: Output<Store>) {
         for envelope in out.messages.drain(..) {
             let to = usize::from(envelope.to.0) - 1;
-            let (packer, _) = self.nodes[at].links.get_mut(&to).expect("it is a member");
-            packer.message(&envelope).expect("replicas cut what they send");
+            self.nodes[at].links.get_mut(&to).expect("it is a member").message(&envelope);
         }
+        self.elections += u64::from(out.elected.is_some());
         self.send(at);
         if let Some(write) = out.take_write() {
             self.after(SYNC_US, at, Event::Synced(Moment(write.unsynced.synced())));
@@ -138,29 +171,47 @@ impl Cluster {
 
     fn send(&mut self, at: usize) {
         for to in 0..self.nodes.len() {
-            let Some((packer, _)) = self.nodes[at].links.get_mut(&to) else { continue };
-            let runs = packer.seal(1);
+            let now = self.now();
+            let Some(link) = self.nodes[at].links.get_mut(&to) else { continue };
+            let runs = link.transmit(now, 1);
             let datagrams: Vec<Vec<u8>> = runs.map(|run| run.contents.to_vec()).collect();
             for datagram in datagrams {
                 if !self.nodes[at].reachable || !self.nodes[to].reachable {
                     continue;
                 }
-                let delay_us = if to + 1 == self.nodes.len() { self.forward() } else { Some(0) };
+                let delay_us = if to + 1 == self.nodes.len() {
+                    self.forward(datagram.len() as u64)
+                } else {
+                    Some(0)
+                };
                 if let Some(delay_us) = delay_us {
-                    self.after(LATENCY_US + delay_us, to, Event::Datagram(at, datagram));
+                    self.after(self.path.latency_us + delay_us, to, Event::Datagram(at, datagram));
                 }
             }
+        }
+
+        // As in a node, timers have a precision of 1 ms.
+        let Some(timer) = self.nodes[at].links.values().filter_map(PeerLink::next_timer).min()
+        else {
+            return;
+        };
+        let delay_us = (timer.saturating_duration_since(self.now()).as_micros() as u64 + 1)
+            .next_multiple_of(1_000);
+        if self.nodes[at].wake_us.is_none_or(|wake_us| self.now_us + delay_us < wake_us) {
+            self.nodes[at].wake_us = Some(self.now_us + delay_us);
+            self.after(delay_us, at, Event::Wake);
         }
     }
 
     /// Returns the time that a datagram spends on the lossy link, or none if it is lost.
-    fn forward(&mut self) -> Option<u64> {
+    fn forward(&mut self, size_bytes: u64) -> Option<u64> {
+        self.sent_bytes += size_bytes;
         let start_us = self.forwarded_us.max(self.now_us);
-        if start_us - self.now_us >= BUFFER_DATAGRAMS * FORWARD_US {
+        if start_us - self.now_us >= self.path.queue_us {
             return None;
         }
-        self.forwarded_us = start_us + FORWARD_US;
-        (self.random.u8(..100) >= self.lost).then_some(self.forwarded_us - self.now_us)
+        self.forwarded_us = start_us + size_bytes * 8 / self.path.mbit_per_s;
+        (self.random.u8(..100) >= self.path.lost_percent).then_some(self.forwarded_us - self.now_us)
     }
 
     fn step(&mut self, at: usize, input: Input<'_>) {
@@ -177,20 +228,30 @@ impl Cluster {
             match event {
                 Event::Synced(Moment(synced)) => self.step(at, Input::Synced(synced)),
                 Event::Timeout(timer) => {
-                    self.nodes[at].running[timer as usize] = false;
+                    let now = self.now();
+                    let Node { replica, links, running, .. } = &mut self.nodes[at];
+                    running[timer as usize] = false;
+                    links.values().for_each(|link| link.note_transit(replica, now));
                     self.step(at, Input::Timeout(timer));
                 }
+                Event::Wake => {
+                    if self.nodes[at].wake_us.take_if(|wake_us| *wake_us == now_us).is_some() {
+                        self.send(at);
+                    }
+                }
                 Event::Datagram(from, datagram) => {
-                    let Node { keys, links, .. } = &mut self.nodes[at];
-                    let packet = Packet::open(&datagram, keys).expect("it is ours");
-                    let (packer, inbox) = links.get_mut(&from).expect("it is a member");
+                    let now = self.now();
+                    let Node { replica, keyring, links, .. } = &mut self.nodes[at];
+                    let mut frames = Vec::new();
+                    let (packet, _) = keyring.open(&datagram, &mut frames).expect("it is ours");
+                    let link = links.get_mut(&from).expect("it is a member");
                     let mut envelopes = Vec::new();
-                    inbox.receive(&packet, &mut Drops::default(), |frame| {
-                        envelopes.push(frame.envelope(&packet).expect("it is sound"));
-                    });
-                    inbox.repair(packer);
-                    self.send(at);
+                    let mut drops = Drops::default();
+                    link.receive(&packet, now, &mut drops, &mut envelopes);
+                    assert_eq!(drops, Drops::default());
+                    replica.set_pull_bytes(link.pull_bytes());
                     envelopes.into_iter().for_each(|e| self.step(at, Input::Message(e)));
+                    self.send(at);
                 }
             }
             self.write();
@@ -221,7 +282,7 @@ impl Cluster {
 
 /// Returns the number of writes per second with `IN_FLIGHT` writes at a time.
 fn writes_per_s(lost_percent: u8, value_bytes: usize) -> u64 {
-    let mut cluster = Cluster::new(2, lost_percent, value_bytes);
+    let mut cluster = Cluster::new(2, Path { lost_percent, ..LOCAL }, value_bytes);
     cluster.run(300_000);
     let before = cluster.written;
     cluster.run(1_300_000);
@@ -249,7 +310,7 @@ fn large_values_reach_a_follower_over_a_lossy_link() {
 #[ignore = "slow"]
 fn lagging_follower_catches_up_over_a_lossy_link() {
     for (lost_percent, most_ms) in [(1, 3_000), (10, 8_000)] {
-        let mut cluster = Cluster::new(3, lost_percent, 60_000);
+        let mut cluster = Cluster::new(3, Path { lost_percent, ..LOCAL }, 60_000);
         cluster.nodes[2].reachable = false;
         cluster.run(300_000);
         let lag = cluster.written;
@@ -263,4 +324,61 @@ fn lagging_follower_catches_up_over_a_lossy_link() {
         println!("{lost_percent} % lost, {lag} entries missing: writes after {waited_ms} ms");
         assert!(waited_ms <= most_ms, "{lost_percent} % lost: no write for {waited_ms} ms");
     }
+}
+
+/// Returns the share of the link that carries new values, the share of the sent bytes that are new values, and the
+/// number of elections. The only follower is behind the link.
+fn use_of_link(path: Path) -> (f64, f64, u64) {
+    let duration_us = 100_000_000 / path.mbit_per_s.max(10);
+    let mut cluster = Cluster::new(2, path, 58_000);
+    cluster.run(duration_us / 2 + 500_000);
+    let (written, sent_bytes) = (cluster.written, cluster.sent_bytes);
+    cluster.run(cluster.now_us + duration_us);
+    let value_bytes = (cluster.written - written) as f64 * 58_000.0;
+    let capacity_bytes = (path.mbit_per_s * duration_us / 8) as f64;
+    (
+        value_bytes / capacity_bytes,
+        value_bytes / (cluster.sent_bytes - sent_bytes) as f64,
+        cluster.elections,
+    )
+}
+
+#[test]
+#[ignore = "slow"]
+fn large_values_fill_a_link_of_limited_rate_without_an_election() {
+    for mbit_per_s in [2, 20, 100] {
+        for (queue_us, latency_us) in
+            [(20_000, 200), (20_000, 10_000), (400_000, 200), (400_000, 10_000)]
+        {
+            let path = Path { mbit_per_s, queue_us, latency_us, ..LOCAL };
+            let (used, useful, elections) = use_of_link(path);
+            println!(
+                "{path:?}: {used:.2} of the link, {useful:.2} of the bytes, {elections} elections"
+            );
+            assert!(used > 0.7 && useful > 0.75 && elections == 1, "{path:?}");
+        }
+    }
+}
+
+/// The same check fails for the fragments of release 0.4, so it can fail.
+#[test]
+#[ignore = "slow"]
+fn fragments_stall_on_a_link_of_limited_rate() {
+    let (used, ..) =
+        use_of_link(Path { mbit_per_s: 20, queue_us: 10_000, has_streams: false, ..LOCAL });
+    assert!(used < 0.1, "{used}");
+}
+
+#[test]
+fn silent_follower_gets_only_small_datagrams() {
+    let mut cluster = Cluster::new(3, Path { mbit_per_s: 100, ..LOCAL }, 58_000);
+    cluster.value.truncate(2_000);
+    cluster.run(150_000);
+    cluster.path.lost_percent = 100;
+    cluster.run(200_000);
+    let (written, sent_bytes) = (cluster.written, cluster.sent_bytes);
+    cluster.run(300_000);
+    assert!(cluster.written > written + 50, "the others go on");
+    // Heartbeats, their replies and probes. Each write has 2,000 bytes.
+    assert!(cluster.sent_bytes - sent_bytes < 3_000, "{} bytes", cluster.sent_bytes - sent_bytes);
 }

@@ -222,16 +222,17 @@ impl<M: StateMachine> Replica<M> {
         self.snapshots.entries_pulled(self.election.round().number);
         self.snapshots.copies.entries_pulled(to, from);
         let mut index = from;
-        for piece in 1..=compaction::PIECES_PER_PULL {
+        let pulls = 1 + self.snapshots.extra_pulls;
+        for piece in 1..=pulls * compaction::PIECES_PER_PULL {
             if index == end {
                 break;
             }
             let entries = log.slice(index, end, config.message_bytes);
             let next = index.plus(entries.len());
             let last = next == end
-                || piece == compaction::PIECES_PER_PULL
+                || piece == pulls * compaction::PIECES_PER_PULL
                 || log.position_bytes(next.plus(1)) - log.position_bytes(from)
-                    > compaction::PULL_BYTES_MAX as u64;
+                    > (pulls * compaction::PULL_BYTES_MAX) as u64;
             let pulled = Message::Pulled { ballot, accepted_ballot, index, entries, last };
             out.send(config, to, pulled);
             index = next;

@@ -28,6 +28,8 @@ pub(super) struct Snapshots {
     /// The snapshot of this replica's state that is being saved.
     saving: Option<Index>,
     pub copies: Copies,
+    /// The number of further pulls whose pieces are sent with each reply. The driver's transport paces them.
+    pub extra_pulls: usize,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -202,7 +204,7 @@ impl Snapshots {
         if offset >= size_bytes {
             return;
         }
-        let end = size_bytes.min(offset + pull_bytes);
+        let end = size_bytes.min(offset + pull_bytes * (1 + self.extra_pulls as u64));
         let Some(bytes) = image.part(offset as usize..end as usize) else {
             snapshot.is_lost = true;
             return;

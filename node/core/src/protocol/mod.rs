@@ -46,6 +46,7 @@ mod offload;
 mod reads;
 mod roster;
 mod sequence_paxos;
+mod transport;
 mod watchdog;
 
 pub use ballot::{Ballot, DiskId, GroupId, Index, Member, Members, NodeId, NodeSet, Round};

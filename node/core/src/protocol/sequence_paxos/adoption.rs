@@ -406,6 +406,18 @@ impl<M: StateMachine> Adoption<M> {
         self.silent_ticks = 0;
     }
 
+    /// Records that pieces from `peer` are arriving. Pulls are still repeated, because the pieces may be for
+    /// another group.
+    pub fn note_arriving(&mut self, peer: NodeId) {
+        let holder = match &self.bridge {
+            Bridge::Fetching(fetch) => fetch.holder,
+            _ => self.source,
+        };
+        if peer == holder || peer == self.source {
+            self.silent_ticks %= REPEAT_TICKS;
+        }
+    }
+
     /// Counts a retransmission tick, and pulls again if the source is silent. False if the adoption
     /// should end. `others`: holders from which to pull the snapshot if its source is silent.
     pub fn retry(&mut self, config: &Config, others: &[NodeId], out: &mut Output<M>) -> bool {

@@ -230,6 +230,11 @@ impl<M: StateMachine> Leader<M> {
         self.peers[peer].replied();
     }
 
+    /// Starts the time until entries are sent to `peer` again from zero.
+    pub fn postpone_retransmission(&mut self, peer: usize) {
+        self.peers[peer].postpone();
+    }
+
     /// Decides the entries that a quorum has accepted under this ballot. This replica counts with
     /// its durable entries, like every other one.
     pub fn decide(&self, config: &Config, acceptor: &mut Acceptor) {

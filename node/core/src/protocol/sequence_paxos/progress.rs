@@ -96,6 +96,13 @@ impl Progress {
         (self.next, self.decided_sent) = (next, self.decided_sent.max(decided));
     }
 
+    /// Records that the sent entries are still on their way.
+    pub fn postpone(&mut self) {
+        if self.stage == Stage::Accepting {
+            self.quiet_ticks = 0;
+        }
+    }
+
     /// Sends again from `index` on, but only once until something is acknowledged or a
     /// retransmission is due.
     pub fn rewind(&mut self, index: Index) {

@@ -1,0 +1,191 @@
+//! The link between two nodes. It selects the way of each message, and keeps the repeats of the protocol
+//! from adding to a [`Stream`] that is still delivering the original.
+//!
+//! | message | way |
+//! |---|---|
+//! | entries and pieces of snapshots | the stream, if they exceed a datagram or others wait there |
+//! | a decision | the stream, if its entries wait there |
+//! | heartbeats, votes and all others | a datagram, at once |
+//!
+//! A node of a release before 0.5 has no stream. It gets large messages in fragments.
+
+use super::frame::kind;
+use super::stream::Stream;
+use super::{Dropped, Drops, Format, Inbox, Keys, Packer, Packet, Run, message};
+use crate::protocol::{Envelope, GroupId, Index, Message, NodeId, Replica, StateMachine};
+use std::time::{Duration, Instant};
+
+/// The limit for the queue of a stream. Further messages are lost, and their replicas repeat them.
+const QUEUED_BYTES_MAX: usize = 8 << 20;
+/// After this time without a new segment, a message no longer counts as arriving.
+const ARRIVAL_PAUSE_MAX: Duration = Duration::from_secs(1);
+/// The reply to a pull has this many congestion windows. The link is then idle for one round trip in five.
+const WINDOWS_PER_PULL: usize = 4;
+
+/// The datagrams from and to another node.
+pub struct PeerLink {
+    own: NodeId,
+    peer: NodeId,
+    packer: Packer,
+    inbox: Inbox,
+    stream: Stream<(GroupId, Queued)>,
+    /// Whether the latest packet of the peer has offered streams.
+    has_stream: bool,
+}
+
+/// The kind of a message in the stream.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Queued {
+    /// An accept, with the index of its first entry.
+    Accept(Index),
+    /// A part of the reply to a pull.
+    Pulled,
+    Other,
+}
+
+impl PeerLink {
+    /// Creates the link to `peer`. See [`Packer::new`].
+    pub fn new(keys: &Keys, peer: NodeId, boot: u64, datagram_bytes: usize) -> PeerLink {
+        PeerLink {
+            own: keys.node,
+            peer,
+            packer: Packer::new(keys, peer, boot, 0, datagram_bytes),
+            inbox: Inbox::default(),
+            stream: Stream::new(datagram_bytes),
+            has_stream: false,
+        }
+    }
+
+    /// See [`Packer::set_keys`].
+    pub fn set_keys(&mut self, keys: &Keys) {
+        self.packer.set_keys(keys);
+    }
+
+    /// Uses `format` for all messages from now on.
+    pub fn set_format(&mut self, format: Format) {
+        self.packer.set_format(format.offering_streams(self.own));
+    }
+
+    /// Handles an authentic packet of the peer, and appends its messages to `envelopes`.
+    pub fn receive(
+        &mut self,
+        packet: &Packet<'_>,
+        now: Instant,
+        drops: &mut Drops,
+        envelopes: &mut Vec<Envelope>,
+    ) {
+        if !self.inbox.admit(packet) {
+            return drops.count(Dropped::Replayed);
+        }
+        self.has_stream = packet.offers_streams();
+        if let Err(reason) = self.stream.receive(packet, now) {
+            drops.count(reason);
+        }
+
+        let mut malformed = 0;
+        let mut add = |decoded| match decoded {
+            Ok(envelope) => envelopes.push(envelope),
+            Err(_) => malformed += 1,
+        };
+        self.inbox.reassemble(packet, drops, |frame| add(frame.envelope(packet)));
+        while let Some(frame) = self.stream.next_message() {
+            add(frame.envelope(packet));
+        }
+        (0..malformed).for_each(|_| drops.count(Dropped::Malformed));
+        envelopes.retain(|envelope| !self.is_being_answered(envelope));
+
+        self.set_format(packet.format);
+        self.inbox.repair(&mut self.packer);
+    }
+
+    /// Packs or queues a message of a replica.
+    pub fn message(&mut self, envelope: &Envelope) {
+        const IS_LIMITED: &str = "replicas limit the size of messages";
+        if !self.has_stream {
+            return self.packer.message(envelope).expect(IS_LIMITED);
+        }
+        let group = envelope.group;
+        let delivered = self.without_queued_entries(envelope);
+        let message = delivered.as_ref().unwrap_or(&envelope.message);
+        let has_queue = self.stream.queued_bytes() > 0;
+        let (queued, is_ordered) = match *message {
+            Message::Accept { index, .. } => (Queued::Accept(index), has_queue),
+            Message::Pulled { .. } | Message::SnapshotPiece { .. } => (Queued::Pulled, has_queue),
+            Message::Decide { decided, .. } => {
+                (Queued::Other, self.first_queued_entry(group).is_some_and(|index| index < decided))
+            }
+            _ => (Queued::Other, false),
+        };
+
+        let encode = |bytes: &mut Vec<u8>| message::encode(message, bytes);
+        if !is_ordered {
+            self.stream.send(&mut self.packer, group, (group, queued), encode).expect(IS_LIMITED);
+        } else if self.stream.queued_bytes() < QUEUED_BYTES_MAX {
+            self.stream.push(group, (group, queued), encode);
+        }
+    }
+
+    /// Returns the datagrams that are due, in runs of at most `datagrams_max`.
+    pub fn transmit(
+        &mut self,
+        now: Instant,
+        datagrams_max: usize,
+    ) -> impl Iterator<Item = Run<'_>> {
+        self.stream.transmit(&mut self.packer, now);
+        self.packer.seal(if self.stream.allows_offload() { datagrams_max } else { 1 })
+    }
+
+    /// Returns when [`PeerLink::transmit`] has more to send, unless a packet arrives before.
+    pub fn next_timer(&self) -> Option<Instant> {
+        self.stream.next_timer()
+    }
+
+    /// Tells a replica which of its messages are still on their way over this link, however slow it is. Call
+    /// this before each retransmission tick.
+    pub fn note_transit<M: StateMachine>(&self, replica: &mut Replica<M>, now: Instant) {
+        if self.first_queued_entry(replica.config().group).is_some() {
+            replica.note_entries_in_transit(self.peer);
+        }
+        if let Some((kind, progressed)) = self.stream.arriving()
+            && kind != Some(kind::ACCEPT)
+            && now < progressed + ARRIVAL_PAUSE_MAX
+        {
+            replica.note_pull_in_transit(self.peer);
+        }
+    }
+
+    /// Returns the size that the reply to a pull of the peer should have; zero if the path is unknown.
+    pub fn pull_bytes(&self) -> usize {
+        if self.has_stream { WINDOWS_PER_PULL * self.stream.window_bytes() } else { 0 }
+    }
+
+    /// Whether a message repeats a pull whose reply is still in the stream.
+    fn is_being_answered(&self, envelope: &Envelope) -> bool {
+        let is_pull = match envelope.message {
+            Message::Pull { from, end, .. } => from != end,
+            Message::SnapshotPull { .. } => true,
+            _ => false,
+        };
+        is_pull && self.stream.queued().any(|label| *label == (envelope.group, Queued::Pulled))
+    }
+
+    /// Returns a heartbeat that omits the entries in the stream. It overtakes them, so the follower would
+    /// report them as lost. None if the message needs no change.
+    fn without_queued_entries(&self, envelope: &Envelope) -> Option<Message> {
+        let Message::HeartbeatRequest { round, complete, leading: Some(mut leading) } =
+            envelope.message
+        else {
+            return None;
+        };
+        leading.accepted = leading.accepted.min(self.first_queued_entry(envelope.group)?);
+        leading.decided = leading.decided.min(leading.accepted);
+        Some(Message::HeartbeatRequest { round, complete, leading: Some(leading) })
+    }
+
+    fn first_queued_entry(&self, group: GroupId) -> Option<Index> {
+        self.stream.queued().find_map(|label| match *label {
+            (queued_group, Queued::Accept(index)) if queued_group == group => Some(index),
+            _ => None,
+        })
+    }
+}

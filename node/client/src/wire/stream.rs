@@ -1,0 +1,211 @@
+//! The stream: an ordered, reliable and congestion-controlled sequence of messages to one peer. It carries
+//! every message that exceeds a datagram. Small messages bypass it, so they never wait behind large ones.
+//! No socket or clock: the caller passes in packets and the time.
+//!
+//! ```text
+//!   push ─► sender ── segments, as window and pacing allow ──► receiver ─► next_message
+//!             ▲                                                   │
+//!             └─────────── acknowledgements, with gaps ───────────┘
+//! ```
+//!
+//! A driver passes each new packet of the peer to [`Stream::receive`], and then takes the complete messages.
+//! It calls [`Stream::transmit`] before it seals the packer, and again at [`Stream::next_timer`].
+//!
+//! A stream delivers a message at most once. It drops its queue if the peer restarts or stays silent; the
+//! protocol above then repeats what it still needs.
+//!
+//! Sources: RFC 8085 (UDP usage guidelines), RFC 9002 (QUIC loss detection and congestion control).
+//! Differences from QUIC: acknowledgements name bytes, as in TCP; probes are empty; and the window also
+//! shrinks if a queue on the path grows, because heartbeats wait in the same queue.
+
+mod congestion;
+mod frames;
+mod receiver;
+mod round_trip;
+mod sender;
+#[cfg(test)]
+mod tests;
+
+use super::frame::{Frame, Head, OwnedFrame, kind};
+use super::{Dropped, Packer, Packet, Request, Response, TooLarge};
+use crate::protocol::GroupId;
+use frames::{Ack, Segment};
+use receiver::Receiver;
+use sender::Sender;
+use std::time::{Duration, Instant};
+
+/// The most bytes between the first one that is not acknowledged and the last one sent. It bounds the
+/// memory of a receiver.
+const SPAN_BYTES_MAX: u64 = 1 << 20;
+/// The most segments in that span.
+const SEGMENTS_MAX: usize = 4096;
+/// The size of what precedes a message in the stream.
+const MESSAGE_HEADER_BYTES: usize = 10;
+/// The longest time for which an acknowledgement waits for another message to the same peer.
+const ACK_DELAY_MAX: Duration = Duration::from_millis(2);
+
+/// Both directions of the stream between us and one peer. The caller gives each queued message a label.
+pub struct Stream<Label> {
+    sender: Sender<Label>,
+    receiver: Receiver,
+    /// The boot number of the peer's latest packet.
+    boot: Option<u64>,
+}
+
+impl<Label> Stream<Label> {
+    /// Creates an empty stream for datagrams of this size.
+    pub fn new(datagram_bytes: usize) -> Stream<Label> {
+        Stream { sender: Sender::new(datagram_bytes), receiver: Receiver::default(), boot: None }
+    }
+
+    /// Packs a request if it fits a datagram, and otherwise queues it. Returns whether it was queued.
+    pub fn request(
+        &mut self,
+        packer: &mut Packer,
+        request: &Request<'_>,
+        label: Label,
+    ) -> Result<bool, TooLarge> {
+        self.send(packer, request.group, label, |bytes| request.encode(bytes))
+    }
+
+    /// As [`Stream::request`], for a response.
+    pub fn response(
+        &mut self,
+        packer: &mut Packer,
+        response: &Response,
+        label: Label,
+    ) -> Result<bool, TooLarge> {
+        self.send(packer, response.group, label, |bytes| response.encode(bytes))
+    }
+
+    /// Handles the segments and acknowledgements in a packet, and ignores its other frames. The packet must
+    /// be authentic, and must not have arrived before.
+    pub fn receive(&mut self, packet: &Packet<'_>, now: Instant) -> Result<(), Dropped> {
+        if self.boot.replace(packet.boot).is_some_and(|boot| boot != packet.boot) {
+            self.sender.reset();
+            self.receiver = Receiver::default();
+        }
+        self.sender.note_packet_of_peer();
+
+        for frame in packet.frames() {
+            match frame.head.kind {
+                kind::SEGMENT => self.receiver.add(Segment::decode(frame)?, packet.number, now),
+                kind::ACK => self.sender.acknowledge(&Ack::decode(frame)?, now),
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Removes and returns the next message that has arrived completely.
+    pub fn next_message(&mut self) -> Option<Frame<'_>> {
+        self.receiver.next_message()
+    }
+
+    /// As [`Stream::next_message`], for all messages, and for a caller that replies while it reads them.
+    pub fn take_messages(&mut self) -> Vec<OwnedFrame> {
+        std::iter::from_fn(|| self.next_message().map(OwnedFrame::from)).collect()
+    }
+
+    /// Packs the acknowledgement and the segments that are due.
+    pub fn transmit(&mut self, packer: &mut Packer, now: Instant) {
+        let is_due = |due: Instant| due <= now || !packer.is_empty();
+        if self.receiver.ack_due().is_some_and(is_due) {
+            self.acknowledge(packer);
+        }
+        self.sender.transmit(packer, now);
+    }
+
+    /// Packs a delayed acknowledgement now. For a caller that may not return in time.
+    pub fn acknowledge(&mut self, packer: &mut Packer) {
+        if let Some(ack) = self.receiver.take_ack() {
+            packer.small_frame(|bytes| ack.encode(bytes));
+        }
+    }
+
+    /// Returns when [`Stream::transmit`] has more to do, unless a packet arrives before.
+    pub fn next_timer(&self) -> Option<Instant> {
+        self.sender.next_timer().into_iter().chain(self.receiver.ack_due()).min()
+    }
+
+    /// Whether the packets of the last [`Stream::transmit`] may be sent with segmentation offload (GSO).
+    pub fn allows_offload(&self) -> bool {
+        self.sender.allows_offload()
+    }
+
+    /// Returns the labels of the messages that the peer has not acknowledged completely, oldest first.
+    pub fn queued(&self) -> impl DoubleEndedIterator<Item = &Label> {
+        self.sender.labels()
+    }
+
+    /// Returns the size of these messages.
+    pub fn queued_bytes(&self) -> usize {
+        self.sender.queued_bytes()
+    }
+
+    /// Whether the peer has left several probes in a row unanswered. It then gets nothing but probes.
+    pub fn is_stalled(&self) -> bool {
+        self.sender.is_stalled()
+    }
+
+    /// Returns the congestion window: the bytes that the path carries in a round trip.
+    pub fn window_bytes(&self) -> usize {
+        self.sender.window_bytes()
+    }
+
+    /// Drops the queue. The peer drops what it has of these messages when the next one arrives.
+    pub fn drop_queue(&mut self) {
+        self.sender.reset();
+    }
+
+    /// Returns the size of the received bytes that belong to no complete message yet.
+    pub fn incomplete_bytes(&self) -> usize {
+        self.receiver.size_bytes()
+    }
+
+    /// Drops these bytes. The peer learns of that, and drops its queue.
+    pub fn drop_incomplete(&mut self) {
+        self.receiver.abandon();
+    }
+
+    /// Frees the buffers that are empty.
+    pub fn release(&mut self) {
+        self.sender.release();
+        self.receiver.release();
+    }
+
+    /// Returns the kind of the message that is arriving, if its start has arrived, and the time of the latest
+    /// new segment. None if no message is incomplete.
+    pub(super) fn arriving(&self) -> Option<(Option<u8>, Instant)> {
+        self.receiver.arriving()
+    }
+
+    /// Packs a message if it fits a datagram, and otherwise queues it. Returns whether it was queued.
+    pub(super) fn send(
+        &mut self,
+        packer: &mut Packer,
+        group: GroupId,
+        label: Label,
+        encode: impl FnOnce(&mut Vec<u8>) -> (u8, u8),
+    ) -> Result<bool, TooLarge> {
+        let Some(Frame { head, content }) = packer.pack_if_small(group, encode)? else {
+            return Ok(false);
+        };
+        let Head { kind, flags, .. } = head;
+        self.push(group, label, |bytes| {
+            bytes.extend_from_slice(content);
+            (kind, flags)
+        });
+        Ok(true)
+    }
+
+    /// Queues a message, however small. `encode` appends its content, and returns its kind and flags.
+    pub(super) fn push(
+        &mut self,
+        group: GroupId,
+        label: Label,
+        encode: impl FnOnce(&mut Vec<u8>) -> (u8, u8),
+    ) {
+        self.sender.push(group, label, encode);
+    }
+}

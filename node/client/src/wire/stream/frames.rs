@@ -1,0 +1,106 @@
+//! The two frames of a stream: see the table in [`wire`](crate::wire).
+
+use crate::bytes::Reader;
+use crate::fields::{Writer, flag};
+use crate::protocol::{GroupId, Malformed};
+use crate::wire::frame::{Frame, kind};
+use std::ops::Range;
+
+/// Flag: the receiver has dropped its part of the stream.
+const ABANDONED: u8 = 1;
+
+/// Consecutive bytes of a stream. Without bytes, it is a probe, which only requests an acknowledgement.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Segment<'a> {
+    /// The number of the packet with which the stream started. A higher one replaces the stream.
+    pub stream: u64,
+    pub offset: u64,
+    pub bytes: &'a [u8],
+}
+
+/// What a receiver has of a stream.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Ack {
+    pub stream: u64,
+    /// The highest number of a packet with a segment.
+    pub packet: u64,
+    /// All bytes before this offset have arrived.
+    pub complete: u64,
+    /// The first ranges that have arrived after a gap, ascending. At most [`Ack::RANGES_MAX`].
+    pub ranges: Vec<Range<u64>>,
+    pub is_abandoned: bool,
+}
+
+impl<'a> Segment<'a> {
+    /// The size of the fields before the bytes.
+    pub const HEADER_BYTES: usize = 16;
+
+    pub fn encode(&self, bytes: &mut Vec<u8>) -> (u8, u8) {
+        Writer(bytes).u64(self.stream).u64(self.offset).bytes(self.bytes);
+        (kind::SEGMENT, 0)
+    }
+
+    pub fn decode(frame: Frame<'a>) -> Result<Segment<'a>, Malformed> {
+        if frame.head.flags != 0 || frame.head.group != GroupId(0) {
+            return Err(Malformed);
+        }
+        let mut from = Reader(frame.content);
+        let segment = Segment { stream: from.u64()?, offset: from.u64()?, bytes: from.rest() };
+        segment.offset.checked_add(segment.bytes.len() as u64).ok_or(Malformed)?;
+        Ok(segment)
+    }
+}
+
+impl Ack {
+    /// With this many ranges, the frame still fits the smallest datagram.
+    pub const RANGES_MAX: usize = 32;
+
+    pub fn encode(&self, bytes: &mut Vec<u8>) -> (u8, u8) {
+        Writer(bytes).u64(self.stream).u64(self.packet).u64(self.complete);
+        for range in &self.ranges {
+            let distance = |offset: u64| (offset - self.complete) as u32;
+            Writer(bytes).u32(distance(range.start)).u32(distance(range.end));
+        }
+        (kind::ACK, flag(self.is_abandoned, ABANDONED))
+    }
+
+    pub fn decode(frame: Frame<'_>) -> Result<Ack, Malformed> {
+        if frame.head.flags & !ABANDONED != 0 || frame.head.group != GroupId(0) {
+            return Err(Malformed);
+        }
+        let mut from = Reader(frame.content);
+        let mut ack = Ack {
+            stream: from.u64()?,
+            packet: from.u64()?,
+            complete: from.u64()?,
+            ranges: Vec::new(),
+            is_abandoned: frame.head.flags == ABANDONED,
+        };
+
+        let mut previous_end = ack.complete;
+        while !from.0.is_empty() {
+            let start = ack.complete.checked_add(from.u32()?.into()).ok_or(Malformed)?;
+            let end = ack.complete.checked_add(from.u32()?.into()).ok_or(Malformed)?;
+            if start <= previous_end || end <= start || ack.ranges.len() == Ack::RANGES_MAX {
+                return Err(Malformed);
+            }
+            ack.ranges.push(start..end);
+            previous_end = end;
+        }
+        Ok(ack)
+    }
+
+    /// Whether these bytes have arrived.
+    pub fn covers(&self, bytes: &Range<u64>) -> bool {
+        let contains = |range: &Range<u64>| range.start <= bytes.start && bytes.end <= range.end;
+        bytes.end <= self.complete || self.ranges.iter().any(contains)
+    }
+
+    /// Returns the offset from which the acknowledgement says nothing, because it has no room for more ranges.
+    pub fn known_end(&self) -> u64 {
+        match self.ranges.last() {
+            Some(last) if self.ranges.len() == Ack::RANGES_MAX => last.end,
+            _ => u64::MAX,
+        }
+    }
+}

@@ -1,0 +1,48 @@
+//! Estimates the round-trip time of a path. Source: RFC 9002, section 5.
+
+use std::time::Duration;
+
+/// The estimate before the first sample. QUIC assumes 333 ms, but an early probe is cheap here: it is empty.
+const INITIAL: Duration = Duration::from_millis(20);
+/// The precision of timers.
+const GRANULARITY: Duration = Duration::from_millis(1);
+
+#[derive(Clone, Copy, Debug)]
+pub struct RoundTrip {
+    latest: Option<Duration>,
+    smoothed: Duration,
+    variation: Duration,
+}
+
+impl Default for RoundTrip {
+    fn default() -> RoundTrip {
+        RoundTrip { latest: None, smoothed: INITIAL, variation: INITIAL / 2 }
+    }
+}
+
+impl RoundTrip {
+    pub fn add(&mut self, sample: Duration) {
+        if self.latest.replace(sample).is_none() {
+            self.smoothed = sample;
+            self.variation = sample / 2;
+        } else {
+            self.variation = (self.variation * 3 + self.smoothed.abs_diff(sample)) / 4;
+            self.smoothed = (self.smoothed * 7 + sample) / 8;
+        }
+    }
+
+    /// Returns the average; none before the first sample.
+    pub fn smoothed(&self) -> Option<Duration> {
+        self.latest.map(|_| self.smoothed)
+    }
+
+    /// Returns the age at which a segment is lost if a later one has arrived.
+    pub fn loss_delay(&self) -> Duration {
+        self.smoothed.max(self.latest.unwrap_or_default()) * 9 / 8
+    }
+
+    /// Returns the time without an acknowledgement after which the first probe is due.
+    pub fn probe_timeout(&self) -> Duration {
+        self.smoothed + (self.variation * 4).max(GRANULARITY)
+    }
+}

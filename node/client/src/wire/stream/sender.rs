@@ -1,0 +1,406 @@
+//! The sending end of a stream: splits the queued messages into segments, detects lost ones, and sends these
+//! again. Source: RFC 9002, section 6.
+//!
+//! ```text
+//!   offset    acknowledged              sent                 end
+//!             │ in flight, lost, arrived │ waits for the window │
+//! ```
+
+use super::congestion::Congestion;
+use super::frames::{Ack, Segment};
+use super::round_trip::RoundTrip;
+use super::{ACK_DELAY_MAX, MESSAGE_HEADER_BYTES, SEGMENTS_MAX, SPAN_BYTES_MAX};
+use crate::protocol::GroupId;
+use crate::wire::Packer;
+use std::collections::VecDeque;
+use std::ops::Range;
+use std::time::{Duration, Instant};
+
+/// A segment is lost when one that was sent this many packets later has arrived.
+const REORDERING_MAX: u64 = 3;
+/// After this many unanswered probes, the peer gets only probes.
+const STALLED_PROBES: u32 = 3;
+const PROBE_INTERVAL_MAX: Duration = Duration::from_secs(1);
+/// After this time without progress, the queue is dropped.
+const GIVE_UP: Duration = Duration::from_secs(10);
+/// After this time with an empty queue, the window starts again (RFC 5681, section 4.1).
+const IDLE_MAX: Duration = Duration::from_secs(1);
+/// The smallest segment for which a partly filled packet is used.
+const SEGMENT_BYTES_MIN: usize = 64;
+
+/// Invariant: `segments` cover the offsets from `acknowledged` to `sent`, in order. `in_flight_bytes` is the
+/// size of those in flight, and `lost_count` the number of the lost ones.
+pub struct Sender<Label> {
+    /// The number of the stream; none before its first packet.
+    stream: Option<u64>,
+    /// The bytes of the stream from the offset `start` on.
+    bytes: Vec<u8>,
+    start: u64,
+    acknowledged: u64,
+    sent: u64,
+    /// The end and the label of each message that is not acknowledged completely.
+    messages: VecDeque<(u64, Label)>,
+    segments: VecDeque<SentSegment>,
+    in_flight_bytes: usize,
+    lost_count: usize,
+    /// One more than the number of the latest packet with a segment or a probe.
+    next_packet: u64,
+    /// The highest packet number that an acknowledgement has named.
+    highest_arrived: Option<u64>,
+    /// When the next segment before that packet counts as lost.
+    loss_due: Option<Instant>,
+    /// See [`Ack::known_end`].
+    known_end: u64,
+    /// When the latest segment or probe was sent.
+    last_sent: Option<Instant>,
+    /// When the peer last acknowledged new bytes, or the queue stopped being empty.
+    progressed: Option<Instant>,
+    /// The number of probes since the last acknowledgement.
+    probes: u32,
+    offload: Offload,
+    /// Whether the last call of `transmit` has repeated a segment.
+    has_repeated: bool,
+    round_trip: RoundTrip,
+    congestion: Congestion,
+}
+
+struct SentSegment {
+    offsets: Range<u64>,
+    state: State,
+    /// The number and the time of its latest packet.
+    packet: u64,
+    time: Instant,
+    /// Whether that packet was one of several that may have been sent with segmentation offload.
+    is_offloaded: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum State {
+    InFlight,
+    Lost,
+    Arrived,
+}
+
+/// Whether the path carries datagrams that the kernel has split (GSO). Behind NAT, some kernels give all of
+/// them wrong checksums, and report no error.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Offload {
+    Untested,
+    Works,
+    Fails,
+}
+
+impl<Label> Sender<Label> {
+    pub fn new(datagram_bytes: usize) -> Sender<Label> {
+        Sender {
+            stream: None,
+            bytes: Vec::new(),
+            start: 0,
+            acknowledged: 0,
+            sent: 0,
+            messages: VecDeque::new(),
+            segments: VecDeque::new(),
+            in_flight_bytes: 0,
+            lost_count: 0,
+            next_packet: 0,
+            highest_arrived: None,
+            loss_due: None,
+            known_end: 0,
+            last_sent: None,
+            progressed: None,
+            probes: 0,
+            offload: Offload::Untested,
+            has_repeated: false,
+            round_trip: RoundTrip::default(),
+            congestion: Congestion::new(datagram_bytes),
+        }
+    }
+
+    pub fn push(
+        &mut self,
+        group: GroupId,
+        label: Label,
+        encode: impl FnOnce(&mut Vec<u8>) -> (u8, u8),
+    ) {
+        let at = self.bytes.len();
+        let content = at + MESSAGE_HEADER_BYTES;
+        self.bytes.resize(content, 0);
+        let (kind, flags) = encode(&mut self.bytes);
+
+        let size_bytes = (self.bytes.len() - content) as u32;
+        let header = &mut self.bytes[at..content];
+        header[..4].copy_from_slice(&size_bytes.to_le_bytes());
+        header[4..6].copy_from_slice(&[kind, flags]);
+        header[6..].copy_from_slice(&group.0.to_le_bytes());
+        self.messages.push_back((self.end(), label));
+    }
+
+    /// Drops all messages. The next one starts another stream. What is known of the path stays.
+    pub fn reset(&mut self) {
+        self.stream = None;
+        self.bytes = Vec::new();
+        self.start = 0;
+        self.acknowledged = 0;
+        self.sent = 0;
+        self.messages = VecDeque::new();
+        self.segments = VecDeque::new();
+        self.in_flight_bytes = 0;
+        self.lost_count = 0;
+        self.highest_arrived = None;
+        self.loss_due = None;
+        self.progressed = None;
+    }
+
+    /// Notes that the peer runs. Its next probe need not wait for a long backoff.
+    pub fn note_packet_of_peer(&mut self) {
+        self.probes = self.probes.min(STALLED_PROBES);
+    }
+
+    pub fn acknowledge(&mut self, ack: &Ack, now: Instant) {
+        let is_possible = ack.packet < self.next_packet && ack.complete <= self.sent;
+        if Some(ack.stream) != self.stream || !is_possible {
+            return;
+        }
+        let was_stalled = self.is_stalled();
+        self.probes = 0;
+        if ack.is_abandoned {
+            return self.reset();
+        }
+
+        if self.highest_arrived < Some(ack.packet) {
+            self.highest_arrived = Some(ack.packet);
+            self.measure(ack.packet, now);
+        }
+        self.mark_arrived(ack, now);
+        self.known_end = ack.known_end();
+        let has_lost = self.mark_lost(ack.packet, now);
+        if has_lost && was_stalled {
+            self.congestion.collapse();
+        }
+        self.remove_acknowledged();
+    }
+
+    /// Packs lost segments, then new ones, as far as the window and the pacer allow; or else a probe.
+    pub fn transmit(&mut self, packer: &mut Packer, now: Instant) {
+        self.has_repeated = false;
+        if self.messages.is_empty() {
+            return;
+        }
+        let progressed = *self.progressed.get_or_insert(now);
+        if now >= progressed + GIVE_UP {
+            return self.reset();
+        }
+        if self.segments.is_empty() && self.last_sent.is_some_and(|sent| now > sent + IDLE_MAX) {
+            self.congestion.restart();
+            self.offload = Offload::Untested;
+        }
+        if let Some(packet) = self.highest_arrived
+            && self.loss_due.is_some_and(|due| due <= now)
+        {
+            self.mark_lost(packet, now);
+        }
+
+        self.send_lost(packer, now);
+        self.send_new(packer, now);
+
+        if self.probe_due().is_some_and(|due| due <= now) {
+            self.send(packer, self.sent..self.sent, now);
+            self.probes += 1;
+        }
+    }
+
+    pub fn next_timer(&self) -> Option<Instant> {
+        if self.messages.is_empty() {
+            return None;
+        }
+        let has_more = self.lost_count > 0 || self.has_new();
+        let paced = self.congestion.paced().filter(|_| has_more && self.has_window());
+        [paced, self.loss_due, self.probe_due()].into_iter().flatten().min()
+    }
+
+    pub fn allows_offload(&self) -> bool {
+        !self.has_repeated && self.offload != Offload::Fails
+    }
+
+    pub fn labels(&self) -> impl DoubleEndedIterator<Item = &Label> {
+        self.messages.iter().map(|(_, label)| label)
+    }
+
+    pub fn queued_bytes(&self) -> usize {
+        (self.end() - self.acknowledged) as usize
+    }
+
+    pub fn is_stalled(&self) -> bool {
+        self.probes >= STALLED_PROBES
+    }
+
+    pub fn window_bytes(&self) -> usize {
+        self.congestion.window_bytes()
+    }
+
+    pub fn release(&mut self) {
+        if self.messages.is_empty() {
+            self.bytes = Vec::new();
+            self.messages = VecDeque::new();
+            self.segments = VecDeque::new();
+        }
+    }
+
+    /// Takes a sample of the round-trip time, if the time of this packet is still known.
+    fn measure(&mut self, packet: u64, now: Instant) {
+        let sent = if packet + 1 == self.next_packet {
+            self.last_sent
+        } else {
+            self.segments
+                .iter()
+                .find(|segment| segment.packet == packet)
+                .map(|segment| segment.time)
+        };
+        if let Some(sent) = sent {
+            let sample = now.saturating_duration_since(sent);
+            self.round_trip.add(sample);
+            self.congestion.note_delay(sample, packet, self.next_packet);
+        }
+    }
+
+    fn mark_arrived(&mut self, ack: &Ack, now: Instant) {
+        // A window that is not used says nothing about the path, and must not grow (RFC 9002, section 7.8).
+        let uses_window = 2 * self.queued_bytes() >= self.congestion.window_bytes();
+        let end = ack.ranges.last().map_or(ack.complete, |range| range.end);
+        for segment in self.segments.iter_mut().take_while(|segment| segment.offsets.end <= end) {
+            if segment.state == State::Arrived || !ack.covers(&segment.offsets) {
+                continue;
+            }
+            if std::mem::replace(&mut segment.state, State::Arrived) == State::Lost {
+                self.lost_count -= 1;
+            } else {
+                self.in_flight_bytes -= segment.size_bytes();
+            }
+            if uses_window {
+                self.congestion.grow(segment.size_bytes(), segment.packet);
+            }
+            if segment.is_offloaded {
+                self.offload = Offload::Works;
+            }
+            self.progressed = Some(now);
+        }
+    }
+
+    /// Marks the segments that `packet` has overtaken by too much. Returns whether there were any.
+    fn mark_lost(&mut self, packet: u64, now: Instant) -> bool {
+        let end = self.known_end;
+        let lost_before = self.lost_count;
+        self.loss_due = None;
+        for segment in self.segments.iter_mut().take_while(|segment| segment.offsets.end <= end) {
+            if segment.state != State::InFlight || segment.packet > packet {
+                continue;
+            }
+            let due = segment.time + self.round_trip.loss_delay();
+            if segment.packet + REORDERING_MAX > packet && now < due {
+                self.loss_due = Some(self.loss_due.map_or(due, |earlier| earlier.min(due)));
+                continue;
+            }
+            segment.state = State::Lost;
+            self.lost_count += 1;
+            self.in_flight_bytes -= segment.size_bytes();
+            self.congestion.note_loss(segment.packet, self.next_packet);
+            if segment.is_offloaded && self.offload == Offload::Untested {
+                self.offload = Offload::Fails;
+            }
+        }
+        self.lost_count > lost_before
+    }
+
+    fn remove_acknowledged(&mut self) {
+        while let Some(segment) = self.segments.pop_front_if(|first| first.state == State::Arrived)
+        {
+            self.acknowledged = segment.offsets.end;
+        }
+        while self.messages.pop_front_if(|(end, _)| *end <= self.acknowledged).is_some() {}
+        if self.messages.is_empty() {
+            self.progressed = None;
+        }
+
+        // Only when that frees half of the buffer, so that each byte moves about once.
+        let unused_bytes = (self.acknowledged - self.start) as usize;
+        if 2 * unused_bytes >= self.bytes.len() {
+            self.bytes.drain(..unused_bytes);
+            self.start = self.acknowledged;
+        }
+    }
+
+    fn send_lost(&mut self, packer: &mut Packer, now: Instant) {
+        for at in 0..self.segments.len() {
+            if self.lost_count == 0 || !self.may_send(now) {
+                return;
+            }
+            if self.segments[at].state == State::Lost {
+                self.segments[at] = self.send(packer, self.segments[at].offsets.clone(), now);
+                self.lost_count -= 1;
+                self.has_repeated = true;
+            }
+        }
+    }
+
+    fn send_new(&mut self, packer: &mut Packer, now: Instant) {
+        let first = self.segments.len();
+        while self.lost_count == 0 && self.has_new() && self.may_send(now) {
+            let room_bytes = packer.room_bytes(Segment::HEADER_BYTES + SEGMENT_BYTES_MIN);
+            let end = self.end().min(self.sent + (room_bytes - Segment::HEADER_BYTES) as u64);
+            let segment = self.send(packer, self.sent..end, now);
+            self.segments.push_back(segment);
+            self.sent = end;
+        }
+        if self.segments.len() > first + 1 && self.allows_offload() {
+            self.segments.range_mut(first..).for_each(|segment| segment.is_offloaded = true);
+        }
+    }
+
+    /// Packs these bytes as the last frame of a packet, so that each segment has a packet number of its own.
+    fn send(&mut self, packer: &mut Packer, offsets: Range<u64>, now: Instant) -> SentSegment {
+        let stream = *self.stream.get_or_insert(packer.open_number());
+        let at = |offset: u64| (offset - self.start) as usize;
+        let bytes = &self.bytes[at(offsets.start)..at(offsets.end)];
+        let segment = Segment { stream, offset: offsets.start, bytes };
+        let packet = packer.last_frame(|bytes| segment.encode(bytes));
+
+        self.next_packet = packet + 1;
+        self.last_sent = Some(now);
+        self.in_flight_bytes += bytes.len();
+        self.congestion.note_sent(bytes.len(), self.round_trip.smoothed(), now);
+        SentSegment { offsets, state: State::InFlight, packet, time: now, is_offloaded: false }
+    }
+
+    fn probe_due(&self) -> Option<Instant> {
+        if self.in_flight_bytes == 0 && !self.is_stalled() {
+            return None;
+        }
+        let timeout = self.round_trip.probe_timeout() + ACK_DELAY_MAX;
+        let backoff = timeout.saturating_mul(2_u32.saturating_pow(self.probes));
+        Some(self.last_sent? + backoff.min(PROBE_INTERVAL_MAX.max(timeout)))
+    }
+
+    fn may_send(&self, now: Instant) -> bool {
+        self.has_window() && self.congestion.paced().is_none_or(|due| due <= now)
+    }
+
+    fn has_window(&self) -> bool {
+        self.in_flight_bytes < self.congestion.window_bytes() && !self.is_stalled()
+    }
+
+    /// Whether there are bytes that were never sent, and the receiver has room for a datagram of them.
+    fn has_new(&self) -> bool {
+        let span_bytes = self.sent - self.acknowledged + crate::wire::DATAGRAM_BYTES_MAX as u64;
+        self.sent < self.end() && span_bytes <= SPAN_BYTES_MAX && self.segments.len() < SEGMENTS_MAX
+    }
+
+    fn end(&self) -> u64 {
+        self.start + self.bytes.len() as u64
+    }
+}
+
+impl SentSegment {
+    fn size_bytes(&self) -> usize {
+        (self.offsets.end - self.offsets.start) as usize
+    }
+}

@@ -1,0 +1,193 @@
+use super::*;
+use crate::protocol::NodeId;
+use crate::random::Random;
+use crate::wire::{CLIENT, DATAGRAM_BYTES_MIN, Keys, RequestBody, Window};
+
+const NODE: NodeId = NodeId(1);
+
+struct End {
+    keys: Keys,
+    packer: Packer,
+    window: Window,
+    stream: Stream<u64>,
+    /// The numbers of the requests that have arrived.
+    arrived: Vec<u64>,
+}
+
+/// A client and a node, and the datagrams between them, each with its arrival and its receiver.
+struct Pair {
+    ends: [End; 2],
+    in_flight: Vec<(Instant, usize, Vec<u8>)>,
+    now: Instant,
+    random: Random,
+}
+
+/// The faults of the path between them.
+#[derive(Clone, Copy, Default)]
+struct Path {
+    lost_percent: u64,
+    delay_ms_max: u64,
+    loses_offloaded: bool,
+}
+
+fn content(number: u64) -> Vec<u8> {
+    (0..600 + number * 977 % 9_000).map(|at| (at ^ number) as u8).collect()
+}
+
+impl End {
+    fn new(own: NodeId, peer: NodeId, boot: u64) -> End {
+        let keys = Keys::new(b"", 0, own, [NODE]);
+        let packer = Packer::new(&keys, peer, boot, 0, DATAGRAM_BYTES_MIN);
+        let stream = Stream::new(DATAGRAM_BYTES_MIN);
+        End { keys, packer, window: Window::default(), stream, arrived: Vec::new() }
+    }
+
+    fn receive(&mut self, datagram: &[u8], now: Instant) {
+        let packet = Packet::open(datagram, &self.keys).expect("it is authentic");
+        if self.window.admit(packet.boot, packet.number) {
+            self.stream.receive(&packet, now).expect("it is sound");
+        }
+        while let Some(frame) = self.stream.next_message() {
+            let request = frame.request().expect("it is whole");
+            assert_eq!(request.body, RequestBody::Write(&content(request.number)));
+            self.arrived.push(request.number);
+        }
+    }
+}
+
+impl Pair {
+    fn new() -> Pair {
+        let ends = [End::new(CLIENT, NODE, 1), End::new(NODE, CLIENT, 1)];
+        Pair { ends, in_flight: Vec::new(), now: Instant::now(), random: Random::seeded() }
+    }
+
+    fn send(&mut self, numbers: std::ops::Range<u64>) {
+        let End { stream, packer, .. } = &mut self.ends[0];
+        for number in numbers {
+            let body = RequestBody::Write(&content(number));
+            let request = Request { client: 1, number, group: GroupId(0), body };
+            assert_eq!(stream.request(packer, &request, number), Ok(true));
+        }
+    }
+
+    /// Runs until nothing is left to do, or for this time. Only the timers of the streams wake their ends.
+    fn run(&mut self, path: Path, duration: Duration) {
+        let deadline = self.now + duration;
+        while self.now < deadline {
+            for (from, End { stream, packer, .. }) in self.ends.iter_mut().enumerate() {
+                stream.transmit(packer, self.now);
+                for run in packer.seal(if stream.allows_offload() { 64 } else { 1 }) {
+                    let is_damaged = path.loses_offloaded && run.datagrams().count() > 1;
+                    for datagram in run.datagrams() {
+                        let delay =
+                            Duration::from_millis(1 + self.random.below(path.delay_ms_max + 1));
+                        if !is_damaged && self.random.below(100) >= path.lost_percent {
+                            self.in_flight.push((self.now + delay, 1 - from, datagram.to_vec()));
+                        }
+                    }
+                }
+            }
+
+            let timers = self.ends.iter().filter_map(|end| end.stream.next_timer());
+            let Some(next) =
+                timers.chain(self.in_flight.iter().map(|(arrival, ..)| *arrival)).min()
+            else {
+                return;
+            };
+            assert!(next > self.now, "a timer that is due would make a driver spin");
+            self.now = next;
+            for (_, to, datagram) in self.in_flight.extract_if(.., |(arrival, ..)| *arrival <= next)
+            {
+                self.ends[to].receive(&datagram, next);
+            }
+        }
+    }
+
+    fn finish(&mut self, path: Path) -> &[u64] {
+        self.run(path, Duration::from_secs(600));
+        assert_eq!(self.ends[0].stream.queued_bytes(), 0);
+        &self.ends[1].arrived
+    }
+}
+
+#[test]
+fn messages_arrive_once_and_in_order_despite_loss_and_reordering() {
+    for (lost_percent, delay_ms_max) in [(0, 0), (10, 0), (0, 20), (20, 5)] {
+        let mut pair = Pair::new();
+        pair.send(0..40);
+        let arrived = pair.finish(Path { lost_percent, delay_ms_max, ..Path::default() });
+        assert_eq!(arrived, Vec::from_iter(0..40));
+    }
+}
+
+#[test]
+fn messages_arrive_over_a_path_that_damages_offloaded_datagrams() {
+    let mut pair = Pair::new();
+    let start = pair.now;
+    pair.send(0..40);
+    assert_eq!(
+        pair.finish(Path { loses_offloaded: true, ..Path::default() }),
+        Vec::from_iter(0..40)
+    );
+    assert!(pair.now - start < Duration::from_millis(300), "{:?}", pair.now - start);
+}
+
+#[test]
+fn queue_for_a_silent_peer_is_dropped_and_the_stream_then_works_again() {
+    let mut pair = Pair::new();
+    pair.send(0..40);
+    assert!(pair.finish(Path { lost_percent: 100, ..Path::default() }).is_empty());
+    assert!(pair.ends[0].packer.next_number() < 30, "the first window, and probes");
+    pair.send(40..42);
+    assert_eq!(pair.finish(Path::default()), [40, 41]);
+}
+
+#[test]
+fn no_message_arrives_twice_after_an_end_has_dropped_its_part() {
+    let interruptions: [fn(&mut Pair); 3] = [
+        |pair| pair.ends[0].stream.drop_queue(),
+        |pair| pair.ends[1].stream.drop_incomplete(),
+        |pair| {
+            let arrived = std::mem::take(&mut pair.ends[1].arrived);
+            pair.ends[1] = End { arrived, ..End::new(NODE, CLIENT, 2) };
+        },
+    ];
+    for interrupt in interruptions {
+        let mut pair = Pair::new();
+        pair.send(0..40);
+        pair.run(Path::default(), Duration::from_millis(7));
+        interrupt(&mut pair);
+        let before = pair.finish(Path::default()).len() as u64;
+        assert!((1..40).contains(&before), "{before}");
+        pair.send(40..42);
+        assert_eq!(pair.finish(Path::default()), Vec::from_iter((0..before).chain(40..42)));
+    }
+}
+
+#[test]
+fn arbitrary_frames_cause_no_panic_and_fill_no_memory() {
+    let mut pair = Pair::new();
+    let Pair { ends: [client, node], random, now, .. } = &mut pair;
+    let mut number = || match random.below(4) {
+        0 => u64::MAX - random.below(300),
+        1 => random.below(1 << 21),
+        2 => random.below(3_000),
+        _ => 0,
+    };
+    for _ in 0..3_000 {
+        client.stream.push(GroupId(0), 0, |_| (kind::STATUS, 0));
+        client.stream.transmit(&mut client.packer, *now);
+        client.packer.release();
+        let (stream, offset, packet, complete) = (number() % 2, number(), number(), number());
+        let bytes = &vec![number() as u8; (number() % 200) as usize];
+        let ack = Ack { stream, packet, complete, ranges: Vec::new(), is_abandoned: false };
+        node.packer.small_frame(|frame| Segment { stream, offset, bytes }.encode(frame));
+        node.packer.small_frame(|frame| ack.encode(frame));
+        for run in node.packer.seal(1) {
+            let _ = client.stream.receive(&Packet::open(run.contents, &client.keys).unwrap(), *now);
+        }
+        client.stream.take_messages();
+        assert!(client.stream.incomplete_bytes() < 2 << 20);
+        *now += Duration::from_millis(1);
+    }
+}
