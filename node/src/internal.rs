@@ -31,6 +31,10 @@ pub mod recovery {
     pub use crate::server::recovery::{Handling, may_answer, may_send, receive, tick};
 }
 
+pub mod survivors {
+    pub use crate::server::survivors::*;
+}
+
 pub mod mark {
     pub use crate::backup::mark::*;
 }

@@ -48,6 +48,7 @@ pub(crate) mod service;
 mod space;
 mod startup;
 mod status;
+pub(crate) mod survivors;
 mod timers;
 mod worker;
 
@@ -123,14 +124,14 @@ impl Server {
         let mut socket = Socket::bind(address).map_err(|error| Failure::Bind(address, error))?;
         socket.reply_from_asked_addresses();
         socket.register(poll.registry(), SOCKET).map_err(machine("cannot wait for datagrams"))?;
-        let (secret, waker, drops) = (secret.as_ref(), Arc::new(waker), socket.kernel_drops());
+        let (secret, waker) = (secret.as_ref(), Arc::new(waker));
         let driver = startup::open(
             member,
             (run, history),
             &cluster,
             secret,
             waker.clone(),
-            (address, drops),
+            (address, &mut socket),
         )?;
         let boot = DiskId::starts(driver.process.boot);
         info!(node = member.id.0, cluster = cluster.name, %address, boot, "started");

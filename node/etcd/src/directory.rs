@@ -12,7 +12,6 @@ mod cluster_file;
 mod founder;
 mod survivors;
 
-use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
 use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path, PathBuf};
@@ -31,6 +30,7 @@ use crate::start::Failure;
 pub use cluster_file::keep_addresses;
 use cluster_file::set_timing;
 use founder::Founder;
+use survivors::Survivors;
 
 const DEFAULT: &str = "default.quorate";
 const DATA: &str = "data";
@@ -80,7 +80,7 @@ pub fn open(plan: &Plan) -> Result<Opened, Failure> {
         set_timing(dir, founding.timing()).map_err(failed(dir))?;
     }
     if founder.is_none() && !is_first_start {
-        founder = Founder::adopt(plan, dir).map_err(failed(dir))?;
+        founder = Founder::adopt(plan, dir)?;
     }
     let Some(founder) = founder else {
         return Ok(Opened { member, names: Names { stays_alone: true, ..names }, port: None });
@@ -142,7 +142,8 @@ fn create(plan: &Plan, dir: &Path) -> Result<(), Failure> {
     founding.check_own_entry().map_err(Failure::arguments)?;
     let mut founder = match founding.several() {
         Some(members) => Some(Founder::of(founding, members)?),
-        None if founding.is_new() => Founder::of_only(plan, dir),
+        // Without its peer port, this member could not tell whether others wait for it.
+        None if founding.is_new() => Founder::of_only(plan, dir)?,
         None => return Err(would_run_alone(dir)),
     };
     let port = founder.as_ref().map(|founder| founder.port(plan, dir)).transpose()?;
@@ -193,18 +194,11 @@ fn create(plan: &Plan, dir: &Path) -> Result<(), Failure> {
 }
 
 /// The running members of a cluster that began with `founder` alone.
-fn find_survivors(
-    plan: &Plan,
-    founder: &Founder,
-    port: &Port,
-) -> Result<BTreeSet<SocketAddr>, Failure> {
+fn find_survivors(plan: &Plan, founder: &Founder, port: &Port) -> Result<Survivors, Failure> {
     if !founder.is_only() {
-        return Ok(BTreeSet::new());
+        return Ok(Survivors::new());
     }
-    let found = survivors::listen(port.address, founder.url(), plan.founding.timing());
-    found.map_err(|error| {
-        Failure::machine(format!("{}: {error}; check --listen-peer-urls", founder.url()))
-    })
+    survivors::listen(port.address, founder.url(), plan.founding.timing())
 }
 
 /// The name and the URL of a member that is known only by its datagrams.
@@ -213,8 +207,8 @@ fn as_member(address: &SocketAddr) -> (String, Url) {
     (String::from("a member"), url)
 }
 
-fn is_not_new(dir: &Path, survivors: &BTreeSet<SocketAddr>) -> Failure {
-    let survivors = Vec::from_iter(survivors.iter().map(SocketAddr::to_string)).join(", ");
+fn is_not_new(dir: &Path, survivors: &Survivors) -> Failure {
+    let survivors = survivors::listed(survivors);
     Failure::arguments(format!(
         "{}: is empty, but the members at {survivors} expect this one; run etcdctl member remove and member add \
          there, and start with the flags that it prints; for a new cluster, stop them first",

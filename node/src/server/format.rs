@@ -2,12 +2,14 @@
 //! first start with an empty directory in a cluster that already serves.
 
 use super::failure::{Failure, restore_or_replace};
+use super::survivors;
 use crate::client::{Completion, Done, Outcome, Pipeline, Request};
 use crate::command_line::Member;
 use crate::config::{Cluster, Secret};
 use crate::identity::{self, DiskId, Identity, Record};
 use crate::placement::Table;
 use crate::protocol::NodeId;
+use crate::socket::Socket;
 use crate::storage::Disk;
 use quorate_client::internal::status::Status;
 use quorate_terminal::counted;
@@ -38,13 +40,51 @@ pub fn format(plan: &Member, join: bool) -> Result<(), Failure> {
 
 /// Lets a node with an empty directory join as a guest, unless it may be a founder of a new cluster: then no
 /// member shows that the cluster has served. Returns whether it joins.
-pub fn join(plan: &Member, cluster: &Cluster, secret: Option<&Secret>) -> Result<bool, Failure> {
+pub fn join(
+    plan: &Member,
+    cluster: &Cluster,
+    secret: Option<&Secret>,
+    socket: &mut Socket,
+) -> Result<bool, Failure> {
     if cluster.is_founder(plan.id) {
-        let Some(found) = find_use(cluster, secret, plan.id)? else { return Ok(false) };
+        let mut found = find_use(cluster, secret, plan.id)?;
+        if found.is_none() {
+            found = find_survivors(cluster, plan.id, socket)?;
+        }
+        let Some(found) = found else { return Ok(false) };
         warn!("{found}, but the data directory is empty");
     }
     prepare(plan, cluster, Record::joining)?;
     Ok(true)
+}
+
+/// Fails if a formatted founder is about to form a cluster alone, while members of an earlier one wait for it.
+/// `format` cannot know that: it may run on another machine, or while they are unreachable.
+pub fn check_first_start(
+    plan: &Member,
+    cluster: &Cluster,
+    socket: &mut Socket,
+) -> Result<(), Failure> {
+    let Some(found) = find_survivors(cluster, plan.id, socket)? else { return Ok(()) };
+    Err(Failure::NotNew(format!(
+        "{found}, so the cluster is not new; {}. For a new cluster, stop those members first",
+        restore_or_replace(plan.id)
+    )))
+}
+
+/// Returns evidence that an only founder has had other members. Several founders form a cluster only together.
+fn find_survivors(
+    cluster: &Cluster,
+    id: NodeId,
+    socket: &mut Socket,
+) -> Result<Option<String>, Failure> {
+    if cluster.nodes.len() > 1 {
+        return Ok(None);
+    }
+    let found = survivors::listen(socket, cluster.timing, cluster.has_host_name(id))
+        .map_err(|error| Failure::Machine("cannot listen for other members", error))?;
+    Ok((!found.is_empty())
+        .then(|| format!("the members at {} expect {id}", survivors::listed(&found))))
 }
 
 /// Creates the data directory, and the identity file with this `record`.

@@ -17,7 +17,7 @@ use crate::kv::Store;
 use crate::placement::Table;
 use crate::protocol::{Config, Durable, Index, Output, Replica, Unsynced};
 use crate::snapshot::Images;
-use crate::socket::KernelDrops;
+use crate::socket::Socket;
 use crate::storage::Disk;
 use crate::wal::{Opened, Options, SyncMode, Waker, Wal};
 use crate::{formats, history, migration};
@@ -63,21 +63,21 @@ pub fn load(
 }
 
 /// Opens the data directory, and recovers or creates its content. `waker` wakes the loop;
-/// `bound` is the address of its socket, at which `kernel_drops` counts the drops.
+/// `bound` is the address of its socket.
 pub fn open(
     member: &Member,
     (run, history): (&Run, Option<History>),
     cluster: &Cluster,
     secret: Option<&Secret>,
     waker: Arc<mio::Waker>,
-    (bound, kernel_drops): (SocketAddr, KernelDrops),
+    (bound, socket): (SocketAddr, &mut Socket),
 ) -> Result<Driver, Failure> {
     let wake = || -> Waker {
         let waker = waker.clone();
         // If waking fails, the loop continues at its next heartbeat.
         Box::new(move || drop(waker.wake()))
     };
-    let mut dir = open_dir(member, cluster, secret)?;
+    let mut dir = open_dir(member, cluster, secret, socket)?;
     let options = Options { sync: run.sync, ..Options::new(member.id, dir.record().log) };
     let Opened { mut wal, mut groups, torn_bytes } =
         Wal::open(Disk, &member.data, options).map_err(Failure::Log)?;
@@ -142,7 +142,7 @@ pub fn open(
         bound,
         boot,
         data,
-        kernel_drops,
+        kernel_drops: socket.kernel_drops(),
         started,
         embedder: None,
     };
@@ -159,6 +159,7 @@ fn open_dir(
     member: &Member,
     cluster: &Cluster,
     secret: Option<&Secret>,
+    socket: &mut Socket,
 ) -> Result<DataDir<Disk>, Failure> {
     let identity = Identity::new(&cluster.name, member.id, &cluster.layout());
     let open = || DataDir::open(Disk, &member.data, &identity);
@@ -170,9 +171,19 @@ fn open_dir(
             drop(lock);
             open()
         }
-        Err(identity::Refused::Unformatted(_)) if format::join(member, cluster, secret)? => open(),
+        Err(identity::Refused::Unformatted(_))
+            if format::join(member, cluster, secret, socket)? =>
+        {
+            open()
+        }
         opened => opened,
     };
+    if let Ok(dir) = &opened
+        && dir.is_new()
+        && dir.record().is_founder
+    {
+        format::check_first_start(member, cluster, socket)?;
+    }
     opened.map_err(|refused| match refused {
         identity::Refused::Unformatted(path) => {
             let Member { id, cluster, data } = member;

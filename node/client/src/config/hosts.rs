@@ -199,6 +199,12 @@ impl Cluster {
         Some(io::Error::other(format!("{host}: {error}; start the node again")))
     }
 
+    /// Whether the file has a host name for a node, other than `localhost`.
+    pub fn has_host_name(&self, node: NodeId) -> bool {
+        let host = read(&self.file, self.tag()).remove(&node);
+        host.is_some_and(|host| host.ip().is_none() && !host.to_string().starts_with("localhost:"))
+    }
+
     /// Returns the error for a node whose host name has no address. `remedy`: another way out, if any.
     pub fn unresolved(&self, node: NodeId, remedy: &str) -> Error {
         let host = read(&self.file, self.tag()).remove(&node);

@@ -74,11 +74,21 @@ impl<'a> Packet<'a> {
         Packet::open(datagram, &keys.only(source)).ok().map(|packet| packet.source)
     }
 
-    /// Whether a datagram claims to come from a node of any cluster. Nothing is verified.
+    /// Whether a datagram claims to come from a node of any cluster that has formed. Nothing is verified.
     #[doc(hidden)]
-    pub fn claims_node(datagram: &[u8]) -> bool {
-        datagram.starts_with(&MAGIC)
-            && Unopened::claimed_source(datagram).is_some_and(|source| source != CLIENT)
+    pub fn claims_formed_cluster(datagram: &[u8]) -> bool {
+        let Some((header, rest)) = datagram.split_first_chunk::<COMMON_BYTES>() else {
+            return false;
+        };
+        let format =
+            Format::number_of(header).map(|number| Format::take(number, &mut Reader(rest)));
+        let has_formed = match format {
+            // A node that waits to join introduces itself in this format, too.
+            Some(Ok(Format::Three)) => header[4] == PacketKind::Node as u8,
+            Some(Ok(format)) => format.cluster_id().is_some(),
+            Some(Err(Malformed)) | None => false,
+        };
+        has_formed && Unopened::claimed_source(datagram).is_some_and(|source| source != CLIENT)
     }
 
     /// Whether the source, a node or a client, can receive a stream.

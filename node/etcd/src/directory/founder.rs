@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tracing::{info, warn};
 
-use super::{FORMED, UNFINISHED, cluster_file, failed};
+use super::{FORMED, UNFINISHED, cluster_file, failed, survivors};
 use crate::cli::{Founding, Members, Plan, Url};
 use crate::front::Names;
 use crate::http::{Listener, Tls};
@@ -75,39 +75,72 @@ impl Founder {
             })
     }
 
-    /// Returns the only member, if its peer port works. etcd's clients need none, so a node starts without. The
-    /// name in its URL may resolve later.
-    pub fn of_only(plan: &Plan, dir: &Path) -> Option<Founder> {
-        let usable =
-            Founder::of(&plan.founding, plan.founding.only.as_ref()?).and_then(|founder| {
-                let port = founder.port(plan, dir)?;
-                let unbound = |error| Failure::machine(format!("{}: {error}", founder.url()));
-                port.tls
-                    .iter()
-                    .flatten()
-                    .try_for_each(|it| Tls::load(it).map(drop))
-                    .map_err(Failure::arguments)?;
-                TcpListener::bind(port.address).map_err(unbound)?;
-                UdpSocket::bind(port.address).map_err(unbound)?;
-                let is_reachable =
-                    founder.url().port > 0 && !["0.0.0.0", "::"].contains(&founder.url().name());
-                is_reachable
-                    .then_some(founder)
-                    .ok_or(Failure::arguments("the peer URL names no address".into()))
-            });
-        usable.inspect_err(|failure| warn!("no member can join this one: {}", failure.message)).ok()
+    /// Returns the only member, if it has a peer URL at which others could reach it. Fails if its peer port does
+    /// not work. The name in its URL may resolve later.
+    pub fn of_only(plan: &Plan, dir: &Path) -> Result<Option<Founder>, Failure> {
+        let Some(only) = &plan.founding.only else { return Ok(None) };
+        let names_address = |url: &Url| url.port > 0 && !["0.0.0.0", "::"].contains(&url.name());
+        // etcd puts the name into its default list, which then describes no member.
+        let founder = Founder::of(&plan.founding, only).ok().filter(|it| names_address(it.url()));
+        let Some(founder) = founder else {
+            warn!(
+                "no member can join this one: its peer URL names no address, or has another --name"
+            );
+            return Ok(None);
+        };
+
+        let port = founder.port(plan, dir)?;
+        for files in port.tls.iter().flatten() {
+            Tls::load(files).map_err(Failure::arguments)?;
+        }
+        let unbound = |error| {
+            Failure::machine(format!(
+                "{}: cannot be bound: {error}; choose another address in --listen-peer-urls, or remove the \
+                 peer URLs of a member that stays alone",
+                founder.url()
+            ))
+        };
+        TcpListener::bind(port.address).map_err(unbound)?;
+        UdpSocket::bind(port.address).map_err(unbound)?;
+        Ok(Some(founder))
     }
 
     /// Gives a peer URL to a member that has run without one. A crash between the two files does no harm, because
-    /// the next start repeats this.
-    pub fn adopt(plan: &Plan, dir: &Path) -> io::Result<Option<Founder>> {
-        let Some(name) = cluster_file::name_of_single(dir)? else { return Ok(None) };
-        let Some(founder) = Founder::of_only(plan, dir) else { return Ok(None) };
+    /// the next start repeats this. Fails if other members wait at that URL.
+    pub fn adopt(plan: &Plan, dir: &Path) -> Result<Option<Founder>, Failure> {
+        let Some(name) = cluster_file::name_of_single(dir).map_err(failed(dir))? else {
+            return Ok(None);
+        };
+        // This member has data, so it founds nothing, and etcd's clients need no peer port.
+        let founder = Founder::of_only(plan, dir).unwrap_or_else(|failure| {
+            warn!("no member can join this one: {}", failure.message);
+            None
+        });
+        let Some(founder) = founder else { return Ok(None) };
+
+        let found = survivors::listen(
+            founder.port(plan, dir)?.address,
+            founder.url(),
+            plan.founding.timing(),
+        )?;
+        if !found.is_empty() {
+            return Err(Failure::arguments(format!(
+                "{}: has a cluster of its own, but the members at {} expect this one; start it without a peer \
+                 URL to save its keys, and then with an empty --data-dir",
+                dir.display(),
+                survivors::listed(&found)
+            )));
+        }
+
         let founder = Founder { cluster: Some(name), ..founder };
-        cluster_file::move_single(dir, &address(founder.url()))?;
-        storage::put(&Disk, dir, FILE, &serde_json::to_vec_pretty(&founder)?)?;
+        founder.write_adopted(dir).map_err(failed(dir))?;
         info!(url = %founder.url(), "other members can join this one from now on");
         Ok(Some(founder))
+    }
+
+    fn write_adopted(&self, dir: &Path) -> io::Result<()> {
+        cluster_file::move_single(dir, &address(self.url()))?;
+        storage::put(&Disk, dir, FILE, &serde_json::to_vec_pretty(self)?)
     }
 
     pub fn is_only(&self) -> bool {
