@@ -359,7 +359,8 @@ impl fmt::Display for Unusable {
             Unusable::NotABackup(path) => {
                 write!(
                     f,
-                    "{}: not a backup; use a file that kv backup has written, or etcdctl snapshot save",
+                    "{}: not a backup; use a file that kv backup has written, or etcdctl snapshot save. A snapshot \
+                     of etcd cannot be read from a pipe",
                     path.display()
                 )
             }

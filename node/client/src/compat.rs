@@ -22,6 +22,9 @@ pub mod client {
 
         /// The link was still carrying the request at its deadline.
         pub const SLOW_LINK: Cause = Cause::Socket(ErrorKind::TimedOut);
+
+        /// The write sets a key that is reserved for restores.
+        pub const RESERVED_KEY: Cause = Cause::Socket(ErrorKind::InvalidFilename);
     }
 
     impl From<Mismatch> for Cause {

@@ -27,6 +27,10 @@ pub mod status {
     pub use crate::status::*;
 }
 
+pub mod reserved {
+    pub use crate::reserved::*;
+}
+
 pub mod view {
     pub use crate::view::*;
 }

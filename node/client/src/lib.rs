@@ -18,6 +18,7 @@ pub mod placement;
 #[cfg(test)]
 #[path = "../../core/src/random.rs"]
 mod random;
+mod reserved;
 mod socket;
 mod status;
 mod view;

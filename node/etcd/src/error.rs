@@ -51,6 +51,7 @@ pub enum Error {
 impl Error {
     pub const NO_AUTHENTICATION: Error = Error::unmet("authentication is not enabled");
     pub const RESTORING: Error = Error::Of(Code::Unavailable, node::internal::mark::UNFINISHED);
+    pub const RESERVED_KEY: Error = Error::Of(Code::InvalidArgument, node::internal::mark::REFUSAL);
     pub const NO_USER: Error = Error::Of(Code::InvalidArgument, "user name is empty");
     pub const UNKNOWN_USER: Error = Error::unmet("user name not found");
     pub const DENIED: Error = Error::Of(Code::PermissionDenied, "permission denied");

@@ -1,16 +1,17 @@
 //! The mark of a restore that has not finished. While a group has it, the group serves only that restore.
 //!
 //! The mark is an ordinary key, so it is replicated and survives restarts at every level, and nodes of earlier
-//! releases apply it like any other. Its value is the number of the client that restores.
+//! releases apply it like any other. Its value is the number of the client that restores. Nodes refuse
+//! all other writes of the key, and a first mark in a group that has keys.
 
 use crate::config::Cluster;
 use crate::kv::Store;
+use crate::kv::mvcc::{Step, Txn};
 use crate::placement::Table;
 use crate::protocol::StateMachine;
 use crate::wire::Reply;
-
-/// The start of the key. Two bytes follow, which place it in its group.
-const PREFIX: &[u8] = b"\0\xffrestore";
+use quorate_client::internal::reserved::PREFIX;
+pub use quorate_client::internal::reserved::{REFUSAL, forbids, is_key, value};
 
 /// The key in a cluster with one group.
 pub const KEY: &[u8] = b"\0\xffrestore\0\0";
@@ -32,18 +33,23 @@ pub fn keys(cluster: &Cluster) -> Vec<Vec<u8>> {
     table.groups().map(key_of).collect()
 }
 
-/// Whether a key is that of the mark.
-pub fn is_key(key: &[u8]) -> bool {
-    key.len() == KEY.len() && key.starts_with(PREFIX)
-}
-
-/// The value of the mark that names a client as its owner.
-pub fn value(client: u64) -> [u8; 8] {
-    client.to_le_bytes()
-}
-
 /// Returns the client that restores, if `store` has a mark under this key.
 pub fn owner(store: &Store, key: &[u8]) -> Option<u64> {
     let Reply::Found(value) = store.query(key) else { return None };
-    Some(value.first_chunk().map_or(0, |bytes| u64::from_le_bytes(*bytes)))
+    owner_in(&value)
+}
+
+/// Returns the client that the value of a mark names. Release 0.4 let users write the key; a value of another
+/// size is theirs, and no mark.
+pub fn owner_in(value: &[u8]) -> Option<u64> {
+    value.try_into().ok().map(u64::from_le_bytes)
+}
+
+/// Whether a transaction may put a reserved key, in any branch.
+pub fn is_put_by(txn: &Txn<'_>) -> bool {
+    txn.success.iter().chain(&txn.failure).any(|step| match step {
+        Step::Put(put) => is_key(put.key),
+        Step::Txn(nested) => is_put_by(nested),
+        Step::Range(_) | Step::Delete(_) => false,
+    })
 }

@@ -474,7 +474,9 @@ impl Driver {
                     continue;
                 }
             };
-            let mut forward = |body: Body<'_>, call| match service.find(group, &body, groups) {
+            let mut forward = |groups: &mut Groups, body: Body<'_>, call| match service
+                .find(group, &body, groups)
+            {
                 Ok(at) if restores.refuses_at_once(groups.at(at).replica(), client, call) => {
                     Some((group, ResponseBody::Busy))
                 }
@@ -493,10 +495,13 @@ impl Driver {
                 Err(response) => Some(response),
             };
             let response = match body {
-                RequestBody::Read(key) => forward(Body::Read(key), Call::of_read(key)),
+                RequestBody::Read(key) => forward(groups, Body::Read(key), Call::of_read(key)),
                 RequestBody::Write(bytes) => match Entry::decode(bytes) {
-                    Ok(Entry::Barrier) => forward(Body::Read(&[]), Call::Barrier),
+                    Ok(Entry::Barrier) => forward(groups, Body::Read(&[]), Call::Barrier),
                     Ok(Entry::Timer(query)) => Some((group, service::timer(embedder, query))),
+                    Ok(entry) if Restores::forbids(&entry, client, groups.replica(group)) => {
+                        Some((group, ResponseBody::Reply(Reply::Malformed)))
+                    }
                     Ok(entry)
                         if is_full
                             && entry.needs_space()
@@ -507,7 +512,7 @@ impl Driver {
                     entry => {
                         let call = entry.as_ref().map_or(Call::Ordinary, Call::of_write);
                         let renumbered = is_renumbered.then(|| renumbered(bytes, client)).flatten();
-                        forward(Body::Write(renumbered.as_deref().unwrap_or(bytes)), call)
+                        forward(groups, Body::Write(renumbered.as_deref().unwrap_or(bytes)), call)
                     }
                 },
                 RequestBody::Route(key) => Some(service.route(key, groups)),

@@ -2,7 +2,7 @@
 
 use crate::backup::mark;
 use crate::config::Cluster;
-use crate::kv::mvcc::Entry;
+use crate::kv::mvcc::{self, Entry};
 use crate::kv::{Operation, Store};
 use crate::protocol::Replica;
 use std::collections::VecDeque;
@@ -65,6 +65,25 @@ impl Restores {
         self.owners.fill(None);
     }
 
+    /// Whether a write must be refused, because it could make the keys of users look like those of a restore.
+    /// The next restore would delete them. `replica`: that of the write's group, if this node has one.
+    pub fn forbids(entry: &Entry<'_>, client: u64, replica: Option<&Replica<Store>>) -> bool {
+        match entry {
+            Entry::Level1(command) => match command.operation {
+                operation if mark::forbids(&operation, client) => true,
+                Operation::Put { key, .. } if mark::is_key(key) => replica.is_some_and(|replica| {
+                    let store = replica.machine();
+                    replica.status().leads.is_some()
+                        && store.key_count() > 0
+                        && mark::owner(store, key).is_none()
+                }),
+                _ => false,
+            },
+            Entry::Level2(command) => puts_mark(&command.operation),
+            _ => false,
+        }
+    }
+
     /// Whether a request that arrives must get *busy*. A follower redirects it, because its state may be old.
     pub fn refuses_at_once(&mut self, replica: &Replica<Store>, client: u64, call: Call) -> bool {
         self.refuses(replica, client, call) && replica.status().leads.is_some()
@@ -92,5 +111,14 @@ impl Restores {
             warn!("refuses clients, because {}", mark::UNFINISHED);
         }
         is_refused
+    }
+}
+
+/// A member of release 0.4 passes such an operation on from its clients.
+fn puts_mark(operation: &mvcc::Operation<'_>) -> bool {
+    match operation {
+        mvcc::Operation::Txn(txn) => mark::is_put_by(txn),
+        mvcc::Operation::Checked(_, checked) => puts_mark(checked),
+        _ => false,
     }
 }

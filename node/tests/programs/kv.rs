@@ -5,9 +5,11 @@ mod backups;
 mod backups_2;
 mod console;
 mod encryption;
+mod founding;
 mod health;
 mod levels;
 mod lives;
+mod reserved;
 mod space;
 mod values;
 

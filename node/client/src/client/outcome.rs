@@ -102,6 +102,7 @@ impl fmt::Display for Cause {
                 f,
                 "the link to the node is too slow for this request; raise the timeout, or send less at a time"
             ),
+            &Cause::RESERVED_KEY => f.write_str(crate::reserved::REFUSAL),
             Cause::Socket(kind) => match self.mismatch() {
                 Some(mismatch) => write!(f, "refused: {mismatch}"),
                 None => write!(f, "the client's socket failed: {kind}"),

@@ -6,6 +6,7 @@ use super::outcome::{Cause, Failure, Outcome};
 use super::sessions::Ticket;
 use crate::config::Limits;
 use crate::placement::Table;
+use crate::reserved;
 use crate::wire::{
     Command, GroupId, NodeId, Operation, Reply, RequestBody, Response, ResponseBody, SessionId,
 };
@@ -150,8 +151,13 @@ impl Request<'_> {
     }
 
     /// Appends what the request sends: its key, or its command, still without a session. Returns its
-    /// kind. Fails if a key or value exceeds a limit.
-    pub(super) fn encode(&self, limits: &Limits, bytes: &mut Vec<u8>) -> Result<Kind, Failure> {
+    /// kind. Fails if a key or value exceeds a limit, or if the key is reserved.
+    pub(super) fn encode(
+        &self,
+        client: u64,
+        limits: &Limits,
+        bytes: &mut Vec<u8>,
+    ) -> Result<Kind, Failure> {
         let (kind, content, operation) = match *self {
             Request::Get { key } => (Kind::Get, key, None),
             Request::Put { key, value } => (Kind::Put, key, Some(Operation::Put { key, value })),
@@ -171,6 +177,9 @@ impl Request<'_> {
             if let Some(size_bytes_max) = limits.exceeded(content, values) {
                 return Err(Failure::TooLarge { size_bytes_max });
             }
+        }
+        if operation.is_some_and(|operation| reserved::forbids(&operation, client)) {
+            return Err(Failure::NotSent(Cause::RESERVED_KEY));
         }
         match operation {
             Some(operation) => Command { operation, ..Command::OPEN }.encode(bytes),

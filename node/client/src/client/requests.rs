@@ -175,10 +175,10 @@ impl Requests {
     /// Adds a request.
     pub fn submit(&mut self, tag: u64, request: Request<'_>, now: Instant) {
         self.spare.clear();
-        let kind = match request.encode(&self.limits, &mut self.spare) {
+        let kind = match request.encode(self.client, &self.limits, &mut self.spare) {
             Ok(kind) => kind,
-            Err(too_large) => {
-                let (outcome, latency) = (Outcome::Fail(too_large), Duration::ZERO);
+            Err(failure) => {
+                let (outcome, latency) = (Outcome::Fail(failure), Duration::ZERO);
                 return self.completions.push_back(Completion { tag, outcome, latency });
             }
         };

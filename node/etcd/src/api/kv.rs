@@ -135,6 +135,9 @@ fn checked(request: &TxnRequest, steps_max: usize, key_bytes_max: usize) -> Resu
         Invalid::EmptyKey => convert::missing_key(request).unwrap_or(Error::Invalid(invalid)),
         invalid => Error::Invalid(invalid),
     })?;
+    if node::internal::mark::is_put_by(&txn) {
+        return Err(Error::RESERVED_KEY);
+    }
     Ok(txn)
 }
 
@@ -204,6 +207,15 @@ async fn rebuild(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn put_of_a_reserved_key_is_refused_in_any_branch() {
+        let put = PutRequest { key: node::internal::mark::KEY.into(), ..Default::default() };
+        let inner =
+            TxnRequest { failure: of_step(Request::RequestPut(put)).success, ..Default::default() };
+        let outer = of_step(Request::RequestTxn(inner));
+        assert_eq!(checked(&outer, 128, 64).unwrap_err(), Error::RESERVED_KEY);
+    }
 
     #[test]
     fn empty_step_is_reported_in_its_turn() {

@@ -158,6 +158,43 @@ async fn name_of_an_added_member_is_stored_and_replaces_its_address() {
     eventually("the name is stored", async || has("b.invalid:2381")).await;
 }
 
+#[test]
+fn first_member_founds_nothing_if_it_cannot_listen_for_others() {
+    let mut founders = Founders::new("https");
+    founders.members = format!("a=https://{}:2380", founders.ip);
+    let refused = |founders: &Founders, more: &[&str]| {
+        let own = ["--name=a", "--initial-cluster", &founders.members];
+        let (_, said) =
+            cluster::refused(founders.dir.path(), &[&own[..], &ANY_PORT, more].concat());
+        assert!(!founders.dir.path().join("default.quorate").exists(), "{said}");
+        said
+    };
+    assert!(refused(&founders, &[]).contains("needs --peer-cert-file"));
+    assert!(refused(&founders, &PEER_TLS).contains("peer."));
+
+    founders.certify("peer");
+    let _taken = std::net::UdpSocket::bind((&*founders.ip, 2380)).unwrap();
+    assert!(refused(&founders, &PEER_TLS).contains("cannot be bound"));
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn member_with_a_cluster_of_its_own_adopts_no_url_at_which_others_wait() {
+    let mut founders = Founders::new("http");
+    let [first, _second] = grown(&mut founders, "http", &[FAST]).await;
+    lose_first_disk(&mut founders, first);
+    let own = [&["--name=a", "--data-dir=a.quorate"][..], &ANY_PORT].concat();
+    drop(Node::start(founders.dir.path(), &own).await);
+    let flags = [
+        "--initial-cluster",
+        &founders.members,
+        "--heartbeat-interval=1000",
+        "--election-timeout=5000",
+    ];
+    let (code, said) = cluster::refused(founders.dir.path(), &[&own[..], &flags].concat());
+    assert!(code == 254 && said.contains(&format!("members at {}:2381", founders.ip)), "{said}");
+}
+
 #[tokio::test]
 async fn directory_with_a_peer_url_starts_with_the_timing_of_etcd() {
     let url = format!("http://{}:2380", node::internal::private_ip().unwrap());

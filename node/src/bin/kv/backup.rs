@@ -10,6 +10,7 @@ mod etcd;
 mod load;
 mod restore;
 mod restorer;
+mod users;
 mod verified;
 
 use super::{Kv, Report, Stop, status};
@@ -200,10 +201,13 @@ fn stream(stream: impl AsFd + IsTerminal) -> Result<File, Stop> {
     Ok(stream.as_fd().try_clone_to_owned().map_err(Stop::failed)?.into())
 }
 
-/// Fails if a key is the mark of a restore. A backup would have only a part of the keys.
+/// Fails if a key is reserved. With the mark of a restore, a backup would have only a part of the keys.
 fn refuse_mark(key: &[u8]) -> Result<(), Stop> {
     if mark::is_key(key) {
-        return Err(Stop::failed(format!("no backup: {}", mark::UNFINISHED)));
+        return Err(Stop::failed(format!(
+            r"no backup: {}. If the cluster serves, a client has written a reserved key that starts with \0\xffrestore; delete it",
+            mark::UNFINISHED
+        )));
     }
     Ok(())
 }

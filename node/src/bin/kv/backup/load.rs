@@ -7,15 +7,14 @@
 //! cluster continues far ahead. Loaded keys cause no events; the second advance compacts the revisions at
 //! which they were missing, and those of the mark, so a client that has started to watch before reads again.
 
-use node::backup::pairs;
-use node::internal::{Head, counted, pages};
+use node::internal::{Head, counted};
 use node::kv::mvcc::{HISTORY_BYTES, LeaseId, Operation, REVISION_MAX};
-use node::wire::GroupId;
 use serde_json::json;
 
 use super::super::{Kv, Report, Stop};
 use super::restore::Target;
 use super::restorer::Restorer;
+use super::users;
 use super::verified::Verified;
 
 impl Kv {
@@ -41,20 +40,25 @@ impl Kv {
         let (_, is_raised) = self.reach_level_2(HISTORY_BYTES)?;
         let mut replaced = Vec::new();
         if has_users || target == Target::Unfinished {
-            let index = self.first_page(GroupId(0), pages::OF_LEVEL_2)?.index;
-            replaced = self.read_users(index)?;
+            replaced = self.current_users()?;
         }
 
         let count = backup.count;
         let mut restorer = self.start_restore(target, Some(revision), count)?;
+        let mut remark = "";
         if has_users {
-            register(&mut restorer, &replaced, &head.users)?;
+            users::replace(&mut restorer, &replaced, &head.users)?;
+        } else {
+            remark = users::remove_of_earlier_attempt(&mut restorer, &replaced)?;
         }
         load_keys(&mut restorer, backup, false)?;
         // Last, because the time of a lease starts with its grant.
         if !head.leases.is_empty() {
             grant(&mut restorer, &head.leases, target)?;
             load_keys(&mut restorer, backup, true)?;
+        }
+        if has_users {
+            users::keep(&mut restorer)?;
         }
         restorer.remove_marks()?;
         let revision = restorer.advance(revision, false)?.after;
@@ -71,8 +75,8 @@ impl Kv {
         }
         if has_users {
             text += "; the users and roles are those of the backup, and the cluster is at level 3";
-        } else if !replaced.is_empty() {
-            text += "; the cluster keeps its users and roles, which may be those of the earlier attempt";
+        } else if !remark.is_empty() {
+            text += remark;
         } else if is_raised {
             text += "; the cluster was raised to level 2";
         }
@@ -81,18 +85,6 @@ impl Kv {
         });
         Ok(Report::done(text, json))
     }
-}
-
-/// Replaces the users, before there is a key that they protect. Both are blocks of pairs.
-fn register(restorer: &mut Restorer, replaced: &[u8], users: &[u8]) -> Result<(), Stop> {
-    let removals = pairs(replaced).flatten().map(|(name, _)| (name, None));
-    let edits = removals.chain(pairs(users).flatten().map(|(name, value)| (name, Some(value))));
-    // The first raises the level.
-    for edits in [Vec::new(), edits.collect()] {
-        restorer.propose(&Operation::Register { version: None, edits })?;
-        restorer.wait(0)?;
-    }
-    Ok(())
 }
 
 /// Grants leases with their full time.

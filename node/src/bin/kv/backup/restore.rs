@@ -17,10 +17,12 @@ use serde_json::json;
 use super::super::{Kv, Report, Stop};
 use super::restorer::Restorer;
 use super::verified::Verified;
-use super::{etcd, stream};
+use super::{etcd, stream, users};
 
 /// How long a command that has failed looks for the mark.
 const MARK_TIMEOUT: Duration = Duration::from_millis(200);
+
+const ANOTHER_CLIENT: &str = "another client writes to this cluster; stop it";
 
 /// The revision at which a restored cluster continues.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -67,35 +69,37 @@ impl Kv {
         let client = Client::connect(&self.cluster, self.secret.as_ref(), MARK_TIMEOUT);
         let Ok(mut client) = client else { return false };
         let keys = mark::keys(&self.cluster);
-        keys.first().is_some_and(|key| matches!(client.get(key), Outcome::Ok(_)))
+        keys.first().is_some_and(
+            |key| matches!(client.get(key), Outcome::Ok(value) if mark::owner_in(&value).is_some()),
+        )
     }
 
     /// Fails if the cluster holds keys that clients may have used.
     pub(super) fn check_target(&mut self) -> Result<Target, Stop> {
-        let flag = self.revision()?.map_or(0, |_| pages::OF_LEVEL_2);
-        let mut held = 0;
-        for group in self.client.table().groups() {
-            held += self.first_page(group, flag)?.key_count;
-        }
+        let held = self.count_keys()?;
         if held == 0 {
             return Ok(Target::Empty);
         }
 
         let keys = mark::keys(&self.cluster);
-        let mut marks = 0;
+        let mut marked = Vec::new();
         for key in &keys {
             match self.client.run(Request::Get { key }) {
-                Outcome::Ok(_) => marks += 1,
-                Outcome::Fail(Failure::Missing) => {}
+                Outcome::Ok(Done::Found(value)) if mark::owner_in(&value).is_some() => {
+                    marked.push(key.clone())
+                }
+                Outcome::Ok(_) | Outcome::Fail(Failure::Missing) => {}
                 _ => return Err(Stop::failed("a leader does not reply; see kv status")),
             }
         }
+        let marks = marked.len() as u64;
         if marks == held || marks > 0 && marks == keys.len() as u64 {
             return Ok(Target::Unfinished);
         }
         if marks > 0 {
             // The earlier attempt has written all keys, and groups without a mark have served since.
             let mut restorer = Restorer::new(self, 0)?;
+            restorer.marks = marked;
             restorer.set_marks()?;
             restorer.remove_marks()?;
         }
@@ -104,6 +108,16 @@ impl Kv {
              create it again with empty data directories",
             counted(held - marks, "key")
         )))
+    }
+
+    /// Returns the number of keys in all groups, with the marks.
+    fn count_keys(&mut self) -> Result<u64, Stop> {
+        let flag = self.revision()?.map_or(0, |_| pages::OF_LEVEL_2);
+        let mut count = 0;
+        for group in self.client.table().groups() {
+            count += self.first_page(group, flag)?.key_count;
+        }
+        Ok(count)
     }
 
     /// Closes the cluster to clients, and leaves it without keys. `revision`: the revision at which it
@@ -122,10 +136,15 @@ impl Kv {
         if let Some(revision) = revision
             && restorer.advance(revision, target == Target::Empty)?.result.is_err()
         {
-            return Err(Stop::refused("another client writes to this cluster; stop it"));
+            return Err(Stop::refused(ANOTHER_CLIENT));
         }
         if target == Target::Empty {
             restorer.set_marks()?;
+            // A write may have come just before a mark. Another attempt would take its key for one of this.
+            if self.count_keys()? > restorer.marks.len() as u64 {
+                restorer.remove_marks()?;
+                return Err(Stop::refused(ANOTHER_CLIENT));
+            }
         }
         Ok(restorer)
     }
@@ -156,7 +175,12 @@ impl Kv {
             Some(_) => Some(self.revision_after(0)?.min(REVISION_MAX)),
             None => None,
         };
+        let earlier_users = match (target, revision) {
+            (Target::Unfinished, Some(_)) => self.current_users()?,
+            _ => Vec::new(),
+        };
         let mut restorer = self.start_restore(target, revision, backup.count)?;
+        let remark = users::remove_of_earlier_attempt(&mut restorer, &earlier_users)?;
 
         let mut reader = backup.reader().map_err(|why| restorer.stopped(why))?;
         while let Some(block) = reader.block().map_err(|why| restorer.stopped(why))? {
@@ -169,7 +193,7 @@ impl Kv {
             // No watch must get the events of the mark.
             restorer.advance(revision, false)?;
         }
-        let text = format!("{} restored", counted(backup.count, "key"));
+        let text = format!("{} restored{remark}", counted(backup.count, "key"));
         Ok(Report::done(text, json!({"keys": backup.count})))
     }
 

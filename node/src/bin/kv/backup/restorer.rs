@@ -34,7 +34,8 @@ const QUOTA: &str = "the store has reached its quota; start all nodes with more 
 
 pub(super) struct Restorer {
     proposer: Proposer,
-    marks: Vec<Vec<u8>>,
+    /// The keys of the marks that this attempt sets and removes.
+    pub marks: Vec<Vec<u8>>,
     in_flight_bytes: usize,
     /// The receipt of the latest operation.
     receipt: Option<Receipt>,

@@ -1,0 +1,64 @@
+//! The users and roles of a restore. A backup with users replaces those of the cluster. One without keeps them,
+//! unless an earlier attempt has brought them: nobody might know their passwords.
+
+use node::backup::pairs;
+use node::internal::pages;
+use node::kv::mvcc::{Edit, Operation};
+use node::wire::GroupId;
+
+use super::super::{Kv, Stop};
+use super::restorer::Restorer;
+
+/// An item of the registry that exists while the users are those of a restore that has not finished.
+const OF_RESTORE: &[u8] = b"users/of-restore";
+
+impl Kv {
+    /// Returns the items of the users and roles of a cluster at level 2, as a block of pairs.
+    pub(super) fn current_users(&mut self) -> Result<Vec<u8>, Stop> {
+        let index = self.first_page(GroupId(0), pages::OF_LEVEL_2)?.index;
+        self.read_users(index)
+    }
+}
+
+/// Replaces the users, before there is a key that they protect. Both are blocks of pairs.
+pub(super) fn replace(restorer: &mut Restorer, earlier: &[u8], users: &[u8]) -> Result<(), Stop> {
+    let mut edits = removals(earlier);
+    edits.extend(pairs(users).flatten().map(|(name, value)| (name, Some(value))));
+    edits.push((OF_RESTORE, Some(b"")));
+    // The first raises the level.
+    register(restorer, Vec::new())?;
+    register(restorer, edits)
+}
+
+/// Makes the users of [`replace`] those of the cluster. Call it before the marks are removed.
+pub(super) fn keep(restorer: &mut Restorer) -> Result<(), Stop> {
+    register(restorer, vec![(OF_RESTORE, None)])
+}
+
+/// Removes `earlier`, the users that the cluster had, if an earlier attempt has brought them. Returns a remark for
+/// the report.
+pub(super) fn remove_of_earlier_attempt(
+    restorer: &mut Restorer,
+    earlier: &[u8],
+) -> Result<&'static str, Stop> {
+    if earlier.is_empty() {
+        return Ok("");
+    }
+    if !pairs(earlier).flatten().any(|(name, _)| name == OF_RESTORE) {
+        // Release 0.4 left no such item.
+        return Ok(
+            "; the cluster keeps its users and roles, which may be those of the earlier attempt",
+        );
+    }
+    register(restorer, removals(earlier))?;
+    Ok("; removed the users and roles of the earlier attempt, so authentication is off")
+}
+
+fn removals(users: &[u8]) -> Vec<Edit<'_>> {
+    pairs(users).flatten().map(|(name, _)| (name, None)).collect()
+}
+
+fn register(restorer: &mut Restorer, edits: Vec<Edit<'_>>) -> Result<(), Stop> {
+    restorer.propose(&Operation::Register { version: None, edits })?;
+    restorer.wait(0)
+}
