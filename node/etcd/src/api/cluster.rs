@@ -13,7 +13,7 @@ use crate::front::seats::{self, Seat, Standing};
 use crate::front::{Front, State};
 use crate::proto::{
     Empty, Member, MemberAddRequest, MemberAddResponse, MemberId, MemberListRequest,
-    MemberListResponse, MemberUpdateRequest, MoveLeaderRequest,
+    MemberListResponse, MemberUpdateRequest, MoveLeaderRequest, ResponseHeader,
 };
 
 const BAD_URLS: Error = Error::Of(Code::InvalidArgument, "given member URLs are invalid");
@@ -25,11 +25,21 @@ const URLS_MAX: usize = 8;
 pub async fn list(client: Client, request: MemberListRequest) -> Result<MemberListResponse> {
     let front = &client.front;
     let state = if request.linearizable { front.barrier().await? } else { front.latest().await? };
-    let state = client.allowed_unless_legacy(state, |rights, _| rights.named()).await?;
+    let state = match client.allowed_unless_legacy(state, |rights, _| rights.named()).await {
+        Err(error) if error == Error::NO_USER => return Ok(own_urls(front)),
+        allowed => allowed?,
+    };
     let roster = state.roster.clone().ok_or(Error::NoLeader)?;
     drop(state);
     front.statuses(&roster).await;
     Ok(response(front, roster.members.list()))
+}
+
+/// The list for a client without a user. Patroni up to 4.1.0 reads the list before it logs in, and refuses an
+/// empty one. So it has the client URLs of this member, which the client has reached already, and nothing else.
+fn own_urls(front: &Front) -> MemberListResponse {
+    let own = Member { client_ur_ls: front.members.urls(front.node), ..Member::default() };
+    MemberListResponse { header: Some(ResponseHeader::default()), members: vec![own] }
 }
 
 /// The member gets a seat, and no vote until it runs and has caught up. So no addition can cost the quorum.

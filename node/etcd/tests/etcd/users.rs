@@ -188,9 +188,23 @@ async fn leases_compactions_and_the_status_need_rights() {
     for (method, [without_user, of_user]) in results_of_newly_guarded_calls(&[CHEAP]).await {
         let is_denied =
             ["KeepAlive", "Leases", "Txn", "Compact"].iter().any(|end| method.ends_with(end));
-        assert_eq!(without_user, "user name is empty", "{method}");
+        let refusal = if method.ends_with("MemberList") { "ok" } else { "user name is empty" };
+        assert_eq!(without_user, refusal, "{method}");
         assert_eq!(of_user, if is_denied { "permission denied" } else { "ok" }, "{method}");
     }
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn client_without_a_user_learns_only_the_urls_that_it_has_reached() {
+    let (_cluster, clients) = Cluster::new(&[CHEAP]).await;
+    let all: MemberListResponse = clients[1].call("Cluster/MemberList", Empty {}).await.unwrap();
+    let own = all.members.iter().find(|member| member.id == all.header.unwrap().member_id).unwrap();
+    clients[1].enable_users().await;
+    let shown: MemberListResponse = clients[1].call("Cluster/MemberList", Empty {}).await.unwrap();
+    let expected = Member { client_ur_ls: own.client_ur_ls.clone(), ..Member::default() };
+    assert!(all.members.len() == 3 && !own.client_ur_ls.is_empty());
+    assert_eq!((shown.header, shown.members), (Some(ResponseHeader::default()), vec![expected]));
 }
 
 #[tokio::test]
