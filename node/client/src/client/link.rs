@@ -9,7 +9,7 @@ use super::secrets::{Refreshed, Secrets, TRIAL};
 use super::transport::{Event, Transport, Upload};
 use crate::config::{Cluster, Refresher, Secret, is_unresolved};
 use crate::protocol::DiskId;
-use crate::socket::{Socket, Traffic};
+use crate::socket::{Socket, Traffic, has_both_families};
 use crate::wire::reassembly::Received;
 use crate::wire::stream::Stream;
 use crate::wire::{
@@ -89,7 +89,9 @@ impl Link {
         // challenge. The high bit is free, so that the numbers never end.
         let first_packet = random_number()? >> 1;
 
-        let has_v6 = cluster.all_nodes().any(|node| node.address.is_ipv6());
+        // A name that does not resolve yet may get an address of either family.
+        let has_v6 = cluster.all_nodes().any(|node| node.address.is_ipv6())
+            || cluster.all_nodes().any(|node| is_unresolved(node.address)) && has_both_families();
         let any: IpAddr = match has_v6 {
             true => Ipv6Addr::UNSPECIFIED.into(),
             false => Ipv4Addr::UNSPECIFIED.into(),

@@ -2,12 +2,12 @@
 
 use std::fs;
 use std::io::{self, Write};
-use std::net::{TcpListener, UdpSocket};
+use std::net::{Ipv6Addr, TcpListener, UdpSocket};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
 use node::config::{CLUSTER_FILE, SECRET_FILE, Secret, Timing};
-use node::internal::Member;
+use node::internal::{Member, socket};
 use node::protocol::NodeId;
 use node::server;
 use node::storage::{self, Disk};
@@ -176,7 +176,12 @@ impl Founder {
             ))
         })?;
         let is_v6 = own.host.starts_with('[');
-        let address = *addresses.iter().find(|it| it.is_ipv6() == is_v6).unwrap_or(&addresses[0]);
+        let mut address =
+            *addresses.iter().find(|it| it.is_ipv6() == is_v6).unwrap_or(&addresses[0]);
+        // As at the port for clients, 0.0.0.0 includes IPv6. Any member may have only such an address.
+        if address.ip().is_unspecified() && socket::has_both_families() {
+            address.set_ip(Ipv6Addr::UNSPECIFIED.into());
+        }
         let has_tls = plan.founding.has_peer_tls(&self.name, own, listened);
         let tls = has_tls
             .then(|| plan.founding.tls(&plan.tls))
