@@ -46,6 +46,7 @@ mod saver;
 mod senders;
 pub(crate) mod service;
 mod space;
+mod stall;
 mod startup;
 mod status;
 pub(crate) mod survivors;

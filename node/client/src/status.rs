@@ -55,6 +55,9 @@ pub struct Front {
     pub quota_bytes: Option<u64>,
 }
 
+/// From this [`Replica::undecided_ms`] on, a leader counts as stalled.
+pub const STALLED_MS_MIN: u64 = 3_000;
+
 /// The node's replica of one group.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
@@ -67,6 +70,9 @@ pub struct Replica {
     pub promised: String,
     pub accepted_ballot: String,
     pub full: bool,
+    /// For how long a leader's next entry has waited for its decision. Left out if none waits.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub undecided_ms: Option<u64>,
     pub first: u64,
     pub snapshot: u64,
     pub snapshot_bytes: u64,

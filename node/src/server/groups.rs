@@ -6,6 +6,7 @@ use super::recovery::{self, Handling};
 use super::room::Room;
 use super::saver::{Order, Saved, Saver, Saves};
 use super::space::{Space, Usage};
+use super::stall::Stall;
 use super::timers::Timers;
 use crate::kv::{Reply, Store};
 use crate::protocol::{
@@ -72,6 +73,7 @@ pub struct Group {
     /// What was last logged about the room in the log.
     room: Room,
     leaders: Leaders,
+    stall: Stall,
 }
 
 impl Group {
@@ -97,6 +99,7 @@ impl Group {
             roster,
             room,
             leaders: Leaders::default(),
+            stall: Stall::default(),
         }
     }
 
@@ -106,6 +109,10 @@ impl Group {
 
     pub fn leaders(&self) -> Leaders {
         self.leaders
+    }
+
+    pub fn stall(&self) -> Stall {
+        self.stall
     }
 
     /// Logs a change of role. Called only with debug logging, because it computes a status in each
@@ -316,8 +323,9 @@ impl Groups {
             }
             self.step(at, Input::Timeout(timer));
             if timer == Timer::Heartbeat {
-                let Group { replica, output, leaders, .. } = &mut self.groups[at];
+                let Group { id, replica, output, leaders, stall, .. } = &mut self.groups[at];
                 leaders.update(replica);
+                stall.update(*id, &replica.status(), self.now);
                 if self.recovering.contains(&at) {
                     recovery::tick(replica, output);
                 }

@@ -32,6 +32,7 @@ struct OfGroup {
     leads: bool,
     votes: bool,
     is_full: bool,
+    is_stalled: bool,
     snapshot_bytes: u64,
     pairs_bytes: u64,
     key_count: usize,
@@ -44,7 +45,7 @@ struct OfGroup {
 type Column = (&'static str, &'static str, fn(&OfGroup) -> u64);
 
 #[rustfmt::skip]
-const COLUMNS: [Column; 17] = [
+const COLUMNS: [Column; 18] = [
     ("quorate_has_leader", "1 if the node reaches a quorum, and leads or follows a leader.", |it| it.leader.is_some().into()),
     ("quorate_is_leader", "1 if the node leads, and reaches a quorum.", |it| it.leads.into()),
     ("quorate_leader_id", "The id of the leader; 0 without one.", |it| it.leader.map_or(0, |node| node.0.into())),
@@ -57,6 +58,7 @@ const COLUMNS: [Column; 17] = [
     ("quorate_snapshot_entries", "Entries that the newest durable snapshot covers.", |it| it.status.snapshot.0),
     ("quorate_snapshot_bytes", "Size of the newest snapshot.", |it| it.snapshot_bytes),
     ("quorate_log_is_full", "1 if the log takes no entries until a snapshot is saved.", |it| it.is_full.into()),
+    ("quorate_is_stalled", "1 if the node leads, but has decided no waiting entry for 3 s.", |it| it.is_stalled.into()),
     ("quorate_keys", "Keys in the store.", |it| it.key_count as u64),
     ("quorate_store_bytes", "Size of the keys and values, as in a snapshot.", |it| it.pairs_bytes),
     ("quorate_sessions", "Open sessions of clients.", |it| it.session_count as u64),
@@ -194,6 +196,7 @@ impl OfGroup {
             leads: leaders.current == Some(replica.config().node),
             votes: replica.votes(),
             is_full: replica.is_full(),
+            is_stalled: group.stall().is_stalled(),
             snapshot_bytes: replica.footprint().image_bytes,
             pairs_bytes: store.pairs_bytes(),
             key_count: store.key_count(),

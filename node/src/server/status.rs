@@ -167,6 +167,7 @@ fn of_group(group: &Group, data: &Path) -> Replica {
         promised: status.promised.to_string(),
         accepted_ballot: status.accepted_ballot.to_string(),
         full: replica.is_full(),
+        undecided_ms: Some(group.stall().duration().as_millis() as u64).filter(|ms| *ms > 0),
         first: status.first.0,
         snapshot: status.snapshot.0,
         // Without a snapshot there is no such file.

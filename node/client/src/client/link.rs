@@ -137,6 +137,10 @@ impl Link {
         }
     }
 
+    pub(super) fn knows(&self, node: NodeId) -> bool {
+        self.peer(node).is_some()
+    }
+
     fn peer(&self, node: NodeId) -> Option<&Peer> {
         let at = self.peers.binary_search_by_key(&node, |peer| peer.node).ok()?;
         Some(&self.peers[at])

@@ -112,6 +112,12 @@ impl Pipeline {
         self.link.traffic()
     }
 
+    /// Whether requests may name this node: the cluster file has it, or another node has reported it.
+    #[doc(hidden)]
+    pub fn knows(&self, node: NodeId) -> bool {
+        self.link.knows(node)
+    }
+
     /// See [`Client::served_by`](super::Client::served_by).
     pub(super) fn served_by(&self) -> Option<NodeId> {
         self.requests.served_by

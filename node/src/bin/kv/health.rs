@@ -1,14 +1,16 @@
 //! `kv health`: whether every group serves.
 //!
 //! The status of a node is only its own view. A linearizable read is proof: it succeeds only if the
-//! group has a leader, and a majority confirms this leader after the read has arrived.
+//! group has a leader, and a majority confirms this leader after the read has arrived. A read needs no
+//! decision, so the leaders are also asked whether their writes stall.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 
-use node::client::{Completion, Failure, Outcome, Pipeline, Request, Table};
+use node::client::{Completion, Done, Failure, Outcome, Pipeline, Request, Table};
 use node::internal::counted;
 use node::internal::mark;
+use node::internal::status::{STALLED_MS_MIN, Status};
 use node::wire::GroupId;
 use serde_json::{Value, json};
 
@@ -38,6 +40,9 @@ impl Kv {
         if !failed.is_empty() && self.is_restoring() {
             failed.values_mut().for_each(|why| *why = mark::UNFINISHED.to_owned());
         }
+        if failed.is_empty() {
+            failed = self.stalled_groups(&mut pipeline, &keys);
+        }
         let code = if failed.is_empty() { OK } else { FAILED };
         let text = sentence(keys.len(), &failed);
         let printed = match code {
@@ -49,6 +54,43 @@ impl Kv {
             }
         };
         printed.map(|()| code).map_err(|error| Stop::unprinted(&error, code, false))
+    }
+
+    /// Returns the groups whose leaders decide nothing, each with the reason.
+    fn stalled_groups(
+        &self,
+        pipeline: &mut Pipeline,
+        keys: &BTreeMap<GroupId, Vec<u8>>,
+    ) -> BTreeMap<u64, String> {
+        keys.values().for_each(|key| pipeline.submit(0, Request::Route { key }));
+        let mut leaders = BTreeSet::new();
+        let mut stalled = BTreeMap::new();
+        while pipeline.in_flight() > 0 {
+            match pipeline.poll(self.timeout).map(|completion| completion.outcome) {
+                Some(Outcome::Ok(Done::Routed(route))) => {
+                    if let Some(node) = route.leader
+                        && pipeline.knows(node)
+                        && leaders.insert(node)
+                    {
+                        pipeline.submit(0, Request::Status { node });
+                    }
+                }
+                Some(Outcome::Ok(Done::Status(json))) => {
+                    for replica in Status::parse(&json).into_iter().flat_map(|status| status.groups)
+                    {
+                        if let Some(ms) = replica.undecided_ms.filter(|ms| *ms >= STALLED_MS_MIN) {
+                            let why = format!(
+                                "the leader has decided no write for {} s; check the links to its followers, and their disks",
+                                ms / 1_000
+                            );
+                            stalled.insert(replica.group.into(), why);
+                        }
+                    }
+                }
+                _ => {}
+            }
+        }
+        stalled
     }
 }
 
