@@ -1,4 +1,6 @@
 //! Compiles the seccomp programs that select the system calls at which a thread stops.
+//!
+//! This module does not use libseccomp, which would add a dependency on a C library.
 
 use std::collections::BTreeSet;
 

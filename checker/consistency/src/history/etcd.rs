@@ -3,6 +3,10 @@
 //! Source: `tests/robustness/model` in etcd. Each request becomes its reads and writes of single
 //! keys. What cannot be expressed so is left out or made indeterminate, so that a correct etcd is
 //! never accused: revisions, reads of old revisions, and the atomicity of requests with several keys.
+//!
+//! A write that depends on a successful comparison of a revision becomes a compare-and-set, if some
+//! read shows the value at that revision. Revoking a lease is an indeterminate deletion of its
+//! keys. The input is refused if its revisions show that the writes of a client are missing.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;

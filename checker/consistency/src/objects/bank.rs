@@ -1,5 +1,8 @@
 //! Accounts among which money moves. A read returns all balances at one moment, so their sum never
 //! changes, and none is negative. Stale reads are allowed, as in Jepsen's test.
+//!
+//! Unless the total is given, it is that of the first read. If this read overlaps a transfer, it
+//! may itself be wrong: if most reads find another total, the first read is the violation.
 
 use std::collections::HashMap;
 

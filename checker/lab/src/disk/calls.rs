@@ -1,5 +1,7 @@
 //! The calls that change a disk, in classes. A class is a *crash point*: a place in the program at which a
 //! fault can strike, such as `sync log after truncate log`.
+//!
+//! File names that differ only in their numbers count as the same file.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -3,6 +3,8 @@
 //! Source: `include/uapi/linux/fuse.h`, version 7.31. Numbers have the byte order of the machine. A
 //! request without an implementation here gets ENOSYS. Linux then handles such requests itself, for
 //! example to open, close and lock files.
+//!
+//! The trait of a FUSE library would take as much code as the protocol itself.
 
 use std::ffi::CStr;
 use std::fs::File;

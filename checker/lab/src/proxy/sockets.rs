@@ -1,4 +1,6 @@
 //! The adapter for UDP datagrams: one socket for each address of the proxy.
+//!
+//! Unlike the sandbox, this adapter works where namespaces are forbidden.
 
 use std::collections::{BTreeMap, HashMap};
 use std::io;

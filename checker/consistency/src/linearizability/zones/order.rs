@@ -1,4 +1,9 @@
 //! Orders blocks, or finds those that cannot be ordered.
+//!
+//! A block occupies the time from its earliest completion to its latest invocation, if that
+//! completion comes first. A history is valid exactly if the operations of each block have a legal
+//! order, no two occupied intervals overlap, and each other block can take effect outside all
+//! occupied intervals.
 
 use super::blocks::{BEFORE_ALL, Blocks, Mark, Member, Zone};
 use super::explain::Found;
