@@ -40,6 +40,8 @@ class Host:
         self.name = name
         self.address = ""
         self.is_published = True
+        # The size of the packets that have left the host.
+        self.sent_bytes = 0
         outer = os.open(OWN_NAMESPACE, os.O_RDONLY)
         check(libc.unshare(CLONE_NEWNET))
         self.namespace = os.open(OWN_NAMESPACE, os.O_RDONLY)
@@ -48,6 +50,17 @@ class Host:
         ip("link set lo up", f"link set wire up mtu {MTU} txqueuelen 20000")
         check(libc.setns(outer, CLONE_NEWNET))
         os.close(outer)
+
+    def limit(self, mbit_per_s: int, queue_ms: int) -> None:
+        """Lets the kernel limit the rate at which the host sends, and drop what exceeds the queue."""
+        self.tc(f"qdisc replace dev wire root tbf rate {mbit_per_s}mbit burst 8kb latency {queue_ms}ms")
+
+    def lift_limit(self) -> None:
+        self.tc("qdisc delete dev wire root")
+
+    def tc(self, command: str) -> None:
+        with self.entered():
+            subprocess.run(["tc", *command.split()], check=True)
 
     @contextmanager
     def entered(self) -> Iterator[None]:
@@ -102,9 +115,11 @@ class Network:
         in_flight: deque[tuple[float, int, bytes]] = deque()
         while True:
             timeout = max(0.0, in_flight[0][0] - time.monotonic()) if in_flight else 0.02
-            ready, _, _ = select.select([host.device for host in self.hosts], [], [], timeout)
+            senders = {host.device: host for host in self.hosts}
+            ready, _, _ = select.select(list(senders), [], [], timeout)
             for device in ready:
                 for packet in waiting_packets(device):
+                    senders[device].sent_bytes += len(packet)
                     receiver = self.routes.get(packet[16:20])
                     if receiver and random.random() >= self.loss:
                         in_flight.append((time.monotonic() + self.round_trip_s / 2, receiver.device, packet))

@@ -127,6 +127,8 @@ class Cluster:
     program: Path
     uses_names: bool = True
     uses_tls: bool = False
+    # The address at which members listen for clients.
+    client_address: str = "127.0.0.1"
     flags: list[str] = field(default_factory=list)
     members: list[Member] = field(default_factory=list)
 
@@ -162,7 +164,7 @@ class Cluster:
             *self.identity_flags(member),
             f"--initial-cluster-state={'new' if member.is_founder else 'existing'}",
             f"--listen-peer-urls={self.scheme()}://0.0.0.0:{PEER_PORT}",
-            f"--listen-client-urls=http://127.0.0.1:{CLIENT_PORT}",
+            f"--listen-client-urls=http://{self.client_address}:{CLIENT_PORT}",
             f"--advertise-client-urls=http://127.0.0.1:{CLIENT_PORT}",
             *(self.certificate_flags(member) if self.uses_tls else []),
             *self.flags,

@@ -14,6 +14,8 @@ MEMBERS_MAX = 5
 NAME_DELAY_S = 3
 # Longer than a first member takes to found a cluster and to elect itself.
 EMPTY_START_S = 7
+# Many times what the queue of a narrow link holds.
+LARGE_VALUE_BYTES = 500_000
 
 
 @dataclass
@@ -38,6 +40,7 @@ class Deployment:
             self.lose_disk: count >= 3,
             self.change_to_tls: not cluster.uses_tls,
             self.restore: True,
+            self.narrow_links: count > 1,
         }
         return [step for step, is_possible in conditions.items() if is_possible]
 
@@ -91,6 +94,17 @@ class Deployment:
         member.lose_disk()
         cluster.remove(member)
         cluster.add(member)
+
+    def narrow_links(self) -> None:
+        """A bottleneck drops the end of each burst, however often it is repeated."""
+        members = self.cluster.members
+        for member in members:
+            member.host.limit(mbit_per_s=20, queue_ms=20)
+        for member in members:
+            put = partial(member.put, b"large", self.random.randbytes(LARGE_VALUE_BYTES), 10)
+            eventually(f"{member.name} accepts a large write over narrow links", put)
+        for member in members:
+            member.host.lift_limit()
 
     def change_to_tls(self) -> None:
         cluster = self.cluster

@@ -1,0 +1,166 @@
+"""Measures quorate-etcd beside etcd, with the kernel's traffic shaper at each host.
+
+Usage: bottleneck.py DIRECTORY PROGRAM ETCD
+Each link and each system gets a new cluster of three members. The bytes are those that all of them send.
+"""
+
+import random
+import signal
+import socket
+import sys
+import threading
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+
+from hosts import Network
+from measure import follower, leader, seconds
+from members import CLIENT_PORT, CallFailed, Cluster, Member, encoded, eventually
+
+RATES_MBIT_PER_S = [2, 20, 100]
+QUEUES_MS = [20, 400]
+LARGEST_PUT_BYTES = 1_500_000
+VALUE_BYTES = 50_000
+# A member lacks as many bytes as its link carries in this time, and a backup has as many.
+TRANSFER_S = 3
+TIMEOUT_S = 60
+
+
+@dataclass
+class Cost:
+    seconds: float
+    sent_bytes: int
+
+    def __str__(self) -> str:
+        return "failed" if self.seconds == float("inf") else f"{self.seconds:.2f} s, {self.sent_bytes / 1e6:.1f} MB"
+
+
+@dataclass
+class Trial:
+    """One cluster on one kind of link."""
+
+    cluster: Cluster
+    mbit_per_s: int
+    queue_ms: int
+
+    def cost(self, operation: Callable[[], object]) -> Cost:
+        hosts = [member.host for member in self.cluster.members]
+        for host in hosts:
+            host.limit(self.mbit_per_s, self.queue_ms)
+        before = sum(host.sent_bytes for host in hosts)
+        cost = Cost(seconds(operation), sum(host.sent_bytes for host in hosts) - before)
+        for host in hosts:
+            host.lift_limit()
+        return cost
+
+    def fall_behind(self, prefix: bytes) -> Member:
+        """Returns a stopped member that lacks the key `prefix`, and many before it."""
+        lagging = follower(self.cluster)
+        leading = leader(self.cluster)
+        lagging.stop(signal.SIGKILL)
+        for number in range(self.mbit_per_s * 125_000 * TRANSFER_S // VALUE_BYTES):
+            leading.put(b"%s/%d" % (prefix, number), random.randbytes(VALUE_BYTES), TIMEOUT_S)
+        leading.put(prefix)
+        return lagging
+
+    def catch_up(self, lagging: Member, key: bytes) -> None:
+        self.cluster.start(lagging)
+        request = {"key": encoded(key), "serializable": True}
+        eventually("the member catches up", lambda: lagging.call("kv/range", request, 0.2).get("kvs"))
+
+    def catch_up_beside_puts(self) -> tuple[Cost, str]:
+        """Also returns the longest of the small puts meanwhile, and whether there was an election."""
+        leading = leader(self.cluster)
+        lagging = self.fall_behind(b"first")
+        term = leading.put(b"probe")["header"]["raft_term"]
+        times: list[float] = []
+        is_over = threading.Event()
+
+        def put_until_over() -> None:
+            while not is_over.wait(0.1):
+                times.append(seconds(partial(leading.put, b"probe")))
+
+        writer = threading.Thread(target=put_until_over)
+        writer.start()
+        cost = self.cost(partial(self.catch_up, lagging, b"first"))
+        is_over.set()
+        writer.join()
+        has_election = leading.put(b"probe", timeout_s=TIMEOUT_S)["header"]["raft_term"] != term
+        return cost, f"{max(times) * 1000:.0f} ms" + (", election" if has_election else "")
+
+    def share_of_tcp(self) -> str:
+        """The share of the leader's link that a TCP connection gets during a catch-up."""
+        leading = leader(self.cluster)
+        lagging = self.fall_behind(b"second")
+        with lagging.host.entered():
+            listener = socket.create_server((lagging.host.address, 0))
+        with leading.host.entered():
+            sender = socket.create_connection(listener.getsockname())
+        receiver, _ = listener.accept()
+        sizes = []
+
+        def send() -> None:
+            with suppress(OSError):
+                while True:
+                    sender.sendall(bytes(1 << 16))
+
+        def receive() -> None:
+            while chunk := receiver.recv(1 << 16):
+                sizes.append(len(chunk))
+
+        def catch_up() -> None:
+            for work in send, receive:
+                threading.Thread(target=work, daemon=True).start()
+            try:
+                self.catch_up(lagging, b"second")
+            finally:
+                totals.append(sum(sizes))
+                sender.shutdown(socket.SHUT_RDWR)
+
+        totals: list[int] = []
+        duration_s = self.cost(catch_up).seconds
+        return f"{totals[0] / (duration_s * self.mbit_per_s * 1_250):.0f} % for {duration_s:.1f} s"
+
+    def backup(self) -> Cost:
+        """A program at the host of a follower reads from the leader."""
+        member = follower(self.cluster)
+        file = member.directory.with_suffix(".backup")
+        if self.cluster.program.name == "etcd":
+            endpoint = f"--endpoints={leader(self.cluster).host.address}:{CLIENT_PORT}"
+            return self.cost(partial(member.run, "etcdctl", endpoint, "snapshot", "save", file))
+        kv = self.cluster.program.with_name("kv")
+        return self.cost(partial(member.run, kv, "--cluster", member.directory / "cluster.json", "backup", file))
+
+    def run(self) -> list[object]:
+        self.cluster.found(3)
+        catch_up, small_puts = self.catch_up_beside_puts()
+        backup = self.backup()
+        put = self.cost(partial(leader(self.cluster).put, b"large", random.randbytes(LARGEST_PUT_BYTES), TIMEOUT_S))
+        time.sleep(1)
+        share = "failed"
+        with suppress(CallFailed):
+            share = self.share_of_tcp()
+        for member in self.cluster.members:
+            member.stop(signal.SIGKILL)
+        return [put, backup, catch_up, small_puts, share]
+
+
+def main() -> None:
+    directory, *programs = map(Path, sys.argv[1:])
+    network = Network(directory)
+    print("Quorate / etcd:\n")
+    print("| link, queue | put of 1.5 MB | backup | catch-up | longest small put meanwhile | share of TCP in a catch-up |")
+    print("|---" * 6 + "|")
+    for mbit_per_s in RATES_MBIT_PER_S:
+        for queue_ms in QUEUES_MS:
+            clusters = [Cluster(network, directory, program, False, client_address="0.0.0.0") for program in programs]
+            results = [Trial(cluster, mbit_per_s, queue_ms).run() for cluster in clusters]
+            cells = [" / ".join(map(str, cell)) for cell in zip(*results, strict=True)]
+            print(f"| {mbit_per_s} Mbit/s, {queue_ms} ms | " + " | ".join(cells) + " |")
+
+
+if __name__ == "__main__":
+    main()
