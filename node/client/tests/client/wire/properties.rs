@@ -3,12 +3,14 @@
 use super::random::{KINDS, Random};
 use super::{Any, ends, keys, packer, retag, sealed};
 use crate::mutation::check_damaged;
+use quorate_client::internal::Stream;
 use quorate_client::wire::{
-    DATAGRAM_BYTES, DATAGRAM_BYTES_MAX, DATAGRAM_BYTES_MIN, Dropped, Drops, Frame, Inbox, Keys,
-    MESSAGE_BYTES_MAX, Packet, PacketKind, Reassembly,
+    DATAGRAM_BYTES, DATAGRAM_BYTES_MAX, DATAGRAM_BYTES_MIN, Dropped, Drops, Frame, GroupId, Inbox,
+    Keys, MESSAGE_BYTES_MAX, Packer, Packet, PacketKind, Reassembly, Request, RequestBody,
 };
 use quorate_core::kv::mvcc::Command;
 use quorate_core::protocol::Message;
+use std::time::Instant;
 
 const KINDS_OF_PACKETS: [PacketKind; 3] =
     [PacketKind::Node, PacketKind::Request, PacketKind::Response];
@@ -202,13 +204,23 @@ fn damaged_datagrams_never_panic_a_link() {
         let message = random.any(number, if number % 4 == 0 { 3_000 } else { 60 });
         let mut packer = packer(message.kind(), DATAGRAM_BYTES_MIN);
         message.pack(&mut packer);
-        let mut bytes = Vec::new();
-        for datagram in sealed(&mut packer) {
-            bytes.extend((datagram.len() as u16).to_le_bytes());
-            bytes.extend(datagram);
-        }
-        series.push(bytes);
+        series.push(with_lengths(sealed(&mut packer)));
     }
+    let now = Instant::now();
+    let mut streaming = packer(PacketKind::Request, DATAGRAM_BYTES_MIN);
+    sending_stream(&mut streaming, now);
+    let segments = sealed(&mut streaming);
+    series.push(with_lengths(segments.clone()));
+
+    // The acknowledgement of every second segment.
+    let mut receiver: Stream<()> = Stream::new(DATAGRAM_BYTES_MIN);
+    let node = keys(ends(PacketKind::Request).1);
+    for segment in segments.iter().step_by(2) {
+        receiver.receive(&Packet::open(segment, &node).unwrap(), now).unwrap();
+    }
+    let mut acknowledging = packer(PacketKind::Response, DATAGRAM_BYTES_MIN);
+    receiver.acknowledge(&mut acknowledging);
+    series.push(with_lengths(sealed(&mut acknowledging)));
 
     let receivers = KINDS_OF_PACKETS.map(|kind| keys(ends(kind).1));
     let mut read = 0;
@@ -216,6 +228,8 @@ fn damaged_datagrams_never_panic_a_link() {
         let mut inbox = Inbox::default();
         let mut reassembly = Reassembly::default();
         let mut replies = packer(PacketKind::Node, DATAGRAM_BYTES_MIN);
+        let mut requests = packer(PacketKind::Request, DATAGRAM_BYTES_MIN);
+        let mut stream = sending_stream(&mut requests, now);
         while let Some((length, after)) = rest.split_first_chunk() {
             let length = usize::from(u16::from_le_bytes(*length)).min(after.len());
             let mut datagram = after[..length].to_vec();
@@ -227,10 +241,28 @@ fn damaged_datagrams_never_panic_a_link() {
                 read += read_all(&packet, &mut reassembly);
                 inbox.receive(&packet, &mut Drops::default(), |_| ());
                 inbox.repair(&mut replies);
+                let _ = stream.receive(&packet, now);
+                stream.take_messages();
+                stream.transmit(&mut requests, now);
             }
         }
     });
     assert!(read > 500, "{read}");
+}
+
+/// Returns a stream that has packed the segments of one request.
+fn sending_stream(packer: &mut Packer, now: Instant) -> Stream<()> {
+    let mut stream = Stream::new(DATAGRAM_BYTES_MIN);
+    let body = RequestBody::Write(&[7; 2_000]);
+    stream.request(packer, &Request { client: 1, number: 1, group: GroupId(0), body }, ()).unwrap();
+    stream.transmit(packer, now);
+    stream
+}
+
+fn with_lengths(datagrams: Vec<Vec<u8>>) -> Vec<u8> {
+    let with_length =
+        |datagram: Vec<u8>| [&(datagram.len() as u16).to_le_bytes()[..], &datagram].concat();
+    datagrams.into_iter().flat_map(with_length).collect()
 }
 
 #[test]
