@@ -74,8 +74,14 @@ impl<'a> Rights<'a> {
 
     /// Checks all keys of a lease, if it exists.
     pub fn lease(&self, right: Right, lease: Option<&Lease>) -> Result<()> {
-        let mut keys = lease.filter(|_| self.root().is_err()).into_iter().flat_map(Lease::keys);
-        keys.try_for_each(|key| self.span(right, Span::of(key)))
+        let Some(lease) = lease.filter(|_| self.root().is_err()) else { return Ok(()) };
+        // One granted range usually has all keys, and a lease may have a million.
+        if let Some((first, last)) = lease.keys().next().zip(lease.keys().next_back())
+            && self.span(right, Span { key: first, end: &[last, &[0]].concat() }).is_ok()
+        {
+            return Ok(());
+        }
+        lease.keys().try_for_each(|key| self.span(right, Span::of(key)))
     }
 
     /// Checks both branches. Unlike etcd 3.5.16, also nested transactions, and the old value of a put.

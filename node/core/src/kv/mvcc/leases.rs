@@ -36,7 +36,7 @@ impl LeaseId {
 
 impl Lease {
     /// The keys that end with the lease, in order.
-    pub fn keys(&self) -> impl Iterator<Item = &[u8]> {
+    pub fn keys(&self) -> impl DoubleEndedIterator<Item = &[u8]> {
         self.keys.iter().map(|key| &key[..])
     }
 
