@@ -20,7 +20,7 @@ pub mod client {
             Mismatch::ALL.into_iter().find(|mismatch| Cause::from(*mismatch) == self)
         }
 
-        /// The link was still carrying the request at its deadline.
+        /// The link was still carrying the request or a reply at the deadline.
         pub const SLOW_LINK: Cause = Cause::Socket(ErrorKind::TimedOut);
 
         /// The write sets a key that is reserved for restores.

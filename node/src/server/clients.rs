@@ -8,8 +8,8 @@ use super::buffers::{INCOMPLETE_OF_ONE_BYTES_MAX, INCOMPLETE_OF_ONE_MAX, KEPT_BY
 use super::restores::Call;
 use crate::protocol::{GroupId, NodeId};
 use crate::wire::{
-    Dropped, Drops, Keys, Packer, Packet, Reassembly, Reply, Response, ResponseBody, Run, TooLarge,
-    Window,
+    Dropped, Drops, Keys, Packer, Packet, Reassembly, Reply, Response, ResponseBody, Run, Token,
+    TooLarge, Window,
 };
 use quorate_client::internal::{Format, Missing, OwnedFrame, Stream, members_digest};
 use std::collections::{HashMap, VecDeque};
@@ -153,7 +153,13 @@ impl Clients {
             None if token_us <= self.forgotten_us => return Err(Dropped::Unverified),
             None => self.add(address, fresh()),
         };
-        let Link { window, last_packet, .. } = &mut self.links[place];
+        let Link { window, last_packet, outbox, .. } = &mut self.links[place];
+        if token_us > window.boot() {
+            // This may be another client, or one that has used another address meanwhile, and has seen higher
+            // packet numbers there.
+            outbox.packer.skip_to(token_us & !Token::OFFERS_STREAMS);
+            outbox.stream.restart();
+        }
         if token_us < window.boot() {
             return Err(Dropped::Unverified);
         }
@@ -583,6 +589,14 @@ mod tests {
             assert_eq!(admit(&mut clients, 0, 5, number), Err(Dropped::Unverified));
         }
         assert!(admit(&mut clients, 0, 7, 8).is_ok(), "a new token makes it a client again");
+    }
+
+    #[test]
+    fn client_that_returns_to_an_address_gets_packet_numbers_above_those_of_its_other_one() {
+        let mut clients = Clients::new(DATAGRAM_BYTES);
+        let place = admit(&mut clients, 0, 5, 1).unwrap();
+        admit(&mut clients, 0, Token::OFFERS_STREAMS | 9_000, 2).unwrap();
+        assert_eq!(clients.links[place].outbox.packer.next_number(), 9_000);
     }
 
     #[test]

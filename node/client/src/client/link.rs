@@ -272,14 +272,18 @@ impl Transport for Link {
 
     fn upload(&self, node: NodeId, number: u64) -> Upload {
         match self.peer(node).filter(|peer| peer.stream.queued().any(|queued| *queued == number)) {
-            Some(peer) if peer.stream.is_stalled() => Upload::Stalled,
-            Some(_) => Upload::Progressing,
+            Some(peer) if peer.stream.is_acknowledged() => Upload::Progressing,
+            Some(_) => Upload::Stalled,
             None => Upload::Ended,
         }
     }
 
-    fn has_congestion_control(&self) -> bool {
-        self.peers.iter().all(|peer| peer.token.is_none() || peer.has_stream())
+    fn is_downloading(&self, now: Instant) -> bool {
+        self.peers.iter().any(|peer| peer.stream.is_arriving(now))
+    }
+
+    fn has_congestion_control(&self, leader: Option<NodeId>) -> bool {
+        leader.and_then(|leader| self.peer(leader)).is_some_and(Peer::has_stream)
     }
 
     fn next_timer(&self) -> Option<Instant> {
@@ -380,8 +384,8 @@ impl Peer {
         self.packer.set_format(Format::Three);
         self.packer.present(token.map_or(Token::OFFER, |(token, _)| token));
         self.packer.set_has_stream(self.has_stream());
-        // The node may have forgotten what it has received, and would then take a request twice.
-        self.stream.drop_queue();
+        // With another token, the node starts another stream, too. It would take an old request twice.
+        self.stream.restart();
     }
 
     /// Whether the node has offered streams with the token in use.

@@ -378,8 +378,8 @@ impl<T: Transport> Proposer<T> {
     /// Sends the next parts of the oldest operations, so that few parts wait in the store for their join.
     fn fill_window(&mut self, now: Instant) {
         let part_bytes = self.sizes.part_bytes;
-        let window_bytes =
-            if self.link.has_congestion_control() { self.sizes.window_bytes } else { part_bytes };
+        let is_controlled = self.link.has_congestion_control(self.requests.first_leader());
+        let window_bytes = if is_controlled { self.sizes.window_bytes } else { part_bytes };
         while let Some(&id) = self.waiting.front() {
             let Some(large) = self.large.get_mut(&id).filter(|large| large.has_unsent(part_bytes))
             else {

@@ -77,6 +77,8 @@ pub(super) struct Requests {
     repeated: Option<Instant>,
     /// Places and numbers of the large requests that wait for room in their link, oldest first.
     blocked: VecDeque<(usize, u64)>,
+    /// Whether a large reply was arriving at the last check of the timeouts.
+    is_downloading: bool,
     /// The node whose response has ended a request last, since the latest submission.
     pub served_by: Option<NodeId>,
     /// The only node that gets requests. Those that it redirects fail as [`Failure::NotSent`].
@@ -153,6 +155,7 @@ impl Requests {
             responded: None,
             repeated: None,
             blocked: VecDeque::new(),
+            is_downloading: false,
             served_by: None,
             pinned: None,
         }
@@ -160,6 +163,11 @@ impl Requests {
 
     pub fn table(&self) -> &Table {
         &self.table
+    }
+
+    /// Returns the node that sent the latest reply of the first group.
+    pub fn first_leader(&self) -> Option<NodeId> {
+        self.groups[0].leader
     }
 
     /// Returns the earliest time at which [`Requests::check_time`] has something to do.
@@ -340,7 +348,7 @@ impl Requests {
     /// Returns why a request got no reply before its deadline: a refusal, if there was nothing else.
     fn cause_of_silence(&self, place: usize) -> Cause {
         let Pending { kind, started, search, was_uploading, .. } = &self.pending[place];
-        if *was_uploading {
+        if *was_uploading || self.is_downloading && !kind.is_command() {
             return Cause::SLOW_LINK;
         }
         let only = search.as_ref().filter(|_| !kind.has_leader()).map(Search::target);

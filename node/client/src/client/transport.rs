@@ -56,8 +56,13 @@ pub trait Transport {
         Upload::Ended
     }
 
-    /// Whether large requests to all nodes adapt to their paths. Those to earlier releases do not.
-    fn has_congestion_control(&self) -> bool {
+    /// Whether a large reply is arriving.
+    fn is_downloading(&self, _now: Instant) -> bool {
+        false
+    }
+
+    /// Whether large requests to the leader are known to adapt to the path. Those to earlier releases do not.
+    fn has_congestion_control(&self, _leader: Option<NodeId>) -> bool {
         true
     }
 

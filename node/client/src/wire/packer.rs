@@ -356,6 +356,11 @@ impl Packer {
         self.aside = self.sent.keep(message);
     }
 
+    /// Gives later packets at least this number.
+    pub fn skip_to(&mut self, number: u64) {
+        self.number = self.number.max(number);
+    }
+
     /// Returns the size of the messages that are kept for repairs.
     pub fn kept_bytes(&self) -> usize {
         self.sent.size_bytes()

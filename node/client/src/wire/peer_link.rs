@@ -13,12 +13,10 @@ use super::frame::kind;
 use super::stream::Stream;
 use super::{Dropped, Drops, Format, Inbox, Keys, Packer, Packet, Run, message};
 use crate::protocol::{Envelope, GroupId, Index, Message, NodeId, Replica, StateMachine};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 /// The limit for the queue of a stream. Further messages are lost, and their replicas repeat them.
 const QUEUED_BYTES_MAX: usize = 8 << 20;
-/// After this time without a new segment, a message no longer counts as arriving.
-const ARRIVAL_PAUSE_MAX: Duration = Duration::from_secs(1);
 /// The reply to a pull has this many congestion windows. The link is then idle for one round trip in five.
 const WINDOWS_PER_PULL: usize = 4;
 
@@ -31,6 +29,8 @@ pub struct PeerLink {
     stream: Stream<(GroupId, Queued)>,
     /// Whether the latest packet of the peer has offered streams.
     has_stream: bool,
+    /// The latest encrypted format. The stream never uses another one, whatever a late packet has.
+    stream_format: Option<Format>,
 }
 
 /// The kind of a message in the stream.
@@ -53,6 +53,7 @@ impl PeerLink {
             inbox: Inbox::default(),
             stream: Stream::new(datagram_bytes),
             has_stream: false,
+            stream_format: None,
         }
     }
 
@@ -63,7 +64,11 @@ impl PeerLink {
 
     /// Uses `format` for all messages from now on.
     pub fn set_format(&mut self, format: Format) {
-        self.packer.set_format(format.offering_streams(self.own));
+        let format = format.offering_streams(self.own);
+        self.packer.set_format(format);
+        if format != Format::Three {
+            self.stream_format = Some(format);
+        }
     }
 
     /// Handles an authentic packet of the peer, and appends its messages to `envelopes`.
@@ -131,6 +136,9 @@ impl PeerLink {
         now: Instant,
         datagrams_max: usize,
     ) -> impl Iterator<Item = Run<'_>> {
+        if let Some(format) = self.stream_format {
+            self.packer.set_format(format);
+        }
         self.stream.transmit(&mut self.packer, now);
         self.packer.seal(if self.stream.allows_offload() { datagrams_max } else { 1 })
     }
@@ -146,10 +154,7 @@ impl PeerLink {
         if self.first_queued_entry(replica.config().group).is_some() {
             replica.note_entries_in_transit(self.peer);
         }
-        if let Some((kind, progressed)) = self.stream.arriving()
-            && kind != Some(kind::ACCEPT)
-            && now < progressed + ARRIVAL_PAUSE_MAX
-        {
+        if self.stream.is_arriving(now) && self.stream.arriving_kind() != Some(kind::ACCEPT) {
             replica.note_pull_in_transit(self.peer);
         }
     }
@@ -187,5 +192,55 @@ impl PeerLink {
             (queued_group, Queued::Accept(index)) if queued_group == group => Some(index),
             _ => None,
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::protocol::{Ballot, DiskId, Entries};
+    use crate::wire::{ClusterId, DATAGRAM_BYTES, Keyring};
+
+    #[test]
+    fn late_packet_of_format_3_leaves_the_stream_encrypted() {
+        let now = Instant::now();
+        let [one, two] = [1, 2].map(NodeId);
+        let keyring = |own, peer| {
+            let mut keyring = Keyring::new([&b"secret"[..]], 7, own);
+            keyring.add(peer);
+            keyring
+        };
+        let mut own_keys = keyring(one, two);
+        let mut own = PeerLink::new(&own_keys.keys()[0], two, 1, DATAGRAM_BYTES);
+        let mut peer = PeerLink::new(&keyring(two, one).keys()[0], one, 1, DATAGRAM_BYTES);
+        let envelope = |from, to, message| Envelope {
+            group: GroupId(0),
+            from,
+            disk: DiskId::of_boot(1),
+            to,
+            message,
+        };
+        let mut deliver = |own: &mut PeerLink, format| {
+            peer.set_format(format);
+            peer.message(&envelope(two, one, Message::Prepare { ballot: Ballot::NONE }));
+            let datagram = peer.transmit(now, 1).next().unwrap().contents.to_vec();
+            let mut frames = Vec::new();
+            let (packet, _) = own_keys.open(&datagram, &mut frames).unwrap();
+            own.receive(&packet, now, &mut Drops::default(), &mut Vec::new());
+        };
+
+        deliver(&mut own, Format::of(Some(ClusterId::UNNAMED)));
+        let entries = Entries::of([&[7; 5_000][..]]);
+        let accept = Message::Accept {
+            ballot: Ballot::NONE,
+            index: Index::ZERO,
+            entries,
+            decided: Index::ZERO,
+        };
+        own.message(&envelope(one, two, accept));
+        deliver(&mut own, Format::Three);
+        let formats =
+            Vec::from_iter(own.transmit(now, 1).map(|run| Format::number_of(run.contents)));
+        assert_eq!(formats, [Some(4); 5]);
     }
 }

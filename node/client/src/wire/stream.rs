@@ -28,7 +28,7 @@ mod tests;
 
 use super::frame::{Frame, Head, OwnedFrame, kind};
 use super::{Dropped, Packer, Packet, Request, Response, TooLarge};
-use crate::protocol::GroupId;
+use crate::protocol::{DiskId, GroupId};
 use frames::{Ack, Segment};
 use receiver::Receiver;
 use sender::Sender;
@@ -44,18 +44,27 @@ const MESSAGE_HEADER_BYTES: usize = 10;
 /// The longest time for which an acknowledgement waits for another message to the same peer.
 const ACK_DELAY_MAX: Duration = Duration::from_millis(2);
 
+/// After this time without a new segment, a message no longer counts as arriving.
+const ARRIVAL_PAUSE_MAX: Duration = Duration::from_secs(1);
+
 /// Both directions of the stream between us and one peer. The caller gives each queued message a label.
 pub struct Stream<Label> {
     sender: Sender<Label>,
     receiver: Receiver,
-    /// The boot number of the peer's latest packet.
+    /// The boot number of the peer.
     boot: Option<u64>,
+    datagram_bytes: usize,
 }
 
 impl<Label> Stream<Label> {
     /// Creates an empty stream for datagrams of this size.
     pub fn new(datagram_bytes: usize) -> Stream<Label> {
-        Stream { sender: Sender::new(datagram_bytes), receiver: Receiver::default(), boot: None }
+        Stream {
+            sender: Sender::new(datagram_bytes),
+            receiver: Receiver::default(),
+            boot: None,
+            datagram_bytes,
+        }
     }
 
     /// Packs a request if it fits a datagram, and otherwise queues it. Returns whether it was queued.
@@ -81,10 +90,19 @@ impl<Label> Stream<Label> {
     /// Handles the segments and acknowledgements in a packet, and ignores its other frames. The packet must
     /// be authentic, and must not have arrived before.
     pub fn receive(&mut self, packet: &Packet<'_>, now: Instant) -> Result<(), Dropped> {
-        if self.boot.replace(packet.boot).is_some_and(|boot| boot != packet.boot) {
+        if let Some(boot) = self.boot.filter(|boot| *boot != packet.boot) {
+            // A replaced node may still send heartbeats, beside its successor with another disk.
+            let is_of_stream =
+                |frame: Frame<'_>| matches!(frame.head.kind, kind::SEGMENT | kind::ACK);
+            if DiskId::of_boot(boot) != DiskId::of_boot(packet.boot)
+                && !packet.frames().any(is_of_stream)
+            {
+                return Ok(());
+            }
             self.sender.reset();
             self.receiver = Receiver::default();
         }
+        self.boot = Some(packet.boot);
         self.sender.note_packet_of_peer();
 
         for frame in packet.frames() {
@@ -148,6 +166,11 @@ impl<Label> Stream<Label> {
         self.sender.is_stalled()
     }
 
+    /// Whether the peer has acknowledged anything, and is not stalled since.
+    pub fn is_acknowledged(&self) -> bool {
+        self.sender.is_acknowledged()
+    }
+
     /// Returns the congestion window: the bytes that the path carries in a round trip.
     pub fn window_bytes(&self) -> usize {
         self.sender.window_bytes()
@@ -156,6 +179,11 @@ impl<Label> Stream<Label> {
     /// Drops the queue. The peer drops what it has of these messages when the next one arrives.
     pub fn drop_queue(&mut self) {
         self.sender.reset();
+    }
+
+    /// Drops both directions, and what is known of the peer and the path.
+    pub fn restart(&mut self) {
+        *self = Stream::new(self.datagram_bytes);
     }
 
     /// Returns the size of the received bytes that belong to no complete message yet.
@@ -174,10 +202,14 @@ impl<Label> Stream<Label> {
         self.receiver.release();
     }
 
-    /// Returns the kind of the message that is arriving, if its start has arrived, and the time of the latest
-    /// new segment. None if no message is incomplete.
-    pub(super) fn arriving(&self) -> Option<(Option<u8>, Instant)> {
-        self.receiver.arriving()
+    /// Whether a message is incomplete, and parts of it have arrived lately.
+    pub fn is_arriving(&self, now: Instant) -> bool {
+        self.receiver.progressed().is_some_and(|progressed| now < progressed + ARRIVAL_PAUSE_MAX)
+    }
+
+    /// Returns the kind of the incomplete message, if its start has arrived.
+    pub(super) fn arriving_kind(&self) -> Option<u8> {
+        self.receiver.next_head().map(|(head, _)| head.kind)
     }
 
     /// Packs a message if it fits a datagram, and otherwise queues it. Returns whether it was queued.

@@ -38,6 +38,7 @@ impl Requests {
         if now < self.next_check {
             return;
         }
+        self.is_downloading = link.is_downloading(now);
         for pending in &mut self.pending {
             let Some(search) = &mut pending.search else { continue };
             if now < search.until() || !search.awaits_reply() {

@@ -12,6 +12,9 @@ use std::time::Instant;
 /// The acknowledgement of this many segments is not delayed.
 const UNACKNOWLEDGED_MAX: u32 = 4;
 
+/// The memory for a segment after a gap, besides its bytes.
+const ENTRY_BYTES: usize = 96;
+
 /// Invariant: the keys of `ahead` are above `complete`, and `ahead_bytes` is the size of its values.
 #[derive(Default)]
 pub struct Receiver {
@@ -98,13 +101,13 @@ impl Receiver {
         Some(Ack { stream, packet, complete, ranges, is_abandoned })
     }
 
-    pub fn arriving(&self) -> Option<(Option<u8>, Instant)> {
-        let progressed = self.progressed.filter(|_| self.size_bytes() > 0)?;
-        Some((self.next_head().map(|(head, _)| head.kind), progressed))
+    /// Returns when new bytes last arrived, if a message is incomplete.
+    pub fn progressed(&self) -> Option<Instant> {
+        self.progressed.filter(|_| self.size_bytes() > 0)
     }
 
     pub fn size_bytes(&self) -> usize {
-        self.bytes.len() - self.taken + self.ahead_bytes
+        self.bytes.len() - self.taken + self.ahead_bytes + self.ahead.len() * ENTRY_BYTES
     }
 
     pub fn abandon(&mut self) {
@@ -156,7 +159,7 @@ impl Receiver {
     }
 
     /// Returns the header and the size of the next message, if they have arrived.
-    fn next_head(&self) -> Option<(Head, usize)> {
+    pub fn next_head(&self) -> Option<(Head, usize)> {
         let mut from = crate::bytes::Reader(&self.bytes[self.taken..]);
         let size_bytes = from.u32().ok()? as usize;
         let (kind, flags) = (from.u8().ok()?, from.u8().ok()?);

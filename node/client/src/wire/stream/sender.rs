@@ -163,11 +163,13 @@ impl<Label> Sender<Label> {
         }
         let was_stalled = self.is_stalled();
         self.probes = 0;
-        if ack.is_abandoned {
+        let is_latest = self.highest_arrived < Some(ack.packet);
+        let has_forgotten = is_latest && ack.complete < self.acknowledged;
+        if ack.is_abandoned || has_forgotten {
             return self.reset();
         }
 
-        if self.highest_arrived < Some(ack.packet) {
+        if is_latest {
             self.highest_arrived = Some(ack.packet);
             self.measure(ack.packet, now);
         }
@@ -232,6 +234,10 @@ impl<Label> Sender<Label> {
 
     pub fn is_stalled(&self) -> bool {
         self.probes >= STALLED_PROBES
+    }
+
+    pub fn is_acknowledged(&self) -> bool {
+        self.round_trip.smoothed().is_some() && !self.is_stalled()
     }
 
     pub fn window_bytes(&self) -> usize {

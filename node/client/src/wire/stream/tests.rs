@@ -165,6 +165,21 @@ fn no_message_arrives_twice_after_an_end_has_dropped_its_part() {
 }
 
 #[test]
+fn packets_of_a_replaced_node_do_not_disturb_the_stream_to_its_successor() {
+    let mut pair = Pair::new();
+    let mut replaced = End::new(NODE, CLIENT, DiskId(7).boot(1));
+    pair.send(0..40);
+    for _ in 0..10 {
+        pair.run(Path::default(), Duration::from_millis(3));
+        replaced.packer.small_frame(|_| (kind::BUSY, 0));
+        let datagram = replaced.packer.seal(1).next().unwrap().contents;
+        let End { keys, stream, .. } = &mut pair.ends[0];
+        stream.receive(&Packet::open(datagram, keys).unwrap(), pair.now).unwrap();
+    }
+    assert_eq!(pair.finish(Path::default()), Vec::from_iter(0..40));
+}
+
+#[test]
 fn arbitrary_frames_cause_no_panic_and_fill_no_memory() {
     let mut pair = Pair::new();
     let Pair { ends: [client, node], random, now, .. } = &mut pair;
