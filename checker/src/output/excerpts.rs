@@ -10,7 +10,10 @@ use crate::report::dated;
 const FATAL_WORDS: [&str; 5] = ["fatal", "panic", "assert", "abort", "corrupt"];
 const WEAKER_WORDS: [&str; 3] = ["error", "exception", "cannot"];
 
-const MESSAGE_CHARS_MAX: usize = 300;
+/// The most characters of a message that a sentence quotes.
+pub(super) const QUOTED_CHARS_MAX: usize = 300;
+/// The most words of a cause. A limit in characters would depend on the lengths of paths and numbers.
+const STABLE_WORDS_MAX: usize = 40;
 
 /// The line that most likely says why a node has ended. `has_exit_code`: whether it has ended itself, in which
 /// case it has probably said why.
@@ -39,7 +42,7 @@ pub(super) fn fatal_message(log_tail: &str, has_exit_code: bool) -> Option<Strin
     } else {
         &lines[at..=at]
     };
-    Some(shown.join(" ").chars().take(MESSAGE_CHARS_MAX).collect())
+    Some(shown.join(" "))
 }
 
 /// The words of a message, without directories and without numbers other than lines of source code. These differ between two
@@ -57,6 +60,7 @@ pub(super) fn stable_words(message: &str, run: &Path) -> String {
         );
         words.extend(line_of_source(name));
     }
+    words.truncate(STABLE_WORDS_MAX);
     words.join(" ")
 }
 
@@ -115,6 +119,14 @@ mod tests {
             (&[], true, None),
         ] {
             assert_eq!(cause(lines, has_exit_code).as_deref(), expected);
+        }
+    }
+
+    #[test]
+    fn cause_does_not_depend_on_the_length_of_the_directory() {
+        for dir in ["short", &"long/".repeat(80)] {
+            let message = fatal_message(&format!("fatal: {dir}/wal has a bad sum"), true).unwrap();
+            assert_eq!(stable_words(&message, Path::new(dir)), "fatal wal has a bad sum");
         }
     }
 

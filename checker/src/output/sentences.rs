@@ -1,6 +1,6 @@
 //! The sentence for each finding.
 
-use super::excerpts::{fatal_message, on_clock_of_history};
+use super::excerpts::{QUOTED_CHARS_MAX, fatal_message, on_clock_of_history};
 use super::{Output, seconds};
 use crate::described::COMMANDS_LOG;
 use crate::verdict::coverage::{Gap, Remedy};
@@ -40,7 +40,7 @@ impl Output<'_> {
                     .is_some_and(|end_ns| end_ns < finding.time_ns);
                 let when = if is_after_load { "after" } else { "during" };
                 let why = match fatal_message(log_tail, is_exit_code(status)) {
-                    Some(message) => format!("its log says: {message}"),
+                    Some(message) => format!("its log says: {message:.QUOTED_CHARS_MAX$}"),
                     None => String::from("see its log"),
                 };
                 format!("node {node} ended unexpectedly {when} the load: {status}; {why}")
