@@ -175,6 +175,9 @@ fn first_member_founds_nothing_if_it_cannot_listen_for_others() {
     founders.certify("peer");
     let _taken = std::net::UdpSocket::bind((&*founders.ip, 2380)).unwrap();
     assert!(refused(&founders, &PEER_TLS).contains("cannot be bound"));
+
+    founders.members = String::from("a=http://a.invalid:2380");
+    assert!(refused(&founders, &[]).contains("give an address of this machine"));
 }
 
 #[tokio::test]

@@ -69,7 +69,7 @@ async fn variables_of_a_single_etcd_are_taken_or_named() {
     let (node, _client, dir) = Node::single(&[
         "ETCD_DATA_DIR=own",
         "ETCD_NAME=a",
-        "ETCD_INITIAL_CLUSTER=a=http://a:1,a=http://a:2",
+        "ETCD_INITIAL_CLUSTER=a=http://0.0.0.0:1,a=http://0.0.0.0:2",
         "ETCD_INITIAL_CLUSTER_STATE=new",
         "ETCD_PROXY=off",
         "ETCD_VERSION=3",
