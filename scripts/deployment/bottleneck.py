@@ -108,8 +108,9 @@ class Trial:
                     sender.sendall(bytes(1 << 16))
 
         def receive() -> None:
-            while chunk := receiver.recv(1 << 16):
-                sizes.append(len(chunk))
+            with suppress(OSError):
+                while chunk := receiver.recv(1 << 16):
+                    sizes.append(len(chunk))
 
         def catch_up() -> None:
             for work in send, receive:
@@ -118,7 +119,8 @@ class Trial:
                 self.catch_up(lagging, b"second")
             finally:
                 totals.append(sum(sizes))
-                sender.shutdown(socket.SHUT_RDWR)
+                with suppress(OSError):
+                    sender.shutdown(socket.SHUT_RDWR)
 
         totals: list[int] = []
         duration_s = self.cost(catch_up).seconds

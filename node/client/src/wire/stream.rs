@@ -41,6 +41,8 @@ const SPAN_BYTES_MAX: u64 = 1 << 20;
 const SEGMENTS_MAX: usize = 4096;
 /// The size of what precedes a message in the stream.
 const MESSAGE_HEADER_BYTES: usize = 10;
+/// The acknowledgement of this many segments is not delayed.
+const UNACKNOWLEDGED_MAX: usize = 4;
 /// The longest time for which an acknowledgement waits for another message to the same peer.
 const ACK_DELAY_MAX: Duration = Duration::from_millis(2);
 

@@ -3,12 +3,23 @@
 //! NewReno fills the queue of a bottleneck until it overflows. A deep queue would then delay heartbeats for
 //! longer than an election timeout. So the window also shrinks after each round trip in which all
 //! samples exceed the path's base delay by [`QUEUEING_MAX`], as in LEDBAT (RFC 6817).
+//!
+//! Random loss keeps NewReno at its smallest window. On a fast path, most of the time then passes in timeouts,
+//! which are many round trips long. So, as in BBR, a low share of losses does not shrink a small window there.
 
 use std::time::{Duration, Instant};
 
 const INITIAL_DATAGRAMS: usize = 10;
 /// QUIC allows two. With four, a loss is usually detected by the next datagrams, without a probe.
 const MINIMUM_DATAGRAMS: usize = 4;
+/// On a path with a round trip of up to [`FAST_ROUND_TRIP`], losses leave this window. On a slower one, they leave
+/// less in proportion, so the queue of a slow link stays short.
+const TOLERANT_DATAGRAMS: usize = 32;
+const FAST_ROUND_TRIP: Duration = Duration::from_millis(2);
+/// From this share of lost segments on, losses shrink any window. A policer drops without adding delay.
+const TOLERATED_LOSS: f64 = 0.2;
+/// The weight of each segment in that share.
+const LOSS_WEIGHT: f64 = 1.0 / 64.0;
 /// The delay that a sender may add to a path. It is a fifth of the default election timeout.
 const QUEUEING_MAX: Duration = Duration::from_millis(20);
 /// The pacer releases the bytes of this time at once, because timers are no finer than 1 ms.
@@ -29,6 +40,8 @@ pub struct Congestion {
     round_delay: Duration,
     /// Whether the latest sample exceeded the base delay by more than [`QUEUEING_MAX`].
     is_queueing: bool,
+    /// The share of recent segments that were lost.
+    loss_share: f64,
     /// When all bytes so far would have been sent at the pacing rate.
     paced_until: Option<Instant>,
 }
@@ -44,6 +57,7 @@ impl Congestion {
             round_end: 0,
             round_delay: Duration::MAX,
             is_queueing: false,
+            loss_share: 0.0,
             paced_until: None,
         }
     }
@@ -66,10 +80,17 @@ impl Congestion {
     }
 
     /// Halves the window for a lost packet, at most once in a round trip. `next_packet`: the next to be sent.
-    pub fn note_loss(&mut self, packet: u64, next_packet: u64) {
-        if packet >= self.recovery_end {
-            self.reduce(self.window_bytes / 2, next_packet);
+    pub fn note_loss(&mut self, packet: u64, next_packet: u64, round_trip: Option<Duration>) {
+        self.loss_share += (1.0 - self.loss_share) * LOSS_WEIGHT;
+        let tolerant_bytes = round_trip.map_or(0, |round_trip| self.tolerant_bytes(round_trip));
+        if packet >= self.recovery_end && self.window_bytes > tolerant_bytes {
+            self.reduce(tolerant_bytes.max(self.window_bytes / 2), next_packet);
         }
+    }
+
+    /// Counts a segment that has arrived.
+    pub fn note_arrival(&mut self) {
+        self.loss_share *= 1.0 - LOSS_WEIGHT;
     }
 
     /// Starts again from the smallest window, after the path has lost everything for several timeouts.
@@ -125,6 +146,15 @@ impl Congestion {
         self.recovery_end = next_packet;
     }
 
+    /// Returns the window that losses do not shrink.
+    fn tolerant_bytes(&self, round_trip: Duration) -> usize {
+        if self.loss_share >= TOLERATED_LOSS {
+            return 0;
+        }
+        let share = FAST_ROUND_TRIP.div_duration_f64(round_trip.max(FAST_ROUND_TRIP));
+        ((TOLERANT_DATAGRAMS * self.datagram_bytes) as f64 * share) as usize
+    }
+
     fn is_in_slow_start(&self) -> bool {
         self.window_bytes < self.threshold_bytes
     }
@@ -142,11 +172,33 @@ mod tests {
     fn losses_of_one_round_trip_halve_the_window_once() {
         let mut congestion = Congestion::new(1_000);
         congestion.grow(30_000, 0);
-        congestion.note_loss(5, 40);
-        congestion.note_loss(39, 41);
+        congestion.note_loss(5, 40, None);
+        congestion.note_loss(39, 41, None);
         assert_eq!(congestion.window_bytes(), 20_000);
         congestion.grow(20_000, 40);
         assert_eq!(congestion.window_bytes(), 21_000, "one datagram for each round trip");
+    }
+
+    #[test]
+    fn fast_path_keeps_a_small_window_only_while_few_segments_are_lost() {
+        for (round_trip_ms, lost_every, expected_bytes) in
+            [(1, 10, 32_000), (8, 10, 8_000), (1, 3, 4_000)]
+        {
+            let mut congestion = Congestion::new(1_000);
+            congestion.grow(90_000, 0);
+            for packet in 0..300 {
+                if packet % lost_every == 0 {
+                    congestion.note_loss(
+                        packet,
+                        packet + 1,
+                        Some(Duration::from_millis(round_trip_ms)),
+                    );
+                } else {
+                    congestion.note_arrival();
+                }
+            }
+            assert_eq!(congestion.window_bytes(), expected_bytes);
+        }
     }
 
     #[test]

@@ -1,16 +1,15 @@
 //! The receiving end of a stream: orders segments, splits them into messages, and reports what has arrived.
 
 use super::frames::{Ack, Segment};
-use super::{ACK_DELAY_MAX, MESSAGE_HEADER_BYTES, SEGMENTS_MAX, SPAN_BYTES_MAX};
+use super::{
+    ACK_DELAY_MAX, MESSAGE_HEADER_BYTES, SEGMENTS_MAX, SPAN_BYTES_MAX, UNACKNOWLEDGED_MAX,
+};
 use crate::protocol::GroupId;
 use crate::wire::MESSAGE_BYTES_MAX;
 use crate::wire::frame::{Frame, Head};
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Instant;
-
-/// The acknowledgement of this many segments is not delayed.
-const UNACKNOWLEDGED_MAX: u32 = 4;
 
 /// The memory for a segment after a gap, besides its bytes.
 const ENTRY_BYTES: usize = 96;
@@ -32,7 +31,7 @@ pub struct Receiver {
     is_abandoned: bool,
     /// When new bytes last arrived.
     progressed: Option<Instant>,
-    unacknowledged: u32,
+    unacknowledged: usize,
     ack_due: Option<Instant>,
 }
 

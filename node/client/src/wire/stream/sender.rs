@@ -9,7 +9,9 @@
 use super::congestion::Congestion;
 use super::frames::{Ack, Segment};
 use super::round_trip::RoundTrip;
-use super::{ACK_DELAY_MAX, MESSAGE_HEADER_BYTES, SEGMENTS_MAX, SPAN_BYTES_MAX};
+use super::{
+    ACK_DELAY_MAX, MESSAGE_HEADER_BYTES, SEGMENTS_MAX, SPAN_BYTES_MAX, UNACKNOWLEDGED_MAX,
+};
 use crate::protocol::GroupId;
 use crate::wire::Packer;
 use std::collections::VecDeque;
@@ -282,6 +284,7 @@ impl<Label> Sender<Label> {
             } else {
                 self.in_flight_bytes -= segment.size_bytes();
             }
+            self.congestion.note_arrival();
             if uses_window {
                 self.congestion.grow(segment.size_bytes(), segment.packet);
             }
@@ -309,7 +312,7 @@ impl<Label> Sender<Label> {
             segment.state = State::Lost;
             self.lost_count += 1;
             self.in_flight_bytes -= segment.size_bytes();
-            self.congestion.note_loss(segment.packet, self.next_packet);
+            self.congestion.note_loss(segment.packet, self.next_packet, self.round_trip.smoothed());
             if segment.is_offloaded && self.offload == Offload::Untested {
                 self.offload = Offload::Fails;
             }
@@ -381,7 +384,10 @@ impl<Label> Sender<Label> {
         if self.in_flight_bytes == 0 && !self.is_stalled() {
             return None;
         }
-        let timeout = self.round_trip.probe_timeout() + ACK_DELAY_MAX;
+        let mut timeout = self.round_trip.probe_timeout();
+        if self.segments.len() < UNACKNOWLEDGED_MAX {
+            timeout += ACK_DELAY_MAX;
+        }
         let backoff = timeout.saturating_mul(2_u32.saturating_pow(self.probes));
         Some(self.last_sent? + backoff.min(PROBE_INTERVAL_MAX.max(timeout)))
     }
