@@ -259,7 +259,7 @@ impl Socket {
     }
 }
 
-/// Whether a socket for all addresses of IPv6 can be bound, and serves IPv4 too unless it is told otherwise.
+/// Whether a socket for all addresses of IPv6 can be bound, and by default serves IPv4, too.
 pub fn has_both_families() -> bool {
     let socket = std::net::UdpSocket::bind((std::net::Ipv6Addr::UNSPECIFIED, 0));
     socket.is_ok_and(|socket| SockRef::from(&socket).only_v6().is_ok_and(|is_only| !is_only))

@@ -315,7 +315,7 @@ impl Groups {
     }
 
     /// Runs due timers, writes records, and reports durable writes to the replicas. After an error
-    /// the node must stop. `note_transit` tells a replica which of its messages are still on their way.
+    /// the node must stop. `note_transit` reports to a replica which of its messages are still on their way.
     pub fn act(&mut self, note_transit: impl Fn(&mut Replica<Store>)) -> io::Result<()> {
         while let Some((at, timer)) = self.timers.fire(self.now) {
             if timer == Timer::Retransmit {

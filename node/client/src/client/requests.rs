@@ -274,7 +274,8 @@ impl Requests {
         self.pending[place].is_blocked = false;
         let Pending { number, kind, group, ref bytes, ref search, sent_count, .. } =
             self.pending[place];
-        let Some(search) = search.as_ref().filter(|_| number != 0) else { return };
+        // A free place has no search.
+        let Some(search) = search else { return };
         if sent_count > 0 && search.has_timed_out() {
             self.repeated = Some(now);
         }

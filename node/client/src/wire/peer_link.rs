@@ -148,7 +148,7 @@ impl PeerLink {
         self.stream.next_timer()
     }
 
-    /// Tells a replica which of its messages are still on their way over this link, however slow it is. Call
+    /// Reports to a replica which of its messages are still on their way over this link, however slow it is. Call
     /// this before each retransmission tick.
     pub fn note_transit<M: StateMachine>(&self, replica: &mut Replica<M>, now: Instant) {
         if self.first_queued_entry(replica.config().group).is_some() {

@@ -29,7 +29,7 @@ fn only_founder_with_a_new_disk_founds_no_second_cluster() {
         command.arg("--data").arg(&data);
         ran(command)
     };
-    assert_eq!(node(&["format"]).0, Some(0), "its file names nobody to ask");
+    assert_eq!(node(&["format"]).0, Some(0), "its file names no other member");
     for _ in 0..2 {
         let (code, _, said) = node(&[]);
         assert!(

@@ -22,7 +22,7 @@ const TOLERATED_LOSS: f64 = 0.2;
 const LOSS_WEIGHT: f64 = 1.0 / 64.0;
 /// The delay that a sender may add to a path. It is a fifth of the default election timeout.
 const QUEUEING_MAX: Duration = Duration::from_millis(20);
-/// The pacer releases the bytes of this time at once, because timers are no finer than 1 ms.
+/// The longest burst, as a time at the pacing rate. Timers are no finer than 1 ms.
 const BURST_TIME: Duration = Duration::from_millis(2);
 
 pub struct Congestion {

@@ -4,7 +4,7 @@ use super::frames::{Ack, Segment};
 use super::{
     ACK_DELAY_MAX, MESSAGE_HEADER_BYTES, SEGMENTS_MAX, SPAN_BYTES_MAX, UNACKNOWLEDGED_MAX,
 };
-use crate::protocol::GroupId;
+use crate::bytes::Reader;
 use crate::wire::MESSAGE_BYTES_MAX;
 use crate::wire::frame::{Frame, Head};
 use std::collections::BTreeMap;
@@ -102,7 +102,7 @@ impl Receiver {
 
     /// Returns when new bytes last arrived, if a message is incomplete.
     pub fn progressed(&self) -> Option<Instant> {
-        self.progressed.filter(|_| self.size_bytes() > 0)
+        if self.size_bytes() > 0 { self.progressed } else { None }
     }
 
     pub fn size_bytes(&self) -> usize {
@@ -159,9 +159,10 @@ impl Receiver {
 
     /// Returns the header and the size of the next message, if they have arrived.
     pub fn next_head(&self) -> Option<(Head, usize)> {
-        let mut from = crate::bytes::Reader(&self.bytes[self.taken..]);
+        let mut from = Reader(&self.bytes[self.taken..]);
         let size_bytes = from.u32().ok()? as usize;
-        let (kind, flags) = (from.u8().ok()?, from.u8().ok()?);
-        Some((Head { kind, flags, group: GroupId(from.u32().ok()?) }, size_bytes))
+        let head =
+            Head { kind: from.u8().ok()?, flags: from.u8().ok()?, group: from.group().ok()? };
+        Some((head, size_bytes))
     }
 }

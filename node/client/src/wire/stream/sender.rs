@@ -218,7 +218,7 @@ impl<Label> Sender<Label> {
             return None;
         }
         let has_more = self.lost_count > 0 || self.has_new();
-        let paced = self.congestion.paced().filter(|_| has_more && self.has_window());
+        let paced = if has_more && self.has_window() { self.congestion.paced() } else { None };
         [paced, self.loss_due, self.probe_due()].into_iter().flatten().min()
     }
 

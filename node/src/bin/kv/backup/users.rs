@@ -1,5 +1,5 @@
 //! The users and roles of a restore. A backup with users replaces those of the cluster. One without keeps them,
-//! unless an earlier attempt has brought them: nobody might know their passwords.
+//! unless an earlier attempt has brought them: the operator may not have their passwords.
 
 use node::backup::pairs;
 use node::internal::pages;
