@@ -57,7 +57,7 @@ waiting_lane() {
     if ! unshare --map-root-user --net ip tuntap add mode tun 2>/dev/null || ! command -v openssl >/dev/null; then
         skip "the steps of a deployment, and the risks in running clusters (they need iproute2, openssl and user namespaces)"
     else
-        step "clusters serve through the steps of a deployment" env BIN="$programs" JOBS=3 scripts/deployment.sh 1 2 3
+        step "clusters serve through the steps of a deployment" env BIN="$programs" JOBS=4 scripts/deployment.sh 1 2 3 5
         local risks=(checker/tests/risks.sh "$programs")
         step "a run spares the quota of quorate-etcd" "${risks[@]}" quorate-etcd
         optional etcd 'apt-get install etcd-server' "a run spares the quota of etcd" "${risks[@]}" etcd

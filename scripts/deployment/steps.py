@@ -99,7 +99,7 @@ class Deployment:
         """A bottleneck drops the end of each burst, however often it is repeated."""
         members = self.cluster.members
         for member in members:
-            member.host.limit(mbit_per_s=20, queue_ms=20)
+            member.host.limit(mbit_per_s=10, queue_ms=10)
         for member in members:
             put = partial(member.put, b"large", self.random.randbytes(LARGE_VALUE_BYTES), 10)
             eventually(f"{member.name} accepts a large write over narrow links", put)
