@@ -28,7 +28,7 @@ pub enum Format {
         /// The cluster of the sender; none if it does not know its cluster yet.
         cluster_id: Option<ClusterId>,
         /// In a request: the [digest](super::members_digest) of the addresses that the client has last
-        /// received from this node. Between nodes: see [`Format::offering_streams`]. Otherwise zero.
+        /// received from this node. Between nodes: the source if it has streams. Otherwise zero.
         members: u32,
     },
 }
