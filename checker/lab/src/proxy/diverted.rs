@@ -106,24 +106,26 @@ impl Diverted {
     /// Sends new packets through the switch, and those that are due again. A cut link keeps them until it heals.
     fn transmit(&mut self, links: &mut Links, switch: &mut Switch) {
         let now = Instant::now();
-        let mut sent = Vec::new();
-        for (connection, segments) in self.connections.get_mut() {
-            let faults = links.link_faults(connection.0);
-            let delay =
-                Duration::from_millis(u64::from(faults.delay_ms) + u64::from(faults.jitter_ms));
-            for segment in segments.iter_mut().filter(|segment| segment.may_be_lost()) {
-                if segment.due.is_none_or(|due| due <= now && !faults.cut) {
-                    segment.due = Some(if faults.cut { now } else { now + delay + RETRANSMISSION });
-                    sent.push((*connection, segment.route, segment.sent.clone()));
-                }
-            }
-        }
+        for (connection, number) in self.due_segments(links, now) {
+            let link = connection.0;
+            let Some(segment) = self.segment(connection, number) else { continue };
+            let faults = links.link_faults(link);
 
-        for (connection, route, packet) in sent {
-            let is_late = switch.forward(links, self, (connection.0, route), &packet);
-            let mut segments =
-                self.connections.get_mut().get_mut(&connection).into_iter().flatten();
-            if is_late && let Some(segment) = segments.rfind(|segment| segment.route == route) {
+            // The kernel sees no loss, so it does not slow down. Its packets wait here instead.
+            let until_room = links.queues.time_until_room(link, segment.sent.len(), now);
+            if !faults.cut && !until_room.is_zero() {
+                segment.due = Some(now + until_room);
+                continue;
+            }
+
+            let delay_ms = u64::from(faults.delay_ms) + u64::from(faults.jitter_ms);
+            let delay =
+                Duration::from_millis(delay_ms) + links.queues.wait_max(link, segment.sent.len());
+            segment.due = Some(if faults.cut { now } else { now + delay + RETRANSMISSION });
+            let route = segment.route;
+            let packet = segment.sent.clone();
+            let is_late = switch.forward(links, self, (link, route), &packet);
+            if is_late && let Some(segment) = self.segment(connection, number) {
                 segment.is_late = true;
             }
         }
@@ -133,6 +135,31 @@ impl Diverted {
         let unsure =
             uncut.flat_map(|(_, segments)| segments).filter(|segment| segment.may_be_lost());
         self.due = unsure.filter_map(|segment| segment.due).min();
+    }
+
+    /// The segments to send through the switch now, in order. The connections of a limited link take turns.
+    fn due_segments(&mut self, links: &Links, now: Instant) -> Vec<(Connection, Token)> {
+        let mut due = Vec::new();
+        for (connection, segments) in self.connections.get_mut().iter() {
+            let is_cut = links.link_faults(connection.0).cut;
+            let is_limited = links.queues.is_limited(connection.0);
+            let is_due = |segment: &&Segment| {
+                segment.may_be_lost() && segment.due.is_none_or(|due| due <= now && !is_cut)
+            };
+            for (position, segment) in segments.iter().filter(is_due).enumerate() {
+                let turn = is_limited.then_some((position, segment.route.by));
+                due.push((turn, *connection, segment.route.by));
+            }
+        }
+        due.sort_by_key(|(turn, ..)| *turn);
+        due.into_iter().map(|(_, connection, number)| (connection, number)).collect()
+    }
+
+    /// `None` if the segment is delivered, or replaced by a later one.
+    fn segment(&mut self, connection: Connection, number: Token) -> Option<&mut Segment> {
+        let segments = self.connections.get_mut().get_mut(&connection)?;
+        let position = segments.binary_search_by_key(&number, |segment| segment.route.by).ok()?;
+        segments.get_mut(position)
     }
 }
 

@@ -6,6 +6,7 @@ use std::net::Ipv4Addr;
 use fastrand::Rng;
 use quorate_scheduler::guest;
 
+use super::bottleneck::Queues;
 use super::link::{Endpoint, Link};
 use super::link_faults::{Counts, Edits, LinkFaults, LinkState};
 use super::observer::Observer;
@@ -18,6 +19,7 @@ use crate::budget::Meter;
 pub(super) struct Links {
     states: BTreeMap<Link, LinkState<Route>>,
     pub peers: Peers,
+    pub queues: Queues,
     pub vote_trigger: Option<VoteTrigger>,
     pub observer: Observer,
     pub meter: Meter,
@@ -40,6 +42,7 @@ impl Links {
         Links {
             states: states.collect(),
             peers: Peers::new(random.fork()),
+            queues: Queues::default(),
             vote_trigger: None,
             observer: Observer::default(),
             meter: Meter::default(),
@@ -78,7 +81,7 @@ impl Links {
         self.states.get_mut(&link).expect("the link exists")
     }
 
-    fn divert(&mut self, link: Link) {
+    pub fn divert(&mut self, link: Link) {
         if !self.scheduled.is_empty() && self.diverted.insert(link) {
             guest::divert(self.scheduled[&link.from], self.scheduled[&link.to]);
         }
@@ -90,6 +93,7 @@ impl Links {
         diverted.retain(|link| {
             let is_needed = self.vote_trigger.is_some()
                 || self.peers.needs(*link)
+                || self.queues.is_limited(*link)
                 || self.link_faults(*link) != LinkFaults::NONE;
             is_needed
                 || !is_empty(*link)

@@ -20,6 +20,7 @@
 //! Each link has its own [`LinkFaults`] and its own seeded generator. So the n-th datagram of a
 //! link is treated the same in each run with the same seed and the same faults so far.
 
+pub(crate) mod bottleneck;
 mod devices;
 mod diverted;
 pub(crate) mod late;
@@ -201,6 +202,7 @@ impl Proxy {
         self.change(|links| {
             links.vote_trigger = None;
             links.peers.heal();
+            links.queues.clear();
             for link in links.links().collect::<Vec<Link>>() {
                 links.set(link, LinkFaults::NONE);
             }

@@ -186,7 +186,19 @@ impl Switch {
         if !links.peers.late.is_active() {
             message = None;
         }
-        if message.is_none() && links.state(link).pass(route, bytes) {
+        let mut queued = Duration::ZERO;
+        if links.queues.is_limited(link) && !links.link_faults(link).cut {
+            let Some(wait) = links.queues.enqueue(link, bytes.len(), Instant::now()) else {
+                let counts = &mut links.state(link).counts;
+                counts.received += 1;
+                counts.crowded += 1;
+                return false;
+            };
+            queued = wait;
+            // Packets of the queue that are due must not be overtaken.
+            self.depart(links, adapter);
+        }
+        if message.is_none() && queued.is_zero() && links.state(link).pass(route, bytes) {
             send_unless_cut(adapter, links, (link, route), bytes, false);
             return false;
         }
@@ -197,6 +209,7 @@ impl Switch {
         for delivery in deliveries {
             match delivery {
                 Delivery::Send { datagram, after, is_copy } => {
+                    let after = queued + after;
                     let is_own = !is_copy && datagram.route == route;
                     let packet = Packet { link, datagram, is_copy };
                     match message {
