@@ -1,7 +1,6 @@
 //! The value of `--nemesis`.
 
-use crate::faults::kinds::ALL;
-use crate::faults::{Aim, FaultRequest, Kind, Shape, Target};
+use crate::faults::{Aim, FaultRequest, Kind, Shape, Target, kinds};
 
 /// The faults that a user has selected.
 #[derive(Clone)]
@@ -17,7 +16,7 @@ impl Selected {
     /// Parses `none`, or a list of `all`, requests, and kinds to leave out.
     /// `own`: the kinds of the description.
     pub fn parse(text: &str, own: &[Kind]) -> Result<Selected, String> {
-        let selected = Selected::parse_among(text, [ALL, own].concat())?;
+        let selected = Selected::parse_among(text, kinds::with_own(own))?;
         let hits_several = |request: &&FaultRequest| {
             matches!(request.aim, Some(Aim::Nodes(Target::Minority | Target::All)))
         };
@@ -88,7 +87,7 @@ impl Selected {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::faults::kinds::{clock, kill, pause};
+    use crate::faults::kinds::{ALL, clock, kill, own, pause};
 
     #[test]
     fn kinds_are_aimed_and_left_out() {
@@ -98,6 +97,17 @@ mod tests {
         assert_eq!(selected.requests, ["power-loss:all".parse().expect("a request")]);
         let twice = Selected::parse("pause,kill:one, kill:leader,kill:one", &[]).expect("a list");
         assert_eq!((twice.kinds, twice.requests.len()), (vec![kill::KILL, pause::PAUSE], 3));
+    }
+
+    #[test]
+    fn description_keeps_a_name_that_a_later_release_has_given_to_a_kind() {
+        let own = own::kind("bandwidth").expect("release 0.4 allows it");
+        for text in ["bandwidth", "all"] {
+            let mut kinds = Selected::parse(text, &[own]).expect("a list").kinds;
+            kinds.retain(|kind| kind.name == "bandwidth");
+            assert!(matches!(kinds[..], [kind] if !kind.limits_rate), "{text}");
+        }
+        assert!(Selected::parse("bandwidth", &[]).expect("a list").kinds[0].limits_rate);
     }
 
     #[test]

@@ -86,9 +86,11 @@ impl Output<'_> {
             verdict: finding.verdict(),
             time_ns: finding.time_ns,
             since_ns: match finding.fact() {
-                Some(Fact::NodeSilent { since_ns, .. } | Fact::WritesStalled { since_ns, .. }) => {
-                    Some(*since_ns)
-                }
+                Some(
+                    Fact::NodeSilent { since_ns, .. }
+                    | Fact::WritesStalled { since_ns, .. }
+                    | Fact::LinksCongested { since_ns, .. },
+                ) => Some(*since_ns),
                 _ => None,
             },
             text: self.sentence(finding),

@@ -61,6 +61,14 @@ impl Output<'_> {
                 "writes stopped {}, and none succeeded for over {timeout_s} s without a fault: {error}",
                 self.start_of_outage(*since_ns)
             ),
+            Fact::LinksCongested { since_ns, sent_bytes, capacity_bytes, error } => format!(
+                "writes stopped {}, and none succeeded for over {timeout_s} s on links of limited rate. \
+                 Each link could carry {:.0} MB meanwhile, and clients have sent {:.1} MB in the whole run. \
+                 Look for a message that overflows the queue each time that it is repeated: {error}",
+                self.start_of_outage(*since_ns),
+                *capacity_bytes as f64 / 1e6,
+                *sent_bytes as f64 / 1e6
+            ),
             Fact::NodeGivenUp { node, cause } => format!(
                 "n{node} refuses to start after {cause}. That is allowed, but its data cannot be checked; \
                  to test the other faults, leave {cause} out of --nemesis"

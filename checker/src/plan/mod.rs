@@ -57,7 +57,7 @@ pub(crate) fn outline(test: &Test, machine: &Machine, seed: u64) -> Result<Plann
     let mut plan = test.requested(seed);
     let mut remarks = machine::fit(&mut plan, test, machine);
     let mut omitted = test.faults.omitted.clone();
-    omitted.extend(selection::omit_impossible_faults(&mut plan, machine)?);
+    omitted.extend(selection::omit_impossible_faults(&mut plan, &test.mode, machine)?);
     remarks.extend(selection::describe(omitted, &test.mode));
     remarks.extend(plan.unfairness().map(String::from));
     Ok(Planned { plan, remarks })
@@ -65,7 +65,7 @@ pub(crate) fn outline(test: &Test, machine: &Machine, seed: u64) -> Result<Plann
 
 /// As [`outline`], for a plan that comes from a file or from a user's program.
 pub(crate) fn select_faults(mut plan: Plan, machine: &Machine) -> Result<Planned, Error> {
-    let omitted = selection::omit_impossible_faults(&mut plan, machine)?;
+    let omitted = selection::omit_impossible_faults(&mut plan, &Mode::Run, machine)?;
     let mut remarks = selection::describe(omitted, &Mode::Run);
     remarks.extend(plan.unfairness().map(String::from));
     Ok(Planned { plan, remarks })

@@ -21,6 +21,7 @@ const UNFAIR_WARNING: &str = "warning: corrupt faults change bytes and keep the 
 /// have, each with the reason. Fails if another kind is impossible.
 pub(super) fn omit_impossible_faults(
     plan: &mut Plan,
+    mode: &Mode,
     machine: &Machine,
 ) -> Result<Vec<(Kind, String)>, Error> {
     let mut omitted = Vec::new();
@@ -34,7 +35,7 @@ pub(super) fn omit_impossible_faults(
             }
         }
 
-        let mut why = refusal.or_else(|| why_not_in_all(plan, kind));
+        let mut why = refusal.or_else(|| why_not_in_all(plan, kind, mode));
         if why.is_none() && kind.needs == Needs::Disks {
             why.clone_from(&machine.obstacle_to_disks);
         }
@@ -70,13 +71,15 @@ pub(super) fn describe(omitted: Vec<(Kind, String)>, mode: &Mode) -> Vec<String>
 }
 
 /// Returns the reason why `all` does not include a kind that is possible.
-fn why_not_in_all(plan: &Plan, kind: Kind) -> Option<String> {
+fn why_not_in_all(plan: &Plan, kind: Kind, mode: &Mode) -> Option<String> {
     let profile = plan.profile();
     let is_unclaimed = kind.is_opt_in && !profile.claimed.contains(&kind);
     if kind.needs == Needs::Checksums && !profile.checks_packets {
         Some(UNFAIR.to_string())
     } else if is_unclaimed || profile.spared.contains(&kind) {
         Some(format!("a sound system may not survive them; name {kind} to get them"))
+    } else if kind.limits_rate && !matches!(mode, Mode::Search(_)) {
+        Some(format!("only a search has them by default; name {kind} to get them"))
     } else {
         None
     }
@@ -234,12 +237,12 @@ mod tests {
             let nemesis = vec![KILL, kind];
             let mut plan = Plan { nodes, ..of(&nemesis, false) };
             assert_eq!(
-                omit_impossible_faults(&mut plan, &Machine::default()).is_ok(),
+                omit_impossible_faults(&mut plan, &Mode::Run, &Machine::default()).is_ok(),
                 is_possible,
                 "{nodes} {kind}"
             );
             plan.is_all = true;
-            omit_impossible_faults(&mut plan, &Machine::default())
+            omit_impossible_faults(&mut plan, &Mode::Run, &Machine::default())
                 .expect("other faults are left out");
             assert_eq!(plan.nemesis == nemesis, is_possible, "{nodes} {kind}");
         }
@@ -250,7 +253,7 @@ mod tests {
         for (disks, count) in [(Ok(()), 4), (Err("no namespaces".to_string()), 0)] {
             let mut all = of(ALL, true);
             let machine = Machine { obstacle_to_disks: disks.err(), ..Machine::default() };
-            omit_impossible_faults(&mut all, &machine).expect("it is lenient");
+            omit_impossible_faults(&mut all, &Mode::Run, &machine).expect("it is lenient");
             assert_eq!(all.nemesis.iter().filter(|kind| kind.needs == Needs::Disks).count(), count);
             assert!(draws(&all, "voters"));
         }
@@ -288,7 +291,7 @@ mod tests {
         let stored = draw(0, &plan.options(&IDS));
         (plan.system, plan.is_replay, plan.schedule) = (None, true, stored.clone());
         let machine = Machine { lacks_clock_library: true, ..Machine::default() };
-        omit_impossible_faults(&mut plan, &machine).expect("it needs no library");
+        omit_impossible_faults(&mut plan, &Mode::Run, &machine).expect("it needs no library");
         let plan = crate::plan::complete(plan, &[], &machine);
         assert_eq!(plan.schedule, stored);
         assert!(plan.caveats()[0].contains("time of day"));

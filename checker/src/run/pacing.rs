@@ -9,6 +9,8 @@ use std::ops::Range;
 use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
+use quorate_lab::internal::Bottleneck;
+
 use super::audit::Auditor;
 use super::context::RunContext;
 use super::faults::Faults;
@@ -385,6 +387,10 @@ impl RunClock for ScheduleClock<'_> {
 
     fn await_write_after_fault(&mut self, timeout: Duration) -> bool {
         self.recorder.await_write_after_fault(timeout)
+    }
+
+    fn await_write_through(&mut self, bottleneck: Bottleneck) {
+        self.recovery.await_write_through(bottleneck);
     }
 
     fn note_wait(&mut self, event: &'static str, has_timed_out: bool) {

@@ -7,13 +7,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
+use quorate_lab::internal::Bottleneck;
 
 use super::context::RunContext;
 use crate::load::{self, Outage};
 use crate::nodes::{self, Health};
 use crate::verdict::coverage::absent_function;
 use crate::verdict::record::Fact;
-use crate::workloads::Origin;
+use crate::workloads::{Origin, Values};
 
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -34,6 +35,13 @@ const FIRST_PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Fewer failures do not show an outage, and fewer successes do not show that writes work.
 const OPERATIONS_MIN: u64 = 3;
+
+/// A sound system may send each written byte this many times over one link: as an entry and in a snapshot, and
+/// in an encoding that doubles its size.
+const COPIES_PER_LINK_MAX: u64 = 4;
+
+/// If the data of a run would need a limited link for longer than this, a stall says nothing about the system.
+const TRANSFER_TIME_MAX: Duration = Duration::from_secs(60);
 
 pub(super) struct Recovery<'a> {
     context: &'a RunContext<'a>,
@@ -159,6 +167,46 @@ impl<'a> Recovery<'a> {
                 self.report(part, outage.since_ns, outage.last_error);
             }
             if !self.sleep_until(Instant::now() + POLL_INTERVAL) {
+                return;
+            }
+        }
+    }
+
+    /// Waits for a write to succeed while links are limited. Records a failure if none does in the recovery
+    /// timeout, plus the time in which such a link carries all data that clients have sent.
+    pub fn await_write_through(&self, bottleneck: Bottleneck) {
+        let RunContext { plan, policy, nodes, recorder, sizes, .. } = self.context;
+        // Reads that return many large values could fill the links, and their sizes are not counted.
+        let has_large_reads =
+            plan.value_bytes.is_some() && plan.workload.values == Values::Collected;
+        let works = recorder.availability().writes.served >= OPERATIONS_MIN;
+        if !works || has_large_reads || !policy.reaches_any_leader || policy.has_fixed_length {
+            return;
+        }
+
+        let started_ns = recorder.now_ns();
+        while self.sleep_until(Instant::now() + POLL_INTERVAL) {
+            let writes = recorder.availability().writes;
+            let sent_bytes = recorder.written_bytes() + sizes.sent_bytes();
+            let transfer_time = bottleneck.time_for(COPIES_PER_LINK_MAX * sent_bytes);
+            let has_other_cause = nodes.changing().is_some()
+                || nodes.ids().into_iter().any(|id| nodes.has_met_disk_failure(id));
+            if writes.served_ns > Some(started_ns)
+                || transfer_time > TRANSFER_TIME_MAX
+                || has_other_cause
+            {
+                return;
+            }
+
+            let due_ns = started_ns + transfer_time.as_nanos() as u64;
+            if due_ns <= recorder.now_ns() && self.is_overdue(due_ns) {
+                if let Some(Outage { since_ns, last_error: error, .. }) = writes.outage
+                    && !nodes.is_frozen()
+                {
+                    let capacity_bytes = bottleneck.bytes_in(recorder.now_ns() - started_ns);
+                    let fact = Fact::LinksCongested { since_ns, sent_bytes, capacity_bytes, error };
+                    self.context.add_failure(fact);
+                }
                 return;
             }
         }

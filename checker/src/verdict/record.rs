@@ -129,6 +129,14 @@ pub(crate) enum Fact {
         since_ns: u64,
         error: String,
     },
+    /// No write succeeded while links were limited, although each could carry `capacity_bytes` meanwhile.
+    /// `sent_bytes`: the size of all values that clients have sent in the run.
+    LinksCongested {
+        since_ns: u64,
+        sent_bytes: u64,
+        capacity_bytes: u64,
+        error: String,
+    },
     /// A node did not become ready after the load.
     NodeNotReady {
         node: u16,

@@ -50,6 +50,9 @@ rules! {
     NO_FAILOVER, "no-failover", Crashed,
         "no write succeeded for the recovery time while a minority was down, which the system \
          claims to survive";
+    CONGESTION_COLLAPSE, "congestion-collapse", Crashed,
+        "no write succeeded for the recovery time during `bandwidth`, although its links had time for \
+         all data of the run";
     FINAL_READ_FAILED, "final-read-failed", Crashed,
         "a final read kept failing";
     FINAL_WRITE_FAILED, "final-write-failed", Crashed,
@@ -129,7 +132,9 @@ pub(super) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Optio
         Fact::NodeExited { .. } => NODE_EXITED,
 
         Fact::ClientUnreliable => CLIENT_FAILED,
-        Fact::NodeSilent { .. } | Fact::WritesStalled { .. } if record.has_client_lost_most() => {
+        Fact::NodeSilent { .. } | Fact::WritesStalled { .. } | Fact::LinksCongested { .. }
+            if record.has_client_lost_most() =>
+        {
             CLIENT_FAILED
         }
         Fact::FinalReadFailed { failure, .. } | Fact::FinalWriteFailed { failure, .. }
@@ -148,6 +153,7 @@ pub(super) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Optio
             NODE_SILENT
         }
         Fact::WritesStalled { .. } => WRITES_STALLED,
+        Fact::LinksCongested { .. } => CONGESTION_COLLAPSE,
         Fact::FinalReadFailed { .. } => FINAL_READ_FAILED,
         Fact::FinalWriteFailed { .. } => FINAL_WRITE_FAILED,
         Fact::ReplicasLag { .. }

@@ -5,8 +5,8 @@ use super::Verdict;
 use super::decide::Finding;
 use super::record::{Event, Fact, RunRecord};
 use super::rules::{
-    COMMAND, FINAL_READ_FAILED, FINAL_WRITE_FAILED, NO_FAILOVER, NODE_EXITED, NODE_SILENT,
-    REPLICA_BEHIND, Rule, UNAVAILABLE, VIOLATION, WRITES_STALLED,
+    COMMAND, CONGESTION_COLLAPSE, FINAL_READ_FAILED, FINAL_WRITE_FAILED, NO_FAILOVER, NODE_EXITED,
+    NODE_SILENT, REPLICA_BEHIND, Rule, UNAVAILABLE, VIOLATION, WRITES_STALLED,
 };
 
 #[derive(Debug)]
@@ -40,6 +40,7 @@ pub(super) static ALL: [Waiver; 8] = [
             NODE_SILENT,
             WRITES_STALLED,
             NO_FAILOVER,
+            CONGESTION_COLLAPSE,
             FINAL_READ_FAILED,
             FINAL_WRITE_FAILED,
             REPLICA_BEHIND,

@@ -4,6 +4,7 @@ use std::io;
 use std::time::Duration;
 
 use quorate_client::wire::NodeId;
+use quorate_lab::internal::Bottleneck;
 
 use super::Controls;
 use crate::disk::DiskFault;
@@ -81,6 +82,9 @@ pub trait RunClock {
     fn await_write_after_fault(&mut self, _timeout: Duration) -> bool {
         true
     }
+    /// Waits for a write to succeed while links have these limits, and no other fault is active.
+    #[doc(hidden)]
+    fn await_write_through(&mut self, _bottleneck: Bottleneck) {}
     /// Notes the end of a wait for the event of a trigger.
     #[doc(hidden)]
     fn note_wait(&mut self, _event: &'static str, _has_timed_out: bool) {}

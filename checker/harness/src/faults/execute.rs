@@ -44,7 +44,7 @@ struct Nemesis<'a> {
     clock: &'a mut dyn RunClock,
     events: &'a mut dyn FnMut(Event),
     active: Vec<ActiveFault>,
-    /// For how long the clock of the schedule has stood still, while steps waited for their triggers.
+    /// For how long the clock of the schedule has stood still, while steps waited for events.
     stood_ms: u64,
     /// Whether events are no longer reported, because of a panic.
     is_muted: bool,
@@ -227,6 +227,14 @@ impl Nemesis<'_> {
             }
         }
         while let Some(at) = self.active.iter().position(is_due) {
+            // Healing would end a stall that the limits have caused, and so hide it.
+            if let [only] = &self.active[..]
+                && let Some(bottleneck) = only.injection.traits().bottleneck
+            {
+                let before_ms = self.now_ms();
+                self.clock.await_write_through(bottleneck);
+                self.stood_ms += self.now_ms() - before_ms;
+            }
             self.heal(at)?;
         }
         Ok(())

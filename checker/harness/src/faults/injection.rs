@@ -4,6 +4,7 @@ use std::any::Any;
 use std::io;
 
 use quorate_client::wire::NodeId;
+use quorate_lab::internal::Bottleneck;
 
 use super::active::{Links, Others, Scene};
 use super::aim::Target;
@@ -136,6 +137,8 @@ pub(super) struct Traits {
     /// How long before its end the fault may release its nodes.
     pub releases_early_ms: u64,
     pub clock: Option<Clock>,
+    /// The limits that the fault sets on links. It then lasts until a write has passed them.
+    pub bottleneck: Option<Bottleneck>,
 }
 
 /// What a fault takes away from a quorum.

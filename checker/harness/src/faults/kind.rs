@@ -11,7 +11,7 @@ use super::aim::Target::{self, All, Leader, Minority, One};
 use super::draw::{Options, Supply, aimed};
 use super::fault::Fault;
 use super::injection::Injection;
-use super::kinds::{ALL, own};
+use super::kinds::{ALL, RESERVED_COUNT, own};
 
 /// A kind of fault, as `--nemesis` names it. Kinds are ordered as in [`ALL`].
 #[derive(Clone, Copy, Serialize)]
@@ -38,6 +38,8 @@ pub struct Row {
     pub needs_only_signals: bool,
     /// Whether it has no effect on nodes that send nothing to each other.
     pub affects_only_messages: bool,
+    /// Whether its faults limit the rate of links. Only a search has it in `all`, in seeds of their own.
+    pub limits_rate: bool,
     /// Whether its faults take their nodes away completely, so that others must take over.
     pub needs_failover: bool,
     /// Present if a run with this kind also restarts its nodes before the final reads.
@@ -145,6 +147,7 @@ impl Row {
             is_opt_in: false,
             needs_only_signals: false,
             affects_only_messages: false,
+            limits_rate: false,
             needs_failover: false,
             restart: None,
             spaced_weight: None,
@@ -172,9 +175,9 @@ impl Kind {
         if nodes == 1 { self.is_essential_alone } else { self.is_essential_in_cluster }
     }
 
-    /// The position in [`ALL`]. The kinds of a description share the next one.
+    /// The position in [`ALL`]. The kinds of a description share the first one that is not reserved.
     pub(super) fn number(self) -> usize {
-        ALL.iter().position(|kind| *kind == self).unwrap_or(ALL.len())
+        ALL.iter().position(|kind| *kind == self).unwrap_or(RESERVED_COUNT)
     }
 
     /// Whether only a node with its state on a disk survives its faults.

@@ -92,8 +92,9 @@ pub struct Storm<'a> {
 impl Storm<'_> {
     /// Whether a storm can have faults of this kind. The others need a cluster that has recovered.
     pub fn allows(kind: Kind) -> bool {
-        matches!(kind.needs, Needs::Nothing | Needs::Clocks | Needs::Tcp | Needs::Checksums)
-            || kind.is_quick
+        let needs_no_recovery =
+            matches!(kind.needs, Needs::Nothing | Needs::Clocks | Needs::Tcp | Needs::Checksums);
+        (needs_no_recovery && !kind.limits_rate) || kind.is_quick
     }
 
     /// Whether the kinds and the nodes allow a storm of this pace.

@@ -30,6 +30,8 @@ struct Known {
     written_bytes: usize,
     /// The sum of the sizes of the values that were written.
     total_bytes: u64,
+    /// The same for all values that were sent to the system, whatever the outcome.
+    sent_bytes: u64,
     /// The size and the error of each larger one that failed.
     refused: Vec<(usize, String)>,
 }
@@ -51,6 +53,11 @@ impl Sizes {
     /// The sum of the sizes of the padded values that were written.
     pub fn total_bytes(&self) -> u64 {
         lock(&self.0).total_bytes
+    }
+
+    /// As [`Sizes::total_bytes`], with the values of writes that have failed or not ended.
+    pub fn sent_bytes(&self) -> u64 {
+        lock(&self.0).sent_bytes
     }
 
     /// If the system seems to refuse values for their size: the smallest of them, and its error.
@@ -130,6 +137,7 @@ impl Client for Padded {
             let size_bytes = known.bytes.get(value).copied().unwrap_or(0);
             largest = largest.max(size_bytes);
             sum += size_bytes as u64;
+            known.sent_bytes += size_bytes as u64;
         }
         for_texts(&mut padded.argument, &mut |text| {
             sizes.padded(text).into_iter().for_each(|it| *text = it)

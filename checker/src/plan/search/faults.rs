@@ -5,11 +5,13 @@ use std::ops::RangeInclusive;
 use fastrand::Rng;
 
 use super::{SearchPlanner, Style, Technique, failover_of, search_of};
+use crate::faults::kinds::bandwidth::BANDWIDTH;
 use crate::faults::kinds::disk::{ERROR, FULL};
 use crate::faults::kinds::kill::{KILL, POWER_LOSS, RESTART_ALL};
 use crate::faults::kinds::partition::PARTITION;
 use crate::faults::{
-    self, CrashRounds, GAP_MS, Kind, Needs, Options, Pace, Schedule, Storm, draw_weighted,
+    self, CrashRounds, FaultRequest, GAP_MS, Kind, Needs, Options, Pace, Schedule, Storm,
+    draw_weighted,
 };
 use crate::plan::Plan;
 
@@ -53,6 +55,7 @@ impl SearchPlanner<'_> {
             Style::CrashPoints => !self.crash_kinds().is_empty(),
             Style::LargeData => self.base.workload.has_clients(),
             Style::LongFaults => !self.base.nemesis.is_empty() && !self.fixed.time_limit,
+            Style::NarrowLinks => self.base.nemesis.iter().any(|kind| kind.limits_rate),
         }
     }
 
@@ -85,6 +88,7 @@ impl SearchPlanner<'_> {
                 self.draw_spaced(plan, SPACED_FAULTS, &[], &DISK_FAILURES, random)
             }
             Style::LongFaults => self.draw_long_faults(plan, random),
+            Style::NarrowLinks => self.draw_narrow_links(plan, random),
         }
     }
 
@@ -260,7 +264,8 @@ impl SearchPlanner<'_> {
 
     /// Half of the faults are of the kinds that every system meets.
     fn draw_long_faults(&self, plan: &mut Plan, random: &mut Rng) -> Schedule {
-        let kinds = self.allowed(plan, &self.base.nemesis);
+        let mut kinds = self.allowed(plan, &self.base.nemesis);
+        kinds.retain(|kind| !kind.limits_rate || self.base.named_kinds().contains(kind));
         let mut essential = kinds.clone();
         essential.retain(|kind| kind.is_essential(plan.nodes));
 
@@ -277,6 +282,31 @@ impl SearchPlanner<'_> {
         // A node without a disk needs time to get its data from the others again.
         let pause_ms = if self.survives_quick_kills() { GAP_MS } else { plan.nemesis_interval_ms };
         join(plan, faults, pause_ms)
+    }
+
+    /// Two faults that limit links. During the second one, a node falls behind, and catches up over these links.
+    fn draw_narrow_links(&self, plan: &mut Plan, random: &mut Rng) -> Schedule {
+        let script = plan.script();
+        let requests = plan.requests_of(BANDWIDTH);
+        let mut limit = |turn| script.step(requests[random.usize(..requests.len())], turn, 1);
+        let mut first = limit(0);
+        if self.fixed.time_limit {
+            first.heal_ms = self.base.time_limit_ms.max(first.at_ms + 1);
+            return Schedule { steps: vec![first] };
+        }
+
+        let mut second = vec![limit(2)];
+        let has_spare_node = plan.nodes > 2 && plan.profile().survives_minority;
+        if has_spare_node && let Some(kind) = random.choice(self.allowed(plan, &[KILL, PARTITION]))
+        {
+            let request = plan.requests_of(kind)[0];
+            let aim = request.aim.or(FaultRequest::of_one_node(kind, false).aim);
+            let mut absence = script.step(FaultRequest { kind, aim }, 0, GAP_MS / 3);
+            absence.heal_ms = absence.at_ms + 2 * GAP_MS;
+            second[0].heal_ms += absence.heal_ms;
+            second.push(absence);
+        }
+        join(plan, vec![Schedule { steps: vec![first] }, Schedule { steps: second }], GAP_MS)
     }
 }
 

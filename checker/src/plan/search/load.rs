@@ -26,6 +26,9 @@ const RATE_MAX: u64 = 200;
 /// About the most keys of a seed that are written once. Each is read at every node.
 const WRITE_ONCE_KEYS: u64 = 60;
 
+/// The largest value on limited links. It overflows their queues, but leaves the slowest of them mostly idle.
+const NARROW_VALUE_BYTES_MAX: usize = 64 << 10;
+
 /// The share of the seeds whose values are padded.
 const PADDED_SHARE: f64 = 0.12;
 
@@ -57,8 +60,13 @@ impl SearchPlanner<'_> {
         }
         if !self.fixed.value_size {
             // The large values have keys and a rate of their own.
-            let wants_large = style == Style::LargeData && !self.fixed.keys && !self.fixed.rate;
-            draw_values(plan, wants_large, random);
+            let large_bytes_max = match style {
+                _ if self.fixed.keys || self.fixed.rate => 0,
+                Style::LargeData => usize::MAX,
+                Style::NarrowLinks => NARROW_VALUE_BYTES_MAX,
+                _ => 0,
+            };
+            draw_values(plan, large_bytes_max, random);
         }
         if plan.system.is_none() {
             draw_limits_of_quorate(plan, random);
@@ -90,7 +98,9 @@ impl SearchPlanner<'_> {
         match style {
             Style::Workload(workload) => return workload,
             // Only there can large values replace each other.
-            Style::LargeData if workloads.contains(&&REGISTER) => return &REGISTER,
+            Style::LargeData | Style::NarrowLinks if workloads.contains(&&REGISTER) => {
+                return &REGISTER;
+            }
             _ => {}
         }
         let weight = |workload: &Workload| match workload.hooks.search_weights {
@@ -123,9 +133,10 @@ fn draw_rate(plan: &Plan, style: Style, clients_per_node: usize, random: &mut Rn
     (per_failover * 1000.0 / failover_of(plan) as f64).ceil() as u32
 }
 
-fn draw_values(plan: &mut Plan, wants_large: bool, random: &mut Rng) {
-    let most_bytes = plan.profile().value_bytes_max;
-    if wants_large && most_bytes > 0 && plan.workload.values != Values::Fixed {
+/// `large_bytes_max`: the limit for the values of the background client; 0 if the seed has none.
+fn draw_values(plan: &mut Plan, large_bytes_max: usize, random: &mut Rng) {
+    let most_bytes = plan.profile().value_bytes_max.min(large_bytes_max);
+    if most_bytes > 0 && plan.workload.values != Values::Fixed {
         plan.background_bytes_max = Some(most_bytes);
         search_of(plan).large_values_per_second = Some(random.u32(8..=12));
     } else if random.f64() < PADDED_SHARE {

@@ -25,6 +25,8 @@ pub(crate) enum Style {
     LargeData,
     /// As in `checker run`: a few faults, each of which outlasts the timeouts of the system.
     LongFaults,
+    /// Large values on links of limited rate, also while a node catches up.
+    NarrowLinks,
 }
 
 impl Style {
@@ -41,12 +43,13 @@ impl Style {
             Style::CrashPoints => "crash points",
             Style::LargeData => "large data",
             Style::LongFaults => "long faults",
+            Style::NarrowLinks => "narrow links",
         }
     }
 
     /// Whether its plan depends on the measured failover. Other seeds can run during the survey.
     pub fn needs_survey(self) -> bool {
-        !matches!(self, Style::Workload(_) | Style::LongFaults)
+        !matches!(self, Style::Workload(_) | Style::LongFaults | Style::NarrowLinks)
     }
 
     pub(super) fn aims_at_leader(self) -> bool {
@@ -65,7 +68,7 @@ impl SearchPlanner<'_> {
     /// The styles of the seeds from 1 on, the cheap ones first; at least one. They do not depend on the survey.
     pub fn rotation(&self) -> Vec<Style> {
         use Pace::{Clock, Events, Relay, RestartRelay};
-        use Style::{CrashPoints, FiveNodes, LargeData, LongFaults, Spaced, Storm};
+        use Style::{CrashPoints, FiveNodes, LargeData, LongFaults, NarrowLinks, Spaced, Storm};
 
         let workloads = Vec::from_iter(self.workloads().into_iter().map(Style::Workload));
         let (before, after): (&[Style], &[Style]) = if self.base.nodes == 1 {
@@ -90,6 +93,7 @@ impl SearchPlanner<'_> {
                     Spaced,
                     LargeData,
                     LongFaults,
+                    NarrowLinks,
                     // All have had their turn. Most bugs of clusters need storms.
                     Storm(Relay),
                     Storm(Events),

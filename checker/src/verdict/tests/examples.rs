@@ -18,6 +18,10 @@ pub(super) fn facts(node: u16) -> Vec<(Fact, Verdict)> {
         (Fact::NodeSilent { node, since_ns: 0, error: text(), log_tail: text() }, Crashed),
         (Fact::NodeNotReady { node, error: text() }, Crashed),
         (Fact::WritesStalled { since_ns: 0, error: text() }, Crashed),
+        (
+            Fact::LinksCongested { since_ns: 0, sent_bytes: 1, capacity_bytes: 9, error: text() },
+            Crashed,
+        ),
         (Fact::ProtocolError { error: text() }, Crashed),
         (Fact::FinalReadFailed { node, failure: failure("read") }, Crashed),
         (Fact::FinalWriteFailed { node: None, failure: failure("write") }, Crashed),

@@ -7,7 +7,7 @@ use super::documented::Circumstances;
 use super::needs::Need;
 use super::{Source, template};
 use crate::faults::Kind;
-use crate::faults::kinds::ALL;
+use crate::faults::kinds;
 
 impl Source {
     /// Whether the system does not claim to survive faults of this kind.
@@ -58,7 +58,7 @@ impl Description {
     }
 
     fn kinds(&self, field: &str, template: &Option<Spanned<String>>) -> Result<Vec<Kind>, String> {
-        let known = [ALL, &self.own_kinds()?].concat();
+        let known = kinds::with_own(&self.own_kinds()?);
         let Some(template) = template else { return Ok(Vec::new()) };
         let names = template::fill_settings(template.get_ref(), &self.set)?;
         let kind = |name: &str| {

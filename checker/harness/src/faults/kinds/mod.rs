@@ -1,5 +1,6 @@
 //! The kinds of faults. Each file has the rows of its kinds, and implements `Injection` for them.
 
+pub mod bandwidth;
 pub mod clock;
 pub mod cpu;
 pub mod disk;
@@ -41,4 +42,18 @@ pub const ALL: &[Kind] = &[
     member::MEMBER,
     disk::ERROR,
     disk::CORRUPT,
+    bandwidth::BANDWIDTH,
 ];
+
+/// The number of kinds that existed before descriptions could define faults. A description may have given its
+/// own fault the name of a later kind.
+pub(super) const RESERVED_COUNT: usize = 19;
+
+/// All kinds, with those of a description, ascending. One of `own` replaces a kind with the same name.
+pub fn with_own(own: &[Kind]) -> Vec<Kind> {
+    let mut kinds = ALL.to_vec();
+    kinds.retain(|kind| !own.contains(kind));
+    kinds.extend(own);
+    kinds.sort();
+    kinds
+}

@@ -6,7 +6,7 @@ use std::sync::Mutex;
 use quorate_client::wire::NodeId;
 
 use super::Target::{Leader, One};
-use super::{ALL, Traits, in_turn, reached};
+use super::{ALL, RESERVED_COUNT, Traits, in_turn, reached};
 use super::{Aims, Command, Controls, Fault, Hold, Idle, Injection, Kind, Needs, Row, Scene};
 use crate::faults::active::for_all;
 use crate::lock::lock;
@@ -26,7 +26,8 @@ pub fn kind(name: &str) -> Result<Kind, String> {
     if !is_word {
         return Err(format!("{name:?} is not a name; use up to 32 small letters, digits and -"));
     }
-    if ["all", "none", "note"].contains(&name) || ALL.iter().any(|kind| kind.name == name) {
+    let is_reserved = ALL[..RESERVED_COUNT].iter().any(|kind| kind.name == name);
+    if ["all", "none", "note"].contains(&name) || is_reserved {
         return Err(format!("{name} is a name of the checker; choose another"));
     }
     let mut known = lock(&KNOWN);

@@ -1,0 +1,110 @@
+//! The fault that limits the rate of the links between nodes. Those of clients stay as they are: a request that
+//! does not arrive would not test how the nodes pass it on.
+
+use std::io;
+use std::ops::RangeInclusive;
+
+use quorate_lab::internal::Bottleneck;
+
+use super::Target::{All, Leader};
+use super::{
+    Aims, Bag, Blocks, Fault, Injection, Kind, Links, Options, Others, Row, Scene, Supply, Traits,
+};
+use crate::faults::draw_logarithmic;
+use crate::proxy::Link;
+
+/// Links carry only so many bytes per second, and drop what does not fit their queues.
+pub const BANDWIDTH: Kind = Kind(&Row {
+    nodes_min: 2,
+    limits_rate: true,
+    affects_only_messages: true,
+    spaced_weight: Some(0.0),
+    aims: Aims::revealing(&[All, Leader]),
+    draw,
+    choose: with_short_queue,
+    ..Row::new("bandwidth", |fault| {
+        Ok(Box::new(LimitedLinks {
+            bottleneck: fault.parameters()?,
+            links: Vec::new(),
+            earlier: 0,
+        }))
+    })
+});
+
+const RATES_MBIT: RangeInclusive<f64> = 10.0..=100.0;
+const QUEUES_KIB: RangeInclusive<f64> = 16.0..=256.0;
+
+/// The longest queue of a chosen fault. A message of a few dozen packets overflows it.
+const CHOSEN_QUEUE_BYTES_MAX: u32 = 24 << 10;
+
+struct LimitedLinks {
+    bottleneck: Bottleneck,
+    links: Vec<Link>,
+    /// Number of the packets that earlier faults have affected.
+    earlier: u64,
+}
+
+impl Injection for LimitedLinks {
+    fn units(&self) -> &'static [&'static str] {
+        &["packets"]
+    }
+
+    fn traits(&self) -> Traits {
+        Traits { blocks: Blocks::Nothing, bottleneck: Some(self.bottleneck), ..Traits::default() }
+    }
+
+    fn detail(&self) -> String {
+        let rate_mbit = f64::from(self.bottleneck.rate_kbit) / 1000.0;
+        let queue_kib = f64::from(self.bottleneck.queue_bytes) / 1024.0;
+        format!(": {rate_mbit} Mbit/s, queue of {queue_kib:.0} KiB")
+    }
+
+    fn check(&self) -> Result<(), String> {
+        if self.bottleneck.rate_kbit == 0 {
+            return Err(String::from("expected a rate_kbit above 0; a partition cuts links"));
+        }
+        Ok(())
+    }
+
+    fn collides(&self, others: Others<'_>) -> bool {
+        others.of::<LimitedLinks>().next().is_some()
+    }
+
+    fn aim(&mut self, scene: &Scene<'_>) -> Links {
+        self.links = scene.proxy.links();
+        self.links.retain(|link| {
+            link.nodes().is_some() && scene.own.nodes.iter().any(|node| link.has_end(*node))
+        });
+        Links::new()
+    }
+
+    fn start(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
+        self.earlier = scene.proxy.queued_count();
+        scene.proxy.limit_links(&self.links, self.bottleneck);
+        Ok(())
+    }
+
+    fn observe(&mut self, scene: &mut Scene<'_>) {
+        scene.own.affected = scene.proxy.queued_count() - self.earlier;
+    }
+
+    fn heal(&mut self, scene: &mut Scene<'_>) -> io::Result<()> {
+        scene.proxy.limit_links(&[], self.bottleneck);
+        Ok(())
+    }
+}
+
+fn draw(kind: Kind, options: &Options) -> Supply {
+    let mut targets = Bag::of_targets(options);
+    Box::new(move |random| {
+        let rate_kbit = draw_logarithmic(random, RATES_MBIT) as u32 * 1000;
+        let queue_bytes = draw_logarithmic(random, QUEUES_KIB) as u32 * 1024;
+        Fault::new(kind).with(Bottleneck { rate_kbit, queue_bytes }).at(targets.draw(random))
+    })
+}
+
+fn with_short_queue(fault: Fault, _: &Options) -> Fault {
+    let mut bottleneck: Bottleneck = fault.parameters().expect("the fault was drawn");
+    bottleneck.queue_bytes = bottleneck.queue_bytes.min(CHOSEN_QUEUE_BYTES_MAX);
+    fault.with(bottleneck)
+}
