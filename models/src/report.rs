@@ -59,6 +59,7 @@ pub fn table(tally: &Tally, took: Duration, jobs: usize) {
     row("sent", grouped(tally.sent));
     row("lost", grouped(tally.lost));
     row("cut by a partition", grouped(tally.cut));
+    row("dropped by a full queue", grouped(tally.overflowed));
     row("duplicated", grouped(tally.duplicated));
     row("reordered", grouped(tally.reordered));
     row("replayed much later", grouped(tally.replayed));

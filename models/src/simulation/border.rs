@@ -3,6 +3,7 @@
 
 use super::lasting::Ailment;
 use super::oracle::Violation;
+use super::packets::PeerLinks;
 use super::queue::Event;
 use super::world::World;
 use node::internal::recovery::{self, Handling};
@@ -26,6 +27,8 @@ pub struct Border {
     pub digest: u32,
     /// The content of the identity file that is being written.
     pub writing: Option<Stored>,
+    /// Present in a plan with packets.
+    pub links: Option<PeerLinks>,
 }
 
 /// A datagram between two nodes.
@@ -41,6 +44,8 @@ pub struct Datagram {
 pub enum Content {
     Message(Envelope),
     Greeting(Greeting),
+    /// The bytes that a real node would send.
+    Packet(Vec<u8>),
 }
 
 impl Border {
@@ -86,7 +91,10 @@ impl World {
         peers.set_members(vec![replica.config().members.clone()]);
         let (recovering, roster) = (Some(synced), replica.roster_number());
         let digest = members_digest(peers.listed());
-        node.border = Some(Border { peers, boot, recovering, roster, digest, writing: None });
+        let packets = self.plan.packets.as_ref();
+        let links = packets.map(|packets| PeerLinks::new(node_at(at), boot, packets));
+        node.border =
+            Some(Border { peers, boot, recovering, roster, digest, writing: None, links });
         self.attend(at)
     }
 
@@ -100,28 +108,40 @@ impl World {
         };
         let is_greeting = matches!(content, Content::Greeting(_));
         match (border.peers.screen(&sender, is_greeting, now), content) {
-            (Screened::Foreign, _) | (Screened::Undecided, Content::Message(_)) => Ok(()),
+            (Screened::Foreign, _)
+            | (Screened::Undecided, Content::Message(_) | Content::Packet(_)) => Ok(()),
             (_, Content::Greeting(greeting)) => {
                 border.peers.greeted(&sender, greeting);
                 self.note(|| format!("{} -> n{} {greeting:x?}", sender.node, at + 1));
                 self.attend(at)
             }
-            (Screened::Ours, Content::Message(envelope)) => {
-                let Some(synced) = border.recovering else {
-                    return self.step(at, Input::Message(envelope));
-                };
-                let replica = node.memory.replica.as_mut().expect("its socket is open");
-                match recovery::receive(replica, &envelope, &mut self.output) {
-                    Handling::Done => {
-                        self.carry_out(at);
-                        return Ok(());
-                    }
-                    Handling::WakeAndStep => self.step(at, Input::Synced(synced))?,
-                    Handling::Step => {}
-                }
-                self.step(at, Input::Message(envelope))
+            (Screened::Ours, Content::Message(envelope)) => self.receive_message(at, envelope),
+            (Screened::Ours, Content::Packet(bytes)) => {
+                self.receive_packet(at, sender.node, &bytes)
             }
         }
+    }
+
+    /// Passes a message from its own cluster to a replica, or to its recovery.
+    pub(super) fn receive_message(
+        &mut self,
+        at: usize,
+        envelope: Envelope,
+    ) -> Result<(), Violation> {
+        let node = &mut self.nodes[at];
+        let Some(synced) = node.border.as_ref().and_then(|border| border.recovering) else {
+            return self.step(at, Input::Message(envelope));
+        };
+        let replica = node.memory.replica.as_mut().expect("its socket is open");
+        match recovery::receive(replica, &envelope, &mut self.output) {
+            Handling::Done => {
+                self.carry_out(at);
+                return Ok(());
+            }
+            Handling::WakeAndStep => self.step(at, Input::Synced(synced))?,
+            Handling::Step => {}
+        }
+        self.step(at, Input::Message(envelope))
     }
 
     /// Does the periodic work of a node, after a heartbeat of its replica.
@@ -204,18 +224,37 @@ impl World {
             && (border.takes_part() || recovery::may_send(&envelope.message))
             && let Some((address, format)) = border.peers.route(envelope.to)
         {
-            self.transmit(at, (envelope.to, address, format), Content::Message(envelope));
+            if let Some(links) = self.nodes[at].peer_links() {
+                let link = links.link(envelope.to);
+                link.set_format(format);
+                link.message(&envelope);
+            } else {
+                self.transmit(at, (envelope.to, address, format), Content::Message(envelope));
+            }
         }
     }
 
-    fn transmit(&mut self, at: usize, route: (NodeId, SocketAddr, Format), content: Content) {
+    pub(super) fn transmit(
+        &mut self,
+        at: usize,
+        route: (NodeId, SocketAddr, Format),
+        content: Content,
+    ) {
         let ((to, address, format), node) = (route, &self.nodes[at]);
         let boot = node.border.as_ref().expect("its socket is open").boot;
         let sender = Sender { node: node_at(at), boot, format, address: node.address };
+        let size_bytes = if let Content::Packet(bytes) = &content { bytes.len() } else { 0 };
         let datagram = Datagram { sender, to: (position(to), address), content };
         let (link, now_us, queue) = ((at, position(to)), self.queue.now_us(), &mut self.queue);
-        self.links.send(link, datagram, now_us, &mut self.random, &mut self.tally, |delay, it| {
-            queue.after(delay, Event::Deliver(it));
-        });
+        self.links.send(
+            link,
+            (datagram, size_bytes),
+            now_us,
+            &mut self.random,
+            &mut self.tally,
+            |delay, it| {
+                queue.after(delay, Event::Deliver(it));
+            },
+        );
     }
 }

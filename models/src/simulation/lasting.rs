@@ -1,4 +1,4 @@
-//! Faults that a majority must tolerate forever: links stay cut, and disks are stuck or stay slow. One
+//! Faults that a majority must tolerate forever: links stay cut or narrow, and disks are stuck or stay slow. One
 //! voter always reaches a majority whose disks work, so clients must get replies.
 
 use super::convergence::{FAIL_BACK_TIMEOUTS, HEALED_TIMEOUTS_MAX};
@@ -67,6 +67,9 @@ impl World {
         let drawn = self.random.choice(&voters).copied();
         let victim = self.leader().filter(|_| self.random.bool()).or(drawn).filter(|_| has_spare);
         let mut timeouts = if self.plan.changes_members() { 4 } else { 1 };
+        if self.plan.packets.is_some() && self.random.u8(0..4) > 0 {
+            return self.tolerate_narrow_links(victim);
+        }
         match (self.random.u8(0..12), victim) {
             (0, _) => return self.tolerate_slow_syncs(&voters, has_spare),
             (1, Some(victim)) => return self.tolerate_slow_saves(victim),
@@ -91,6 +94,26 @@ impl World {
             self.tally.effective(Fault::StuckSave);
         }
         Ok(())
+    }
+
+    /// Limits the rate of all links. Meanwhile, `victim` misses some writes, and must catch up.
+    fn tolerate_narrow_links(&mut self, victim: Option<usize>) -> Result<(), Violation> {
+        self.tally.injected(Fault::NarrowLinks);
+        self.note(|| "nemesis: limits the rate of all links".to_string());
+        self.limit_links(Fault::NarrowLinks);
+        self.tally.lasting_faults_us_max = self.serve(4, LASTING_TIMEOUTS_MAX, false)?;
+
+        let Some(victim) = victim else { return Ok(()) };
+        self.crash(victim)?;
+        self.serve(2, LASTING_TIMEOUTS_MAX, false)?;
+        self.restart(victim)?;
+        self.serve(2, LASTING_TIMEOUTS_MAX, false)?;
+        let decided = Index(self.decided_count());
+        self.wait(LASTING_TIMEOUTS_MAX, |world| {
+            let lags = |replica: &Replica<_>| replica.status().applied < decided;
+            let replica = world.nodes[victim].replica();
+            replica.is_some_and(lags).then_some("a replica has not caught up over narrow links")
+        })
     }
 
     /// Lets the preferred voter return with entries that it cannot apply, and then restarts the leader.

@@ -1,7 +1,7 @@
 //! The simulator runs whole clusters in virtual time. A seed determines a run down to the last
 //! step. Reading order: `plan.rs` draws the parameters of a run, `world.rs` runs it, `network.rs`,
 //! `disk.rs`, `border.rs`, `client.rs` and `nemesis.rs` are its parts, `oracle.rs` checks it.
-//! `level_2/` adds transactions, watches and leases.
+//! `level_2/` adds transactions, watches and leases, and `packets.rs` the streams between nodes.
 //!
 //! A run has these phases:
 //!
@@ -12,7 +12,7 @@
 //! 2. **Majorities:** for each majority of the final members, the simulator copies the cluster's
 //!    state, and runs only the nodes of that majority in the copy. That majority must be able to
 //!    serve.
-//! 3. **Lasting faults:** links stay cut, disks stay slow or stuck, snapshots take long or never
+//! 3. **Lasting faults:** links stay cut or narrow, disks stay slow or stuck, snapshots take long or never
 //!    end, or the preferred leader applies its log slowly. Operations must still succeed within a
 //!    bounded time.
 //! 4. **No faults:** operations must again succeed within a bounded time.
@@ -36,6 +36,7 @@ mod network;
 mod node;
 mod operator;
 mod oracle;
+mod packets;
 mod partial;
 mod plan;
 mod queue;

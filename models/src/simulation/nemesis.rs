@@ -77,6 +77,7 @@ impl World {
             }
             Fault::StuckDisk
             | Fault::LinkGraph
+            | Fault::NarrowLinks
             | Fault::SlowSyncs
             | Fault::StuckSave
             | Fault::Backlog
@@ -103,6 +104,11 @@ impl World {
             },
             Fault::Loss => self.add_link_fault(fault, Vec::new(), (300, 0), for_us),
             Fault::Delay => self.add_link_fault(fault, Vec::new(), (0, 50_000), for_us),
+            Fault::Bandwidth => {
+                let id = self.limit_links(fault);
+                self.queue.after(for_us, Event::EndFault(id));
+                Ok(())
+            }
             Fault::Depose => {
                 let Some(leader) = self.leader() else { return Ok(()) };
                 self.nodes[leader].clock_percent = Some(self.plan.clock_percent.start);
@@ -140,7 +146,7 @@ impl World {
                     | Message::Hello(_)
                     | Message::HeartbeatReply { .. }
             ),
-            Content::Greeting(_) => true,
+            Content::Greeting(_) | Content::Packet(_) => true,
         };
         if !reply || self.converging || self.plan.network.replay == 0 || self.random.u8(0..8) > 0 {
             return;
@@ -221,7 +227,7 @@ impl World {
         for_us: u64,
     ) -> Result<(), Violation> {
         let id = self.ids.next();
-        self.links.active.push(Active { id, fault, cuts, loss, delay_us, effective: false });
+        self.links.active.push(Active { cuts, loss, delay_us, ..Active::new(id, fault) });
         self.queue.after(for_us, Event::EndFault(id));
         Ok(())
     }

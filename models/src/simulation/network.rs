@@ -1,6 +1,6 @@
 //! A simulated network: a link for each ordered pair of nodes, and the faults of links.
 
-use super::plan::{Fault, Network};
+use super::plan::{Bottleneck, Fault, Network};
 use super::tally::Tally;
 use fastrand::Rng;
 use std::ops::Range;
@@ -19,6 +19,8 @@ struct Link {
     /// The latest arrival of the datagrams sent so far. A datagram that arrives before it is
     /// reordered.
     latest_us: u64,
+    /// When a limited link will have sent all datagrams in its queue.
+    idle_us: u64,
 }
 
 /// A current fault of links.
@@ -33,8 +35,38 @@ pub struct Active {
     pub loss: u64,
     /// Additional delay of each datagram.
     pub delay_us: u64,
+    /// The limits of each link.
+    pub bottleneck: Option<Bottleneck>,
     /// Whether the fault has affected a datagram yet.
     pub effective: bool,
+}
+
+impl Active {
+    /// A fault that affects nothing.
+    pub fn new(id: u64, fault: Fault) -> Active {
+        Active {
+            id,
+            fault,
+            cuts: Vec::new(),
+            loss: 0,
+            delay_us: 0,
+            bottleneck: None,
+            effective: false,
+        }
+    }
+}
+
+impl Link {
+    /// Returns the time until a datagram has left the queue; none if it does not fit.
+    fn enqueue(&mut self, size_bytes: usize, bottleneck: Bottleneck, now_us: u64) -> Option<u64> {
+        let time_us = |size_bytes: usize| (size_bytes as u64 * 8).div_ceil(bottleneck.rate_mbit);
+        let wait_us = self.idle_us.saturating_sub(now_us) + time_us(size_bytes);
+        if wait_us > time_us(bottleneck.queue_bytes) {
+            return None;
+        }
+        self.idle_us = now_us + wait_us;
+        Some(wait_us)
+    }
 }
 
 /// The longest delay of a replayed datagram. Most delays are much shorter.
@@ -68,6 +100,11 @@ impl Links {
         Some(random.u64(0..REPLAY_AFTER_US_MAX >> halvings))
     }
 
+    /// Starts a fault that limits each link.
+    pub fn limit(&mut self, id: u64, fault: Fault, bottleneck: Bottleneck) {
+        self.active.push(Active { bottleneck: Some(bottleneck), ..Active::new(id, fault) });
+    }
+
     /// Ends one fault.
     pub fn end(&mut self, id: u64) {
         self.active.retain(|active| active.id != id);
@@ -77,7 +114,7 @@ impl Links {
     pub fn send<M: Clone>(
         &mut self,
         (from, to): (usize, usize),
-        message: M,
+        (message, size_bytes): (M, usize),
         now_us: u64,
         random: &mut Rng,
         tally: &mut Tally,
@@ -100,6 +137,19 @@ impl Links {
             return;
         }
         let link = &mut self.links[from * self.nodes + to];
+        let mut queued_us = 0;
+        if let Some(active) = self.active.iter_mut().rfind(|active| active.bottleneck.is_some())
+            && let Some(bottleneck) = active.bottleneck
+        {
+            let Some(wait_us) = link.enqueue(size_bytes, bottleneck, now_us) else {
+                tally.overflowed += 1;
+                if !std::mem::replace(&mut active.effective, true) {
+                    tally.effective(active.fault);
+                }
+                return;
+            };
+            queued_us = wait_us;
+        }
         if let Some(late_us) = Links::replay_delay_us(&self.behaviour, random) {
             tally.replayed += 1;
             arrives(late_us, message.clone());
@@ -110,7 +160,7 @@ impl Links {
         }
         let mut delay = || {
             let extra = if extra_us > 0 { random.u64(0..=extra_us) } else { 0 };
-            random.u64(self.behaviour.delay_us.clone()) + extra
+            queued_us + random.u64(self.behaviour.delay_us.clone()) + extra
         };
         let delay_us = delay();
         let again_us = delay();

@@ -5,6 +5,7 @@ use super::disk::Disk;
 use super::lasting::Ailment;
 use super::level_2::Front;
 use super::link::File;
+use super::packets::PeerLinks;
 use super::plan::Fault;
 use super::queue::Event;
 use fastrand::Rng;
@@ -97,6 +98,11 @@ impl Node {
     /// Whether the node runs, and admission has let its replica take part.
     pub(super) fn takes_part(&self) -> bool {
         self.border.as_ref().is_some_and(Border::takes_part)
+    }
+
+    /// Its links, if it runs and sends packets.
+    pub(super) fn peer_links(&mut self) -> Option<&mut PeerLinks> {
+        self.border.as_mut()?.links.as_mut()
     }
 
     /// The number of the node's disk.

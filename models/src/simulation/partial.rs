@@ -61,6 +61,9 @@ impl Scenario {
         plan.clients = 12;
         (plan.think_us, plan.client_timeout_us, plan.attempts_max) = (0..2_000, 10_000, u32::MAX);
         (plan.faults, plan.late_us, plan.level_2) = (vec![], 0, None);
+        if plan.packets.take().is_some() {
+            plan.value_bytes = 0;
+        }
         plan
     }
 

@@ -6,6 +6,7 @@ use node::internal::Sizes;
 use node::kv::mvcc::{PART_BYTES_MAX, Receipt, Stamp};
 use node::protocol::{Config, GroupId, Members, NodeId};
 use node::session::Limits;
+use node::wire::{DATAGRAM_BYTES, DATAGRAM_BYTES_MIN};
 use std::ops::Range;
 
 /// The parameters of one run.
@@ -56,6 +57,24 @@ pub struct Plan {
     pub fault_phase_us: u64,
     /// None if the cluster stays at level 1.
     pub level_2: Option<Level2>,
+    /// None if each message between nodes is one datagram, whatever its size.
+    pub packets: Option<Packets>,
+}
+
+/// The parameters of a run whose nodes send real packets to each other.
+#[derive(Clone, Debug)]
+pub struct Packets {
+    pub datagram_bytes: usize,
+    /// The limits of each link, while a fault narrows them.
+    pub bottleneck: Bottleneck,
+}
+
+/// The limits of one direction of a link.
+#[derive(Clone, Copy, Debug)]
+pub struct Bottleneck {
+    pub rate_mbit: u64,
+    /// A datagram that does not fit the queue is dropped.
+    pub queue_bytes: usize,
 }
 
 /// The parameters of a run that goes to level 2.
@@ -151,6 +170,10 @@ pub enum Fault {
     Move,
     /// Stops a voter for the rest of the fault phase, so that it misses changes of members.
     Absence,
+    /// Limits the rate and the queue of all links.
+    Bandwidth,
+    /// In the convergence phase: the same.
+    NarrowLinks,
     /// In the convergence phase: one disk finishes no write.
     StuckDisk,
     /// In the convergence phase: some links are cut, in one or both directions.
@@ -182,7 +205,7 @@ pub enum Fault {
 }
 
 impl Fault {
-    pub const ALL: [Fault; 41] = [
+    pub const ALL: [Fault; 43] = [
         Fault::Crash,
         Fault::CrashLeader,
         Fault::CrashAtWrite,
@@ -210,6 +233,8 @@ impl Fault {
         Fault::HandOver,
         Fault::Move,
         Fault::Absence,
+        Fault::Bandwidth,
+        Fault::NarrowLinks,
         Fault::StuckDisk,
         Fault::LinkGraph,
         Fault::SlowSyncs,
@@ -254,6 +279,8 @@ impl Fault {
             Fault::Change => "change of members",
             Fault::Replace => "replaced disk",
             Fault::HandOver => "leadership handed over",
+            Fault::Bandwidth => "limited rate",
+            Fault::NarrowLinks => "lasting: limited rate",
             Fault::StuckDisk => "lasting: stuck disk",
             Fault::LinkGraph => "lasting: links cut",
             Fault::SlowSyncs => "lasting: slow disks",
@@ -274,6 +301,8 @@ impl Fault {
     }
 }
 
+/// One in this many plans has [`Packets`]. They take several times as long as others.
+const PACKETS_EVERY: u8 = 16;
 /// The maximum number of pieces in which a snapshot is sent.
 const PIECES_MAX: usize = 160;
 /// The size of a session in a snapshot, with the reply to its last request.
@@ -361,6 +390,7 @@ impl Plan {
             late_us: if random.u8(0..16) == 0 { random.u64(0..2_000_000) } else { 0 },
             fault_phase_us: random.u64(1_000_000..8_000_000),
             level_2: None,
+            packets: None,
         };
         // A separate generator draws the requests of operators, so that they change nothing else in a run.
         let mut random = Rng::with_seed(random.get_seed());
@@ -377,7 +407,31 @@ impl Plan {
             plan.faults.push((Fault::Move, random.u32(1..8)));
         }
         plan.limits.election_ticks = *choose(&mut random, &[2, 3, 4, 4, 4, 4, 5, 8]);
-        if random.bool() || always.upgrades { plan.with_upgrade(&mut random) } else { plan }
+        if random.bool() || always.upgrades {
+            plan = plan.with_upgrade(&mut random);
+        }
+        if random.u8(0..PACKETS_EVERY) == 0 { plan.with_packets(&mut random) } else { plan }
+    }
+
+    /// Adds real packets and limited links. At level 1, each value overflows the queue of such a link.
+    fn with_packets(mut self, random: &mut Rng) -> Plan {
+        let datagram_bytes = *choose(random, &[DATAGRAM_BYTES_MIN, DATAGRAM_BYTES]);
+        let queue_bytes = datagram_bytes * random.usize(4..8);
+        let bottleneck = Bottleneck { rate_mbit: logarithmic(random, 10..200), queue_bytes };
+        self.packets = Some(Packets { datagram_bytes, bottleneck });
+        self.faults.push((Fault::Bandwidth, random.u32(1..8)));
+        if self.level_2.is_some() {
+            return self;
+        }
+
+        self.value_bytes = queue_bytes + random.usize(0..queue_bytes);
+        self.keys = self.keys.min(4);
+        let limits = &mut self.limits;
+        let snapshots_in_log = limits.log_bytes_max / limits.snapshot_bytes;
+        limits.snapshot_bytes += 4 * self.value_bytes as u64;
+        limits.log_bytes_max = snapshots_in_log * limits.snapshot_bytes;
+        limits.message_bytes += usize::from(self.keys) * self.value_bytes / PIECES_MAX;
+        self
     }
 
     /// Adds an upgrade to level 2, in the first half of the fault phase.

@@ -13,6 +13,7 @@ use std::collections::BinaryHeap;
 pub enum Event {
     Deliver(Datagram),
     Timeout { node: usize, incarnation: u64, timer: Timer },
+    LinkTimeout(usize),
     Synced { node: usize, incarnation: u64 },
     Saved { node: usize, incarnation: u64, index: Index, image: Image },
     Recorded { node: usize, incarnation: u64 },

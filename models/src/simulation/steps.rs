@@ -62,6 +62,7 @@ impl World {
         output.timers.drain(..).for_each(|timer| self.arm(at, timer));
         output.answers.drain(..).for_each(|answer| self.answer(at, answer));
         output.messages.drain(..).for_each(|envelope| self.send(at, envelope));
+        self.send_packets(at);
         self.output = output;
         self.offload(at);
     }

@@ -13,6 +13,7 @@ pub struct Tally {
     pub sent: u64,
     pub lost: u64,
     pub cut: u64,
+    pub overflowed: u64,
     pub duplicated: u64,
     pub replayed: u64,
     pub reordered: u64,
@@ -180,7 +181,7 @@ impl Tally {
     }
 
     /// All counts that are sums.
-    fn counts(&mut self) -> [&mut u64; 25] {
+    fn counts(&mut self) -> [&mut u64; 26] {
         [
             &mut self.seeds,
             &mut self.events,
@@ -188,6 +189,7 @@ impl Tally {
             &mut self.sent,
             &mut self.lost,
             &mut self.cut,
+            &mut self.overflowed,
             &mut self.duplicated,
             &mut self.replayed,
             &mut self.reordered,

@@ -150,7 +150,7 @@ impl World {
         let cuts = pairs.filter(|&(a, b)| a != b && cut(a, b)).collect();
         let id = self.ids.next();
         self.tally.injected(fault);
-        self.links.active.push(Active { id, fault, cuts, loss: 0, delay_us: 0, effective: false });
+        self.links.active.push(Active { cuts, ..Active::new(id, fault) });
     }
 
     /// Microseconds since the start.
@@ -238,6 +238,7 @@ impl World {
                 if incarnation == self.nodes[node].incarnation =>
             {
                 self.nodes[node].armed[timer as usize] = false;
+                self.note_transit(node);
                 self.step(node, Input::Timeout(timer))?;
                 if timer == Timer::Heartbeat {
                     self.tick(node)?;
@@ -269,6 +270,10 @@ impl World {
             | Event::Saved { .. } => Ok(()),
             Event::Applied { node, incarnation, applied } => {
                 self.take_applied(node, incarnation, *applied)
+            }
+            Event::LinkTimeout(node) => {
+                self.time_out_links(node);
+                Ok(())
             }
             Event::Watch(watcher) => self.poll_watch(watcher),
             Event::Request(request) => self.requested(request),
@@ -332,7 +337,8 @@ impl World {
         let node = match &event {
             Event::Deliver(datagram) => datagram.to.0,
             Event::Request(request) => request.node,
-            Event::Timeout { node, .. }
+            Event::LinkTimeout(node)
+            | Event::Timeout { node, .. }
             | Event::Synced { node, .. }
             | Event::Saved { node, .. }
             | Event::Applied { node, .. }

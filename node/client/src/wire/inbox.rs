@@ -8,7 +8,7 @@ use super::{Dropped, Drops, Frame, Packer, Packet, Reassembly, Window};
 
 /// The receiving end of the link from one node. Packets of clients are handled differently: see
 /// [`Tokens::verify`](super::Tokens::verify), and a [`Reassembly`] for each address.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Inbox {
     window: Window,
     reassembly: Reassembly,

@@ -10,6 +10,7 @@ use crate::protocol::NodeId;
 const PLACE_BITS: u32 = 8;
 
 /// The keys of one or more secrets, and the ciphers of recent packets.
+#[derive(Clone)]
 pub struct Keyring {
     /// The keys of each secret.
     keys: Vec<Keys>,
@@ -17,6 +18,7 @@ pub struct Keyring {
 }
 
 /// The cipher of a recent authentic packet.
+#[derive(Clone)]
 struct Recent {
     source: NodeId,
     secret: usize,

@@ -21,6 +21,7 @@ const QUEUED_BYTES_MAX: usize = 8 << 20;
 const WINDOWS_PER_PULL: usize = 4;
 
 /// The datagrams from and to another node.
+#[derive(Clone)]
 pub struct PeerLink {
     own: NodeId,
     peer: NodeId,

@@ -9,6 +9,7 @@ use std::collections::VecDeque;
 
 /// The incomplete messages of one peer; for clients, of one verified address.
 /// Invariant: `size_bytes` is the sum over `partial`, and at most `size_bytes_max`.
+#[derive(Clone)]
 pub struct Reassembly {
     size_bytes_max: usize,
     count_max: usize,
@@ -23,7 +24,7 @@ pub struct Reassembly {
 
 /// An incomplete message.
 /// Invariant: `pieces` ascend and do not overlap, and their contents fill `bytes`.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Partial {
     /// The boot of the sender, within which the message number is valid.
     boot: u64,
@@ -35,6 +36,7 @@ struct Partial {
 }
 
 /// A part of a message.
+#[derive(Clone)]
 struct Piece {
     /// The position in the message.
     offset: usize,

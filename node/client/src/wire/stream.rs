@@ -50,6 +50,7 @@ const ACK_DELAY_MAX: Duration = Duration::from_millis(2);
 const ARRIVAL_PAUSE_MAX: Duration = Duration::from_secs(1);
 
 /// Both directions of the stream between us and one peer. The caller gives each queued message a label.
+#[derive(Clone)]
 pub struct Stream<Label> {
     sender: Sender<Label>,
     receiver: Receiver,

@@ -25,6 +25,7 @@ const QUEUEING_MAX: Duration = Duration::from_millis(20);
 /// The longest burst, as a time at the pacing rate. Timers are no finer than 1 ms.
 const BURST_TIME: Duration = Duration::from_millis(2);
 
+#[derive(Clone)]
 pub struct Congestion {
     datagram_bytes: usize,
     window_bytes: usize,

@@ -15,7 +15,7 @@ use std::time::Instant;
 const ENTRY_BYTES: usize = 96;
 
 /// Invariant: the keys of `ahead` are above `complete`, and `ahead_bytes` is the size of its values.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Receiver {
     /// The current stream, and the highest number of a packet with one of its segments.
     latest: Option<(u64, u64)>,

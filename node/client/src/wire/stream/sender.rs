@@ -32,6 +32,7 @@ const SEGMENT_BYTES_MIN: usize = 64;
 
 /// Invariant: `segments` cover the offsets from `acknowledged` to `sent`, in order. `in_flight_bytes` is the
 /// size of those in flight, and `lost_count` the number of the lost ones.
+#[derive(Clone)]
 pub struct Sender<Label> {
     /// The number of the stream; none before its first packet.
     stream: Option<u64>,
@@ -66,6 +67,7 @@ pub struct Sender<Label> {
     congestion: Congestion,
 }
 
+#[derive(Clone)]
 struct SentSegment {
     offsets: Range<u64>,
     state: State,
