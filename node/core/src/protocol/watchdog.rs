@@ -83,7 +83,9 @@ impl SaveWatch {
     /// Handles a heartbeat of the leader. The leader waits for this replica if it decides nothing of
     /// what it has sent here.
     pub fn heartbeat(&mut self, config: &Config, Leading { accepted, decided, .. }: Leading) {
-        let undecided_from = (self.is_overdue(config) && decided < accepted).then_some(decided);
+        // While a stream repeats the entries, the heartbeat omits them. They are still undecided.
+        let has_undecided = decided < accepted || self.undecided_from == Some(decided);
+        let undecided_from = (self.is_overdue(config) && has_undecided).then_some(decided);
         if core::mem::replace(&mut self.undecided_from, undecided_from) != undecided_from {
             self.awaited_ticks = 0;
         }
@@ -111,7 +113,7 @@ impl SaveWatch {
 
 #[cfg(test)]
 mod tests {
-    use super::super::ballot::{GroupId, Members, NodeId};
+    use super::super::ballot::{Ballot, GroupId, Members, NodeId};
     use super::*;
 
     /// Completes a write after `ticks`. Returns after how many ticks it counted as stalled.
@@ -120,6 +122,27 @@ mod tests {
         let stalled = (0..=ticks).filter(|waited| watch.tick(&config, *waited)).min();
         watch.completed();
         stalled
+    }
+
+    #[test]
+    fn blocked_replica_gives_way_although_some_heartbeats_omit_the_entry_that_waits() {
+        let config = Config::new(GroupId(0), NodeId(1), Members::new([NodeId(1)]));
+        let gives_way = |indexes: fn(u64) -> (u64, u64)| {
+            let mut watch = SaveWatch::default();
+            (0..200).any(|tick| {
+                let (decided, accepted) = indexes(tick);
+                let leading = Leading {
+                    ballot: Ballot::NONE,
+                    accepted: Index(accepted),
+                    decided: Index(decided),
+                };
+                watch.heartbeat(&config, leading);
+                watch.tick(&config, true, false)
+            })
+        };
+        assert!(gives_way(|tick| (7, 7 + tick % 2)));
+        assert!(!gives_way(|_| (7, 7)), "nothing waits");
+        assert!(!gives_way(|tick| (tick, tick + 1)), "the others decide");
     }
 
     #[test]
