@@ -177,6 +177,9 @@ pub const CLIENT: NodeId = NodeId(0);
 /// The default limit for the size of a datagram. We know of no network path that fragments this
 /// size.
 pub const DATAGRAM_BYTES: usize = 1_200;
+/// The largest key or command that fits such a datagram with its headers, rounded down.
+#[doc(hidden)]
+pub const SMALL_REQUEST_BYTES_MAX: usize = 1_000;
 /// The smallest limit for the size of a datagram that can be configured.
 pub const DATAGRAM_BYTES_MIN: usize = 512;
 /// The largest limit for the size of a datagram that can be configured, for networks with jumbo

@@ -485,7 +485,7 @@ impl Driver {
                         responder.announce(packet.format, client, group);
                     }
                     if let Body::Write(entry) = body
-                        && !pending_writes.admit((client, number), entry.len(), groups.now())
+                        && !pending_writes.admit((client, number), entry, groups.now())
                     {
                         return None;
                     }

@@ -14,7 +14,8 @@ use crate::wire::reassembly::Received;
 use crate::wire::stream::Stream;
 use crate::wire::{
     Dropped, Format, Frame, MESSAGE_BYTES_MAX, Mismatch, NodeId, Notice, Packer, Packet,
-    PacketKind, Reassembly, Request, RequestBody, ResponseBody, Token, Window,
+    PacketKind, Reassembly, Request, RequestBody, ResponseBody, SMALL_REQUEST_BYTES_MAX, Token,
+    Window,
 };
 
 /// The largest number of incomplete replies kept for each node: those that arrive at the same time,
@@ -23,9 +24,6 @@ const PARTIAL_MAX: usize = 64;
 
 /// A stream takes further requests while it holds less than this, or less than two congestion windows.
 const QUEUED_BYTES_MIN: usize = 64 << 10;
-
-/// Smaller requests never wait for room in a stream.
-const SMALL_BYTES_MAX: usize = 1_000;
 
 /// After this time without a packet from a node, the client assumes that the node has restarted and
 /// no longer accepts its token.
@@ -266,7 +264,7 @@ impl Transport for Link {
 
     fn has_room(&self, node: NodeId, size_bytes: usize) -> bool {
         // A request for a silent node must reach its timeout, and go on to another one.
-        size_bytes <= SMALL_BYTES_MAX
+        size_bytes <= SMALL_REQUEST_BYTES_MAX
             || self.peer(node).is_none_or(|peer| peer.has_room() || peer.stream.is_stalled())
     }
 
@@ -400,8 +398,7 @@ impl Peer {
     /// Packs a request, or queues it in the stream. Returns false if that is full, or still holds the request.
     fn stream_request(&mut self, request: &Request<'_>) -> bool {
         let is_queued = self.stream.queued().any(|number| *number == request.number);
-        let is_large =
-            matches!(request.body, RequestBody::Write(entry) if entry.len() > SMALL_BYTES_MAX);
+        let is_large = matches!(request.body, RequestBody::Write(entry) if entry.len() > SMALL_REQUEST_BYTES_MAX);
         if is_queued || is_large && !self.has_room() {
             return false;
         }

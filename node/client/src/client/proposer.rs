@@ -47,7 +47,7 @@ pub struct Sizes {
 }
 
 const SIZES: Sizes = Sizes {
-    small_bytes_max: 1_000,
+    small_bytes_max: crate::wire::SMALL_REQUEST_BYTES_MAX,
     part_bytes: PART_BYTES_MAX,
     window_bytes: 1 << 20,
     results_max: WINDOW,

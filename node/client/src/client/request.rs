@@ -8,11 +8,9 @@ use crate::config::Limits;
 use crate::placement::Table;
 use crate::reserved;
 use crate::wire::{
-    Command, GroupId, NodeId, Operation, Reply, RequestBody, Response, ResponseBody, SessionId,
+    Command, GroupId, NodeId, Operation, Reply, RequestBody, Response, ResponseBody,
+    SMALL_REQUEST_BYTES_MAX, SessionId,
 };
-
-/// The largest command that is sent to a node that probably does not lead. It fits into a datagram.
-const GUESS_BYTES_MAX: usize = 1_000;
 
 /// A request to a cluster.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -209,7 +207,7 @@ impl Kind {
     /// would only delay others, so only a query for the leader is sent.
     pub fn body(self, bytes: &[u8], is_guess: bool) -> RequestBody<'_> {
         match self {
-            _ if is_guess && self.is_command() && bytes.len() > GUESS_BYTES_MAX => {
+            _ if is_guess && self.is_command() && bytes.len() > SMALL_REQUEST_BYTES_MAX => {
                 // Commands of level 2 are for the only group, so any key will do.
                 let key =
                     Command::decode(bytes).ok().and_then(|it| it.operation.key_and_values().0);
