@@ -18,6 +18,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no leader in {{ $value }} of its groups. Run kv member list, and start or reconnect the members that do not reply."
 
+      - alert: QuorateLeaderStalled
+        expr: count without (group, exported_group) (quorate_is_stalled == 1) > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} leads, but decides no write in {{ $value }} of its groups. Run kv health, and check the disks of the followers and the links to them."
+
       - alert: QuoratePeerSuspected
         expr: count by (job, peer) (quorate_peer_is_suspected == 1) > 0
         for: 5m

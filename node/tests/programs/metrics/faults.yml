@@ -7,6 +7,8 @@ tests:
       - {series: 'up{job="quorate",instance="bad"}', values: 0+0x70}
       - {series: 'quorate_has_leader{job="quorate",instance="good",group="0"}', values: 1+0x70}
       - {series: 'quorate_has_leader{job="quorate",instance="bad",group="0"}', values: 0+0x70}
+      - {series: 'quorate_is_stalled{job="quorate",instance="good",group="0"}', values: 0+0x70}
+      - {series: 'quorate_is_stalled{job="quorate",instance="bad",group="0"}', values: 1+0x70}
       - {series: 'quorate_peer_is_suspected{job="quorate",instance="good",peer="3"}', values: 0+0x70}
       - {series: 'quorate_peer_is_suspected{job="quorate",instance="bad",peer="3"}', values: 1+0x70}
       - {series: 'quorate_is_voter{job="quorate",instance="good",group="0"}', values: 1+0x70}
@@ -40,5 +42,5 @@ tests:
       - expr: count by (instance, peer) (ALERTS{alertstate="firing"})
         eval_time: 65m
         exp_samples:
-          - {labels: '{instance="bad"}', value: 10}
+          - {labels: '{instance="bad"}', value: 11}
           - {labels: '{peer="3"}', value: 1}
