@@ -1,10 +1,11 @@
 //! The proxy between real sockets: routes, addresses, faults and counters.
 
 use std::net::{SocketAddr, UdpSocket};
+use std::process::Command;
 use std::time::{Duration, Instant};
 
 use quorate_client::wire::NodeId;
-use quorate_lab::internal::{Late, Lateness, MessageEvent};
+use quorate_lab::internal::{Bottleneck, Late, Lateness, MessageEvent};
 use quorate_lab::proxy::{Counts, Endpoint, Link, LinkFaults, Proxy};
 
 /// For actions that take milliseconds on an idle machine.
@@ -373,4 +374,77 @@ fn fault_of_a_trigger_affects_exactly_the_messages_after_the_counted_ones() {
     let counts = rig.settled(3);
     assert_eq!((counts.passed, counts.cut), (2, 1));
     assert_eq!([receive(&rig.b).0, receive(&rig.b).0], [numbered(0), numbered(1)]);
+}
+
+/// A packet of 1,000 bytes takes 200 ms, and eight fit the queue.
+const BOTTLENECK: Bottleneck = Bottleneck { rate_kbit: 40, queue_bytes: 8_000 };
+const PACKET_TIME: Duration = Duration::from_millis(200);
+const BURST: u8 = 30;
+
+/// Checks what arrives of a burst of numbered packets. `count`: the number that the queue has taken.
+fn assert_burst_loses_its_end(receiver: &UdpSocket, count: u64, started: Instant) {
+    // On a busy machine, packets leave the queue while the burst is still being sent.
+    let drained = (started.elapsed().as_millis() / PACKET_TIME.as_millis()) as u64;
+    assert!((8..=9 + drained).contains(&count), "{count} packets fit");
+
+    let numbers = Vec::from_iter((0..count).map(|_| receive(receiver).0[0]));
+    assert!(numbers.is_sorted() && numbers[..8] == [0, 1, 2, 3, 4, 5, 6, 7], "{numbers:?}");
+    assert!(started.elapsed() >= PACKET_TIME * (count as u32 - 2), "faster than the rate");
+}
+
+#[test]
+#[ignore = "slow"]
+fn burst_on_a_limited_link_loses_its_end() {
+    let rig = Rig::new(1);
+    rig.proxy.limit_links(&[Link::between(A, B)], BOTTLENECK);
+    let started = Instant::now();
+    (0..BURST).for_each(|number| rig.send(&[number; 1_000]));
+    while rig.counts().received < BURST.into() {
+        assert!(started.elapsed() < TIMEOUT, "{:?}", rig.counts());
+        std::thread::yield_now();
+    }
+    assert_burst_loses_its_end(&rig.b, u64::from(BURST) - rig.counts().crowded, started);
+}
+
+/// The same check as above, with the kernel in place of the proxy. The test runs itself in a namespace.
+#[test]
+#[ignore = "slow"]
+fn burst_behind_the_kernels_tbf_loses_its_end() {
+    const NAME: &str = "burst_behind_the_kernels_tbf_loses_its_end";
+    /// Those of Ethernet, IP and UDP, which `tbf` counts.
+    const HEADER_BYTES: usize = 42;
+
+    if std::env::var_os("BEHIND_TBF").is_none() {
+        let Bottleneck { rate_kbit, queue_bytes } = BOTTLENECK;
+        let in_namespace = |command: &str| {
+            let script = format!(
+                "PATH=$PATH:/usr/sbin; ip link set lo up && \
+                 tc qdisc add dev lo root tbf rate {rate_kbit}kbit burst 1100 limit {queue_bytes} && {command}"
+            );
+            let mut unshare = Command::new("unshare");
+            unshare.args(["--map-root-user", "--net", "sh", "-c", &script]);
+            unshare.arg(std::env::current_exe().expect("it runs")).env("BEHIND_TBF", "1").output()
+        };
+        if !in_namespace("true").is_ok_and(|output| output.status.success()) {
+            // The test harness would hide the output of `eprintln!`.
+            let line =
+                b"skipped: the comparison with tbf (needs iproute2, sch_tbf and user namespaces)\n";
+            return std::io::Write::write_all(&mut std::io::stderr(), line).expect("it is open");
+        }
+        let output =
+            in_namespace(&format!("\"$0\" --ignored --exact {NAME}")).expect("it ran before");
+        let said = String::from_utf8_lossy(&output.stdout);
+        return assert!(said.contains("1 passed"), "{said}");
+    }
+
+    let [sender, receiver] = [socket(), socket()];
+    let started = Instant::now();
+    for number in 0..BURST {
+        sender.send_to(&[number; 1_000 - HEADER_BYTES], address(&receiver)).expect("it is taken");
+    }
+    let statistics = Command::new("tc").args(["-s", "-j", "qdisc", "show", "dev", "lo"]).output();
+    let statistics: serde_json::Value =
+        serde_json::from_slice(&statistics.expect("it ran before").stdout).expect("JSON");
+    let dropped = statistics[0]["drops"].as_u64().expect("a number");
+    assert_burst_loses_its_end(&receiver, u64::from(BURST) - dropped, started);
 }

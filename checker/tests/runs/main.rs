@@ -36,6 +36,7 @@ mod kafka;
 mod machine;
 mod maelstrom;
 mod members;
+mod narrow_links;
 mod nested;
 mod passwords;
 mod promises;

@@ -50,7 +50,7 @@ use crate::{node, read_json, run, shared, text};
 
 /// The releases with pins of their command lines.
 const RELEASES: [&str; 4] = ["e7f1d74", "7925483", "6e8fbaa", "07bcf0e"];
-const RUNS: [&str; 11] = [
+const RUNS: [&str; 12] = [
     "d4d5065/run",
     "e7f1d74/run",
     "7925483/run",
@@ -62,6 +62,7 @@ const RUNS: [&str; 11] = [
     "6e8fbaa/maelstrom",
     "0.4/running",
     "07bcf0e/run",
+    "0.5/captured",
 ];
 
 fn pinned(release: &str, name: &str) -> PathBuf {
@@ -265,10 +266,15 @@ fn maelstrom_run_of_6e8fbaa_is_replayed_with_the_same_json_keys() {
 }
 
 #[test]
-fn runs_of_0_4_keep_their_verdicts_and_get_reports() {
-    for (sample, code, words) in
-        [("0.4/storm", 1, "lost write"), ("0.4/commands", 0, "serial_driver_transfer")]
-    {
+fn runs_keep_their_verdicts_and_get_reports() {
+    for (sample, code, words) in [
+        ("0.4/storm", 1, "lost write"),
+        ("0.4/commands", 0, "serial_driver_transfer"),
+        ("0.5/shrunk", 1, "lost element"),
+        ("0.5/collapse", 4, "on links of limited rate"),
+        // Only capture.pcapng has the writes to disks.
+        ("0.5/captured", 0, "QUORWAL"),
+    ] {
         let store = store_of(sample);
         let run = store.path().join("run");
         let summary = checker("summary").arg(&run).output().expect("it runs");
@@ -331,4 +337,23 @@ fn campaign_of_07bcf0e_is_summarised_also_from_its_journal_alone() {
     assert_summary();
     fs::remove_dir_all(campaign.join("bank-power-loss")).expect("it is ours");
     assert_summary();
+}
+
+#[test]
+fn search_of_0_5_is_summarised_from_its_journal() {
+    let store = store_of("0.5/search");
+    let output = checker("summary").arg(store.path().join("run")).output().expect("it runs");
+    let said = text(&output);
+    assert_eq!(output.status.code(), Some(1), "{said}");
+    for part in ["first in 6: key k0: lost element", "triggers: 5 of 69 timed out", "5 valid"] {
+        assert!(said.contains(part), "{part}: {said}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn run_of_0_5_is_replayed_with_the_same_json_keys() {
+    if machine::has(Feature::Scheduler) {
+        assert_replay_writes_the_same_keys("0.5/captured");
+    }
 }

@@ -1,7 +1,7 @@
 //! Links of limited rate. A packet waits for those before it in a queue of limited size, and is dropped if it
 //! does not fit. So a burst loses its end, which random loss never does.
 //!
-//! This is the kernel's `tbf` with a burst of one packet. `tests/bottleneck.rs` compares the two.
+//! This is the kernel's `tbf` with a burst of one packet. `tests/proxy.rs` compares the two.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};

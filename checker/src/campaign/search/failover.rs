@@ -126,6 +126,13 @@ mod tests {
     use super::*;
     use crate::faults::kinds::partition::PARTITION;
 
+    #[test]
+    fn survey_of_0_5_is_read() {
+        let cache = Cache::open(Path::new("tests/releases/0.5/search"), "52fdec0ae4b6f8cd");
+        let failover = cache.stored.expect("it is plausible").measurement.failover;
+        assert_eq!(failover.map(|failover| failover.time_ms), Some(597));
+    }
+
     fn fault(duration_ms: u64) -> FaultRecord {
         let mut fault = FaultRecord::new(PARTITION, String::new(), 7_000_000);
         fault.healed = Some((7 + duration_ms) * 1_000_000);

@@ -69,6 +69,20 @@ fn named_kinds_keep_their_aims_and_no_other_kind_occurs() {
 }
 
 #[test]
+fn links_are_limited_in_one_style_which_has_large_values_and_a_node_that_catches_up() {
+    let mut seeds = rotation("", None);
+    seeds.retain(|seed| seed.nemesis.iter().any(|kind| kind.limits_rate));
+    let [seed] = &seeds[..] else { panic!("{} seeds", seeds.len()) };
+    assert_eq!(style(seed), "narrow links");
+    assert!(seed.background_bytes_max > Some(32 << 10));
+    let [_, limit, absence] = &seed.schedule.steps[..] else { panic!("{:?}", seed.schedule) };
+    assert!(limit.at_ms < absence.at_ms && absence.heal_ms < limit.heal_ms);
+
+    let without = rotation("--nemesis all,-bandwidth", None);
+    assert!(without.iter().all(|seed| style(seed) != "narrow links"));
+}
+
+#[test]
 fn fault_of_a_description_occurs_only_in_its_workloads() {
     let dir = tempfile::tempdir().expect("a directory");
     let file = dir.path().join("own.toml");

@@ -200,7 +200,16 @@ impl PeerLink {
 mod tests {
     use super::*;
     use crate::protocol::{Ballot, DiskId, Entries};
-    use crate::wire::{ClusterId, DATAGRAM_BYTES, Keyring};
+    use crate::wire::{ClusterId, DATAGRAM_BYTES, Keyring, Token};
+
+    /// Release 0.5 recognises streams by these three marks.
+    #[test]
+    fn offers_of_streams_keep_their_encoding() {
+        let of_node = Format::of(None).offering_streams(NodeId(3));
+        assert_eq!(of_node, Format::Four { cluster_id: None, members: 3 });
+        assert_eq!(Token::HEAD_WITH_STREAM.flags, 1);
+        assert!(Token(*b"\0\0\0\0\0\0\0\x40any tag.").offers_streams());
+    }
 
     #[test]
     fn late_packet_of_format_3_leaves_the_stream_encrypted() {

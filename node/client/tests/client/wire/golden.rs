@@ -1,17 +1,19 @@
 //! Golden files: each contains the packet of one sample, field by field.
 
 use super::samples::{Sample, all};
-use super::{Any, AnyRequest, N1, N2, keys, packer, sealed};
+use super::{Any, AnyRequest, GROUP, N1, N2, NAMES, keys, packer, sealed};
+use quorate_client::internal::Stream;
 use quorate_client::wire::{
     CLIENT, DATAGRAM_BYTES, DATAGRAM_BYTES_MIN, Introduction, NodeId, Packet, PacketKind,
     Reassembly, Relay, ResponseBody, Tokens, challenge,
 };
-use quorate_client::wire::{Known, Version};
+use quorate_client::wire::{Known, Response, Version};
 use quorate_core::protocol::DiskId;
 use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::fs;
 use std::path::PathBuf;
+use std::time::Instant;
 
 const HEADER: &str = "magic and version 4, kind 1, zero 1, source 2, destination 2, \
                       cluster tag 8, boot 8, packet number 8";
@@ -131,6 +133,38 @@ fn fragments_equal_their_golden_file() {
 }
 
 #[test]
+fn segments_and_their_acknowledgement_equal_their_golden_files() {
+    let now = Instant::now();
+    let json: String = ('a'..='z').cycle().take(600).collect();
+    let body = ResponseBody::Status(json.into());
+    let response = Response { client: NAMES.0, number: NAMES.1, group: GROUP, body };
+    let mut sender = Stream::new(DATAGRAM_BYTES_MIN);
+    let mut of_sender = packer(PacketKind::Response, DATAGRAM_BYTES_MIN);
+    sender.response(&mut of_sender, &response, ()).expect("it is small enough");
+    sender.transmit(&mut of_sender, now);
+    let layout = format!("{HEADER}, {FRAME}, stream 8, offset 8, bytes *");
+    let title = "Response: a status of 600 bytes, in a stream";
+    let segments = golden(title, "segment", &sealed(&mut of_sender), &[layout.clone(), layout]);
+
+    let mut receiver = Stream::<()>::new(DATAGRAM_BYTES_MIN);
+    let open = |datagram| Packet::open(datagram, &keys(CLIENT)).expect("a golden packet");
+    receiver.receive(&open(&segments[1]), now).expect("a sound segment");
+    let mut of_receiver = packer(PacketKind::Request, DATAGRAM_BYTES_MIN);
+    receiver.acknowledge(&mut of_receiver);
+    let fields = "stream 8, packet 8, complete 8, start of a range 4, its end 4";
+    let layout = format!("{HEADER}, {TOKEN}, {FRAME}, {fields}");
+    golden(
+        "Request: only the second segment has arrived",
+        "ack",
+        &sealed(&mut of_receiver),
+        &[layout],
+    );
+
+    receiver.receive(&open(&segments[0]), now).expect("a sound segment");
+    assert_eq!(receiver.next_message().expect("it is complete").response(), Ok(response));
+}
+
+#[test]
 fn packet_of_several_frames_equals_its_golden_file() {
     let mut packer = packer(PacketKind::Request, DATAGRAM_BYTES);
     let keys = [b"k1", b"k2"].map(|key| Any::Request(AnyRequest::Read(key.to_vec())));
@@ -187,7 +221,7 @@ fn every_golden_file_belongs_to_a_test() {
     let known: BTreeSet<_> = all()
         .iter()
         .map(|s| s.file)
-        .chain(["fragment", "batch", "challenge", "introduction"])
+        .chain(["fragment", "batch", "challenge", "introduction", "segment", "ack"])
         .map(path)
         .collect();
     let dir = path("").with_file_name("");
