@@ -152,9 +152,10 @@ Manual:
   docs/tasks/runs.md           see the section Files of a run
 
 Exit codes (the first in this list that applies to a run):
+  255  the checker failed
   1    invalid
   4    no verdict, a node ended unexpectedly, or the system did not recover
+  254  a result cannot be read; also for bad arguments, or no runs in the directory
   2    unknown
   3    vacuous
-  0    valid
-  254  bad arguments, or no runs in the directory";
+  0    valid";
