@@ -112,7 +112,7 @@ fn run_in_process(plan: &Plan, options: &RunOptions) -> SeedResult {
 
 /// Runs `checker worker`.
 pub(crate) fn work(line: WorkerLine) -> io::Result<()> {
-    let plan: Plan = serde_json::from_value(serde_json::from_reader(io::stdin())?)?;
+    let plan = Plan::from_json(serde_json::from_reader(io::stdin())?)?;
     let mut options = RunOptions::new(&line.store).map_err(io::Error::other)?;
     options.keeps_data = line.keep_data;
     options.is_latest = line.latest;

@@ -116,10 +116,7 @@ fn mask_files_below(dir: &Path, spared: &[PathBuf]) -> io::Result<()> {
 }
 
 fn with_texts_of(stored: Json, plan: Plan) -> Plan {
-    Plan {
-        original: plan.original,
-        ..serde_json::from_value(stored).expect("only texts have changed")
-    }
+    Plan { original: plan.original, ..Plan::from_json(stored).expect("only texts have changed") }
 }
 
 pub(crate) fn learn_from_description(system: &Source) {

@@ -37,6 +37,20 @@ const LANES_BESIDE_CLIENTS: usize = 2;
 const PAUSE_BESIDE_CLIENTS: Duration = Duration::from_secs(1);
 
 impl Plan {
+    /// Reads a stored plan. A fault of a description may have the name of a kind that a later release has added.
+    /// Only the schedule shows which of the two the name means.
+    pub(crate) fn from_json(stored: serde_json::Value) -> serde_json::Result<Plan> {
+        let mut plan: Plan = serde_json::from_value(stored)?;
+        let scheduled = Vec::from_iter(plan.schedule.steps.iter().map(|step| step.fault.kind()));
+        let requested = plan.requests.iter_mut().map(|request| &mut request.kind);
+        for kind in plan.nemesis.iter_mut().chain(requested) {
+            if let Some(namesake) = scheduled.iter().find(|other| other.name == kind.name) {
+                *kind = *namesake;
+            }
+        }
+        Ok(plan)
+    }
+
     /// Duration of the load.
     pub fn time_limit(&self) -> Duration {
         Duration::from_millis(self.time_limit_ms)

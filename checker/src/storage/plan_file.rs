@@ -42,7 +42,7 @@ impl Plan {
         if let Some(why) = why {
             return Err(Error::malformed(&file, why));
         }
-        serde_json::from_value(test).map_err(|error| Error::malformed(&file, error))
+        Plan::from_json(test).map_err(|error| Error::malformed(&file, error))
     }
 
     /// The version of the checker that has made the run in `dir`, unless it is this one.
