@@ -61,14 +61,17 @@ impl Output<'_> {
                 "writes stopped {}, and none succeeded for over {timeout_s} s without a fault: {error}",
                 self.start_of_outage(*since_ns)
             ),
-            Fact::LinksCongested { since_ns, sent_bytes, capacity_bytes, error } => format!(
-                "writes stopped {}, and none succeeded for over {timeout_s} s on links of limited rate. \
-                 Each link could carry {:.0} MB meanwhile, and clients have sent {:.1} MB in the whole run. \
-                 Look for a message that overflows the queue each time that it is repeated: {error}",
-                self.start_of_outage(*since_ns),
-                *capacity_bytes as f64 / 1e6,
-                *sent_bytes as f64 / 1e6
-            ),
+            Fact::LinksCongested { since_ns, waited_ns, bottleneck, moved_bytes, error } => {
+                format!(
+                    "writes stopped {}, and none succeeded for over {} s on links of {bottleneck}: {error}. \
+                 Each link could carry {:.0} MB meanwhile, and clients have moved {:.1} MB in the whole run, \
+                 so look for a message that overflows the queue each time that it is repeated",
+                    self.start_of_outage(*since_ns),
+                    waited_ns / 1_000_000_000,
+                    bottleneck.bytes_in(*waited_ns) as f64 / 1e6,
+                    *moved_bytes as f64 / 1e6
+                )
+            }
             Fact::NodeGivenUp { node, cause } => format!(
                 "n{node} refuses to start after {cause}. That is allowed, but its data cannot be checked; \
                  to test the other faults, leave {cause} out of --nemesis"

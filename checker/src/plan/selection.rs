@@ -139,6 +139,11 @@ impl Plan {
             );
         }
 
+        let limits_rate = self.nemesis.iter().any(|kind| kind.limits_rate);
+        if limits_rate && has_small_values && self.search.is_none() {
+            caveats.push("no large value meets the limited links; give --value-size 1..64k");
+        }
+
         let could_aim = self.nodes > 1 && !self.nemesis.is_empty();
         if could_aim && !profile.finds_leader && !self.workload.is_of_maelstrom() {
             caveats.push(if self.running.is_some() {
@@ -211,7 +216,7 @@ mod tests {
     use super::*;
     use crate::described::Source;
     use crate::faults::draw;
-    use crate::faults::kinds::{ALL, clock, disk, kill, links, member};
+    use crate::faults::kinds::{ALL, bandwidth, clock, disk, kill, links, member, own};
 
     const IDS: [NodeId; 3] = [NodeId(1), NodeId(2), NodeId(3)];
 
@@ -264,6 +269,25 @@ mod tests {
         let list = of(&[KILL, PARTITION, kill::POWER_LOSS], false);
         assert!(!draws(&list, "voters"));
         assert!(list.caveats()[0].starts_with("no follower is killed"));
+    }
+
+    #[test]
+    fn limited_links_without_large_values_are_mentioned() {
+        let mut plan = of(&[bandwidth::BANDWIDTH], false);
+        assert!(plan.caveats()[0].starts_with("no large value meets"));
+        plan.value_bytes = Some(1..=64_000);
+        assert!(plan.caveats().is_empty());
+    }
+
+    #[test]
+    fn stored_fault_of_a_description_stays_one_although_a_kind_has_its_name() {
+        let own = own::kind("bandwidth").expect("release 0.4 allows it");
+        for kind in [own, bandwidth::BANDWIDTH] {
+            let mut plan = Plan { requests: vec![kind.into()], ..of(&[kind], false) };
+            plan.schedule = draw(1, &plan.options(&IDS));
+            let read = Plan::from_json(plan.json()).expect("it was just written");
+            assert_eq!([read.nemesis[0].needs, read.requests[0].kind.needs], [kind.needs; 2]);
+        }
     }
 
     #[test]

@@ -36,12 +36,15 @@ const FIRST_PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 /// Fewer failures do not show an outage, and fewer successes do not show that writes work.
 const OPERATIONS_MIN: u64 = 3;
 
-/// A sound system may send each written byte this many times over one link: as an entry and in a snapshot, and
+/// A sound system may send each byte of a value this many times over one link: as an entry and in a snapshot, and
 /// in an encoding that doubles its size.
 const COPIES_PER_LINK_MAX: u64 = 4;
 
 /// If the data of a run would need a limited link for longer than this, a stall says nothing about the system.
 const TRANSFER_TIME_MAX: Duration = Duration::from_secs(60);
+
+/// The history notes a wait for a write through limited links after this time.
+const LIMIT_NOTE_DELAY: Duration = Duration::from_secs(2);
 
 pub(super) struct Recovery<'a> {
     context: &'a RunContext<'a>,
@@ -173,7 +176,7 @@ impl<'a> Recovery<'a> {
     }
 
     /// Waits for a write to succeed while links are limited. Records a failure if none does in the recovery
-    /// timeout, plus the time in which such a link carries all data that clients have sent.
+    /// timeout, plus the time in which such a link carries all values that clients have written or read.
     pub fn await_write_through(&self, bottleneck: Bottleneck) {
         let RunContext { plan, policy, nodes, recorder, sizes, .. } = self.context;
         // Reads that return many large values could fill the links, and their sizes are not counted.
@@ -185,10 +188,11 @@ impl<'a> Recovery<'a> {
         }
 
         let started_ns = recorder.now_ns();
+        let mut note_at = Some(Instant::now() + LIMIT_NOTE_DELAY);
         while self.sleep_until(Instant::now() + POLL_INTERVAL) {
             let writes = recorder.availability().writes;
-            let sent_bytes = recorder.written_bytes() + sizes.sent_bytes();
-            let transfer_time = bottleneck.time_for(COPIES_PER_LINK_MAX * sent_bytes);
+            let moved_bytes = recorder.written_bytes() + sizes.moved_bytes();
+            let transfer_time = bottleneck.time_for(COPIES_PER_LINK_MAX * moved_bytes);
             let has_other_cause = nodes.changing().is_some()
                 || nodes.ids().into_iter().any(|id| nodes.has_met_disk_failure(id));
             if writes.served_ns > Some(started_ns)
@@ -198,13 +202,22 @@ impl<'a> Recovery<'a> {
                 return;
             }
 
+            if note_at.take_if(|note_at| *note_at <= Instant::now()).is_some() {
+                recorder.note("the links stay limited until a write succeeds");
+            }
             let due_ns = started_ns + transfer_time.as_nanos() as u64;
             if due_ns <= recorder.now_ns() && self.is_overdue(due_ns) {
                 if let Some(Outage { since_ns, last_error: error, .. }) = writes.outage
                     && !nodes.is_frozen()
                 {
-                    let capacity_bytes = bottleneck.bytes_in(recorder.now_ns() - started_ns);
-                    let fact = Fact::LinksCongested { since_ns, sent_bytes, capacity_bytes, error };
+                    let waited_ns = recorder.now_ns() - started_ns;
+                    let fact = Fact::LinksCongested {
+                        since_ns,
+                        waited_ns,
+                        bottleneck,
+                        moved_bytes,
+                        error,
+                    };
                     self.context.add_failure(fact);
                 }
                 return;

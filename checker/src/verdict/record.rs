@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::SystemTime;
 
-use quorate_lab::internal::MessageEvent;
+use quorate_lab::internal::{Bottleneck, MessageEvent};
 use serde::{Deserialize, Serialize};
 
 use crate::assertions::Assertion;
@@ -129,12 +129,13 @@ pub(crate) enum Fact {
         since_ns: u64,
         error: String,
     },
-    /// No write succeeded while links were limited, although each could carry `capacity_bytes` meanwhile.
-    /// `sent_bytes`: the size of all values that clients have sent in the run.
+    /// No write succeeded in `waited_ns`, while links were limited. `moved_bytes`: the size of all values that
+    /// clients have tried to write or read in the run.
     LinksCongested {
         since_ns: u64,
-        sent_bytes: u64,
-        capacity_bytes: u64,
+        waited_ns: u64,
+        bottleneck: Bottleneck,
+        moved_bytes: u64,
         error: String,
     },
     /// A node did not become ready after the load.

@@ -30,7 +30,7 @@ fn datagram_that_overflows_the_queue_is_a_congestion_collapse() {
     let (output, rules) = run_raft("--set transport=udp --rate 10 --value-size 30k");
     assert_eq!(output.status.code(), Some(4), "{}", text(&output));
     assert!(rules.contains(&String::from("congestion-collapse")), "{rules:?}");
-    assert!(text(&output).contains("on links of limited rate"), "{}", text(&output));
+    assert!(text(&output).contains("overflows the queue"), "{}", text(&output));
 }
 
 #[test]

@@ -271,7 +271,7 @@ fn runs_keep_their_verdicts_and_get_reports() {
         ("0.4/storm", 1, "lost write"),
         ("0.4/commands", 0, "serial_driver_transfer"),
         ("0.5/shrunk", 1, "lost element"),
-        ("0.5/collapse", 4, "on links of limited rate"),
+        ("0.5/collapse", 4, "overflows the queue"),
         // Only capture.pcapng has the writes to disks.
         ("0.5/captured", 0, "QUORWAL"),
     ] {

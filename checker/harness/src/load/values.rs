@@ -30,8 +30,10 @@ struct Known {
     written_bytes: usize,
     /// The sum of the sizes of the values that were written.
     total_bytes: u64,
-    /// The same for all values that were sent to the system, whatever the outcome.
-    sent_bytes: u64,
+    /// See [`Sizes::moved_bytes`].
+    moved_bytes: u64,
+    /// The size of the largest value that was sent for each key.
+    largest_of_key: HashMap<usize, usize>,
     /// The size and the error of each larger one that failed.
     refused: Vec<(usize, String)>,
 }
@@ -55,9 +57,21 @@ impl Sizes {
         lock(&self.0).total_bytes
     }
 
-    /// As [`Sizes::total_bytes`], with the values of writes that have failed or not ended.
-    pub fn sent_bytes(&self) -> u64 {
-        lock(&self.0).sent_bytes
+    /// The size of the padded values that operations have sent or may have read, whatever their outcomes. One
+    /// that writes nothing counts as a read of the largest value of its key.
+    pub fn moved_bytes(&self) -> u64 {
+        lock(&self.0).moved_bytes
+    }
+
+    fn count_operation(&self, key: usize, largest_bytes: usize, sent_bytes: u64) {
+        let mut known = lock(&self.0);
+        if largest_bytes > 0 {
+            let of_key = known.largest_of_key.entry(key).or_default();
+            *of_key = largest_bytes.max(*of_key);
+            known.moved_bytes += sent_bytes;
+        } else {
+            known.moved_bytes += known.largest_of_key.get(&key).copied().unwrap_or(0) as u64;
+        }
     }
 
     /// If the system seems to refuse values for their size: the smallest of them, and its error.
@@ -137,8 +151,8 @@ impl Client for Padded {
             let size_bytes = known.bytes.get(value).copied().unwrap_or(0);
             largest = largest.max(size_bytes);
             sum += size_bytes as u64;
-            known.sent_bytes += size_bytes as u64;
         }
+        sizes.count_operation(operation.key, largest, sum);
         for_texts(&mut padded.argument, &mut |text| {
             sizes.padded(text).into_iter().for_each(|it| *text = it)
         });
@@ -204,6 +218,19 @@ mod tests {
         fn reconnect(&mut self) -> io::Result<()> {
             Ok(())
         }
+    }
+
+    #[test]
+    fn reads_and_failed_writes_count_as_moved_bytes() {
+        let sizes = Arc::<Sizes>::default();
+        let mut client =
+            Padded::new(Box::new(Register(Arc::default())), sizes.clone(), Some(2_000..=2_000));
+        client.perform(0, &read(0));
+        assert_eq!(sizes.moved_bytes(), 0);
+        client.perform(0, &write(0, "0.1".into()));
+        client.perform(0, &read(0));
+        client.perform(0, &read(1));
+        assert_eq!((sizes.moved_bytes(), sizes.total_bytes()), (4_000, 0));
     }
 
     #[test]

@@ -4,6 +4,7 @@
 //! This is the kernel's `tbf` with a burst of one packet. `tests/proxy.rs` compares the two.
 
 use std::collections::BTreeMap;
+use std::fmt::{self, Display};
 use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
@@ -32,12 +33,20 @@ impl Bottleneck {
     }
 }
 
+impl Display for Bottleneck {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let rate_mbit = f64::from(self.rate_kbit) / 1000.0;
+        let queue_kib = f64::from(self.queue_bytes) / 1024.0;
+        write!(f, "{rate_mbit} Mbit/s, queue of {queue_kib:.0} KiB")
+    }
+}
+
 /// The queues of the limited links.
 #[derive(Default)]
 pub(super) struct Queues {
     queues: BTreeMap<Link, Queue>,
     /// Number of packets that have waited in a queue, or found it full.
-    affected: u64,
+    pub affected: u64,
 }
 
 struct Queue {

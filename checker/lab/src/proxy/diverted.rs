@@ -114,6 +114,7 @@ impl Diverted {
             // The kernel sees no loss, so it does not slow down. Its packets wait here instead.
             let until_room = links.queues.time_until_room(link, segment.sent.len(), now);
             if !faults.cut && !until_room.is_zero() {
+                links.queues.affected += u64::from(segment.due.is_none());
                 segment.due = Some(now + until_room);
                 continue;
             }

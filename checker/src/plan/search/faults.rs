@@ -133,7 +133,12 @@ impl SearchPlanner<'_> {
             kind.spaced_weight.unwrap_or(if storm_kinds.contains(&kind) { 0.0 } else { 1.0 })
         };
         let weighted = self.base.nemesis.iter().map(|kind| (*kind, weight(*kind)));
-        weighted.filter(|(_, weight)| *weight > 0.0).collect()
+        weighted.filter(|(kind, weight)| *weight > 0.0 && self.suits_any_style(*kind)).collect()
+    }
+
+    /// Limited links need large values, so they stay in their own style, unless the user has named them.
+    fn suits_any_style(&self, kind: Kind) -> bool {
+        !kind.limits_rate || self.base.named_kinds().contains(&kind)
     }
 
     /// Kills hit crash points only on simulated disks.
@@ -265,7 +270,7 @@ impl SearchPlanner<'_> {
     /// Half of the faults are of the kinds that every system meets.
     fn draw_long_faults(&self, plan: &mut Plan, random: &mut Rng) -> Schedule {
         let mut kinds = self.allowed(plan, &self.base.nemesis);
-        kinds.retain(|kind| !kind.limits_rate || self.base.named_kinds().contains(kind));
+        kinds.retain(|kind| self.suits_any_style(*kind));
         let mut essential = kinds.clone();
         essential.retain(|kind| kind.is_essential(plan.nodes));
 

@@ -29,6 +29,9 @@ const WRITE_ONCE_KEYS: u64 = 60;
 /// The largest value on limited links. It overflows their queues, but leaves the slowest of them mostly idle.
 const NARROW_VALUE_BYTES_MAX: usize = 64 << 10;
 
+/// The least limit up to which values are padded.
+const PADDED_BYTES_MIN: usize = 100;
+
 /// The share of the seeds whose values are padded.
 const PADDED_SHARE: f64 = 0.12;
 
@@ -67,6 +70,9 @@ impl SearchPlanner<'_> {
                 _ => 0,
             };
             draw_values(plan, large_bytes_max, random);
+            if style == Style::NarrowLinks && plan.background_bytes_max.is_none() {
+                plan.value_bytes = padded_bytes_max(plan).map(|most_bytes| 1..=most_bytes);
+            }
         }
         if plan.system.is_none() {
             draw_limits_of_quorate(plan, random);
@@ -144,19 +150,20 @@ fn draw_values(plan: &mut Plan, large_bytes_max: usize, random: &mut Rng) {
     }
 }
 
-/// Sizes up to the limit of the system; `None` if that is unknown, or the workload allows none.
 fn draw_value_sizes(plan: &Plan, random: &mut Rng) -> Option<RangeInclusive<usize>> {
-    const LEAST_BYTES: usize = 100;
+    let most_bytes = padded_bytes_max(plan)?;
+    Some(1..=draw_logarithmic(random, PADDED_BYTES_MIN as f64..=most_bytes as f64) as usize)
+}
+
+/// The largest padded value; `None` if the limit of the system is unknown, or the workload allows none.
+fn padded_bytes_max(plan: &Plan) -> Option<usize> {
     let most_bytes = plan.profile().value_bytes_max.min(match plan.workload.values {
         Values::Fixed => 0,
         // Each read returns all values of its key.
         Values::Collected => 2 << 10,
         _ => 64 << 10,
     });
-    if most_bytes < LEAST_BYTES {
-        return None;
-    }
-    Some(1..=draw_logarithmic(random, LEAST_BYTES as f64..=most_bytes as f64) as usize)
+    (most_bytes >= PADDED_BYTES_MIN).then_some(most_bytes)
 }
 
 /// What the field `vary` is to a description. With the smallest limits, a node that misses a few writes needs

@@ -78,6 +78,11 @@ fn links_are_limited_in_one_style_which_has_large_values_and_a_node_that_catches
     let [_, limit, absence] = &seed.schedule.steps[..] else { panic!("{:?}", seed.schedule) };
     assert!(limit.at_ms < absence.at_ms && absence.heal_ms < limit.heal_ms);
 
+    let named = rotation("--nemesis bandwidth --rate 15", None);
+    assert!(named.iter().all(|seed| !seed.schedule.steps.is_empty()));
+    let narrow = named.iter().find(|seed| style(seed) == "narrow links").expect("it has a turn");
+    assert!(narrow.value_bytes.as_ref().is_some_and(|sizes| *sizes.end() > 32 << 10));
+
     let without = rotation("--nemesis all,-bandwidth", None);
     assert!(without.iter().all(|seed| style(seed) != "narrow links"));
 }

@@ -19,7 +19,13 @@ pub(super) fn facts(node: u16) -> Vec<(Fact, Verdict)> {
         (Fact::NodeNotReady { node, error: text() }, Crashed),
         (Fact::WritesStalled { since_ns: 0, error: text() }, Crashed),
         (
-            Fact::LinksCongested { since_ns: 0, sent_bytes: 1, capacity_bytes: 9, error: text() },
+            Fact::LinksCongested {
+                since_ns: 0,
+                waited_ns: 9,
+                bottleneck: quorate_lab::internal::Bottleneck { rate_kbit: 1, queue_bytes: 1 },
+                moved_bytes: 1,
+                error: text(),
+            },
             Crashed,
         ),
         (Fact::ProtocolError { error: text() }, Crashed),

@@ -18,7 +18,6 @@ pub const BANDWIDTH: Kind = Kind(&Row {
     nodes_min: 2,
     limits_rate: true,
     affects_only_messages: true,
-    spaced_weight: Some(0.0),
     aims: Aims::revealing(&[All, Leader]),
     draw,
     choose: with_short_queue,
@@ -54,9 +53,7 @@ impl Injection for LimitedLinks {
     }
 
     fn detail(&self) -> String {
-        let rate_mbit = f64::from(self.bottleneck.rate_kbit) / 1000.0;
-        let queue_kib = f64::from(self.bottleneck.queue_bytes) / 1024.0;
-        format!(": {rate_mbit} Mbit/s, queue of {queue_kib:.0} KiB")
+        format!(": {}", self.bottleneck)
     }
 
     fn check(&self) -> Result<(), String> {
