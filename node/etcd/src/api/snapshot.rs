@@ -27,8 +27,9 @@ struct Blobs {
     remaining_bytes: u64,
 }
 
-pub fn snapshot(client: Client, _: Messages<Empty>) -> Messages<SnapshotResponse> {
-    start(client).try_flatten_stream().boxed()
+pub fn snapshot(client: Client, requests: Messages<Empty>) -> Messages<SnapshotResponse> {
+    // If a connection is closed with an unread request, the kernel resets it, and drops the end of the response.
+    requests.into_future().then(|_| start(client)).try_flatten_stream().boxed()
 }
 
 async fn start(client: Client) -> Result<Messages<SnapshotResponse>> {

@@ -1,7 +1,10 @@
 //! etcd's snapshots, out of a node and into one. `scripts/etcd.sh switch` gives them to a real etcd.
 
 use std::fs;
+use std::io::{Read, Write};
+use std::net::TcpStream;
 use std::path::Path;
+use std::time::Duration;
 
 use crate::client::{Client, bytes, put, txn};
 use crate::cluster::{ANY_PORT, Cluster, Node, eventually};
@@ -132,6 +135,23 @@ async fn member_without_a_leader_saves_what_it_has_but_nothing_before_it_has_app
     let client = Client::connect(cluster.nodes[0].port).await;
     let refusal = client.call::<SnapshotResponse>("Maintenance/Snapshot", Empty {}).await;
     assert_eq!(refusal.unwrap_err().0, tonic::Code::Unavailable);
+}
+
+#[tokio::test]
+async fn snapshot_waits_for_a_request_that_follows_its_headers_late() {
+    let (node, _client, _dir) = Node::single(&[]).await;
+    let mut stream = TcpStream::connect(("127.0.0.1", node.port)).unwrap();
+    let head = "POST /v3/maintenance/snapshot HTTP/1.1\r\nHost: a\r\nConnection: close\r\nContent-Length: 2\r\n\r\n";
+    stream.write_all(head.as_bytes()).unwrap();
+    stream.set_read_timeout(Some(Duration::from_millis(300))).unwrap();
+    let mut early = Vec::new();
+    assert!(stream.read_to_end(&mut early).is_err(), "closed with an unread request");
+
+    stream.write_all(b"{}").unwrap();
+    stream.set_read_timeout(None).unwrap();
+    let mut response = String::new();
+    stream.read_to_string(&mut response).unwrap();
+    assert!(response.contains("\"blob\"") && response.ends_with("\r\n0\r\n\r\n"));
 }
 
 #[tokio::test]
