@@ -84,7 +84,9 @@ impl TestOptions {
         }
         if matches!(mode, Mode::Maelstrom(_)) {
             // The load is never extended, so each kind must have its turn within the time limit.
-            let most_ms = load.time_limit_ms * 100 / (115 * faults.kinds.len().max(1) as u64 + 5);
+            let is_named = |kind| faults.requests.iter().any(|request| request.kind == kind);
+            let kinds = faults.kinds.iter().filter(|kind| !kind.limits_rate || is_named(**kind));
+            let most_ms = load.time_limit_ms * 100 / (115 * kinds.count().max(1) as u64 + 5);
             faults.interval_ms = faults.interval_ms.min(most_ms).max(1);
         }
 
