@@ -119,7 +119,7 @@ impl World {
         }
     }
 
-    /// Tells a replica which of its messages are still in a stream, before its retransmission tick.
+    /// Reports to a replica which of its messages are still in a stream, before its retransmission tick.
     pub(super) fn note_transit(&mut self, at: usize) {
         let now = self.now();
         let node = &mut self.nodes[at];

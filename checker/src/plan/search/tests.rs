@@ -181,6 +181,7 @@ fn one_rotation_has_each_style_each_setting_and_each_workload_without_an_anomaly
         "five nodes",
         "large data",
         "long faults",
+        "narrow links",
         "relay",
         "relay with restarts",
         "short",
@@ -196,8 +197,9 @@ fn one_rotation_has_each_style_each_setting_and_each_workload_without_an_anomaly
 
     for seed in &seeds {
         let has_large_values = seed.background_bytes_max.is_some();
-        assert_eq!(has_large_values, style(seed) == "large data");
-        assert!(!has_large_values || seed.nemesis.contains(&ERROR) || seed.nemesis.contains(&FULL));
+        let is_large_data = style(seed) == "large data";
+        assert_eq!(has_large_values, is_large_data || style(seed) == "narrow links");
+        assert!(!is_large_data || seed.nemesis.contains(&ERROR) || seed.nemesis.contains(&FULL));
         let has_write_once_keys =
             seed.search.as_ref().is_some_and(|it| it.write_once_interval.is_some());
         assert_eq!(has_write_once_keys, seed.workload.name == "register");

@@ -13,7 +13,7 @@ use super::{
 use crate::faults::draw_logarithmic;
 use crate::proxy::Link;
 
-/// Links carry only so many bytes per second, and drop what does not fit their queues.
+/// Links have a limited rate, and drop the packets that do not fit their queues.
 pub const BANDWIDTH: Kind = Kind(&Row {
     nodes_min: 2,
     limits_rate: true,
