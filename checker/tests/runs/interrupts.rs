@@ -34,6 +34,8 @@ fn second_interrupt_ends_the_program() {
     eventually("there is load", || history_has(&store, "invoke"));
     interrupt(&checker);
     eventually("there are final reads", || history_has(&store, "all is healed"));
+    // Signals within 100 ms count as one.
+    std::thread::sleep(std::time::Duration::from_millis(150));
     interrupt(&checker);
     ends(checker, &store, 255, "");
     assert!(!store.path().join("latest/results.json").exists(), "there was no time for a verdict");
