@@ -9,6 +9,7 @@ use crate::error::Error;
 use crate::faults::kinds::{kill::KILL, partition::PARTITION};
 use crate::faults::{Clock, Kind, Needs, Options};
 use crate::plan::Plan;
+use crate::workloads::Values;
 
 /// Why `all` leaves out `corrupt` for a system that relies on the checksums of TCP and UDP.
 const UNFAIR: &str =
@@ -140,7 +141,8 @@ impl Plan {
         }
 
         let limits_rate = self.nemesis.iter().any(|kind| kind.limits_rate);
-        if limits_rate && has_small_values && self.search.is_none() {
+        let allows_padding = self.workload.values != Values::Fixed;
+        if limits_rate && allows_padding && has_small_values && self.search.is_none() {
             caveats.push("no large value meets the limited links; give --value-size 1..64k");
         }
 
