@@ -53,6 +53,10 @@ fn scripted_with_loss(nodes: u16, script: Script, timeout_ms: u64, lost: usize) 
 fn serving(nodes: u16, script: Script, lost: usize) -> (Cluster, mpsc::Receiver<Received>) {
     let sockets: Vec<UdpSocket> =
         (0..nodes).map(|_| UdpSocket::bind("127.0.0.1:0").expect("a free port")).collect();
+    for socket in &sockets {
+        // As in a node. On a busy machine, the default buffer loses the end of each large request.
+        socket2::SockRef::from(socket).set_recv_buffer_size(4 << 20).expect("the kernel lowers it");
+    }
     let address = |socket: &UdpSocket| socket.local_addr().expect("it is bound");
     let listed: Vec<String> = (1..)
         .zip(&sockets)
