@@ -45,8 +45,8 @@ pub const ALL: &[Kind] = &[
     bandwidth::BANDWIDTH,
 ];
 
-/// The number of kinds that existed before descriptions could define faults. A description may have given its
-/// own fault the name of a later kind.
+/// The first kinds of `ALL`, whose names a description cannot use. A description written for an earlier release may
+/// have given its own fault the name of a later kind.
 pub(super) const RESERVED_COUNT: usize = 19;
 
 /// All kinds, with those of a description, ascending. One of `own` replaces a kind with the same name.
