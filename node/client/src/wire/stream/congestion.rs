@@ -132,6 +132,11 @@ impl Congestion {
         self.paced_until?.checked_sub(BURST_TIME)
     }
 
+    /// Lets the next segment leave at once. Call it when none is in flight, so that the path is empty.
+    pub fn reset_pacer(&mut self) {
+        self.paced_until = None;
+    }
+
     /// Counts a sent segment for the pacer. Before the first sample, only the window limits the sender.
     pub fn note_sent(&mut self, size_bytes: usize, round_trip: Option<Duration>, now: Instant) {
         let Some(round_trip) = round_trip else { return };

@@ -1,4 +1,7 @@
 //! Estimates the round-trip time of a path. Source: RFC 9002, section 5.
+//!
+//! A sample includes any pause of either process. QUIC's average needs dozens of samples to forget that, and they
+//! come slowly, because the average paces the sender. So a far lower sample replaces the average.
 
 use std::time::Duration;
 
@@ -6,6 +9,8 @@ use std::time::Duration;
 const INITIAL: Duration = Duration::from_millis(20);
 /// The precision of timers.
 const GRANULARITY: Duration = Duration::from_millis(1);
+/// An average above [`INITIAL`] is outdated if it exceeds a sample by this factor.
+const OUTDATED_FACTOR: u32 = 8;
 
 #[derive(Clone, Copy, Debug)]
 pub struct RoundTrip {
@@ -22,7 +27,9 @@ impl Default for RoundTrip {
 
 impl RoundTrip {
     pub fn add(&mut self, sample: Duration) {
-        if self.latest.replace(sample).is_none() {
+        let is_first = self.latest.replace(sample).is_none();
+        let is_outdated = self.smoothed > INITIAL.max(sample * OUTDATED_FACTOR);
+        if is_first || is_outdated {
             self.smoothed = sample;
             self.variation = sample / 2;
         } else {

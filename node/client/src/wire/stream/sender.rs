@@ -23,6 +23,9 @@ const REORDERING_MAX: u64 = 3;
 /// After this many unanswered probes, the peer gets only probes.
 const STALLED_PROBES: u32 = 3;
 const PROBE_INTERVAL_MAX: Duration = Duration::from_secs(1);
+/// A peer that sends packets, but no acknowledgement, gets a probe after this time. The measured round trip may be
+/// outdated, and only an acknowledgement can correct it. Such a probe does not count as unanswered.
+const EARLY_PROBE_DELAY: Duration = Duration::from_millis(50);
 /// After this time without progress, the queue is dropped.
 const GIVE_UP: Duration = Duration::from_secs(10);
 /// After this time with an empty queue, the window starts again (RFC 5681, section 4.1).
@@ -60,6 +63,8 @@ pub struct Sender<Label> {
     progressed: Option<Instant>,
     /// The number of probes since the last acknowledgement.
     probes: u32,
+    /// Whether a packet of the peer has arrived since `last_sent`.
+    is_peer_active: bool,
     offload: Offload,
     /// Whether the last call of `transmit` has repeated a segment.
     has_repeated: bool,
@@ -113,6 +118,7 @@ impl<Label> Sender<Label> {
             last_sent: None,
             progressed: None,
             probes: 0,
+            is_peer_active: false,
             offload: Offload::Untested,
             has_repeated: false,
             round_trip: RoundTrip::default(),
@@ -158,6 +164,7 @@ impl<Label> Sender<Label> {
     /// Notes that the peer runs. Its next probe need not wait for a long backoff.
     pub fn note_packet_of_peer(&mut self) {
         self.probes = self.probes.min(STALLED_PROBES);
+        self.is_peer_active = true;
     }
 
     pub fn acknowledge(&mut self, ack: &Ack, now: Instant) {
@@ -206,12 +213,17 @@ impl<Label> Sender<Label> {
             self.mark_lost(packet, now);
         }
 
+        if self.in_flight_bytes == 0 {
+            self.congestion.reset_pacer();
+        }
         self.send_lost(packer, now);
         self.send_new(packer, now);
 
         if self.probe_due().is_some_and(|due| due <= now) {
             self.send(packer, self.sent..self.sent, now);
             self.probes += 1;
+        } else if self.early_probe_due().is_some_and(|due| due <= now) {
+            self.send(packer, self.sent..self.sent, now);
         }
     }
 
@@ -221,7 +233,7 @@ impl<Label> Sender<Label> {
         }
         let has_more = self.lost_count > 0 || self.has_new();
         let paced = if has_more && self.has_window() { self.congestion.paced() } else { None };
-        [paced, self.loss_due, self.probe_due()].into_iter().flatten().min()
+        [paced, self.loss_due, self.probe_due(), self.early_probe_due()].into_iter().flatten().min()
     }
 
     pub fn allows_offload(&self) -> bool {
@@ -377,13 +389,14 @@ impl<Label> Sender<Label> {
 
         self.next_packet = packet + 1;
         self.last_sent = Some(now);
+        self.is_peer_active = false;
         self.in_flight_bytes += bytes.len();
         self.congestion.note_sent(bytes.len(), self.round_trip.smoothed(), now);
         SentSegment { offsets, state: State::InFlight, packet, time: now, is_offloaded: false }
     }
 
     fn probe_due(&self) -> Option<Instant> {
-        if self.in_flight_bytes == 0 && !self.is_stalled() {
+        if !self.awaits_ack() {
             return None;
         }
         let mut timeout = self.round_trip.probe_timeout();
@@ -392,6 +405,17 @@ impl<Label> Sender<Label> {
         }
         let backoff = timeout.saturating_mul(2_u32.saturating_pow(self.probes));
         Some(self.last_sent? + backoff.min(PROBE_INTERVAL_MAX.max(timeout)))
+    }
+
+    fn early_probe_due(&self) -> Option<Instant> {
+        if !self.awaits_ack() || !self.is_peer_active {
+            return None;
+        }
+        Some(self.last_sent? + EARLY_PROBE_DELAY)
+    }
+
+    fn awaits_ack(&self) -> bool {
+        self.in_flight_bytes > 0 || self.is_stalled()
     }
 
     fn may_send(&self, now: Instant) -> bool {

@@ -206,3 +206,36 @@ fn arbitrary_frames_cause_no_panic_and_fill_no_memory() {
         *now += Duration::from_millis(1);
     }
 }
+
+/// Returns a pair whose only measured round trip includes a pause of the node.
+fn pair_after_a_pause() -> Pair {
+    let mut pair = Pair::new();
+    pair.send(0..1);
+    pair.run(Path::default(), Duration::from_micros(1));
+    pair.now += Duration::from_secs(3);
+    assert_eq!(pair.finish(Path::default()), [0]);
+    pair
+}
+
+#[test]
+fn pause_of_the_peer_does_not_slow_later_messages() {
+    let mut pair = pair_after_a_pause();
+    let start = pair.now;
+    pair.send(1..10);
+    assert_eq!(pair.finish(Path::default()), Vec::from_iter(0..10));
+    assert!(pair.now - start < Duration::from_millis(30), "{:?}", pair.now - start);
+}
+
+#[test]
+fn loss_after_a_pause_is_repaired_soon_if_the_peer_sends_heartbeats() {
+    let mut pair = pair_after_a_pause();
+    let start = pair.now;
+    pair.send(1..2);
+    let [client, node] = &mut pair.ends;
+    client.stream.transmit(&mut client.packer, start);
+    assert!(client.packer.seal(1).count() > 0, "these datagrams are lost");
+
+    node.packer.small_frame(|_| (kind::BUSY, 0));
+    assert_eq!(pair.finish(Path::default()), [0, 1]);
+    assert!(pair.now - start < Duration::from_millis(100), "{:?}", pair.now - start);
+}
