@@ -100,6 +100,8 @@ struct Caller {
     address: SocketAddr,
     client: u64,
     kind: Call,
+    /// Whether the request has arrived in a stream.
+    is_streamed: bool,
 }
 
 /// Sends replies to one client. Borrows everything from [`Clients`] except the reassembly.
@@ -201,12 +203,12 @@ impl Clients {
     /// number from [`Responder::register`]. `number`: the request number of the client.
     pub fn reply(&mut self, call: u64, number: u64, group: GroupId, body: ResponseBody) {
         let Some(caller) = self.replies.callers.of(call) else { return };
-        let Caller { link: place, address, client, .. } = caller;
+        let Caller { link: place, address, client, is_streamed, .. } = caller;
         let link = &mut self.links[place];
         if link.address == address {
             let (replies, outbox) = (&mut self.replies, &mut link.outbox);
             let mut responder = Responder { replies, place, address, outbox };
-            responder.give(Response { client, number, group, body });
+            responder.send(Response { client, number, group, body }, is_streamed);
         }
     }
 
@@ -408,16 +410,27 @@ impl Responder<'_> {
     }
 
     /// Records a pending request of this client. Returns the number that [`Clients::reply`] needs.
-    pub fn register(&mut self, client: u64, kind: Call) -> u64 {
+    pub fn register(&mut self, client: u64, kind: Call, is_streamed: bool) -> u64 {
         let Responder { replies, place, address, .. } = self;
-        replies.callers.remember(Caller { link: *place, address: *address, client, kind })
+        replies.callers.remember(Caller {
+            link: *place,
+            address: *address,
+            client,
+            kind,
+            is_streamed,
+        })
     }
 
     /// Sends a reply. A client that has used up its share of the buffer gets *busy* instead of a
     /// large reply. It gets nothing instead of a large result of a write, because its session can
     /// return the result again; and nothing at all if too many small replies wait behind its large
     /// ones. Then it repeats its requests.
-    pub fn give(&mut self, mut response: Response) {
+    pub fn give(&mut self, response: Response) {
+        self.send(response, false);
+    }
+
+    /// As [`Responder::give`]. `is_reliable`: see [`Stream::reliable_response`].
+    fn send(&mut self, mut response: Response, is_reliable: bool) {
         let label = (response.client, response.number);
         // The client has repeated its request while the reply was on its way.
         if response.body.payload_bytes() > 0
@@ -442,7 +455,9 @@ impl Responder<'_> {
         }
         self.wake();
         let Outbox { packer, stream, has_stream, .. } = &mut *self.outbox;
-        let packed = if *has_stream {
+        let packed = if *has_stream && is_reliable {
+            stream.reliable_response(packer, &response, label).map(drop)
+        } else if *has_stream {
             stream.response(packer, &response, label).map(drop)
         } else {
             packer.response(&response)

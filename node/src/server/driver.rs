@@ -21,7 +21,7 @@ use crate::wire::{
     Response, ResponseBody, Token, Tokens,
 };
 use quorate_client::internal::{ClusterId, DUPLICATE, Format, Greeting, Notice, challenge_in};
-use quorate_client::internal::{OwnedFrame, PeerLink, Received, Refresher, is_unresolved};
+use quorate_client::internal::{PeerLink, Received, Refresher, is_unresolved};
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -453,7 +453,9 @@ impl Driver {
         let (mut is_first, embedder) = (true, process.embedder.as_deref());
         let is_full = service::is_full(embedder, groups.at(0).replica());
         let streamed = responder.receive(packet, groups.now(), drops);
-        for frame in packet.frames().chain(streamed.iter().map(OwnedFrame::frame)) {
+        let direct = packet.frames().map(|frame| (frame, false));
+        for (frame, is_streamed) in direct.chain(streamed.iter().map(|owned| (owned.frame(), true)))
+        {
             let request = match reassembly.receive(packet.boot, frame) {
                 Ok(Received::Whole(frame)) => frame.request().map_err(Dropped::from),
                 Ok(Received::Fragment) => continue,
@@ -489,7 +491,7 @@ impl Driver {
                     {
                         return None;
                     }
-                    groups.request(at, responder.register(client, call), number, body);
+                    groups.request(at, responder.register(client, call, is_streamed), number, body);
                     None
                 }
                 Err(response) => Some(response),

@@ -90,6 +90,21 @@ impl<Label> Stream<Label> {
         self.send(packer, response.group, label, |bytes| response.encode(bytes))
     }
 
+    /// Queues the response to a large request, however small it is. If it were lost, the client would wait for a long
+    /// timeout, and then send the whole request again. A small response still never waits behind a large one.
+    pub fn reliable_response(
+        &mut self,
+        packer: &mut Packer,
+        response: &Response,
+        label: Label,
+    ) -> Result<bool, TooLarge> {
+        if self.queued_bytes() + response.body.payload_bytes() >= self.datagram_bytes {
+            return self.response(packer, response, label);
+        }
+        self.push(response.group, label, |bytes| response.encode(bytes));
+        Ok(true)
+    }
+
     /// Handles the segments and acknowledgements in a packet, and ignores its other frames. The packet must
     /// be authentic, and must not have arrived before.
     pub fn receive(&mut self, packet: &Packet<'_>, now: Instant) -> Result<(), Dropped> {

@@ -21,7 +21,7 @@ fn admit(clients: &mut Clients, port: usize, token_us: u64, number: u64) -> Resu
 fn request(clients: &mut Clients, port: usize) -> u64 {
     let number = clients.clock;
     let place = admit(clients, port, 1 + port as u64, number).expect("a new packet");
-    clients.at(place).1.register(7, Call::Ordinary)
+    clients.at(place).1.register(7, Call::Ordinary, false)
 }
 
 fn sent(clients: &mut Clients) -> Vec<SocketAddr> {
@@ -39,6 +39,19 @@ fn replies_go_to_their_clients_in_shared_datagrams() {
     }
     assert_eq!(sent(&mut clients), [address(1), address(2)]);
     assert!(sent(&mut clients).is_empty());
+}
+
+#[test]
+fn only_the_reply_to_a_streamed_request_awaits_an_acknowledgement() {
+    for is_streamed in [false, true] {
+        let mut clients = Clients::new(DATAGRAM_BYTES);
+        let place = admit(&mut clients, 1, 1, 0).unwrap();
+        clients.links[place].outbox.has_stream = true;
+        let call = clients.at(place).1.register(7, Call::Ordinary, is_streamed);
+        clients.reply(call, 1, GroupId(0), ResponseBody::Busy);
+        assert_eq!(sent(&mut clients), [address(1)]);
+        assert_eq!(clients.next_timer().is_some(), is_streamed);
+    }
 }
 
 #[test]
