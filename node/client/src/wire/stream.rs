@@ -20,9 +20,12 @@
 
 mod congestion;
 mod frames;
+mod queueing;
 mod receiver;
 mod round_trip;
 mod sender;
+#[cfg(test)]
+mod sharing_tests;
 #[cfg(test)]
 mod tests;
 

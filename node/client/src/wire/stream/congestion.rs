@@ -1,17 +1,17 @@
 //! The congestion window and the pacer. Source: RFC 9002, section 7 (NewReno).
 //!
 //! NewReno fills the queue of a bottleneck until it overflows. A deep queue would then delay heartbeats for
-//! longer than an election timeout. So the window also shrinks after each round trip in which all
-//! samples exceed the path's base delay by [`QUEUEING_MAX`], as in LEDBAT (RFC 6817).
+//! longer than an election timeout. So the window also shrinks after each round trip in which
+//! [`Queueing`] finds the stream's part of that queue too large.
 //!
 //! Random loss keeps NewReno at its smallest window. On a fast path, most of the time then passes in timeouts,
 //! which are many round trips long. So, as in BBR, a low share of losses does not shrink a small window there.
 
+use super::queueing::{Part, Queueing};
 use std::time::{Duration, Instant};
 
 const INITIAL_DATAGRAMS: usize = 10;
-/// QUIC allows two. With four, a loss is usually detected by the next datagrams, without a probe.
-const MINIMUM_DATAGRAMS: usize = 4;
+const MINIMUM_DATAGRAMS: usize = 2;
 /// On a path with a round trip of up to [`FAST_ROUND_TRIP`], losses leave this window. On a slower one, they leave
 /// less in proportion, so the queue of a slow link stays short.
 const TOLERANT_DATAGRAMS: usize = 32;
@@ -20,8 +20,6 @@ const FAST_ROUND_TRIP: Duration = Duration::from_millis(2);
 const TOLERATED_LOSS: f64 = 0.2;
 /// The weight of each segment in that share.
 const LOSS_WEIGHT: f64 = 1.0 / 64.0;
-/// The delay that a sender may add to a path. It is a fifth of the default election timeout.
-const QUEUEING_MAX: Duration = Duration::from_millis(20);
 /// The longest burst, as a time at the pacing rate. Timers are no finer than 1 ms.
 const BURST_TIME: Duration = Duration::from_millis(2);
 
@@ -33,14 +31,9 @@ pub struct Congestion {
     threshold_bytes: usize,
     /// The first packet after the last reduction. Earlier ones say nothing about the present window.
     recovery_end: u64,
-    /// The round-trip time of the path with empty queues.
-    base_delay: Duration,
+    queueing: Queueing,
     /// The first packet of the next round trip.
     round_end: u64,
-    /// The lowest sample of this round trip.
-    round_delay: Duration,
-    /// Whether the latest sample exceeded the base delay by more than [`QUEUEING_MAX`].
-    is_queueing: bool,
     /// The share of recent segments that were lost.
     loss_share: f64,
     /// When all bytes so far would have been sent at the pacing rate.
@@ -54,10 +47,8 @@ impl Congestion {
             window_bytes: INITIAL_DATAGRAMS * datagram_bytes,
             threshold_bytes: usize::MAX,
             recovery_end: 0,
-            base_delay: Duration::MAX,
+            queueing: Queueing::default(),
             round_end: 0,
-            round_delay: Duration::MAX,
-            is_queueing: false,
             loss_share: 0.0,
             paced_until: None,
         }
@@ -67,9 +58,15 @@ impl Congestion {
         self.window_bytes
     }
 
+    /// Whether another segment may be sent beside those in flight.
+    pub fn has_room(&self, in_flight_bytes: usize) -> bool {
+        let is_draining = self.queueing.is_draining();
+        in_flight_bytes < if is_draining { self.minimum_bytes() } else { self.window_bytes }
+    }
+
     /// Grows the window for acknowledged bytes of `packet`. Call it only while the window limits the sender.
     pub fn grow(&mut self, size_bytes: usize, packet: u64) {
-        if packet < self.recovery_end || self.is_queueing {
+        if packet < self.recovery_end || !self.queueing.allows_growth() {
             return;
         }
         if self.is_in_slow_start() {
@@ -90,7 +87,8 @@ impl Congestion {
     }
 
     /// Counts a segment that has arrived.
-    pub fn note_arrival(&mut self) {
+    pub fn note_arrival(&mut self, size_bytes: usize, now: Instant) {
+        self.queueing.add_acknowledged(size_bytes, now);
         self.loss_share *= 1.0 - LOSS_WEIGHT;
     }
 
@@ -106,24 +104,16 @@ impl Congestion {
 
     /// Adds the round-trip time of `packet`.
     pub fn note_delay(&mut self, sample: Duration, packet: u64, next_packet: u64) {
-        self.base_delay = self.base_delay.min(sample);
-        self.round_delay = self.round_delay.min(sample);
-        self.is_queueing = sample > self.base_delay + QUEUEING_MAX;
+        self.queueing.add_sample(sample);
         if packet < self.round_end {
             return;
         }
 
         self.round_end = next_packet;
-        let delay = std::mem::replace(&mut self.round_delay, Duration::MAX);
-        if delay <= self.base_delay + QUEUEING_MAX {
-            return;
-        }
-        if self.window_bytes > self.minimum_bytes() {
-            self.reduce(self.window_bytes * 3 / 4, next_packet);
-        } else {
-            // Others fill the queue, or the route has changed. To yield further would starve this stream.
-            self.base_delay = delay;
-            self.threshold_bytes = usize::MAX;
+        match self.queueing.end_round(self.window_bytes) {
+            Part::Acceptable => {}
+            Part::TooLarge => self.reduce(self.window_bytes * 3 / 4, next_packet),
+            Part::TooSmall => self.threshold_bytes = usize::MAX,
         }
     }
 
@@ -188,7 +178,7 @@ mod tests {
     #[test]
     fn fast_path_keeps_a_small_window_only_while_few_segments_are_lost() {
         for (round_trip_ms, lost_every, expected_bytes) in
-            [(1, 10, 32_000), (8, 10, 8_000), (1, 3, 4_000)]
+            [(1, 10, 32_000), (8, 10, 8_000), (1, 3, 2_000)]
         {
             let mut congestion = Congestion::new(1_000);
             congestion.grow(90_000, 0);
@@ -200,7 +190,7 @@ mod tests {
                         Some(Duration::from_millis(round_trip_ms)),
                     );
                 } else {
-                    congestion.note_arrival();
+                    congestion.note_arrival(1_000, Instant::now());
                 }
             }
             assert_eq!(congestion.window_bytes(), expected_bytes);
@@ -208,15 +198,17 @@ mod tests {
     }
 
     #[test]
-    fn delay_that_persists_at_the_smallest_window_becomes_the_base() {
-        let mut congestion = Congestion::new(1_000);
-        congestion.note_delay(Duration::from_millis(1), 0, 1);
-        let mut windows = Vec::new();
-        for packet in 1..=7 {
-            congestion.note_delay(Duration::from_millis(200), packet, packet + 1);
-            congestion.grow(1_000, packet);
-            windows.push(congestion.window_bytes());
+    fn delay_shrinks_the_window_only_if_the_acknowledgements_are_spread() {
+        for (spacing_us, expected_bytes) in [(100, 75_000), (0, 100_000)] {
+            let start = Instant::now();
+            let mut congestion = Congestion::new(1_000);
+            congestion.grow(90_000, 0);
+            congestion.note_delay(Duration::from_micros(100), 0, 100);
+            for segment in 0..100 {
+                congestion.note_arrival(1_000, start + Duration::from_micros(segment * spacing_us));
+            }
+            congestion.note_delay(Duration::from_millis(10), 100, 200);
+            assert_eq!(congestion.window_bytes(), expected_bytes);
         }
-        assert_eq!(windows, [7_500, 5_625, 4_218, 4_000, 4_000, 5_000, 6_000]);
     }
 }

@@ -298,7 +298,7 @@ impl<Label> Sender<Label> {
             } else {
                 self.in_flight_bytes -= segment.size_bytes();
             }
-            self.congestion.note_arrival();
+            self.congestion.note_arrival(segment.size_bytes(), now);
             if uses_window {
                 self.congestion.grow(segment.size_bytes(), segment.packet);
             }
@@ -423,7 +423,7 @@ impl<Label> Sender<Label> {
     }
 
     fn has_window(&self) -> bool {
-        self.in_flight_bytes < self.congestion.window_bytes() && !self.is_stalled()
+        self.congestion.has_room(self.in_flight_bytes) && !self.is_stalled()
     }
 
     /// Whether there are bytes that were never sent, and the receiver has room for a datagram of them.
