@@ -91,14 +91,18 @@ class Trial:
         has_election = leading.put(b"probe", timeout_s=TIMEOUT_S)["header"]["raft_term"] != term
         return cost, f"{max(times) * 1000:.0f} ms" + (", election" if has_election else "")
 
-    def share_of_tcp(self) -> str:
-        """The share of the leader's link that a TCP connection gets during a catch-up."""
+    def share_of_tcp(self, algorithm: bytes, is_at_router: bool) -> str:
+        """The share of the link that a TCP connection gets during a catch-up, and the time of that."""
         leading = leader(self.cluster)
-        lagging = self.fall_behind(b"second")
+        lagging = self.fall_behind(algorithm)
         with lagging.host.entered():
             listener = socket.create_server((lagging.host.address, 0))
         with leading.host.entered():
             sender = socket.create_connection(listener.getsockname())
+        with suppress(OSError):
+            sender.setsockopt(socket.IPPROTO_TCP, socket.TCP_CONGESTION, algorithm)
+        # The kernel may lack the algorithm, or reserve it for root.
+        used = sender.getsockopt(socket.IPPROTO_TCP, socket.TCP_CONGESTION, 16).rstrip(b"\0").decode()
         receiver, _ = listener.accept()
         sizes = []
 
@@ -116,25 +120,32 @@ class Trial:
             for work in send, receive:
                 threading.Thread(target=work, daemon=True).start()
             try:
-                self.catch_up(lagging, b"second")
+                self.catch_up(lagging, algorithm)
             finally:
                 totals.append(sum(sizes))
                 with suppress(OSError):
                     sender.shutdown(socket.SHUT_RDWR)
 
         totals: list[int] = []
-        duration_s = self.cost(catch_up).seconds
-        return f"{totals[0] / (duration_s * self.mbit_per_s * 1_250):.0f} % for {duration_s:.1f} s"
+        if is_at_router:
+            with lagging.host.behind_router(self.mbit_per_s, self.queue_ms):
+                duration_s = seconds(catch_up)
+        else:
+            duration_s = self.cost(catch_up).seconds
+        if duration_s == float("inf"):
+            return "failed"
+        return f"{used} {totals[0] / (duration_s * self.mbit_per_s * 1_250):.0f} % for {duration_s:.1f} s"
 
     def backup(self) -> Cost:
-        """A program at the host of a follower reads from the leader."""
-        member = follower(self.cluster)
-        file = member.directory.with_suffix(".backup")
+        """A program on a further host reads from the leader."""
+        leading = leader(self.cluster)
+        client = self.cluster.new_member()
+        file = client.directory.with_suffix(".backup")
         if self.cluster.program.name == "etcd":
-            endpoint = f"--endpoints={leader(self.cluster).host.address}:{CLIENT_PORT}"
-            return self.cost(partial(member.run, "etcdctl", endpoint, "snapshot", "save", file))
+            endpoint = f"--endpoints={leading.host.address}:{CLIENT_PORT}"
+            return self.cost(partial(client.run, "etcdctl", endpoint, "snapshot", "save", file))
         kv = self.cluster.program.with_name("kv")
-        return self.cost(partial(member.run, kv, "--cluster", member.directory / "cluster.json", "backup", file))
+        return self.cost(partial(client.run, kv, "--cluster", leading.directory / "cluster.json", "backup", file))
 
     def run(self) -> list[object]:
         self.cluster.found(3)
@@ -142,20 +153,24 @@ class Trial:
         backup = self.backup()
         put = self.cost(partial(leader(self.cluster).put, b"large", random.randbytes(LARGEST_PUT_BYTES), TIMEOUT_S))
         time.sleep(1)
-        share = "failed"
+        at_sender = at_router = "failed"
         with suppress(CallFailed):
-            share = self.share_of_tcp()
+            at_sender = self.share_of_tcp(b"bbr", is_at_router=False)
+            at_router = self.share_of_tcp(b"cubic", is_at_router=True)
         for member in self.cluster.members:
             member.stop(signal.SIGKILL)
-        return [put, backup, catch_up, small_puts, share]
+        return [put, backup, catch_up, small_puts, at_sender, at_router]
 
 
 def main() -> None:
     directory, *programs = map(Path, sys.argv[1:])
     network = Network(directory)
     print("Quorate / etcd:\n")
-    print("| link, queue | put of 1.5 MB | backup | catch-up | longest small put meanwhile | share of TCP in a catch-up |")
-    print("|---" * 6 + "|")
+    print(
+        "| link, queue | put of 1.5 MB | backup | catch-up | longest small put meanwhile "
+        "| share of TCP in a catch-up | the same at a router |"
+    )
+    print("|---" * 7 + "|")
     for mbit_per_s in RATES_MBIT_PER_S:
         for queue_ms in QUEUES_MS:
             clusters = [Cluster(network, directory, program, False, client_address="0.0.0.0") for program in programs]

@@ -51,12 +51,27 @@ class Host:
         check(libc.setns(outer, CLONE_NEWNET))
         os.close(outer)
 
-    def limit(self, mbit_per_s: int, queue_ms: int) -> None:
+    def limit(self, mbit_per_s: int, queue_ms: int, device: str = "wire") -> None:
         """Lets the kernel limit the rate at which the host sends, and drop what exceeds the queue."""
-        self.tc(f"qdisc replace dev wire root tbf rate {mbit_per_s}mbit burst 8kb latency {queue_ms}ms")
+        self.tc(f"qdisc replace dev {device} root tbf rate {mbit_per_s}mbit burst 8kb latency {queue_ms}ms")
 
     def lift_limit(self) -> None:
         self.tc("qdisc delete dev wire root")
+
+    @contextmanager
+    def behind_router(self, mbit_per_s: int, queue_ms: int) -> Iterator[None]:
+        """Limits what the host receives. TCP fills such a queue, whereas Linux keeps that of a sender short."""
+        with self.entered():
+            ip("link add router type ifb", "link set router up")
+        self.limit(mbit_per_s, queue_ms, "router")
+        self.tc("qdisc add dev wire ingress")
+        self.tc("filter add dev wire parent ffff: u32 match u32 0 0 action mirred egress redirect dev router")
+        try:
+            yield
+        finally:
+            self.tc("qdisc delete dev wire ingress")
+            with self.entered():
+                ip("link delete router")
 
     def tc(self, command: str) -> None:
         with self.entered():
