@@ -2,7 +2,7 @@
 //!
 //! | of a node | one client | all clients | at the limit |
 //! |---|---|---|---|
-//! | addresses, with small buffers | 5 KiB | 20 MiB | the client idle for longest proves its address again |
+//! | addresses, with small buffers | 5 KiB | 80 MiB | the client idle for longest proves its address again |
 //! | requests that wait for a reply | | 28 MiB | the oldest gets none, so its client repeats it |
 //! | incomplete requests | 2 MiB | 56 MiB | the client idle for longest repeats them |
 //! | large replies to earlier releases, kept to repair lost fragments | 2 MiB | 8 MiB | the oldest are forgotten, so their clients repeat the request |
@@ -20,7 +20,7 @@
 //! | the map | | the quota of `quorate-etcd`; else the memory | *too large*; else the node ends |
 //! | images being saved, sent or received | | the map and the sessions, each | they take turns |
 //!
-//! In addition to its groups, all clients together can fill at most 150 MiB of a node. For the
+//! In addition to its groups, all clients together can fill at most 210 MiB of a node. For the
 //! limits of a group see [`Config`](crate::protocol::Config) and
 //! [`session::Limits`](crate::session::Limits).
 
@@ -28,7 +28,10 @@ use crate::wire::MESSAGE_BYTES_MAX;
 
 /// The largest number of client addresses. A new address replaces the one that has sent nothing for
 /// longest.
-pub const CLIENTS_MAX: usize = 4096;
+///
+/// It is far above the number of sessions. A client whose address was replaced sends its next write twice, unless it
+/// has been idle for a second. If its session was evicted too, the outcome of that write would be unknown.
+pub const CLIENTS_MAX: usize = 16_384;
 /// The size of an address with its keys, its window, and its permanent buffers.
 const CLIENT_BYTES: usize = 5 << 10;
 
@@ -71,4 +74,4 @@ const ALL_BYTES_MAX: usize = CLIENTS_MAX * CLIENT_BYTES
     + REPLY_BYTES_MAX
     + MESSAGE_BYTES_MAX
     + LOG_LINES_MAX * LOG_LINE_BYTES;
-const _: () = assert!(ALL_BYTES_MAX < 150 << 20, "the limit stated above");
+const _: () = assert!(ALL_BYTES_MAX < 210 << 20, "the limit stated above");

@@ -26,6 +26,8 @@ pub struct Clients {
     /// Number of packets so far. It serves as a clock, to find the client that has sent nothing for
     /// longest.
     clock: u64,
+    /// The value of `clock` at the last packet of each link. It is outside the links, so that a search is fast.
+    last_packets: Vec<u64>,
     /// The creation time of the newest token of any removed link. The packets received there are
     /// forgotten, so a new link needs a later token, which none of them had.
     forgotten_us: u64,
@@ -49,8 +51,6 @@ struct Link {
     incomplete_bytes: usize,
     /// The size of the replies that its packer kept for repairs after the last flush.
     kept_bytes: usize,
-    /// The value of `clock` at its last packet.
-    last_packet: u64,
     /// The packets received with the newest token. The time of the token takes the place of a boot:
     /// nodes create tokens in order, but the random numbers of consecutive clients at one address
     /// have no order.
@@ -120,6 +120,7 @@ impl Clients {
             places: HashMap::new(),
             replies: Replies::default(),
             clock: 0,
+            last_packets: Vec::new(),
             forgotten_us: 0,
             incomplete_bytes: 0,
             kept_bytes: 0,
@@ -155,7 +156,7 @@ impl Clients {
             None if token_us <= self.forgotten_us => return Err(Dropped::Unverified),
             None => self.add(address, fresh()),
         };
-        let Link { window, last_packet, outbox, .. } = &mut self.links[place];
+        let Link { window, outbox, .. } = &mut self.links[place];
         if token_us > window.boot() {
             // This may be another client, or one that has used another address meanwhile, and has seen higher
             // packet numbers there.
@@ -169,7 +170,7 @@ impl Clients {
             return Err(Dropped::Replayed);
         }
         self.clock += 1;
-        *last_packet = self.clock;
+        self.last_packets[place] = self.clock;
         Ok(place)
     }
 
@@ -191,8 +192,10 @@ impl Clients {
         self.incomplete_bytes += size_bytes;
         self.incomplete_bytes -= std::mem::replace(incomplete_bytes, size_bytes);
         while self.incomplete_bytes > INCOMPLETE_BYTES_MAX {
-            let links = self.links.iter_mut().filter(|link| link.incomplete_bytes > 0);
-            let silent = links.min_by_key(|link| link.last_packet).expect("the sum is not zero");
+            let links = self.links.iter_mut().zip(&self.last_packets);
+            let incomplete = links.filter(|(link, _)| link.incomplete_bytes > 0);
+            let (silent, _) =
+                incomplete.min_by_key(|(_, clock)| **clock).expect("the sum is not zero");
             silent.reassembly = reassembly_of_one();
             silent.outbox.stream.drop_incomplete();
             self.incomplete_bytes -= std::mem::take(&mut silent.incomplete_bytes);
@@ -292,14 +295,14 @@ impl Clients {
             reassembly: reassembly_of_one(),
             incomplete_bytes: 0,
             kept_bytes: 0,
-            last_packet: self.clock,
             window: Window::default(),
         };
         let place = if self.links.len() < CLIENTS_MAX {
             self.links.push(link);
+            self.last_packets.push(self.clock);
             self.links.len() - 1
         } else {
-            let oldest = self.links.iter().enumerate().min_by_key(|(_, link)| link.last_packet);
+            let oldest = self.last_packets.iter().enumerate().min_by_key(|(_, clock)| **clock);
             let (place, _) = oldest.expect("there are links");
             let forgotten = std::mem::replace(&mut self.links[place], link);
             self.places.remove(&forgotten.address);

@@ -68,6 +68,16 @@ fn new_address_replaces_the_one_idle_for_longest() {
 }
 
 #[test]
+fn client_whose_session_was_evicted_need_not_repeat_its_write() {
+    let mut clients = Clients::new(DATAGRAM_BYTES);
+    let sessions_max = crate::session::Limits::default().sessions_max as usize;
+    for port in 0..3 * sessions_max {
+        request(&mut clients, port);
+    }
+    assert_eq!(admit(&mut clients, 0, 1, 1), Ok(0));
+}
+
+#[test]
 fn pending_requests_are_limited() {
     let mut clients = Clients::new(DATAGRAM_BYTES);
     let calls: Vec<u64> = (0..=CALLERS_MAX).map(|_| request(&mut clients, 1)).collect();
