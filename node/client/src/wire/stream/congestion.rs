@@ -8,9 +8,11 @@
 //! which are many round trips long. So, as in BBR, a low share of losses does not shrink a small window there.
 
 use super::queueing::{Part, Queueing};
+use super::{ACK_DELAY_MAX, SPAN_BYTES_MAX, UNACKNOWLEDGED_MAX};
 use std::time::{Duration, Instant};
 
 const INITIAL_DATAGRAMS: usize = 10;
+/// With more, a stream would fill the queue of a slow link.
 const MINIMUM_DATAGRAMS: usize = 2;
 /// On a path with a round trip of up to [`FAST_ROUND_TRIP`], losses leave this window. On a slower one, they leave
 /// less in proportion, so the queue of a slow link stays short.
@@ -74,7 +76,7 @@ impl Congestion {
         } else {
             self.window_bytes += (self.datagram_bytes * size_bytes).div_ceil(self.window_bytes);
         }
-        self.window_bytes = self.window_bytes.min(super::SPAN_BYTES_MAX as usize);
+        self.window_bytes = self.window_bytes.min(SPAN_BYTES_MAX as usize);
     }
 
     /// Halves the window for a lost packet, at most once in a round trip. `next_packet`: the next to be sent.
@@ -105,6 +107,7 @@ impl Congestion {
     /// Adds the round-trip time of `packet`.
     pub fn note_delay(&mut self, sample: Duration, packet: u64, next_packet: u64) {
         self.queueing.add_sample(sample);
+        self.window_bytes = self.window_bytes.max(self.minimum_bytes());
         if packet < self.round_end {
             return;
         }
@@ -155,8 +158,11 @@ impl Congestion {
         self.window_bytes < self.threshold_bytes
     }
 
+    /// On a fast path, the smallest window is one whose acknowledgement is not delayed.
     fn minimum_bytes(&self) -> usize {
-        MINIMUM_DATAGRAMS * self.datagram_bytes
+        let is_fast = self.queueing.latest_delay() <= FAST_ROUND_TRIP + ACK_DELAY_MAX;
+        let datagrams = if is_fast { UNACKNOWLEDGED_MAX } else { MINIMUM_DATAGRAMS };
+        datagrams * self.datagram_bytes
     }
 }
 
@@ -178,7 +184,7 @@ mod tests {
     #[test]
     fn fast_path_keeps_a_small_window_only_while_few_segments_are_lost() {
         for (round_trip_ms, lost_every, expected_bytes) in
-            [(1, 10, 32_000), (8, 10, 8_000), (1, 3, 2_000)]
+            [(1, 10, 32_000), (8, 10, 8_000), (1, 3, 4_000)]
         {
             let mut congestion = Congestion::new(1_000);
             congestion.grow(90_000, 0);

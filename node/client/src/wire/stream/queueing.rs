@@ -96,6 +96,11 @@ impl Queueing {
         self.round_batch_bytes = self.round_batch_bytes.max(batch_bytes);
     }
 
+    /// Returns the latest sample; zero before the first.
+    pub fn latest_delay(&self) -> Duration {
+        self.latest_delay
+    }
+
     /// Whether the sender must use its smallest window in this round trip.
     pub fn is_draining(&self) -> bool {
         self.undrained_delay.is_some()
