@@ -7,6 +7,7 @@
 # Needs jq. The columns: faults and operations before and after, processor seconds, the cause, and whether a
 # replay of the result repeats exactly.
 set -euo pipefail
+case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
 if [ $# -lt 3 ]; then
     echo "usage: bench-shrink.sh CHECKER SECONDS RUN..." >&2
     exit 2

@@ -4,6 +4,9 @@
 //! process then continues the load of its client. A process also retires if its client moves to
 //! another node, because guarantees for its order hold only within one session. As in Jepsen,
 //! process `p` belongs to client `p % clients`.
+//!
+//! A client that only reads stays with one node. If it changed nodes after an error, it would never
+//! see the stale reads of a deposed leader.
 
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};

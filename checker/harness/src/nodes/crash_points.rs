@@ -1,4 +1,7 @@
 //! Chooses the calls to a disk that faults hit: those of the class that was hit least.
+//!
+//! Most storage bugs are in code that runs rarely: a checkpoint, a compaction, a recovery. A fault
+//! at a random moment nearly always misses such code.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
