@@ -459,7 +459,7 @@ impl Responder<'_> {
         self.wake();
         let Outbox { packer, stream, has_stream, .. } = &mut *self.outbox;
         let packed = if *has_stream && is_reliable {
-            stream.reliable_response(packer, &response, label).map(drop)
+            stream.reliable_response(packer, &response, label)
         } else if *has_stream {
             stream.response(packer, &response, label).map(drop)
         } else {

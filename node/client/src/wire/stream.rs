@@ -93,19 +93,23 @@ impl<Label> Stream<Label> {
         self.send(packer, response.group, label, |bytes| response.encode(bytes))
     }
 
-    /// Queues the response to a large request, however small it is. If it were lost, the client would wait for a long
-    /// timeout, and then send the whole request again. A small response still never waits behind a large one.
+    /// As [`Stream::response`], but also queues a copy of a small response, unless large ones wait. After the loss of
+    /// a response to a large request, the client would wait for a long timeout, and send the whole request again.
+    /// The copy alone would not do: a stream advances only while the client polls.
     pub fn reliable_response(
         &mut self,
         packer: &mut Packer,
         response: &Response,
         label: Label,
-    ) -> Result<bool, TooLarge> {
-        if self.queued_bytes() + response.body.payload_bytes() >= self.datagram_bytes {
-            return self.response(packer, response, label);
+    ) -> Result<(), TooLarge>
+    where
+        Label: Copy,
+    {
+        let is_queued = self.response(packer, response, label)?;
+        if !is_queued && self.queued_bytes() < self.datagram_bytes {
+            self.push(response.group, label, |bytes| response.encode(bytes));
         }
-        self.push(response.group, label, |bytes| response.encode(bytes));
-        Ok(true)
+        Ok(())
     }
 
     /// Handles the segments and acknowledgements in a packet, and ignores its other frames. The packet must

@@ -113,7 +113,7 @@ impl Congestion {
         }
 
         self.round_end = next_packet;
-        match self.queueing.end_round(self.window_bytes) {
+        match self.queueing.end_round() {
             Part::Acceptable => {}
             Part::TooLarge => self.reduce(self.window_bytes * 3 / 4, next_packet),
             Part::TooSmall => self.threshold_bytes = usize::MAX,
@@ -205,12 +205,14 @@ mod tests {
 
     #[test]
     fn delay_shrinks_the_window_only_if_the_acknowledgements_are_spread() {
-        for (spacing_us, expected_bytes) in [(100, 75_000), (0, 100_000)] {
+        for (segments, spacing_us, expected_bytes) in
+            [(100, 100, 75_000), (100, 0, 100_000), (2, 0, 100_000)]
+        {
             let start = Instant::now();
             let mut congestion = Congestion::new(1_000);
             congestion.grow(90_000, 0);
             congestion.note_delay(Duration::from_micros(100), 0, 100);
-            for segment in 0..100 {
+            for segment in 0..segments {
                 congestion.note_arrival(1_000, start + Duration::from_micros(segment * spacing_us));
             }
             congestion.note_delay(Duration::from_millis(10), 100, 200);

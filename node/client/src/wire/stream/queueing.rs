@@ -10,8 +10,8 @@
 //! in LEDBAT (RFC 6817), would displace the first, and starve beside the second. So a stream may add half of the delay
 //! that the path has without it. To measure that delay, it drains its part for one round trip, as BBR does.
 //!
-//! A busy host adds delay, too, but a smaller window would only lower the rate. Such a host acknowledges much of a
-//! window at once, whereas a bottleneck spreads the acknowledgements over the round trip.
+//! A busy host adds delay, too, but a smaller window would only lower the rate. Such a host acknowledges many
+//! segments at once, whereas a bottleneck spreads the acknowledgements over the round trip.
 
 use std::mem::{replace, take};
 use std::time::{Duration, Instant};
@@ -49,6 +49,8 @@ pub struct Queueing {
     batch: Option<(Instant, usize)>,
     /// The largest such batch of this round trip.
     round_batch_bytes: usize,
+    /// All bytes that were acknowledged in this round trip.
+    round_bytes: usize,
 }
 
 /// The stream's part of the queue, throughout one round trip.
@@ -74,6 +76,7 @@ impl Default for Queueing {
             excess_rounds: 0,
             batch: None,
             round_batch_bytes: 0,
+            round_bytes: 0,
         }
     }
 }
@@ -94,6 +97,7 @@ impl Queueing {
         };
         self.batch = Some((now, batch_bytes));
         self.round_batch_bytes = self.round_batch_bytes.max(batch_bytes);
+        self.round_bytes += size_bytes;
     }
 
     /// Returns the latest sample; zero before the first.
@@ -113,9 +117,9 @@ impl Queueing {
     }
 
     /// Ends a round trip with at least one sample.
-    pub fn end_round(&mut self, window_bytes: usize) -> Part {
+    pub fn end_round(&mut self) -> Part {
         let delay = replace(&mut self.round_delay, Duration::MAX);
-        let batch_bytes = take(&mut self.round_batch_bytes);
+        let is_batched = 2 * take(&mut self.round_batch_bytes) > take(&mut self.round_bytes);
         if let Some(undrained_delay) = self.undrained_delay.take() {
             return self.end_drain(undrained_delay, delay);
         }
@@ -127,7 +131,7 @@ impl Queueing {
 
         let added = delay - self.shared_delay;
         let is_excess = added > self.allowance();
-        let is_host_busy = 2 * batch_bytes >= window_bytes && added <= HARMLESS_DELAY;
+        let is_host_busy = is_batched && added <= HARMLESS_DELAY;
         let is_too_large = is_excess && !is_host_busy;
         self.excess_rounds = if is_excess { self.excess_rounds.saturating_add(1) } else { 0 };
 

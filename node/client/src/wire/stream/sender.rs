@@ -59,6 +59,8 @@ pub struct Sender<Label> {
     known_end: u64,
     /// When the latest segment or probe was sent.
     last_sent: Option<Instant>,
+    /// The start of the probe timeout: the same, but without early probes.
+    timeout_start: Option<Instant>,
     /// When the peer last acknowledged new bytes, or the queue stopped being empty.
     progressed: Option<Instant>,
     /// The number of probes since the last acknowledgement.
@@ -116,6 +118,7 @@ impl<Label> Sender<Label> {
             loss_due: None,
             known_end: 0,
             last_sent: None,
+            timeout_start: None,
             progressed: None,
             probes: 0,
             is_peer_active: false,
@@ -223,7 +226,9 @@ impl<Label> Sender<Label> {
             self.send(packer, self.sent..self.sent, now);
             self.probes += 1;
         } else if self.early_probe_due().is_some_and(|due| due <= now) {
+            let timeout_start = self.timeout_start;
             self.send(packer, self.sent..self.sent, now);
+            self.timeout_start = timeout_start;
         }
     }
 
@@ -389,6 +394,7 @@ impl<Label> Sender<Label> {
 
         self.next_packet = packet + 1;
         self.last_sent = Some(now);
+        self.timeout_start = Some(now);
         self.is_peer_active = false;
         self.in_flight_bytes += bytes.len();
         self.congestion.note_sent(bytes.len(), self.round_trip.smoothed(), now);
@@ -404,7 +410,7 @@ impl<Label> Sender<Label> {
             timeout += ACK_DELAY_MAX;
         }
         let backoff = timeout.saturating_mul(2_u32.saturating_pow(self.probes));
-        Some(self.last_sent? + backoff.min(PROBE_INTERVAL_MAX.max(timeout)))
+        Some(self.timeout_start? + backoff.min(PROBE_INTERVAL_MAX.max(timeout)))
     }
 
     fn early_probe_due(&self) -> Option<Instant> {

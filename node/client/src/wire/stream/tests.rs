@@ -1,7 +1,7 @@
 use super::*;
 use crate::protocol::NodeId;
 use crate::random::Random;
-use crate::wire::{CLIENT, DATAGRAM_BYTES_MIN, Keys, RequestBody, Window};
+use crate::wire::{CLIENT, DATAGRAM_BYTES_MIN, Keys, RequestBody, ResponseBody, Window};
 
 const NODE: NodeId = NodeId(1);
 
@@ -238,4 +238,29 @@ fn loss_after_a_pause_is_repaired_soon_if_the_peer_sends_heartbeats() {
     node.packer.small_frame(|_| (kind::BUSY, 0));
     assert_eq!(pair.finish(Path::default()), [0, 1]);
     assert!(pair.now - start < Duration::from_millis(100), "{:?}", pair.now - start);
+}
+
+#[test]
+fn peer_that_sends_but_never_acknowledges_is_stalled() {
+    let mut pair = Pair::new();
+    pair.send(0..1);
+    let [client, node] = &mut pair.ends;
+    for tick in 0..40 {
+        let now = pair.now + Duration::from_millis(25 * tick);
+        node.packer.small_frame(|_| (kind::BUSY, 0));
+        client.receive(node.packer.seal(1).next().unwrap().contents, now);
+        client.stream.transmit(&mut client.packer, now);
+    }
+    assert!(client.stream.is_stalled());
+}
+
+#[test]
+fn reliable_response_reaches_a_client_that_does_not_poll() {
+    let [client, mut node] = Pair::new().ends;
+    let response = Response { client: 1, number: 2, group: GroupId(0), body: ResponseBody::Busy };
+    node.stream.reliable_response(&mut node.packer, &response, 2).unwrap();
+    assert_eq!(Vec::from_iter(node.stream.queued()), [&2]);
+
+    let packet = Packet::open(node.packer.seal(1).next().unwrap().contents, &client.keys).unwrap();
+    assert_eq!(packet.frames().next().unwrap().response(), Ok(response));
 }
