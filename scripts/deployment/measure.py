@@ -18,7 +18,13 @@ from hosts import Network
 from members import CallFailed, Cluster, Failure, Member, encoded, eventually
 
 # The name, the share of lost packets, and the round trip in seconds.
-LINKS = [("1 % loss", 0.01, 0.0), ("5 % loss", 0.05, 0.0), ("10 % loss", 0.1, 0.0), ("round trip 50 ms", 0.0, 0.05)]
+LINKS = [
+    ("1 % loss", 0.01, 0.0),
+    ("5 % loss", 0.05, 0.0),
+    ("10 % loss", 0.1, 0.0),
+    ("round trip 50 ms", 0.0, 0.05),
+    ("round trip 50 ms, 5 % loss", 0.05, 0.05),
+]
 SIZES = {"60 KB": 60_000, "250 KB": 250_000, "1 MB": 1_000_000}
 TIMINGS = {
     "the defaults": [],

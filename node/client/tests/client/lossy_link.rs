@@ -303,6 +303,18 @@ fn large_values_reach_a_follower_over_a_lossy_link() {
     }
 }
 
+/// A put of 1.5 MB crosses such a link twice within its 7 s.
+#[test]
+#[ignore = "slow"]
+fn large_values_reach_a_follower_over_a_long_lossy_link() {
+    for latency_us in [15_000, 40_000] {
+        let path = Path { lost_percent: 5, latency_us, queue_us: 20_000, ..LOCAL };
+        let mut cluster = Cluster::new(2, path, 60_000);
+        cluster.run(3_500_000);
+        assert!(cluster.written >= 25, "{path:?}: {} writes", cluster.written);
+    }
+}
+
 /// Node 3 returns when node 2 fails. It lacks 1,100 entries, so writes wait until it has them. Each
 /// bound is twice the measured time. Even without losses it was 18 s when a reply to a pull could
 /// overflow the buffer of the link.

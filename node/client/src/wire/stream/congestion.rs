@@ -5,7 +5,8 @@
 //! [`Queueing`] finds the stream's part of that queue too large.
 //!
 //! Random loss keeps NewReno at its smallest window. On a fast path, most of the time then passes in timeouts,
-//! which are many round trips long. So, as in BBR, a low share of losses does not shrink a small window there.
+//! which are many round trips long. On a long path, a large write misses its deadline. So, as in BBR, a low share of
+//! losses does not shrink a small window, unless the delay shows a queue.
 
 use super::queueing::{Part, Queueing};
 use super::{ACK_DELAY_MAX, SPAN_BYTES_MAX, UNACKNOWLEDGED_MAX};
@@ -18,6 +19,8 @@ const MINIMUM_DATAGRAMS: usize = 2;
 /// less in proportion, so the queue of a slow link stays short.
 const TOLERANT_DATAGRAMS: usize = 32;
 const FAST_ROUND_TRIP: Duration = Duration::from_millis(2);
+/// Losses leave this window on a longer path without a queue. The largest write then takes about ten round trips.
+const LONG_PATH_DATAGRAMS: usize = 128;
 /// From this share of lost segments on, losses shrink any window. A policer drops without adding delay.
 const TOLERATED_LOSS: f64 = 0.2;
 /// The weight of each segment in that share.
@@ -150,6 +153,9 @@ impl Congestion {
         if self.loss_share >= TOLERATED_LOSS {
             return 0;
         }
+        if self.queueing.is_long_empty_path(round_trip) {
+            return LONG_PATH_DATAGRAMS * self.datagram_bytes;
+        }
         let share = FAST_ROUND_TRIP.div_duration_f64(round_trip.max(FAST_ROUND_TRIP));
         ((TOLERANT_DATAGRAMS * self.datagram_bytes) as f64 * share) as usize
     }
@@ -170,6 +176,16 @@ impl Congestion {
 mod tests {
     use super::*;
 
+    fn lose_regularly(congestion: &mut Congestion, lost_every: u64, round_trip: Duration) {
+        for packet in 0..300 {
+            if packet % lost_every == 0 {
+                congestion.note_loss(packet, packet + 1, Some(round_trip));
+            } else {
+                congestion.note_arrival(1_000, Instant::now());
+            }
+        }
+    }
+
     #[test]
     fn losses_of_one_round_trip_halve_the_window_once() {
         let mut congestion = Congestion::new(1_000);
@@ -188,17 +204,22 @@ mod tests {
         {
             let mut congestion = Congestion::new(1_000);
             congestion.grow(90_000, 0);
-            for packet in 0..300 {
-                if packet % lost_every == 0 {
-                    congestion.note_loss(
-                        packet,
-                        packet + 1,
-                        Some(Duration::from_millis(round_trip_ms)),
-                    );
-                } else {
-                    congestion.note_arrival(1_000, Instant::now());
-                }
-            }
+            lose_regularly(&mut congestion, lost_every, Duration::from_millis(round_trip_ms));
+            assert_eq!(congestion.window_bytes(), expected_bytes);
+        }
+    }
+
+    #[test]
+    fn long_path_keeps_a_window_only_while_few_segments_are_lost_without_a_queue() {
+        for (round_trip_ms, lost_every, expected_bytes) in
+            [(42, 20, 128_000), (50, 20, 2_000), (42, 3, 2_000)]
+        {
+            let round_trip = Duration::from_millis(round_trip_ms);
+            let mut congestion = Congestion::new(1_000);
+            congestion.grow(500_000, 0);
+            congestion.note_delay(Duration::from_millis(40), 0, 1);
+            congestion.note_delay(round_trip, 1, 2);
+            lose_regularly(&mut congestion, lost_every, round_trip);
             assert_eq!(congestion.window_bytes(), expected_bytes);
         }
     }

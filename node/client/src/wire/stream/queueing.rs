@@ -105,6 +105,13 @@ impl Queueing {
         self.latest_delay
     }
 
+    /// Whether the path is long enough for a queue to show, and none does. `average`: the smoothed round-trip time.
+    pub fn is_long_empty_path(&self, average: Duration) -> bool {
+        let noise = (2 * ALLOWANCE_MIN).max(self.base_delay / 8);
+        let delay = self.latest_delay.min(average);
+        delay > noise && delay.saturating_sub(self.base_delay) <= noise
+    }
+
     /// Whether the sender must use its smallest window in this round trip.
     pub fn is_draining(&self) -> bool {
         self.undrained_delay.is_some()
