@@ -3,12 +3,13 @@
 import random
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
 from clients import Clients
-from members import Cluster, Member, eventually
+from members import CallFailed, Cluster, Member, eventually
 
 MEMBERS_MAX = 5
 NAME_DELAY_S = 3
@@ -105,6 +106,18 @@ class Deployment:
             eventually(f"{member.name} accepts a large write over narrow links", put)
         for member in members:
             member.host.lift_limit()
+        if len(members) > 1 and self.program.name != "etcd" and members[-1].program == self.program:
+            self.exceed_link(members[-1])
+
+    def exceed_link(self, member: Member) -> None:
+        def logs_the_cause() -> bool:
+            with suppress(CallFailed):
+                member.put(b"large", bytes(1_400_000), 10)
+            return "too slow for it" in (self.cluster.directory / f"{member.name}.log").read_text()
+
+        member.host.limit(mbit_per_s=1, queue_ms=100)
+        eventually(f"{member.name} logs why a write has missed its deadline", logs_the_cause)
+        member.host.lift_limit()
 
     def change_to_tls(self) -> None:
         cluster = self.cluster

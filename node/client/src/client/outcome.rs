@@ -100,7 +100,7 @@ impl fmt::Display for Cause {
             }
             &Cause::SLOW_LINK => write!(
                 f,
-                "the link to the node is too slow for this request; raise the timeout, or send less at a time"
+                "the link to the node is too slow for this request; raise the timeout (kv --timeout-ms), or send less at a time"
             ),
             &Cause::RESERVED_KEY => f.write_str(crate::reserved::REFUSAL),
             Cause::Socket(kind) => match self.mismatch() {

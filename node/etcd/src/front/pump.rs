@@ -15,6 +15,7 @@ use tokio::io::Interest;
 use tokio::net::UdpSocket;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::sleep_until;
+use tracing::warn;
 
 use super::mailbox::Need;
 use super::{Condition, Front, Reserved, Share, State, TIMEOUT, locked};
@@ -25,6 +26,7 @@ use crate::error::{Error, Result};
 const PATIENCE: Duration = Duration::from_secs(1);
 /// The most barriers in flight. Further reads wait, and share the next one.
 const BARRIERS_MAX: usize = 2;
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 pub enum Order {
     Request(Request, Caller),
@@ -72,6 +74,8 @@ struct Pump {
     /// Callers that wait for a state.
     reading: Waiting,
     patience: Duration,
+    /// When a write that has missed its deadline was last logged.
+    warned: Option<Instant>,
 }
 
 /// Callers by the entries that they wait for, with the end of their patience.
@@ -96,6 +100,7 @@ pub fn start(
         written: Waiting::new(),
         reading: Waiting::new(),
         patience: PATIENCE,
+        warned: None,
     };
     tokio::spawn(pump.run(socket, orders));
     Ok(())
@@ -225,10 +230,22 @@ impl Pump {
                 Err(_) if is_refused => caller.fail(Error::NotUpgraded),
                 // It has waited behind other writes, or the log of the leader was full.
                 Err(Unfinished::NotRun(_)) if self.state.leader.is_some() => {
+                    self.warn_of_late_write();
                     caller.fail(Error::Busy)
                 }
                 Err(unfinished) => caller.fail(unfinished.into()),
             }
+        }
+    }
+
+    /// Logs the cause, because the client must get etcd's text, which does not name it.
+    fn warn_of_late_write(&mut self) {
+        if self.warned.is_none_or(|warned| warned.elapsed() >= WARNING_INTERVAL) {
+            self.warned = Some(Instant::now());
+            warn!(
+                "refused a write with \"too many requests\" after {TIMEOUT:?}: the links or disks of the members are \
+                 too slow for it; write smaller values, or fewer at a time"
+            );
         }
     }
 
