@@ -197,7 +197,9 @@ impl Server {
         let Server { socket, driver, sampler, .. } = self;
         let started = Instant::now();
         driver.start_turn(started);
-        socket.receive(|datagram, from| driver.datagram(datagram, from));
+        socket.receive_with_time(|datagram, from, received| {
+            driver.datagram(datagram, from, received)
+        });
         let received = started.elapsed();
         driver.act()?;
         if let Some(embedder) = &driver.process.embedder {

@@ -14,7 +14,7 @@ use std::io::{self, IoSliceMut};
 use std::net::{IpAddr, SocketAddr};
 use std::os::fd::{AsFd, AsRawFd, OwnedFd};
 use std::os::unix::fs::MetadataExt;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tracing::warn;
 
 /// The requested size of the kernel's buffers, for datagrams that arrive while the program is busy.
@@ -156,6 +156,13 @@ impl Socket {
     /// Passes waiting datagrams, with the address of the sender, to `take`: all, or about the first
     /// 512.
     pub fn receive(&mut self, mut take: impl FnMut(&[u8], SocketAddr)) {
+        self.receive_with_time(|datagram, from, _| take(datagram, from));
+    }
+
+    /// As [`Socket::receive`], with the time at which each datagram was read. Datagrams keep arriving during the
+    /// call, so the time of its start would give round trips below that of the path.
+    #[doc(hidden)]
+    pub fn receive_with_time(&mut self, mut take: impl FnMut(&[u8], SocketAddr, Instant)) {
         let mut taken = 0;
         while self.ready && taken < TURN_MAX {
             let mut metas = [RecvMeta::default(); BATCH_SIZE];
@@ -173,6 +180,7 @@ impl Socket {
                     continue;
                 }
             };
+            let now = Instant::now();
             for (meta, buffer) in metas.iter().zip(&slices).take(count) {
                 self.traffic.received_bytes += meta.len as u64;
                 let received = &buffer[..meta.len];
@@ -186,7 +194,7 @@ impl Socket {
                 // An empty datagram has no chunk, but it counts as a datagram.
                 let empty = received.is_empty().then_some(received);
                 for datagram in received.chunks(meta.stride.max(1)).chain(empty) {
-                    take(datagram, from);
+                    take(datagram, from, now);
                     taken += 1;
                 }
             }
@@ -386,6 +394,23 @@ mod tests {
             socket.receive(|_, _| {});
             socket.send_one(client.local_addr().unwrap(), b"reply");
             assert_eq!(client.recv_from(&mut [0; 9]).unwrap(), (5, asked));
+        }
+    }
+
+    #[test]
+    fn time_of_a_datagram_is_never_before_it_was_sent() {
+        let mut socket = Socket::bind("127.0.0.1:0".parse().unwrap()).expect("loopback");
+        let sender = UdpSocket::bind("127.0.0.1:0").expect("loopback");
+        sender.connect(socket.socket.local_addr().unwrap()).expect("loopback");
+        let mut sent = Instant::now();
+        sender.send(b"first").expect("loopback");
+        while socket.traffic.received < 2 {
+            socket.wait(Duration::from_secs(10)).expect("the kernel waits");
+            socket.receive_with_time(|_, _, received| {
+                assert!(received >= sent);
+                sent = Instant::now();
+                sender.send(b"next").expect("loopback");
+            });
         }
     }
 

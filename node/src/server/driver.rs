@@ -39,6 +39,8 @@ pub struct Driver {
     gate: Gate,
     /// Memory for the decrypted frames of a packet.
     frames: Vec<u8>,
+    /// When the current datagram was read. Streams measure round trips with it.
+    received: Instant,
     tokens: Tokens,
     datagram_bytes: usize,
     service: Service,
@@ -92,6 +94,7 @@ impl Driver {
             refusals: Refusals::new(process.started),
             restores: Restores::new(cluster),
             gate: Gate::new(cluster, secret, node, process.started),
+            received: process.started,
             process,
             links: Vec::new(),
             frames: Vec::new(),
@@ -182,11 +185,14 @@ impl Driver {
     }
 
     /// Handles a datagram from any address.
-    pub fn datagram(&mut self, datagram: &[u8], from: SocketAddr) {
+    pub fn datagram(&mut self, datagram: &[u8], from: SocketAddr, received: Instant) {
+        self.received = received;
         let mut frames = std::mem::take(&mut self.frames);
         match self.gate.keyring.open(datagram, &mut frames) {
             Ok((packet, secret)) => self.packet((&packet, secret), datagram, from),
-            Err(Dropped::Source) if self.add_sender(datagram) => self.datagram(datagram, from),
+            Err(Dropped::Source) if self.add_sender(datagram) => {
+                self.datagram(datagram, from, received)
+            }
             Err(reason) => self.dropped(datagram, from, reason),
         }
         self.frames = frames;
@@ -243,7 +249,7 @@ impl Driver {
             Screened::Ours => {
                 let at = self.links.binary_search_by_key(&node, |link| link.node);
                 let link = &mut self.links[at.expect("there are keys only for links and clients")];
-                link.peer.receive(packet, self.groups.now(), &mut self.drops, &mut self.envelopes);
+                link.peer.receive(packet, self.received, &mut self.drops, &mut self.envelopes);
                 for envelope in self.envelopes.drain(..) {
                     self.groups.message(envelope, link.peer.pull_bytes());
                 }
@@ -452,7 +458,7 @@ impl Driver {
         responder.set_keys(&gate.keyring.keys()[secret]);
         let (mut is_first, embedder) = (true, process.embedder.as_deref());
         let is_full = service::is_full(embedder, groups.at(0).replica());
-        let streamed = responder.receive(packet, groups.now(), drops);
+        let streamed = responder.receive(packet, self.received, drops);
         let direct = packet.frames().map(|frame| (frame, false));
         for (frame, is_streamed) in direct.chain(streamed.iter().map(|owned| (owned.frame(), true)))
         {

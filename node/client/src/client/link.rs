@@ -307,7 +307,7 @@ impl Transport for Link {
         let (mut joined, mut refusing) = (Vec::new(), Vec::new());
         let requires_encryption = secrets.require_encryption();
         // The tag identifies the node, not the source address.
-        socket.receive(|datagram, source| {
+        socket.receive_with_time(|datagram, source, received| {
             let (packet, secret) = match secrets.keyring.open(datagram, frames) {
                 Ok((packet, _)) if requires_encryption && packet.format == Format::Three => return,
                 Ok(opened) => opened,
@@ -344,7 +344,7 @@ impl Transport for Link {
                 take(peer.node, Event::Challenge);
             }
             let node = peer.node;
-            peer.receive(&packet, now, |frame| {
+            peer.receive(&packet, received, |frame| {
                 let Ok(response) = frame.response() else { return };
                 if response.client != *client {
                     return;

@@ -113,7 +113,8 @@ impl<Label> Stream<Label> {
     }
 
     /// Handles the segments and acknowledgements in a packet, and ignores its other frames. The packet must
-    /// be authentic, and must not have arrived before.
+    /// be authentic, and must not have arrived before. `now` must not precede its arrival: a single round trip
+    /// that is too short makes all others look like a queue.
     pub fn receive(&mut self, packet: &Packet<'_>, now: Instant) -> Result<(), Dropped> {
         if let Some(boot) = self.boot.filter(|boot| *boot != packet.boot) {
             // A replaced node may still send heartbeats, beside its successor with another disk.
