@@ -108,6 +108,7 @@ impl<M: StateMachine> Replica<M> {
             Message::Accept { ballot, index, entries, decided } => {
                 if let Some((follower, acceptor, config)) = self.follow(from, ballot, out) {
                     follower.accept(config, acceptor, (index, entries), decided, out);
+                    self.save_watch.accept(&self.config, decided);
                 }
             }
             Message::Accepted { ballot, accepted } => {

@@ -90,7 +90,7 @@ impl<M: StateMachine> Replica<M> {
             && let Some((follower, acceptor, _)) = self.follow(from, leading.ballot, out)
         {
             follower.heartbeat(acceptor, leading);
-            self.save_watch.heartbeat(&self.config, leading);
+            self.save_watch.heartbeat(&self.config, leading, complete);
         }
     }
 

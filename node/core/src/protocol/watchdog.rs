@@ -77,12 +77,26 @@ pub(super) struct SaveWatch {
     awaited_ticks: u32,
     /// The decided index in the leader's last heartbeat, if entries after it were undecided.
     undecided_from: Option<Index>,
+    /// The highest decided index in an accept, since this replica has been overdue.
+    leader_decided: Index,
 }
 
 impl SaveWatch {
-    /// Handles a heartbeat of the leader. The leader waits for this replica if it decides nothing of
-    /// what it has sent here.
-    pub fn heartbeat(&mut self, config: &Config, Leading { accepted, decided, .. }: Leading) {
+    /// Notes the decided index in an accept of the leader, which repeats those that this replica refuses.
+    pub fn accept(&mut self, config: &Config, decided: Index) {
+        if self.is_overdue(config) {
+            self.leader_decided = self.leader_decided.max(decided);
+        }
+    }
+
+    /// Handles a heartbeat of the leader, whose log has `complete` entries. The leader waits for this replica if it
+    /// has undecided entries, and decides none of them.
+    pub fn heartbeat(&mut self, config: &Config, leading: Leading, complete: Index) {
+        // `leading` ends with the entries that were sent here. If this replica lags, all of those are decided.
+        let lags = Index::ZERO < leading.accepted && leading.accepted <= self.leader_decided;
+        let accepted = if lags { complete } else { leading.accepted };
+        let decided = if lags { self.leader_decided } else { leading.decided };
+
         // While a stream repeats the entries, the heartbeat omits them. They are still undecided.
         let has_undecided = decided < accepted || self.undecided_from == Some(decided);
         let undecided_from = (self.is_overdue(config) && has_undecided).then_some(decided);
@@ -136,13 +150,32 @@ mod tests {
                     accepted: Index(accepted),
                     decided: Index(decided),
                 };
-                watch.heartbeat(&config, leading);
+                watch.heartbeat(&config, leading, Index(accepted));
                 watch.tick(&config, true, false)
             })
         };
         assert!(gives_way(|tick| (7, 7 + tick % 2)));
         assert!(!gives_way(|_| (7, 7)), "nothing waits");
         assert!(!gives_way(|tick| (tick, tick + 1)), "the others decide");
+    }
+
+    #[test]
+    fn blocked_replica_gives_way_although_all_entries_sent_to_it_are_decided() {
+        let config = Config::new(GroupId(0), NodeId(1), Members::new([NodeId(1)]));
+        let leading = Leading { ballot: Ballot::NONE, accepted: Index(5), decided: Index(5) };
+        let gives_way = |indexes: fn(u64) -> (u64, u64)| {
+            let mut watch = SaveWatch::default();
+            (0..200).any(|tick| {
+                let (decided, complete) = indexes(tick);
+                watch.accept(&config, Index(decided));
+                watch.heartbeat(&config, leading, Index(complete));
+                watch.tick(&config, true, false)
+            })
+        };
+        assert!(gives_way(|_| (5, 9)));
+        assert!(gives_way(|_| (7, 9)));
+        assert!(!gives_way(|_| (9, 9)), "nothing waits");
+        assert!(!gives_way(|tick| (7 + tick, 9 + tick)), "the others decide");
     }
 
     #[test]
