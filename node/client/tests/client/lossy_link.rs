@@ -29,11 +29,19 @@ struct Path {
     queue_us: u64,
     /// Whether the nodes have streams, or send fragments as release 0.4 does.
     has_streams: bool,
+    /// The election timeout that the nodes have on this path.
+    election_ticks: u32,
 }
 
 /// A local network. Its queue is the default receive buffer on Linux, 92 datagrams of 1,200 bytes.
-const LOCAL: Path =
-    Path { lost_percent: 0, latency_us: 200, mbit_per_s: 960, queue_us: 920, has_streams: true };
+const LOCAL: Path = Path {
+    lost_percent: 0,
+    latency_us: 200,
+    mbit_per_s: 960,
+    queue_us: 920,
+    has_streams: true,
+    election_ticks: 4,
+};
 
 /// Node 1 leads. All datagrams to the last node pass through the lossy link.
 struct Cluster {
@@ -102,6 +110,7 @@ impl Cluster {
         let nodes = ids().map(|id| {
             let mut config = Config::new(GroupId(0), id, Members::new(ids()));
             config.priority = u8::from(id == NodeId(1));
+            config.election_ticks = path.election_ticks;
             let mut out = Output::default();
             let replica = Replica::create(config, Store::default(), &mut out);
             outs.push(out);
@@ -303,14 +312,18 @@ fn large_values_reach_a_follower_over_a_lossy_link() {
     }
 }
 
-/// A put of 1.5 MB crosses such a link twice within its 7 s.
+/// A put of 1.5 MB crosses such a link twice within its 7 s, with the election timeout of etcd.
 #[test]
 #[ignore = "slow"]
 fn large_values_reach_a_follower_over_a_long_lossy_link() {
     for latency_us in [15_000, 40_000] {
-        let path = Path { lost_percent: 5, latency_us, queue_us: 20_000, ..LOCAL };
+        let path =
+            Path { lost_percent: 5, latency_us, queue_us: 20_000, election_ticks: 40, ..LOCAL };
         let mut cluster = Cluster::new(2, path, 60_000);
-        cluster.run(3_500_000);
+        while cluster.requests == 0 {
+            cluster.run(cluster.now_us + TICK_US);
+        }
+        cluster.run(cluster.now_us + 3_500_000);
         assert!(cluster.written >= 25, "{path:?}: {} writes", cluster.written);
     }
 }
