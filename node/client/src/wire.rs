@@ -48,7 +48,8 @@
 //! | fragment | 0 | message number 8, offset 4, total size 4, kind of the message 1, part of it * |
 //! | missing | 18 | message number 8, then for each missing part its offset 4 and its end 4 |
 //! | segment | 22 | stream 8, offset 8, bytes of the stream *; without bytes, a probe; the group is 0 |
-//! | ack | 23 | stream 8, highest packet number with a segment 8, end of the complete bytes 8 |
+//! | | | the flags are a number: the milliseconds that the receiver should leave between acks |
+//! | ack | 23 | stream 8, highest packet number with a segment 8, its arrival in microseconds after the first 4, end of the complete bytes 8 |
 //! | | | then for up to 32 later ranges their start 4 and end 4, counted from that end; flag 1: stream dropped |
 //! | *node* | | *ballot* is round 8, node 2, priority 1; *round* is boot 8, number 8 |
 //! | prepare | 1 | ballot |

@@ -295,7 +295,7 @@ impl Transport for Link {
             if peer.has_stream() {
                 peer.packer.set_format(self.directory.format(peer.node));
                 // The program may not call the client again for a long time.
-                peer.stream.acknowledge(&mut peer.packer);
+                peer.stream.acknowledge(&mut peer.packer, now);
                 peer.stream.transmit(&mut peer.packer, now);
             }
             peer.send_packed(&mut self.socket);

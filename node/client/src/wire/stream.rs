@@ -16,16 +16,20 @@
 //!
 //! Sources: RFC 8085 (UDP usage guidelines), RFC 9002 (QUIC loss detection and congestion control).
 //! Differences from QUIC: acknowledgements name bytes, as in TCP; probes are empty; and the window also
-//! shrinks if a queue on the path grows, because heartbeats wait in the same queue.
+//! shrinks if a queue on the path grows, because heartbeats wait in the same queue. A queue on the return path
+//! makes acknowledgements rarer instead.
 
 mod congestion;
 mod frames;
 mod queueing;
 mod receiver;
+mod return_path;
 mod round_trip;
 mod sender;
 #[cfg(test)]
 mod sharing_tests;
+#[cfg(test)]
+mod test_pair;
 #[cfg(test)]
 mod tests;
 
@@ -155,15 +159,16 @@ impl<Label> Stream<Label> {
     pub fn transmit(&mut self, packer: &mut Packer, now: Instant) {
         let is_due = |due: Instant| due <= now || !packer.is_empty();
         if self.receiver.ack_due().is_some_and(is_due) {
-            self.acknowledge(packer);
+            self.pack_ack(packer, now);
         }
         self.sender.transmit(packer, now);
     }
 
-    /// Packs a delayed acknowledgement now. For a caller that may not return in time.
-    pub fn acknowledge(&mut self, packer: &mut Packer) {
-        if let Some(ack) = self.receiver.take_ack() {
-            packer.small_frame(|bytes| ack.encode(bytes));
+    /// Packs a delayed acknowledgement now, unless the peer has asked for fewer. For a caller that may not return in
+    /// time.
+    pub fn acknowledge(&mut self, packer: &mut Packer, now: Instant) {
+        if self.receiver.earliest_ack() <= Some(now) {
+            self.pack_ack(packer, now);
         }
     }
 
@@ -265,5 +270,11 @@ impl<Label> Stream<Label> {
         encode: impl FnOnce(&mut Vec<u8>) -> (u8, u8),
     ) {
         self.sender.push(group, label, encode);
+    }
+
+    fn pack_ack(&mut self, packer: &mut Packer, now: Instant) {
+        if let Some(ack) = self.receiver.take_ack(now) {
+            packer.small_frame(|bytes| ack.encode(bytes));
+        }
     }
 }

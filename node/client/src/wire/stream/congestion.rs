@@ -63,6 +63,11 @@ impl Congestion {
         self.window_bytes
     }
 
+    /// Returns the shortest round-trip time; the maximum before the first.
+    pub fn base_delay(&self) -> Duration {
+        self.queueing.base_delay()
+    }
+
     /// Whether another segment may be sent beside those in flight.
     pub fn has_room(&self, in_flight_bytes: usize) -> bool {
         let is_draining = self.queueing.is_draining();

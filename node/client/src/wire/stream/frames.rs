@@ -5,6 +5,7 @@ use crate::fields::{Writer, flag};
 use crate::protocol::{GroupId, Malformed};
 use crate::wire::frame::{Frame, kind};
 use std::ops::Range;
+use std::time::Duration;
 
 /// Flag: the receiver has dropped its part of the stream.
 const ABANDONED: u8 = 1;
@@ -16,6 +17,8 @@ pub struct Segment<'a> {
     pub stream: u64,
     pub offset: u64,
     pub bytes: &'a [u8],
+    /// The least time between packets that carry only an acknowledgement. The frame's flags hold it, in milliseconds.
+    pub ack_interval: Duration,
 }
 
 /// What a receiver has of a stream.
@@ -24,6 +27,8 @@ pub struct Ack {
     pub stream: u64,
     /// The highest number of a packet with a segment.
     pub packet: u64,
+    /// When that packet arrived, counted from the first one of the stream. It wraps.
+    pub arrival_us: u32,
     /// All bytes before this offset have arrived.
     pub complete: u64,
     /// The first ranges that have arrived after a gap, ascending. At most [`Ack::RANGES_MAX`].
@@ -37,15 +42,20 @@ impl<'a> Segment<'a> {
 
     pub fn encode(&self, bytes: &mut Vec<u8>) -> (u8, u8) {
         Writer(bytes).u64(self.stream).u64(self.offset).bytes(self.bytes);
-        (kind::SEGMENT, 0)
+        (kind::SEGMENT, self.ack_interval.as_millis().try_into().unwrap_or(u8::MAX))
     }
 
     pub fn decode(frame: Frame<'a>) -> Result<Segment<'a>, Malformed> {
-        if frame.head.flags != 0 || frame.head.group != GroupId(0) {
+        if frame.head.group != GroupId(0) {
             return Err(Malformed);
         }
         let mut from = Reader(frame.content);
-        let segment = Segment { stream: from.u64()?, offset: from.u64()?, bytes: from.rest() };
+        let segment = Segment {
+            stream: from.u64()?,
+            offset: from.u64()?,
+            bytes: from.rest(),
+            ack_interval: Duration::from_millis(frame.head.flags.into()),
+        };
         segment.offset.checked_add(segment.bytes.len() as u64).ok_or(Malformed)?;
         Ok(segment)
     }
@@ -56,7 +66,7 @@ impl Ack {
     pub const RANGES_MAX: usize = 32;
 
     pub fn encode(&self, bytes: &mut Vec<u8>) -> (u8, u8) {
-        Writer(bytes).u64(self.stream).u64(self.packet).u64(self.complete);
+        Writer(bytes).u64(self.stream).u64(self.packet).u32(self.arrival_us).u64(self.complete);
         for range in &self.ranges {
             let distance = |offset: u64| (offset - self.complete) as u32;
             Writer(bytes).u32(distance(range.start)).u32(distance(range.end));
@@ -72,6 +82,7 @@ impl Ack {
         let mut ack = Ack {
             stream: from.u64()?,
             packet: from.u64()?,
+            arrival_us: from.u32()?,
             complete: from.u64()?,
             ranges: Vec::new(),
             is_abandoned: frame.head.flags == ABANDONED,

@@ -100,6 +100,10 @@ impl Queueing {
         self.round_bytes += size_bytes;
     }
 
+    pub fn base_delay(&self) -> Duration {
+        self.base_delay
+    }
+
     /// Returns the latest sample; zero before the first.
     pub fn latest_delay(&self) -> Duration {
         self.latest_delay

@@ -9,7 +9,7 @@ use crate::wire::MESSAGE_BYTES_MAX;
 use crate::wire::frame::{Frame, Head};
 use std::collections::BTreeMap;
 use std::ops::Range;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 /// The memory for a segment after a gap, besides its bytes.
 const ENTRY_BYTES: usize = 96;
@@ -17,8 +17,7 @@ const ENTRY_BYTES: usize = 96;
 /// Invariant: the keys of `ahead` are above `complete`, and `ahead_bytes` is the size of its values.
 #[derive(Clone, Default)]
 pub struct Receiver {
-    /// The current stream, and the highest number of a packet with one of its segments.
-    latest: Option<(u64, u64)>,
+    latest: Option<LatestSegment>,
     /// All bytes before this offset have arrived.
     complete: u64,
     /// The last of these bytes. Those from `taken` on belong to messages that were not returned yet.
@@ -33,20 +32,34 @@ pub struct Receiver {
     progressed: Option<Instant>,
     unacknowledged: usize,
     ack_due: Option<Instant>,
+    last_ack: Option<Instant>,
+}
+
+/// The segment of the current stream with the highest packet number.
+#[derive(Clone, Copy)]
+struct LatestSegment {
+    stream: u64,
+    packet: u64,
+    ack_interval: Duration,
+    arrival: Instant,
+    /// The arrival of the stream's first segment.
+    first_arrival: Instant,
 }
 
 impl Receiver {
     /// Adds a segment from the packet with this number.
     pub fn add(&mut self, segment: Segment<'_>, packet: u64, now: Instant) {
-        let highest = match self.latest {
-            Some((stream, _)) if segment.stream < stream => return,
-            Some((stream, highest)) if segment.stream == stream => highest.max(packet),
-            _ => {
-                *self = Receiver::default();
-                packet
-            }
-        };
-        self.latest = Some((segment.stream, highest));
+        let Segment { stream, ack_interval, .. } = segment;
+        match self.latest {
+            Some(latest) if stream < latest.stream => return,
+            Some(latest) if stream == latest.stream => {}
+            _ => *self = Receiver::default(),
+        }
+        if self.latest.is_none_or(|latest| packet > latest.packet) {
+            let first_arrival = self.latest.map_or(now, |latest| latest.first_arrival);
+            self.latest =
+                Some(LatestSegment { stream, packet, ack_interval, arrival: now, first_arrival });
+        }
 
         let is_next = segment.offset == self.complete && self.ahead.is_empty();
         let is_new = !self.is_abandoned && self.insert(segment.offset, segment.bytes);
@@ -77,14 +90,23 @@ impl Receiver {
     }
 
     pub fn ack_due(&self) -> Option<Instant> {
-        self.ack_due
+        let due = self.ack_due?;
+        Some(self.earliest_ack().map_or(due, |earliest| earliest.max(due)))
+    }
+
+    /// Returns the end of the interval after the last acknowledgement, if the sender has asked for one.
+    pub fn earliest_ack(&self) -> Option<Instant> {
+        let interval = self.latest?.ack_interval;
+        if interval.is_zero() { None } else { Some(self.last_ack? + interval) }
     }
 
     /// Returns an acknowledgement if a segment has arrived since the last one.
-    pub fn take_ack(&mut self) -> Option<Ack> {
+    pub fn take_ack(&mut self, now: Instant) -> Option<Ack> {
         self.ack_due.take()?;
         self.unacknowledged = 0;
-        let (stream, packet) = self.latest?;
+        self.last_ack = Some(now);
+        let LatestSegment { stream, packet, arrival, first_arrival, .. } = self.latest?;
+        let arrival_us = arrival.saturating_duration_since(first_arrival).as_micros() as u32;
 
         let mut ranges: Vec<Range<u64>> = Vec::new();
         for (offset, bytes) in &self.ahead {
@@ -97,7 +119,7 @@ impl Receiver {
             }
         }
         let Receiver { complete, is_abandoned, .. } = *self;
-        Some(Ack { stream, packet, complete, ranges, is_abandoned })
+        Some(Ack { stream, packet, arrival_us, complete, ranges, is_abandoned })
     }
 
     /// Returns when new bytes last arrived, if a message is incomplete.

@@ -8,6 +8,7 @@
 
 use super::congestion::Congestion;
 use super::frames::{Ack, Segment};
+use super::return_path::ReturnPath;
 use super::round_trip::RoundTrip;
 use super::{
     ACK_DELAY_MAX, MESSAGE_HEADER_BYTES, SEGMENTS_MAX, SPAN_BYTES_MAX, UNACKNOWLEDGED_MAX,
@@ -71,6 +72,7 @@ pub struct Sender<Label> {
     /// Whether the last call of `transmit` has repeated a segment.
     has_repeated: bool,
     round_trip: RoundTrip,
+    return_path: ReturnPath,
     congestion: Congestion,
 }
 
@@ -125,6 +127,7 @@ impl<Label> Sender<Label> {
             offload: Offload::Untested,
             has_repeated: false,
             round_trip: RoundTrip::default(),
+            return_path: ReturnPath::default(),
             congestion: Congestion::new(datagram_bytes),
         }
     }
@@ -162,6 +165,7 @@ impl<Label> Sender<Label> {
         self.highest_arrived = None;
         self.loss_due = None;
         self.progressed = None;
+        self.return_path = ReturnPath::default();
     }
 
     /// Notes that the peer runs. Its next probe need not wait for a long backoff.
@@ -185,7 +189,7 @@ impl<Label> Sender<Label> {
 
         if is_latest {
             self.highest_arrived = Some(ack.packet);
-            self.measure(ack.packet, now);
+            self.measure(ack, now);
         }
         self.mark_arrived(ack, now);
         self.known_end = ack.known_end();
@@ -208,6 +212,7 @@ impl<Label> Sender<Label> {
         }
         if self.segments.is_empty() && self.last_sent.is_some_and(|sent| now > sent + IDLE_MAX) {
             self.congestion.restart();
+            self.return_path = ReturnPath::default();
             self.offload = Offload::Untested;
         }
         if let Some(packet) = self.highest_arrived
@@ -273,8 +278,9 @@ impl<Label> Sender<Label> {
         }
     }
 
-    /// Takes a sample of the round-trip time, if the time of this packet is still known.
-    fn measure(&mut self, packet: u64, now: Instant) {
+    /// Takes a sample of the round-trip time, if the time of the acknowledged packet is still known.
+    fn measure(&mut self, ack: &Ack, now: Instant) {
+        let packet = ack.packet;
         let sent = if packet + 1 == self.next_packet {
             self.last_sent
         } else {
@@ -286,7 +292,9 @@ impl<Label> Sender<Label> {
         if let Some(sent) = sent {
             let sample = now.saturating_duration_since(sent);
             self.round_trip.add(sample);
-            self.congestion.note_delay(sample, packet, self.next_packet);
+            let added_delay = sample.saturating_sub(self.congestion.base_delay());
+            self.return_path.add(ack.arrival_us, now, added_delay);
+            self.congestion.note_delay(sample - self.return_path.wait(), packet, self.next_packet);
         }
     }
 
@@ -389,7 +397,8 @@ impl<Label> Sender<Label> {
         let stream = *self.stream.get_or_insert(packer.open_number());
         let at = |offset: u64| (offset - self.start) as usize;
         let bytes = &self.bytes[at(offsets.start)..at(offsets.end)];
-        let segment = Segment { stream, offset: offsets.start, bytes };
+        let ack_interval = self.return_path.ack_interval();
+        let segment = Segment { stream, offset: offsets.start, bytes, ack_interval };
         let packet = packer.last_frame(|bytes| segment.encode(bytes));
 
         self.next_packet = packet + 1;
@@ -397,7 +406,9 @@ impl<Label> Sender<Label> {
         self.timeout_start = Some(now);
         self.is_peer_active = false;
         self.in_flight_bytes += bytes.len();
-        self.congestion.note_sent(bytes.len(), self.round_trip.smoothed(), now);
+        // The window also covers the segments that have arrived since the last acknowledgement.
+        let window_time = self.round_trip.smoothed().map(|round_trip| round_trip + ack_interval);
+        self.congestion.note_sent(bytes.len(), window_time, now);
         SentSegment { offsets, state: State::InFlight, packet, time: now, is_offloaded: false }
     }
 
@@ -405,7 +416,7 @@ impl<Label> Sender<Label> {
         if !self.awaits_ack() {
             return None;
         }
-        let mut timeout = self.round_trip.probe_timeout();
+        let mut timeout = self.round_trip.probe_timeout() + self.return_path.ack_interval();
         if self.segments.len() < UNACKNOWLEDGED_MAX {
             timeout += ACK_DELAY_MAX;
         }

@@ -1,114 +1,6 @@
+use super::test_pair::{End, NODE, Pair, Path};
 use super::*;
-use crate::protocol::NodeId;
-use crate::random::Random;
-use crate::wire::{CLIENT, DATAGRAM_BYTES_MIN, Keys, RequestBody, ResponseBody, Window};
-
-const NODE: NodeId = NodeId(1);
-
-struct End {
-    keys: Keys,
-    packer: Packer,
-    window: Window,
-    stream: Stream<u64>,
-    /// The numbers of the requests that have arrived.
-    arrived: Vec<u64>,
-}
-
-/// A client and a node, and the datagrams between them, each with its arrival and its receiver.
-struct Pair {
-    ends: [End; 2],
-    in_flight: Vec<(Instant, usize, Vec<u8>)>,
-    now: Instant,
-    random: Random,
-}
-
-/// The faults of the path between them.
-#[derive(Clone, Copy, Default)]
-struct Path {
-    lost_percent: u64,
-    delay_ms_max: u64,
-    loses_offloaded: bool,
-}
-
-fn content(number: u64) -> Vec<u8> {
-    (0..600 + number * 977 % 9_000).map(|at| (at ^ number) as u8).collect()
-}
-
-impl End {
-    fn new(own: NodeId, peer: NodeId, boot: u64) -> End {
-        let keys = Keys::new(b"", 0, own, [NODE]);
-        let packer = Packer::new(&keys, peer, boot, 0, DATAGRAM_BYTES_MIN);
-        let stream = Stream::new(DATAGRAM_BYTES_MIN);
-        End { keys, packer, window: Window::default(), stream, arrived: Vec::new() }
-    }
-
-    fn receive(&mut self, datagram: &[u8], now: Instant) {
-        let packet = Packet::open(datagram, &self.keys).expect("it is authentic");
-        if self.window.admit(packet.boot, packet.number) {
-            self.stream.receive(&packet, now).expect("it is sound");
-        }
-        while let Some(frame) = self.stream.next_message() {
-            let request = frame.request().expect("it is whole");
-            assert_eq!(request.body, RequestBody::Write(&content(request.number)));
-            self.arrived.push(request.number);
-        }
-    }
-}
-
-impl Pair {
-    fn new() -> Pair {
-        let ends = [End::new(CLIENT, NODE, 1), End::new(NODE, CLIENT, 1)];
-        Pair { ends, in_flight: Vec::new(), now: Instant::now(), random: Random::seeded() }
-    }
-
-    fn send(&mut self, numbers: std::ops::Range<u64>) {
-        let End { stream, packer, .. } = &mut self.ends[0];
-        for number in numbers {
-            let body = RequestBody::Write(&content(number));
-            let request = Request { client: 1, number, group: GroupId(0), body };
-            assert_eq!(stream.request(packer, &request, number), Ok(true));
-        }
-    }
-
-    /// Runs until nothing is left to do, or for this time. Only the timers of the streams wake their ends.
-    fn run(&mut self, path: Path, duration: Duration) {
-        let deadline = self.now + duration;
-        while self.now < deadline {
-            for (from, End { stream, packer, .. }) in self.ends.iter_mut().enumerate() {
-                stream.transmit(packer, self.now);
-                for run in packer.seal(if stream.allows_offload() { 64 } else { 1 }) {
-                    let is_damaged = path.loses_offloaded && run.datagrams().count() > 1;
-                    for datagram in run.datagrams() {
-                        let delay =
-                            Duration::from_millis(1 + self.random.below(path.delay_ms_max + 1));
-                        if !is_damaged && self.random.below(100) >= path.lost_percent {
-                            self.in_flight.push((self.now + delay, 1 - from, datagram.to_vec()));
-                        }
-                    }
-                }
-            }
-
-            let timers = self.ends.iter().filter_map(|end| end.stream.next_timer());
-            let Some(next) =
-                timers.chain(self.in_flight.iter().map(|(arrival, ..)| *arrival)).min()
-            else {
-                return;
-            };
-            assert!(next > self.now, "a timer that is due would make a driver spin");
-            self.now = next;
-            for (_, to, datagram) in self.in_flight.extract_if(.., |(arrival, ..)| *arrival <= next)
-            {
-                self.ends[to].receive(&datagram, next);
-            }
-        }
-    }
-
-    fn finish(&mut self, path: Path) -> &[u64] {
-        self.run(path, Duration::from_secs(600));
-        assert_eq!(self.ends[0].stream.queued_bytes(), 0);
-        &self.ends[1].arrived
-    }
-}
+use crate::wire::{CLIENT, ResponseBody};
 
 #[test]
 fn messages_arrive_once_and_in_order_despite_loss_and_reordering() {
@@ -195,8 +87,12 @@ fn arbitrary_frames_cause_no_panic_and_fill_no_memory() {
         client.packer.release();
         let (stream, offset, packet, complete) = (number() % 2, number(), number(), number());
         let bytes = &vec![number() as u8; (number() % 200) as usize];
-        let ack = Ack { stream, packet, complete, ranges: Vec::new(), is_abandoned: false };
-        node.packer.small_frame(|frame| Segment { stream, offset, bytes }.encode(frame));
+        let arrival_us = number() as u32;
+        let ack_interval = Duration::from_millis(number());
+        let ack =
+            Ack { stream, packet, arrival_us, complete, ranges: Vec::new(), is_abandoned: false };
+        node.packer
+            .small_frame(|frame| Segment { stream, offset, bytes, ack_interval }.encode(frame));
         node.packer.small_frame(|frame| ack.encode(frame));
         for run in node.packer.seal(1) {
             let _ = client.stream.receive(&Packet::open(run.contents, &client.keys).unwrap(), *now);
@@ -263,4 +159,45 @@ fn reliable_response_reaches_a_client_that_does_not_poll() {
 
     let packet = Packet::open(node.packer.seal(1).next().unwrap().contents, &client.keys).unwrap();
     assert_eq!(packet.frames().next().unwrap().response(), Ok(response));
+}
+
+#[test]
+#[ignore = "slow"]
+fn stream_keeps_most_of_its_rate_over_a_narrow_return_path() {
+    for return_kbit_per_s in [48, 100, 400, 8_000] {
+        for (burst_bytes, added_delay_ms) in [(0, 0), (2_000, 0), (0, 10), (2_000, 10)] {
+            let kbit_per_s = Some([8_000, return_kbit_per_s]);
+            let path = Path { kbit_per_s, burst_bytes, added_delay_ms, ..Path::default() };
+            let mut pair = Pair::new();
+            pair.saturate(path, Duration::from_secs(3));
+            let share = pair.saturate(path, Duration::from_secs(10));
+            assert!(share > 0.55, "{path:?}: {share}");
+            let is_short =
+                pair.waited_max.iter().all(|waited| *waited < Duration::from_millis(120));
+            assert!(is_short, "{path:?}: {:?}", pair.waited_max);
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn drifting_clock_does_not_hide_a_queue() {
+    let path = Path { kbit_per_s: Some([2_000; 2]), drift_ppm: 200, ..Path::default() };
+    let mut pair = Pair::new();
+    pair.saturate(path, Duration::from_secs(200));
+    let share = pair.saturate(path, Duration::from_secs(5));
+    assert!(share > 0.75, "{share}");
+    assert!(pair.waited_max[0] < Duration::from_millis(20), "{:?}", pair.waited_max);
+}
+
+#[test]
+#[ignore = "slow"]
+fn stream_fills_a_route_that_has_become_longer() {
+    let path = Path { kbit_per_s: Some([8_000; 2]), ..Path::default() };
+    let longer = Path { added_delay_ms: 20, ..path };
+    let mut pair = Pair::new();
+    pair.saturate(path, Duration::from_secs(1));
+    pair.saturate(longer, Duration::from_secs(2));
+    let share = pair.saturate(longer, Duration::from_secs(5));
+    assert!(share > 0.65, "{share}");
 }

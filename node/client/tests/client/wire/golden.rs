@@ -150,8 +150,8 @@ fn segments_and_their_acknowledgement_equal_their_golden_files() {
     let open = |datagram| Packet::open(datagram, &keys(CLIENT)).expect("a golden packet");
     receiver.receive(&open(&segments[1]), now).expect("a sound segment");
     let mut of_receiver = packer(PacketKind::Request, DATAGRAM_BYTES_MIN);
-    receiver.acknowledge(&mut of_receiver);
-    let fields = "stream 8, packet 8, complete 8, start of a range 4, its end 4";
+    receiver.acknowledge(&mut of_receiver, now);
+    let fields = "stream 8, packet 8, its arrival 4, complete 8, start of a range 4, its end 4";
     let layout = format!("{HEADER}, {TOKEN}, {FRAME}, {fields}");
     golden(
         "Request: only the second segment has arrived",

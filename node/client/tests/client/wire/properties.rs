@@ -219,7 +219,7 @@ fn damaged_datagrams_never_panic_a_link() {
         receiver.receive(&Packet::open(segment, &node).unwrap(), now).unwrap();
     }
     let mut acknowledging = packer(PacketKind::Response, DATAGRAM_BYTES_MIN);
-    receiver.acknowledge(&mut acknowledging);
+    receiver.acknowledge(&mut acknowledging, now);
     series.push(with_lengths(sealed(&mut acknowledging)));
 
     let receivers = KINDS_OF_PACKETS.map(|kind| keys(ends(kind).1));
