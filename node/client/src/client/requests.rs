@@ -326,7 +326,10 @@ impl Requests {
             self.groups[pending.group.0 as usize].members = search.nodes().clone();
         }
         match step {
-            Step::Send => self.queue(place),
+            Step::Send => {
+                self.queue(place);
+                self.redirect_blocked(from, &response);
+            }
             Step::Wait => {}
             Step::Done => {
                 self.served_by = Some(from);
@@ -631,3 +634,5 @@ impl Pending {
 
 #[cfg(test)]
 mod tests;
+#[cfg(test)]
+mod upload_tests;

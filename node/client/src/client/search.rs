@@ -145,6 +145,13 @@ impl Search {
         self.until = (now + self.wait.max(least.min(half))).min(self.deadline);
     }
 
+    /// Replaces the target `from`, which has not got the request yet, with the leader that it has named.
+    pub fn retarget(&mut self, from: NodeId, leader: NodeId) {
+        if self.target == from && !self.is_guess && self.nodes.contains(&leader) {
+            self.target = leader;
+        }
+    }
+
     /// Whether the search waits for a reply of its target, and not for the end of a pause.
     pub fn awaits_reply(&self) -> bool {
         self.awaited != Awaited::Pause

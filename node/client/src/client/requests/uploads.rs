@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use super::super::transport::{Transport, Upload};
 use super::{Pending, Requests};
+use crate::wire::{NodeId, Response, ResponseBody, SMALL_REQUEST_BYTES_MAX};
 
 impl Requests {
     /// Whether the link can take a request now.
@@ -33,13 +34,44 @@ impl Requests {
         }
     }
 
-    /// Postpones the timeouts of the requests that are still on their way.
+    /// Lets the blocked requests follow the redirect of another request. Each would otherwise cross a slow link only
+    /// to get the same redirect.
+    pub(super) fn redirect_blocked(&mut self, from: NodeId, response: &Response) {
+        let (ResponseBody::Redirect(Some(leader))
+        | ResponseBody::Joined { leader: Some(leader), .. }) = response.body
+        else {
+            return;
+        };
+        for &(place, number) in &self.blocked {
+            let pending = &mut self.pending[place];
+            let is_waiting = pending.number == number && pending.is_blocked;
+            if is_waiting
+                && pending.group == response.group
+                && let Some(search) = &mut pending.search
+            {
+                search.retarget(from, leader);
+            }
+        }
+    }
+
+    /// Postpones the timeouts of the requests that are still on their way, or wait at the leader behind an older one.
+    /// Only the oldest one then looks for another leader; the copies and queries of all would fill a slow link.
     pub(super) fn postpone_uploads(&mut self, link: &impl Transport, now: Instant) {
         if now < self.next_check {
             return;
         }
         self.is_downloading = link.is_downloading(now);
+        let large = self.pending.iter().filter(|pending| pending.is_large_command());
+        let oldest = large.map(|pending| (pending.number, pending.group)).min();
+
         for pending in &mut self.pending {
+            let leader = self.groups[pending.group.0 as usize].leader;
+            let is_behind = pending.is_large_command()
+                && oldest.is_some_and(|(number, group)| {
+                    group == pending.group && number < pending.number
+                })
+                && link.has_congestion_control(leader)
+                && now < pending.started + self.timeout / 2;
             let Some(search) = &mut pending.search else { continue };
             if now < search.until() || !search.awaits_reply() {
                 continue;
@@ -55,8 +87,20 @@ impl Requests {
                 Upload::Progressing => search.postpone(Duration::ZERO, now),
                 // The leader sends the request on to its followers, perhaps over links that are as slow.
                 Upload::Ended if was_uploading => search.postpone((now - pending.sent) * 2, now),
+                Upload::Ended if is_behind && leader == Some(search.target()) => {
+                    search.postpone(Duration::ZERO, now)
+                }
                 Upload::Ended | Upload::Stalled => {}
             }
         }
+    }
+}
+
+impl Pending {
+    /// Whether this is a command that a stream has taken, or will take.
+    fn is_large_command(&self) -> bool {
+        self.search.is_some()
+            && self.kind.is_command()
+            && self.bytes.len() > SMALL_REQUEST_BYTES_MAX
     }
 }

@@ -1,0 +1,107 @@
+//! Tests of large requests, over a link whose room the test sets.
+
+use super::super::directory::Directory;
+use super::tests::{TIMEOUT, requests_to_three};
+use super::*;
+use crate::wire::Reply;
+
+const COUNT: usize = 8;
+
+struct RecordingLink {
+    now: Instant,
+    directory: Directory,
+    /// The node and the number of each sent request.
+    sent: Vec<(NodeId, u64)>,
+    sent_max: usize,
+}
+
+impl Transport for RecordingLink {
+    fn now(&self) -> Instant {
+        self.now
+    }
+
+    fn directory(&mut self) -> &mut Directory {
+        &mut self.directory
+    }
+
+    fn add(&mut self, _: NodeId) {}
+
+    fn send(&mut self, node: NodeId, request: &wire::Request<'_>, _: Instant, _: bool) -> bool {
+        self.sent.push((node, request.number));
+        true
+    }
+
+    fn has_room(&self, _: NodeId, _: usize) -> bool {
+        self.sent.len() < self.sent_max
+    }
+
+    fn flush(&mut self) {}
+
+    fn receive(&mut self, _: Instant, _: impl FnMut(NodeId, Event)) {}
+
+    fn has_more(&self) -> bool {
+        false
+    }
+}
+
+struct Uploading {
+    requests: Requests,
+    link: RecordingLink,
+}
+
+impl Uploading {
+    /// Submits large puts while node 1 leads.
+    fn new(sent_max: usize) -> Uploading {
+        let now = Instant::now();
+        let mut requests = requests_to_three(TIMEOUT, now);
+        requests.groups[0].leader = Some(NodeId(1));
+        requests.groups[0].sessions.opened(SessionId(1));
+        for _ in 0..COUNT {
+            requests.submit(0, Request::Put { key: b"k", value: &[0; 5_000] }, now);
+        }
+        let mut link =
+            RecordingLink { now, directory: Directory::default(), sent: Vec::new(), sent_max };
+        requests.exchange(&mut link);
+        Uploading { requests, link }
+    }
+
+    fn respond_to_oldest(&mut self, from: NodeId, body: ResponseBody) {
+        let number = self.requests.pending[0].number;
+        let response = Response { client: 7, number, group: GroupId(0), body };
+        self.requests.handle_event(from, Event::Response(response), self.link.now);
+    }
+
+    /// Returns how many different requests are sent in this time.
+    fn count_sent(&mut self, duration_ms: u64) -> usize {
+        self.link.sent.clear();
+        for _ in 0..duration_ms {
+            self.link.now += Duration::from_millis(1);
+            self.requests.exchange(&mut self.link);
+        }
+        std::collections::BTreeSet::from_iter(self.link.sent.iter().map(|(_, number)| number)).len()
+    }
+}
+
+#[test]
+fn blocked_requests_follow_the_redirect_of_the_first() {
+    let mut uploading = Uploading::new(1);
+    uploading.respond_to_oldest(NodeId(1), ResponseBody::Redirect(Some(NodeId(3))));
+    uploading.link.sent_max = usize::MAX;
+    assert_eq!(uploading.count_sent(1), COUNT);
+    assert!(uploading.link.sent.iter().all(|(node, _)| *node == NodeId(3)));
+}
+
+#[test]
+fn only_the_oldest_request_is_repeated_until_half_of_the_time_has_passed() {
+    let mut uploading = Uploading::new(usize::MAX);
+    assert_eq!(uploading.count_sent(2_400), 1);
+    assert_eq!(uploading.count_sent(1_000), COUNT);
+}
+
+#[test]
+fn all_requests_are_repeated_when_the_oldest_has_found_another_leader() {
+    let mut uploading = Uploading::new(usize::MAX);
+    assert_eq!(uploading.count_sent(150), 1);
+    uploading.respond_to_oldest(NodeId(2), ResponseBody::Reply(Reply::Put));
+    assert_eq!(uploading.count_sent(100), COUNT - 1);
+}
