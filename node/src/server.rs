@@ -123,7 +123,7 @@ impl Server {
         // same node changes nothing.
         let (cluster, secret, address) = startup::load(member, run.listen)?;
         let mut socket = Socket::bind(address).map_err(|error| Failure::Bind(address, error))?;
-        socket.reply_from_asked_addresses();
+        socket.reply_from_asked_addresses(buffers::CLIENTS_MAX);
         socket.register(poll.registry(), SOCKET).map_err(machine("cannot wait for datagrams"))?;
         let (secret, waker) = (secret.as_ref(), Arc::new(waker));
         let driver = startup::open(

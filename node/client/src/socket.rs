@@ -26,15 +26,14 @@ const MERGED_BYTES_MAX: usize = 1 << 16;
 /// that the node can write its log and reply.
 const TURN_MAX: usize = 512;
 
-/// The number of remote addresses after which the older half of [`AskedAddresses`] is forgotten.
-const ASKED_MAX: usize = 8_192;
-
 /// For each remote address, the local one to which it has last sent. A firewall or NAT on the way lets a reply
 /// pass only from that address, and the kernel may choose another.
 #[derive(Default)]
 struct AskedAddresses {
     recent: HashMap<SocketAddr, IpAddr>,
     older: HashMap<SocketAddr, IpAddr>,
+    /// At this size, `recent` replaces `older`.
+    recent_max: usize,
 }
 
 /// Counts of datagrams. Sizes do not include the headers of UDP and lower layers.
@@ -110,9 +109,11 @@ impl Socket {
     }
 
     /// Sends to each address from the local one that it has used, if the socket has all local addresses.
-    pub fn reply_from_asked_addresses(&mut self) {
+    /// Remembers that for at least the latest `remote_count` addresses.
+    pub fn reply_from_asked_addresses(&mut self, remote_count: usize) {
         if self.socket.local_addr().is_ok_and(|bound| bound.ip().is_unspecified()) {
-            self.asked = Some(AskedAddresses::default());
+            self.asked =
+                Some(AskedAddresses { recent_max: remote_count, ..AskedAddresses::default() });
         }
     }
 
@@ -275,7 +276,7 @@ pub fn has_both_families() -> bool {
 
 impl AskedAddresses {
     fn insert(&mut self, remote: SocketAddr, local: IpAddr) {
-        if self.recent.len() == ASKED_MAX {
+        if self.recent.len() == self.recent_max {
             self.older = std::mem::take(&mut self.recent);
         }
         self.recent.insert(remote, local);
@@ -385,7 +386,7 @@ mod tests {
     fn reply_comes_from_the_address_that_was_asked() {
         for all in ["0.0.0.0:0", "[::]:0"] {
             let mut socket = Socket::bind(all.parse().unwrap()).expect("a free port");
-            socket.reply_from_asked_addresses();
+            socket.reply_from_asked_addresses(1);
             let asked =
                 SocketAddr::from(([127, 0, 0, 9], socket.socket.local_addr().unwrap().port()));
             let client = UdpSocket::bind("127.0.0.1:0").expect("loopback");
