@@ -190,6 +190,9 @@ fn node_without_reply_is_reported_with_exit_code_2() {
     let (code, text, _) = ran(kv(dir.path(), &["status", "2", "--json", "--timeout-ms", "200"]));
     assert_eq!(code, Some(2));
     assert_eq!(text, "{\"node\":2,\"outcome\":\"indeterminate\",\"why\":\"no reply in time\"}\n");
+    let (code, _, error) = ran(kv(dir.path(), &["get", "k", "--timeout-ms", "200"]));
+    assert_eq!(code, Some(2));
+    assert!(error.contains("`kv health`") && error.contains("--timeout-ms"), "{error}");
     assert_eq!(ran(kv(dir.path(), &["status", "n1"])).0, Some(0));
     let (code, text, error) = ran(kv(dir.path(), &["status", "9"]));
     assert_eq!((code, text.as_str()), (Some(254), ""));

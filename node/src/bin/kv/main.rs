@@ -22,7 +22,7 @@ use std::time::Duration;
 use backup::Continuation;
 use clap::CommandFactory;
 use node::client::{
-    Client, Cluster, Completion, Done, Failure, Outcome, Pipeline, Request, Secret, Table,
+    Cause, Client, Cluster, Completion, Done, Failure, Outcome, Pipeline, Request, Secret, Table,
 };
 use node::internal::{BAD_ARGUMENTS, KvOptions, LeaderCommand};
 use node::wire::{GroupId, NodeId};
@@ -287,6 +287,10 @@ fn print_outcome<T>(
         _ if json => writeln!(io::stdout(), "{}", to_json(&outcome)),
         Outcome::Ok(output) => write_text(&output, &mut io::stdout().lock()),
         Outcome::Fail(failure) => writeln!(io::stderr(), "kv: {failure}"),
+        Outcome::Indeterminate(why @ Cause::NoReply) => writeln!(
+            io::stderr(),
+            "kv: outcome unknown: {why}; if `kv health` shows a leader, its links or disks may be too slow: raise --timeout-ms"
+        ),
         Outcome::Indeterminate(why) => writeln!(io::stderr(), "kv: outcome unknown: {why}"),
     };
     printed.map(|()| exit).map_err(|error| Stop::unprinted(&error, exit.code(), has_content))
