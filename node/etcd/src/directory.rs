@@ -23,7 +23,7 @@ use node::protocol::NodeId;
 use node::server;
 use node::storage::{Disk, Storage};
 
-use crate::cli::{Plan, Url};
+use crate::cli::{Founding, Plan, Url};
 use crate::front::Names;
 use crate::sharing::{Arrival, Port, Sharing};
 use crate::start::Failure;
@@ -180,6 +180,9 @@ fn create(plan: &Plan, dir: &Path) -> Result<(), Failure> {
                 return Err(is_not_new(dir, &survivors));
             };
         }
+    } else {
+        check_nobody_waits(founding, dir)?;
+        founder::warn_of_unusable_url(founding);
     }
     // This port would offer the secret before it is known whether the cluster has formed.
     drop(sharing);
@@ -199,6 +202,14 @@ fn find_survivors(plan: &Plan, founder: &Founder, port: &Port) -> Result<Survivo
         return Ok(Survivors::new());
     }
     survivors::listen(port.address, founder.url(), plan.founding.timing())
+}
+
+/// Fails if members wait at the peer URL of a node whose present flags let it run only alone.
+fn check_nobody_waits(founding: &Founding, dir: &Path) -> Result<(), Failure> {
+    let Some(url) = founding.single_urls().find(founder::names_address) else { return Ok(()) };
+    let survivors =
+        survivors::listen(founder::bound_address(founding, &url)?, &url, founding.timing())?;
+    if survivors.is_empty() { Ok(()) } else { Err(is_not_new(dir, &survivors)) }
 }
 
 /// The name and the URL of a member that is known only by its datagrams.

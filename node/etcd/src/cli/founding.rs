@@ -138,6 +138,25 @@ impl Founding {
         })
     }
 
+    /// Returns the peer URLs of a single member, also if its other flags let no member join it.
+    pub fn single_urls(&self) -> impl Iterator<Item = Url> {
+        // etcd's default list describes no member with another name.
+        let listed = self
+            .initial_cluster
+            .iter()
+            .flatten()
+            .filter(|(name, _)| *name != "default" || self.name() == "default");
+        listed.map(|(_, url)| url.clone()).chain(self.advertised().flat_map(Url::parse))
+    }
+
+    /// Returns the entry of `--listen-peer-urls` for the member with this URL.
+    pub fn listened_url(&self, own: &Url) -> Option<&Url> {
+        let listed = &self.listen_peer_urls;
+        let is_local = |url: &&Url| ["localhost", "127.0.0.1", "::1"].contains(&url.name());
+        let is_own = |url: &&Url| url.host == own.host && url.port == own.port;
+        listed.iter().find(is_own).or(listed.iter().min_by_key(is_local))
+    }
+
     /// All members, if there are several.
     pub fn several(&self) -> Option<&Members> {
         self.initial_cluster.as_ref().filter(|members| members.len() > 1)

@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::io::{self, Write};
-use std::net::{Ipv6Addr, TcpListener, UdpSocket};
+use std::net::{Ipv6Addr, SocketAddr, TcpListener, UdpSocket};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
@@ -79,15 +79,9 @@ impl Founder {
     /// not work. The name in its URL may resolve later.
     pub fn of_only(plan: &Plan, dir: &Path) -> Result<Option<Founder>, Failure> {
         let Some(only) = &plan.founding.only else { return Ok(None) };
-        let names_address = |url: &Url| url.port > 0 && !["0.0.0.0", "::"].contains(&url.name());
         // etcd puts the name into its default list, which then describes no member.
         let founder = Founder::of(&plan.founding, only).ok().filter(|it| names_address(it.url()));
-        let Some(founder) = founder else {
-            warn!(
-                "no member can join this one: its peer URL names no address, or has another --name"
-            );
-            return Ok(None);
-        };
+        let Some(founder) = founder else { return Ok(None) };
 
         let port = founder.port(plan, dir)?;
         for files in port.tls.iter().flatten() {
@@ -112,11 +106,17 @@ impl Founder {
             return Ok(None);
         };
         // This member has data, so it founds nothing, and etcd's clients need no peer port.
-        let founder = Founder::of_only(plan, dir).unwrap_or_else(|failure| {
-            warn!("no member can join this one: {}", failure.message);
-            None
-        });
-        let Some(founder) = founder else { return Ok(None) };
+        let founder = match Founder::of_only(plan, dir) {
+            Ok(Some(founder)) => founder,
+            Ok(None) => {
+                warn_of_unusable_url(&plan.founding);
+                return Ok(None);
+            }
+            Err(failure) => {
+                warn!("no member can join this one: {}", failure.message);
+                return Ok(None);
+            }
+        };
 
         let found = survivors::listen(
             founder.port(plan, dir)?.address,
@@ -165,23 +165,8 @@ impl Founder {
     /// Returns the port of this member. Its datagrams have the same address.
     pub fn port(&self, plan: &Plan, dir: &Path) -> Result<Port, Failure> {
         let own = self.url();
-        let listed = &plan.founding.listen_peer_urls;
-        let is_local = |url: &&Url| ["localhost", "127.0.0.1", "::1"].contains(&url.name());
-        let is_own = |url: &&Url| url.host == own.host && url.port == own.port;
-        let listened = listed.iter().find(is_own).or(listed.iter().min_by_key(is_local));
-        let url = listened.unwrap_or(own);
-        let addresses = Listener::resolve(url).map_err(|error| {
-            Failure::machine(format!(
-                "{url}: {error}; give an address of this machine in --listen-peer-urls"
-            ))
-        })?;
-        let is_v6 = own.host.starts_with('[');
-        let mut address =
-            *addresses.iter().find(|it| it.is_ipv6() == is_v6).unwrap_or(&addresses[0]);
-        // As at the port for clients, 0.0.0.0 includes IPv6. Any member may have only such an address.
-        if address.ip().is_unspecified() && socket::has_both_families() {
-            address.set_ip(Ipv6Addr::UNSPECIFIED.into());
-        }
+        let address = bound_address(&plan.founding, own)?;
+        let listened = plan.founding.listened_url(own);
         let has_tls = plan.founding.has_peer_tls(&self.name, own, listened);
         let tls = has_tls
             .then(|| plan.founding.tls(&plan.tls))
@@ -298,4 +283,34 @@ impl Founder {
 /// The host and the port of a URL, as a cluster file has them.
 pub fn address(url: &Url) -> String {
     format!("{}:{}", url.host, url.port)
+}
+
+/// Returns the local address of the peer port of the member with this URL.
+pub fn bound_address(founding: &Founding, own: &Url) -> Result<SocketAddr, Failure> {
+    let url = founding.listened_url(own).unwrap_or(own);
+    let addresses = Listener::resolve(url).map_err(|error| {
+        Failure::machine(format!(
+            "{url}: {error}; give an address of this machine in --listen-peer-urls"
+        ))
+    })?;
+    let is_v6 = own.host.starts_with('[');
+    let mut address =
+        *addresses.iter().find(|address| address.is_ipv6() == is_v6).unwrap_or(&addresses[0]);
+    // As at the port for clients, 0.0.0.0 includes IPv6. Any member may have only such an address.
+    if address.ip().is_unspecified() && socket::has_both_families() {
+        address.set_ip(Ipv6Addr::UNSPECIFIED.into());
+    }
+    Ok(address)
+}
+
+/// Explains why [`Founder::of_only`] has returned none, if the flags have a peer URL.
+pub fn warn_of_unusable_url(founding: &Founding) {
+    if founding.only.is_some() {
+        warn!("no member can join this one: its peer URL names no address, or has another --name");
+    }
+}
+
+/// Whether other members could reach a member at this URL.
+pub fn names_address(url: &Url) -> bool {
+    url.port > 0 && !["0.0.0.0", "::"].contains(&url.name())
 }

@@ -39,12 +39,18 @@ async fn first_member_with_a_lost_disk_founds_no_second_cluster() {
     let [first, _second] = grown(&mut founders, "http", &[FAST]).await;
     lose_first_disk(&mut founders, first);
     // It listens for five heartbeats, so a busy machine needs long ones.
-    let flags = ["--name=a", "--initial-cluster", &founders.members, "--heartbeat-interval=1000"];
+    let flags = ["--initial-cluster", &founders.members, "--heartbeat-interval=1000"];
     let slow = ["--election-timeout=5000", "--data-dir=a.quorate"];
-    let (code, said) =
-        cluster::refused(founders.dir.path(), &[&flags[..], &slow, &ANY_PORT].concat());
-    assert!(code == 254 && said.contains(&format!("members at {}:2381", founders.ip)), "{said}");
-    assert_eq!(fs::read_dir(founders.dir.path().join("a.quorate")).unwrap().count(), 0);
+    // With the last two, no member could join it.
+    for own in [&["--name=a"][..], &[], &["--name=a", "--peer-cert-allowed-cn=x"]] {
+        let (code, said) =
+            cluster::refused(founders.dir.path(), &[own, &flags, &slow, &ANY_PORT].concat());
+        assert!(
+            code == 254 && said.contains(&format!("members at {}:2381", founders.ip)),
+            "{said}"
+        );
+        assert_eq!(fs::read_dir(founders.dir.path().join("a.quorate")).unwrap().count(), 0);
+    }
 }
 
 #[tokio::test]
