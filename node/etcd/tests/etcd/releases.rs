@@ -207,3 +207,19 @@ async fn restore_that_07bcf0e_left_unfinished_refuses_clients_until_it_is_repeat
         assert_eq!(client.get(key).await.unwrap().value, value, "{key}");
     }
 }
+
+#[tokio::test]
+async fn restore_keeps_the_keys_of_a_store_that_a_user_of_07bcf0e_has_marked() {
+    let (dir, node) = start_member("../07bcf0e/marked").await;
+    let client = Client::connect(node.port).await;
+    crate::cluster::eventually("the mark refuses a read", async || {
+        client.try_get("k").await.err()?.1.find("a restore has not finished")
+    })
+    .await;
+
+    let backup = format!("{SAMPLES}/../07bcf0e/cluster/keys.backup");
+    let (code, said) = kv(dir.path(), &["restore", &backup]);
+    assert!(code != 0 && said.contains("no restore was running"), "{said}");
+    assert_eq!(client.get("k").await.unwrap().value, "v");
+    assert!(client.get("dash").await.is_none());
+}
