@@ -145,6 +145,11 @@ impl Search {
         self.until = (now + self.wait.max(least.min(half))).min(self.deadline);
     }
 
+    /// Waits for the target for the shortest timeout, however long requests take.
+    pub fn postpone_briefly(&mut self, now: Instant) {
+        self.until = now + WAIT.min(self.deadline.saturating_duration_since(now) / 4);
+    }
+
     /// Replaces the target `from`, which has not got the request yet, with the leader that it has named.
     pub fn retarget(&mut self, from: NodeId, leader: NodeId) {
         if self.target == from && !self.is_guess && self.nodes.contains(&leader) {

@@ -50,11 +50,12 @@ struct Uploading {
 }
 
 impl Uploading {
-    /// Submits large puts while node 1 leads.
+    /// Submits large puts while node 1 leads. Their first timeout is 900 ms.
     fn new(sent_max: usize) -> Uploading {
         let now = Instant::now();
         let mut requests = requests_to_three(TIMEOUT, now);
         requests.groups[0].leader = Some(NodeId(1));
+        requests.groups[0].latency.add(Duration::from_millis(300));
         requests.groups[0].sessions.opened(SessionId(1));
         for _ in 0..COUNT {
             requests.submit(0, Request::Put { key: b"k", value: &[0; 5_000] }, now);
@@ -101,7 +102,7 @@ fn only_the_oldest_request_is_repeated_until_half_of_the_time_has_passed() {
 #[test]
 fn all_requests_are_repeated_when_the_oldest_has_found_another_leader() {
     let mut uploading = Uploading::new(usize::MAX);
-    assert_eq!(uploading.count_sent(150), 1);
+    assert_eq!(uploading.count_sent(950), 1);
     uploading.respond_to_oldest(NodeId(2), ResponseBody::Reply(Reply::Put));
     assert_eq!(uploading.count_sent(100), COUNT - 1);
 }

@@ -88,7 +88,7 @@ impl Requests {
                 // The leader sends the request on to its followers, perhaps over links that are as slow.
                 Upload::Ended if was_uploading => search.postpone((now - pending.sent) * 2, now),
                 Upload::Ended if is_behind && leader == Some(search.target()) => {
-                    search.postpone(Duration::ZERO, now)
+                    search.postpone_briefly(now)
                 }
                 Upload::Ended | Upload::Stalled => {}
             }
