@@ -26,6 +26,8 @@
 //! from the length of the cluster's name, 8, the name, the number of groups, 4, the number of replicas of
 //! each, 8, and the id of each founder, 2, in ascending order.
 //!
+//! The *digest* of a joined frame is the CRC-32C of the text `ID IP PORT;` of each of its members.
+//!
 //! A *notice* is the reply to a refused packet. It has 16 bytes and no tag: magic and the highest format of
 //! its sender, 4; kind 6, 1; the [reason](Mismatch), 1; destination, 2, and boot, 8, of the refused packet.
 //!
@@ -49,7 +51,7 @@
 //! | missing | 18 | message number 8, then for each missing part its offset 4 and its end 4 |
 //! | segment | 22 | stream 8, offset 8, bytes of the stream *; without bytes, a probe; the group is 0 |
 //! | | | the flags are a number: the milliseconds that the receiver should leave between acks |
-//! | ack | 23 | stream 8, highest packet number with a segment 8, its arrival in microseconds after the first 4, end of the complete bytes 8 |
+//! | ack | 23 | stream 8, highest packet number with a segment 8, its arrival in microseconds 4, end of the complete bytes 8 |
 //! | | | then for up to 32 later ranges their start 4 and end 4, counted from that end; flag 1: stream dropped |
 //! | *node* | | *ballot* is round 8, node 2, priority 1; *round* is boot 8, number 8 |
 //! | prepare | 1 | ballot |
@@ -100,6 +102,14 @@
 //! flags, 1; group, 4; content. Its number is that of a packet, so a later stream has a higher one, and replaces
 //! the earlier. A packet has at most one segment.
 //!
+//! - A new token or boot restarts the streams of both directions.
+//! - A sender stays within 1 MiB and 4,096 segments of its first byte that is not acknowledged.
+//! - A receiver acknowledges within 2 ms, and at once after four segments, a gap or a probe. But a packet with only an
+//!   ack may wait for the interval in the segment with the highest packet number.
+//! - The arrival time counts from the first segment of the stream that has arrived, and wraps.
+//! - An ack has the group 0. Its ranges ascend, and neither touch nor are empty. With 32 of them, it says nothing about
+//!   later bytes.
+//!
 //! For any other receiver, the message is split into fragments, each with the flags and the
 //! group of the message. Every fragment but the last has at least 64 bytes of the message. The
 //! message number is a hash of the content that all attempts to send the message have in common, so
@@ -126,7 +136,7 @@
 //!   use the same address one after another, or return after the node has forgotten the address. In
 //!   that case the node refuses all older tokens of the address.
 //! - Decoding never panics, whatever the bytes, and never allocates more than was received. A
-//!   datagram is accepted or dropped as a whole. Drops are counted by reason ([`Drops`]).
+//!   datagram is authenticated as a whole. Drops are counted by reason ([`Drops`]).
 
 mod cipher;
 pub(crate) mod client;

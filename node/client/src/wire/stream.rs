@@ -164,10 +164,10 @@ impl<Label> Stream<Label> {
         self.sender.transmit(packer, now);
     }
 
-    /// Packs a delayed acknowledgement now, unless the peer has asked for fewer. For a caller that may not return in
-    /// time.
+    /// Packs a delayed acknowledgement now. For a caller that may not return in time, unless it awaits the rest of a
+    /// message. The peer would take that pause for a narrow return path.
     pub fn acknowledge(&mut self, packer: &mut Packer, now: Instant) {
-        if self.receiver.earliest_ack() <= Some(now) {
+        if self.receiver.size_bytes() == 0 || self.receiver.earliest_ack() <= Some(now) {
             self.pack_ack(packer, now);
         }
     }

@@ -201,3 +201,21 @@ fn stream_fills_a_route_that_has_become_longer() {
     let share = pair.saturate(longer, Duration::from_secs(5));
     assert!(share > 0.65, "{share}");
 }
+
+#[test]
+fn client_keeps_the_interval_of_acknowledgements_only_within_a_message() {
+    let Pair { ends: [mut client, mut node], now, .. } = Pair::new();
+    // An empty message, one byte at a time.
+    let mut acknowledged = Vec::new();
+    for offset in 0..MESSAGE_HEADER_BYTES as u64 {
+        let segment =
+            Segment { stream: 0, offset, bytes: &[0], ack_interval: Duration::from_millis(30) };
+        node.packer.small_frame(|frame| segment.encode(frame));
+        let datagram = node.packer.seal(1).next().unwrap().contents;
+        client.stream.receive(&Packet::open(datagram, &client.keys).unwrap(), now).unwrap();
+        client.stream.take_messages();
+        client.stream.acknowledge(&mut client.packer, now);
+        acknowledged.extend(client.packer.seal(1).map(|_| offset));
+    }
+    assert_eq!(acknowledged, [0, 9]);
+}
