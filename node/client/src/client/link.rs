@@ -277,7 +277,7 @@ impl Transport for Link {
     }
 
     fn is_downloading(&self, now: Instant) -> bool {
-        self.peers.iter().any(|peer| peer.stream.is_arriving(now))
+        self.peers.iter().any(|peer| peer.stream.is_arriving(SILENCE_MAX, now))
     }
 
     fn has_congestion_control(&self, leader: Option<NodeId>) -> bool {

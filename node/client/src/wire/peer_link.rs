@@ -13,12 +13,14 @@ use super::frame::kind;
 use super::stream::Stream;
 use super::{Dropped, Drops, Format, Inbox, Keys, Packer, Packet, Run, message};
 use crate::protocol::{Envelope, GroupId, Index, Message, NodeId, Replica, StateMachine};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 /// The limit for the queue of a stream. Further messages are lost, and their replicas repeat them.
 const QUEUED_BYTES_MAX: usize = 8 << 20;
 /// The reply to a pull has this many congestion windows. The link is then idle for one round trip in five.
 const WINDOWS_PER_PULL: usize = 4;
+/// After this time without new bytes, the replica's own timeout for a pull starts. Its source may have crashed.
+const PULL_PAUSE_MAX: Duration = Duration::from_millis(50);
 
 /// The datagrams from and to another node.
 #[derive(Clone)]
@@ -155,7 +157,9 @@ impl PeerLink {
         if self.first_queued_entry(replica.config().group).is_some() {
             replica.note_entries_in_transit(self.peer);
         }
-        if self.stream.is_arriving(now) && self.stream.arriving_kind() != Some(kind::ACCEPT) {
+        if self.stream.is_arriving(PULL_PAUSE_MAX, now)
+            && self.stream.arriving_kind() != Some(kind::ACCEPT)
+        {
             replica.note_pull_in_transit(self.peer);
         }
     }

@@ -53,9 +53,6 @@ const UNACKNOWLEDGED_MAX: usize = 4;
 /// The longest time for which an acknowledgement waits for another message to the same peer.
 const ACK_DELAY_MAX: Duration = Duration::from_millis(2);
 
-/// After this time without a new segment, a message no longer counts as arriving.
-const ARRIVAL_PAUSE_MAX: Duration = Duration::from_secs(1);
-
 /// Both directions of the stream between us and one peer. The caller gives each queued message a label.
 #[derive(Clone)]
 pub struct Stream<Label> {
@@ -233,9 +230,9 @@ impl<Label> Stream<Label> {
         self.receiver.release();
     }
 
-    /// Whether a message is incomplete, and parts of it have arrived lately.
-    pub fn is_arriving(&self, now: Instant) -> bool {
-        self.receiver.progressed().is_some_and(|progressed| now < progressed + ARRIVAL_PAUSE_MAX)
+    /// Whether a message is incomplete, and a part of it has arrived within `pause_max`.
+    pub fn is_arriving(&self, pause_max: Duration, now: Instant) -> bool {
+        self.receiver.progressed().is_some_and(|progressed| now < progressed + pause_max)
     }
 
     /// Returns the kind of the incomplete message, if its start has arrived.

@@ -407,3 +407,23 @@ fn silent_follower_gets_only_small_datagrams() {
     // Heartbeats, their replies and probes. Each write has 2,000 bytes.
     assert!(cluster.sent_bytes - sent_bytes < 3_000, "{} bytes", cluster.sent_bytes - sent_bytes);
 }
+
+/// Node 3 lags, and copies the log of node 1. If it kept waiting for that, it could not help another leader.
+#[test]
+fn pull_ends_soon_if_its_source_fails_in_the_middle_of_a_message() {
+    let mut cluster = Cluster::new(3, Path { mbit_per_s: 2, queue_us: 100_000, ..LOCAL }, 58_000);
+    cluster.nodes[2].reachable = false;
+    while cluster.written == 0 {
+        cluster.run(cluster.now_us + 100);
+    }
+    cluster.value.clear();
+    cluster.nodes[1].reachable = false;
+    cluster.nodes[2].reachable = true;
+    cluster.run(cluster.now_us + 150_000);
+    let is_pulling = |cluster: &Cluster| cluster.nodes[2].running[Timer::Retransmit as usize];
+    assert!(is_pulling(&cluster));
+
+    cluster.nodes[0].reachable = false;
+    cluster.run(cluster.now_us + 400_000);
+    assert!(!is_pulling(&cluster));
+}
