@@ -27,6 +27,8 @@ VALUE_BYTES = 50_000
 # A member lacks as many bytes as its link carries in this time, and a backup has as many.
 TRANSFER_S = 3
 TIMEOUT_S = 60
+# The uplinks of the followers and of the client, while the leader sends at 20 Mbit/s.
+UPLINKS_KBIT_PER_S = [128, 512]
 
 
 @dataclass
@@ -45,11 +47,18 @@ class Trial:
     cluster: Cluster
     mbit_per_s: int
     queue_ms: int
+    # The rate of all hosts but the leader's, if it is lower.
+    uplink_mbit_per_s: float | None = None
 
     def cost(self, operation: Callable[[], object]) -> Cost:
         hosts = [member.host for member in self.cluster.members]
         for host in hosts:
             host.limit(self.mbit_per_s, self.queue_ms)
+        if self.uplink_mbit_per_s:
+            leading = leader(self.cluster).host
+            for host in hosts:
+                if host is not leading:
+                    host.limit(self.uplink_mbit_per_s, self.queue_ms)
         before = sum(host.sent_bytes for host in hosts)
         cost = Cost(seconds(operation), sum(host.sent_bytes for host in hosts) - before)
         for host in hosts:
@@ -140,6 +149,8 @@ class Trial:
         """A program on a further host reads from the leader."""
         leading = leader(self.cluster)
         client = self.cluster.new_member()
+        if self.uplink_mbit_per_s:
+            client.host.limit(self.uplink_mbit_per_s, self.queue_ms)
         file = client.directory.with_suffix(".backup")
         if self.cluster.program.name == "etcd":
             endpoint = f"--endpoints={leading.host.address}:{CLIENT_PORT}"
@@ -147,25 +158,53 @@ class Trial:
         kv = self.cluster.program.with_name("kv")
         return self.cost(partial(client.run, kv, "--cluster", leading.directory / "cluster.json", "backup", file))
 
+    def largest_put(self) -> Cost:
+        return self.cost(partial(leader(self.cluster).put, b"large", random.randbytes(LARGEST_PUT_BYTES), TIMEOUT_S))
+
+    def stop(self) -> None:
+        for member in self.cluster.members:
+            member.stop(signal.SIGKILL)
+
+    def run_with_narrow_uplinks(self) -> list[object]:
+        self.cluster.found(3)
+        self.catch_up(self.fall_behind(b"first"), b"first")
+        backup = self.backup()
+        put = self.largest_put()
+        self.stop()
+        return [put, backup]
+
     def run(self) -> list[object]:
         self.cluster.found(3)
         catch_up, small_puts = self.catch_up_beside_puts()
         backup = self.backup()
-        put = self.cost(partial(leader(self.cluster).put, b"large", random.randbytes(LARGEST_PUT_BYTES), TIMEOUT_S))
+        put = self.largest_put()
         time.sleep(1)
         at_sender = at_router = "failed"
         with suppress(CallFailed):
             at_sender = self.share_of_tcp(b"bbr", is_at_router=False)
             at_router = self.share_of_tcp(b"cubic", is_at_router=True)
-        for member in self.cluster.members:
-            member.stop(signal.SIGKILL)
+        self.stop()
         return [put, backup, catch_up, small_puts, at_sender, at_router]
+
+
+def print_row(link: str, results: list[list[object]]) -> None:
+    cells = [" / ".join(map(str, cell)) for cell in zip(*results, strict=True)]
+    print(f"| {link} | " + " | ".join(cells) + " |")
 
 
 def main() -> None:
     directory, *programs = map(Path, sys.argv[1:])
     network = Network(directory)
+
+    def new_clusters() -> list[Cluster]:
+        return [Cluster(network, directory, program, False, client_address="0.0.0.0") for program in programs]
+
     print("Quorate / etcd:\n")
+    print("| uplinks of the receivers | put of 1.5 MB | backup |\n|---|---|---|")
+    for kbit_per_s in UPLINKS_KBIT_PER_S:
+        results = [Trial(cluster, 20, 100, kbit_per_s / 1000).run_with_narrow_uplinks() for cluster in new_clusters()]
+        print_row(f"{kbit_per_s} kbit/s", results)
+    print()
     print(
         "| link, queue | put of 1.5 MB | backup | catch-up | longest small put meanwhile "
         "| share of TCP in a catch-up | the same at a router |"
@@ -173,10 +212,8 @@ def main() -> None:
     print("|---" * 7 + "|")
     for mbit_per_s in RATES_MBIT_PER_S:
         for queue_ms in QUEUES_MS:
-            clusters = [Cluster(network, directory, program, False, client_address="0.0.0.0") for program in programs]
-            results = [Trial(cluster, mbit_per_s, queue_ms).run() for cluster in clusters]
-            cells = [" / ".join(map(str, cell)) for cell in zip(*results, strict=True)]
-            print(f"| {mbit_per_s} Mbit/s, {queue_ms} ms | " + " | ".join(cells) + " |")
+            results = [Trial(cluster, mbit_per_s, queue_ms).run() for cluster in new_clusters()]
+            print_row(f"{mbit_per_s} Mbit/s, {queue_ms} ms", results)
 
 
 if __name__ == "__main__":

@@ -51,7 +51,7 @@ class Host:
         check(libc.setns(outer, CLONE_NEWNET))
         os.close(outer)
 
-    def limit(self, mbit_per_s: int, queue_ms: int, device: str = "wire") -> None:
+    def limit(self, mbit_per_s: float, queue_ms: int, device: str = "wire") -> None:
         """Lets the kernel limit the rate at which the host sends, and drop what exceeds the queue."""
         self.tc(f"qdisc replace dev {device} root tbf rate {mbit_per_s}mbit burst 8kb latency {queue_ms}ms")
 
