@@ -27,6 +27,8 @@ VALUE_BYTES = 50_000
 # A member lacks as many bytes as its link carries in this time, and a backup has as many.
 TRANSFER_S = 3
 TIMEOUT_S = 60
+# After this time, the preferred leader has taken the lead. It must not do so with a narrow uplink.
+SETTLING_S = 10
 # The uplinks of the followers and of the client, while the leader sends at 20 Mbit/s.
 UPLINKS_KBIT_PER_S = [128, 512]
 
@@ -168,6 +170,7 @@ class Trial:
     def run_with_narrow_uplinks(self) -> list[object]:
         self.cluster.found(3)
         self.catch_up(self.fall_behind(b"first"), b"first")
+        time.sleep(SETTLING_S)
         backup = self.backup()
         put = self.largest_put()
         self.stop()
