@@ -117,6 +117,7 @@ impl<Label> Stream<Label> {
     /// be authentic, and must not have arrived before. `now` must not precede its arrival: a single round trip
     /// that is too short makes all others look like a queue.
     pub fn receive(&mut self, packet: &Packet<'_>, now: Instant) -> Result<(), Dropped> {
+        self.sender.note_packet_of_peer();
         if let Some(boot) = self.boot.filter(|boot| *boot != packet.boot) {
             // A replaced node may still send heartbeats, beside its successor with another disk.
             let is_of_stream =
@@ -130,7 +131,6 @@ impl<Label> Stream<Label> {
             self.receiver = Receiver::default();
         }
         self.boot = Some(packet.boot);
-        self.sender.note_packet_of_peer();
 
         for frame in packet.frames() {
             match frame.head.kind {

@@ -219,3 +219,23 @@ fn client_keeps_the_interval_of_acknowledgements_only_within_a_message() {
     }
     assert_eq!(acknowledged, [0, 9]);
 }
+
+#[test]
+fn heartbeat_from_a_new_disk_ends_the_backoff_of_the_probes() {
+    let mut pair = Pair::new();
+    pair.send(0..1);
+    pair.finish(Path::default());
+    pair.send(1..2);
+    pair.run(Path { lost_percent: 100, ..Path::default() }, Duration::from_secs(3));
+    let [client, node] = &mut pair.ends;
+    client.stream.transmit(&mut client.packer, pair.now);
+    assert!(client.packer.seal(1).count() > 0, "this probe is lost, too");
+
+    let start = pair.now;
+    *node = End::new(NODE, CLIENT, DiskId(7).boot(1));
+    node.packer.small_frame(|_| (kind::BUSY, 0));
+    pair.finish(Path::default());
+    pair.send(2..3);
+    assert_eq!(pair.finish(Path::default()), [2]);
+    assert!(pair.now - start < Duration::from_millis(150), "{:?}", pair.now - start);
+}
