@@ -33,6 +33,9 @@ pub struct View {
     level: Option<u8>,
     /// None at level 1.
     pub revision: Option<i64>,
+    /// Whether a user of release 0.4 has written the key that marks a restore.
+    #[serde(default)]
+    pub has_mark_of_a_user: bool,
 }
 
 #[derive(Clone, Deserialize)]

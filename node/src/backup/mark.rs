@@ -45,6 +45,13 @@ pub fn owner_in(value: &[u8]) -> Option<u64> {
     value.try_into().ok().map(u64::from_le_bytes)
 }
 
+/// Whether the mark of a store at level 2 is a key of a user, which release 0.4 allowed. A restore compacts the store
+/// just before it creates its mark, and no client can do so afterwards. Keys from level 1 have the revision 1.
+pub fn is_of_a_user(store: &Store) -> bool {
+    let Some(view) = store.view() else { return false };
+    view.get(KEY).is_some_and(|mark| mark.stamp().created - 1 > view.floor().max(0))
+}
+
 /// Whether a transaction may put a reserved key, in any branch.
 pub fn is_put_by(txn: &Txn<'_>) -> bool {
     txn.success.iter().chain(&txn.failure).any(|step| match step {

@@ -89,11 +89,6 @@ pub fn split(page: &[u8]) -> Result<(Revision, &[u8]), Malformed> {
 }
 
 impl Joiner {
-    /// Starts at this key.
-    pub fn at(key: &[u8]) -> Joiner {
-        Joiner { key: key.to_vec(), started: Vec::new() }
-    }
-
     /// Takes the bytes of pairs in the next page. Returns the pairs that are complete now, as a block.
     pub fn add(&mut self, piece: &[u8]) -> Vec<u8> {
         let (mut block, mut complete_bytes) = (std::mem::take(&mut self.started), 0);

@@ -4,6 +4,7 @@ use super::Embedder;
 use super::admission::Admission;
 use super::groups::{Group, Groups};
 use super::logging;
+use crate::backup::mark;
 use crate::identity::DiskId;
 use crate::kv::mvcc::LEVEL_MAX;
 use crate::protocol::{Member, NodeId, Refusal, Roster, StateMachine};
@@ -151,6 +152,7 @@ pub fn members(
         "level_max": LEVEL_MAX,
         "level": replica.machine().level(),
         "revision": replica.machine().view().map(|view| view.revision()),
+        "has_mark_of_a_user": mark::is_of_a_user(replica.machine()),
     })
 }
 

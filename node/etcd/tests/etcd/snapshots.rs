@@ -118,6 +118,30 @@ async fn restore_beyond_the_quota_serves_nothing_until_it_is_repeated() {
 
 #[tokio::test]
 #[ignore = "slow"]
+async fn repeated_restore_removes_the_keys_and_the_users_of_the_earlier_attempt() {
+    let (_source, from, _kept) = Node::single(&["--bcrypt-cost=4"]).await;
+    let (target, _, dir) = Node::single(&["--quota-backend-bytes=2000000"]).await;
+    from.put("k", "v").await;
+    let plain = save(&from).await;
+    for key in 0..8 {
+        from.put(&key.to_string(), &"v".repeat(900_000)).await;
+    }
+    from.enable_users().await;
+    let with_users = save(&from.login("root", "pw").await.unwrap()).await;
+    let (code, said) = restore(dir.path(), &with_users);
+    assert!(code == 2 && said.contains("quota"), "{said}");
+
+    drop(target);
+    let target = Node::start(dir.path(), &ANY_PORT).await;
+    let (code, said) = restore(dir.path(), &plain);
+    assert!(code == 0 && said.contains("authentication is off"), "{said}");
+    let to = target.ready().await;
+    assert_eq!(to.get("k").await.unwrap().value, "v");
+    assert!(to.get("0").await.is_none());
+}
+
+#[tokio::test]
+#[ignore = "slow"]
 async fn member_without_a_leader_saves_what_it_has_but_nothing_before_it_has_applied_its_log() {
     let (mut cluster, clients) = Cluster::new(&[]).await;
     clients[0].put("k", "v").await;

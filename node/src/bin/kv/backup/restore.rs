@@ -12,7 +12,6 @@ use node::backup;
 use node::client::{Client, Done, Failure, Outcome, Request};
 use node::internal::{counted, is_stream, mark, pages};
 use node::kv::mvcc::{REVISION_MAX, Revision};
-use node::protocol::GroupId;
 use serde_json::json;
 
 use super::super::{Kv, Report, Stop};
@@ -23,7 +22,6 @@ use super::{etcd, stream, users};
 /// How long a command that has failed looks for the mark.
 const MARK_TIMEOUT: Duration = Duration::from_millis(200);
 
-const NO_PAGE: &str = "a node was restarted, or does not reply";
 const ANOTHER_CLIENT: &str = "another client writes to this cluster; stop it";
 const MARK_OF_A_USER: &str = "no restore was running: a client had written the key that marks one. That key is \
                               removed, and the cluster serves its other keys again; restore only into an empty cluster";
@@ -135,7 +133,7 @@ impl Kv {
         let mut restorer = Restorer::new(self, count)?;
         if target == Target::Unfinished {
             restorer.set_marks()?;
-            if revision.is_some() && self.is_mark_of_a_user(&mut restorer)? {
+            if revision.is_some() && self.has_mark_of_a_user()? {
                 restorer.remove_marks()?;
                 return Err(Stop::refused(MARK_OF_A_USER));
             }
@@ -155,26 +153,6 @@ impl Kv {
             }
         }
         Ok(restorer)
-    }
-
-    /// Whether the mark of a store at level 2 is a key of a user, which release 0.4 allowed. A restore compacts the
-    /// store just before it creates its mark, and no client can do so afterwards.
-    fn is_mark_of_a_user(&mut self, restorer: &mut Restorer) -> Result<bool, Stop> {
-        let group = GroupId(0);
-        let index = self.first_page(group, pages::OF_LEVEL_2)?.index | pages::OF_LEVEL_2;
-        let from = &pages::Joiner::at(mark::KEY).from();
-        let Outcome::Ok(Done::Page(page)) = self.client.run(Request::Page { group, index, from })
-        else {
-            return Err(restorer.stopped(NO_PAGE));
-        };
-        let (_, piece) = pages::split(&page.pairs).unwrap_or_default();
-        match node::internal::stamped(piece).next() {
-            // Keys from level 1 have the revision 1.
-            Some(Ok((mark::KEY, stamp, _))) if stamp.created > 1 => {
-                Ok(!restorer.is_compacted(stamp.created - 2)?)
-            }
-            _ => Ok(false),
-        }
     }
 
     /// Returns the revision at which the cluster continues after a backup with this one.
@@ -250,7 +228,7 @@ impl Kv {
 
                 let next = Request::Page { group, index: page.index | flag, from: &from };
                 let Outcome::Ok(Done::Page(next)) = self.client.run(next) else {
-                    return Err(restorer.stopped(NO_PAGE));
+                    return Err(restorer.stopped("a node was restarted, or does not reply"));
                 };
                 page = next;
             }

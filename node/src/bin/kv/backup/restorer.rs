@@ -7,9 +7,7 @@ use std::time::Duration;
 
 use node::client::{Done, Failure, Outcome, Request};
 use node::internal::{Proposer, Unfinished, counted, mark};
-use node::kv::mvcc::{
-    JOINED_BYTES_MAX, Operation, Range, Receipt, Refusal, Revision, Span, Step, Txn,
-};
+use node::kv::mvcc::{JOINED_BYTES_MAX, Operation, Receipt, Refusal, Revision};
 use signal_hook::consts::{SIGINT, SIGTERM};
 
 use super::super::{Kv, Stop};
@@ -107,21 +105,10 @@ impl Restorer {
 
     /// Raises the revision, and compacts all before it. With `if_empty`, the receipt may be a refusal.
     pub fn advance(&mut self, revision: Revision, if_empty: bool) -> Result<Receipt, Stop> {
-        self.run(&Operation::Advance { revision, if_empty })
-    }
-
-    /// Whether a compaction has removed this revision.
-    pub fn is_compacted(&mut self, revision: Revision) -> Result<bool, Stop> {
-        let read = Range { span: Span::of(mark::KEY), revision, ..Range::default() };
-        let txn = Txn { success: vec![Step::Range(read)], ..Txn::default() };
-        Ok(self.run(&Operation::Txn(txn))?.result == Err(Refusal::Compacted))
-    }
-
-    /// Runs an operation after all earlier ones. Returns its receipt, even if that is a refusal.
-    fn run(&mut self, operation: &Operation<'_>) -> Result<Receipt, Stop> {
         self.wait(0)?;
         self.receipt = None;
-        let waited = self.propose(operation).and_then(|()| self.wait(0));
+        let waited =
+            self.propose(&Operation::Advance { revision, if_empty }).and_then(|()| self.wait(0));
         self.receipt.ok_or_else(|| waited.expect_err("each finished operation has a receipt"))
     }
 
@@ -146,9 +133,8 @@ impl Restorer {
             }
             self.proposer.wait(POLL_INTERVAL);
             while let Some((tag, result)) = self.proposer.finished() {
-                let count = self.check_receipt(result);
-                self.finish(tag, *count.as_ref().unwrap_or(&0));
-                count?;
+                let count = self.check_receipt(result)?;
+                self.finish(tag, count);
             }
             while let Some((tag, outcome)) = self.proposer.completed() {
                 if tag & CHECKS_MARK != 0 && self.is_mark_lost(&outcome) {

@@ -30,6 +30,11 @@ impl Kv {
     pub fn revision_of_leader(&self) -> Result<Option<Revision>, Stop> {
         Ok(Operator::new(self).led_before_changes(GroupId(0))?.2.revision)
     }
+
+    /// Whether that leader reports that a user has written the mark of a restore. Release 0.4 never does.
+    pub fn has_mark_of_a_user(&self) -> Result<bool, Stop> {
+        Ok(Operator::new(self).led_before_changes(GroupId(0))?.2.has_mark_of_a_user)
+    }
 }
 
 /// Whether the program of `node` lacks the level that the store of `leader` has.
