@@ -182,12 +182,18 @@ fn stream_keeps_most_of_its_rate_over_a_narrow_return_path() {
 #[test]
 #[ignore = "slow"]
 fn drifting_clock_does_not_hide_a_queue() {
-    let path = Path { kbit_per_s: Some([2_000; 2]), drift_ppm: 200, ..Path::default() };
+    // On a short path, the queue runs empty now and then, which corrects the estimate anyway.
+    let path = Path {
+        kbit_per_s: Some([2_000; 2]),
+        added_delay_ms: 10,
+        drift_ppm: 200,
+        ..Path::default()
+    };
     let mut pair = Pair::new();
     pair.saturate(path, Duration::from_secs(200));
     let share = pair.saturate(path, Duration::from_secs(5));
     assert!(share > 0.75, "{share}");
-    assert!(pair.waited_max[0] < Duration::from_millis(20), "{:?}", pair.waited_max);
+    assert!(pair.waited_max[0] < Duration::from_millis(30), "{:?}", pair.waited_max);
 }
 
 #[test]
