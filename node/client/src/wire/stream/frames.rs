@@ -115,3 +115,28 @@ impl Ack {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The golden files have zeros in these two fields.
+    #[test]
+    fn interval_and_arrival_keep_their_encoding() {
+        let ack_interval = Duration::from_millis(37);
+        let segment = Segment { stream: 0, offset: 0, bytes: &[], ack_interval };
+        assert_eq!(segment.encode(&mut Vec::new()), (22, 37));
+
+        let ack = Ack {
+            stream: 0,
+            packet: 0,
+            arrival_us: 0x0403_0201,
+            complete: 0,
+            ranges: Vec::new(),
+            is_abandoned: false,
+        };
+        let mut bytes = Vec::new();
+        ack.encode(&mut bytes);
+        assert_eq!(bytes[16..20], [1, 2, 3, 4]);
+    }
+}
