@@ -39,14 +39,18 @@ fn refused(cluster: &Cluster, flags: &[&str], words: &[&str]) {
 
 #[test]
 #[ignore = "slow"]
+fn node_whose_port_is_in_use_prints_one_line_and_changes_nothing() {
+    let cluster = Cluster::prepare(1, 1, json!({}), &[]);
+    let _taken = UdpSocket::bind(cluster.config.nodes[0].address).expect("it is free");
+    refused(&cluster, &[], &["in use", "is the node already running"]);
+    refused(&cluster, &["--log", "off"], &["in use"]);
+}
+
+#[test]
+#[ignore = "slow"]
 fn node_that_cannot_start_prints_one_line_and_changes_nothing() {
     let cluster = Cluster::prepare(1, 1, json!({}), &[]);
     let (one, config) = (NodeId(1), cluster.config_file());
-    let taken = UdpSocket::bind(cluster.config.nodes[0].address).expect("it is free");
-    refused(&cluster, &[], &["in use", "is the node already running"]);
-    refused(&cluster, &["--log", "off"], &["in use"]);
-    drop(taken);
-
     let good = fs::read_to_string(&config).expect("it is ours");
     let name = format!("{:?}", cluster.config.name);
     fs::write(&config, good.replace(&name, "\"prod\"")).expect("it is ours");

@@ -26,7 +26,11 @@ pub fn free_ports(ip: Ipv4Addr, count: usize) -> io::Result<Vec<SocketAddr>> {
 /// Returns `count` loopback addresses that stay free while a node is down: their ports are below
 /// the range from which Linux assigns ports, and they share a random IP address.
 pub fn free_addresses(count: usize) -> io::Result<Vec<SocketAddr>> {
-    free_ports(private_ip()?, count)
+    // A child that another thread is starting keeps a probe's socket bound until it calls `exec`.
+    // So the probes use another random IP address, where they meet the same wildcard sockets.
+    let probed = free_ports(private_ip()?, count)?;
+    let ip = private_ip()?;
+    Ok(probed.iter().map(|address| SocketAddr::from((ip, address.port()))).collect())
 }
 
 /// Returns a random loopback address, so that two clusters do not choose the same ports before they start.

@@ -8,6 +8,8 @@ use std::path::{Path, PathBuf};
 
 use node::config::{CLUSTER_FILE, Cluster, Init, SECRET_FILE, Secret, init};
 
+use crate::descriptors::wait_until_free;
+
 fn dir(test: &str) -> PathBuf {
     let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("config").join(test);
     let _ = fs::remove_dir_all(&dir);
@@ -33,6 +35,7 @@ fn init_creates_a_cluster_that_loads_and_overwrites_nothing() {
     );
     assert_eq!((cluster.nodes.len(), cluster.replication), (3, 3));
     for node in &cluster.nodes {
+        wait_until_free(node.address);
         UdpSocket::bind(node.address).expect("a free port");
         assert!(node.address.port() < 32_768, "Linux could give the port to a client");
     }

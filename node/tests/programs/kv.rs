@@ -24,6 +24,8 @@ use node::protocol::{DiskId, GroupId, Member, Members, NodeId, Roster};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
+use crate::descriptors::closed_pipe;
+
 /// Creates a cluster file for `nodes` nodes in a temporary directory.
 fn cluster(nodes: u16) -> TempDir {
     cluster_of_groups(nodes, 1)
@@ -90,9 +92,14 @@ fn launch(dir: &Path, file: &str, id: &str, flags: &[&str]) -> Process {
     command.stdin(Stdio::null()).stderr(Stdio::piped());
     let mut node = Process(command.spawn().expect("it runs"));
     let lines = BufReader::new(node.0.stderr.take().expect("it is piped")).lines();
-    let started = lines.map_while(Result::ok).find(|line| line.contains("started"));
-    assert!(started.is_some(), "the node ended at once");
-    node
+    let mut log = Vec::new();
+    for line in lines.map_while(Result::ok) {
+        if line.contains("started") {
+            return node;
+        }
+        log.push(line);
+    }
+    panic!("the node ended at once: {log:?}");
 }
 
 fn kv(dir: &Path, words: &[&str]) -> Command {
@@ -207,8 +214,7 @@ fn exit_code_is_that_of_the_command_even_if_the_output_is_closed() {
         let mut command = kv(dir.path(), words);
         command.stdout(output()).stderr(output()).status().expect("it runs").code()
     };
-    // The reading end is closed before anything is written.
-    let closed: fn() -> Stdio = || Stdio::from(std::io::pipe().expect("a pipe").1);
+    let closed: fn() -> Stdio = || Stdio::from(closed_pipe());
     let full: fn() -> Stdio =
         || Stdio::from(std::fs::File::options().write(true).open("/dev/full").expect("Linux"));
     for output in [closed, full] {
@@ -265,8 +271,7 @@ fn members_can_be_managed_while_one_does_not_reply() {
 fn addition_names_a_wrong_id_while_it_waits() {
     let dir = cluster(1);
     let _one = node(dir.path());
-    let (sockets, [address]) = free_addresses();
-    drop(sockets);
+    let address = free_address();
     let _five = launch(dir.path(), "cluster.json", "5", &["--listen", &address]);
     let mut add = kv(dir.path(), &["--timeout-ms", "60000", "member", "add", &address]);
     let mut add = Process(add.stderr(Stdio::piped()).spawn().expect("it runs"));
@@ -307,12 +312,9 @@ fn node_that_never_replies_is_refused() {
     assert!(text.starts_with("roster 0: 3 voters"), "{text}");
 }
 
-/// Returns sockets on free ports, and their addresses.
-fn free_addresses<const COUNT: usize>() -> ([UdpSocket; COUNT], [String; COUNT]) {
-    let free = node::internal::free_addresses(COUNT).expect("addresses");
-    let sockets = std::array::from_fn(|at| UdpSocket::bind(free[at]).expect("it is free"));
-    let addresses = sockets.each_ref().map(|socket| socket.local_addr().expect("it is bound"));
-    (sockets, addresses.map(|address| address.to_string()))
+/// Returns an address that no socket has.
+fn free_address() -> String {
+    node::internal::free_addresses(1).expect("an address")[0].to_string()
 }
 
 /// Returns the cluster file, and the addresses in it.
@@ -359,8 +361,8 @@ fn founder_moves_twice_and_returns_to_its_first_address() {
         std::fs::remove_dir_all(dir.path().join("data/2")).expect("it is ours");
         launch(dir.path(), "cluster.json", "2", flags)
     };
-    let (first, (sockets, moved)) = (cluster_file(dir.path()).1.remove(1), free_addresses::<2>());
-    drop(sockets);
+    let first = cluster_file(dir.path()).1.remove(1);
+    let moved = [free_address(), free_address()];
     done(&["leader", "move", "2"]);
     let (code, _, error) = run(&["member", "replace", "2", "--address", &moved[0]]);
     let why = format!("n2 still runs at {first}; stop it first");
@@ -383,8 +385,10 @@ fn member_that_does_not_reach_the_others_is_not_ready() {
     assert_eq!(ran(kv(dir.path(), &["put", "k", "v"])).0, Some(0));
     drop(three);
     // It has moved, and its cluster file has wrong addresses of the others. Only `kv` reaches it.
-    let ((mut file, _), ([_one, _two, own], wrong)) = (cluster_file(dir.path()), free_addresses());
-    drop(own);
+    let (mut file, _) = cluster_file(dir.path());
+    let wrong = [free_address(), free_address(), free_address()];
+    let _silent =
+        [&wrong[0], &wrong[1]].map(|address| UdpSocket::bind(address).expect("it is free"));
     file["nodes"][2]["address"] = wrong[2].as_str().into();
     std::fs::write(dir.path().join("kv.json"), file.to_string()).expect("it is ours");
     for (at, address) in wrong.into_iter().enumerate() {
@@ -403,8 +407,8 @@ fn node_that_joins_may_be_formatted_like_a_founder() {
     let dir = cluster(1);
     let _one = node(dir.path());
     assert_eq!(ran(kv(dir.path(), &["put", "k", "v"])).0, Some(0));
-    let ((mut file, _), (sockets, [address])) = (cluster_file(dir.path()), free_addresses());
-    drop(sockets);
+    let (mut file, _) = cluster_file(dir.path());
+    let address = free_address();
     file["joined"] = json!([{"id": 2, "address": address}]);
     std::fs::write(dir.path().join("joined.json"), file.to_string()).expect("it is ours");
     let _two = format_and_start(dir.path(), "joined.json", "2");
@@ -424,8 +428,8 @@ fn nodes_with_different_groups() -> (TempDir, [Process; 4]) {
 #[ignore = "slow"]
 fn moved_node_is_found_although_it_is_not_in_the_first_group() {
     let (dir, [_one, _two, _three, four]) = nodes_with_different_groups();
-    let (sockets, [address]) = free_addresses();
-    drop((four, sockets));
+    let address = free_address();
+    drop(four);
     let _four = launch(dir.path(), "cluster.json", "4", &["--listen", &address]);
     for words in [
         &["member", "replace", "4", "--address", &address][..],
@@ -467,8 +471,8 @@ fn lost_majority_of_one_group_does_not_prevent_the_repair_of_others() {
 #[ignore = "slow"]
 fn move_that_reached_only_some_groups_must_be_repeated_with_its_address() {
     let (dir, [one, two, _three, _four]) = nodes_with_different_groups();
-    let (sockets, [address]) = free_addresses();
-    drop((one, two, sockets));
+    let address = free_address();
+    drop((one, two));
     std::fs::remove_dir_all(dir.path().join("data/1")).expect("it is ours");
     let _one = launch(dir.path(), "cluster.json", "1", &["--listen", &address]);
     let replace = |timeout_ms, flags: &[&str]| {
@@ -506,8 +510,7 @@ fn remove_from_first_group(dir: &Path) {
 fn addition_and_removal_of_one_node_do_not_both_succeed_in_different_groups() {
     let dir = cluster_of_groups(1, 32);
     let _one = node(dir.path());
-    let (sockets, [address]) = free_addresses();
-    drop(sockets);
+    let address = free_address();
     let _two = launch(dir.path(), "cluster.json", "2", &["--listen", &address]);
     let member =
         |words: &[&str]| kv(dir.path(), &[&["--timeout-ms", "60000", "member"], words].concat());
@@ -524,8 +527,8 @@ fn addition_and_removal_of_one_node_do_not_both_succeed_in_different_groups() {
 fn id_is_not_given_twice_after_an_interrupted_removal() {
     let dir = cluster_of_groups(1, 2);
     let _one = node(dir.path());
-    let (sockets, [first, second]) = free_addresses();
-    drop(sockets);
+    let first = free_address();
+    let second = free_address();
     let _two = launch(dir.path(), "cluster.json", "2", &["--listen", &first]);
     let (_, text, error) = ran(kv(dir.path(), &["member", "add", &first, "--json"]));
     assert_eq!(text, "{\"nodes\":[2],\"outcome\":\"ok\",\"roster\":2}\n", "{error}");
@@ -571,8 +574,8 @@ fn older_copy_of_an_only_member_does_not_serve_once_others_have_joined() {
         std::fs::copy(file.path(), copy.join(file.file_name())).expect("a copy");
     }
     let one = launch(dir.path(), "cluster.json", "1", &[]);
-    let (sockets, [two, three]) = free_addresses();
-    drop(sockets);
+    let two = free_address();
+    let three = free_address();
     let joined = [("2", &two), ("3", &three)];
     let _joined = joined.map(|(id, at)| launch(dir.path(), "cluster.json", id, &["--listen", at]));
     let (code, _, error) = ran(kv(dir.path(), &["member", "add", &two, &three]));
@@ -640,12 +643,12 @@ fn removed_node_with_old_addresses_does_not_hide_the_members() {
         assert_eq!(code, Some(0), "{words:?}: {error}");
     };
     let one = node(dir.path());
-    let ([first_socket, second_socket], [first, second]) = free_addresses();
-    drop(first_socket);
+    let first = free_address();
+    let second = free_address();
     let two = launch(dir.path(), "cluster.json", "2", &["--listen", &first]);
     done(&["member", "add", &first]);
     done(&["member", "remove", "1"]);
-    drop((one, two, second_socket));
+    drop((one, two));
     // Node 1 knows only the first address of node 2, and clients try node 1 first.
     let _one = launch(dir.path(), "cluster.json", "1", &[]);
     let (mut file, _) = cluster_file(dir.path());

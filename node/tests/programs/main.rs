@@ -3,6 +3,7 @@
 #[path = "../shared/addresses.rs"]
 mod addresses;
 mod cli;
+mod descriptors;
 mod init;
 mod kv;
 mod metrics;

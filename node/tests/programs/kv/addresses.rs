@@ -1,18 +1,13 @@
 //! Nodes and clients find each other after members have changed or moved.
 
 use super::*;
+use crate::descriptors::wait_until_free;
 
 /// Runs a command of `kv` that must succeed, and returns its output.
 pub(super) fn done(dir: &Path, words: &[&str]) -> String {
     let (code, text, error) = ran(kv(dir, &[&["--timeout-ms", "60000"], words].concat()));
     assert_eq!(code, Some(0), "{words:?}: {error}");
     text
-}
-
-/// Returns an address that no socket has.
-pub(super) fn free_address() -> String {
-    let (_socket, [address]) = free_addresses();
-    address
 }
 
 /// Changes the cluster file. A running program never sees a part of it.
@@ -106,6 +101,7 @@ fn node_starts_before_the_name_of_another_resolves_and_finds_it_later() {
     let temporary = cluster(2);
     let dir = temporary.path();
     let free = node::internal::free_ports([127, 0, 0, 1].into(), 2).expect("ports");
+    free.iter().copied().for_each(wait_until_free);
     let names: Vec<String> = free.iter().map(|it| format!("localhost:{}", it.port())).collect();
     edit(dir, |file| {
         file["nodes"][0]["address"] = "one.invalid:7001".into();
@@ -141,7 +137,9 @@ fn node_whose_own_name_does_not_resolve_names_it_and_changes_nothing() {
 fn node_may_listen_on_all_addresses_only_with_a_secret() {
     let temporary = cluster(1);
     let dir = temporary.path();
-    let port = node::internal::free_ports([0, 0, 0, 0].into(), 1).expect("a port")[0].port();
+    let free = node::internal::free_ports([0, 0, 0, 0].into(), 1).expect("a port")[0];
+    wait_until_free(free);
+    let port = free.port();
     edit(dir, |file| file["nodes"][0]["address"] = format!("127.0.0.1:{port}").into());
     drop(serving(dir));
     let all = format!("0.0.0.0:{port}");

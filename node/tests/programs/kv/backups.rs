@@ -12,6 +12,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use super::{
     Process, cluster, cluster_file, cluster_of_groups, fed, kv, launch, ran, serving, start,
 };
+use crate::descriptors::closed_pipe;
 
 #[test]
 fn failed_backup_leaves_no_file() {
@@ -181,7 +182,7 @@ fn backup_passes_through_pipes_and_is_restored_only_if_complete() {
     assert!(report["keys"] == 10 && report["of_one_moment"] == true, "{report}");
 
     let mut closed = kv(to.path(), &["backup", "-"]);
-    closed.stdout(std::io::pipe().expect("a pipe").1);
+    closed.stdout(closed_pipe());
     let (code, _, error) = ran(closed);
     assert!(code == Some(1) && error.contains("standard output: cannot be written"), "{error}");
 }

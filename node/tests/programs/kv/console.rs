@@ -8,6 +8,7 @@ use rustix::pty::{self, OpenptFlags};
 use serde_json::{Value, json};
 
 use super::{Process, cluster, fed, kv, ran, serving};
+use crate::descriptors::closed_pipe;
 
 #[test]
 fn piped_values_are_stored_as_a_shell_would_pass_them() {
@@ -100,7 +101,7 @@ fn closed_output_is_an_error_if_commands_remain() {
     let _node = serving(dir.path());
     for (script, code) in [("put a 1\n\n", 0), ("put a 1\nput b 2\n", 254)] {
         let mut command = kv(dir.path(), &[]);
-        command.stdout(std::io::pipe().expect("a pipe").1);
+        command.stdout(closed_pipe());
         assert_eq!(fed(command, script.as_bytes()).0, Some(code), "{script}");
     }
 }

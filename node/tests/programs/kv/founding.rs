@@ -1,11 +1,10 @@
 //! The only founder of a cluster that has grown, after it has lost its disk.
 
-use std::net::UdpSocket;
 use std::process::Command;
 
 use serde_json::json;
 
-use super::{cluster_file, cluster_with_timing, kv, launch, ran, serving};
+use super::{cluster_with_timing, free_address, kv, launch, ran, serving};
 
 #[test]
 #[ignore = "slow"]
@@ -13,9 +12,7 @@ fn only_founder_with_a_new_disk_founds_no_second_cluster() {
     // It listens for five heartbeats, so a busy machine needs long ones.
     let dir = cluster_with_timing(1, json!({"heartbeat_ms": 400, "election_ticks": 4}));
     let first = serving(dir.path());
-    let file = cluster_file(dir.path()).0;
-    let ip = file["nodes"][0]["address"].as_str().unwrap().rsplit_once(':').unwrap().0;
-    let address = UdpSocket::bind((ip, 0)).unwrap().local_addr().unwrap().to_string();
+    let address = free_address();
     let _second = launch(dir.path(), "cluster.json", "2", &["--listen", &address]);
     let added = ran(kv(dir.path(), &["member", "add", &address, "--timeout-ms", "60000"]));
     assert_eq!(added.0, Some(0), "{added:?}");
