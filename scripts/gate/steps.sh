@@ -35,6 +35,14 @@ report_progress() { # report_progress TEXT LOG: prints a line every 30 s, until 
     done
 }
 
+failures_first() { # failures_first LOG: prints the log, with failed tests first and without the output of passed ones
+    awk '/^(successes|failures):$/ { section = $0 }
+        /^test result: / { section = "" }
+        section == "failures:" { print }
+        section == "" { rest[++count] = $0 }
+        END { for (line = 1; line <= count; line++) print rest[line] }' "$1"
+}
+
 step() { # step TEXT COMMAND...: runs the command, and prints its real and processor time, or its output if it fails
     local text=$1 log code progress real user system TIMEFORMAT='%0R %0U %0S'
     shift
@@ -54,7 +62,7 @@ step() { # step TEXT COMMAND...: runs the command, and prints its real and proce
             "$log" >>"$logs/skipped"
     else
         echo "$text" >>"$logs/failed"
-        printf '\n== FAILED: %s\n%s\n\n' "$text" "$(cat "$log")"
+        printf '\n== FAILED: %s\n%s\n\n' "$text" "$(failures_first "$log")"
     fi
 }
 
