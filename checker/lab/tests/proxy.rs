@@ -376,6 +376,18 @@ fn fault_of_a_trigger_affects_exactly_the_messages_after_the_counted_ones() {
     assert_eq!([receive(&rig.b).0, receive(&rig.b).0], [numbered(0), numbered(1)]);
 }
 
+#[test]
+fn limited_link_keeps_the_order() {
+    // At these rates, the proxy takes about as long to send a packet as the link does.
+    for rate_kbit in [10_000, 30_000, 100_000] {
+        let rig = Rig::new(1);
+        let bottleneck = Bottleneck { rate_kbit, queue_bytes: 100_000 };
+        rig.proxy.limit_links(&[Link::between(A, B)], bottleneck);
+        let sent = Vec::from_iter((0..1_000).map(numbered));
+        assert!(rig.through(0..1_000) == sent, "reordered at {bottleneck}");
+    }
+}
+
 /// A packet of 1,000 bytes takes 200 ms, and eight fit the queue.
 const BOTTLENECK: Bottleneck = Bottleneck { rate_kbit: 40, queue_bytes: 8_000 };
 const PACKET_TIME: Duration = Duration::from_millis(200);

@@ -186,19 +186,21 @@ impl Switch {
         if !links.peers.late.is_active() {
             message = None;
         }
-        let mut queued = Duration::ZERO;
+        let mut dequeued_at = None;
         if links.queues.is_limited(link) && !links.link_faults(link).cut {
-            let Some(wait) = links.queues.enqueue(link, bytes.len(), Instant::now()) else {
+            let now = Instant::now();
+            let Some(wait) = links.queues.enqueue(link, bytes.len(), now) else {
                 let counts = &mut links.state(link).counts;
                 counts.received += 1;
                 counts.crowded += 1;
                 return false;
             };
-            queued = wait;
+            // With a later reading of the clock, the next packet could be due before this one.
+            dequeued_at = (!wait.is_zero()).then_some(now + wait);
             // Packets of the queue that are due must not be overtaken.
             self.depart(links, adapter);
         }
-        if message.is_none() && queued.is_zero() && links.state(link).pass(route, bytes) {
+        if message.is_none() && dequeued_at.is_none() && links.state(link).pass(route, bytes) {
             send_unless_cut(adapter, links, (link, route), bytes, false);
             return false;
         }
@@ -209,14 +211,18 @@ impl Switch {
         for delivery in deliveries {
             match delivery {
                 Delivery::Send { datagram, after, is_copy } => {
-                    let after = queued + after;
+                    let due = if after.is_zero() {
+                        dequeued_at
+                    } else {
+                        Some(delayed(dequeued_at, after))
+                    };
                     let is_own = !is_copy && datagram.route == route;
                     let packet = Packet { link, datagram, is_copy };
                     match message {
                         Some(message) if is_own && self.has_room(links) => {
-                            is_late = self.draw_lateness(links, adapter, packet, after, message);
+                            is_late = self.draw_lateness(links, adapter, packet, due, message);
                         }
-                        _ => self.send_after(links, adapter, packet, after),
+                        _ => self.send_at(links, adapter, packet, due),
                     }
                 }
                 Delivery::Hold { number } => self.wait(HELD_MAX, Waiting::Overtaken(link, number)),
@@ -225,28 +231,28 @@ impl Switch {
         is_late
     }
 
-    /// Sends a message that its link delays by `after`, and perhaps a late copy. Returns whether the
+    /// Sends a message that its link delays until `due`, and perhaps a late copy. Returns whether the
     /// message itself is late.
     fn draw_lateness(
         &mut self,
         links: &mut Links,
         adapter: &impl Adapter,
         packet: Packet,
-        after: Duration,
+        due: Option<Instant>,
         message: Message,
     ) -> bool {
         if let Some(arrival) = links.peers.late.draw(Late::Copy, message) {
             let copy =
                 Packet { link: packet.link, datagram: packet.datagram.clone(), is_copy: true };
-            self.send_late(links, copy, message, after, arrival);
+            self.send_late(links, copy, message, due, arrival);
         }
         match links.peers.late.draw(Late::Original, message) {
             None | Some(Arrival::After(Duration::ZERO)) => {
-                self.send_after(links, adapter, packet, after);
+                self.send_at(links, adapter, packet, due);
                 false
             }
             Some(arrival) => {
-                self.send_late(links, packet, message, after, arrival);
+                self.send_late(links, packet, message, due, arrival);
                 true
             }
         }
@@ -257,30 +263,33 @@ impl Switch {
         links: &mut Links,
         packet: Packet,
         message: Message,
-        after: Duration,
+        due: Option<Instant>,
         arrival: Arrival,
     ) {
         self.waiting_bytes += packet.datagram.bytes.len();
         self.has_late = true;
         match arrival {
-            Arrival::After(delay) => self.wait(after + delay, Waiting::Late(packet)),
+            Arrival::After(delay) => self.wait_until(delayed(due, delay), Waiting::Late(packet)),
             Arrival::AfterFault => links.peers.late.await_fault(message, packet),
         }
     }
 
-    fn send_after(
+    /// Sends a packet when it is `due`; without such a time, at once.
+    fn send_at(
         &mut self,
         links: &mut Links,
         adapter: &impl Adapter,
         packet: Packet,
-        after: Duration,
+        due: Option<Instant>,
     ) {
         let Packet { link, ref datagram, is_copy } = packet;
-        if after.is_zero() {
+        let Some(due) = due else {
             send_unless_cut(adapter, links, (link, datagram.route), &datagram.bytes, is_copy);
-        } else if self.has_room(links) {
+            return;
+        };
+        if self.has_room(links) {
             self.waiting_bytes += datagram.bytes.len();
-            self.wait(after, Waiting::Delayed(packet));
+            self.wait_until(due, Waiting::Delayed(packet));
         } else {
             links.state(link).counts.crowded += u64::from(!is_copy);
         }
@@ -291,8 +300,12 @@ impl Switch {
     }
 
     fn wait(&mut self, time: Duration, waiting: Waiting) {
+        self.wait_until(Instant::now() + time, waiting);
+    }
+
+    fn wait_until(&mut self, due: Instant, waiting: Waiting) {
         self.count += 1;
-        self.waiting.insert((Instant::now() + time, self.count), waiting);
+        self.waiting.insert((due, self.count), waiting);
     }
 
     /// Passes on the datagrams that nothing holds any more. Those of a trigger meet the fault that it has
@@ -357,6 +370,11 @@ impl Switch {
             }
         }
     }
+}
+
+/// Returns the end of a delay that begins at `start`, or else now.
+fn delayed(start: Option<Instant>, delay: Duration) -> Instant {
+    start.unwrap_or_else(Instant::now) + delay
 }
 
 fn send_unless_cut(
