@@ -29,9 +29,10 @@ pub fn listen(socket: &mut Socket, timing: Timing, has_host_name: bool) -> io::R
     }
 
     let mut survivors = Survivors::new();
-    while let Some(remaining) = deadline.checked_duration_since(Instant::now()) {
+    loop {
+        let remaining = deadline.saturating_duration_since(Instant::now());
         match socket.wait(remaining) {
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
             waited => waited?,
         }
         socket.receive(|datagram, sender| {
@@ -39,11 +40,48 @@ pub fn listen(socket: &mut Socket, timing: Timing, has_host_name: bool) -> io::R
                 survivors.insert(sender);
             }
         });
+        // The last read begins after the deadline, because this process may have been paused.
+        if remaining.is_zero() {
+            return Ok(survivors);
+        }
     }
-    Ok(survivors)
 }
 
 /// Returns the addresses as a list for a message.
 pub fn listed(survivors: &Survivors) -> String {
     Vec::from_iter(survivors.iter().map(SocketAddr::to_string)).join(", ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::protocol::{Ballot, DiskId, Envelope, GroupId, Message, NodeId};
+    use crate::wire::{DATAGRAM_BYTES, Keys, Packer};
+    use std::net::UdpSocket;
+
+    #[test]
+    fn datagram_that_is_unread_at_the_deadline_counts() {
+        let envelope = Envelope {
+            group: GroupId(0),
+            from: NodeId(2),
+            disk: DiskId::FOUNDER,
+            to: NodeId(1),
+            message: Message::Prepare { ballot: Ballot::default() },
+        };
+        let keys = Keys::new(&[], 1, envelope.from, [envelope.to]);
+        let mut packer = Packer::new(&keys, envelope.to, 1, 0, DATAGRAM_BYTES);
+        packer.message(&envelope).expect("it is small");
+
+        let address = crate::internal::free_addresses(1).expect("an address")[0];
+        let mut founder = Socket::bind(address).expect("it is free");
+        let survivor = UdpSocket::bind("127.0.0.1:0").expect("a port");
+        for run in packer.seal(1) {
+            survivor.send_to(run.contents, address).expect("loopback");
+        }
+        founder.wait(Duration::from_secs(60)).expect("it arrives");
+
+        let no_time = Timing { heartbeat_ms: 0, ..Timing::default() };
+        let found = listen(&mut founder, no_time, false).expect("it can listen");
+        assert_eq!(found, Survivors::from([survivor.local_addr().expect("it is bound")]));
+    }
 }
