@@ -76,6 +76,12 @@ impl Pipeline {
         Ok(Pipeline { link, requests, in_flight: 0 })
     }
 
+    /// Repeats requests as late as if replies took this long.
+    #[cfg(test)]
+    pub(super) fn expect_latency(&mut self, latency: Duration) {
+        self.requests.expect_latency(latency);
+    }
+
     /// Submits a request. It is sent at the latest by the next [`Pipeline::poll`] that has no
     /// completion ready. The completion will carry `tag`.
     /// Panics on a node that the cluster does not have, and on more than a million requests in

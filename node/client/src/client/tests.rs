@@ -14,6 +14,9 @@ use crate::wire::{
     Reply, RequestBody, Response, ResponseBody, SessionId, Token, Tokens, challenge,
 };
 
+/// Scripts count requests, so a client must not repeat one only because a node waits for a core.
+const LATENCY: Duration = Duration::from_millis(500);
+
 /// A request of the client as text.
 type Text = String;
 
@@ -38,7 +41,9 @@ struct Scripted {
 
 /// Starts `nodes` nodes, each in a thread. The threads end with the process.
 fn scripted(nodes: u16, script: Script, timeout_ms: u64) -> Scripted {
-    scripted_with_loss(nodes, script, timeout_ms, usize::MAX)
+    let mut scripted = scripted_with_loss(nodes, script, timeout_ms, usize::MAX);
+    scripted.client.pipeline.expect_latency(LATENCY);
+    scripted
 }
 
 /// As [`scripted`], but each node drops every `lost`-th datagram.

@@ -18,6 +18,12 @@ impl Requests {
     pub fn steer(&mut self, first: Option<NodeId>, latency: Duration, timeout: Duration) {
         let group = &mut self.groups[0];
         group.leader = first.filter(|node| group.members.contains(node)).or(group.leader);
-        (self.steered_latency, self.timeout) = (Some(latency), timeout);
+        self.timeout = timeout;
+        self.expect_latency(latency);
+    }
+
+    /// Lets the next requests expect this latency in place of the measured one.
+    pub fn expect_latency(&mut self, latency: Duration) {
+        self.steered_latency = Some(latency);
     }
 }

@@ -15,7 +15,8 @@ struct Piped {
 impl Piped {
     fn to(nodes: u16, script: Script, timeout: Duration) -> Piped {
         let (cluster, received) = serving(nodes, script, usize::MAX);
-        let pipeline = Pipeline::connect(&cluster, None, timeout).expect("a socket");
+        let mut pipeline = Pipeline::connect(&cluster, None, timeout).expect("a socket");
+        pipeline.expect_latency(LATENCY);
         Piped { pipeline, received }
     }
 
