@@ -15,7 +15,7 @@ const OVERTAKEN_MAX: usize = 8;
 pub enum Call {
     /// A barrier, which the replica handles as a read. It shows no key.
     Barrier,
-    /// A request that another attempt to restore needs: one for a session, or for the mark itself.
+    /// A request that another attempt to restore needs: one for a session, for level 2, or for the mark itself.
     Takeover,
     Ordinary,
 }
@@ -39,10 +39,13 @@ impl Call {
     }
 
     pub fn of_write(entry: &Entry<'_>) -> Call {
-        let Entry::Level1(command) = entry else { return Call::Ordinary };
-        match command.operation {
-            Operation::Open => Call::Takeover,
-            Operation::Put { key, .. } if mark::is_key(key) => Call::Takeover,
+        match entry {
+            Entry::Level1(command) => match command.operation {
+                Operation::Open => Call::Takeover,
+                Operation::Put { key, .. } if mark::is_key(key) => Call::Takeover,
+                _ => Call::Ordinary,
+            },
+            Entry::Upgrade(_) => Call::Takeover,
             _ => Call::Ordinary,
         }
     }

@@ -1,11 +1,44 @@
 //! The keys that mark a restore.
 
+use std::path::Path;
 use std::time::Duration;
 
+use node::backup::Writer;
 use node::client::{Cause, Client, Cluster, Failure, Outcome, Request};
-use node::internal::{Proposer, mark};
+use node::internal::{Head, Proposer, mark};
+use node::kv::mvcc::{LeaseId, Stamp};
+use quorate_core::bytes::put_bytes;
 
-use super::{cluster, serving};
+use super::addresses::done;
+use super::{cluster, kv, ran, serving};
+
+/// Writes a backup of format 1 or 2, and returns its path.
+fn write_backup(file: &Path, format: u8, pairs: &[(&[u8], &[u8])]) -> String {
+    let mut writer = Writer::create(file).unwrap();
+    if format == 2 {
+        writer.set_head(&Head { revision: 2, leases: Vec::new(), users: Vec::new() });
+    }
+    for (key, value) in pairs {
+        if format == 2 {
+            let stamp = Stamp { created: 2, modified: 2, version: 1, lease: LeaseId::NONE };
+            writer.pair(key, stamp, value).unwrap();
+        } else {
+            let mut block = Vec::new();
+            put_bytes(&mut block, key);
+            put_bytes(&mut block, value);
+            writer.block(&block).unwrap();
+        }
+    }
+    writer.finish().unwrap();
+    file.to_str().unwrap().to_owned()
+}
+
+/// Leaves the cluster with its marks and the key `old`. A restore stops at a key that exists.
+fn stop_a_restore(dir: &Path) {
+    let backup = write_backup(&dir.join("twice"), 1, &[(b"old", b"v"), (b"old", b"v")]);
+    let (code, _, error) = ran(kv(dir, &["restore", &backup, "--timeout-ms", "60000"]));
+    assert_eq!(code, Some(2), "{error}");
+}
 
 #[test]
 fn clients_cannot_mark_a_store_that_has_keys() {
@@ -33,4 +66,16 @@ fn clients_cannot_mark_a_store_that_has_keys() {
     assert_eq!(outcome, Outcome::Indeterminate(Cause::UnexpectedReply));
     assert_eq!(client.get(mark::KEY), Outcome::Fail(Failure::Missing));
     assert_eq!(client.get(b"k"), Outcome::Ok(b"v"[..].into()));
+}
+
+#[test]
+fn restore_that_stopped_at_level_1_is_finished_with_a_backup_of_level_2() {
+    let dir = cluster(1);
+    let _node = serving(dir.path());
+    stop_a_restore(dir.path());
+
+    let backup = write_backup(&dir.path().join("backup"), 2, &[(b"new", b"v")]);
+    done(dir.path(), &["restore", &backup]);
+    assert_eq!(done(dir.path(), &["get", "new"]), "v\n");
+    assert_eq!(ran(kv(dir.path(), &["get", "old", "--timeout-ms", "60000"])).0, Some(1));
 }
