@@ -79,3 +79,24 @@ fn restore_that_stopped_at_level_1_is_finished_with_a_backup_of_level_2() {
     assert_eq!(done(dir.path(), &["get", "new"]), "v\n");
     assert_eq!(ran(kv(dir.path(), &["get", "old", "--timeout-ms", "60000"])).0, Some(1));
 }
+
+#[test]
+fn backup_with_a_reserved_key_is_refused_only_if_that_is_a_mark() {
+    for format in [1, 2] {
+        let dir = cluster(1);
+        let _node = serving(dir.path());
+        let restore = |name: &str, value: &[u8]| {
+            let backup =
+                write_backup(&dir.path().join(name), format, &[(mark::KEY, value), (b"k", b"v")]);
+            ran(kv(dir.path(), &["restore", &backup, "--timeout-ms", "60000"]))
+        };
+
+        let (code, _, error) = restore("partial", &mark::value(7));
+        assert!(code == Some(1) && error.contains("had not finished"), "{error}");
+
+        let (code, text, error) = restore("whole", b"x");
+        assert!(code == Some(0) && error.contains("leaves out a key"), "{error}");
+        assert!(text.starts_with("1 key restored") && !text.contains("lease"), "{text}");
+        assert_eq!(done(dir.path(), &["get", "k"]), "v\n");
+    }
+}

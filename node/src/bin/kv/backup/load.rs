@@ -7,7 +7,7 @@
 //! cluster continues far ahead. Loaded keys cause no events; the second advance compacts the revisions at
 //! which they were missing, and those of the mark, so a client that has started to watch before reads again.
 
-use node::internal::{Head, counted};
+use node::internal::{Head, counted, mark};
 use node::kv::mvcc::{HISTORY_BYTES, LeaseId, Operation, REVISION_MAX};
 use serde_json::json;
 
@@ -107,7 +107,9 @@ fn load_keys(restorer: &mut Restorer, backup: &Verified, with_lease: bool) -> Re
     let mut reader = backup.reader().map_err(|why| restorer.stopped(why))?;
     while let Some(block) = reader.stored_block().map_err(|why| restorer.stopped(why))? {
         let mut pairs: Vec<_> = node::internal::stamped(&block).flatten().collect();
-        pairs.retain(|(_, stamp, _)| (stamp.lease != LeaseId::NONE) == with_lease);
+        pairs.retain(|(key, stamp, _)| {
+            !mark::is_key(key) && (stamp.lease != LeaseId::NONE) == with_lease
+        });
         if !pairs.is_empty() {
             restorer.propose(&Operation::Load(pairs))?;
         }

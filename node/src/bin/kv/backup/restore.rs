@@ -191,7 +191,9 @@ impl Kv {
         let mut reader = backup.reader().map_err(|why| restorer.stopped(why))?;
         while let Some(block) = reader.block().map_err(|why| restorer.stopped(why))? {
             for (key, value) in backup::pairs(&block).flatten() {
-                restorer.create(key, value)?;
+                if !mark::is_key(key) {
+                    restorer.create(key, value)?;
+                }
             }
         }
         restorer.remove_marks()?;

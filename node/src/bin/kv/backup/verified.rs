@@ -2,7 +2,7 @@
 //! or to exceed the limits of the cluster.
 
 use std::fs::File;
-use std::io::{self, Seek};
+use std::io::{self, Seek, Write};
 use std::path::{Path, PathBuf};
 
 use node::backup::{self, Reader, Unusable, Writer};
@@ -20,13 +20,15 @@ const SHOWN_MAX: usize = 60;
 const PARTIAL: &str =
     "the backup is of a cluster whose restore had not finished; use the backup of that restore";
 
+const RESERVED: &str = r"leaves out a key that starts with \0\xffrestore: a client of an earlier release has written it, and it is reserved now";
+
 const RAISE: &str = "raise the limit in all copies of its cluster file, and restart the nodes";
 
 /// A complete backup within the limits, which can be read again.
 pub struct Verified {
     file: File,
     name: PathBuf,
-    /// The number of pairs.
+    /// The number of pairs, without those of reserved keys.
     pub count: u64,
     /// None in format 1.
     pub head: Option<Head>,
@@ -78,7 +80,7 @@ fn from_start(mut file: &File, name: &Path) -> Result<Reader, Unusable> {
     Reader::of_stream(file.map_err(|error| Unusable::Machine(name.to_owned(), error))?, name)
 }
 
-/// Reads all blocks, and passes each to `copy`. Returns the number of pairs.
+/// Reads all blocks, and passes each to `copy`. Returns the number of pairs to restore.
 fn verify(
     reader: &mut Reader,
     limits: &Limits,
@@ -96,7 +98,13 @@ fn verify(
             return Err(Stop::refused(excess));
         }
         copy(&block)?;
-        progress.add(backup::pairs(&block).count() as u64);
+        for (key, _) in backup::pairs(&block).flatten() {
+            if mark::is_key(key) {
+                let _ = writeln!(io::stderr(), "kv: {RESERVED}");
+            } else {
+                progress.add(1);
+            }
+        }
     }
     Ok(progress.pairs)
 }
@@ -104,7 +112,7 @@ fn verify(
 /// Returns the limit that a pair of format 1 exceeds, and the remedy.
 fn excess((key, value): (&[u8], &[u8]), limits: &Limits) -> Option<String> {
     if mark::is_key(key) {
-        return Some(PARTIAL.to_owned());
+        return mark::owner_in(value).map(|_| PARTIAL.to_owned());
     }
     let limit = limits.exceeded(key, [value, b""])?;
     Some(format!(
@@ -115,7 +123,7 @@ fn excess((key, value): (&[u8], &[u8]), limits: &Limits) -> Option<String> {
 /// As [`excess`], for format 2.
 fn excess_at_level_2((key, value): (&[u8], &[u8]), limits: &Limits) -> Option<String> {
     if mark::is_key(key) {
-        return Some(PARTIAL.to_owned());
+        return mark::owner_in(value).map(|_| PARTIAL.to_owned());
     }
     let (key_bytes, limit) = (key.len(), limits.key_bytes);
     let why = if key_bytes > KEY_BYTES_MAX {
