@@ -17,8 +17,7 @@ const CAS_USAGE: &str = "kv cas [OPTIONS] KEY OLD NEW\n       kv cas [OPTIONS] -
 
 const PUT_USAGE: &str = "kv put [OPTIONS] KEY VALUE\n       kv put [OPTIONS] KEY --file PATH";
 
-const RESTORE_USAGE: &str =
-    "kv restore [OPTIONS] FILE\n       kv restore [OPTIONS] --from-etcd URL";
+const RESTORE_USAGE: &str = "kv restore [OPTIONS] FILE\n       kv restore [OPTIONS] --from-etcd URL\n       kv restore [OPTIONS] --unlock";
 
 /// The commands whose operands are any bytes, and so may look like flags.
 const WITH_FREE_OPERANDS: [&str; 7] = ["get", "put", "cas", "delete", "route", "backup", "restore"];
@@ -155,7 +154,7 @@ pub enum KvCommand {
     #[command(override_usage = RESTORE_USAGE, after_help = manual::RESTORE)]
     Restore {
         /// The backup, or a snapshot of etcd; - is a backup on standard input, which is first copied to TMPDIR and verified
-        #[arg(required_unless_present = "url")]
+        #[arg(required_unless_present_any = ["url", "unlock"])]
         file: Option<PathBuf>,
         /// At level 2, continue at least at this revision, if clients may have seen a higher one than the clock gives
         #[arg(long, value_name = "N", allow_negative_numbers = true)]
@@ -164,6 +163,9 @@ pub enum KvCommand {
         /// Continue just after the revision of the backup. Use it only if no client has seen a later one
         #[arg(long, conflicts_with = "revision_min")]
         keep_revision: bool,
+        /// Restore nothing, and let the cluster serve the keys that it has, although a restore has not finished
+        #[arg(long, conflicts_with_all = ["file", "url", "revision_min", "keep_revision"])]
+        unlock: bool,
         /// The etcd to copy, in place of a file.
         #[command(flatten, next_help_heading = "Copy of etcd")]
         etcd: Option<Etcd>,

@@ -146,7 +146,7 @@ Exit codes:
 
 pub(super) const RESTORE: &str = "\
 Exit codes:
-  0    all keys were restored
+  0    all keys were restored; with --unlock, the cluster is not locked
   1    refused: nothing was written
   2    stopped: the cluster may refuse clients until you run this again
   254  bad arguments or a bad cluster file";

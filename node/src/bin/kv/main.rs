@@ -223,7 +223,8 @@ impl Kv {
                 print_report_to(io::stderr(), self.backup_to_output(), json)
             }
             Command::Backup { file } => print_report(self.backup(file), json),
-            Command::Restore { file, revision_min, keep_revision, etcd } => {
+            Command::Restore { unlock: true, .. } => print_report(self.unlock(), json),
+            Command::Restore { file, revision_min, keep_revision, etcd, unlock: false } => {
                 if *keep_revision {
                     self.continuation = Continuation::AfterBackup;
                 } else if let Some(revision) = revision_min {

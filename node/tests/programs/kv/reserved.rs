@@ -10,7 +10,7 @@ use node::kv::mvcc::{LeaseId, Stamp};
 use quorate_core::bytes::put_bytes;
 
 use super::addresses::done;
-use super::{cluster, kv, ran, serving};
+use super::{cluster, cluster_of_groups, kv, ran, serving};
 
 /// Writes a backup of format 1 or 2, and returns its path.
 fn write_backup(file: &Path, format: u8, pairs: &[(&[u8], &[u8])]) -> String {
@@ -98,5 +98,23 @@ fn backup_with_a_reserved_key_is_refused_only_if_that_is_a_mark() {
         assert!(code == Some(0) && error.contains("leaves out a key"), "{error}");
         assert!(text.starts_with("1 key restored") && !text.contains("lease"), "{text}");
         assert_eq!(done(dir.path(), &["get", "k"]), "v\n");
+    }
+}
+
+#[test]
+fn unlocking_keeps_the_keys() {
+    for (groups, level) in [(1, 1), (3, 1), (1, 2)] {
+        let dir = cluster_of_groups(1, groups);
+        let _node = serving(dir.path());
+        if level == 2 {
+            done(dir.path(), &["upgrade"]);
+        }
+        stop_a_restore(dir.path());
+
+        assert_eq!(ran(kv(dir.path(), &["restore", "--unlock", "backup"])).0, Some(254));
+        assert!(done(dir.path(), &["restore", "--unlock"]).starts_with("unlocked"));
+        done(dir.path(), &["health"]);
+        assert_eq!(done(dir.path(), &["get", "old"]), "v\n");
+        assert!(done(dir.path(), &["restore", "--unlock"]).contains("nothing has changed"));
     }
 }

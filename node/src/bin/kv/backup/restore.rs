@@ -66,6 +66,28 @@ impl Kv {
         }
     }
 
+    /// Removes the marks, and no other key.
+    pub fn unlock(&mut self) -> Result<Report, Stop> {
+        let marks = self.find_marks()?;
+        if marks.is_empty() {
+            let text = "the cluster is not locked; nothing has changed";
+            return Ok(Report::done(text.to_owned(), json!({"changed": false})));
+        }
+
+        // The usual advice is to run a restore, which would delete the keys.
+        let stopped = |_| {
+            Stop::unknown("the cluster may still be locked; see kv status, and repeat this command")
+        };
+        let mut restorer = self.take_over(marks).map_err(stopped)?;
+        if self.revision()?.is_some() && users::are_of_restore(&self.current_users()?) {
+            users::keep(&mut restorer).map_err(stopped)?;
+        }
+        restorer.remove_marks().map_err(stopped)?;
+        let text =
+            "unlocked; if a restore had not finished, the cluster serves only a part of its backup";
+        Ok(Report::done(text.to_owned(), json!({"changed": true})))
+    }
+
     /// Whether a group soon replies that it has the mark. That explains why other requests get no result.
     pub fn is_restoring(&self) -> bool {
         let client = Client::connect(&self.cluster, self.secret.as_ref(), MARK_TIMEOUT);
@@ -83,6 +105,24 @@ impl Kv {
             return Ok(Target::Empty);
         }
 
+        let marked = self.find_marks()?;
+        let marks = marked.len() as u64;
+        if marks == held || marks > 0 && marks == mark::keys(&self.cluster).len() as u64 {
+            return Ok(Target::Unfinished);
+        }
+        if marks > 0 {
+            // The earlier attempt has written all keys, and groups without a mark have served since.
+            self.take_over(marked)?.remove_marks()?;
+        }
+        Err(Stop::refused(format!(
+            "the cluster holds {}; a backup can only be restored into an empty cluster. Stop its clients, and \
+             create it again with empty data directories",
+            counted(held - marks, "key")
+        )))
+    }
+
+    /// Returns the keys of the marks that are set.
+    fn find_marks(&mut self) -> Result<Vec<Vec<u8>>, Stop> {
         let keys = mark::keys(&self.cluster);
         let mut marked = Vec::new();
         for key in &keys {
@@ -94,22 +134,14 @@ impl Kv {
                 _ => return Err(Stop::failed("a leader does not reply; see kv status")),
             }
         }
-        let marks = marked.len() as u64;
-        if marks == held || marks > 0 && marks == keys.len() as u64 {
-            return Ok(Target::Unfinished);
-        }
-        if marks > 0 {
-            // The earlier attempt has written all keys, and groups without a mark have served since.
-            let mut restorer = Restorer::new(self, 0)?;
-            restorer.marks = marked;
-            restorer.set_marks()?;
-            restorer.remove_marks()?;
-        }
-        Err(Stop::refused(format!(
-            "the cluster holds {}; a backup can only be restored into an empty cluster. Stop its clients, and \
-             create it again with empty data directories",
-            counted(held - marks, "key")
-        )))
+        Ok(marked)
+    }
+
+    fn take_over(&self, marks: Vec<Vec<u8>>) -> Result<Restorer, Stop> {
+        let mut restorer = Restorer::new(self, 0)?;
+        restorer.marks = marks;
+        restorer.set_marks()?;
+        Ok(restorer)
     }
 
     /// Returns the number of keys in all groups, with the marks.

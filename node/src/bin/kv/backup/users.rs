@@ -44,7 +44,7 @@ pub(super) fn remove_of_earlier_attempt(
     if earlier.is_empty() {
         return Ok("");
     }
-    if !pairs(earlier).flatten().any(|(name, _)| name == OF_RESTORE) {
+    if !are_of_restore(earlier) {
         // Release 0.4 left no such item.
         return Ok(
             "; the cluster keeps its users and roles, which may be those of the earlier attempt",
@@ -52,6 +52,11 @@ pub(super) fn remove_of_earlier_attempt(
     }
     register(restorer, removals(earlier))?;
     Ok("; removed the users and roles of the earlier attempt, so authentication is off")
+}
+
+/// Whether a restore that has not finished has brought these users.
+pub(super) fn are_of_restore(users: &[u8]) -> bool {
+    pairs(users).flatten().any(|(name, _)| name == OF_RESTORE)
 }
 
 fn removals(users: &[u8]) -> Vec<Edit<'_>> {
