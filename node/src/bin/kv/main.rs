@@ -24,7 +24,7 @@ use clap::CommandFactory;
 use node::client::{
     Cause, Client, Cluster, Completion, Done, Failure, Outcome, Pipeline, Request, Secret, Table,
 };
-use node::internal::{BAD_ARGUMENTS, KvOptions, LeaderCommand};
+use node::internal::{BAD_ARGUMENTS, KvOptions, LeaderCommand, mark};
 use node::wire::{GroupId, NodeId};
 use serde_json::{Value, json};
 
@@ -146,21 +146,6 @@ impl Kv {
 
     /// Runs a command and prints the result.
     fn run(&mut self, command: &Command, json: bool) -> Result<Exit, Stop> {
-        let exit = self.dispatch(command, json)?;
-        let uses_key = matches!(
-            command,
-            Command::Get { .. }
-                | Command::Put { .. }
-                | Command::Cas { .. }
-                | Command::Delete { .. }
-        );
-        if uses_key && exit.code() == INDETERMINATE && self.is_restoring() {
-            let _ = writeln!(io::stderr(), "kv: {}", node::internal::mark::UNFINISHED);
-        }
-        Ok(exit)
-    }
-
-    fn dispatch(&mut self, command: &Command, json: bool) -> Result<Exit, Stop> {
         let (client, limits) = (&mut self.client, self.cluster.limits);
         match command {
             Command::Member { command, start_timeout_s } => print_report(
@@ -171,12 +156,13 @@ impl Kv {
                 got if !json && value::is_stored_too_large(&got, &limits, key, [b"", b""]) => {
                     print_report(Err(value::too_large("get")), json)
                 }
-                got => print_outcome(got, json, |value| Output::Value(value.to_vec())),
+                got => self.print_outcome(got, json, |value| Output::Value(value.to_vec())),
             },
             Command::Put { key, file: Some(file), .. } => {
                 match value::read(file, limits.value_bytes) {
                     Ok(value) => {
-                        print_outcome(client.put(key.as_bytes(), &value), json, |()| Output::Done)
+                        let put = client.put(key.as_bytes(), &value);
+                        self.print_outcome(put, json, |()| Output::Done)
                     }
                     Err(stop) => print_report(Err(stop), json),
                 }
@@ -185,7 +171,7 @@ impl Kv {
                 let value = value.as_ref().expect("clap requires a value or a file");
                 value::warn_if_like_flag(value);
                 let put = client.put(key.as_bytes(), value.as_bytes());
-                print_outcome(put, json, |()| Output::Done)
+                self.print_outcome(put, json, |()| Output::Done)
             }
             Command::Cas { key, old, new, .. } => {
                 // With --absent, the only value is the new one.
@@ -198,10 +184,11 @@ impl Kv {
                 if !json && value::is_stored_too_large(&swapped, &limits, key, values) {
                     return print_report(Err(value::too_large("txn")), json);
                 }
-                print_outcome(swapped, json, |_| Output::Done)
+                self.print_outcome(swapped, json, |_| Output::Done)
             }
             Command::Delete { key } => {
-                print_outcome(client.delete(key.as_bytes()), json, |()| Output::Done)
+                let deleted = client.delete(key.as_bytes());
+                self.print_outcome(deleted, json, |()| Output::Done)
             }
             Command::Status { node: Some(node) } => match self.find(*node) {
                 Ok(_) => self.status(&[*node], self.timeout, json),
@@ -213,7 +200,7 @@ impl Kv {
             }
             Command::Route { key: Some(key) } => {
                 let route = client.route(key.as_bytes());
-                print_outcome(route, json, |route| Output::Route(route.group, route.leader))
+                self.print_outcome(route, json, |route| Output::Route(route.group, route.leader))
             }
             Command::Leader(LeaderCommand::Move { node, group }) => {
                 print_report(self.move_leader(*node, group.map(GroupId)), json)
@@ -267,6 +254,36 @@ impl Kv {
         let printed = write!(io::stdout(), "{text}");
         printed.map(|()| Exit::Code(code)).map_err(|error| Stop::unprinted(&error, code, true))
     }
+
+    /// Prints an outcome. Values are written to standard output unchanged.
+    fn print_outcome<T>(
+        &self,
+        outcome: Outcome<T>,
+        json: bool,
+        ok: impl FnOnce(T) -> Output,
+    ) -> Result<Exit, Stop> {
+        let (exit, outcome) = with_exit(outcome, ok);
+        let has_content = matches!(outcome, Outcome::Ok(Output::Value(_) | Output::Route(..)));
+        let is_restoring = exit.code() == INDETERMINATE && self.is_restoring();
+        if is_restoring && json {
+            complain(mark::UNFINISHED);
+        }
+
+        let printed = match outcome {
+            _ if json => writeln!(io::stdout(), "{}", to_json(&outcome)),
+            Outcome::Ok(output) => write_text(&output, &mut io::stdout().lock()),
+            Outcome::Fail(failure) => writeln!(io::stderr(), "kv: {failure}"),
+            Outcome::Indeterminate(why) if is_restoring => {
+                writeln!(io::stderr(), "kv: outcome unknown: {why}; {}", mark::UNFINISHED)
+            }
+            Outcome::Indeterminate(why @ Cause::NoReply) => writeln!(
+                io::stderr(),
+                "kv: outcome unknown: {why}; if `kv health` shows a leader, its links or disks may be too slow: raise --timeout-ms"
+            ),
+            Outcome::Indeterminate(why) => writeln!(io::stderr(), "kv: outcome unknown: {why}"),
+        };
+        printed.map(|()| exit).map_err(|error| Stop::unprinted(&error, exit.code(), has_content))
+    }
 }
 
 /// The output of a successful command.
@@ -274,27 +291,6 @@ enum Output {
     Done,
     Value(Vec<u8>),
     Route(GroupId, Option<NodeId>),
-}
-
-/// Prints an outcome. Values are written to standard output unchanged.
-fn print_outcome<T>(
-    outcome: Outcome<T>,
-    json: bool,
-    ok: impl FnOnce(T) -> Output,
-) -> Result<Exit, Stop> {
-    let (exit, outcome) = with_exit(outcome, ok);
-    let has_content = matches!(outcome, Outcome::Ok(Output::Value(_) | Output::Route(..)));
-    let printed = match outcome {
-        _ if json => writeln!(io::stdout(), "{}", to_json(&outcome)),
-        Outcome::Ok(output) => write_text(&output, &mut io::stdout().lock()),
-        Outcome::Fail(failure) => writeln!(io::stderr(), "kv: {failure}"),
-        Outcome::Indeterminate(why @ Cause::NoReply) => writeln!(
-            io::stderr(),
-            "kv: outcome unknown: {why}; if `kv health` shows a leader, its links or disks may be too slow: raise --timeout-ms"
-        ),
-        Outcome::Indeterminate(why) => writeln!(io::stderr(), "kv: outcome unknown: {why}"),
-    };
-    printed.map(|()| exit).map_err(|error| Stop::unprinted(&error, exit.code(), has_content))
 }
 
 /// Returns how a command with this outcome ends, and the outcome with its output.

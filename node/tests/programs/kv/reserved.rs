@@ -118,3 +118,15 @@ fn unlocking_keeps_the_keys() {
         assert!(done(dir.path(), &["restore", "--unlock"]).contains("nothing has changed"));
     }
 }
+
+#[test]
+fn request_during_a_restore_gets_one_line_with_that_cause() {
+    let dir = cluster(1);
+    let _node = serving(dir.path());
+    stop_a_restore(dir.path());
+
+    // `kv` looks for the mark only briefly, so on a busy machine it may miss it.
+    let mut errors = (0..100).map(|_| ran(kv(dir.path(), &["get", "k", "--timeout-ms", "100"])).2);
+    let error = errors.find(|error| error.contains(mark::UNFINISHED)).expect("it names the cause");
+    assert!(error.lines().count() == 1 && !error.contains("too slow"), "{error}");
+}
