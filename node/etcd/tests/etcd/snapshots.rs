@@ -142,6 +142,33 @@ async fn repeated_restore_removes_the_keys_and_the_users_of_the_earlier_attempt(
 
 #[tokio::test]
 #[ignore = "slow"]
+async fn unlocked_store_keeps_the_users_of_the_backup() {
+    let (_source, from, _kept) = Node::single(&["--bcrypt-cost=4"]).await;
+    let (_target, to, dir) = Node::single(&["--quota-backend-bytes=2000000"]).await;
+    for key in 0..8 {
+        from.put(&key.to_string(), &"v".repeat(900_000)).await;
+    }
+    from.enable_users().await;
+    let with_users = save(&from.login("root", "pw").await.unwrap()).await;
+    let (code, said) = restore(dir.path(), &with_users);
+    assert!(code == 2 && said.contains("quota"), "{said}");
+    let (_, rest) = said.split_once("stopped after ").unwrap();
+    let restored: usize = rest.split_once(' ').unwrap().0.parse().unwrap();
+
+    let (code, said) = kv(dir.path(), &["restore", "--unlock"]);
+    assert_eq!(code, 0, "{said}");
+    let root =
+        crate::cluster::eventually("a login", async || to.login("root", "pw").await.ok()).await;
+    let mut kept = 0;
+    for key in 0..8 {
+        kept += usize::from(root.get(&key.to_string()).await.is_some());
+    }
+    assert!(kept > 0 && kept >= restored, "{kept} of {restored}");
+    assert!(to.try_get("0").await.unwrap_err().1.contains("user name is empty"));
+}
+
+#[tokio::test]
+#[ignore = "slow"]
 async fn member_without_a_leader_saves_what_it_has_but_nothing_before_it_has_applied_its_log() {
     let (mut cluster, clients) = Cluster::new(&[]).await;
     clients[0].put("k", "v").await;
