@@ -9,6 +9,20 @@ pub const PREFIX: &[u8] = b"\0\xffrestore";
 pub const REFUSAL: &str =
     r"keys of 11 bytes that start with \0\xffrestore are reserved for kv restore; use another key";
 
+/// The upper 40 bits of the number of a client that restores. The numbers of other clients are random.
+const RESTORER_TAG: u64 = 0x52_53_54_4f_52;
+const RANDOM_BITS: u32 = 24;
+
+/// Returns the number of a client that restores.
+pub fn restorer_number(random: u64) -> u64 {
+    (RESTORER_TAG << RANDOM_BITS) | (random % (1 << RANDOM_BITS))
+}
+
+/// Whether a client may write keys only while it owns the mark.
+pub fn is_restorer(client: u64) -> bool {
+    client >> RANDOM_BITS == RESTORER_TAG
+}
+
 /// Whether a key is reserved.
 pub fn is_key(key: &[u8]) -> bool {
     key.len() == PREFIX.len() + 2 && key.starts_with(PREFIX)

@@ -11,7 +11,7 @@ use crate::placement::Table;
 use crate::protocol::StateMachine;
 use crate::wire::Reply;
 use quorate_client::internal::reserved::PREFIX;
-pub use quorate_client::internal::reserved::{REFUSAL, forbids, is_key, value};
+pub use quorate_client::internal::reserved::{REFUSAL, forbids, is_key, is_restorer, value};
 
 /// The key in a cluster with one group.
 pub const KEY: &[u8] = b"\0\xffrestore\0\0";

@@ -17,6 +17,9 @@ pub enum Call {
     Barrier,
     /// A request that another attempt to restore needs: one for a session, for level 2, or for the mark itself.
     Takeover,
+    /// A request of a restore that is answered while there is no mark: one that raises the revision, or that
+    /// removes the mark.
+    Unmarked,
     Ordinary,
 }
 
@@ -28,7 +31,8 @@ pub struct Restores {
     /// For each group, the owner that was found last.
     last_owners: Vec<Option<u64>>,
     /// The latest clients from which another attempt has taken a mark. They stay refused when that attempt has
-    /// finished, or they would add their keys to its own.
+    /// finished, or they would add their keys to its own. For the `kv` of release 0.4, whose number does not show
+    /// that it restores.
     overtaken: VecDeque<u64>,
     has_warned: bool,
 }
@@ -43,8 +47,12 @@ impl Call {
             Entry::Level1(command) => match command.operation {
                 Operation::Open => Call::Takeover,
                 Operation::Put { key, .. } if mark::is_key(key) => Call::Takeover,
+                Operation::Delete { key } if mark::is_key(key) => Call::Unmarked,
                 _ => Call::Ordinary,
             },
+            Entry::Level2(mvcc::Command { operation: mvcc::Operation::Advance { .. }, .. }) => {
+                Call::Unmarked
+            }
             Entry::Upgrade(_) => Call::Takeover,
             _ => Call::Ordinary,
         }
@@ -105,11 +113,14 @@ impl Restores {
             self.overtaken.truncate(OVERTAKEN_MAX - 1);
             self.overtaken.push_front(earlier);
         }
-        if self.overtaken.contains(&client) {
+        let lacks_mark =
+            call == Call::Ordinary && mark::is_restorer(client) && owner != Some(client);
+        if lacks_mark || self.overtaken.contains(&client) {
             return true;
         }
 
-        let is_refused = call == Call::Ordinary && owner.is_some_and(|owner| owner != client);
+        let is_refused = matches!(call, Call::Ordinary | Call::Unmarked)
+            && owner.is_some_and(|owner| owner != client);
         if is_refused && !std::mem::replace(&mut self.has_warned, true) {
             warn!("refuses clients, because {}", mark::UNFINISHED);
         }

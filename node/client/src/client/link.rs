@@ -144,6 +144,12 @@ impl Link {
         Some(&self.peers[at])
     }
 
+    /// Gives a new link the number of a client that restores.
+    pub(super) fn for_restore(mut self) -> Link {
+        self.client = crate::reserved::restorer_number(self.client);
+        self
+    }
+
     /// Returns the number that identifies this client in its requests.
     pub(super) fn client(&self) -> u64 {
         self.client

@@ -135,9 +135,21 @@ impl Proposer {
         secret: Option<&Secret>,
         timeout: Duration,
     ) -> io::Result<Proposer> {
-        let link = Link::new(cluster, secret)?;
+        Ok(Proposer::with_link(Link::new(cluster, secret)?, cluster, timeout))
+    }
+
+    /// As [`Proposer::connect`], for a client that may write keys only while it owns the mark of a restore.
+    pub fn connect_for_restore(
+        cluster: &Cluster,
+        secret: Option<&Secret>,
+        timeout: Duration,
+    ) -> io::Result<Proposer> {
+        Ok(Proposer::with_link(Link::new(cluster, secret)?.for_restore(), cluster, timeout))
+    }
+
+    fn with_link(link: Link, cluster: &Cluster, timeout: Duration) -> Proposer {
         let requests = Requests::new(cluster, link.client(), timeout, Instant::now());
-        Ok(Proposer::new(link, requests, SIZES, timeout))
+        Proposer::new(link, requests, SIZES, timeout)
     }
 
     /// Returns the next request that has finished; blocks for at most `timeout`.

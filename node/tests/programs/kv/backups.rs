@@ -116,8 +116,18 @@ fn restore_that_stops_is_not_reported_as_refused() {
 #[test]
 #[ignore = "slow"]
 fn restore_that_was_overtaken_adds_no_key_and_fails() {
+    overtake_a_restore(false);
+}
+
+#[test]
+#[ignore = "slow"]
+fn restore_that_was_overtaken_stays_refused_after_a_restart() {
+    overtake_a_restore(true);
+}
+
+fn overtake_a_restore(restarts: bool) {
     let dir = cluster(1);
-    let _node = start(dir.path(), "1");
+    let node = start(dir.path(), "1");
     let [large, small] = [("large", 300), ("small", 1)].map(|(name, blocks)| {
         let file = dir.path().join(name);
         let mut writer = Writer::create(&file).expect("a new file");
@@ -142,6 +152,13 @@ fn restore_that_was_overtaken_adds_no_key_and_fails() {
     let signal = |signal| kill_process(Pid::from_child(&first.0), signal).expect("it runs");
     signal(Signal::STOP);
     assert_eq!(ran(kv(dir.path(), &["--timeout-ms", "60000", "restore", &small])).0, Some(0));
+    let _node = if restarts {
+        drop(node);
+        launch(dir.path(), "cluster.json", "1", &[])
+    } else {
+        node
+    };
+    assert_eq!(ran(kv(dir.path(), &["health", "--timeout-ms", "60000"])).0, Some(0));
     signal(Signal::CONT);
     assert_eq!(first.0.wait().expect("a child").code(), Some(2));
 

@@ -52,7 +52,7 @@ impl Restorer {
             signal_hook::flag::register(signal, Arc::clone(&is_interrupted))?;
         }
         Ok(Restorer {
-            proposer: kv.proposer()?,
+            proposer: Proposer::connect_for_restore(&kv.cluster, kv.secret.as_ref(), kv.timeout)?,
             marks: mark::keys(&kv.cluster),
             in_flight_bytes: 0,
             receipt: None,
@@ -79,7 +79,7 @@ impl Restorer {
     /// Waits for all writes, and then opens the cluster to clients.
     pub fn remove_marks(&mut self) -> Result<(), Stop> {
         self.wait(0)?;
-        // A leader that has not seen a takeover would let this attempt continue after the other one.
+        // A leader of release 0.4 would let this attempt continue after the other one.
         for key in &self.marks.clone() {
             self.submit(Request::Get { key }, key.len(), CHECKS_MARK)?;
         }
