@@ -17,8 +17,8 @@ pub use quorate_client::internal::reserved::{REFUSAL, forbids, is_key, is_restor
 pub const KEY: &[u8] = b"\0\xffrestore\0\0";
 
 /// The cause and the remedy, for clients and logs.
-pub const UNFINISHED: &str =
-    "a restore has not finished; wait for it, or run kv restore again if it was interrupted";
+pub const UNFINISHED: &str = "a restore has not finished; wait for it, or run kv restore again if it was interrupted, \
+                              which deletes the present keys; to keep them, run kv restore --unlock";
 
 /// Returns the key for each group, in their order. Empty if the limits of the cluster allow no such key.
 pub fn keys(cluster: &Cluster) -> Vec<Vec<u8>> {

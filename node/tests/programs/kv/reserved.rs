@@ -82,19 +82,22 @@ fn restore_that_stopped_at_level_1_is_finished_with_a_backup_of_level_2() {
 
 #[test]
 fn backup_with_a_reserved_key_is_refused_only_if_that_is_a_mark() {
-    for format in [1, 2] {
+    // A backup of format 2 is of one group, whose mark has one possible key.
+    let of_users: [(u8, &[u8], &[u8]); 3] =
+        [(1, mark::KEY, b"x"), (2, mark::KEY, b"x"), (2, b"\0\xffrestore\x01\0", b"12345678")];
+    for (format, key, value) in of_users {
         let dir = cluster(1);
         let _node = serving(dir.path());
-        let restore = |name: &str, value: &[u8]| {
+        let restore = |name: &str, key: &[u8], value: &[u8]| {
             let backup =
-                write_backup(&dir.path().join(name), format, &[(mark::KEY, value), (b"k", b"v")]);
+                write_backup(&dir.path().join(name), format, &[(key, value), (b"k", b"v")]);
             ran(kv(dir.path(), &["restore", &backup, "--timeout-ms", "60000"]))
         };
 
-        let (code, _, error) = restore("partial", &mark::value(7));
+        let (code, _, error) = restore("partial", mark::KEY, &mark::value(7));
         assert!(code == Some(1) && error.contains("had not finished"), "{error}");
 
-        let (code, text, error) = restore("whole", b"x");
+        let (code, text, error) = restore("whole", key, value);
         assert!(code == Some(0) && error.contains("leaves out a key"), "{error}");
         assert!(text.starts_with("1 key restored") && !text.contains("lease"), "{text}");
         assert_eq!(done(dir.path(), &["get", "k"]), "v\n");
@@ -129,4 +132,23 @@ fn request_during_a_restore_gets_one_line_with_that_cause() {
     let mut errors = (0..100).map(|_| ran(kv(dir.path(), &["get", "k", "--timeout-ms", "100"])).2);
     let error = errors.find(|error| error.contains(mark::UNFINISHED)).expect("it names the cause");
     assert!(error.lines().count() == 1 && !error.contains("too slow"), "{error}");
+}
+
+#[test]
+fn mark_in_any_group_is_named_as_the_cause() {
+    let dir = cluster_of_groups(1, 3);
+    let _node = serving(dir.path());
+    let (cluster, secret) = Cluster::load(&dir.path().join("cluster.json")).unwrap();
+    let timeout = Duration::from_secs(60);
+    let mut client = Proposer::connect(&cluster, secret.as_ref(), timeout).unwrap();
+    let key = &mark::keys(&cluster)[2];
+    client.submit(1, Request::Put { key, value: &mark::value(client.client()) });
+    while client.completed().is_none() {
+        client.wait(timeout);
+    }
+
+    let mut errors = (0..100).map(|_| ran(kv(dir.path(), &["health", "--timeout-ms", "100"])).2);
+    assert!(errors.any(|error| error.contains("kv restore --unlock")));
+    done(dir.path(), &["restore", "--unlock"]);
+    done(dir.path(), &["health"]);
 }

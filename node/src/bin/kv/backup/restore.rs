@@ -9,7 +9,7 @@ use std::path::Path;
 use std::time::{Duration, SystemTime};
 
 use node::backup;
-use node::client::{Client, Done, Failure, Outcome, Request};
+use node::client::{Done, Failure, Outcome, Pipeline, Request};
 use node::internal::{counted, is_stream, mark, pages};
 use node::kv::mvcc::{REVISION_MAX, Revision};
 use serde_json::json;
@@ -90,12 +90,20 @@ impl Kv {
 
     /// Whether a group soon replies that it has the mark. That explains why other requests get no result.
     pub fn is_restoring(&self) -> bool {
-        let client = Client::connect(&self.cluster, self.secret.as_ref(), MARK_TIMEOUT);
-        let Ok(mut client) = client else { return false };
-        let keys = mark::keys(&self.cluster);
-        keys.first().is_some_and(
-            |key| matches!(client.get(key), Outcome::Ok(value) if mark::owner_in(&value).is_some()),
-        )
+        let pipeline = Pipeline::connect(&self.cluster, self.secret.as_ref(), MARK_TIMEOUT);
+        let Ok(mut pipeline) = pipeline else { return false };
+        for key in &mark::keys(&self.cluster) {
+            pipeline.submit(0, Request::Get { key });
+        }
+        while pipeline.in_flight() > 0 {
+            if let Some(completion) = pipeline.poll(MARK_TIMEOUT)
+                && let Outcome::Ok(Done::Found(value)) = completion.outcome
+                && mark::owner_in(&value).is_some()
+            {
+                return true;
+            }
+        }
+        false
     }
 
     /// Fails if the cluster holds keys that clients may have used.

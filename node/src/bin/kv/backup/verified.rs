@@ -122,7 +122,7 @@ fn excess((key, value): (&[u8], &[u8]), limits: &Limits) -> Option<String> {
 
 /// As [`excess`], for format 2.
 fn excess_at_level_2((key, value): (&[u8], &[u8]), limits: &Limits) -> Option<String> {
-    if mark::is_key(key) {
+    if key == mark::KEY {
         return mark::owner_in(value).map(|_| PARTIAL.to_owned());
     }
     let (key_bytes, limit) = (key.len(), limits.key_bytes);
