@@ -42,3 +42,15 @@ pub fn forbids(operation: &Operation<'_>, client: u64) -> bool {
         _ => false,
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn number_of_a_restorer_has_the_released_form() {
+        assert_eq!(restorer_number(0x0123_4567_89ab_cdef), 0x5253_544f_52ab_cdef);
+        assert!(is_restorer(0x5253_544f_5200_0000));
+        assert!(!is_restorer(0x5253_544f_5300_0000));
+    }
+}

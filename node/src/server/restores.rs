@@ -17,7 +17,7 @@ pub enum Call {
     Barrier,
     /// A request that another attempt to restore needs: one for a session, for level 2, or for the mark itself.
     Takeover,
-    /// A request of a restore that is answered while there is no mark: one that raises the revision, or that
+    /// A request of a restore that gets its reply while there is no mark: one that raises the revision, or that
     /// removes the mark.
     Unmarked,
     Ordinary,
