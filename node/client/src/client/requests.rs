@@ -302,11 +302,22 @@ impl Requests {
         };
         self.responded = Some(now);
         self.refusals.remove(&from);
-        if let ResponseBody::Joined { nodes, .. } = &response.body
-            && response.number == 0
-        {
-            return self.add_nodes(&nodes.iter().map(|(node, _)| *node).collect::<Vec<_>>());
+        let ResponseBody::Joined { nodes, .. } = &response.body else {
+            return self.pass_to_search(from, response, now);
+        };
+
+        // Even a late redirect counts: its sender will not announce these nodes again.
+        let nodes = Vec::from_iter(nodes.iter().map(|(node, _)| *node));
+        let is_announcement = response.number == 0;
+        let has_new_node = nodes.iter().any(|node| !self.groups[0].members.contains(node));
+        self.pass_to_search(from, response, now);
+        if is_announcement || has_new_node {
+            self.add_nodes(&nodes);
         }
+    }
+
+    /// Passes a response to the search of its request, if that is still pending.
+    fn pass_to_search(&mut self, from: NodeId, response: Response, now: Instant) {
         let place = (response.number & ((1 << PLACE_BITS) - 1)) as usize;
         let Some(pending) = self.pending.get_mut(place) else { return };
         let Some(search) = &mut pending.search else { return };

@@ -54,10 +54,9 @@ fn late_reply_does_not_complete_a_newer_request() {
 }
 
 #[test]
-fn reply_to_a_request_for_one_node_does_not_change_the_members() {
+fn reply_to_a_request_for_one_node_only_adds_members() {
     let now = Instant::now();
     let mut requests = requests_to_three(TIMEOUT, now);
-    let members = requests.groups[0].members.clone();
     let group = GroupId(0);
     requests.submit(1, Request::HandOver { node: NODE, group, to: None }, now);
     let number = requests.pending[0].number;
@@ -65,7 +64,7 @@ fn reply_to_a_request_for_one_node_does_not_change_the_members() {
     let body = ResponseBody::Joined { leader: Some(NodeId(4)), nodes };
     requests.handle_event(NODE, Event::Response(Response { client: 7, number, group, body }), now);
     assert!(requests.completion().is_some());
-    assert_eq!(requests.groups[0].members, members);
+    assert_eq!(requests.groups[0].members[..], [1, 2, 3, 4].map(NodeId));
 }
 
 #[test]
@@ -160,4 +159,22 @@ fn timeout_grows_beyond_a_long_round_trip() {
     let round_trip = Duration::from_millis(350);
     let timeouts = [(); 8].map(|()| read_taking(&mut requests, &mut now, round_trip));
     assert!(timeouts[2..].iter().all(|timeout| *timeout > round_trip), "{timeouts:?}");
+}
+
+#[test]
+fn member_in_a_late_redirect_is_tried_by_all_requests() {
+    let now = Instant::now();
+    let mut requests = requests(now);
+    requests.submit(1, Request::Get { key: b"k" }, now);
+    requests.submit(2, Request::Get { key: b"k" }, now);
+    let number = requests.pending[0].number;
+    reply(&mut requests, number, Reply::NotFound, now);
+
+    let nodes = vec![(NodeId(4), "127.0.0.1:4".parse().expect("an address"))];
+    let body = ResponseBody::Joined { leader: None, nodes };
+    let late = Response { client: 7, number, group: GroupId(0), body };
+    requests.handle_event(NODE, Event::Response(late), now);
+    assert_eq!(requests.groups[0].members[..], [NODE, NodeId(4)]);
+    let search = requests.pending[1].search.as_ref().expect("it is pending");
+    assert_eq!(search.nodes()[..], [NODE, NodeId(4)]);
 }
