@@ -116,11 +116,11 @@ impl World {
         let Some(at) = self.clients.iter().position(|it| it.own() == response.client) else {
             return Ok(());
         };
-        let Response { from: (node, ..), id, body, .. } = &response;
+        let Response { from: (node, ..), client, id, body } = &response;
         self.note(|| match body {
-            Some(ResponseBody::Reply(reply)) => format!("c{at} <- {node} #{id} {reply}"),
-            Some(other) => format!("c{at} <- {node} #{id} {other:?}"),
-            None => format!("c{at} <- {node} #{id} another cluster"),
+            Some(ResponseBody::Reply(reply)) => format!("c{client} <- {node} #{id} {reply}"),
+            Some(other) => format!("c{client} <- {node} #{id} {other:?}"),
+            None => format!("c{client} <- {node} #{id} another cluster"),
         });
         self.tally.expired += u64::from(*body == Some(ResponseBody::Reply(Reply::Expired)));
         let now_us = self.queue.now_us();
