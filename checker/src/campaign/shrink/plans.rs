@@ -180,6 +180,15 @@ pub(super) mod tests {
     }
 
     #[test]
+    fn fault_beyond_the_end_is_shortened() {
+        let mut plan = storm(3);
+        end_at(&mut plan, 4_000);
+        let times_ms = plan.schedule.steps.iter().map(|step| (step.at_ms, step.heal_ms));
+        assert_eq!(Vec::from_iter(times_ms), [(0, 2_003), (2_000, 4_000)]);
+        assert_eq!(plan.time_limit_ms, 4_000);
+    }
+
+    #[test]
     fn plan_has_the_faults_that_have_started_with_their_targets() {
         let planned = storm(3);
         let mut first = planned.schedule.steps[0].clone();
