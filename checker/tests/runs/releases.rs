@@ -49,8 +49,8 @@ use crate::machine::{self, Feature};
 use crate::{node, read_json, run, shared, text};
 
 /// The releases with pins of their command lines.
-const RELEASES: [&str; 4] = ["e7f1d74", "7925483", "6e8fbaa", "07bcf0e"];
-const RUNS: [&str; 12] = [
+const RELEASES: [&str; 5] = ["e7f1d74", "7925483", "6e8fbaa", "07bcf0e", "2fa2947"];
+const RUNS: [&str; 13] = [
     "d4d5065/run",
     "e7f1d74/run",
     "7925483/run",
@@ -63,6 +63,7 @@ const RUNS: [&str; 12] = [
     "0.4/running",
     "07bcf0e/run",
     "0.5/captured",
+    "2fa2947/run",
 ];
 
 fn pinned(release: &str, name: &str) -> PathBuf {
@@ -274,6 +275,7 @@ fn runs_keep_their_verdicts_and_get_reports() {
         ("0.5/collapse", 4, "overflows the queue"),
         // Only capture.pcapng has the writes to disks.
         ("0.5/captured", 0, "QUORWAL"),
+        ("2fa2947/shrunk", 1, "QUORWAL"),
     ] {
         let store = store_of(sample);
         let run = store.path().join("run");
@@ -355,5 +357,22 @@ fn search_of_0_5_is_summarised_from_its_journal() {
 fn run_of_0_5_is_replayed_with_the_same_json_keys() {
     if machine::has(Feature::Scheduler) {
         assert_replay_writes_the_same_keys("0.5/captured");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn run_of_2fa2947_is_replayed_with_the_same_json_keys() {
+    assert_replay_writes_the_same_keys("2fa2947/run");
+}
+
+#[test]
+fn search_of_2fa2947_is_summarised_from_its_journal() {
+    let store = store_of("2fa2947/search");
+    let output = checker("summary").arg(store.path().join("run")).output().expect("it runs");
+    let said = text(&output);
+    assert_eq!(output.status.code(), Some(1), "{said}");
+    for part in ["first in 2: key k0: stale read", "triggers: 1 of 12 timed out", "1 valid"] {
+        assert!(said.contains(part), "{part}: {said}");
     }
 }

@@ -5,6 +5,9 @@
 #[path = "../releases/07bcf0e/quorate_client.rs"]
 mod client_of_07bcf0e;
 #[rustfmt::skip]
+#[path = "../releases/2fa2947/quorate_client.rs"]
+mod client_of_2fa2947;
+#[rustfmt::skip]
 #[path = "../releases/6e8fbaa/quorate_client.rs"]
 mod client_of_6e8fbaa;
 #[rustfmt::skip]
@@ -37,7 +40,8 @@ use std::collections::BTreeSet;
 use std::process::Command;
 
 /// The samples that have a backup beside their directories.
-const WITH_BACKUPS: [&str; 5] = ["e7f1d74", "7925483", "7925483/level-2", "6e8fbaa", "07bcf0e"];
+const WITH_BACKUPS: [&str; 6] =
+    ["e7f1d74", "7925483", "7925483/level-2", "6e8fbaa", "07bcf0e", "2fa2947"];
 
 /// Returns the paths of all keys in `json`. The elements of an array have the path of the array.
 fn keys(json: &Value, path: &str) -> BTreeSet<String> {
@@ -92,6 +96,13 @@ fn flags_of_each_release_are_accepted() {
     assert_flags_are_accepted("7925483");
     assert_flags_are_accepted("6e8fbaa");
     assert_flags_are_accepted("07bcf0e");
+    assert_flags_are_accepted("2fa2947");
+}
+
+#[test]
+#[ignore = "slow"]
+fn kv_has_the_exit_codes_and_json_keys_of_2fa2947() {
+    assert_kv_prints_its_keys("2fa2947");
 }
 
 #[test]

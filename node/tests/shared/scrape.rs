@@ -13,11 +13,13 @@ const MANUAL: &str = include_str!("../../../docs/reference/metrics.md");
 const RELEASED: [&str; 2] = [
     concat!(
         include_str!("../releases/7925483/metrics.txt"),
-        include_str!("../releases/6e8fbaa/metrics.txt")
+        include_str!("../releases/6e8fbaa/metrics.txt"),
+        include_str!("../releases/2fa2947/metrics.txt")
     ),
     concat!(
         include_str!("../releases/7925483/level-2/metrics.txt"),
-        include_str!("../releases/6e8fbaa/metrics-etcd.txt")
+        include_str!("../releases/6e8fbaa/metrics-etcd.txt"),
+        include_str!("../releases/2fa2947/metrics-etcd.txt")
     ),
 ];
 const RULES: &str = include_str!("../../../scripts/alerts.yml");

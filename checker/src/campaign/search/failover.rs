@@ -133,6 +133,13 @@ mod tests {
         assert_eq!(failover.map(|failover| failover.time_ms), Some(597));
     }
 
+    #[test]
+    fn survey_of_2fa2947_is_read() {
+        let cache = Cache::open(Path::new("tests/releases/2fa2947/search"), "501e5a6b3ea8840f");
+        let failover = cache.stored.expect("it is plausible").measurement.failover;
+        assert_eq!(failover.map(|failover| failover.time_ms), Some(405));
+    }
+
     fn fault(duration_ms: u64) -> FaultRecord {
         let mut fault = FaultRecord::new(PARTITION, String::new(), 7_000_000);
         fault.healed = Some((7 + duration_ms) * 1_000_000);

@@ -192,17 +192,26 @@ async fn member_of_0_4_with_a_later_peer_url_keeps_its_cluster() {
 
 #[tokio::test]
 async fn restore_that_07bcf0e_left_unfinished_refuses_clients_until_it_is_repeated() {
-    let (dir, node) = start_member("../07bcf0e/restoring").await;
+    assert_unfinished_restore_is_repeated("07bcf0e").await;
+}
+
+#[tokio::test]
+async fn restore_that_2fa2947_left_unfinished_refuses_clients_until_it_is_repeated() {
+    assert_unfinished_restore_is_repeated("2fa2947").await;
+}
+
+async fn assert_unfinished_restore_is_repeated(release: &str) {
+    let (dir, node) = start_member(&format!("../{release}/restoring")).await;
     let client = Client::connect(node.port).await;
     crate::cluster::eventually("the mark refuses a read", async || {
         client.try_get("dash").await.unwrap_err().1.find("a restore has not finished")
     })
     .await;
 
-    let backup = format!("{SAMPLES}/../07bcf0e/cluster/keys.backup");
+    let backup = format!("{SAMPLES}/../{release}/cluster/keys.backup");
     let (code, said) = kv(dir.path(), &["restore", &backup]);
     assert!(code == 0 && said.starts_with("200 keys restored"), "{said}");
-    for line in pinned("../07bcf0e/cluster/keys.tsv").lines() {
+    for line in pinned(&format!("../{release}/cluster/keys.tsv")).lines() {
         let (key, value) = line.split_once('\t').unwrap();
         assert_eq!(client.get(key).await.unwrap().value, value, "{key}");
     }
