@@ -1,13 +1,14 @@
 #!/usr/bin/env bash
 # The gate, the same locally and in CI. Lists what it proved and what it skipped.
-#   check.sh          format, linters, and the tests of `cargo test --workspace`
-#   check.sh --quick  format, linters, and the tests of the crates that differ from HEAD
+#   check.sh              format, linters, and the tests of `cargo test --workspace`
+#   check.sh --quick      format, linters, and the tests of the crates that differ from HEAD
+#   check.sh --optimised  the whole gate on the build of slow.sh, so that both together build each crate once
 # All seeds are fixed; SEED=$RANDOM check.sh runs the random tests with a fresh one.
 # Needs git and cargo. A linter that is not installed is listed as skipped.
 set -euo pipefail
 case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
-[[ $# -eq 0 || $* == --quick ]] || {
-    echo "check.sh: unexpected '$*'; usage: check.sh [--quick]" >&2
+[[ $# -eq 0 || $* == --quick || $* == --optimised ]] || {
+    echo "check.sh: unexpected '$*'; usage: check.sh [--quick | --optimised]" >&2
     exit 254
 }
 cd "$(dirname "$0")/.."
@@ -102,6 +103,7 @@ run_tests() { # Many tests wait for real nodes, so there are more threads than c
     gate_cargo test --no-fail-fast -- --quiet --show-output --test-threads $((2 * $(nproc)))
 }
 
+[[ $* != --optimised ]] || gate_profile=slow
 linters
 built="all programs, tests and benches build"
 if has_component clippy; then built+=", without a clippy warning"; fi

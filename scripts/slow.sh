@@ -20,6 +20,7 @@ source scripts/gate/steps.sh
 # shellcheck source=scripts/gate/slow-tests.sh
 source scripts/gate/slow-tests.sh
 
+gate_profile=slow
 programs=$CARGO_TARGET_DIR/slow
 # The random tests of quorate-consistency then run all their cases.
 export THOROUGH=1
@@ -88,19 +89,19 @@ computing_lane() {
     if has_component clippy; then
         # In the workspace, other crates turn its features on.
         step "no clippy warning in quorate-consistency without features" \
-            cargo clippy --quiet --locked -p quorate-consistency --lib -- -D warnings
+            cargo clippy --quiet --locked --profile slow -p quorate-consistency --lib -- -D warnings
     else
         skip "clippy (rustup component add clippy)"
     fi
     step "documentation builds without a warning" \
-        env RUSTDOCFLAGS="-D warnings" cargo doc --quiet --workspace --no-deps --document-private-items
+        env RUSTDOCFLAGS="-D warnings" cargo doc --quiet --profile slow --workspace --no-deps --document-private-items
     optional cargo-deny 'cargo install --locked cargo-deny' \
         "licences, sources and versions of dependencies are as in deny.toml" \
         cargo deny --log-level error check licenses bans sources
     step "all programs use the same features of their libraries" require_aligned_features
     step "the scenarios detect three planted bugs" scripts/mutants.sh --canary
     step "the quick tests of histories also pass with all their cases" \
-        cargo test --quiet --workspace --profile slow --test consistency
+        gate_cargo test --quiet --test consistency
     step "10000 simulated clusters keep every invariant, and 1000 take the same steps again" \
         simulate_twice 10000 1000
     for scenario in quorum-loss constrained chained; do

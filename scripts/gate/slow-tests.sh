@@ -15,10 +15,7 @@ in_background() { # in_background COMMAND...
 }
 
 build_test_programs() { # prints the directory and the path of each test program
-    local format=(--message-format json-render-diagnostics)
-    cargo build --locked --workspace --profile slow --bins --examples --test '*' "${format[@]}" >"$logs/built"
-    # Unit tests come from the gate's build. To optimise each library a second time would take longer than they do.
-    gate_cargo build --tests "${format[@]}" | grep -vF '"kind":["test"]' >>"$logs/built"
+    gate_cargo build --bins --examples --tests --message-format json-render-diagnostics >"$logs/built"
     grep -F '"test":true},"features"' "$logs/built" |
         sed -nE 's|.*"manifest_path":"([^"]*)/Cargo.toml".*"executable":"([^"]*)".*|\1\t\2|p' | sort
 }

@@ -94,9 +94,12 @@ has_component() { # has_component fmt|clippy
     cargo "$1" --version >/dev/null 2>&1
 }
 
-# Clippy is a whole compiler. A run of `cargo clippy` would parse and check every crate again.
+gate_profile=dev
+
 gate_cargo() { # gate_cargo COMMAND ARGUMENT...: runs cargo on the workspace, with clippy as its compiler if possible
     local variables=()
-    if has_component clippy; then variables=(RUSTC_WORKSPACE_WRAPPER=clippy-driver CLIPPY_ARGS=-Dwarnings); fi
-    env "${variables[@]}" cargo "$1" --locked --workspace "${@:2}"
+    if has_component clippy; then
+        variables=(RUSTC_WORKSPACE_WRAPPER="$PWD/scripts/gate/compiler.sh" CLIPPY_ARGS=-Dwarnings)
+    fi
+    env "${variables[@]}" cargo "$1" --locked --workspace --profile "$gate_profile" "${@:2}"
 }
