@@ -3,6 +3,7 @@
 # Then does the same with the last commit and the commands of docs/start/install.md.
 # Usage: install.sh [OPTION...]   (options of `cargo install`, such as --debug)
 #   FROM  the sources to test; by default 'packages git'
+# With FROM=packages, `--profile slow` is a debug build on the dependencies that slow.sh has built.
 # Needs cargo and git.
 set -euo pipefail
 case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
@@ -16,24 +17,32 @@ target=$(realpath -m "${CARGO_TARGET_DIR:-$root/target}")
 source "$root/scripts/gate/dependencies.sh"
 work=$(mktemp -d -t install-XXXXXX)
 trap 'rm -rf "$work"' EXIT
-# Packages lack the profiles of the workspace. A debug build that is used once needs neither of these.
-export CARGO_PROFILE_DEV_DEBUG=false CARGO_INCREMENTAL=0
+# Each build is used once.
+export CARGO_INCREMENTAL=0
 export CARGO_TERM_COLOR=never
 
 programs=(node quorate-etcd checker models)
 
 install_packages() {
-    cargo package --quiet --manifest-path "$root/Cargo.toml" --workspace --no-verify --allow-dirty --target-dir packaged
-    # The packages name each other by version, as in a registry.
-    local patches=() package dir name
+    cargo package --quiet --locked --manifest-path "$root/Cargo.toml" --workspace --no-verify --allow-dirty --target-dir packaged
+    local package dir name
+    # In one workspace, the packages share their builds and the locked versions.
+    mkdir unpacked
+    cp "$root/Cargo.lock" unpacked/
+    printf '[workspace]\nmembers = ["*-*"]\nresolver = "3"\n[patch.crates-io]\n' >unpacked/Cargo.toml
     for package in packaged/package/*.crate; do
-        tar -xzf "$package"
+        tar -xzf "$package" -C unpacked
         dir=$(basename "$package" .crate)
-        patches+=(--config "patch.crates-io.${dir%-*}.path='$PWD/$dir'")
+        # The packages name each other by version, as in a registry.
+        echo "${dir%-*}.path = '$dir'" >>unpacked/Cargo.toml
     done
-    copy_built_dependencies "$target/debug" "$work/built/debug"
+
+    write_profiles "$root" .
+    copy_built_dependencies "$target/debug" built/debug
+    copy_built_dependencies "$target/slow" built/slow
     for name in "${programs[@]}"; do
-        cargo install --path "$name"-[0-9]* --root . --target-dir "$work/built" "${patches[@]}" "$@"
+        cargo install --locked --path "unpacked/$name"-[0-9]* --root . --target-dir built \
+            --config profiles.toml --config unoptimised.toml "$@"
     done
 }
 

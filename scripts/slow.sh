@@ -126,5 +126,6 @@ computing=$!
 (waiting_lane)
 wait "$computing" || echo "a lane ended early" >>"$logs/failed"
 # After the lanes, because its nodes are not optimised and run in real time.
-step "all crates can be packaged, and the programs from these packages work" env FROM=packages scripts/install.sh --debug
+step "all crates can be packaged, and the programs from these packages work" \
+    env FROM=packages scripts/install.sh --profile slow
 finish

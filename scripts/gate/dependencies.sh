@@ -12,3 +12,11 @@ copy_built_dependencies() { # copy_built_dependencies FROM TO: directories of a 
         \( -name '*.rlib' -o -name '*.rmeta' -o -name '*.so' -o ! -path 'deps/*' \) -print0) |
         tar --format=posix -C "$1" -c --null -T - | tar -C "$2" -x
 }
+
+# With these two files as `--config`, the profile slow fits the dependencies in target/slow, but does not optimise the
+# crates of the project. A profile with another name would not fit: cargo records the name of its directory.
+write_profiles() { # write_profiles CHECKOUT DIR: writes profiles.toml and unoptimised.toml
+    sed -n '/^\[profile\./,$p' "$1/Cargo.toml" >"$2/profiles.toml"
+    printf 'profile.slow.package.%s = { opt-level = 0, codegen-units = 4 }\n' node checker models \
+        quorate-{client,consistency,core,etcd,harness,lab,scheduler,systems,terminal} >"$2/unoptimised.toml"
+}
