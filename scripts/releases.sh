@@ -6,19 +6,20 @@
 #   encrypt   the same, and then requires encryption and changes the secret
 #   level     raises such a cluster to level 2, and then starts nodes of e7f1d74 in it; they must never pass
 #             the upgrade, nor disturb the others
-#   minor     upgrades clusters of 7925483, 6e8fbaa and 07bcf0e at levels 1 and 2 node by node under load,
+#   minor     upgrades clusters of 7925483, 6e8fbaa, 07bcf0e and 2fa2947 at levels 1 and 2 node by node under load,
 #             with old and new clients. No write may fail, and the history must be valid
 #   etcd      grows a cluster of quorate-etcd of 6e8fbaa by host names, upgrades it member by member under load,
 #             and moves it to new addresses, with deployment.sh
+#   last      the same from the last release, 2fa2947; CI runs this case
 #   convert   starts new nodes on directories that d4d5065 wrote
 # The releases are built from git history into RELEASES/COMMIT/, unless their programs are there already;
 # RELEASES is target/releases by default. BIN=DIR names a build of this checkout. Needs cargo and git.
 set -euo pipefail
 case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
-[ $# -gt 0 ] || set -- clients rolling encrypt level minor etcd convert
+[ $# -gt 0 ] || set -- clients rolling encrypt level minor etcd last convert
 for name; do
-    [[ $name =~ ^(clients|rolling|encrypt|level|minor|etcd|convert)$ ]] || {
-        echo "releases.sh: unexpected '$name'; usage: releases.sh [clients] [rolling] [encrypt] [level] [minor] [etcd] [convert]" >&2
+    [[ $name =~ ^(clients|rolling|encrypt|level|minor|etcd|last|convert)$ ]] || {
+        echo "releases.sh: unexpected '$name'; usage: releases.sh [clients] [rolling] [encrypt] [level] [minor] [etcd] [last] [convert]" >&2
         exit 254
     }
 done
@@ -26,12 +27,12 @@ root=$(cd "$(dirname "$0")/.." && pwd)
 target=$(realpath -m "${CARGO_TARGET_DIR:-$root/target}")
 releases=$(realpath -m "${RELEASES:-$target/releases}")
 first=$releases/d4d5065 second=$releases/e7f1d74 third=$releases/7925483 fourth=$releases/6e8fbaa
-fifth=$releases/07bcf0e
+fifth=$releases/07bcf0e last=$releases/2fa2947
 # shellcheck source=scripts/gate/dependencies.sh
 source "$root/scripts/gate/dependencies.sh"
 
 build() { # build COMMIT SERVER: provides the server and kv of a release
-    local dir=$releases/$1
+    local dir=$releases/$1 built=debug options=()
     [[ -x $dir/$2 && -x $dir/kv ]] && return
     git -C "$root" cat-file -e "$1^{commit}" 2>/dev/null || {
         echo "releases.sh: the history lacks $1; run: git fetch --unshallow" >&2
@@ -40,9 +41,17 @@ build() { # build COMMIT SERVER: provides the server and kv of a release
     echo "building $1"
     mkdir -p "$dir/source"
     git -C "$root" archive "$1" | tar -x -C "$dir/source"
-    copy_built_dependencies "$target/debug" "$dir/target/debug"
-    (cd "$dir/source" && cargo build --quiet --locked --target-dir "$dir/target" --workspace --bin "$2" --bin kv)
-    mv "$dir/target/debug/"{"$2",kv} "$dir/"
+    if [[ $dir == "$last" && -d $target/slow ]]; then
+        built=slow
+        options=(--config profiles.toml --config unoptimised.toml --profile slow)
+        write_profiles "$root" "$dir/source"
+        copy_built_dependencies "$target/slow" "$dir/target/slow"
+    else
+        copy_built_dependencies "$target/debug" "$dir/target/debug"
+    fi
+    env -C "$dir/source" CARGO_INCREMENTAL=0 \
+        cargo build --quiet --locked --target-dir "$dir/target" --workspace --bin "$2" --bin kv "${options[@]}"
+    mv "$dir/target/$built/"{"$2",kv} "$dir/"
     rm -rf "$dir/source" "$dir/target"
 }
 
@@ -51,7 +60,9 @@ build() { # build COMMIT SERVER: provides the server and kv of a release
 [[ $* != *minor* ]] || build 7925483 quorate-node
 [[ $* != *minor* ]] || build 6e8fbaa quorate-node
 [[ $* != *minor* ]] || build 07bcf0e quorate-node
+[[ $* != *minor* ]] || build 2fa2947 quorate-node
 [[ $* != *etcd* ]] || build 6e8fbaa quorate-etcd
+[[ $* != *last* ]] || build 2fa2947 quorate-etcd
 [ -n "${BIN-}" ] || cargo build --quiet --manifest-path "$root/Cargo.toml" --workspace \
     --bin quorate-node --bin quorate-etcd --bin kv --bin checker
 new=$(realpath "${BIN:-$target/debug}")
@@ -256,6 +267,8 @@ case_minor() {
     roll "$fourth" 1 2
     roll "$fifth" 4 1
     roll "$fifth" 1 2
+    roll "$last" 4 1
+    roll "$last" 1 2
 }
 
 await_status() { # await_status COUNT PATTERN: waits until this number of lines of the status match
@@ -533,8 +546,16 @@ convert() { # convert GROUPS SNAPSHOT_EVERY KEYS PADDING SIGNAL
     rm -rf n1 n2 n3 copy saved
 }
 
-case_etcd() { # the seed draws these steps
-    BIN=$new EARLIER=$fourth/quorate-etcd STEPS=3 "$root/scripts/deployment.sh" 13
+deploy() { # deploy DIR: the seed draws the steps grow, upgrade and move
+    BIN=$new EARLIER=$1/quorate-etcd STEPS=3 "$root/scripts/deployment.sh" 13
+}
+
+case_etcd() {
+    deploy "$fourth"
+}
+
+case_last() {
+    deploy "$last"
 }
 
 case_convert() {

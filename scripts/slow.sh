@@ -65,10 +65,10 @@ waiting_lane() {
         optional redis-server 'apt-get install redis-server' "a run spares the memory of Redis" "${risks[@]}" redis
         optional initdb 'conda install -c conda-forge postgresql' "a run spares the replication of PostgreSQL" \
             "${risks[@]}" postgres
-        if git cat-file -e '6e8fbaa^{commit}' 2>/dev/null; then
-            step "a cluster of 6e8fbaa is upgraded member by member" env BIN="$programs" scripts/releases.sh etcd
+        if git cat-file -e '2fa2947^{commit}' 2>/dev/null; then
+            step "a cluster of 2fa2947 is upgraded member by member" env BIN="$programs" scripts/releases.sh last
         else
-            skip "the upgrade from 6e8fbaa (git fetch --unshallow)"
+            skip "the upgrade from 2fa2947 (git fetch --unshallow)"
         fi
     fi
     if command -v parallel rsync sshd ip | wc -l | grep -qx 4 && [ "$(id -u)" = 0 ] && unshare --net --mount true; then
