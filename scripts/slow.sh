@@ -1,13 +1,19 @@
 #!/usr/bin/env bash
 # The checks that are too slow for the gate, check.sh: the tests with #[ignore = "slow"], and long runs of scripts.
 # CI runs them after the gate. Lists what it proved, with the processor time of each test, and what it skipped.
-#   slow.sh          all of them
-#   slow.sh PATTERN  only the slow tests that match this extended regular expression, such as `runs search::`
+#   slow.sh                     all of them
+#   slow.sh --changed [COMMIT]  only those that the differences from COMMIT may affect; by default from HEAD
+#   slow.sh PATTERN             only the slow tests that match this extended regular expression, such as `runs search::`
 # Needs git and cargo; uses clippy, etcd, etcdctl, Redis, PostgreSQL, chromium and cargo-deny if they are installed.
 set -euo pipefail
 case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
+base=
+if [[ ${1-} == --changed && $# -le 2 ]]; then
+    base=${2:-HEAD}
+    set --
+fi
 [[ $# -le 1 && ${1-} != -* ]] || {
-    echo "slow.sh: unexpected '$*'; usage: slow.sh [PATTERN]" >&2
+    echo "slow.sh: unexpected '$*'; usage: slow.sh [--changed [COMMIT] | PATTERN]" >&2
     exit 254
 }
 grep -qE -- "${1-}" /dev/null 2>/dev/null || [ $? -eq 1 ] || {
@@ -17,6 +23,8 @@ grep -qE -- "${1-}" /dev/null 2>/dev/null || [ $? -eq 1 ] || {
 cd "$(dirname "$0")/.."
 # shellcheck source=scripts/gate/steps.sh
 source scripts/gate/steps.sh
+# shellcheck source=scripts/gate/changes.sh
+source scripts/gate/changes.sh
 # shellcheck source=scripts/gate/slow-tests.sh
 source scripts/gate/slow-tests.sh
 
@@ -47,35 +55,48 @@ require_aligned_features() { # otherwise, `cargo install` would build a library 
     }
 }
 
-waiting_lane() {
-    run_slow_tests
-    step "a real cluster is linearizable while nodes are killed" \
-        "$programs/checker" run --time-limit 10 --nemesis-interval 3 --store "$logs/store"
+has_namespaces() {
+    unshare --map-root-user --net ip tuntap add mode tun 2>/dev/null && command -v openssl >/dev/null
+}
+
+check_store() {
     optional etcd 'apt-get install etcd-server' "random requests get the same replies as from etcd" \
         env BIN="$programs" SEED="${SEED:-1 2 3 4}" scripts/etcd.sh random rights
     optional etcdctl 'apt-get install etcd-client etcd-server' "snapshots move keys from etcd and back" \
         env BIN="$programs" scripts/etcd.sh switch
-    if ! unshare --map-root-user --net ip tuntap add mode tun 2>/dev/null || ! command -v openssl >/dev/null; then
-        skip "the steps of a deployment, and the risks in running clusters (they need iproute2, openssl and user namespaces)"
+    if ! has_namespaces; then
+        skip "the steps of a deployment, and the upgrade (they need iproute2, openssl and user namespaces)"
+        return
+    fi
+    step "clusters serve through the steps of a deployment" env BIN="$programs" JOBS=4 scripts/deployment.sh 1 2 3 5
+    if git cat-file -e '2fa2947^{commit}' 2>/dev/null; then
+        step "a cluster of 2fa2947 is upgraded member by member" env BIN="$programs" scripts/releases.sh last
     else
-        step "clusters serve through the steps of a deployment" env BIN="$programs" JOBS=4 scripts/deployment.sh 1 2 3 5
+        skip "the upgrade from 2fa2947 (git fetch --unshallow)"
+    fi
+}
+
+check_runs() {
+    step "a real cluster is linearizable while nodes are killed" \
+        "$programs/checker" run --time-limit 10 --nemesis-interval 3 --store "$logs/store"
+    if has_namespaces; then
         local risks=(checker/tests/risks.sh "$programs")
         step "a run spares the quota of quorate-etcd" "${risks[@]}" quorate-etcd
         optional etcd 'apt-get install etcd-server' "a run spares the quota of etcd" "${risks[@]}" etcd
         optional redis-server 'apt-get install redis-server' "a run spares the memory of Redis" "${risks[@]}" redis
         optional initdb 'conda install -c conda-forge postgresql' "a run spares the replication of PostgreSQL" \
             "${risks[@]}" postgres
-        if git cat-file -e '2fa2947^{commit}' 2>/dev/null; then
-            step "a cluster of 2fa2947 is upgraded member by member" env BIN="$programs" scripts/releases.sh last
-        else
-            skip "the upgrade from 2fa2947 (git fetch --unshallow)"
-        fi
+    else
+        skip "the risks in running clusters (they need iproute2, openssl and user namespaces)"
     fi
     if command -v parallel rsync sshd ip | wc -l | grep -qx 4 && [ "$(id -u)" = 0 ] && unshare --net --mount true; then
         step "a search on three hosts survives a lost host and an interrupt" checker/tests/distribute.sh "$programs" 6
     else
         skip "a search on three hosts (needs root; apt-get install parallel rsync openssh-server iproute2)"
     fi
+}
+
+check_pages() {
     if command -v chromium >/dev/null && python3 -c 'import playwright' 2>/dev/null; then
         step "the explorer and the pages work in a browser" python3 checker/tests/pages.py "$programs"
     else
@@ -83,9 +104,7 @@ waiting_lane() {
     fi
 }
 
-computing_lane() {
-    # Real nodes must not wait for this lane. Without renice, they only take longer.
-    renice -n 10 -p "$BASHPID" >/dev/null || true
+check_crates() {
     if has_component clippy; then
         # In the workspace, other crates turn its features on.
         step "no clippy warning in quorate-consistency without features" \
@@ -99,15 +118,54 @@ computing_lane() {
         "licences, sources and versions of dependencies are as in deny.toml" \
         cargo deny --log-level error check licenses bans sources
     step "all programs use the same features of their libraries" require_aligned_features
+}
+
+check_libraries() {
     step "the scenarios detect three planted bugs" scripts/mutants.sh --canary
     step "the quick tests of histories also pass with all their cases" \
         gate_cargo test --quiet --test consistency
+}
+
+check_simulations() {
     step "10000 simulated clusters keep every invariant, and 1000 take the same steps again" \
         simulate_twice 10000 1000
     for scenario in quorum-loss constrained chained; do
         step "recovery from $scenario, 100 of 100" simulate --scenario "$scenario" --seeds 100
     done
 }
+
+check_packages() {
+    step "all crates can be packaged, and the programs from these packages work" \
+        env FROM=packages scripts/install.sh --profile slow
+}
+
+waiting_lane() {
+    run_slow_tests
+    if_affected node "the comparison with etcd, the deployments and the upgrade" check_store
+    if_affected checker "runs against real clusters, and on three hosts" check_runs
+    if_affected checker,models "the pages in a browser" check_pages
+}
+
+computing_lane() {
+    # Real nodes must not wait for this lane. Without renice, they only take longer.
+    renice -n 10 -p "$BASHPID" >/dev/null || true
+    if_affected checker,models "the documentation, features and licences of the crates" check_crates
+    if_affected node "the planted bugs, and all cases of the tests of histories" check_libraries
+    if_affected models "the simulator" check_simulations
+}
+
+if [ -n "$base" ]; then
+    git rev-parse --verify --quiet "$base^{commit}" >/dev/null || {
+        echo "slow.sh: '$base' is not a commit; name one, such as main or HEAD~3" >&2
+        exit 254
+    }
+    select_changes "$base"
+    [ "${#changed_areas[@]}" -gt 0 ] || {
+        skip "all checks (to include committed changes: slow.sh --changed COMMIT)"
+        finish
+        exit
+    }
+fi
 
 step "all programs and tests build" list_slow_tests "${1-}"
 finish_if_failed
@@ -126,6 +184,5 @@ computing=$!
 (waiting_lane)
 wait "$computing" || echo "a lane ended early" >>"$logs/failed"
 # After the lanes, because its nodes are not optimised and run in real time.
-step "all crates can be packaged, and the programs from these packages work" \
-    env FROM=packages scripts/install.sh --profile slow
+if_affected checker,models "the installation from packages" check_packages
 finish

@@ -20,10 +20,21 @@ build_test_programs() { # prints the directory and the path of each test program
         sed -nE 's|.*"manifest_path":"([^"]*)/Cargo.toml".*"executable":"([^"]*)".*|\1\t\2|p' | sort
 }
 
+areas_of_tests() { # areas_of_tests DIRECTORY PROGRAM: prints the areas that this test program tests
+    local crate
+    crate=$(realpath --relative-to . "$1")
+    if [[ ${2##*/} == manual-* ]]; then echo checker,models,docs; else echo "${crate%%/*}"; fi
+}
+
 list_slow_tests() { # list_slow_tests PATTERN: writes the label, directory, program and name of each matching test
-    local dir program file name label
+    local dir program file areas name label
     build_test_programs >"$logs/programs"
     while IFS=$'\t' read -r dir program; do
+        areas=$(areas_of_tests "$dir" "$program")
+        if ! is_affected "$areas"; then
+            skip "slow tests in $areas/ (not affected)"
+            continue
+        fi
         file=${program##*/}
         "$program" --list --ignored | sed -n 's/: test$//p' | while read -r name; do
             label="${file%-*} $name"
