@@ -13,7 +13,8 @@
 //! 1. [`protocol`] is Sequence Paxos; its [`invariants`](protocol::invariants) specify it.
 //! 2. [`kv`] is the replicated map, and [`command`] defines the commands of clients and their replies.
 //! 3. [`session`] makes each command take effect at most once, even if it is retried.
-//! 4. [`memory`] is a node in memory, with a simulated disk, for simulations and tests.
+//! 4. [`memory`] is a node in memory, with a simulated disk, for simulations and tests. `oracle` checks a
+//!    cluster of such nodes.
 
 #![cfg_attr(not(test), no_std)]
 
@@ -24,6 +25,8 @@ pub mod command;
 pub mod digest;
 pub mod kv;
 pub mod memory;
+#[doc(hidden)]
+pub mod oracle;
 pub mod protocol;
 #[cfg(test)]
 mod random;

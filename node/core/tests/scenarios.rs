@@ -42,7 +42,7 @@
 //! retry c1 n2                  client 1 repeats its latest command at node 2
 //! state [n1], log n1, network  shows nodes, entries, or messages in transit
 //! ```
-//! The invariants of the core are checked after every step. After the last command all faults end.
+//! The oracle checks every step, also with `REWRITE=1`. After the last command all faults end.
 //! Then the nodes must agree, decide another write, and send no more messages.
 
 #[path = "scenarios/clients.rs"]

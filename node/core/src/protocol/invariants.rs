@@ -1,6 +1,6 @@
 //! The specification of the protocol: its invariants as executable predicates. Debug builds check
 //! the first two groups after every step, and release builds those of them that take constant time. The
-//! simulator and the models check all of them.
+//! oracle in `../oracle/` checks all of them, and adds those that need the past of the whole cluster.
 
 use alloc::vec::Vec;
 

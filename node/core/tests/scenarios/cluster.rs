@@ -5,9 +5,10 @@ use std::collections::{BTreeSet, VecDeque};
 
 use quorate_core::kv::Store;
 use quorate_core::memory;
+use quorate_core::oracle::{self, Events, Host, Oracle, Violation};
 use quorate_core::protocol::{
     Answer, Body, Config, Content, DiskId, Envelope, GroupId, Input, Member, Members, Message,
-    NodeId, Output, Replica, Request, Roster, StateMachine, Status, Timer, invariants,
+    NodeId, Output, Replica, Request, Roster, StateMachine, Status, Timer,
 };
 use quorate_core::session::Limits;
 
@@ -22,6 +23,9 @@ pub struct Cluster {
     pub network: Network,
     pub clients: Clients,
     pub trace: Trace,
+    oracle: Oracle<Store>,
+    /// The events of the step that is not checked yet.
+    events: Events<Store>,
 }
 
 /// The trace of the current command.
@@ -93,9 +97,11 @@ impl Cluster {
             network: Network::default(),
             clients: Clients::default(),
             trace: Trace::default(),
+            oracle: Oracle::new(members.list(), Store::with_limits(limits)),
+            events: Events::default(),
         };
         for (at, out) in outputs.into_iter().enumerate() {
-            cluster.take_out(at, out)?;
+            cluster.started(at, out)?;
         }
         Ok(cluster)
     }
@@ -108,7 +114,7 @@ impl Cluster {
         let status = |memory: &memory::Node<Store>| memory.replica.as_ref().map(Replica::status);
         let Some(before) = status(memory) else { return Ok(()) };
         let mut out = Output::default();
-        memory.step(input, &mut out).map_err(|broken| format!("{id}: {broken}"))?;
+        self.events.step(memory, input, &mut out).map_err(|broken| format!("{id}: {broken}"))?;
         let after = status(memory).expect("a step does not stop a node");
         self.trace.changes(*id, &before, &after);
         if before.promised.roster() != after.promised.roster() {
@@ -149,7 +155,7 @@ impl Cluster {
             let line = self.clients.answered(id, (client, number), outcome);
             self.trace.say(line);
         }
-        self.check()?;
+        self.check(at).map_err(|violation| format!("invariant broken: {violation}"))?;
         if self.nodes[at].slow_disk { Ok(()) } else { self.sync(at, usize::MAX) }
     }
 
@@ -170,17 +176,23 @@ impl Cluster {
         }
     }
 
-    fn check(&self) -> Result<(), Failure> {
-        let replicas: Vec<_> = self.replicas().collect();
-        let disks = self.nodes.iter().map(|node| (node.config.disk, &node.memory.disk.durable));
-        let disks: Vec<_> = disks.collect();
-        if let Some(name) = invariants::broken_pair(&replicas) {
-            return Err(format!("invariant broken: {name}"));
-        }
-        match invariants::chosen_entries_last(&disks, &replicas) {
-            true => Ok(()),
-            false => Err("invariant broken: a chosen entry is in every later log".into()),
-        }
+    /// Checks the latest step or start of a node.
+    fn check(&mut self, at: usize) -> Result<(), Violation> {
+        let with_disks = self.nodes.iter().filter(|node| !node.is_wiped());
+        let hosts: Vec<_> = with_disks
+            .map(|node| Host { id: node.config.node, disk: node.config.disk, node: &node.memory })
+            .collect();
+        let Node { config, memory, .. } = &self.nodes[at];
+        oracle::check_node(memory)?;
+        self.oracle.check_events(config.node, &std::mem::take(&mut self.events), &hosts)?;
+        self.oracle.check_cluster(&hosts)
+    }
+
+    /// Handles the output of a node that has tried to start.
+    fn started(&mut self, at: usize, out: Output<Store>) -> Result<(), Failure> {
+        let Some(replica) = &self.nodes[at].memory.replica else { return Ok(()) };
+        self.events.record_start(replica);
+        self.take_out(at, out)
     }
 
     // --- Time ----------------------------------------------------------------------------------
@@ -320,7 +332,7 @@ impl Cluster {
         if let Err(why) = memory.restart(config.clone(), store, &mut out) {
             self.trace.say(format!("{} refuses to start: {why}", config.node));
         }
-        self.take_out(at, out)
+        self.started(at, out)
     }
 
     /// Replaces the disk of a node that is down by an empty one.
@@ -341,7 +353,7 @@ impl Cluster {
         (*gone, config.disk) = (false, DiskId(config.disk.0 + 1));
         let mut out = Output::default();
         *memory = memory::Node::create(config.clone(), Store::with_limits(*limits), &mut out);
-        self.take_out(at, out)
+        self.started(at, out)
     }
 
     /// Requests a change to these voters and learners, each with the disk that it has now.
@@ -409,6 +421,12 @@ impl Cluster {
         let digest = |replica: &Replica<Store>| replica.machine().digest();
         let digests: BTreeSet<u64> = self.replicas().filter(is_member).map(digest).collect();
         statuses().all(done) && digests.len() == 1
+    }
+}
+
+impl Node {
+    fn is_wiped(&self) -> bool {
+        self.memory.replica.is_none() && self.memory.disk.durable.summary().is_none()
     }
 }
 

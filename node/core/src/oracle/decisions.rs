@@ -1,0 +1,186 @@
+//! The decided entries: each needs a quorum and is final, and together they determine states and members.
+
+use alloc::format;
+use alloc::sync::Arc;
+use alloc::vec;
+use alloc::vec::Vec;
+
+use super::events::Decision;
+use super::logs::{AcceptedLog, disk_of};
+use super::{
+    DECIDED_LASTS, EntryText, Host, MEMBERS_ARE_DECIDED, Oracle, QUORUM_ACCEPTED, STATE_IS_DECIDED,
+    Violation, entry_text,
+};
+use crate::protocol::invariants::Observed;
+use crate::protocol::{Ballot, Index, Member, NodeId, Replica, Roster};
+
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub(super) struct Decisions<M: EntryText> {
+    pub entries: Vec<Decided<M>>,
+    /// The members of each roster, by its number.
+    pub rosters: Vec<Vec<Member>>,
+    /// The state after all entries.
+    machine: M,
+    /// The digest of the state, by the number of applied entries.
+    digests: Vec<u64>,
+}
+
+/// An entry that a replica has decided.
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub struct Decided<M: EntryText> {
+    /// The bytes of the entry.
+    pub entry: Arc<[u8]>,
+    /// The lowest ballot under which it was decided. All logs of higher ballots must contain it.
+    pub under: Ballot,
+    /// None for a stop-sign.
+    pub(super) reply: Option<M::Reply>,
+}
+
+impl<M: EntryText> Decisions<M> {
+    pub fn new(founders: &[Member], initial: M) -> Decisions<M> {
+        Decisions {
+            entries: Vec::new(),
+            rosters: vec![founders.to_vec()],
+            digests: vec![initial.digest()],
+            machine: initial,
+        }
+    }
+
+    fn push(&mut self, entry: Arc<[u8]>, under: Ballot) {
+        let mut reply = None;
+        match Roster::of_entry(&entry) {
+            Some(next) if next.number as usize == self.rosters.len() => {
+                self.rosters.push(next.members.list().to_vec());
+            }
+            _ => reply = Some(self.machine.apply(Index(self.entries.len() as u64), &entry)),
+        }
+        self.digests.push(self.machine.digest());
+        self.entries.push(Decided { entry, under, reply });
+    }
+}
+
+impl<M: EntryText> Oracle<M> {
+    pub(super) fn check_decision(
+        &mut self,
+        id: NodeId,
+        decision: &Decision,
+        hosts: &[Host<'_, M>],
+    ) -> Result<(), Violation> {
+        let &Decision { from, ballot_before, ballot_after, .. } = decision;
+        self.check_decided_again(id, from, decision.entries.iter().map(|entry| &**entry))?;
+
+        let mut has_news = false;
+        for (entry, position) in decision.entries.iter().zip(from.0 as usize..) {
+            match self.decided().get(position) {
+                // A base ballot is not that of a leader: the entry was decided under another one.
+                Some(known) if known.under <= ballot_after || !ballot_after.is_raised() => continue,
+                Some(_) => {
+                    Arc::make_mut(&mut self.decisions).entries[position].under = ballot_after
+                }
+                None => {
+                    let under = if ballot_after.is_raised() { ballot_after } else { ballot_before };
+                    self.check_chosen(id, Index(position as u64), entry, under, hosts)?;
+                    Arc::make_mut(&mut self.decisions).push(Arc::clone(entry), under);
+                }
+            }
+            has_news = true;
+        }
+
+        if has_news {
+            for log in AcceptedLog::all(hosts) {
+                self.check_has_decided(&log, from)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Compares the entries that `id` has decided from `from` on with those that were decided earlier.
+    pub(super) fn check_decided_again<'a>(
+        &self,
+        id: NodeId,
+        from: Index,
+        entries: impl Iterator<Item = &'a [u8]>,
+    ) -> Result<(), Violation> {
+        let Some(earlier) = self.decided().get(from.0 as usize..) else {
+            return Err(self.undecided(id, from));
+        };
+        for ((entry, earlier), index) in entries.zip(earlier).zip(from.0..) {
+            if *entry != *earlier.entry {
+                let detail = format!(
+                    "entry {index} was decided as {}, but {id} decides it as {}",
+                    entry_text::<M>(&earlier.entry),
+                    entry_text::<M>(entry),
+                );
+                return Err(Violation::new(DECIDED_LASTS, detail).with_entry(Index(index)));
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks the state machine and the members of a replica.
+    pub(super) fn check_state(&self, replica: &Replica<M>) -> Result<(), Violation> {
+        let id = replica.config().node;
+        let Observed { promised, decided, applied, .. } = Observed::of(replica);
+        if decided.0 > self.decided().len() as u64 {
+            return Err(self.undecided(id, decided));
+        }
+        if self.decisions.digests.get(applied.0 as usize) != Some(&replica.machine().digest()) {
+            let detail = format!("{id} has another state after the entries ..{applied}");
+            let last = Index(applied.0.saturating_sub(1));
+            return Err(Violation::new(STATE_IS_DECIDED, detail).with_entry(last));
+        }
+
+        // A replica learns the disks of the founders one by one.
+        let identity = |member: &Member| {
+            (member.node, member.votes, (promised.roster() > 0).then_some(member.disk))
+        };
+        let own = replica.config().members.list().iter().map(identity);
+        let detail = match self.decisions.rosters.get(promised.roster() as usize) {
+            Some(members) if own.eq(members.iter().map(identity)) => return Ok(()),
+            Some(members) => format!(
+                "{id} has {}, but the decided members are {}, with the voters {}",
+                replica.roster(),
+                NodeId::list(members.iter().map(|member| &member.node)),
+                NodeId::list(self.voters(promised).map(|voter| &voter.node)),
+            ),
+            None => format!("{id} has {}, which is not decided", replica.roster()),
+        };
+        Err(Violation::new(MEMBERS_ARE_DECIDED, detail).with_ballot(promised))
+    }
+
+    /// Checks that a quorum has accepted an entry under `ballot`. A voter may have accepted the log of a
+    /// higher ballot since, which must then contain the entry. A lost disk may have had it.
+    fn check_chosen(
+        &self,
+        id: NodeId,
+        index: Index,
+        entry: &[u8],
+        ballot: Ballot,
+        hosts: &[Host<'_, M>],
+    ) -> Result<(), Violation> {
+        let has_accepted = |voter: &Member| {
+            disk_of(voter, hosts).is_none_or(|disk| {
+                let (under, accepted) = disk.accepted();
+                let log = disk.log();
+                under >= ballot
+                    && index < accepted
+                    && (index < log.first() || log.get(index) == entry)
+            })
+        };
+        self.require_quorum(ballot, has_accepted).map_err(|voters| {
+            let entry = entry_text::<M>(entry);
+            let detail = format!(
+                "{id} decides entry {index} as {entry}, but it is on disk under {ballot} at {voters}"
+            );
+            Violation::new(QUORUM_ACCEPTED, detail).with_entry(index).with_ballot(ballot)
+        })
+    }
+
+    fn undecided(&self, id: NodeId, count: Index) -> Violation {
+        let first = Index(self.decided().len() as u64);
+        let detail = format!(
+            "{id} takes the entries ..{count} for decided, but no node has decided entry {first}"
+        );
+        Violation::new(QUORUM_ACCEPTED, detail).with_entry(first)
+    }
+}

@@ -1,0 +1,64 @@
+//! Entries and replicas as text, for violations and traces.
+
+use alloc::format;
+use alloc::string::{String, ToString};
+
+use crate::bytes::Text;
+use crate::kv::mvcc::{self, Operation};
+use crate::kv::{Command, Store};
+use crate::protocol::{Replica, Roster, StateMachine, Status};
+
+/// A state machine whose entries can be printed.
+pub trait EntryText: StateMachine {
+    /// Formats a command of this machine; none for other bytes.
+    fn command_text(entry: &[u8]) -> Option<String>;
+}
+
+/// Formats any entry of a log.
+pub fn entry_text<M: EntryText>(entry: &[u8]) -> String {
+    if let Some(roster) = Roster::of_entry(entry) {
+        return roster.to_string();
+    }
+    M::command_text(entry).unwrap_or_else(|| Text(entry).to_string())
+}
+
+/// Formats the role, the promise and the indexes of a replica.
+pub fn replica_text<M: StateMachine>(replica: &Replica<M>) -> String {
+    let Status { phase, promised, accepted_ballot, first, accepted, decided, applied, .. } =
+        replica.status();
+    format!(
+        "{} ({phase}) has promised {promised}, log {first}..{accepted} under {accepted_ballot}, decided \
+         {decided}, applied {applied}",
+        replica.config().node,
+    )
+}
+
+impl EntryText for Store {
+    fn command_text(entry: &[u8]) -> Option<String> {
+        if let Ok(command) = Command::decode(entry) {
+            return Some(command.to_string());
+        }
+        if mvcc::Upgrade::decode(entry).is_ok() {
+            return Some(String::from("upgrade"));
+        }
+        let mvcc::Command { session, number, operation, .. } = mvcc::Command::decode(entry).ok()?;
+        Some(format!("{session}#{number} {}", operation_name(&operation)))
+    }
+}
+
+fn operation_name(operation: &Operation<'_>) -> &'static str {
+    match operation {
+        Operation::Txn(_) => "transaction",
+        Operation::Compact(_) => "compact",
+        Operation::Grant { .. } => "grant",
+        Operation::Renew(_) => "renew",
+        Operation::Revoke(_) => "revoke",
+        Operation::Expire { .. } => "expire",
+        Operation::Part(_) => "part",
+        Operation::Join(_) => "join",
+        Operation::Advance { .. } => "advance",
+        Operation::Load(_) => "load",
+        Operation::Register { .. } => "register",
+        Operation::Checked(_, operation) => operation_name(operation),
+    }
+}
