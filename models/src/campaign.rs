@@ -4,18 +4,25 @@ use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
+/// The number of cores that this process may use.
+pub fn cores() -> usize {
+    std::thread::available_parallelism().map_or(1, usize::from)
+}
+
 /// Runs `run` for `count` seeds starting at `first`, on `jobs` threads, and passes each result to
 /// `take`, in any order. Stops at the first failure, and returns the one with the lowest seed:
-/// seeds start in order, so all lower seeds have run.
+/// seeds start in order, so all lower seeds have run. `unit`: the word for them in the progress bar.
 pub fn campaign<T: Send, E: Send>(
     (first, count): (u64, u64),
+    unit: &'static str,
     jobs: usize,
     run: impl Fn(u64) -> Result<T, E> + Sync,
     take: impl FnMut(u64, T) + Send,
 ) -> Result<(), (u64, E)> {
     let progress = ProgressBar::with_draw_target(Some(count), ProgressDrawTarget::stderr());
-    let style = "{bar:40} {pos}/{len} seeds, {per_sec}, {eta} left";
+    let style = "{bar:40} {pos}/{len} {msg}, {per_sec}, {eta} left";
     progress.set_style(ProgressStyle::with_template(style).expect("a valid template"));
+    progress.set_message(unit);
     let (next, stop) = (AtomicU64::new(first), AtomicBool::new(false));
     let (take, failed) = (Mutex::new(take), Mutex::new(None));
     std::thread::scope(|scope| {

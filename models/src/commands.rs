@@ -4,6 +4,7 @@ use crate::catalogue::{Entry, MODELS};
 use crate::check::{Limits, Progress, Report, Violation};
 use crate::explore;
 use crate::memory;
+use crate::output::{self, HOLDS, INCOMPLETE, VIOLATED};
 use crate::overrides::Overrides;
 use crate::pages::{self, Searched};
 use crate::report::grouped;
@@ -50,7 +51,7 @@ pub struct Check {
     depth: Option<u64>,
     /// Print one JSON object per search, for scripts.
     #[arg(long)]
-    json: bool,
+    pub json: bool,
     /// Write the counterexamples to this page, which works without a network.
     #[arg(long, value_name = "FILE.html")]
     report: Option<PathBuf>,
@@ -88,13 +89,6 @@ pub struct Explore {
 
 /// The default limit of a search.
 const MEMORY_MIB: u64 = 4096;
-
-/// The exit code if the search visited all states and all properties hold.
-const HOLDS: u8 = 0;
-/// The exit code if a property is violated, or if the search proves nothing.
-const VIOLATED: u8 = 1;
-/// The exit code if a limit stopped the search before it found a violation.
-const TRUNCATED: u8 = 2;
 
 /// Prints the models and their searches.
 pub fn list() -> ExitCode {
@@ -208,9 +202,7 @@ impl Check {
             print_table(&rows);
             self.report.iter().for_each(|file| println!("report: {}", file.display()));
         }
-        // A violation outranks a limit, which outranks success.
-        let worst = [VIOLATED, TRUNCATED].into_iter().find(|code| codes.contains(code));
-        Ok(ExitCode::from(worst.unwrap_or(HOLDS)))
+        Ok(ExitCode::from(output::worst(codes)))
     }
 
     /// Calls `write` with the file of `--report`, if there is one.
@@ -297,7 +289,7 @@ fn verdict(report: &Report, search: &Search) -> (u8, String) {
         let found = violations.iter().any(|violation| violation.property == expected);
         return match (found, truncated) {
             (true, _) => (HOLDS, "fault found".into()),
-            (false, Some(limit)) => (TRUNCATED, format!("truncated at {limit}, fault not found")),
+            (false, Some(limit)) => (INCOMPLETE, format!("truncated at {limit}, fault not found")),
             (false, None) if search.may_miss_fault => {
                 (HOLDS, "bounds too small for the fault".into())
             }
@@ -306,7 +298,7 @@ fn verdict(report: &Report, search: &Search) -> (u8, String) {
     }
     match (violations.is_empty(), truncated, search.pinned) {
         (false, ..) => (VIOLATED, "VIOLATED".into()),
-        (true, Some(limit), _) => (TRUNCATED, format!("truncated at {limit}")),
+        (true, Some(limit), _) => (INCOMPLETE, format!("truncated at {limit}")),
         (true, None, _) if !missing.is_empty() => (VIOLATED, "VACUOUS".into()),
         (true, None, Some(pinned)) if pinned != *states => {
             (VIOLATED, format!("COUNT CHANGED, was {}", grouped(pinned as u64)))

@@ -55,6 +55,7 @@ mod explore;
 mod guard;
 mod hash;
 mod memory;
+mod output;
 mod overrides;
 mod pages;
 mod recovery;
@@ -62,18 +63,17 @@ mod replication;
 mod report;
 mod roster;
 mod search;
+mod simulate;
 mod simulation;
 mod snapshot;
+mod watchdog;
 
-use campaign::campaign;
-use clap::{Args, CommandFactory, Parser, Subcommand};
+use clap::{CommandFactory, Parser, Subcommand};
 use commands::{Check, Explore};
-use quorate_terminal::{BAD_ARGUMENTS, Stop, counted};
+use quorate_terminal::{BAD_ARGUMENTS, Stop};
 use serde_json::json;
-use simulation::{Always, Failed, Scenario, Tally};
-use std::collections::BTreeMap;
+use simulate::Simulate;
 use std::process::ExitCode;
-use std::time::Instant;
 
 /// Tests the protocol core of Quorate, as nodes run it, on faulty networks, disks and clocks:
 /// exhaustively within bounds, or with faults drawn from seeds.
@@ -115,43 +115,8 @@ enum Command {
     Simulate(Simulate),
 }
 
-#[derive(Args)]
-struct Simulate {
-    /// Number of seeds [default: 1000, or 1 with --seed].
-    #[arg(long, value_parser = clap::value_parser!(u64).range(1..=SEED_MAX))]
-    seeds: Option<u64>,
-    /// The first seed.
-    #[arg(long, value_parser = clap::value_parser!(u64).range(..=SEED_MAX))]
-    seed: Option<u64>,
-    /// Measure the recovery from a partial partition, without other faults.
-    #[arg(long)]
-    scenario: Option<Scenario>,
-    /// Request changes of members in every seed [default: in half of the seeds].
-    #[arg(long, conflicts_with = "scenario")]
-    members: bool,
-    /// Upgrade to level 2, with transactions, watches and leases, in every seed [default: in half of
-    /// the seeds].
-    #[arg(long, conflicts_with = "scenario")]
-    upgrade: bool,
-    /// Threads [default: one per core].
-    #[arg(long, value_parser = clap::value_parser!(u16).range(1..=256))]
-    jobs: Option<u16>,
-    /// Print the trace hash of every seed, to compare builds or machines.
-    #[arg(long, conflicts_with = "scenario")]
-    hashes: bool,
-    /// Print only one JSON object with the first violation, for scripts.
-    #[arg(long, conflicts_with_all = ["scenario", "hashes"])]
-    json: bool,
-}
-
-/// The highest first seed and the highest count of seeds, so that no seed exceeds 2^64.
-const SEED_MAX: u64 = 1 << 62;
-
 /// The exit code after a panic.
 const CRASHED: u8 = 255;
-
-/// The longest acceptable recovery from a partial partition, in election timeouts.
-const RECOVERY_TIMEOUTS_MAX: f64 = 4.0;
 
 fn main() -> ExitCode {
     if let Some(code) = quorate_terminal::generate::run_if_requested(Cli::command) {
@@ -162,19 +127,50 @@ fn main() -> ExitCode {
         Err(error) => return Stop::from(error).report(),
     };
     guard::silence_guarded_panics();
+    let is_json = cli.command.is_json();
+    watchdog::start(move |task| report_endless_step(task, is_json));
     // The panic has printed its message. Rust's own exit code, 101, is not in the help.
     std::panic::catch_unwind(|| cli.command.run()).unwrap_or(ExitCode::from(CRASHED))
 }
 
 impl Command {
+    fn is_json(&self) -> bool {
+        match self {
+            Command::Check(check) => check.json,
+            Command::Simulate(simulate) => simulate.json,
+            Command::List | Command::Explore(_) => false,
+        }
+    }
+
     fn run(self) -> ExitCode {
         match self {
             Command::List => commands::list(),
             Command::Check(check) => check.run().unwrap_or_else(refused),
             Command::Explore(explore) => explore.run().unwrap_or_else(refused),
-            Command::Simulate(simulate) => simulate.run(),
+            Command::Simulate(simulate) => simulate.run().map_or_else(refused, ExitCode::from),
         }
     }
+}
+
+/// Reports a step of the core that hangs, and ends the process. `task`: the arguments that repeat it.
+fn report_endless_step(task: Option<String>, is_json: bool) {
+    let property = watchdog::STEP_ENDS;
+    let command = task.map(|arguments| format!("{} {arguments}", output::program()));
+    if is_json {
+        // `check` and `simulate` have different keys for it.
+        let violation = json!({ "property": property, "text": property, "command": command });
+        println!(
+            "{}",
+            json!({ "verdict": "VIOLATED", "violations": [violation], "violation": violation })
+        );
+    } else {
+        println!("VIOLATED: {property}");
+        println!(
+            "  to find the loop, run this in a debugger: {}",
+            command.as_deref().unwrap_or("the same command")
+        );
+    }
+    std::process::exit(output::VIOLATED.into());
 }
 
 /// Prints to standard output. Panics on an error, such as a full disk.
@@ -187,109 +183,6 @@ fn print_text(text: std::fmt::Arguments<'_>) {
 fn refused(why: String) -> ExitCode {
     eprintln!("error: {why}");
     ExitCode::from(BAD_ARGUMENTS)
-}
-
-impl Simulate {
-    fn run(&self) -> ExitCode {
-        let clean = match self.scenario {
-            None => self.random_faults(),
-            Some(scenario) => self.partial_partition(scenario),
-        };
-        ExitCode::from(if clean { 0 } else { 1 })
-    }
-
-    fn seeds(&self) -> (u64, u64) {
-        let count = self.seeds.unwrap_or(if self.seed.is_some() { 1 } else { 1000 });
-        (self.seed.unwrap_or(0), count)
-    }
-
-    fn jobs(&self) -> usize {
-        let cores = || std::thread::available_parallelism().map_or(1, usize::from);
-        self.jobs.map_or_else(cores, usize::from)
-    }
-
-    /// Runs all seeds with `run`, which takes a seed and the time until which to trace it, and passes
-    /// the results to `take`. Prints a violation, and the command with `arguments` that repeats it.
-    /// Returns whether no seed led to a violation.
-    fn run_seeds<T: Send>(
-        &self,
-        arguments: &str,
-        run: impl Fn(u64, u64) -> Result<T, Failed> + Sync,
-        take: impl FnMut(u64, T) + Send,
-    ) -> bool {
-        let (first, count) = self.seeds();
-        if !self.json {
-            println!("seeds {first} to {}", first + (count - 1));
-        }
-        let result = campaign((first, count), self.jobs(), |seed| run(seed, 0), take);
-        let passed = result.is_ok();
-        if self.json {
-            let violation = result.err();
-            let violation =
-                violation.map(|(seed, failed)| json!({ "seed": seed, "text": failed.violation }));
-            println!("{}", json!({ "seeds": count, "violation": violation }));
-        } else if let Err((seed, failed)) = result {
-            // A seed always takes the same steps. This time, the trace is recorded.
-            let until_us = failed.at_us.map_or(u64::MAX, |at_us| at_us + 1);
-            report::failure(&run(seed, until_us).err().unwrap_or(failed), arguments);
-        }
-        passed
-    }
-
-    /// Runs seeds with random faults. Returns whether all were clean.
-    fn random_faults(&self) -> bool {
-        let (started, mut tally) = (Instant::now(), Tally::default());
-        let mut hashes = BTreeMap::new();
-        let flags = [(self.members, " --members"), (self.upgrade, " --upgrade")];
-        let arguments: String = flags.iter().filter(|flag| flag.0).map(|flag| flag.1).collect();
-        let always = Always { changes_members: self.members, upgrades: self.upgrade };
-        let run = |seed, traced_until_us| simulation::run(seed, always, traced_until_us);
-        let clean = self.run_seeds(&arguments, run, |seed, passed| {
-            tally.add(&passed.tally);
-            hashes.insert(seed, passed.trace_hash);
-        });
-        if clean && !self.json {
-            if self.hashes {
-                hashes.iter().for_each(|(seed, hash)| println!("{seed} {hash:016x}"));
-            }
-            report::table(&tally, started.elapsed(), self.jobs());
-            println!("clean: {}, no violation", counted(self.seeds().1, "seed"));
-        }
-        clean
-    }
-
-    /// Measures the recovery from a partial partition. Returns whether it was good in all seeds.
-    fn partial_partition(&self, scenario: Scenario) -> bool {
-        let name = clap::ValueEnum::to_possible_value(&scenario).expect("no value is hidden");
-        let arguments = format!(" --scenario {}", name.get_name());
-        let (started, mut tally) = (Instant::now(), Tally::default());
-        let (mut recoveries, mut changes) = (BTreeMap::new(), BTreeMap::new());
-        let run = |seed, traced_until_us| scenario.run(seed, traced_until_us);
-        let ran = self.run_seeds(&arguments, run, |seed, measured| {
-            tally.add(&measured.tally);
-            recoveries.insert(seed, measured.recovery_timeouts);
-            changes.insert(seed, measured.leader_changes);
-        });
-        if !ran {
-            return false;
-        }
-        report::summary(&tally, started.elapsed(), self.jobs());
-        let all: Vec<f64> = recoveries.values().copied().collect();
-        report::distribution(&all, &changes.values().copied().collect::<Vec<_>>());
-        let changes_max = if scenario == Scenario::Chained { 0 } else { u64::MAX };
-        let good = |seed: &&u64| {
-            recoveries[*seed] <= RECOVERY_TIMEOUTS_MAX && changes[*seed] <= changes_max
-        };
-        let (passed, count) = (recoveries.keys().filter(good).count(), recoveries.len());
-        let stable = if changes_max == 0 { " and without a leader change" } else { "" };
-        println!(
-            "recovered within {RECOVERY_TIMEOUTS_MAX} election timeouts{stable}: {passed} of {count}"
-        );
-        if let Some(seed) = recoveries.keys().find(|seed| !good(seed)) {
-            println!("replay: cargo run --release -p models -- simulate{arguments} --seed {seed}");
-        }
-        passed == count
-    }
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Prints the results of a simulation: the verdict, its evidence, and how to repeat a failure.
 
-use crate::simulation::{Case, Failed, Fault, Tally};
-use quorate_terminal::counted;
+use crate::output;
+use crate::simulation::{Case, Fault, Tally};
 use std::time::Duration;
 
 /// Prints the amount of simulated work in one line.
@@ -66,13 +66,15 @@ pub fn table(tally: &Tally, took: Duration, jobs: usize) {
     println!();
 }
 
-/// Prints a failure: the verdict, the command that replays it, and the last steps.
-pub fn failure(failed: &Failed, arguments: &str) {
-    println!("violation: {}", failed.violation);
-    println!("replay: cargo run --release -p models -- simulate{arguments} --seed {}", failed.seed);
+/// Prints a failure: the violation, the command with `arguments` that replays it, and its steps.
+pub fn failure(violation: &str, arguments: &str, excerpt: &[String]) {
+    let replay = format!("{} {arguments}", output::program());
+    println!("violation: {violation}");
+    println!("replay: {replay}");
     println!();
-    println!("the last {} before it:", counted(failed.trace.len() as u64, "step"));
-    failed.trace.iter().for_each(|line| println!("{line}"));
+    excerpt.iter().for_each(|line| println!("{line}"));
+    println!();
+    println!("write all steps to a file: {replay} --trace trace.txt");
 }
 
 /// Prints the distribution of recovery times, in election timeouts.

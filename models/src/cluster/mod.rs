@@ -216,7 +216,7 @@ impl<M: EntryText> World<M> {
     ) -> Option<Stepped<M>> {
         let at = usize::from(node.0) - 1;
         let mut active = ActiveNode::of(&self.nodes[at], bounds.writes);
-        let result = guarded(|| Ok(run(&mut active)));
+        let result = guarded(|| run(&mut active)).map_err(|panic| panic.detail);
         let failed = |detail| Err(Broken { property: NO_ASSERTION_FAILS, detail });
         match result.unwrap_or_else(failed) {
             Ok(false) => return None,

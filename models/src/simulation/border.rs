@@ -1,10 +1,11 @@
 //! The code around the core, as a node drives it: admission, recovery, cluster ids and addresses. All
 //! decisions are those of [`node::internal`]. This file only carries their datagrams and writes.
 
+use super::checks::Violation;
 use super::lasting::Ailment;
-use super::oracle::Violation;
 use super::packets::PeerLinks;
 use super::queue::Event;
+use super::trace::Subject;
 use super::world::World;
 use node::internal::recovery::{self, Handling};
 use node::internal::{Admission, Outgoing, Peers, Screened, Sender, Stored};
@@ -112,7 +113,9 @@ impl World {
             | (Screened::Undecided, Content::Message(_) | Content::Packet(_)) => Ok(()),
             (_, Content::Greeting(greeting)) => {
                 border.peers.greeted(&sender, greeting);
-                self.note(|| format!("{} -> n{} {greeting:x?}", sender.node, at + 1));
+                self.trace.note(self.queue.now_us(), Subject::Routine, || {
+                    format!("{} -> n{} {greeting:x?}", sender.node, at + 1)
+                });
                 self.attend(at)
             }
             (Screened::Ours, Content::Message(envelope)) => self.receive_message(at, envelope),

@@ -6,17 +6,18 @@
 //! Finally, many writes at once must be decided at full speed, and all replicas must agree.
 
 use super::border::position;
+use super::checks::Violation;
 use super::client::{Client, End};
 use super::exchange::{Body, Request};
 use super::link::WAIT_US_MAX;
 use super::node::Node;
-use super::oracle::Violation;
 use super::plan::Fault;
 use super::queue::Event;
 use super::world::World;
 use node::internal::Format;
 use node::kv::Command;
-use node::protocol::{Index, Replica};
+use node::protocol::{Index, NodeId, Replica};
+use quorate_core::oracle::replica_text;
 
 /// The longest acceptable operation, and lag of a replica, just after all faults have ended, in
 /// election timeouts.
@@ -162,7 +163,7 @@ impl World {
                 return Err(self.late(timeouts_max, "a client still waits for a reply"));
             }
             if now_us >= started_us + decided.len() as u64 * timeout_us {
-                decided.push(self.oracle.decided_count());
+                decided.push(self.decided_count());
                 let expected = decided.len().checked_sub(1 + timeouts_max as usize);
                 let expected = Index(expected.map_or(0, |at| decided[at]));
                 if all_follow && self.members().any(|replica| replica.status().applied < expected) {
@@ -254,7 +255,7 @@ impl World {
                 Request { node: leader, address, format: Format::of(None), client: 0, id, body };
             self.queue.after(0, Event::Request(request));
         }
-        let goal = Index(self.oracle.decided_count() + count);
+        let goal = Index(self.decided_count() + count);
         let until_us = self.queue.now_us() + turns * 3 * FAST_US;
         while self.voters().any(|replica| replica.status().accepted < goal) {
             if self.queue.now_us() > until_us {
@@ -275,7 +276,15 @@ impl World {
             Some(_) if node.has_lost_its_disk() => format!("\n  n{}: wiped", at + 1),
             Some(replica) => {
                 let waits = if node.takes_part() { "" } else { "not admitted, " };
-                format!("\n  n{}: {waits}{}, {:?}", at + 1, replica.roster(), replica.status())
+                let status = replica.status();
+                let quorum = if status.connected { "a" } else { "no" };
+                format!(
+                    "\n  {}; {waits}follows {}, reaches {quorum} quorum, suspects [{}]; {}",
+                    replica_text(replica),
+                    status.leader,
+                    NodeId::list(&status.suspects),
+                    replica.roster()
+                )
             }
             None => format!("\n  n{}: down", at + 1),
         };

@@ -1,10 +1,11 @@
 //! The datagrams between clients and nodes: requests, responses, and the timeouts of their attempts.
 
 use super::border::node_at;
+use super::checks::Violation;
 use super::client::{End, Step};
 use super::network::Links;
-use super::oracle::Violation;
 use super::queue::Event;
+use super::trace::Subject;
 use super::world::World;
 use node::internal::{self, recovery};
 use node::internal::{ClusterId, Format};
@@ -117,7 +118,17 @@ impl World {
             return Ok(());
         };
         let Response { from: (node, ..), client, id, body } = &response;
-        self.note(|| match body {
+        self.trace.note(self.queue.now_us(), Subject::Client, || match body {
+            Some(ResponseBody::Reply(reply)) if reply.value().contains(&0) => {
+                format!("c{client} <- {node} #{id} a receipt")
+            }
+            Some(ResponseBody::Redirect(Some(leader))) => {
+                format!("c{client} <- {node} #{id} redirect to {leader}")
+            }
+            Some(ResponseBody::Redirect(None)) => format!("c{client} <- {node} #{id} no leader"),
+            Some(ResponseBody::Joined { .. }) => {
+                format!("c{client} <- {node} #{id} redirect, with the members")
+            }
             Some(ResponseBody::Reply(reply)) => format!("c{client} <- {node} #{id} {reply}"),
             Some(other) => format!("c{client} <- {node} #{id} {other:?}"),
             None => format!("c{client} <- {node} #{id} another cluster"),
@@ -154,7 +165,7 @@ impl World {
         if let Some((_, operation)) = &recorded {
             self.tally.indeterminate += u64::from(operation.completed.is_none());
         }
-        self.oracle.history.extend(recorded);
+        self.history.extend(recorded);
         self.rest(client);
         Ok(())
     }

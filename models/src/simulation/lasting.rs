@@ -1,9 +1,9 @@
 //! Faults that a majority must tolerate forever: links stay cut or narrow, and disks are stuck or stay slow. One
 //! voter always reaches a majority whose disks work, so clients must get replies.
 
+use super::checks::Violation;
 use super::convergence::{FAIL_BACK_TIMEOUTS, HEALED_TIMEOUTS_MAX};
 use super::node::Node;
-use super::oracle::Violation;
 use super::plan::Fault;
 use super::queue::Event;
 use super::world::World;

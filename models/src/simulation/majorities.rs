@@ -2,8 +2,8 @@
 //! other nodes stay down. Each is tried on its own copy of the world, before any member has caught up.
 
 use super::border::position;
+use super::checks::Violation;
 use super::convergence::HEALED_TIMEOUTS_MAX;
-use super::oracle::Violation;
 use super::plan::Fault;
 use super::world::World;
 use std::mem;
@@ -17,7 +17,7 @@ impl World {
         }
         let (voters, quorum) = (self.voter_positions(), self.roster().members.quorum());
         let sets = (0..1_u32 << voters.len()).filter(|set| set.count_ones() as usize == quorum);
-        let history = mem::take(&mut self.oracle.history);
+        let history = mem::take(&mut self.history);
         let original = self.clone();
         for set in sets {
             let chosen = (0..).zip(&voters).filter(|(bit, _)| set >> bit & 1 == 1);
@@ -27,9 +27,11 @@ impl World {
                 format!("with only the nodes {nodes:?}, a majority: {violation}")
             })?;
             let World { tally, trace, random, .. } = mem::replace(self, original.clone());
-            (self.tally, self.trace, self.random) = (tally, trace, random);
+            self.tally = tally;
+            self.random = random;
+            self.trace.take_hash(&trace);
         }
-        self.oracle.history = history;
+        self.history = history;
         Ok(())
     }
 

@@ -1,6 +1,6 @@
 //! The simulator runs whole clusters in virtual time. A seed determines a run down to the last
 //! step. Reading order: `plan.rs` draws the parameters of a run, `world.rs` runs it, `network.rs`,
-//! `disk.rs`, `border.rs`, `client.rs` and `nemesis.rs` are its parts, `oracle.rs` checks it.
+//! `disk.rs`, `border.rs`, `client.rs` and `nemesis.rs` are its parts, `checks.rs` checks it.
 //! `level_2/` adds transactions, watches and leases, and `packets.rs` the streams between nodes.
 //!
 //! A run has these phases:
@@ -23,9 +23,11 @@
 //!    over from the old cluster must get no result from the new cluster.
 
 mod border;
+mod checks;
 mod client;
 mod convergence;
 mod disk;
+mod excerpt;
 mod exchange;
 mod lasting;
 mod level_2;
@@ -35,7 +37,6 @@ mod nemesis;
 mod network;
 mod node;
 mod operator;
-mod oracle;
 mod packets;
 mod partial;
 mod plan;
@@ -53,7 +54,10 @@ pub use tally::{Case, Tally};
 pub use world::World;
 
 use crate::guard::guarded;
+use checks::Violation;
+use excerpt::Dispute;
 use fastrand::Rng;
+use trace::Line;
 
 /// A run without a violation.
 pub struct Passed {
@@ -63,32 +67,34 @@ pub struct Passed {
     pub trace_hash: u64,
 }
 
-/// A run that found a violation.
-pub struct Failed {
-    pub seed: u64,
-    /// The violated property, with details.
-    pub violation: String,
-    /// The end of the last operation in the counterexample, if the clients' history is invalid.
-    pub at_us: Option<u64>,
-    /// The last steps before the violation, if requested.
-    pub trace: Vec<String>,
+/// A finished run.
+pub struct Run<T> {
+    /// Its measurements, or the violated property with details.
+    pub result: Result<T, Violation>,
+    /// All steps, if they were requested.
+    pub trace: Vec<Line>,
+    dispute: Dispute,
 }
 
-impl Failed {
-    fn of(seed: u64, violation: String, world: World) -> Failed {
-        let at_us = world.oracle.contradiction_us;
-        Failed { seed, violation, at_us, trace: world.trace.into_lines() }
+impl<T> Run<T> {
+    fn of(mut world: World, run: impl FnOnce(&mut World) -> Result<T, Violation>) -> Run<T> {
+        let result = guarded(|| run(&mut world)).unwrap_or_else(|panic| Err(panic.to_string()));
+        Run { result, dispute: world.dispute, trace: world.trace.into_lines() }
+    }
+
+    /// A heading, and the steps that concern the violation.
+    pub fn excerpt(&self) -> Vec<String> {
+        // The text of an entry comes from the core, which may be the cause of the violation.
+        guarded(|| excerpt::excerpt(&self.trace, self.dispute)).unwrap_or_default()
     }
 }
 
-/// Runs one seed. A failure contains the last steps before
-/// `traced_until_us`.
-pub fn run(seed: u64, always: Always, traced_until_us: u64) -> Result<Passed, Failed> {
+/// Runs one seed. `is_traced`: whether to record its steps as text.
+pub fn run(seed: u64, always: Always, is_traced: bool) -> Run<Passed> {
     let mut random = Rng::with_seed(seed);
     let plan = Plan::draw(&mut random, always);
-    let mut world = World::new(plan, random, traced_until_us);
-    match guarded(|| world.run()) {
-        Ok(tally) => Ok(Passed { tally, trace_hash: world.trace.hash() }),
-        Err(violation) => Err(Failed::of(seed, violation, world)),
-    }
+    Run::of(World::new(plan, random, is_traced), |world| {
+        let tally = world.run()?;
+        Ok(Passed { tally, trace_hash: world.trace.hash() })
+    })
 }

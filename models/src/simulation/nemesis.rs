@@ -1,8 +1,8 @@
 //! The nemesis: draws faults, injects them, ends them.
 
 use super::border::{Content, Datagram};
+use super::checks::Violation;
 use super::network::Active;
-use super::oracle::Violation;
 use super::plan::Fault;
 use super::queue::Event;
 use super::world::World;

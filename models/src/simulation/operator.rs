@@ -2,10 +2,10 @@
 //! cluster may move to other nodes, be [formatted again](super::restores), or get back removed nodes or an older copy of a directory.
 
 use super::border::{node_at, position};
+use super::checks::Violation;
 use super::convergence::HEALED_TIMEOUTS_MAX;
 use super::link::File;
 use super::node::Node;
-use super::oracle::Violation;
 use super::plan::Fault;
 use super::queue::Event;
 use super::world::World;
@@ -108,7 +108,7 @@ impl World {
         for _ in 0..3 {
             let now_us = self.queue.now_us();
             for client in &mut self.clients {
-                self.oracle.history.extend(client.restart(Some(&file), now_us, &mut self.ids));
+                self.history.extend(client.restart(Some(&file), now_us, &mut self.ids));
             }
             (self.plan.known, self.plan.switch_node) = ((0..self.plan.nodes).collect(), 1_000);
             self.forget_stopped_nodes()?;

@@ -2,7 +2,7 @@
 //! datagrams, and sends large ones in a stream. Other plans pass each message on as one datagram, which is faster.
 
 use super::border::{Content, node_at};
-use super::oracle::Violation;
+use super::checks::Violation;
 use super::plan::{Fault, Packets};
 use super::queue::Event;
 use super::world::World;

@@ -3,8 +3,7 @@
 
 use super::plan::{Always, Fault, Network, Plan};
 use super::world::World;
-use super::{Failed, Tally};
-use crate::guard::guarded;
+use super::{Run, Tally};
 use fastrand::Rng;
 use node::protocol::Ballot;
 use node::session::Limits;
@@ -36,14 +35,10 @@ const BEFORE_US: u64 = 1_000_000;
 const AFTER_US: u64 = 5_000_000;
 
 impl Scenario {
-    pub fn run(self, seed: u64, traced_until_us: u64) -> Result<Measured, Failed> {
+    pub fn run(self, seed: u64, is_traced: bool) -> Run<Measured> {
         let mut random = Rng::with_seed(seed);
         let plan = self.plan(&mut random);
-        let mut world = World::new(plan, random, traced_until_us);
-        match guarded(|| self.measure(&mut world)) {
-            Ok(measured) => Ok(measured),
-            Err(violation) => Err(Failed::of(seed, violation, world)),
-        }
+        Run::of(World::new(plan, random, is_traced), |world| self.measure(world))
     }
 
     /// A healthy cluster under steady load. The seed determines the delays.
@@ -51,7 +46,7 @@ impl Scenario {
         let mut plan = Plan::draw(random, Always::default());
         plan.nodes = if self == Scenario::Chained { 3 } else { 5 };
         plan.limits = Plan::limits(plan.nodes);
-        // A short log, because the oracles compare whole logs.
+        // A short log, because the oracle compares whole logs.
         (plan.limits.snapshot_every, plan.limits.keep) = (500, 100);
         plan.priorities = vec![0; plan.nodes];
         plan.sessions = Limits::default();

@@ -1,14 +1,15 @@
 //! A cluster is formatted again, and may get a backup. Nodes and clients of its earlier life keep running or
 //! return. Nothing of that life may reach the new one, which has its own oracle, nor the other way round.
 
+use super::checks::Violation;
 use super::client::Call;
 use super::convergence::HEALED_TIMEOUTS_MAX;
 use super::level_2::{ALL, encoded, same};
 use super::link::File;
 use super::node::Node;
-use super::oracle::{Oracle, Violation};
 use super::plan::Fault;
 use super::queue::Event;
+use super::trace::Subject;
 use super::world::World;
 use node::internal::ClusterId;
 use node::internal::continued_revision;
@@ -181,7 +182,8 @@ impl World {
             self.nodes[at] = Node { incarnation, gone, ..self.new_node(at, address, file) };
             self.queue.after(self.random.u64(0..FOUNDER_DELAY_US_MAX), Event::Restart(at));
         }
-        self.oracle = Oracle::default();
+        self.reference = None;
+        self.history.clear();
         self.led = 0;
         self.plan.known = (0..file.len()).collect();
         self.record_founders();
@@ -191,7 +193,9 @@ impl World {
     fn format_founders(&mut self) -> Result<Former, Violation> {
         self.tally.injected(Fault::FormatAgain);
         self.check_history()?;
-        self.note(|| "nemesis: formats the cluster again".to_string());
+        self.trace.note(self.queue.now_us(), Subject::NewCluster, || {
+            "nemesis: formats the cluster again".to_string()
+        });
         let founders = self.plan.limits.members.count();
         let voters = self.voter_positions();
         let borders = voters.iter().filter_map(|at| self.nodes[*at].border.as_ref());

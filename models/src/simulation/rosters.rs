@@ -2,13 +2,15 @@
 //! longer members.
 
 use super::border::node_at;
+use super::checks::Violation;
 use super::node::Node;
 use super::operator::address;
-use super::oracle::Violation;
 use super::plan::Fault;
 use super::queue::Event;
 use super::world::World;
+use node::kv::Store;
 use node::protocol::{Index, Input, Log, Member, Members, Refusal, Roster};
+use quorate_core::oracle::Oracle;
 
 /// The number of times that a change is requested before it is given up.
 const ATTEMPTS_MAX: u32 = 12;
@@ -24,12 +26,13 @@ impl World {
         }
     }
 
-    /// Takes the current disks of the founders for those of the first roster.
+    /// Takes the current disks of the founders for those of the first roster, and starts a new oracle.
     pub(super) fn record_founders(&mut self) {
         self.founders = self.plan.limits.members.clone();
         for at in 0..self.founders.count() {
             self.founders.identify(node_at(at), self.nodes[at].disk_id());
         }
+        self.oracle = Oracle::new(self.founders.list(), Store::with_limits(self.plan.sessions));
     }
 
     /// Draws the voters of the next roster, from one to seven.

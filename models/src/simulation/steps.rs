@@ -1,21 +1,24 @@
 //! The steps, starts and stops of nodes, and their effects on the world.
 
 use super::border::node_at;
+use super::checks::Violation;
 use super::disk::Disk;
 use super::lasting::Ailment;
 use super::level_2::Front;
 use super::link::File;
 use super::node::Node;
-use super::oracle::Violation;
 use super::plan::Fault;
 use super::queue::Event;
+use super::trace::Subject;
 use super::world::World;
+use crate::watchdog;
 use node::identity::{self, DiskId, Identity};
 use node::internal::Stored;
 use node::kv::Store;
 use node::memory;
 use node::protocol::invariants::Observed;
 use node::protocol::{Input, Record, Save, Timer, Write};
+use quorate_core::oracle::replica_text;
 use std::net::SocketAddr;
 
 impl World {
@@ -26,8 +29,12 @@ impl World {
             return Ok(());
         }
         self.trace.input(self.queue.now_us(), at, &input);
-        let stepped = node.memory.step(input, &mut self.output);
-        self.stepped(at, stepped.map_err(|broken| format!("n{}: {broken}", at + 1))?)
+        let watched = watchdog::Step::start();
+        let stepped = self.events.step(&mut node.memory, input, &mut self.output);
+        drop(watched);
+        let step = stepped
+            .map_err(|violation| format!("n{}: {}", at + 1, self.record_dispute(&violation)))?;
+        self.stepped(at, step)
     }
 
     /// Checks the step that a replica has taken, and carries out its output.
@@ -36,10 +43,19 @@ impl World {
         at: usize,
         (before, after): (Observed, Observed),
     ) -> Result<(), Violation> {
-        if let Some(replica) = self.nodes[at].replica() {
-            self.oracle.check_step(replica, &before, &after, self.output.elected)?;
+        let now_us = self.queue.now_us();
+        self.trace.changes(now_us, node_at(at), (before, after), self.output.elected);
+        if let Err(violation) = self.check_events(at) {
+            // The records of the wrong step are the last lines of the trace.
+            if let Some(write) = self.output.take_write() {
+                self.trace.write(now_us, node_at(at), &write.records);
+            }
+            return Err(violation);
         }
-        if let Some(reference) = &mut self.oracle.reference
+        if before.applied != after.applied {
+            self.compare_with_reference(at, before.applied, after.applied)?;
+        }
+        if let Some(reference) = &mut self.reference
             && (before.decided, before.applied) != (after.decided, after.applied)
         {
             self.tally.cases.add_all(&std::mem::take(&mut reference.cases));
@@ -69,10 +85,7 @@ impl World {
 
     fn write(&mut self, at: usize, write: Write) {
         let (now_us, node) = (self.queue.now_us(), &mut self.nodes[at]);
-        self.trace.note(now_us, || {
-            let records: Vec<String> = write.records.iter().map(Record::to_string).collect();
-            format!("n{} writes {}", at + 1, records.join("; "))
-        });
+        self.trace.write(now_us, node_at(at), &write.records);
         for record in &write.records {
             let installed = matches!(record, Record::Sync { snapshot: true, .. });
             self.tally.snapshots_installed += u64::from(installed);
@@ -191,10 +204,11 @@ impl World {
         (node.armed, node.synced_at_us, node.front) = ([false; 2], 0, Front::default());
         let replica = node.memory.replica.as_ref().expect("it has just started");
         let now_us = self.queue.now_us();
-        self.trace.note(now_us, || format!("n{} restarts: {:?}", at + 1, replica.status()));
-        if !node.is_former {
-            self.oracle.check_start(replica)?;
-        }
+        self.trace.note(now_us, Subject::Fault, || format!("starts: {}", replica_text(replica)));
+        self.events.record_start(replica);
+        let applied = Observed::of(replica).applied;
+        self.check_events(at)?;
+        self.compare_with_reference(at, applied, applied)?;
         self.carry_out(at);
         Ok(())
     }

@@ -1,44 +1,110 @@
 //! Records the steps of a run: always as a hash, and as text on request.
 
 use crate::hash::WordHasher;
-use node::kv::{Command, mvcc};
-use node::protocol::{Body, Input, Request};
-use std::collections::VecDeque;
+use node::kv::Store;
+use node::protocol::invariants::Observed;
+use node::protocol::{
+    Ballot, Body, Entries, Envelope, Index, Input, Message, NodeId, Record, Request, Timer,
+};
+use quorate_core::oracle::entry_text;
+use std::fmt;
 use std::hash::{Hash, Hasher};
+use std::ops::Range;
 
-/// The last steps of a run, and a hash of all of them.
+/// The steps of a run.
 #[derive(Clone, Default)]
 pub struct Trace {
     hasher: WordHasher,
-    lines: VecDeque<String>,
-    /// Lines are recorded only before this time in the run. With zero, none are.
-    until_us: u64,
+    /// None unless the text was requested.
+    lines: Option<Vec<Line>>,
 }
 
-const LINES_MAX: usize = 60;
+#[derive(Clone)]
+pub struct Line {
+    pub at_us: u64,
+    pub subject: Subject,
+    pub text: String,
+    /// Whether this is the input of a replica, and not one of its effects.
+    pub is_input: bool,
+}
+
+/// What a line is about.
+#[derive(Clone, PartialEq)]
+pub enum Subject {
+    /// Heartbeats, timers and completed syncs.
+    Routine,
+    /// A fault, an action of the operator, or the start of a node.
+    Fault,
+    /// The cluster is formatted again, so indexes and ballots start from zero.
+    NewCluster,
+    Client,
+    /// The start or the end of a leadership.
+    Election(Ballot),
+    /// The confirmation of a leadership for reads.
+    Confirmation(Ballot),
+    /// Entries that are sent or written, with the index of the first.
+    Entries(Ballot, Index, Entries),
+    /// Entries that are requested, decided, or covered by a snapshot.
+    Indexes(Ballot, Range<Index>),
+    /// The number of entries that a node acknowledges.
+    Accepted(Ballot, NodeId, Index),
+}
 
 impl Trace {
-    /// Creates a trace that keeps the last lines before `until_us`.
-    pub fn new(until_us: u64) -> Trace {
-        Trace { until_us, ..Trace::default() }
+    /// `has_text`: whether to record lines.
+    pub fn new(has_text: bool) -> Trace {
+        Trace { lines: has_text.then(Vec::new), ..Trace::default() }
     }
 
-    /// Records an input of a replica.
-    pub fn input(&mut self, now_us: u64, node: usize, input: &Input<'_>) {
-        (now_us, node).hash(&mut self.hasher);
+    /// Records an input of the replica at a position.
+    pub fn input(&mut self, at_us: u64, at: usize, input: &Input<'_>) {
+        (at_us, at).hash(&mut self.hasher);
         input.hash(&mut self.hasher);
-        self.note(now_us, || describe(node, input));
+        if let Some(lines) = &mut self.lines {
+            let (subject, text) = describe(NodeId(at as u16 + 1), input);
+            lines.push(Line { at_us, subject, text, is_input: true });
+        }
+    }
+
+    /// Records what a step has changed. `elected`: the ballot that the node has started to lead.
+    pub fn changes(
+        &mut self,
+        at_us: u64,
+        node: NodeId,
+        (before, after): (Observed, Observed),
+        elected: Option<Ballot>,
+    ) {
+        if let Some(ballot) = elected {
+            self.note(at_us, Subject::Election(ballot), || format!("{node} leads {ballot}"));
+        }
+        if before.decided < after.decided {
+            let subject = Subject::Indexes(after.accepted_ballot, before.decided..after.decided);
+            self.note(at_us, subject, || {
+                format!("{node} decides {}..{}", before.decided, after.decided)
+            });
+        }
+    }
+
+    /// Records that a node starts to write `records`.
+    pub fn write(&mut self, at_us: u64, node: NodeId, records: &[Record]) {
+        if self.lines.is_none() {
+            return;
+        }
+        for record in records {
+            self.note(at_us, subject_of_record(record), || format!("{node} writes {record}"));
+        }
     }
 
     /// Records a line of text.
-    pub fn note(&mut self, now_us: u64, line: impl FnOnce() -> String) {
-        if now_us >= self.until_us {
-            return;
+    pub fn note(&mut self, at_us: u64, subject: Subject, text: impl FnOnce() -> String) {
+        if let Some(lines) = &mut self.lines {
+            lines.push(Line { at_us, subject, text: text(), is_input: false });
         }
-        if self.lines.len() == LINES_MAX {
-            self.lines.pop_front();
-        }
-        self.lines.push_back(format!("{:>10.3} ms  {}", now_us as f64 / 1000.0, line()));
+    }
+
+    /// Continues with the hash of a discarded copy of the run. Its lines do not lead to the later steps.
+    pub fn take_hash(&mut self, copy: &Trace) {
+        self.hasher = copy.hasher;
     }
 
     /// A hash of all inputs of all replicas: the same for the same run, in every build.
@@ -46,34 +112,84 @@ impl Trace {
         self.hasher.finish()
     }
 
-    /// The last steps as text.
-    pub fn into_lines(self) -> Vec<String> {
-        self.lines.into()
+    /// All lines, in order; none unless they were requested.
+    pub fn into_lines(self) -> Vec<Line> {
+        self.lines.unwrap_or_default()
     }
 }
 
-fn describe(at: usize, input: &Input<'_>) -> String {
-    let node = at + 1;
+impl fmt::Display for Line {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:>10.3} ms  {}", self.at_us as f64 / 1000.0, self.text)
+    }
+}
+
+fn describe(node: NodeId, input: &Input<'_>) -> (Subject, String) {
     match input {
-        Input::Message(envelope) => envelope.to_string(),
-        Input::Timeout(timer) => format!("n{node} {timer:?}"),
-        Input::Synced(_) => format!("n{node} synced"),
-        Input::SnapshotSaved { index, .. } => format!("n{node} saved snapshot {index}"),
-        Input::Change(roster) => format!("n{node} changes to {roster}"),
-        Input::HandOver(None) => format!("n{node} is drained"),
-        Input::HandOver(Some(to)) => format!("n{node} hands over to {to}"),
+        Input::Message(envelope) => (subject_of_message(envelope), envelope.to_string()),
+        Input::Timeout(Timer::Heartbeat) => (Subject::Routine, format!("{node} sends heartbeats")),
+        Input::Timeout(Timer::Retransmit) => {
+            (Subject::Routine, format!("{node}'s retransmission timer fires"))
+        }
+        Input::Synced(_) => (Subject::Routine, format!("{node}'s oldest write is on disk")),
+        Input::SnapshotSaved { index, .. } => {
+            (Subject::Routine, format!("{node}'s snapshot of {index} is on disk"))
+        }
+        Input::Change(roster) => (Subject::Fault, format!("{node} changes to {roster}")),
+        Input::HandOver(None) => (Subject::Fault, format!("{node} is drained")),
+        Input::HandOver(Some(to)) => (Subject::Fault, format!("{node} hands over to {to}")),
         Input::Request(Request { client, number, body, .. }) => {
             let request = match body {
                 Body::Read(key) => format!("get {}", key.escape_ascii()),
-                Body::Write(entry) => {
-                    match (Command::decode(entry), mvcc::Command::decode(entry)) {
-                        (Ok(command), _) => command.to_string(),
-                        (_, Ok(command)) => format!("{command:?}"),
-                        _ => entry.escape_ascii().to_string(),
-                    }
-                }
+                Body::Write(entry) => entry_text::<Store>(entry),
             };
-            format!("c{client} -> n{node} #{number} {request}")
+            (Subject::Client, format!("c{client} -> {node} #{number} {request}"))
+        }
+    }
+}
+
+fn subject_of_message(envelope: &Envelope) -> Subject {
+    match envelope.message {
+        Message::Promise(report) | Message::Hello(report)
+            if report.accepted_ballot == report.promised =>
+        {
+            Subject::Accepted(report.promised, envelope.from, report.accepted)
+        }
+        Message::Promise(report) | Message::Hello(report) => Subject::Election(report.promised),
+        Message::Prepare { ballot }
+        | Message::Nack { promised: ballot }
+        | Message::AcceptSync { ballot, .. }
+        | Message::Lead { ballot, .. } => Subject::Election(ballot),
+        Message::Accept { ballot, index, ref entries, .. }
+        | Message::Pulled { ballot, index, ref entries, .. } => {
+            Subject::Entries(ballot, index, entries.clone())
+        }
+        Message::Accepted { ballot, accepted } => {
+            Subject::Accepted(ballot, envelope.from, accepted)
+        }
+        Message::Pull { ballot, from, end, .. } => Subject::Indexes(ballot, from..end),
+        Message::SnapshotPiece { accepted_ballot, index, offset: 0, .. } => {
+            Subject::Indexes(accepted_ballot, Index::ZERO..index)
+        }
+        Message::Confirm { ballot, .. } | Message::Confirmed { ballot, .. } => {
+            Subject::Confirmation(ballot)
+        }
+        Message::Decide { .. }
+        | Message::SnapshotPull { .. }
+        | Message::SnapshotPiece { .. }
+        | Message::HeartbeatRequest { .. }
+        | Message::HeartbeatReply { .. } => Subject::Routine,
+    }
+}
+
+fn subject_of_record(record: &Record) -> Subject {
+    match *record {
+        Record::Append { ballot, index, ref entries } => {
+            Subject::Entries(ballot, index, entries.clone())
+        }
+        Record::Promise(ballot) | Record::Sync { ballot, .. } => Subject::Election(ballot),
+        Record::Created { .. } | Record::Boot(_) | Record::Decided(_) | Record::Trim { .. } => {
+            Subject::Routine
         }
     }
 }

@@ -1,20 +1,23 @@
 //! One simulated cluster with its clients and its nemesis, in virtual time.
 
 use super::border::node_at;
+use super::checks::Violation;
 use super::client::{Client, Counter};
-use super::level_2::Callers;
+use super::excerpt::Dispute;
+use super::level_2::{Callers, Reference};
 use super::link::{File, Link};
 use super::network::{Active, Links};
 use super::node::Node;
 use super::operator::address;
-use super::oracle::{Oracle, Violation};
 use super::plan::{Fault, Plan};
 use super::queue::{Event, Queue};
 use super::tally::Tally;
-use super::trace::Trace;
+use super::trace::{Subject, Trace};
 use fastrand::Rng;
 use node::kv::Store;
-use node::protocol::{Ballot, Config, DiskId, Input, Member, Members, Output, Replica, Timer};
+use node::protocol::{Ballot, Config, Input, Members, Output, Replica, Timer};
+use quorate_consistency::check::Operation;
+use quorate_core::oracle::{Events, Oracle};
 use std::time::Instant;
 
 /// The state of a run.
@@ -30,7 +33,14 @@ pub struct World {
     /// The requests that were barriers, by their clients and ids.
     pub(super) barriers: std::collections::BTreeSet<(u64, u64)>,
     pub(super) ids: Counter,
-    pub(super) oracle: Oracle,
+    pub(super) oracle: Oracle<Store>,
+    /// The events of the step that is not checked yet.
+    pub(super) events: Events<Store>,
+    /// None unless the run goes to level 2.
+    pub(super) reference: Option<Reference>,
+    /// The operations of all clients, each with its key.
+    pub(super) history: Vec<(u8, Operation<Option<u64>>)>,
+    pub(super) dispute: Dispute,
     pub(super) tally: Tally,
     pub(super) trace: Trace,
     pub(super) output: Output<Store>,
@@ -53,9 +63,8 @@ const SWEEP_EVENTS: u64 = 512;
 const EVENTS_MAX: u64 = 3_000_000;
 
 impl World {
-    /// Creates a cluster whose nodes have not started yet. Its trace keeps the last steps before
-    /// `traced_until_us`.
-    pub fn new(mut plan: Plan, mut random: Rng, traced_until_us: u64) -> World {
+    /// Creates a cluster whose nodes have not started yet. `is_traced`: whether to record its steps as text.
+    pub fn new(mut plan: Plan, mut random: Rng, is_traced: bool) -> World {
         let founders = plan.limits.members.count();
         plan.known = (0..founders).collect();
         let (file, epoch): (File, _) =
@@ -73,9 +82,13 @@ impl World {
             callers: Callers::default(),
             barriers: Default::default(),
             ids,
-            oracle: Oracle::default(),
+            oracle: Oracle::new(&[], Store::default()),
+            events: Events::default(),
+            reference: None,
+            history: Vec::new(),
+            dispute: Dispute::default(),
             tally: Tally::default(),
-            trace: Trace::new(traced_until_us),
+            trace: Trace::new(is_traced),
             output: Output::default(),
             epoch,
             founders: plan.limits.members.clone(),
@@ -109,17 +122,6 @@ impl World {
         }
         self.check_history()?;
         Ok(self.tally())
-    }
-
-    /// Ends the operations in progress, and checks and forgets all operations so far.
-    pub(super) fn check_history(&mut self) -> Result<(), Violation> {
-        let now_us = self.queue.now_us();
-        for client in self.clients.iter_mut().filter(|client| client.waiting_since().is_some()) {
-            self.oracle.history.extend(client.restart(None, now_us, &mut self.ids));
-        }
-        self.tally.operations += self.oracle.history.len() as u64;
-        self.tally.histories_undecided += u64::from(self.oracle.check_history()?);
-        Ok(())
     }
 
     /// Starts all nodes and clients.
@@ -171,13 +173,13 @@ impl World {
 
     /// The number of decided entries so far.
     pub fn decided_count(&self) -> u64 {
-        self.oracle.decided_count()
+        self.oracle.decided().len() as u64
     }
 
     /// The counts so far.
     pub fn tally(&self) -> Tally {
-        let (virtual_us, decided) = (self.queue.now_us(), self.oracle.decided_count());
-        let operations = self.tally.operations + self.oracle.history.len() as u64;
+        let (virtual_us, decided) = (self.queue.now_us(), self.decided_count());
+        let operations = self.tally.operations + self.history.len() as u64;
         Tally { seeds: 1, virtual_us, decided, operations, ..self.tally.clone() }
     }
 
@@ -201,8 +203,7 @@ impl World {
     pub(super) fn has_formed(&self) -> bool {
         let founders = &self.nodes[..self.founders.count()];
         let knows = |node: &&Node| node.disk.identity.record.is_admitted;
-        founders.iter().filter(knows).count() >= self.founders.quorum()
-            || self.oracle.decided_count() > 0
+        founders.iter().filter(knows).count() >= self.founders.quorum() || self.decided_count() > 0
     }
 
     /// The position of the node that leads under the highest ballot.
@@ -361,20 +362,8 @@ impl World {
         None
     }
 
-    /// Checks all nodes together.
-    pub(super) fn sweep(&self) -> Result<(), Violation> {
-        let mut replicas: Vec<_> = self.nodes.iter().filter_map(Node::replica).collect();
-        // The oracle takes the members of a roster from the first replica, which should know all their disks.
-        let is_unknown = |member: &Member| member.disk == DiskId::FOUNDER;
-        replicas.sort_by_key(|replica| replica.config().members.list().iter().any(is_unknown));
-        let current = self.nodes.iter().filter(|node| !node.is_former);
-        let disks: Vec<_> =
-            current.map(|node| (node.disk_id(), &node.memory.disk.durable)).collect();
-        self.oracle.sweep(&replicas, &disks)
-    }
-
-    /// Adds a line to the trace.
+    /// Adds a fault or an action of the operator to the trace.
     pub(super) fn note(&mut self, line: impl FnOnce() -> String) {
-        self.trace.note(self.queue.now_us(), line);
+        self.trace.note(self.queue.now_us(), Subject::Fault, line);
     }
 }

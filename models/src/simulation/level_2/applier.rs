@@ -1,10 +1,11 @@
 //! The thread that applies costly entries. Its result arrives after a delay, in which the replica may crash,
 //! install a snapshot, get another leader or enter another roster.
 
+use super::super::checks::Violation;
 use super::super::lasting::Ailment;
-use super::super::oracle::Violation;
 use super::super::queue::Event;
 use super::super::tally::Case;
+use super::super::trace::Subject;
 use super::super::world::World;
 use node::kv::{Reply, Store};
 use node::protocol::invariants::Observed;
@@ -60,7 +61,9 @@ impl World {
             self.tally.cases.count(Case::OffloadCrashed);
             return Ok(());
         }
-        self.note(|| format!("n{} has applied entry {index} in another thread", at + 1));
+        self.trace.note(self.queue.now_us(), Subject::Routine, || {
+            format!("n{} has applied entry {index} in another thread", at + 1)
+        });
         let replica = self.nodes[at].memory.replica.as_mut().expect("it has not stopped");
         let (before, cases) = (Observed::of(replica), &mut self.tally.cases);
         cases.add(Case::OffloadElection, before.promised != left.promised);
@@ -68,6 +71,7 @@ impl World {
         cases.add(Case::OffloadRoster, has_entered);
         cases.add(Case::OffloadSnapshot, before.applied > index && !has_entered);
         replica.applied_elsewhere(index, result, &mut self.output);
+        self.events.record_step(&before, replica, &self.output);
         let after = Observed::of(replica);
         self.stepped(at, (before, after))
     }

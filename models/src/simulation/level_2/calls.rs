@@ -1,9 +1,9 @@
 //! The requests of level 2. The clients send them between their other operations, with the same sessions,
 //! retries and deadlines.
 
+use super::super::checks::Violation;
 use super::super::client::Call;
 use super::super::exchange::{Body, Request};
-use super::super::oracle::Violation;
 use super::super::plan::Level2;
 use super::super::tally::Case;
 use super::super::world::World;
@@ -45,7 +45,7 @@ impl World {
     /// Lets an idle client start a call, if it draws one. Returns whether it has.
     pub fn start_call(&mut self, client: usize) -> bool {
         let now_us = self.queue.now_us();
-        let (Some(level_2), Some(reference)) = (&self.plan.level_2, &self.oracle.reference) else {
+        let (Some(level_2), Some(reference)) = (&self.plan.level_2, &self.reference) else {
             return false;
         };
         let (&Level2 { from_us, history_bytes, .. }, revision) = (level_2, reference.revision());
@@ -63,9 +63,7 @@ impl World {
             (_, 4..9) if revision == 0 => {
                 (Started::Upgrade, Call::Upgrade(Upgrade { history_bytes }))
             }
-            (_, 4..6) => {
-                (Started::Barrier { decided: Index(self.oracle.decided_count()) }, Call::Barrier)
-            }
+            (_, 4..6) => (Started::Barrier { decided: Index(self.decided_count()) }, Call::Barrier),
             _ => write(self.draw_operation(revision)),
         };
         self.callers.calls[client] = Some(started);
@@ -75,8 +73,7 @@ impl World {
 
     /// Records in the reference what a command of level 2 that a client sends stands for.
     pub fn notice_command(&mut self, client: usize, request: &Request) {
-        let (Some(reference), Body::Write(entry)) = (&mut self.oracle.reference, &request.body)
-        else {
+        let (Some(reference), Body::Write(entry)) = (&mut self.reference, &request.body) else {
             return;
         };
         let Ok(Command { session, number, operation, .. }) = Command::decode(entry) else { return };
@@ -99,7 +96,7 @@ impl World {
         client: usize,
         result: Result<Receipt, Unfinished>,
     ) -> Result<(), Violation> {
-        if self.oracle.reference.is_none() {
+        if self.reference.is_none() {
             self.callers.unchecked = Some(result);
             return Ok(());
         }
@@ -151,7 +148,7 @@ impl World {
 
     /// Checks that commands of which a client has concluded that they never run have not, and never do.
     fn forbid(&mut self, tickets: &[Ticket]) -> Result<(), Violation> {
-        let reference = self.oracle.reference.as_mut().expect("only then are calls checked");
+        let reference = self.reference.as_mut().expect("only then are calls checked");
         tickets.iter().try_for_each(|ticket| reference.forbid(*ticket))
     }
 

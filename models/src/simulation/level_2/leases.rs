@@ -1,7 +1,7 @@
 //! The timers of leases on every node. No expiry may be proposed early, and an abandoned lease must end.
 
+use super::super::checks::Violation;
 use super::super::convergence::HEALED_TIMEOUTS_MAX;
-use super::super::oracle::Violation;
 use super::super::tally::Case;
 use super::super::world::World;
 use super::calls::TTL_S_MAX;

@@ -43,7 +43,7 @@ pub use applier::Applied;
 pub use calls::encoded;
 pub use reference::{ALL, Reference, same};
 
-use super::oracle::Violation;
+use super::checks::Violation;
 use super::tally::Case;
 use super::world::World;
 use node::internal::Unfinished;
@@ -78,7 +78,7 @@ impl World {
     /// Prepares the clients and the oracle, if the run goes to level 2.
     pub(super) fn start_callers(&mut self) {
         if self.plan.level_2.is_some() {
-            self.oracle.reference = Some(Reference::new(self.plan.sessions));
+            self.reference = Some(Reference::new(self.plan.sessions));
             self.callers.calls = vec![None; self.plan.clients];
             self.start_watchers();
         }
@@ -86,7 +86,7 @@ impl World {
 
     /// Checks that a converged cluster ends its leases and completes its watches.
     pub(super) fn finish_calls(&mut self) -> Result<(), Violation> {
-        if self.oracle.reference.is_none() {
+        if self.reference.is_none() {
             return Ok(());
         }
         self.await_expiries()?;
@@ -95,7 +95,7 @@ impl World {
 
     /// Whether the upgrade is decided.
     pub(super) fn is_at_level_2(&self) -> bool {
-        self.oracle.reference.as_ref().is_some_and(|reference| reference.revision() > 0)
+        self.reference.as_ref().is_some_and(|reference| reference.revision() > 0)
     }
 
     /// At some ticks, lets a node drop what is compacted or exceeds its history.
@@ -110,6 +110,6 @@ impl World {
     }
 
     fn reference(&self) -> &Reference {
-        self.oracle.reference.as_ref().expect("only runs with a reference have calls")
+        self.reference.as_ref().expect("only runs with a reference have calls")
     }
 }

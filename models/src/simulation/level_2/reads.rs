@@ -1,7 +1,7 @@
 //! Reads of one node's store, once that node has the entries that a receipt names: linearizable reads after
 //! a barrier, and rebuilt replies to transactions.
 
-use super::super::oracle::Violation;
+use super::super::checks::Violation;
 use super::super::tally::Case;
 use super::super::world::World;
 use super::naive::{Random, random};

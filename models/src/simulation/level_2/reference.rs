@@ -4,7 +4,7 @@
 //! It takes an operation of level 2 from the client that sent it, and only the ticket from the log. So an
 //! error in the encoding or in the parts shows as a difference.
 
-use super::super::oracle::Violation;
+use super::super::checks::Violation;
 use super::super::tally::{Case, Cases};
 use super::naive::model::Model;
 use node::kv::mvcc::{
@@ -14,7 +14,7 @@ use node::kv::mvcc::{
 use node::kv::{self, Store};
 use node::protocol::Index;
 use node::session::{Limits, SessionId};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 /// The session and the number of a command.
@@ -30,6 +30,8 @@ pub struct Reference {
     model: Model,
     /// The state after each number of entries.
     states: Vec<State>,
+    /// The numbers of entries after which a store was compared in full.
+    compared: BTreeSet<Index>,
     sessions: BTreeMap<SessionId, Session>,
     sessions_max: usize,
     /// The operations that have not run yet, with the time at which each was first sent.
@@ -63,6 +65,7 @@ impl Reference {
         Reference {
             model: Model::new(),
             states: vec![State::default()],
+            compared: BTreeSet::new(),
             sessions: BTreeMap::new(),
             sessions_max: limits.sessions_max as usize,
             sent: BTreeMap::new(),
@@ -139,13 +142,12 @@ impl Reference {
         self.states.push(state);
     }
 
-    /// Compares a store that has just gone from `before` to `applied` entries. `is_first`: whether no store
-    /// had this number before. The others have its digest, which covers all but the history.
+    /// Compares a store that has just gone from `before` to `applied` entries. Only the first store with this
+    /// number is compared in full. The others have its digest, which covers all but the history.
     pub fn compare(
         &mut self,
         store: &Store,
         (before, applied): (Index, Index),
-        is_first: bool,
     ) -> Result<(), Violation> {
         let State { revision, floor, leases } = &self.states[applied.0 as usize];
         same("revision", store.view().map_or(0, |view| view.revision()), *revision)?;
@@ -162,7 +164,7 @@ impl Reference {
             }
             self.cases.count(Case::Revision);
         }
-        if is_first {
+        if self.compared.insert(applied) {
             let renewals = view.leases_from(Index::ZERO).map(|(id, lease)| (id, lease.renewed_at));
             same("leases", &renewals.collect(), leases.as_ref())?;
             same("floor", view.floor(), *floor)?;

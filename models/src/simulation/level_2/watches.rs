@@ -1,6 +1,6 @@
 //! Clients that watch keys. Each reads from one node at its own pace, and resumes at any other one.
 
-use super::super::oracle::Violation;
+use super::super::checks::Violation;
 use super::super::queue;
 use super::super::tally::{Case, Cases};
 use super::super::world::World;
@@ -26,7 +26,7 @@ pub struct Watcher {
 impl World {
     /// Lets a watcher get its next response, from the same node or from another one.
     pub fn poll_watch(&mut self, watcher: usize) -> Result<(), Violation> {
-        let Some(reference) = &self.oracle.reference else { return Ok(()) };
+        let Some(reference) = &self.reference else { return Ok(()) };
         let pause_us = self.random.u64(0..PAUSE_US_MAX) >> self.random.u32(0..3);
         self.queue.after(pause_us, queue::Event::Watch(watcher));
         let watcher = &mut self.callers.watchers[watcher];
@@ -61,7 +61,7 @@ impl World {
 
     /// Checks that one more response of the leader brings each watcher to its revision.
     pub(super) fn complete_watches(&mut self) -> Result<(), Violation> {
-        let (Some(at), Some(reference)) = (self.leader(), &self.oracle.reference) else {
+        let (Some(at), Some(reference)) = (self.leader(), &self.reference) else {
             return Ok(());
         };
         let node = &self.nodes[at];
