@@ -1,14 +1,18 @@
 //! The model that all searches use except those of `store` and `course`: a cluster whose clients
 //! append single letters and wait for no reply.
 
-use crate::check::{CheckedModel, Control};
-use crate::cluster::properties::always;
-use crate::cluster::{Action, Bounds, Chain, NO_SETUP, Setup, World, display};
+use crate::check::{CheckedModel, Control, INVARIANTS};
+use crate::cluster::{
+    self, Action, Bounds, Chain, NO_SETUP, Setup, Stepped, Transition, World, display,
+};
 use crate::diagram::{Event, draw};
 use crate::explore::examples::ActionKind;
 use crate::explore::nodes::NodeRow;
 use crate::overrides::Overrides;
+use crate::reductions::{Reductions, Selection};
 use crate::search::{Search, Size};
+use crate::walk::{Choice, WalkedModel};
+use quorate_core::oracle::Violation;
 use stateright::{Model, Path, Property};
 use std::fmt;
 
@@ -24,7 +28,21 @@ pub struct AppendModel {
     pub setup: Setup,
     /// Properties of this search, in addition to the invariants.
     pub properties: fn() -> Vec<ModelProperty>,
-    pub control: Control,
+    control: Control,
+    reductions: Reductions<Transition<Chain>>,
+}
+
+impl AppendModel {
+    /// Creates a model without a setup and without goals.
+    pub fn new(bounds: Bounds) -> AppendModel {
+        AppendModel {
+            bounds,
+            setup: NO_SETUP,
+            properties: Vec::new,
+            control: Control::default(),
+            reductions: Reductions::default(),
+        }
+    }
 }
 
 impl Model for AppendModel {
@@ -32,18 +50,18 @@ impl Model for AppendModel {
     type Action = Action;
 
     fn init_states(&self) -> Vec<World<Chain>> {
-        let initial = Chain::default();
-        vec![self.setup.after(World::new(&self.bounds, &initial), &self.bounds, &initial)]
+        vec![self.setup.after(World::new(&self.bounds), &self.bounds)]
     }
 
     fn actions(&self, state: &World<Chain>, actions: &mut Vec<Action>) {
-        if !self.control.is_stopped() {
-            state.actions(&self.bounds, actions);
+        if !self.control.is_stopped() && state.broken.is_none() {
+            state.local_actions(&self.bounds, actions);
+            state.deliveries(actions);
         }
     }
 
     fn next_state(&self, state: &World<Chain>, action: Action) -> Option<World<Chain>> {
-        state.next(&self.bounds, &Chain::default(), &action).map(|(next, _)| next)
+        self.step(state, &action).next
     }
 
     fn format_step(&self, state: &World<Chain>, action: Action) -> Option<String> {
@@ -62,7 +80,8 @@ impl Model for AppendModel {
     }
 
     fn properties(&self) -> Vec<Property<AppendModel>> {
-        let mut all = always::<Chain, _, _>();
+        let mut all =
+            vec![Property::always(INVARIANTS, |_, world: &World<Chain>| world.broken.is_none())];
         all.extend((self.properties)());
         self.control.select(all)
     }
@@ -71,6 +90,18 @@ impl Model for AppendModel {
 impl CheckedModel for AppendModel {
     fn control(&mut self) -> &mut Control {
         &mut self.control
+    }
+
+    fn reduce(&mut self, selection: Selection) {
+        self.reductions = Reductions::new(selection);
+    }
+
+    fn invariants(&self) -> Vec<&'static str> {
+        cluster::invariants::<Chain>()
+    }
+
+    fn broken<'a>(&self, state: &'a World<Chain>) -> Option<&'a Violation> {
+        state.broken.as_deref()
     }
 
     fn nodes(&self, state: &World<Chain>) -> Vec<NodeRow> {
@@ -86,31 +117,50 @@ impl CheckedModel for AppendModel {
     }
 }
 
-/// Creates a search that starts with a new cluster. `pinned`: the number of states that it must
-/// visit.
+impl WalkedModel for AppendModel {
+    type Machine = Chain;
+
+    fn bounds(&self) -> &Bounds {
+        &self.bounds
+    }
+
+    fn world(state: &World<Chain>) -> &World<Chain> {
+        state
+    }
+
+    fn local_actions(&self, state: &World<Chain>, actions: &mut Vec<Action>) {
+        state.local_actions(&self.bounds, actions);
+    }
+
+    fn step(&self, state: &World<Chain>, action: &Action) -> Stepped<World<Chain>, Chain> {
+        state.step(&self.bounds, &self.reductions, action)
+    }
+
+    fn choice(action: &Action) -> Choice<'_> {
+        Choice::Cluster(action)
+    }
+}
+
+/// Creates a search that starts with a new cluster.
 pub fn search(
     overrides: &Overrides,
     size: Size,
-    pinned: usize,
     bounds: Bounds,
     properties: fn() -> Vec<ModelProperty>,
 ) -> Search {
-    search_after(NO_SETUP, overrides, size, pinned, bounds, properties)
+    search_after(NO_SETUP, overrides, size, bounds, properties)
 }
 
-/// Creates a search that starts after `setup`. `pinned`: the number of states that it must visit.
+/// Creates a search that starts after `setup`.
 pub fn search_after(
     setup: Setup,
     overrides: &Overrides,
     size: Size,
-    pinned: usize,
     bounds: Bounds,
     properties: fn() -> Vec<ModelProperty>,
 ) -> Search {
-    let has_setup = !setup.moves.is_empty();
-    let (bounds, control) = (overrides.apply(bounds), Control::default());
-    let model = AppendModel { bounds, setup, properties, control };
-    Search { has_setup, ..Search::new(size, Some(pinned), model) }
+    let model = AppendModel { setup, properties, ..AppendModel::new(overrides.apply(bounds)) };
+    Search { needs_own_nodes: !setup.moves.is_empty(), ..Search::new(size, model) }
 }
 
 impl fmt::Display for AppendModel {

@@ -10,7 +10,7 @@ pub struct Entry {
     /// The statement that the model proves, in one line.
     pub proves: &'static str,
     /// The searches, smallest first.
-    pub searches: fn(&Overrides) -> Vec<Search>,
+    searches: fn(&Overrides) -> Vec<Search>,
     /// Options that the model does not support, each with the reason.
     pub unsupported: &'static [(&'static str, &'static str)],
 }
@@ -66,16 +66,65 @@ pub const MODELS: [Entry; 7] = [
     },
 ];
 
+/// The numbers of states when the tests last recorded them. They order searches and show progress; no verdict
+/// depends on them.
+const COUNTS: &str = include_str!("../tests/models/counts.tsv");
+
+/// Returns the model with this name, or all, if they support the overrides. The error is one line.
+pub fn entries(name: &str, overrides: &Overrides) -> Result<Vec<&'static Entry>, String> {
+    let name = if name == "paxos" { "replication" } else { name };
+    let entries: Vec<&Entry> =
+        MODELS.iter().filter(|entry| name == "all" || name == entry.name).collect();
+    if entries.is_empty() {
+        let names: Vec<&str> = MODELS.iter().map(|entry| entry.name).collect();
+        return Err(format!(
+            "unknown model `{}`; choose one of {}",
+            name.escape_debug(),
+            names.join(", ")
+        ));
+    }
+    for entry in &entries {
+        overrides.check_support(entry.name, entry.unsupported)?;
+    }
+    Ok(entries)
+}
+
+impl Entry {
+    /// Returns the searches with `overrides`, without duplicates. Leaves out those that need other nodes.
+    pub fn searches(&self, overrides: &Overrides) -> Vec<Search> {
+        let mut searches: Vec<Search> = Vec::new();
+        for search in (self.searches)(overrides) {
+            if search.needs_own_nodes && overrides.nodes.is_some() {
+                eprintln!(
+                    "skipped, because its setup needs its own number of nodes: {}",
+                    search.bounds
+                );
+            } else if searches.iter().all(|other| other.bounds != search.bounds) {
+                searches.push(Search { states: self.recorded_states(&search.bounds), ..search });
+            }
+        }
+        searches
+    }
+
+    fn recorded_states(&self, bounds: &str) -> Option<usize> {
+        let label = format!("\t{}\t{bounds}", self.name);
+        COUNTS.lines().find_map(|line| line.strip_suffix(&label)?.parse().ok())
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::search::Size;
 
     #[test]
-    fn gate_runs_every_search_of_less_than_a_million_states() {
-        for search in MODELS.iter().flat_map(|entry| (entry.searches)(&Overrides::default())) {
-            let is_small = search.pinned.is_none_or(|states| states < 1_000_000);
-            assert_eq!(search.size == Size::Small, is_small, "{}", search.bounds);
+    fn each_search_without_a_fault_has_a_recorded_count() {
+        for search in MODELS.iter().flat_map(|entry| entry.searches(&Overrides::default())) {
+            assert_eq!(
+                search.states.is_some(),
+                search.expected_violation.is_none(),
+                "{}",
+                search.bounds
+            );
         }
     }
 

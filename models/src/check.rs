@@ -1,10 +1,12 @@
 //! Searches a model until all states are visited or a limit is reached, and reports which.
 
+use crate::counterexample::{Blame, Counterexample};
 use crate::explore::examples::ActionKind;
 use crate::explore::nodes::NodeRow;
 use crate::memory::{held_bytes, peak_bytes};
-use serde::Serialize;
-use stateright::{Checker, CheckerBuilder, Expectation, HasDiscoveries, Model, Path, Property};
+use crate::reductions::Selection;
+use quorate_core::oracle::Violation;
+use stateright::{Checker, CheckerBuilder, Expectation, HasDiscoveries, Model, Property};
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::hash::Hash;
@@ -33,11 +35,27 @@ impl Control {
     }
 }
 
+/// The one property that stands for all [invariants](CheckedModel::invariants) of a model.
+pub const INVARIANTS: &str = "all invariants of the protocol";
+
 /// A model that can be checked, and whose paths can be described.
 pub trait CheckedModel:
     Model<State: States, Action: Actions> + Clone + Send + Sync + 'static
 {
     fn control(&mut self) -> &mut Control;
+    /// Switches reductions on. They must keep the actions of each state, and their order.
+    fn reduce(&mut self, selection: Selection);
+
+    /// The names of the invariants that [`INVARIANTS`] stands for.
+    fn invariants(&self) -> Vec<&'static str> {
+        Vec::new()
+    }
+
+    /// The invariant that `state` breaks.
+    fn broken<'a>(&self, _state: &'a Self::State) -> Option<&'a Violation> {
+        None
+    }
+
     /// Describes a path, one line for each action and each effect.
     fn describe(&self, path: &[(Self::State, Option<Self::Action>)]) -> Vec<String>;
 
@@ -64,20 +82,15 @@ pub trait CheckedModel:
 
 pub type Legend = &'static [(&'static str, &'static str)];
 
-/// The faulty step of a counterexample.
-#[derive(Serialize)]
-pub struct Blame {
-    /// Its number, from 1.
-    pub step: usize,
-    pub explanation: String,
-}
-
-/// A step of a counterexample, for a page.
-#[derive(Serialize)]
-pub struct Frame {
-    pub action: String,
-    /// What it changes, and the state afterwards.
-    pub outcome: String,
+/// The names of the invariants and other properties that `state` violates.
+pub fn violated<M: CheckedModel>(model: &M, state: &M::State) -> Vec<&'static str> {
+    let mut names = Vec::from_iter(model.broken(state).map(|violation| violation.property));
+    for Property { expectation, name, condition } in model.properties() {
+        if expectation == Expectation::Always && name != INVARIANTS && !condition(model, state) {
+            names.push(name);
+        }
+    }
+    names
 }
 
 /// The traits that the model checker needs of states.
@@ -106,11 +119,14 @@ pub struct Report {
     /// If a limit stopped the search: all states within this many actions of the start were
     /// visited.
     pub complete_depth: Option<usize>,
-    pub violations: Vec<Violation>,
-    pub properties: Vec<(Expectation, &'static str)>,
-    /// `sometimes` properties for which no example was found.
+    pub violations: Vec<Counterexample>,
+    /// What must hold in every state.
+    pub properties: Vec<&'static str>,
+    /// What must hold in some state.
+    pub goals: Vec<&'static str>,
+    /// The goals for which no example was found.
     pub missing: Vec<&'static str>,
-    /// For the other `sometimes` properties, the address of an example in the explorer.
+    /// For the other goals, the address of an example in the explorer.
     pub examples: BTreeMap<&'static str, String>,
     /// Number of different states visited.
     pub states: usize,
@@ -123,22 +139,6 @@ pub struct Report {
     pub memory_bytes: u64,
     /// Memory growth of this process during the search.
     pub grown_bytes: u64,
-}
-
-/// A property that does not hold.
-#[derive(Serialize)]
-pub struct Violation {
-    pub property: &'static str,
-    /// Number of actions on the shortest path found.
-    pub length: usize,
-    /// The path, described line by line.
-    pub steps: Vec<String>,
-    pub blame: Option<Blame>,
-    pub frames: Vec<Frame>,
-    /// The path as SVG.
-    pub diagram: String,
-    /// The path in the addresses of the explorer.
-    pub address: String,
 }
 
 /// The progress of a running search.
@@ -169,7 +169,13 @@ pub fn check<M: CheckedModel>(
     // The first path to a violation may not be the shortest, so each violated property is searched
     // again, alone and breadth first.
     for violation in &mut found.violations {
-        let again = search(model, limits, Some(violation.property), watch);
+        let is_own = model.properties().iter().any(|property| property.name == violation.property);
+        let again = search(
+            model,
+            limits,
+            Some(if is_own { violation.property } else { INVARIANTS }),
+            watch,
+        );
         if let Some(shorter) = again.violations.into_iter().find(|v| v.length < violation.length) {
             *violation = shorter;
         }
@@ -183,25 +189,28 @@ fn search<M: CheckedModel>(
     only: Option<&'static str>,
     watch: &mut Watch<'_>,
 ) -> Report {
-    let mut model = model.clone();
-    *model.control() = Control { only, ..Control::default() };
-    let stop = Arc::clone(&model.control().stop);
+    let mut reduced = model.clone();
+    reduced.reduce(Selection::ALL);
+    *reduced.control() = Control { only, ..Control::default() };
+    let stop = Arc::clone(&reduced.control().stop);
     let started = Instant::now();
-    let builder = model.checker().threads(limits.threads).finish_when(HasDiscoveries::AnyFailures);
+    let builder =
+        reduced.checker().threads(limits.threads).finish_when(HasDiscoveries::AnyFailures);
     match (limits.depth, only) {
         (Some(depth), _) => {
             // stateright counts depth from one, and does not check the states at the maximum depth.
             let checker = builder.target_max_depth(depth + 2).spawn_bfs();
-            finish(checker, limits, (started, &stop), watch)
+            finish(model, checker, limits, (started, &stop), watch)
         }
         (None, Some(_)) => {
-            finish(CheckerBuilder::spawn_bfs(builder), limits, (started, &stop), watch)
+            finish(model, CheckerBuilder::spawn_bfs(builder), limits, (started, &stop), watch)
         }
-        (None, None) => finish(builder.spawn_dfs(), limits, (started, &stop), watch),
+        (None, None) => finish(model, builder.spawn_dfs(), limits, (started, &stop), watch),
     }
 }
 
 fn finish<M: CheckedModel>(
+    model: &M,
     mut checker: impl Checker<M>,
     limits: &Limits,
     (started, stop): (Instant, &AtomicBool),
@@ -238,7 +247,7 @@ fn finish<M: CheckedModel>(
         limits.depth.filter(|_| limits.threads == 1).map(|_| checker.max_depth().saturating_sub(2));
     let complete_depth = if truncated.is_some() { above } else { depth };
     let truncated = truncated.or(depth.map(|depth| format!("depth {depth}")));
-    report(&checker, (truncated, complete_depth), (took, grown_bytes))
+    report(model, &checker, (truncated, complete_depth), (took, grown_bytes))
 }
 
 impl Limits {
@@ -254,30 +263,39 @@ impl Limits {
     }
 }
 
+/// `model`: the model without reductions, in which paths are described.
 fn report<M: CheckedModel>(
+    model: &M,
     checker: &impl Checker<M>,
     (truncated, complete_depth): (Option<String>, Option<usize>),
     (took, grown_bytes): (Duration, u64),
 ) -> Report {
     let mut discoveries = checker.discoveries();
-    let (mut violations, mut missing) = (Vec::new(), Vec::new());
+    let mut properties = Vec::new();
+    let mut violations = Vec::new();
+    let mut goals = Vec::new();
     let mut examples = BTreeMap::new();
-    let properties = checker.model().properties();
-    for Property { expectation, name, .. } in &properties {
-        match (expectation, discoveries.remove(name)) {
-            (Expectation::Sometimes, None) => missing.push(*name),
-            (Expectation::Sometimes, Some(path)) => {
-                examples.insert(*name, path.encode(checker.model()));
-            }
-            (_, None) => {}
-            (_, Some(path)) => violations.push(violation(checker.model(), name, path)),
+    for Property { expectation, name, .. } in checker.model().properties() {
+        let path = discoveries.remove(name);
+        if expectation == Expectation::Sometimes {
+            goals.push(name);
+            examples.extend(path.map(|path| (name, path.encode(checker.model()))));
+            continue;
+        }
+        properties.extend(if name == INVARIANTS { model.invariants() } else { vec![name] });
+        if let Some(path) = path {
+            violations.push(
+                Counterexample::of(model, &path.into_actions()).expect("reductions keep the paths"),
+            );
         }
     }
+    let missing = goals.iter().copied().filter(|goal| !examples.contains_key(goal)).collect();
     Report {
         truncated,
         complete_depth,
         violations,
-        properties: properties.into_iter().map(|p| (p.expectation, p.name)).collect(),
+        properties,
+        goals,
         missing,
         examples,
         states: checker.unique_state_count(),
@@ -286,28 +304,5 @@ fn report<M: CheckedModel>(
         took,
         memory_bytes: peak_bytes(),
         grown_bytes,
-    }
-}
-
-fn violation<M: CheckedModel>(
-    model: &M,
-    property: &'static str,
-    path: Path<M::State, M::Action>,
-) -> Violation {
-    let (address, diagram) = (path.encode(model), model.as_svg(path.clone()).unwrap_or_default());
-    let path = path.into_vec();
-    let frame = |(state, action): &(M::State, Option<M::Action>)| {
-        let outcome = model.format_step(state, action.clone()?)?;
-        Some(Frame { action: model.format_action(action.as_ref()?), outcome })
-    };
-    let (frames, blame) = (path.iter().filter_map(frame).collect(), model.blame(&path));
-    Violation {
-        property,
-        length: path.len() - 1,
-        steps: model.describe(&path),
-        blame,
-        frames,
-        diagram,
-        address,
     }
 }

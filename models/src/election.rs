@@ -30,7 +30,7 @@ fn elected() -> Vec<ModelProperty> {
         }),
         ModelProperty::sometimes("a replica is elected", |_, world| world.replicas().any(leads)),
         ModelProperty::sometimes("a replica reports that it sees its leader", |_, world| {
-            world.network.iter().any(|sent| match sent.envelope.message {
+            world.network.in_transit().any(|sent| match sent.message {
                 Message::HeartbeatReply { leader, sees_leader, .. } => {
                     leader.is_raised() && sees_leader
                 }
@@ -71,10 +71,7 @@ fn missed() -> Vec<ModelProperty> {
             })
         }),
         ModelProperty::sometimes("the hub learns of the leadership that it missed", |_, world| {
-            world.network.iter().any(|sent| match sent.envelope.message {
-                Message::Nack { promised } => sent.arrived && promised == MISSED,
-                _ => false,
-            })
+            world.node(NodeId(1)).replica.as_ref().is_some_and(|hub| hub.status().leader == MISSED)
         }),
         ModelProperty::sometimes("the hub is elected with a higher ballot", |_, world| {
             let elected =
@@ -115,11 +112,11 @@ const MISSED_LEADER: Setup = Setup {
 const OUTDATED_HUB: &[(u16, u16)] = &[(1, 2), (1, 3)];
 
 pub fn searches(overrides: &Overrides) -> Vec<Search> {
-    let bounds = |nodes, links, heartbeats, duplicates| {
+    let bounds = |nodes, links: &[(u16, u16)], heartbeats, duplicates| {
         let budget = Budget { heartbeats, duplicates, ..Budget::default() };
         let candidates = (1..=nodes).collect();
         let elections = Elections::ByHeartbeat;
-        Bounds { nodes, candidates, elections, links, ..Bounds::new(budget) }
+        Bounds { nodes, candidates, elections, links: links.to_vec(), ..Bounds::new(budget) }
     };
     let outdated_hub = Bounds {
         elections: Elections::ByHeartbeatAndNack,
@@ -127,12 +124,12 @@ pub fn searches(overrides: &Overrides) -> Vec<Search> {
         ..bounds(4, OUTDATED_HUB, 4, 0)
     };
     vec![
-        search(overrides, Size::Small, 4_627, bounds(3, CHAIN, 3, 0), elected),
-        search(overrides, Size::Small, 108_952, bounds(3, CHAIN, 4, 0), rivals),
-        search(overrides, Size::Small, 147_509, bounds(4, HUB, 3, 0), elected),
-        search_after(MISSED_LEADER, overrides, Size::Small, 357_142, outdated_hub, missed),
-        search(overrides, Size::Small, 662_842, bounds(3, FULL, 4, 0), rivals),
-        search(overrides, Size::Small, 468_940, bounds(3, CHAIN, 4, 1), rivals),
-        search(overrides, Size::Full, 3_008_852, bounds(3, CHAIN, 5, 0), rivals),
+        search(overrides, Size::Small, bounds(3, CHAIN, 3, 0), elected),
+        search(overrides, Size::Small, bounds(3, CHAIN, 4, 0), rivals),
+        search(overrides, Size::Small, bounds(4, HUB, 3, 0), elected),
+        search_after(MISSED_LEADER, overrides, Size::Small, outdated_hub, missed),
+        search(overrides, Size::Small, bounds(3, FULL, 4, 0), rivals),
+        search(overrides, Size::Small, bounds(3, CHAIN, 4, 1), rivals),
+        search(overrides, Size::Full, bounds(3, CHAIN, 5, 0), rivals),
     ]
 }

@@ -1,7 +1,13 @@
 //! A fast hash that is the same in every build, for checksums and for the hash of a whole run. The
 //! standard hasher may change between releases, and is slow on small integers.
 
-use std::hash::Hasher;
+use std::hash::{Hash, Hasher};
+
+pub fn hash_of(value: &impl Hash) -> u64 {
+    let mut hasher = WordHasher::default();
+    value.hash(&mut hasher);
+    hasher.finish()
+}
 
 /// Mixes one 64-bit word at a time: multiply and fold, as in wyhash.
 #[derive(Clone, Copy, Default)]

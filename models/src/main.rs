@@ -2,7 +2,7 @@
 //! cluster, `explore` shows them in a browser, and `simulate` runs seeded clusters in virtual time.
 //!
 //! This crate is a program, not a library. `catalogue.rs` lists the models, `cluster` makes real
-//! replicas the state of a model, and `simulation/world.rs` runs a simulation.
+//! replicas the state of a model, `walk` samples its long paths, and `simulation/world.rs` runs a simulation.
 //!
 //! # Why the models are built this way
 //!
@@ -24,7 +24,8 @@
 //! - There is no symmetry reduction. Node ids break ties in elections, so nodes are not
 //!   interchangeable.
 //! - No property is `eventually`. stateright can miss violations of such properties where paths
-//!   form a cycle or join. The simulator checks progress instead.
+//!   form a cycle or join. The fair phase of each walk and the simulator check progress instead.
+//! - All invariants of the oracle are one property. stateright looks up each property by name in each state.
 //! - A search that reaches a limit is reported as *truncated*. stateright itself reports such a
 //!   search as done, although states remain unchecked.
 //! - Searches run depth first. Breadth first needs far more memory. `--depth N` searches breadth
@@ -48,6 +49,7 @@ mod check;
 mod clients;
 mod cluster;
 mod commands;
+mod counterexample;
 mod course;
 mod diagram;
 mod election;
@@ -55,24 +57,23 @@ mod explore;
 mod guard;
 mod hash;
 mod memory;
-mod output;
 mod overrides;
 mod pages;
 mod recovery;
+mod reductions;
 mod replication;
 mod report;
 mod roster;
 mod search;
-mod simulate;
 mod simulation;
 mod snapshot;
+mod walk;
 mod watchdog;
 
 use clap::{CommandFactory, Parser, Subcommand};
-use commands::{Check, Explore};
+use commands::{Check, Explore, Simulate, output};
 use quorate_terminal::{BAD_ARGUMENTS, Stop};
 use serde_json::json;
-use simulate::Simulate;
 use std::process::ExitCode;
 
 /// Tests the protocol core of Quorate, as nodes run it, on faulty networks, disks and clocks:
@@ -87,6 +88,8 @@ struct Cli {
 
 const AFTER_HELP: &str = "\
 Examples:
+  models check                           after an edit of the protocol: is it still right?
+  models check walks --time 10m          more random walks
   models list                            the models, their bounds and numbers of states
   models check all --small               the searches of scripts/slow.sh
   models check course                    how three bugs in Sequence Paxos lose decided writes
@@ -98,8 +101,9 @@ Examples:
 Exit codes:
     0  passed: all properties hold in every state, or all seeds are clean;
        also if a search of `course` finds the bug that it is meant to show
-    1  violation: prints the path or the seed that leads to it
-    2  truncated: a limit stopped a search, so nothing is proven
+    1  violation: prints the path or the seed that leads to it;
+       also if a built-in search does not reach one of its goals
+    2  incomplete: a limit stopped a search, or your bounds exclude a goal
   254  bad arguments: one line on standard error
   255  crashed";
 
@@ -107,7 +111,7 @@ Exit codes:
 enum Command {
     /// List the models, what they prove, and their bounds.
     List,
-    /// Check every interleaving of a model within its bounds.
+    /// Check the protocol after an edit, or every interleaving of a model within its bounds.
     Check(Check),
     /// Step through a model in a browser, with stateright's explorer.
     Explore(Explore),
@@ -143,12 +147,16 @@ impl Command {
     }
 
     fn run(self) -> ExitCode {
-        match self {
-            Command::List => commands::list(),
-            Command::Check(check) => check.run().unwrap_or_else(refused),
-            Command::Explore(explore) => explore.run().unwrap_or_else(refused),
-            Command::Simulate(simulate) => simulate.run().map_or_else(refused, ExitCode::from),
-        }
+        let code = match self {
+            Command::List => {
+                commands::list();
+                Ok(output::HOLDS)
+            }
+            Command::Check(check) => check.run(),
+            Command::Explore(explore) => explore.run().map(|()| output::HOLDS),
+            Command::Simulate(simulate) => simulate.run(),
+        };
+        code.map_or_else(refused, ExitCode::from)
     }
 }
 

@@ -37,6 +37,22 @@ impl Overrides {
         *self == Overrides::default()
     }
 
+    /// The options that are set, as on a command line, each after a space.
+    pub fn arguments(&self) -> String {
+        let counts = [
+            ("--elections", self.elections),
+            ("--entries", self.entries),
+            ("--crashes", self.crashes),
+            ("--heartbeats", self.heartbeats),
+            ("--duplicates", self.duplicates),
+        ];
+        let nodes = self.nodes.map(|nodes| format!(" --nodes {nodes}"));
+        let counts =
+            counts.into_iter().filter_map(|(option, count)| Some(format!(" {option} {}", count?)));
+        let bugs = self.bug.iter().map(|bug| format!(" --bug {}", bug.name()));
+        nodes.into_iter().chain(counts).chain(bugs).collect()
+    }
+
     /// Checks that `model`, which does not support the options in `unsupported`, supports all
     /// bounds that are set. The error is one line.
     pub fn check_support(&self, model: &str, unsupported: &[(&str, &str)]) -> Result<(), String> {
@@ -62,6 +78,12 @@ impl Overrides {
     /// Returns the bounds of a search, changed by the options that are set.
     pub fn apply(&self, mut bounds: Bounds) -> Bounds {
         if let Some(nodes) = self.nodes {
+            // Further nodes are linked to all others. Without links, they would only enlarge the quorum.
+            bounds.links.retain(|(_, higher)| *higher <= nodes);
+            if !bounds.links.is_empty() {
+                let added = bounds.nodes + 1..=nodes;
+                bounds.links.extend(added.flat_map(|new| (1..new).map(move |old| (old, new))));
+            }
             bounds.nodes = nodes;
             bounds.candidates.retain(|candidate| *candidate <= nodes);
         }
@@ -73,11 +95,11 @@ impl Overrides {
     /// without these options.
     pub fn budget(&self, own: Budget) -> Budget {
         Budget {
-            elections: self.elections.unwrap_or(own.elections),
-            entries: self.entries.unwrap_or(own.entries),
-            crashes: self.crashes.unwrap_or(own.crashes),
-            heartbeats: self.heartbeats.unwrap_or(own.heartbeats),
-            duplicates: self.duplicates.unwrap_or(own.duplicates),
+            elections: self.elections.map_or(own.elections, u16::from),
+            entries: self.entries.map_or(own.entries, u16::from),
+            crashes: self.crashes.map_or(own.crashes, u16::from),
+            heartbeats: self.heartbeats.map_or(own.heartbeats, u16::from),
+            duplicates: self.duplicates.map_or(own.duplicates, u16::from),
             ..own
         }
     }

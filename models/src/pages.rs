@@ -1,24 +1,54 @@
 //! Fills the templates in `pages/`: the page of the explorer, and that of counterexamples.
 
-use crate::check::{Legend, Violation};
+use crate::check::Legend;
+use crate::counterexample::Counterexample;
+use crate::explore::examples::Examples;
 use crate::search::Search;
 use minijinja::value::Serde;
 use minijinja::{Environment, UndefinedBehavior, Value, context};
 use serde::Serialize;
 
-/// A search with its result, for [`counterexamples`].
-#[derive(Serialize)]
-pub struct Searched {
+/// A check with its result, for [`counterexamples`].
+#[derive(Default, Serialize)]
+pub struct Section {
     pub model: &'static str,
     pub bounds: String,
     pub verdict: String,
     pub introduction: Option<&'static str>,
     pub legend: Legend,
-    pub violations: Vec<Violation>,
+    pub violations: Vec<Counterexample>,
+    /// For a failed seed of the simulator: the violation and its steps.
+    pub trace: Option<String>,
+}
+
+impl Section {
+    pub fn of(
+        model: &'static str,
+        search: &Search,
+        verdict: String,
+        violations: Vec<Counterexample>,
+    ) -> Section {
+        Section {
+            model,
+            bounds: search.bounds.clone(),
+            verdict,
+            introduction: search.introduction,
+            legend: search.model.legend(),
+            violations,
+            trace: None,
+        }
+    }
 }
 
 /// The page of the explorer. `is_second`: whether another page links to it for its counterexample.
-pub fn explorer(model: &str, search: &Search, is_second: bool) -> String {
+/// `opened`: the counterexample at whose end it starts.
+pub fn explorer(
+    model: &str,
+    search: &Search,
+    opened: Option<&Counterexample>,
+    is_second: bool,
+) -> String {
+    let examples = if opened.is_some() { Examples::default() } else { search.model.examples() };
     let variables = context! {
         model,
         is_second,
@@ -27,14 +57,15 @@ pub fn explorer(model: &str, search: &Search, is_second: bool) -> String {
         introduction => search.introduction,
         has_bug => search.expected_violation.is_some(),
         legend => Serde(search.model.legend()),
-        examples => Serde(search.model.examples()),
+        examples => Serde(examples),
+        start => opened.map_or("0", |opened| opened.address.as_str()),
         script => Value::from_safe_string(include_str!("pages/explorer.js").into()),
     };
     render("explorer.html", include_str!("pages/explorer.html"), variables)
 }
 
 /// One page with the counterexamples of these searches. It needs no other file.
-pub fn counterexamples(searches: &[Searched]) -> String {
+pub fn counterexamples(searches: &[Section]) -> String {
     render(
         "counterexamples.html",
         include_str!("pages/counterexamples.html"),

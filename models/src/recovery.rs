@@ -15,7 +15,7 @@ fn crashes() -> Vec<ModelProperty> {
     let mut all = reachable();
     all.extend([
         ModelProperty::sometimes("an entry is decided that a stopped node lacks", |_, world| {
-            !world.decided.is_empty()
+            !world.oracle.decided().is_empty()
                 && world
                     .nodes
                     .iter()
@@ -40,12 +40,12 @@ fn crashes() -> Vec<ModelProperty> {
             };
             // Exactly a quorum has the entry, so each of its nodes is needed.
             let quorum = world.nodes.len() / 2 + 1;
-            !world.decided.is_empty()
+            !world.oracle.decided().is_empty()
                 && world.nodes.iter().filter(has_entry).count() == quorum
                 && world.nodes.iter().filter(has_entry).any(restarted)
         }),
         ModelProperty::sometimes("a crash loses an entry that the leader had sent", |_, world| {
-            let sent = world.network.iter().any(|sent| match &sent.envelope.message {
+            let sent = world.network.in_transit().any(|sent| match &sent.message {
                 Message::Accept { entries, .. } => !entries.is_empty(),
                 _ => false,
             });
@@ -65,11 +65,11 @@ pub fn searches(overrides: &Overrides) -> Vec<Search> {
     };
     let in_turn = |bounds| Bounds { in_turn: true, ..bounds };
     vec![
-        search(overrides, Size::Small, 24_783, bounds(1, 1, 1, &[1]), crashes),
-        search(overrides, Size::Small, 74_329, bounds(1, 1, 1, &[1, 2, 3]), crashes),
-        search(overrides, Size::Small, 503_451, in_turn(bounds(2, 1, 1, &[1, 1])), crashes),
-        search(overrides, Size::Small, 412_416, bounds(1, 1, 2, &[1]), crashes),
-        search(overrides, Size::Full, 1_045_298, bounds(1, 2, 1, &[1]), crashes),
-        search(overrides, Size::Full, 8_943_541, in_turn(bounds(2, 1, 1, &[1, 2])), crashes),
+        search(overrides, Size::Small, bounds(1, 1, 1, &[1]), crashes),
+        search(overrides, Size::Small, bounds(1, 1, 1, &[1, 2, 3]), crashes),
+        search(overrides, Size::Small, in_turn(bounds(2, 1, 1, &[1, 1])), crashes),
+        search(overrides, Size::Small, bounds(1, 1, 2, &[1]), crashes),
+        search(overrides, Size::Full, bounds(1, 2, 1, &[1]), crashes),
+        search(overrides, Size::Full, in_turn(bounds(2, 1, 1, &[1, 2])), crashes),
     ]
 }

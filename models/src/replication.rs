@@ -9,7 +9,7 @@ use crate::cluster::Move::{Arrive, Elect, Exchange, Propose};
 use crate::cluster::{Bounds, Budget, Setup};
 use crate::overrides::Overrides;
 use crate::search::{Search, Size};
-use node::protocol::Message;
+use node::protocol::{Index, Message};
 
 /// Reachability goals of every search that decides entries.
 pub fn reachable() -> Vec<ModelProperty> {
@@ -27,7 +27,7 @@ pub fn reachable() -> Vec<ModelProperty> {
 fn gaps() -> Vec<ModelProperty> {
     let mut all = reachable();
     all.push(ModelProperty::sometimes("a follower reports a gap", |_, world| {
-        world.network.iter().any(|sent| matches!(sent.envelope.message, Message::Hello(_)))
+        world.network.in_transit().any(|sent| matches!(sent.message, Message::Hello(_)))
     }));
     all.push(ModelProperty::sometimes("all nodes decide all entries", |model, world| {
         let all = u64::from(model.bounds.budget.entries);
@@ -44,14 +44,14 @@ pub fn rivals() -> Vec<ModelProperty> {
             world.replicas().filter(|replica| replica.status().leads.is_some()).count() > 1
         }),
         ModelProperty::sometimes("an outdated leader is sent a nack", |_, world| {
-            world.network.iter().any(|sent| matches!(sent.envelope.message, Message::Nack { .. }))
+            world.network.in_transit().any(|sent| matches!(sent.message, Message::Nack { .. }))
         }),
         ModelProperty::sometimes("a decided entry outlives its leadership", |_, world| {
             let leads = |ballot| {
                 let mut leads = world.replicas().filter_map(|replica| replica.status().leads);
                 leads.any(|later| later > ballot)
             };
-            world.decided.first().is_some_and(|decided| leads(decided.under))
+            world.oracle.decided().first().is_some_and(|decided| leads(decided.under))
         }),
         ModelProperty::sometimes("a later leader starts without an accepted entry", |_, world| {
             let mut writes = world.replicas().map(|replica| replica.status());
@@ -59,6 +59,20 @@ pub fn rivals() -> Vec<ModelProperty> {
                 && world.nodes.iter().any(|node| node.disk.durable.accepted().1.0 > 0)
         }),
     ]);
+    all
+}
+
+/// Reachability goals of searches in which each of two leaders can have its own value.
+fn disagreement() -> Vec<ModelProperty> {
+    let mut all = rivals();
+    all.push(ModelProperty::sometimes(
+        "a node has another value than the decided one",
+        |_, world| {
+            let Some(decided) = world.oracle.decided().first() else { return false };
+            let mut logs = world.replicas().map(|replica| replica.log());
+            logs.any(|log| log.accepted() > Index::ZERO && *log.get(Index::ZERO) != *decided.entry)
+        },
+    ));
     all
 }
 
@@ -79,9 +93,7 @@ fn twice() -> Vec<ModelProperty> {
         "a message is duplicated, and a promise arrives",
         |model, world| {
             world.left.duplicates < model.bounds.budget.duplicates
-                && world.network.iter().any(|sent| {
-                    sent.arrived && matches!(sent.envelope.message, Message::Promise(_))
-                })
+                && world.replicas().any(|replica| replica.status().leads.is_some())
         },
     ));
     all
@@ -116,10 +128,12 @@ fn in_pieces() -> Vec<ModelProperty> {
     });
     let mut all = vec![leads];
     all.push(ModelProperty::sometimes("one of two pieces has arrived", |_, world| {
-        world.network.iter().any(|sent| match sent.envelope.message {
-            Message::Pulled { last: false, .. } => sent.arrived,
-            _ => false,
-        })
+        let mut pieces = world.network.in_transit().filter_map(|sent| match sent.message {
+            Message::Pulled { index, .. } => Some(index.0),
+            _ => None,
+        });
+        // Both are sent together.
+        pieces.next() == Some(1) && pieces.next().is_none()
     }));
     all
 }
@@ -131,46 +145,52 @@ pub fn searches(overrides: &Overrides) -> Vec<Search> {
     let four = |bounds: Bounds| Bounds { nodes: 4, candidates: vec![1, 4], ..bounds };
     // The third leader must adopt what the second one decided, although the first one wrote more.
     let in_turn = |bounds| {
-        let links = &[(1, 2), (2, 3)];
+        let links = vec![(1, 2), (2, 3)];
         Bounds { candidates: vec![1, 3, 1], in_turn: true, links, ..bounds }
     };
     // Two nodes on either side of n3, which alone reaches both sides: they must not count n3 twice
     // to get a quorum.
     let five = |bounds: Bounds| {
-        let links = &[(1, 2), (1, 3), (3, 5), (4, 5)];
+        let links = vec![(1, 2), (1, 3), (3, 5), (4, 5)];
         Bounds { nodes: 5, candidates: vec![1, 5], in_turn: true, links, ..bounds }
     };
     // n1 has an entry that the second leader never received.
     let stale = |bounds| {
-        let links = &[(1, 2), (2, 3)];
+        let links = vec![(1, 2), (2, 3)];
         Bounds { candidates: vec![1, 2], in_turn: true, links, ..bounds }
     };
     // n2 decides another entry, and its heartbeats reach n1.
     let beaten = Budget { elections: 1, entries: 1, heartbeats: 1, ..Budget::default() };
-    let beaten = Bounds { links: &[(1, 2), (2, 3)], candidates: vec![2], ..Bounds::new(beaten) };
+    let beaten = Bounds { links: vec![(1, 2), (2, 3)], candidates: vec![2], ..Bounds::new(beaten) };
     let pieces = |bounds| Bounds { candidates: vec![2], message_bytes: 1, ..bounds };
     // Each half of the nodes could decide alone if two of four were a quorum.
     let halves = |bounds| {
-        let links = &[(1, 2), (2, 4), (3, 4), (1, 3)];
+        let links = vec![(1, 2), (2, 4), (3, 4), (1, 3)];
         Bounds { candidates: vec![1, 4], in_turn: true, links, ..four(bounds) }
     };
     let repeating = Budget { elections: 1, entries: 1, retransmissions: 1, ..Budget::default() };
     let beating = Budget { elections: 1, entries: 1, heartbeats: 1, ..Budget::default() };
+    // The explorer starts with this search: the smallest in which nodes can disagree on a value.
+    let two_leaders = Bounds { candidates: vec![1, 2], in_turn: true, ..bounds(2, 2, 0) };
     vec![
-        search(overrides, Size::Small, 409, bounds(1, 1, 0), reachable),
-        search(overrides, Size::Small, 6_850, bounds(1, 2, 0), reachable),
-        search(overrides, Size::Small, 36_886, bounds(1, 1, 2), reachable),
-        search(overrides, Size::Small, 32_599, Bounds::new(repeating), reachable),
-        search(overrides, Size::Small, 90_817, Bounds::new(beating), gaps),
-        search(overrides, Size::Small, 127_687, bounds(2, 1, 0), rivals),
-        search(overrides, Size::Small, 1_597, four(bounds(1, 1, 0)), reachable),
-        search(overrides, Size::Small, 3_685, in_turn(bounds(3, 2, 0)), rivals),
-        search(overrides, Size::Small, 82_999, halves(bounds(2, 2, 0)), quorums),
-        search(overrides, Size::Small, 43_866, five(bounds(2, 1, 1)), twice),
-        search(overrides, Size::Small, 29_619, stale(bounds(2, 2, 0)), rivals),
-        search_after(ALONE, overrides, Size::Small, 68_587, beaten, reachable),
-        search_after(IN_PIECES, overrides, Size::Small, 59, pieces(bounds(1, 0, 0)), in_pieces),
-        search(overrides, Size::Full, 2_622_235, bounds(2, 1, 1), rivals),
-        search(overrides, Size::Full, 1_807_219, four(bounds(2, 1, 0)), rivals),
+        search(overrides, Size::Small, bounds(1, 1, 0), reachable),
+        search(overrides, Size::Small, bounds(1, 2, 0), reachable),
+        search(overrides, Size::Small, bounds(1, 1, 2), reachable),
+        search(overrides, Size::Small, Bounds::new(repeating), reachable),
+        search(overrides, Size::Small, Bounds::new(beating), gaps),
+        search(overrides, Size::Small, bounds(2, 1, 0), rivals),
+        search(overrides, Size::Small, four(bounds(1, 1, 0)), reachable),
+        search(overrides, Size::Small, in_turn(bounds(3, 2, 0)), rivals),
+        search(overrides, Size::Small, halves(bounds(2, 2, 0)), quorums),
+        search(overrides, Size::Small, five(bounds(2, 1, 1)), twice),
+        search(overrides, Size::Small, stale(bounds(2, 2, 0)), rivals),
+        search_after(ALONE, overrides, Size::Small, beaten, reachable),
+        search_after(IN_PIECES, overrides, Size::Small, pieces(bounds(1, 0, 0)), in_pieces),
+        Search {
+            is_explored_first: true,
+            ..search(overrides, Size::Small, two_leaders, disagreement)
+        },
+        search(overrides, Size::Full, bounds(2, 1, 1), rivals),
+        search(overrides, Size::Full, four(bounds(2, 1, 0)), rivals),
     ]
 }

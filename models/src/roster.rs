@@ -2,7 +2,7 @@
 //!
 //! Not covered: lost disks, which the simulator covers.
 
-use node::protocol::{Ballot, NodeId};
+use node::protocol::{Ballot, NodeId, Roster};
 
 use crate::append_model::{ModelProperty, search_after};
 
@@ -17,9 +17,16 @@ fn reachable() -> Vec<ModelProperty> {
         ModelProperty::sometimes("a node leads in the new roster", |_, world| {
             world.replicas().any(|replica| leads_in(replica.status().leads, 2))
         }),
-        ModelProperty::sometimes("an entry is decided in the new roster", |_, world| {
-            world.decided.last().is_some_and(|last| last.under.roster() == 2)
-        }),
+        ModelProperty::sometimes(
+            "the last decided entry belongs to the new roster",
+            |model, world| {
+                let Some(last) = world.oracle.decided().last() else { return false };
+                // Without entries of clients, the last one is the stop-sign.
+                let is_change =
+                    Roster::of_entry(&last.entry).is_some_and(|roster| roster.number == 2);
+                last.under.roster() == 2 || is_change && model.bounds.budget.entries == 0
+            },
+        ),
     ]
 }
 
@@ -131,42 +138,41 @@ pub fn searches(overrides: &Overrides) -> Vec<Search> {
     let choices = Budget { changes: 1, ..Budget::default() };
     let bounds = |elections, entries| Bounds {
         nodes: 4,
-        rosters: &[(&[1, 2, 3], &[4]), (&[1, 2, 4], &[])],
+        rosters: vec![(vec![1, 2, 3], vec![4]), (vec![1, 2, 4], vec![])],
         candidates: vec![3],
         // The voters of either roster reach each other only through n1 and n2.
-        links: &[(1, 2), (1, 4), (2, 3)],
+        links: vec![(1, 2), (1, 4), (2, 3)],
         ..Bounds::new(Budget { elections, entries, ..choices })
     };
     // The quorums n2, n3 of the old roster and n1, n4 of the new one have no node in common.
     let disjoint = |elections, entries, duplicates| Bounds {
         nodes: 5,
-        rosters: &[(&[1, 2, 3], &[4, 5]), (&[1, 4, 5], &[])],
+        rosters: vec![(vec![1, 2, 3], vec![4, 5]), (vec![1, 4, 5], vec![])],
         budget: Budget { elections, entries, duplicates, ..choices },
         ..bounds(0, 0)
     };
     let alone = Bounds {
         nodes: 2,
         founders: 1,
-        rosters: &[(&[1], &[2]), (&[1, 2], &[]), (&[2], &[])],
+        rosters: vec![(vec![1], vec![2]), (vec![1, 2], vec![]), (vec![2], vec![])],
         candidates: vec![2],
         writes: Writes::Later,
         ..Bounds::new(Budget { elections: 1, changes: 2, crashes: 1, ..choices })
     };
     let leaves = Bounds {
-        rosters: &[(&[2, 3], &[])],
+        rosters: vec![(vec![2, 3], vec![])],
         candidates: vec![3],
         ..Bounds::new(Budget { elections: 1, ..choices })
     };
-    let search = |size, setup, pinned, bounds, properties| {
-        search_after(setup, overrides, size, pinned, bounds, properties)
-    };
+    let search =
+        |size, setup, bounds, properties| search_after(setup, overrides, size, bounds, properties);
     vec![
-        search(Size::Small, LEARNER, 11_955, bounds(1, 0), rivals as fn() -> Vec<ModelProperty>),
-        search(Size::Small, LEARNER, 70_446, bounds(0, 1), reachable),
-        search(Size::Small, ALONE, 144_262, alone, handed_on),
-        search(Size::Small, LEARNERS, 120_304, disjoint(1, 1, 0), rivals),
-        search(Size::Small, SUCCESSOR, 26_573, leaves, handed_over),
-        search(Size::Full, LEARNERS, 1_568_389, disjoint(1, 1, 1), rivals),
-        search(Size::Full, LEARNER, 1_448_207, bounds(1, 1), rivals),
+        search(Size::Small, LEARNER, bounds(1, 0), rivals as fn() -> Vec<ModelProperty>),
+        search(Size::Small, LEARNER, bounds(0, 1), reachable),
+        search(Size::Small, ALONE, alone, handed_on),
+        search(Size::Small, LEARNERS, disjoint(1, 1, 0), rivals),
+        search(Size::Small, SUCCESSOR, leaves, handed_over),
+        search(Size::Full, LEARNERS, disjoint(1, 1, 1), rivals),
+        search(Size::Full, LEARNER, bounds(1, 1), rivals),
     ]
 }

@@ -1,8 +1,11 @@
-//! One search of a model: its bounds, and the number of states that it must find.
+//! One search of a model: its bounds, and what it is expected to find.
 
 use crate::check::{CheckedModel, Legend, Limits, Report, Watch, check};
+use crate::counterexample::{Counterexample, PathArgument};
 use crate::explore::examples::{self, Examples};
 use crate::explore::nodes::{self, Nodes};
+#[cfg(test)]
+use crate::reductions::{self, Selection};
 use std::fmt::Display;
 use std::net::SocketAddr;
 use std::thread::{self, JoinHandle};
@@ -11,14 +14,16 @@ use std::thread::{self, JoinHandle};
 pub struct Search {
     pub bounds: String,
     pub size: Size,
-    /// The exact number of states within the bounds, if known.
-    pub pinned: Option<usize>,
+    /// The number of states that the tests have recorded for these bounds.
+    pub states: Option<usize>,
     /// The property that this search must find violated, because it demonstrates a fault.
     pub expected_violation: Option<&'static str>,
     /// Whether the user has changed the bounds, which may now be too small for that fault.
     pub may_miss_fault: bool,
-    /// Whether the search starts after fixed steps, which need their own number of nodes.
-    pub has_setup: bool,
+    /// Whether the search starts after fixed steps or has calls that need their own number of nodes.
+    pub needs_own_nodes: bool,
+    /// Whether the explorer shows this search by default.
+    pub is_explored_first: bool,
     /// Text printed before the search.
     pub introduction: Option<&'static str>,
     pub model: Box<dyn Runnable>,
@@ -26,18 +31,15 @@ pub struct Search {
 
 impl Search {
     /// Creates a search of `model`, whose `Display` text describes its bounds.
-    pub fn new(
-        size: Size,
-        pinned: Option<usize>,
-        model: impl Runnable + Display + 'static,
-    ) -> Search {
+    pub fn new(size: Size, model: impl Runnable + Display + 'static) -> Search {
         Search {
             bounds: model.to_string(),
             size,
-            pinned,
+            states: None,
             expected_violation: None,
             may_miss_fault: false,
-            has_setup: false,
+            needs_own_nodes: false,
+            is_explored_first: false,
             introduction: None,
             model: Box::new(model),
         }
@@ -47,15 +49,18 @@ impl Search {
 /// How long a search takes.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Size {
-    /// The search has less than a million states, takes seconds, and is part of `scripts/slow.sh`.
+    /// The search takes seconds, and is part of `scripts/slow.sh`.
     Small,
-    /// The search takes up to several minutes.
+    /// The search takes up to a minute.
     Full,
 }
 
 /// A model whose type is hidden, so that one table can list all models.
 pub trait Runnable: Send + Sync {
     fn check(&self, limits: &Limits, only: Option<&'static str>, watch: &mut Watch<'_>) -> Report;
+    fn open(&self, path: &PathArgument) -> Result<Counterexample, String>;
+    #[cfg(test)]
+    fn compare(&self, selection: Selection) -> (usize, usize);
     fn legend(&self) -> Legend;
     fn protocol(&self) -> &'static str;
     fn examples(&self) -> Examples;
@@ -67,6 +72,15 @@ pub trait Runnable: Send + Sync {
 impl<M: CheckedModel> Runnable for M {
     fn check(&self, limits: &Limits, only: Option<&'static str>, watch: &mut Watch<'_>) -> Report {
         check(self, limits, only, watch)
+    }
+
+    fn open(&self, path: &PathArgument) -> Result<Counterexample, String> {
+        Counterexample::open(self, path)
+    }
+
+    #[cfg(test)]
+    fn compare(&self, selection: Selection) -> (usize, usize) {
+        reductions::tests::compare(self, selection)
     }
 
     fn legend(&self) -> Legend {

@@ -19,23 +19,9 @@ fn installs() -> Vec<ModelProperty> {
         ModelProperty::sometimes("a log is trimmed", |_, world| {
             world.replicas().any(|replica| replica.status().first.0 > 0)
         }),
-        ModelProperty::sometimes(
-            "a follower has a snapshot, but never received an entry",
-            |_, world| {
-                let entries_came = |node: NodeId| {
-                    world.network.iter().any(|sent| match &sent.envelope.message {
-                        Message::Accept { .. } | Message::Pulled { .. } => {
-                            sent.arrived && sent.envelope.to == node
-                        }
-                        _ => false,
-                    })
-                };
-                world.replicas().any(|replica| {
-                    let (status, node) = (replica.status(), replica.config().node);
-                    status.phase == "follower" && status.snapshot.0 > 0 && !entries_came(node)
-                })
-            },
-        ),
+        ModelProperty::sometimes("a node installs the snapshot of another one", |_, world| {
+            world.has_installed_snapshot
+        }),
     ]);
     all
 }
@@ -44,8 +30,8 @@ fn installs() -> Vec<ModelProperty> {
 fn overtaken() -> Vec<ModelProperty> {
     let mut all = installs();
     all.push(ModelProperty::sometimes("pieces of two snapshots are in transit", |_, world| {
-        let mut indexes = world.network.iter().filter_map(|sent| match sent.envelope.message {
-            Message::SnapshotPiece { index, .. } => Some((sent.envelope.to, index)),
+        let mut indexes = world.network.in_transit().filter_map(|sent| match sent.message {
+            Message::SnapshotPiece { index, .. } => Some((sent.to, index)),
             _ => None,
         });
         indexes
@@ -101,9 +87,9 @@ const OVERTAKEN: Setup = Setup {
 fn refused() -> Vec<ModelProperty> {
     let mut all = reachable();
     all.push(ModelProperty::sometimes("a node reports that its log has changed", |_, world| {
-        world.network.iter().any(|sent| {
-            let Envelope { from, to, .. } = *sent.envelope;
-            let reported = matches!(sent.envelope.message, Message::Hello(_));
+        world.network.in_transit().any(|sent| {
+            let Envelope { from, to, .. } = **sent;
+            let reported = matches!(sent.message, Message::Hello(_));
             reported && (from, to) == (NodeId(3), NodeId(4))
         })
     }));
@@ -116,9 +102,9 @@ fn replaced() -> Vec<ModelProperty> {
     all.push(ModelProperty::sometimes(
         "a log is longer than the snapshot that replaces it",
         |_, world| {
-            world.network.iter().any(|sent| match &sent.envelope.message {
-                Message::SnapshotPiece { index, .. } if !sent.arrived => {
-                    let replica = world.node(sent.envelope.to).replica.as_ref();
+            world.network.in_transit().any(|sent| match &sent.message {
+                Message::SnapshotPiece { index, .. } => {
+                    let replica = world.node(sent.to).replica.as_ref();
                     replica.is_some_and(|replica| replica.status().accepted > *index)
                 }
                 _ => false,
@@ -156,25 +142,25 @@ pub fn searches(overrides: &Overrides) -> Vec<Search> {
     };
     let lagging = {
         let budget = Budget { elections: 1, entries: 2, ..Budget::default() };
-        let links = &[(1, 2), (2, 3)];
+        let links = vec![(1, 2), (2, 3)];
         Bounds { candidates: vec![2], links, snapshot_every: 1, ..Bounds::new(budget) }
     };
     // n5 is linked only to n4.
     let overtaken_leader = {
         let budget = Budget { retransmissions: 2, heartbeats: 1, ..Budget::default() };
         let bounds =
-            Bounds { candidates: vec![4], links: &[(3, 4), (4, 5)], ..Bounds::new(budget) };
+            Bounds { candidates: vec![4], links: vec![(3, 4), (4, 5)], ..Bounds::new(budget) };
         Bounds { nodes: 5, snapshot_every: 1, ..bounds }
     };
     vec![
-        search(overrides, Size::Small, 145, bounds(1, 0, 8), installs),
-        search(overrides, Size::Small, 888, crash(1), crashes),
-        search_after(OVERTAKEN, overrides, Size::Small, 6_051, overtaken_leader, refused),
-        search(overrides, Size::Small, 2_017, bounds(1, 1, 8), installs),
-        search(overrides, Size::Small, 3_142, bounds(2, 0, 8), installs),
-        search(overrides, Size::Small, 3_734, bounds(2, 0, 4), installs),
-        search_after(LONGER, overrides, Size::Small, 8_819, lagging, replaced),
-        search(overrides, Size::Small, 101_702, bounds(2, 1, 8), overtaken),
-        search(overrides, Size::Small, 128_186, bounds(2, 1, 4), overtaken),
+        search(overrides, Size::Small, bounds(1, 0, 8), installs),
+        search(overrides, Size::Small, crash(1), crashes),
+        search_after(OVERTAKEN, overrides, Size::Small, overtaken_leader, refused),
+        search(overrides, Size::Small, bounds(1, 1, 8), installs),
+        search(overrides, Size::Small, bounds(2, 0, 8), installs),
+        search(overrides, Size::Small, bounds(2, 0, 4), installs),
+        search_after(LONGER, overrides, Size::Small, lagging, replaced),
+        search(overrides, Size::Small, bounds(2, 1, 8), overtaken),
+        search(overrides, Size::Small, bounds(2, 1, 4), overtaken),
     ]
 }

@@ -51,7 +51,7 @@ impl StoreModel {
 
     /// The replies in transit, each with its call.
     pub(super) fn replies<'a>(&self, state: &'a State) -> impl Iterator<Item = (Call, &'a Reply)> {
-        state.clients.iter().zip(self.scripts).flat_map(|(client, script)| {
+        state.clients.iter().zip(&self.scripts).flat_map(|(client, script)| {
             client.replies.iter().map(|reply| (script[client.done], reply))
         })
     }

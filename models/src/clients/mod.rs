@@ -10,20 +10,24 @@ mod level_2;
 mod register;
 mod searches;
 
+pub use register::Call;
 pub use searches::searches;
 
-use crate::check::{CheckedModel, Control};
-use crate::cluster::properties::{HasWorld, always};
+use crate::check::{CheckedModel, Control, INVARIANTS};
 use crate::cluster::{
-    Action, ActiveNode, Bounds, Broken, Budget, Setup, Shared, Stepped, World, display,
+    self, Action, Bounds, Budget, ClientRequest, KEY, NO_SETUP, Setup, Shared, Stepped, Transition,
+    World, Writes, display,
 };
 use crate::diagram::{Event, draw};
 use crate::explore::examples::ActionKind;
 use crate::explore::nodes::NodeRow;
+use crate::reductions::{Reductions, Selection};
+use crate::walk::{Choice, WalkedModel};
 use node::kv::{Command, Operation, Reply, Store, mvcc};
-use node::protocol::{Answer, Body, Input, NodeId, Outcome, Request};
+use node::protocol::{Answer, NodeId, Outcome};
 use node::session::SessionId;
-use register::{Call, Register, Response};
+use quorate_core::oracle::Violation;
+use register::{Register, Response};
 use stateright::semantics::{ConsistencyTester, LinearizabilityTester};
 use stateright::{Model, Path, Property};
 use std::fmt;
@@ -36,9 +40,10 @@ pub struct StoreModel {
     /// Fixed steps that run before the search starts.
     setup: Setup,
     /// The calls of each client, in order.
-    scripts: &'static [&'static [Call]],
+    scripts: Vec<Vec<Call>>,
     sometimes: fn() -> Vec<ModelProperty>,
     control: Control,
+    reductions: Reductions<Transition<Store>>,
 }
 
 type ModelProperty = Property<StoreModel>;
@@ -71,12 +76,11 @@ pub enum Step {
     Receive { client: usize, reply: Reply },
 }
 
-const KEY: &[u8] = b"k";
 const LINEARIZABLE: &str = "the operations of clients are linearizable";
 
-impl HasWorld<Store> for State {
-    fn world(&self) -> &World<Store> {
-        &self.world
+impl From<Action> for Step {
+    fn from(action: Action) -> Step {
+        Step::Cluster(action)
     }
 }
 
@@ -87,49 +91,20 @@ impl Model for StoreModel {
     fn init_states(&self) -> Vec<State> {
         let clients = vec![Client::default(); self.scripts.len()];
         let tester = Shared::new(Tester::new(self.register()));
-        let world = self.setup.after(self.settled(), &self.bounds, &Store::default());
+        let world = self.setup.after(self.settled(), &self.bounds);
         vec![State { world, clients, tester }]
     }
 
     fn actions(&self, state: &State, steps: &mut Vec<Step>) {
-        if self.control.is_stopped() || state.world.broken.is_some() {
-            return;
-        }
-        let mut actions = Vec::new();
-        state.world.actions(&self.bounds, &mut actions);
-        steps.extend(actions.into_iter().map(Step::Cluster));
-        for (client, (Client { done, waiting, replies }, script)) in
-            state.clients.iter().zip(self.scripts).enumerate()
-        {
-            let receive = |reply: &Reply| Step::Receive { client, reply: reply.clone() };
-            let Some(call) = script.get(*done) else { continue };
-            let is_ready = |reply: &&Reply| !level_2::waits(&state.world, *call, reply);
-            steps.extend(replies.iter().filter(is_ready).map(receive));
-            if *waiting && state.world.left.retries == 0 {
-                continue;
-            }
-            let leaders = state
-                .world
-                .replicas()
-                .filter(|replica| matches!(replica.status().phase, "leader" | "prepare"));
-            steps.extend(leaders.map(|replica| {
-                let node = replica.config().node;
-                Step::Call { client, retry: *waiting, call: *call, node }
-            }));
+        if !self.control.is_stopped() && state.world.broken.is_none() {
+            state.world.local_actions(&self.bounds, steps);
+            state.world.deliveries(steps);
+            self.client_steps(state, steps);
         }
     }
 
     fn next_state(&self, state: &State, step: Step) -> Option<State> {
-        match step {
-            Step::Cluster(action) => {
-                let stepped = state.world.next(&self.bounds, &Store::default(), &action)?;
-                Some(self.stepped(state, action.node(), stepped))
-            }
-            Step::Call { client, retry, call, node } => self.call(state, client, retry, call, node),
-            Step::Receive { client, reply } => {
-                Some(state.received(client, self.call_of(state, client)?, &reply))
-            }
-        }
+        self.step(state, &step).next
     }
 
     fn format_step(&self, state: &State, step: Step) -> Option<String> {
@@ -157,64 +132,117 @@ impl Model for StoreModel {
     }
 
     fn properties(&self) -> Vec<Property<StoreModel>> {
-        let mut all = always::<Store, _, _>();
-        all.push(Property::always(LINEARIZABLE, |_, state: &State| {
-            state.world.broken.as_ref().is_none_or(|broken| broken.property != LINEARIZABLE)
-        }));
+        let mut all =
+            vec![Property::always(INVARIANTS, |_, state: &State| state.world.broken.is_none())];
         all.extend((self.sometimes)());
         self.control.select(all)
     }
 }
 
-impl StoreModel {
-    /// Returns a cluster that n1 leads, with a session for each client and no message in transit.
-    fn settled(&self) -> World<Store> {
-        let initial = Store::default();
-        let bounds = Bounds {
-            budget: Budget { elections: 1, ..Budget::default() },
-            candidates: vec![1],
-            ..self.bounds.clone()
-        };
-        let arrive = |world: &World<Store>| {
-            world.network.in_transit().find_map(|envelope| {
-                world.next(&bounds, &initial, &Action::Deliver(envelope.clone()))
-            })
-        };
-        let settle = |mut world: World<Store>| {
-            while let Some((next, _)) = arrive(&world) {
-                world = next;
-            }
-            world
-        };
-        let world = World::new(&bounds, &initial);
-        let elected = world.next(&bounds, &initial, &Action::Elect(NodeId(1)));
-        let mut world = settle(elected.expect("no replica leads yet").0);
-        let mut open = Vec::new();
-        Command::OPEN.encode(&mut open);
-        for entry in vec![open; self.scripts.len()].into_iter().chain(self.entries_of_level_2()) {
-            let written = request(&world, &self.bounds, NodeId(1), (0, 0), Body::Write(&entry));
-            world = settle(written.expect("n1 leads").0);
-        }
-        World { network: Default::default(), left: self.bounds.budget, ..world }
+impl WalkedModel for StoreModel {
+    type Machine = Store;
+
+    fn bounds(&self) -> &Bounds {
+        &self.bounds
     }
 
-    fn call(
-        &self,
-        state: &State,
-        client: usize,
-        retry: bool,
-        call: Call,
-        node: NodeId,
-    ) -> Option<State> {
-        let mut next = state.clone();
-        if retry {
-            next.world.left.retries -= 1;
-        } else {
-            next.clients[client].waiting = true;
-            let mut tester = Tester::clone(&next.tester);
-            tester.on_invoke(client, call).expect("one request at a time");
-            next.tester = Shared::new(tester);
+    fn world(state: &State) -> &World<Store> {
+        &state.world
+    }
+
+    fn local_actions(&self, state: &State, steps: &mut Vec<Step>) {
+        state.world.local_actions(&self.bounds, steps);
+        self.client_steps(state, steps);
+    }
+
+    fn step(&self, state: &State, step: &Step) -> Stepped<State, Store> {
+        match *step {
+            Step::Cluster(ref action) => self.act(state, action),
+            Step::Call { client, retry, call, node } => {
+                let request = Shared::new(self.request(state, client, call));
+                let mut stepped = self.act(state, &Action::Request(node, request));
+                match &mut stepped.next {
+                    Some(next) if retry => Budget::spend(&mut next.world.left.retries),
+                    Some(next) => next.invoke(client, call),
+                    None => {}
+                }
+                stepped
+            }
+            Step::Receive { client, ref reply } => {
+                let next =
+                    self.call_of(state, client).map(|call| state.received(client, call, reply));
+                Stepped { next, transition: None }
+            }
         }
+    }
+
+    fn choice(step: &Step) -> Choice<'_> {
+        match *step {
+            Step::Cluster(ref action) => Choice::Cluster(action),
+            Step::Call { client, retry, node, .. } => Choice::Call { client, retry, node },
+            Step::Receive { client, .. } => Choice::Receive { client },
+        }
+    }
+}
+
+impl StoreModel {
+    /// Creates a model without a setup and without goals. `scripts`: the calls of each client.
+    pub fn new(bounds: Bounds, scripts: Vec<Vec<Call>>) -> StoreModel {
+        StoreModel {
+            bounds,
+            setup: NO_SETUP,
+            scripts,
+            sometimes: Vec::new,
+            control: Control::default(),
+            reductions: Reductions::default(),
+        }
+    }
+
+    /// Returns a cluster that n1 leads, with a session for each client.
+    fn settled(&self) -> World<Store> {
+        let bounds = Bounds {
+            budget: Budget { elections: 1, ..Budget::default() },
+            writes: Writes::AtOnce,
+            ..self.bounds.clone()
+        };
+        let mut world = World::new(&bounds);
+        world.take_fixed(&bounds, &Action::Elect(NodeId(1)));
+        world.settle(&bounds);
+
+        let mut open = Vec::new();
+        Command::OPEN.encode(&mut open);
+        for body in vec![open; self.scripts.len()].into_iter().chain(self.entries_of_level_2()) {
+            let request = ClientRequest { client: 0, number: 0, is_write: true, body };
+            world.take_fixed(&bounds, &Action::Request(NodeId(1), Shared::new(request)));
+            world.settle(&bounds);
+        }
+        World { network: Default::default(), ..world }
+    }
+
+    /// Adds the possible calls, retries and receipts to `steps`.
+    fn client_steps(&self, state: &State, steps: &mut Vec<Step>) {
+        for (client, Client { waiting, replies, .. }) in state.clients.iter().enumerate() {
+            let Some(call) = self.call_of(state, client) else { continue };
+            let ready = replies.iter().filter(|reply| !level_2::waits(&state.world, call, reply));
+            steps.extend(ready.map(|reply| Step::Receive { client, reply: reply.clone() }));
+            if *waiting && state.world.left.retries == 0 {
+                continue;
+            }
+            for replica in state.world.replicas() {
+                if matches!(replica.status().phase, "leader" | "prepare") {
+                    steps.push(Step::Call {
+                        client,
+                        retry: *waiting,
+                        call,
+                        node: replica.config().node,
+                    });
+                }
+            }
+        }
+    }
+
+    /// The request with which a client makes or repeats `call`.
+    fn request(&self, state: &State, client: usize, call: Call) -> ClientRequest {
         let number = state.clients[client].done as u64 + 1;
         let (mut old, mut new, mut entry) = ([0; 4], [0; 4], Vec::new());
         let operation = match call {
@@ -230,47 +258,60 @@ impl StoreModel {
         };
         // A session id is the index of the entry that opened it, counted from one.
         let (session, acknowledged) = (SessionId(client as u64 + 1), number - 1);
-        let body = match (operation, self.operation_of_level_2(call)) {
-            (None, None) if call == Call::Get => Body::Read(KEY),
-            (None, None) => Body::Read(&[]),
+        let (is_write, body) = match (operation, self.operation_of_level_2(call)) {
+            (None, None) if call == Call::Get => (false, KEY.to_vec()),
+            (None, None) => (false, Vec::new()),
             (None, Some(operation)) => {
                 mvcc::Command { session, number, acknowledged, operation }.encode(&mut entry);
-                Body::Write(&entry)
+                (true, entry)
             }
             (Some(operation), _) => {
                 Command { session, number, acknowledged, operation }.encode(&mut entry);
-                Body::Write(&entry)
+                (true, entry)
             }
         };
-        let stepped = request(&next.world, &self.bounds, node, (client, number), body)?;
-        Some(self.stepped(&next, node, stepped))
+        ClientRequest { client: client as u64, number, is_write, body }
     }
 
     /// The pending or next call of a client; none after its last one.
     fn call_of(&self, state: &State, client: usize) -> Option<Call> {
-        self.scripts[client].get(state.clients[client].done).copied()
+        self.scripts.get(client)?.get(state.clients[client].done).copied()
     }
 
-    /// The state after a step of `node`.
-    fn stepped(&self, state: &State, node: NodeId, (world, answers): Stepped<Store>) -> State {
-        let mut next = State { world, ..state.clone() };
-        for Answer { client, number, outcome } in answers {
+    /// Takes an action of the cluster, and puts the replies to clients in transit.
+    fn act(&self, state: &State, action: &Action) -> Stepped<State, Store> {
+        let Stepped { next, transition } = state.world.step(&self.bounds, &self.reductions, action);
+        let Some(world) = next else { return Stepped { next: None, transition } };
+        let mut next =
+            State { world, clients: state.clients.clone(), tester: state.tester.clone() };
+        for Answer { client, number, outcome } in
+            transition.iter().flat_map(|transition| &transition.answers)
+        {
             // Redirects are ignored, because these clients know the leaders.
-            let reply = match (outcome, self.call_of(state, client as usize)) {
-                (Outcome::Reply(_), Some(Call::GetAt(_))) => level_2::barrier(&next.world, node),
-                (Outcome::Reply(reply), _) => reply,
+            let reply = match (outcome, self.call_of(state, *client as usize), action.node()) {
+                (Outcome::Reply(_), Some(Call::GetAt(_)), Some(node)) => {
+                    level_2::barrier(&next.world, node)
+                }
+                (Outcome::Reply(reply), Some(_), _) => reply.clone(),
                 _ => continue,
             };
-            let client = &mut next.clients[client as usize];
-            if number == client.done as u64 + 1 && !client.replies.contains(&reply) {
+            let client = &mut next.clients[*client as usize];
+            if *number == client.done as u64 + 1 && !client.replies.contains(&reply) {
                 client.replies.push(reply);
             }
         }
-        next
+        Stepped { next: Some(next), transition }
     }
 }
 
 impl State {
+    fn invoke(&mut self, client: usize, call: Call) {
+        self.clients[client].waiting = true;
+        let mut tester = Tester::clone(&self.tester);
+        tester.on_invoke(client, call).expect("one request at a time");
+        self.tester = Shared::new(tester);
+    }
+
     fn received(&self, client: usize, call: Call, reply: &Reply) -> State {
         let mut next = self.clone();
         let text = |bytes: &[u8]| bytes.first().map_or('?', |byte| char::from(*byte));
@@ -283,7 +324,7 @@ impl State {
             Reply::Unswapped => Response::Unswapped,
             other => {
                 let detail = format!("c{client} receives {other}");
-                next.world.broken = Some(Arc::new(Broken { property: LINEARIZABLE, detail }));
+                next.world.broken = Some(Arc::new(Violation::new(LINEARIZABLE, detail)));
                 return next;
             }
         };
@@ -292,7 +333,7 @@ impl State {
         if !tester.is_consistent() {
             let detail =
                 format!("c{client} receives {response:?}, which no order of the calls explains");
-            next.world.broken = Some(Arc::new(Broken { property: LINEARIZABLE, detail }));
+            next.world.broken = Some(Arc::new(Violation::new(LINEARIZABLE, detail)));
         }
         next.tester = Shared::new(tester);
         let done = next.clients[client].done + 1;
@@ -301,22 +342,21 @@ impl State {
     }
 }
 
-/// Returns the state after `node` has received a client's request; none if nothing changes.
-fn request(
-    world: &World<Store>,
-    bounds: &Bounds,
-    node: NodeId,
-    (client, number): (usize, u64),
-    body: Body<'_>,
-) -> Option<Stepped<Store>> {
-    let request = Request { client: client as u64, number, body, more: false };
-    let run = |node: &mut ActiveNode<Store>| node.step(Input::Request(request)).map(|()| true);
-    world.clone().run_on(node, bounds, run)
-}
-
 impl CheckedModel for StoreModel {
     fn control(&mut self) -> &mut Control {
         &mut self.control
+    }
+
+    fn reduce(&mut self, selection: Selection) {
+        self.reductions = Reductions::new(selection);
+    }
+
+    fn invariants(&self) -> Vec<&'static str> {
+        cluster::invariants::<Store>().into_iter().chain([LINEARIZABLE]).collect()
+    }
+
+    fn broken<'a>(&self, state: &'a State) -> Option<&'a Violation> {
+        state.world.broken.as_deref()
     }
 
     fn nodes(&self, state: &State) -> Vec<NodeRow> {

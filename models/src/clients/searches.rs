@@ -2,9 +2,8 @@
 
 use super::register::{Call, Response};
 use super::{Client, ModelProperty, StoreModel, level_2};
-use crate::check::Control;
 use crate::cluster::Move::{Change, Exchange, Settle, Tick};
-use crate::cluster::{Bounds, Budget, NO_SETUP, Setup};
+use crate::cluster::{Bounds, Budget, NO_SETUP, Setup, World};
 use crate::overrides::Overrides;
 use crate::search::{Search, Size};
 use node::kv::{Command, Operation, Reply};
@@ -17,12 +16,11 @@ fn served() -> Vec<ModelProperty> {
             state
                 .clients
                 .iter()
-                .zip(model.scripts)
+                .zip(&model.scripts)
                 .all(|(client, script)| client.done == script.len())
         }),
         ModelProperty::sometimes("a read finds what was written", |model, state| {
-            let reads =
-                model.scripts.iter().flat_map(|script| *script).any(|call| *call == Call::Get);
+            let reads = model.scripts.iter().flatten().any(|call| *call == Call::Get);
             let found =
                 |client: &Client| client.replies.iter().any(|r| matches!(r, Reply::Found(_)));
             !reads || state.clients.iter().any(found)
@@ -34,7 +32,7 @@ fn served() -> Vec<ModelProperty> {
 fn retried() -> Vec<ModelProperty> {
     let mut all = served();
     all.push(ModelProperty::sometimes("one request is in the log twice", |_, state| {
-        let decided = state.world.decided.iter().map(|decided| &decided.entry);
+        let decided = state.world.oracle.decided().iter().map(|decided| &decided.entry);
         decided.clone().enumerate().any(|(at, entry)| {
             let opens = matches!(
                 Command::decode(entry).map(|command| command.operation),
@@ -52,15 +50,34 @@ fn deposed() -> Vec<ModelProperty> {
     all.push(ModelProperty::sometimes(
         "a deposed leader requests confirmation, and is refused",
         |_, state| {
-            state.world.network.iter().any(|sent| {
-                let requested =
-                    matches!(sent.envelope.message, Message::Confirm { .. }) && sent.arrived;
-                let nacked = |other: &Message| matches!(other, Message::Nack { .. });
-                requested
-                    && state.world.network.iter().any(|other| {
-                        nacked(&other.envelope.message) && other.envelope.to == sent.envelope.from
-                    })
+            let World { network, oracle, .. } = &state.world;
+            let mut nacks =
+                network.in_transit().filter(|sent| matches!(sent.message, Message::Nack { .. }));
+            nacks.any(|nack| {
+                let mut requests = network
+                    .in_transit()
+                    .filter(|sent| (sent.from, sent.to) == (nack.to, nack.from));
+                oracle.has_pending_read(nack.to)
+                    && !requests.any(|sent| matches!(sent.message, Message::Confirm { .. }))
             })
+        },
+    ));
+    all
+}
+
+/// Reachability goals of searches with a crash.
+fn crashed() -> Vec<ModelProperty> {
+    let mut all = served();
+    all.push(ModelProperty::sometimes(
+        "a read finds an acknowledged write while the first leader is down",
+        |_, state| {
+            let is_found =
+                state.clients[1].replies.iter().any(|reply| matches!(reply, Reply::Found(_)));
+            let has_new_leader = state.world.oracle.leaderships().len() > 1;
+            is_found
+                && has_new_leader
+                && state.clients[0].done == 1
+                && !state.world.is_up(NodeId(1))
         },
     ));
     all
@@ -94,9 +111,9 @@ fn superseded() -> Vec<ModelProperty> {
                 Message::Confirmed { ballot, .. } => ballot.roster() == 1,
                 _ => false,
             };
-            let mut sent = state.world.network.iter();
+            let mut sent = state.world.network.in_transit();
             let mut replicas = state.world.replicas();
-            sent.any(|sent| sent.arrived && confirmed(&sent.envelope.message))
+            sent.any(|sent| confirmed(&sent.message))
                 && replicas.any(|replica| {
                     replica.status().leads.is_some_and(|ballot| ballot.roster() == 1)
                 })
@@ -162,29 +179,39 @@ pub fn searches(overrides: &Overrides) -> Vec<Search> {
         let bounds = Bounds::new(Budget { elections, duplicates, retries, ..Budget::default() });
         Bounds { nodes, candidates: vec![2], ..bounds }
     };
-    let search_after = |setup: Setup, size, pinned, bounds, scripts, sometimes| {
-        let (bounds, control) = (overrides.apply(bounds), Control::default());
-        let has_setup = !setup.moves.is_empty();
-        let model = StoreModel { bounds, setup, scripts, sometimes, control };
-        Search { has_setup, ..Search::new(size, Some(pinned), model) }
+    let search_after = |setup: Setup, size, bounds, scripts: &[&[Call]], sometimes| {
+        let bounds = overrides.apply(bounds);
+        let scripts: Vec<Vec<Call>> = scripts.iter().map(|script| script.to_vec()).collect();
+        let lacks_node = scripts
+            .iter()
+            .flatten()
+            .any(|call| matches!(call, Call::GetAt(node) if node.0 > bounds.nodes));
+        let needs_own_nodes = lacks_node || !setup.moves.is_empty();
+        let model = StoreModel { setup, sometimes, ..StoreModel::new(bounds, scripts) };
+        Search { needs_own_nodes, ..Search::new(size, model) }
     };
-    let search = |size, pinned, bounds, scripts, sometimes: fn() -> Vec<ModelProperty>| {
-        search_after(NO_SETUP, size, pinned, bounds, scripts, sometimes)
+    let search = |size, bounds, scripts, sometimes: fn() -> Vec<ModelProperty>| {
+        search_after(NO_SETUP, size, bounds, scripts, sometimes)
     };
     // n3 confirms that n1 leads, until it follows n2. An earlier confirmation may arrive again.
-    let chained = |bounds| Bounds { links: &[(1, 3), (2, 3)], ..bounds };
+    let chained = |bounds| Bounds { links: vec![(1, 3), (2, 3)], ..bounds };
     // n1 and n2 are not a quorum. Only n3 reaches both sides.
     let five = |bounds| {
-        let links = &[(1, 2), (1, 3), (3, 5), (4, 5)];
+        let links = vec![(1, 2), (1, 3), (3, 5), (4, 5)];
         Bounds { candidates: vec![5], links, ..bounds }
     };
     // n3 receives nothing before the election of n2, which has trimmed its log.
-    let lagging = |bounds| Bounds { links: &[(1, 2), (2, 3)], snapshot_every: 1, ..bounds };
+    let lagging = |bounds| Bounds { links: vec![(1, 2), (2, 3)], snapshot_every: 1, ..bounds };
     // n2 leads n3 in the old roster, and n1 leads n4 in the new one.
     let continued = Bounds {
-        rosters: &[(&[1, 2, 3], &[4, 5]), (&[1, 4, 5], &[])],
-        links: &[(1, 2), (1, 4), (2, 3)],
+        rosters: vec![(vec![1, 2, 3], vec![4, 5]), (vec![1, 4, 5], vec![])],
+        links: vec![(1, 2), (1, 4), (2, 3)],
         ..bounds(5, 1, 0, 0)
+    };
+    // Any node may crash, and n2 must then serve what n1 has acknowledged.
+    let crashing = Bounds {
+        budget: Budget { elections: 1, crashes: 1, ..Budget::default() },
+        ..chained(bounds(3, 1, 0, 0))
     };
     const PUT_GET: &[&[Call]] = &[&[Call::Put('a')], &[Call::Get]];
     // The client that swapped a for b must not read a afterwards, even if put(a) is retried.
@@ -198,18 +225,19 @@ pub fn searches(overrides: &Overrides) -> Vec<Search> {
     // After a successful renewal, the key must still be there.
     const RACE: &[&[Call]] = &[&[Call::Renew, Call::GetAt(NodeId(2))], &[Call::Expire]];
     vec![
-        search(Size::Small, 431, bounds(3, 0, 0, 0), PUT_GET, served),
-        search(Size::Small, 19_611, bounds(2, 0, 0, 1), TWICE, retried),
-        search(Size::Small, 110_394, bounds(3, 1, 0, 0), PUT_GET, deposed),
-        search(Size::Small, 21_018, chained(bounds(3, 1, 1, 0)), PUT_GETS, deposed),
-        search(Size::Small, 145_881, five(bounds(5, 1, 1, 0)), PUT_GET, deposed),
-        search(Size::Small, 908, lagging(bounds(3, 1, 0, 0)), PUT, installed),
-        search_after(CONTINUED, Size::Small, 559, continued, PUT_GET, superseded),
-        search(Size::Small, 45_770, bounds(2, 0, 0, 1), SWAP, retried),
-        search(Size::Small, 357_443, bounds(2, 1, 0, 1), TWICE, retried),
-        search(Size::Small, 11_521, bounds(3, 0, 0, 0), GETS_AT, barred),
-        search(Size::Small, 3_164, chained(bounds(3, 1, 0, 0)), PUT_GET_AT_3, barred_and_deposed),
-        search(Size::Small, 59_569, bounds(2, 0, 0, 1), RACE, raced),
-        search(Size::Small, 24_626, bounds(2, 1, 0, 0), RACE, raced),
+        search(Size::Small, bounds(3, 0, 0, 0), PUT_GET, served),
+        search(Size::Small, bounds(2, 0, 0, 1), TWICE, retried),
+        search(Size::Small, bounds(3, 1, 0, 0), PUT_GET, deposed),
+        search(Size::Small, chained(bounds(3, 1, 1, 0)), PUT_GETS, deposed),
+        search(Size::Small, five(bounds(5, 1, 1, 0)), PUT_GET, deposed),
+        search(Size::Small, lagging(bounds(3, 1, 0, 0)), PUT, installed),
+        search_after(CONTINUED, Size::Small, continued, PUT_GET, superseded),
+        search(Size::Small, bounds(2, 0, 0, 1), SWAP, retried),
+        search(Size::Small, bounds(2, 1, 0, 1), TWICE, retried),
+        search(Size::Small, bounds(3, 0, 0, 0), GETS_AT, barred),
+        search(Size::Small, chained(bounds(3, 1, 0, 0)), PUT_GET_AT_3, barred_and_deposed),
+        search(Size::Small, bounds(2, 0, 0, 1), RACE, raced),
+        search(Size::Small, bounds(2, 1, 0, 0), RACE, raced),
+        search(Size::Small, crashing, PUT_GET, crashed),
     ]
 }

@@ -20,17 +20,25 @@ pub struct Bounds {
     pub budget: Budget,
     pub elections: Elections,
     /// The members after each change, in order: first the voters, then the learners.
-    pub rosters: &'static [(&'static [u16], &'static [u16])],
+    pub rosters: Vec<(Vec<u16>, Vec<u16>)>,
     /// The number of founders; the other nodes can only become members later.
     pub founders: u16,
     /// Linked pairs of nodes. Empty if all are linked.
-    pub links: &'static [(u16, u16)],
+    pub links: Vec<(u16, u16)>,
     /// See [`Config::message_bytes`].
     pub message_bytes: usize,
     /// See [`Config::snapshot_every`].
     pub snapshot_every: u64,
     /// See [`Config::keep`].
     pub keep: u64,
+    /// See [`Config::window_bytes`]; none for the default.
+    pub window_bytes: Option<u64>,
+    /// See [`Config::undecided_max`]; none for the default.
+    pub undecided_max: Option<u64>,
+    /// The node with a higher [`Config::priority`].
+    pub preferred: Option<NodeId>,
+    /// A node that stays cut off in the fair phase. The others must be a quorum of each roster.
+    pub unreachable: Option<NodeId>,
 }
 
 /// When writes become durable.
@@ -52,27 +60,29 @@ pub enum Elections {
     ByHeartbeat,
     /// Like `ByHeartbeat`, but the network also carries prepares and nacks.
     ByHeartbeatAndNack,
+    /// Both `Free` and by heartbeat. The network carries all messages.
+    Both,
 }
 
 /// How often each kind of choice may still occur on a path.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Budget {
     /// Elections that the model chooses: see [`Elections::Free`].
-    pub elections: u8,
+    pub elections: u16,
     /// Entries that clients append.
-    pub entries: u8,
+    pub entries: u16,
     /// Crashes. A crashed node may restart at any time.
-    pub crashes: u8,
+    pub crashes: u16,
     /// Timeouts at which a replica repeats unanswered messages.
-    pub retransmissions: u8,
+    pub retransmissions: u16,
     /// Ticks at which a node sends heartbeats.
-    pub heartbeats: u8,
+    pub heartbeats: u16,
     /// Messages that arrive a second time.
-    pub duplicates: u8,
+    pub duplicates: u16,
     /// Requests to change the members.
-    pub changes: u8,
+    pub changes: u16,
     /// Requests that clients repeat.
-    pub retries: u8,
+    pub retries: u16,
 }
 
 /// The default size limit of messages. All entries of a model fit into one message.
@@ -81,6 +91,27 @@ pub const MESSAGE_BYTES: usize = 16 << 10;
 /// The election timeout: a peer that has not replied to the last two heartbeats is not connected.
 /// With a longer timeout, no search would reach that state.
 const ELECTION_TICKS: u32 = 2;
+
+impl Budget {
+    /// The budget of a walk, which never decreases.
+    pub const UNLIMITED: Budget = Budget {
+        elections: u16::MAX,
+        entries: u16::MAX,
+        crashes: u16::MAX,
+        retransmissions: u16::MAX,
+        heartbeats: u16::MAX,
+        duplicates: u16::MAX,
+        changes: u16::MAX,
+        retries: u16::MAX,
+    };
+
+    /// Uses one choice of a field.
+    pub fn spend(count: &mut u16) {
+        if *count != u16::MAX {
+            *count -= 1;
+        }
+    }
+}
 
 impl Bounds {
     /// Creates the bounds of three linked nodes with fast disks, any of which may lead.
@@ -92,17 +123,30 @@ impl Bounds {
             writes: Writes::AtOnce,
             budget,
             elections: Elections::Free,
-            rosters: &[],
+            rosters: Vec::new(),
             founders: 3,
-            links: &[],
+            links: Vec::new(),
             message_bytes: MESSAGE_BYTES,
             snapshot_every: 0,
             keep: 0,
+            window_bytes: None,
+            undecided_max: None,
+            preferred: None,
+            unreachable: None,
         }
     }
 
+    pub fn ids(&self) -> impl Iterator<Item = NodeId> + use<> {
+        (1..=self.nodes).map(NodeId)
+    }
+
+    /// Whether these are the bounds of a walk. Only walks have batches, handovers, reads at any node and a fair phase.
+    pub fn is_walk(&self) -> bool {
+        self.elections == Elections::Both
+    }
+
     /// Whether `node` may be elected when `left` elections are left.
-    pub fn may_elect(&self, node: NodeId, left: u8) -> bool {
+    pub fn may_elect(&self, node: NodeId, left: u16) -> bool {
         let turn = usize::from(self.budget.elections.saturating_sub(left));
         match self.in_turn {
             true => left > 0 && self.candidates.iter().cycle().nth(turn) == Some(&node.0),
@@ -113,7 +157,8 @@ impl Bounds {
     /// Whether two nodes are linked.
     pub fn linked(&self, one: NodeId, other: NodeId) -> bool {
         let (one, other) = (one.0.min(other.0), one.0.max(other.0));
-        self.links.is_empty() || self.links.contains(&(one, other))
+        let exist = 1 <= one && other <= self.nodes;
+        exist && (self.links.is_empty() || self.links.contains(&(one, other)))
     }
 
     /// Whether the network of this model carries a message.
@@ -130,13 +175,24 @@ impl Bounds {
             Elections::Free => leading != Some(false) || self.budget.heartbeats > 1,
             Elections::ByHeartbeat => leading.is_some(),
             Elections::ByHeartbeatAndNack => leading.is_some() || contest,
+            Elections::Both => true,
         };
         matters && self.linked(envelope.from, envelope.to)
     }
 
     /// The roster after change `number`, counted from one; none if there is no such change.
     pub fn roster(&self, number: u32) -> Option<Roster> {
-        let (voters, learners) = self.rosters.get(number as usize - 1)?;
+        Some(Roster {
+            number,
+            members: Members::of(self.members(number)?).expect("each node once"),
+        })
+    }
+
+    /// The members after `number` changes, sorted; none if there are fewer changes.
+    pub fn members(&self, number: u32) -> Option<Vec<Member>> {
+        let founders = (self.founder_ids().collect(), Vec::new());
+        let (voters, learners) =
+            std::iter::once(&founders).chain(&self.rosters).nth(number as usize)?;
         let member = |votes| {
             move |node: &u16| Member {
                 node: NodeId(*node),
@@ -148,18 +204,24 @@ impl Bounds {
         let voters = voters.iter().map(member(true));
         let mut members: Vec<Member> = voters.chain(learners.iter().map(member(false))).collect();
         members.sort();
-        Some(Roster { number, members: Members::of(members).expect("each node once") })
+        Some(members)
     }
 
     pub fn config(&self, node: NodeId) -> Config {
-        let founders = if self.rosters.is_empty() { self.nodes } else { self.founders };
-        let members = Members::new((1..=founders).map(NodeId));
+        let default = Config::new(GroupId(0), node, Members::new(self.founder_ids().map(NodeId)));
         Config {
+            priority: u8::from(self.preferred == Some(node)),
+            window_bytes: self.window_bytes.unwrap_or(default.window_bytes),
+            undecided_max: self.undecided_max.unwrap_or(default.undecided_max),
             message_bytes: self.message_bytes,
             snapshot_every: self.snapshot_every,
             keep: self.keep,
             election_ticks: ELECTION_TICKS,
-            ..Config::new(GroupId(0), node, members)
+            ..default
         }
+    }
+
+    fn founder_ids(&self) -> impl Iterator<Item = u16> {
+        1..=if self.rosters.is_empty() { self.nodes } else { self.founders }
     }
 }

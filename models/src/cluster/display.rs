@@ -1,12 +1,12 @@
 //! Text for states, actions and their effects, in printed paths and in the explorer.
 
 use super::bounds::MESSAGE_BYTES;
-use super::network::Sent;
-use super::{Action, Bounds, Budget, Elections, EntryText, Node, World, Writes};
+use super::{Action, Bounds, Budget, Elections, Machine, Node, Shared, World, Writes};
 use crate::check::Legend;
 use crate::diagram::Event;
 use ::node::protocol::invariants::Observed;
-use ::node::protocol::{Ballot, Index, NodeId, Record, Replica, Status, Write};
+use ::node::protocol::{Ballot, Envelope, Index, NodeId, Record, Replica, Status, Write};
+use quorate_core::oracle::entry_text;
 use std::fmt;
 
 /// The words of the models that run the core.
@@ -15,9 +15,10 @@ pub const LEGEND: Legend = &[
     ("b2.1", "a ballot: round 2, led by n1; b- is none"),
     ("prepare", "a new leader requests the logs of a majority"),
     ("promise", "a node will follow no lower ballot"),
-    ("accept", "the leader sends entries; accept-sync sends its whole log"),
+    ("accept", "the leader sends entries; accept-sync offers its whole log"),
     ("decide", "final: a majority has accepted. Followers learn it later"),
     ("0..2 [a, b]", "the entries a and b, at positions 0 and 1"),
+    ("pull", "a node requests entries that it lacks; hello reports its log"),
     ("under", "the ballot in which a log was accepted"),
 ];
 
@@ -27,6 +28,19 @@ impl fmt::Display for Action {
             Action::Deliver(envelope) => write!(f, "{envelope}"),
             Action::Elect(node) => write!(f, "{node} is elected"),
             Action::Propose(node) => write!(f, "a client appends at {node}"),
+            Action::Batch(node) => write!(f, "a client appends at {node}, which waits for more"),
+            Action::Read(node) => write!(f, "a client reads at {node}"),
+            Action::Request(node, request) => {
+                write!(f, "c{} sends a request to {node}", request.client)
+            }
+            Action::HandOver(node, Some(to)) if to == node => {
+                write!(f, "{node} is asked to keep the lead")
+            }
+            Action::HandOver(node, Some(to)) => write!(f, "{node} is asked to hand over to {to}"),
+            Action::HandOver(node, None) => write!(f, "{node} is asked to hand over"),
+            Action::FairPhase => {
+                write!(f, "the messages in transit are lost; then time passes without faults")
+            }
             Action::Change(node) => write!(f, "{node} is asked to change the members"),
             Action::Retransmit(node) => write!(f, "{node} repeats unanswered messages"),
             Action::Heartbeat(node) => write!(f, "{node} sends heartbeats"),
@@ -47,7 +61,12 @@ impl fmt::Debug for Action {
     }
 }
 
-fn write_node<M: EntryText>(f: &mut fmt::Formatter<'_>, node: &Node<M>) -> fmt::Result {
+/// Formats the entries `from..to` of a replica's log.
+pub fn log_text<M: Machine>(replica: &Replica<M>, from: Index, to: Index) -> String {
+    Vec::from_iter(replica.log().iter(from, to).map(entry_text::<M>)).join(", ")
+}
+
+fn write_node<M: Machine>(f: &mut fmt::Formatter<'_>, node: &Node<M>) -> fmt::Result {
     match &node.replica {
         None => {
             let (under, accepted) = node.disk.durable.accepted();
@@ -66,10 +85,10 @@ fn write_node<M: EntryText>(f: &mut fmt::Formatter<'_>, node: &Node<M>) -> fmt::
     writeln!(f)
 }
 
-fn write_replica<M: EntryText>(f: &mut fmt::Formatter<'_>, replica: &Replica<M>) -> fmt::Result {
+fn write_replica<M: Machine>(f: &mut fmt::Formatter<'_>, replica: &Replica<M>) -> fmt::Result {
     let Status { phase, promised, accepted_ballot, first, decided, accepted, snapshot, .. } =
         replica.status();
-    let log = World::log_of(replica, first, accepted);
+    let log = log_text(replica, first, accepted);
     write!(f, "{phase:<8} promised {promised}, log {first}..{accepted}")?;
     write!(f, " [{log}] under {accepted_ballot}, decided {decided}")?;
     match snapshot {
@@ -80,6 +99,9 @@ fn write_replica<M: EntryText>(f: &mut fmt::Formatter<'_>, replica: &Replica<M>)
 
 impl fmt::Display for Budget {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if *self == Budget::UNLIMITED {
+            return write!(f, "any number");
+        }
         let kinds = [
             (self.changes, "change of members", "changes of members"),
             (self.elections, "election", "elections"),
@@ -90,7 +112,7 @@ impl fmt::Display for Budget {
             (self.duplicates, "duplicate", "duplicates"),
             (self.retries, "retry", "retries"),
         ];
-        let counted = |(count, one, many): (u8, &str, &str)| {
+        let counted = |(count, one, many): (u16, &str, &str)| {
             format!("{count} {}", if count == 1 { one } else { many })
         };
         let left: Vec<String> =
@@ -102,7 +124,7 @@ impl fmt::Display for Budget {
 impl fmt::Display for Bounds {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} nodes", self.nodes)?;
-        if self.budget != Budget::default() {
+        if self.budget != Budget::default() && !self.is_walk() {
             write!(f, ", {}", self.budget)?;
         }
         let links: Vec<String> = self.links.iter().map(|(a, b)| format!("{a}-{b}")).collect();
@@ -119,11 +141,23 @@ impl fmt::Display for Bounds {
         } else if candidates.len() < usize::from(self.nodes) {
             write!(f, ", may elect {}", candidates.join(" or "))?;
         }
+        if self.is_walk() && !self.rosters.is_empty() {
+            write!(f, ", {} of them founders", self.founders)?;
+        }
         if self.snapshot_every > 0 {
             write!(f, ", snapshots")?;
         }
         if self.message_bytes < MESSAGE_BYTES {
             write!(f, ", pieces of {} B", self.message_bytes)?;
+        }
+        if let Some(window_bytes) = self.window_bytes {
+            write!(f, ", a window of {window_bytes} B")?;
+        }
+        if let Some(count) = self.undecided_max {
+            write!(f, ", at most {count} undecided")?;
+        }
+        if let Some(node) = self.preferred {
+            write!(f, ", {node} preferred")?;
         }
         if self.writes == Writes::Later {
             write!(f, ", slow disks")?;
@@ -132,14 +166,14 @@ impl fmt::Display for Bounds {
     }
 }
 
-impl<M: EntryText> fmt::Display for World<M> {
+impl<M: Machine> fmt::Display for World<M> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (node, at) in self.nodes.iter().zip(1..) {
             write!(f, "n{at}  ")?;
             write_node(f, node)?;
         }
-        let decided = self.decided.iter().map(|decided| decided.entry.as_slice());
-        writeln!(f, "decided by any node: [{}]", super::chain::entries_text::<M>(decided))?;
+        let decided = self.oracle.decided().iter().map(|decided| entry_text::<M>(&decided.entry));
+        writeln!(f, "decided by any node: [{}]", Vec::from_iter(decided).join(", "))?;
         writeln!(f, "choices left: {}", self.left)?;
         if let Some(broken) = &self.broken {
             writeln!(f, "BROKEN: {}: {}", broken.property, broken.detail)?;
@@ -153,30 +187,41 @@ impl<M: EntryText> fmt::Display for World<M> {
 }
 
 /// The explorer prints states with `{:#?}`, for which derived output is too long.
-impl<M: EntryText> fmt::Debug for World<M> {
+impl<M: Machine> fmt::Debug for World<M> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{self}")
     }
 }
 
 /// Returns the changes from one state to the next, one line each.
-pub fn effects<M: EntryText>(before: &World<M>, after: &World<M>) -> Vec<String> {
+pub fn effects<M: Machine>(before: &World<M>, after: &World<M>) -> Vec<String> {
+    effects_with(before, after, |_| "")
+}
+
+/// `fate`: the words after a message that is sent.
+fn effects_with<M: Machine>(
+    before: &World<M>,
+    after: &World<M>,
+    fate: impl Fn(&Shared<Envelope>) -> &'static str,
+) -> Vec<String> {
     let mut lines = Vec::new();
     for (at, (old, new)) in before.nodes.iter().zip(&after.nodes).enumerate() {
         if old != new {
             changes(NodeId(at as u16 + 1), old, new, &mut lines);
         }
     }
-    let known = |sent: &Sent| before.network.get(&sent.envelope).is_some_and(|was| !was.arrived);
-    let news = after.network.iter().filter(|sent| !sent.arrived && !known(sent));
-    lines.extend(news.map(|sent| format!("sends {}", sent.envelope)));
-    if let Some(broken) = &after.broken {
-        lines.push(format!("BROKEN: {}: {}", broken.property, broken.detail));
-    }
+    let news = after.network.in_transit().filter(|sent| !before.network.is_in_transit(sent));
+    lines.extend(news.map(|sent| format!("sends {sent}{}", fate(sent))));
+    lines.extend(violation_lines(after));
     lines
 }
 
-fn changes<M: EntryText>(node: NodeId, old: &Node<M>, new: &Node<M>, lines: &mut Vec<String>) {
+fn violation_lines<M: Machine>(world: &World<M>) -> Vec<String> {
+    let text = world.broken.as_ref().map(|broken| format!("BROKEN: {broken}"));
+    text.iter().flat_map(|text| text.lines()).map(str::to_owned).collect()
+}
+
+fn changes<M: Machine>(node: NodeId, old: &Node<M>, new: &Node<M>, lines: &mut Vec<String>) {
     // Compares numbers, because successive writes may have equal records.
     let unsynced = |before: &Write, write: &Write| before.unsynced == write.unsynced;
     let known = |write: &&Write| old.disk.unsynced.iter().any(|before| unsynced(before, write));
@@ -195,14 +240,14 @@ fn changes<M: EntryText>(node: NodeId, old: &Node<M>, new: &Node<M>, lines: &mut
         lines.push(format!("{node} promises {}", to.promised));
     }
     if (from.accepted_ballot, from.accepted) != (to.accepted_ballot, to.accepted) {
-        let log = World::log_of(is, to.first, to.accepted);
+        let log = log_text(is, to.first, to.accepted);
         lines.push(format!("{node}'s log is [{log}] under {}", to.accepted_ballot));
     }
     if from.first != to.first {
         lines.push(format!("{node}'s log starts at {}", to.first));
     }
     if from.decided < to.decided && to.first <= from.decided {
-        let entries = World::log_of(is, from.decided, to.decided);
+        let entries = log_text(is, from.decided, to.decided);
         lines.push(format!("{node} decides {entries}"));
     } else if from.decided < to.decided {
         lines.push(format!("{node} installs a snapshot of {}", to.decided));
@@ -213,9 +258,9 @@ fn changes<M: EntryText>(node: NodeId, old: &Node<M>, new: &Node<M>, lines: &mut
 }
 
 /// Formats the role of a replica.
-struct Phase<'a, M: EntryText>(&'a Replica<M>);
+struct Phase<'a, M: Machine>(&'a Replica<M>);
 
-impl<M: EntryText> fmt::Display for Phase<'_, M> {
+impl<M: Machine> fmt::Display for Phase<'_, M> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Status { phase, promised, .. } = self.0.status();
         match phase {
@@ -228,26 +273,31 @@ impl<M: EntryText> fmt::Display for Phase<'_, M> {
     }
 }
 
-/// Describes a path: each action with its effects, then the messages that never arrived.
-pub fn describe_path<'a, M: EntryText + 'a>(
+/// Describes a path: each action with its effects.
+pub fn describe_path<'a, M: Machine + 'a>(
     path: impl Iterator<Item = (&'a World<M>, Option<&'a (impl fmt::Display + 'a)>)> + Clone,
 ) -> Vec<String> {
-    let mut lines = Vec::new();
+    // The fixed steps before a search may already violate a property.
+    let mut lines =
+        path.clone().next().map(|(first, _)| violation_lines(first)).unwrap_or_default();
+    let fate = |envelope: &Shared<Envelope>| {
+        let has_arrived =
+            |world: &World<M>| world.network.get(envelope).is_some_and(|sent| sent.arrived);
+        if path.clone().any(|(world, _)| has_arrived(world)) { "" } else { " (does not arrive)" }
+    };
     let steps = path.clone().zip(path.clone().skip(1)).zip(1..);
     for (((before, action), (after, _)), number) in steps {
         let action = action.expect("only the last state has no action");
         lines.push(format!("{number:>3}. {action}"));
-        lines.extend(effects(before, after).into_iter().map(|effect| format!("       {effect}")));
-    }
-    if let Some((last, _)) = path.last() {
-        let lost = last.network.in_transit();
-        lines.extend(lost.map(|envelope| format!("     never arrived: {envelope}")));
+        lines.extend(
+            effects_with(before, after, fate).into_iter().map(|effect| format!("       {effect}")),
+        );
     }
     lines
 }
 
 /// Returns the action after `path[step]` as an event of a diagram with one line for each node.
-pub fn event<'a, M: EntryText + 'a>(
+pub fn event<'a, M: Machine + 'a>(
     action: &Action,
     step: usize,
     path: impl Fn(usize) -> &'a World<M>,
@@ -260,5 +310,5 @@ pub fn event<'a, M: EntryText + 'a>(
         }
         other => (None, other.to_string()),
     };
-    Event { line: line(action.node()), from, label }
+    Event { line: action.node().map_or(0, line), from, label }
 }

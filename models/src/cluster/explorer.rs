@@ -1,12 +1,13 @@
 //! A cluster in the explorer: the rows of its nodes, and the kinds of its actions.
 
-use super::{Action, EntryText, Node, World};
+use super::display::log_text;
+use super::{Action, Machine, Node, World};
 use crate::explore::examples::ActionKind;
 use crate::explore::nodes::NodeRow;
 use ::node::protocol::{Ballot, Index};
 use quorate_terminal::counted;
 
-impl<M: EntryText> World<M> {
+impl<M: Machine> World<M> {
     pub fn rows(&self) -> Vec<NodeRow> {
         let named = self
             .nodes
@@ -22,15 +23,12 @@ impl<M: EntryText> World<M> {
             Action::Propose(_) | Action::Change(_) => Some(ActionKind::Request),
             Action::Deliver(envelope) if self.network.get(envelope)?.arrived => None,
             Action::Deliver(_) | Action::Sync(_) | Action::Save(_) => Some(ActionKind::Progress),
-            Action::Retransmit(_)
-            | Action::Heartbeat(_)
-            | Action::Crash(..)
-            | Action::Restart(_) => None,
+            _ => None,
         }
     }
 }
 
-fn row<M: EntryText>(node: &Node<M>) -> NodeRow {
+fn row<M: Machine>(node: &Node<M>) -> NodeRow {
     let text = |ballot: Ballot| (ballot != Ballot::NONE).then(|| ballot.to_string());
     let Some(replica) = &node.replica else {
         let (ballot, accepted) = node.disk.durable.accepted();
@@ -44,7 +42,7 @@ fn row<M: EntryText>(node: &Node<M>) -> NodeRow {
     };
 
     let status = replica.status();
-    let entry = |index: u64| World::log_of(replica, Index(index), Index(index + 1));
+    let entry = |index: u64| log_text(replica, Index(index), Index(index + 1));
     let unsynced = (node.disk.unsynced.len() + node.disk.saving.len()) as u64;
     NodeRow {
         name: String::new(),

@@ -37,26 +37,32 @@ impl<T> Default for Network<T> {
 }
 
 impl<T: Addressed> Network<T> {
-    /// Adds a message. Returns false if the same message is in transit already.
-    pub fn send(&mut self, envelope: T) -> bool {
-        let envelope = Shared::new(envelope);
+    /// Puts a message in transit, unless the same one is in transit already.
+    pub fn send(&mut self, envelope: Shared<T>) {
         match self.find(&envelope) {
-            Ok(at) => std::mem::take(&mut self.0[at].arrived),
-            Err(at) => {
-                self.0.insert(at, Sent { envelope, arrived: false });
-                true
-            }
+            Ok(at) => self.0[at].arrived = false,
+            Err(at) => self.0.insert(at, Sent { envelope, arrived: false }),
         }
     }
 
-    /// Marks a message as arrived.
+    /// Marks a message as arrived, if the network has it.
     pub fn arrive(&mut self, envelope: &Shared<T>) {
-        let at = self.find(envelope).expect("only sent messages arrive");
-        self.0[at].arrived = true;
+        if let Ok(at) = self.find(envelope) {
+            self.0[at].arrived = true;
+        }
     }
 
+    pub fn forget_arrived(&mut self) {
+        self.0.retain(|sent| !sent.arrived);
+    }
+
+    /// Returns all messages. Properties must use [`Network::in_transit`], because a search forgets the others.
     pub fn iter(&self) -> impl Iterator<Item = &Sent<T>> {
         self.0.iter()
+    }
+
+    pub fn is_in_transit(&self, envelope: &Shared<T>) -> bool {
+        self.get(envelope).is_some_and(|sent| !sent.arrived)
     }
 
     /// Returns the messages that have not arrived since they were last sent.
@@ -82,11 +88,11 @@ mod tests {
     use super::*;
     use node::protocol::{Ballot, DiskId, GroupId, Message, NodeId};
 
-    fn prepare(from: u16, round: u64) -> Envelope {
+    fn prepare(from: u16, round: u64) -> Shared<Envelope> {
         let ballot = Ballot { round, priority: 0, node: NodeId(from) };
         let message = Message::Prepare { ballot };
         let (from, disk) = (NodeId(from), DiskId::FOUNDER);
-        Envelope { group: GroupId(0), from, disk, to: NodeId(3), message }
+        Shared::new(Envelope { group: GroupId(0), from, disk, to: NodeId(3), message })
     }
 
     #[test]
@@ -104,7 +110,8 @@ mod tests {
     #[test]
     fn message_in_transit_is_not_added_again() {
         let mut network = Network::default();
-        assert!(network.send(prepare(1, 1)));
-        assert!(!network.send(prepare(1, 1)));
+        network.send(prepare(1, 1));
+        network.send(prepare(1, 1));
+        assert_eq!(network.in_transit().count(), 1);
     }
 }

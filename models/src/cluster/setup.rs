@@ -1,8 +1,10 @@
 //! Fixed steps that run before a search starts, so that the search spends no choices on reaching
 //! the interesting state.
 
-use super::{Action, Bounds, Budget, Elections, EntryText, Network, World, Writes};
-use ::node::protocol::NodeId;
+use super::{Action, Bounds, Budget, Elections, Machine, Network, World, Writes};
+use crate::hash::hash_of;
+use crate::reductions::Reductions;
+use ::node::protocol::{Envelope, NodeId};
 
 /// Fixed steps that run before a search, with a summary.
 #[derive(Clone, Copy)]
@@ -32,69 +34,80 @@ pub enum Move {
 /// No steps: the search starts with a new cluster.
 pub const NO_SETUP: Setup = Setup { summary: "", moves: &[] };
 
-/// The maximum number of entries in a setup. They are named from `x` on, so that they differ from
-/// the entries of the search.
-const ENTRIES: u8 = 3;
+/// The entries of a setup are named from `x` on, so that they differ from the entries of the search.
+const FIRST_LETTER: u16 = 23;
+
+/// With a changed core, two nodes may never stop exchanging messages.
+const EXCHANGES_MAX: usize = 100;
 
 impl Setup {
-    /// Returns the cluster after the setup, with no message in transit. Panics if a move has no
-    /// effect.
-    pub fn after<M: EntryText>(&self, world: World<M>, bounds: &Bounds, initial: &M) -> World<M> {
-        let setup_bounds = Bounds {
+    /// Returns the cluster after the setup, with no message in transit. With a changed core, a move may have no
+    /// effect. The goals of the search then show whether the setup still serves its purpose.
+    pub fn after<M: Machine>(&self, mut world: World<M>, bounds: &Bounds) -> World<M> {
+        let fixed = &Bounds {
             elections: Elections::Free,
-            budget: Budget {
-                elections: 9,
-                entries: 26,
-                heartbeats: 99,
-                changes: 9,
-                ..Budget::default()
-            },
-            links: &[],
+            budget: Budget::UNLIMITED,
+            links: Vec::new(),
             writes: Writes::AtOnce,
             ..bounds.clone()
         };
-        let left = Budget { entries: ENTRIES, ..setup_bounds.budget };
-        let mut world = World { left, ..world };
-        let act = |world: &World<M>, action| {
-            let acted = world.next(&setup_bounds, initial, &action);
-            acted.expect("every move of a setup has an effect").0
-        };
-        let in_transit = |world: &World<M>, from, to| -> Vec<_> {
-            let ends = (NodeId(from), NodeId(to));
-            let sent = world.network.in_transit().filter(|sent| (sent.from, sent.to) == ends);
-            sent.cloned().collect()
-        };
-        // A message without an effect stays in transit.
-        let deliver = |world: World<M>, from, to| {
-            in_transit(&world, from, to).into_iter().fold(world, |world, envelope| {
-                let next = world.next(&setup_bounds, initial, &Action::Deliver(envelope));
-                next.map_or(world, |next| next.0)
-            })
-        };
-        let arrive = |world: World<M>, from, to| {
-            let sent = in_transit(&world, from, to);
-            assert!(!sent.is_empty(), "no message is in transit from n{from} to n{to}");
-            deliver(world, from, to)
-        };
+        world.left = fixed.budget;
+        world.next_letter = FIRST_LETTER;
+
+        let link =
+            |from, to| move |envelope: &Envelope| (envelope.from.0, envelope.to.0) == (from, to);
         for step in self.moves {
             match *step {
-                Move::Elect(node) => world = act(&world, Action::Elect(NodeId(node))),
-                Move::Propose(node) => world = act(&world, Action::Propose(NodeId(node))),
-                Move::Change(node) => world = act(&world, Action::Change(NodeId(node))),
-                Move::Tick(node) => world = act(&world, Action::Heartbeat(NodeId(node))),
-                Move::Arrive(from, to) => world = arrive(world, from, to),
-                Move::Settle(one, other) => {
-                    let mut before = None;
-                    while before.as_ref() != Some(&world) {
-                        before = Some(world.clone());
-                        world = deliver(deliver(world, one, other), other, one);
-                    }
-                }
+                Move::Elect(node) => world.take_fixed(fixed, &Action::Elect(NodeId(node))),
+                Move::Propose(node) => world.take_fixed(fixed, &Action::Propose(NodeId(node))),
+                Move::Change(node) => world.take_fixed(fixed, &Action::Change(NodeId(node))),
+                Move::Tick(node) => world.take_fixed(fixed, &Action::Heartbeat(NodeId(node))),
+                Move::Arrive(from, to) => world.deliver(fixed, link(from, to)),
                 Move::Exchange(one, other) => {
-                    world = arrive(arrive(world, one, other), other, one);
+                    world.deliver(fixed, link(one, other));
+                    world.deliver(fixed, link(other, one));
                 }
+                Move::Settle(one, other) => world.repeat_until_stable(|world| {
+                    world.deliver(fixed, link(one, other));
+                    world.deliver(fixed, link(other, one));
+                }),
             }
         }
-        World { network: Network::default(), left: bounds.budget, ..world }
+        World { network: Network::default(), left: bounds.budget, next_letter: 0, ..world }
+    }
+}
+
+impl<M: Machine> World<M> {
+    /// Takes an action of a setup, unless a property is violated already.
+    pub fn take_fixed(&mut self, bounds: &Bounds, action: &Action) {
+        if self.broken.is_none()
+            && let Some(next) = self.step(bounds, &Reductions::default(), action).next
+        {
+            *self = next;
+        }
+    }
+
+    /// Delivers all messages, also the replies, until none has an effect.
+    pub fn settle(&mut self, bounds: &Bounds) {
+        self.repeat_until_stable(|world| world.deliver(bounds, |_| true));
+    }
+
+    /// Delivers the selected messages in transit. A message without an effect stays in transit.
+    fn deliver(&mut self, bounds: &Bounds, is_selected: impl Fn(&Envelope) -> bool) {
+        let selected: Vec<_> =
+            self.network.in_transit().filter(|sent| is_selected(sent)).cloned().collect();
+        for envelope in selected {
+            self.take_fixed(bounds, &Action::Deliver(envelope));
+        }
+    }
+
+    fn repeat_until_stable(&mut self, exchange: impl Fn(&mut World<M>)) {
+        for _ in 0..EXCHANGES_MAX {
+            let before = hash_of(self);
+            exchange(self);
+            if hash_of(self) == before {
+                return;
+            }
+        }
     }
 }

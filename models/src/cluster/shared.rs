@@ -1,6 +1,6 @@
 //! Values that many states share: stored once, hashed once.
 
-use crate::hash::WordHasher;
+use crate::hash::hash_of;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::ops::Deref;
@@ -12,9 +12,7 @@ pub struct Shared<T>(Arc<(u64, T)>);
 
 impl<T: Hash> Shared<T> {
     pub fn new(value: T) -> Shared<T> {
-        let mut hasher = WordHasher::default();
-        value.hash(&mut hasher);
-        Shared(Arc::new((hasher.finish(), value)))
+        Shared(Arc::new((hash_of(&value), value)))
     }
 
     /// The hash of the value, the same in every build.

@@ -2,7 +2,7 @@
 
 use super::process::Repairs;
 use super::{Action, Course, State};
-use crate::check::Blame;
+use crate::counterexample::Blame;
 use stateright::Model;
 use std::mem::discriminant;
 

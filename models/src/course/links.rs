@@ -1,8 +1,7 @@
 //! Links between processes: FIFO links as the lecture notes assume, and datagrams as UDP provides.
 
-use super::process::{Message, Pid, Process};
+use super::process::{Message, Pid};
 use crate::cluster::{Addressed, Network, Shared};
-use std::collections::{BTreeMap, VecDeque};
 
 /// A message with its sender and receiver.
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -21,31 +20,35 @@ impl Addressed for Envelope {
 /// The links of all processes, with their messages.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub enum Links {
-    /// Each message arrives once, in the order of sending.
-    Fifo(BTreeMap<(Pid, Pid), VecDeque<Message>>),
+    /// Each message arrives once, in the order of sending. The list is sorted by link, and then in that order.
+    Fifo(Vec<Shared<Envelope>>),
     /// Messages may be lost and reordered, and duplicated within the budget.
     Datagrams(Network<Envelope>),
 }
 
+impl Envelope {
+    fn link(&self) -> (Pid, Pid) {
+        (self.from, self.to)
+    }
+}
+
 impl Links {
-    pub fn send(&mut self, from: Pid, to: Pid, message: Message) {
+    pub fn send(&mut self, envelope: Shared<Envelope>) {
         match self {
-            Links::Fifo(queues) => queues.entry((from, to)).or_default().push_back(message),
-            Links::Datagrams(network) => {
-                network.send(Envelope { from, to, message });
+            Links::Fifo(queued) => {
+                let end = queued.partition_point(|other| other.link() <= envelope.link());
+                queued.insert(end, envelope);
             }
+            Links::Datagrams(network) => network.send(envelope),
         }
     }
 
     /// Returns the messages that may arrive next, and whether each has arrived before.
     pub fn arrivals(&self) -> Vec<(Shared<Envelope>, bool)> {
         match self {
-            Links::Fifo(queues) => {
-                let first = |((from, to), queue): (&(Pid, Pid), &VecDeque<Message>)| {
-                    let message = queue.front()?.clone();
-                    Some((Shared::new(Envelope { from: *from, to: *to, message }), false))
-                };
-                queues.iter().filter_map(first).collect()
+            Links::Fifo(queued) => {
+                let queues = queued.chunk_by(|one, other| one.link() == other.link());
+                queues.map(|queue| (queue[0].clone(), false)).collect()
             }
             Links::Datagrams(network) => {
                 network.iter().map(|sent| (sent.envelope.clone(), sent.arrived)).collect()
@@ -56,33 +59,30 @@ impl Links {
     /// Whether a message may arrive. This includes datagrams that have arrived before.
     pub fn holds(&self, envelope: &Shared<Envelope>) -> bool {
         match self {
-            Links::Fifo(queues) => {
-                let queue = queues.get(&(envelope.from, envelope.to));
-                queue.is_some_and(|queue| queue.contains(&envelope.message))
-            }
+            Links::Fifo(queued) => queued.contains(envelope),
             Links::Datagrams(network) => network.get(envelope).is_some(),
         }
     }
 
-    /// Removes a message, or marks it as arrived.
-    pub fn arrive(&mut self, envelope: &Shared<Envelope>) {
+    /// Removes a message, or marks it as arrived. Returns whether it has arrived before.
+    pub fn arrive(&mut self, envelope: &Shared<Envelope>) -> bool {
         match self {
-            Links::Fifo(queues) => {
-                let link = (envelope.from, envelope.to);
-                let queue = queues.get_mut(&link).expect("the message is in transit");
-                queue.pop_front();
-                if queue.is_empty() {
-                    queues.remove(&link);
-                }
+            Links::Fifo(queued) => {
+                queued.remove(queued.partition_point(|other| other.link() < envelope.link()));
+                false
             }
-            Links::Datagrams(network) => network.arrive(envelope),
+            Links::Datagrams(network) => {
+                let is_duplicate = !network.is_in_transit(envelope);
+                network.arrive(envelope);
+                is_duplicate
+            }
         }
     }
 
     /// Drops the messages to a crashed process.
-    pub fn forget(&mut self, process: &Process) {
-        if let Links::Fifo(queues) = self {
-            queues.retain(|(_, to), _| *to != process.pid);
+    pub fn forget(&mut self, pid: Pid) {
+        if let Links::Fifo(queued) = self {
+            queued.retain(|envelope| envelope.to != pid);
         }
     }
 }

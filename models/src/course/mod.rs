@@ -11,11 +11,13 @@ mod searches;
 pub use bugs::Bug;
 pub use searches::searches;
 
-use crate::check::{Blame, CheckedModel, Control, Legend};
+use crate::check::{CheckedModel, Control, Legend};
 use crate::cluster::{Budget, Shared};
+use crate::counterexample::Blame;
 use crate::diagram::{Event, draw};
 use crate::explore::examples::ActionKind;
 use crate::explore::nodes::NodeRow;
+use crate::reductions::{Reductions, Selection};
 use links::{Envelope, Links};
 use process::{Command, Message, PROCESSES, Phase, Pid, Process, Repairs, Round, Sends};
 use stateright::{Model, Path, Property};
@@ -33,11 +35,18 @@ pub struct Course {
     /// The processes that are elected, in order. Any process may be elected after the last one.
     pub leaders: &'static [Pid],
     pub control: Control,
+    pub reductions: Reductions<Transition>,
+}
+
+/// A process after an action, with the messages that it has sent.
+pub struct Transition {
+    process: Shared<Process>,
+    sent: Vec<Shared<Envelope>>,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct State {
-    processes: Vec<Option<Shared<Process>>>,
+    processes: [Option<Shared<Process>>; PROCESSES.len()],
     links: Links,
     left: Budget,
     /// The commands that any process ever decided.
@@ -46,7 +55,7 @@ pub struct State {
     contradiction: Option<(Pid, usize)>,
 }
 
-#[derive(Clone, PartialEq)]
+#[derive(Clone, PartialEq, Hash)]
 pub enum Action {
     Elect(Pid),
     Propose(Pid),
@@ -66,7 +75,7 @@ impl Model for Course {
             true => Links::Fifo(Default::default()),
             false => Links::Datagrams(Default::default()),
         };
-        let processes = PROCESSES.map(|pid| Some(Shared::new(Process::new(pid)))).into();
+        let processes = PROCESSES.map(|pid| Some(Shared::new(Process::new(pid))));
         vec![State {
             processes,
             links,
@@ -103,54 +112,50 @@ impl Model for Course {
     }
 
     fn next_state(&self, state: &State, action: Action) -> Option<State> {
-        let mut next = state.clone();
-        let (pid, mut sends) = (action.process(), Sends::new());
+        let pid = action.process();
         let before = state.process(pid).expect("only running processes act");
-        let mut process = Process::clone(before);
+        let earlier = match action {
+            Action::Elect(_) => self.left.elections - state.left.elections,
+            Action::Propose(_) => self.left.entries - state.left.entries,
+            Action::Deliver(_) | Action::Crash(_) => 0,
+        };
+        let transition = self
+            .reductions
+            .step(before, (&action, earlier), || self.transition(before, &action, earlier as u8));
+        // On a FIFO link, even an ignored message is a step, because the next one can arrive.
+        let is_datagram = matches!(action, Action::Deliver(_)) && !self.fifo;
+        if is_datagram
+            && transition.sent.is_empty()
+            && transition.process.hash_of() == before.hash_of()
+        {
+            return None;
+        }
+
+        let mut next = state.clone();
         match action {
-            Action::Elect(_) => {
-                next.left.elections -= 1;
-                let round = 1 + self.left.elections - state.left.elections;
-                process.leader(round as Round, &mut sends);
-            }
-            Action::Propose(_) => {
-                next.left.entries -= 1;
-                let number = self.left.entries - state.left.entries;
-                process.propose(char::from(b'a' + number), &mut sends);
-            }
+            Action::Elect(_) => next.left.elections -= 1,
+            Action::Propose(_) => next.left.entries -= 1,
             Action::Deliver(envelope) => {
-                let again =
-                    |(other, again): &(Shared<Envelope>, bool)| *again && *other == envelope;
-                next.left.duplicates -= u8::from(state.links.arrivals().iter().any(again));
-                next.links.arrive(&envelope);
-                process.deliver(
-                    envelope.from,
-                    envelope.message.clone(),
-                    Repairs::without(&self.bugs),
-                    &mut sends,
-                );
-                // On a FIFO link, even an ignored message is a step, because the next one can
-                // arrive.
-                let ignored = sends.is_empty() && process == **before;
-                if ignored && !self.fifo {
-                    return None;
+                next.left.duplicates -= u16::from(next.links.arrive(&envelope));
+                if let Links::Datagrams(network) = &mut next.links {
+                    self.reductions.forget_arrived(network, next.left);
                 }
             }
             Action::Crash(_) => {
                 next.left.crashes -= 1;
-                next.links.forget(&process);
+                next.links.forget(pid);
                 next.processes[usize::from(pid) - 1] = None;
                 return Some(next);
             }
         }
-        for (to, message) in sends {
+        for envelope in &transition.sent {
             // Messages to a crashed process have no effect.
-            if next.process(to).is_some() {
-                next.links.send(pid, to, message);
+            if next.process(envelope.to).is_some() {
+                next.links.send(envelope.clone());
             }
         }
-        next.remember_decided(&process);
-        next.processes[usize::from(pid) - 1] = Some(Shared::new(process));
+        next.remember_decided(&transition.process);
+        next.processes[usize::from(pid) - 1] = Some(transition.process.clone());
         Some(next)
     }
 
@@ -200,7 +205,36 @@ impl Model for Course {
     }
 }
 
+impl Course {
+    /// `earlier`: for an election or a proposal, the number of those before it.
+    fn transition(&self, before: &Process, action: &Action, earlier: u8) -> Transition {
+        let mut process = before.clone();
+        let mut sends = Sends::new();
+        match action {
+            Action::Elect(_) => process.leader(earlier + 1, &mut sends),
+            Action::Propose(_) => process.propose(char::from(b'a' + earlier), &mut sends),
+            Action::Deliver(envelope) => {
+                process.deliver(
+                    envelope.from,
+                    envelope.message.clone(),
+                    Repairs::without(&self.bugs),
+                    &mut sends,
+                );
+            }
+            Action::Crash(_) => {}
+        }
+        let sent = sends
+            .into_iter()
+            .map(|(to, message)| Shared::new(Envelope { from: before.pid, to, message }));
+        Transition { process: Shared::new(process), sent: sent.collect() }
+    }
+}
+
 impl CheckedModel for Course {
+    fn reduce(&mut self, selection: Selection) {
+        self.reductions = Reductions::new(selection);
+    }
+
     fn control(&mut self) -> &mut Control {
         &mut self.control
     }

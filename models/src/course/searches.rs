@@ -62,21 +62,19 @@ fn fault(shown: Bug, version: &str, bugs: &[Bug], overrides: &Overrides) -> Sear
         expected_violation: Some(AGREEMENT),
         may_miss_fault: left != own,
         introduction: Some(introduction),
-        ..Search::new(Size::Small, None, course)
+        ..Search::new(Size::Small, course)
     }
 }
 
 fn repaired() -> Vec<Search> {
-    let search = |size, pinned, fifo, budget, leaders| {
-        Search::new(size, Some(pinned), course(fifo, budget, leaders))
-    };
+    let search = |size, fifo, budget, leaders| Search::new(size, course(fifo, budget, leaders));
     vec![
-        search(Size::Small, 282_448, true, budget(2, 1, 1, 0), &[]),
-        search(Size::Small, 46_567, false, budget(1, 2, 0, 0), &[]),
-        search(Size::Small, 451_237, false, budget(1, 2, 0, 1), &[]),
-        search(Size::Small, 240_421, false, budget(2, 1, 0, 0), &[]),
-        search(Size::Full, 2_925_103, true, budget(2, 2, 1, 0), &[]),
-        search(Size::Full, 4_841_260, true, budget(3, 2, 1, 0), &[3, 1, 3]),
+        search(Size::Small, true, budget(2, 1, 1, 0), &[]),
+        search(Size::Small, false, budget(1, 2, 0, 0), &[]),
+        search(Size::Small, false, budget(1, 2, 0, 1), &[]),
+        search(Size::Small, false, budget(2, 1, 0, 0), &[]),
+        search(Size::Full, true, budget(2, 2, 1, 0), &[]),
+        search(Size::Full, true, budget(3, 2, 1, 0), &[3, 1, 3]),
     ]
 }
 
@@ -89,17 +87,17 @@ fn course(fifo: bool, left: Budget, leaders: &'static [Pid]) -> Course {
         left,
         leaders,
         control: Control::default(),
+        reductions: Default::default(),
     }
 }
 
-fn budget(elections: u8, entries: u8, crashes: u8, duplicates: u8) -> Budget {
+fn budget(elections: u16, entries: u16, crashes: u16, duplicates: u16) -> Budget {
     Budget { elections, entries, crashes, duplicates, ..Budget::default() }
 }
 
 /// Searches of the repaired protocol with overridden bounds, on both kinds of links.
 fn overridden(overrides: &Overrides) -> Vec<Search> {
-    let search =
-        |fifo, own| Search::new(Size::Small, None, course(fifo, overrides.budget(own), &[]));
+    let search = |fifo, own| Search::new(Size::Small, course(fifo, overrides.budget(own), &[]));
     let datagrams = search(false, budget(1, 2, 0, 0));
     match overrides.duplicates {
         // On FIFO links, no message arrives twice.

@@ -24,6 +24,9 @@ pub struct Examples {
     pub steps_before_change: usize,
 }
 
+/// With a changed core, the messages may never end.
+const STEPS_MAX: usize = 200;
+
 struct Path<'a, M: CheckedModel> {
     model: &'a M,
     state: M::State,
@@ -78,7 +81,9 @@ impl<M: CheckedModel> Path<'_, M> {
             return false;
         };
         match self.model.next_state(&self.state, action.clone()) {
-            Some(next) if next != self.state => self.state = next,
+            Some(next) if next != self.state && self.positions.len() < STEPS_MAX => {
+                self.state = next
+            }
             _ => return false,
         }
         self.positions.push(position);
@@ -121,7 +126,7 @@ mod tests {
     #[test]
     fn examples_of_all_searches_are_paths_without_a_violation() {
         let mut count = 0;
-        for search in MODELS.iter().flat_map(|entry| (entry.searches)(&Overrides::default())) {
+        for search in MODELS.iter().flat_map(|entry| entry.searches(&Overrides::default())) {
             let examples = search.model.examples();
             for address in examples.round.iter().chain(&examples.change_of_leader) {
                 let nodes = serde_json::json!(search.model.nodes_at(address));

@@ -12,6 +12,7 @@ pub mod nodes;
 mod result;
 
 use crate::check::{Limits, Progress};
+use crate::counterexample::Counterexample;
 use crate::course::{self, Bug};
 use crate::overrides::Overrides;
 use crate::pages;
@@ -40,10 +41,12 @@ struct Explorer<'a> {
     url: Option<String>,
 }
 
-/// Serves the explorer of a search until the process ends. The error is one line.
+/// Serves the explorer of a search until the process ends. With `opened`, it shows that counterexample,
+/// and does not search. The error is one line.
 pub fn serve(
     name: &str,
     search: &Search,
+    opened: Option<Counterexample>,
     address: SocketAddr,
     limits: &Limits,
 ) -> Result<(), String> {
@@ -51,16 +54,18 @@ pub fn serve(
     let server = Server::http(address).map_err(refused)?;
     let url = format!("http://{}/", server.server_addr());
 
-    let explorer = Explorer::new(name, search, limits, Some(url.clone()))?;
+    let explorer = Explorer::new(name, search, opened, limits, Some(url.clone()))?;
     let faulty = course::searches(&Overrides { bug: vec![Bug::Index], ..Overrides::default() });
-    let with_bug = Explorer::new("course", &faulty[0], limits, None)?;
+    let with_bug = Explorer::new("course", &faulty[0], None, limits, None)?;
     println!("exploring {name}: {}", search.bounds);
     println!("open {url} in a browser; stop with Ctrl-C");
     println!("protocol: {}", search.model.protocol());
 
     thread::scope(|scope| {
-        let is_small = search.pinned.is_some() && search.size == Size::Small;
-        if is_small || search.expected_violation.is_some() {
+        let is_small = search.states.is_some() && search.size == Size::Small;
+        if explorer.result().status == Status::Violated {
+            println!("{}", explorer.result());
+        } else if is_small || search.expected_violation.is_some() {
             explorer.start_search(scope);
         } else {
             println!("{}; the page has a button to search them", explorer.result());
@@ -84,17 +89,20 @@ impl<'a> Explorer<'a> {
     fn new(
         name: &str,
         search: &'a Search,
+        opened: Option<Counterexample>,
         limits: &'a Limits,
         url: Option<String>,
     ) -> Result<Explorer<'a>, String> {
         let inner = start(search).map_err(|error| format!("cannot start the explorer: {error}"))?;
-        let page = pages::explorer(name, search, url.is_none());
+        let page = pages::explorer(name, search, opened.as_ref(), url.is_none());
         Ok(Explorer {
             search,
             limits,
             page,
             inner,
-            result: Mutex::new(SearchResult::not_started(search.pinned)),
+            result: Mutex::new(
+                opened.map_or(SearchResult::not_started(search.states), SearchResult::opened),
+            ),
             url,
         })
     }
@@ -105,15 +113,15 @@ impl<'a> Explorer<'a> {
 
     /// Starts the search in a new thread, unless it was started before.
     fn start_search<'scope>(&'scope self, scope: &'scope Scope<'scope, '_>) {
-        let Search { model, pinned, expected_violation, .. } = self.search;
+        let Search { model, states, expected_violation, .. } = self.search;
         if self.result().status != Status::NotStarted {
             return;
         }
-        *self.result() = SearchResult::searching(0, *pinned);
+        *self.result() = SearchResult::searching(0, *states);
 
         scope.spawn(move || {
             let mut show = |progress: &Progress| {
-                *self.result() = SearchResult::searching(progress.states, *pinned)
+                *self.result() = SearchResult::searching(progress.states, *states)
             };
             let result = SearchResult::of(model.check(self.limits, *expected_violation, &mut show));
             if let Some(url) = &self.url {

@@ -2,10 +2,11 @@
 
 use serde::Serialize;
 
-use crate::check::CheckedModel;
+use crate::check::{CheckedModel, violated};
+use crate::counterexample::follow;
 
 /// One node.
-#[derive(Clone, Default, Serialize)]
+#[derive(Clone, Default, PartialEq, Serialize)]
 pub struct NodeRow {
     pub name: String,
     pub role: &'static str,
@@ -32,24 +33,14 @@ pub struct Nodes {
     violated: Vec<&'static str>,
 }
 
-/// `address`: the positions of the initial state and of each action, as in `0/2/1`. `None` if the
-/// model has no such path.
+/// The nodes at the end of a path; none if the model has no such path.
 pub fn at<M: CheckedModel>(model: &M, address: &str) -> Option<Nodes> {
-    let mut positions = address.split('/').map(|position| position.parse().ok());
-    let mut state = model.init_states().into_iter().nth(positions.next()??)?;
-    let mut before = state.clone();
-    for position in positions {
-        let mut actions = Vec::new();
-        model.actions(&state, &mut actions);
-        let next = model.next_state(&state, actions.into_iter().nth(position?)?)?;
-        before = std::mem::replace(&mut state, next);
-    }
-
-    let mut properties = model.properties();
-    properties.retain(|property| {
-        property.expectation == stateright::Expectation::Always
-            && !(property.condition)(model, &state)
-    });
-    let violated = properties.iter().map(|property| property.name).collect();
-    Some(Nodes { before: model.nodes(&before), after: model.nodes(&state), violated })
+    let steps = follow(model, address)?;
+    let (before, _) = &steps[steps.len().saturating_sub(2)];
+    let (after, _) = steps.last()?;
+    Some(Nodes {
+        before: model.nodes(before),
+        after: model.nodes(after),
+        violated: violated(model, after),
+    })
 }

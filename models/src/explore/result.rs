@@ -4,9 +4,9 @@ use std::fmt;
 
 use quorate_terminal::counted;
 use serde::Serialize;
-use stateright::Expectation;
 
-use crate::check::{Report, Violation};
+use crate::check::Report;
+use crate::counterexample::Counterexample;
 use crate::report::grouped;
 
 #[derive(Serialize)]
@@ -17,7 +17,7 @@ pub struct SearchResult {
     properties: Vec<Property>,
     /// What must hold in some state.
     goals: Vec<Property>,
-    pub violation: Option<Violation>,
+    pub violation: Option<Counterexample>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize)]
@@ -51,18 +51,33 @@ impl SearchResult {
     }
 
     pub fn searching(visited: usize, all: Option<usize>) -> SearchResult {
-        let all = all.map(|all| format!(" of {}", grouped(all as u64))).unwrap_or_default();
+        // A changed protocol may have more states than were recorded.
+        let all = all
+            .filter(|all| visited <= *all)
+            .map(|all| format!(" of {}", grouped(all as u64)))
+            .unwrap_or_default();
         SearchResult::pending(
             Status::Searching,
             format!("searching: {}{all} states so far", grouped(visited as u64)),
         )
     }
 
-    pub fn of(report: Report) -> SearchResult {
-        let of_kind = |kind| report.properties.iter().filter(move |(other, _)| *other == kind);
+    /// The result for a counterexample that was found earlier.
+    pub fn opened(counterexample: Counterexample) -> SearchResult {
+        let pending = SearchResult::pending(Status::Violated, violation_headline(&counterexample));
+        SearchResult { violation: Some(counterexample), ..pending }
+    }
+
+    pub fn of(mut report: Report) -> SearchResult {
+        if !report.violations.is_empty() {
+            // The search has stopped there, so it shows nothing about the other properties.
+            report.properties =
+                report.violations.iter().map(|violation| violation.property).collect();
+            report.goals.clear();
+        }
         let properties =
-            Vec::from_iter(of_kind(Expectation::Always).map(|(_, name)| property(name, &report)));
-        let goals = of_kind(Expectation::Sometimes).map(|(_, name)| goal(name, &report)).collect();
+            Vec::from_iter(report.properties.iter().map(|name| property(name, &report)));
+        let goals = report.goals.iter().map(|name| goal(name, &report)).collect();
         let (status, headline) = headline(&report, properties.len());
         SearchResult {
             status,
@@ -93,13 +108,20 @@ impl fmt::Display for SearchResult {
     }
 }
 
+fn violation_headline(counterexample: &Counterexample) -> String {
+    format!(
+        "violated in {}: {}",
+        counted(counterexample.length as u64, "step"),
+        counterexample.property
+    )
+}
+
 fn headline(report: &Report, properties: usize) -> (Status, String) {
     let states = grouped(report.states as u64);
-    if let Some(Violation { property, length, .. }) = report.violations.first() {
-        let steps = counted(*length as u64, "step");
+    if let Some(violation) = report.violations.first() {
         return (
             Status::Violated,
-            format!("violated in {steps}: {property}; {states} states searched"),
+            format!("{}; {states} states searched", violation_headline(violation)),
         );
     }
     if let Some(limit) = &report.truncated {
@@ -128,8 +150,8 @@ fn property(name: &'static str, report: &Report) -> Property {
     let violation = report.violations.iter().find(|violation| violation.property == name);
     let (status, word) = match violation {
         Some(_) => (Status::Violated, "violated"),
-        None if is_complete(report) => (Status::Holds, "holds"),
-        None => (Status::Unknown, "not decided"),
+        None if report.truncated.is_none() => (Status::Holds, "holds"),
+        None => (Status::Unknown, "unknown"),
     };
     Property { name, status, word, address: violation.map(|violation| violation.address.clone()) }
 }
@@ -138,13 +160,8 @@ fn goal(name: &'static str, report: &Report) -> Property {
     let address = report.examples.get(name).cloned();
     let (status, word) = match address {
         Some(_) => (Status::Holds, "reached"),
-        None if is_complete(report) => (Status::Unknown, "never reached"),
-        None => (Status::Unknown, "not decided"),
+        None if report.truncated.is_none() => (Status::Unknown, "never reached"),
+        None => (Status::Unknown, "unknown"),
     };
     Property { name, status, word, address }
-}
-
-/// A search also ends at its first violation.
-fn is_complete(report: &Report) -> bool {
-    report.truncated.is_none() && report.violations.is_empty()
 }

@@ -9,7 +9,7 @@ const fetchAbsolute = window.fetch;
 window.fetch = (path, options) => fetchAbsolute(`.${path}`, options);
 
 let playsCounterexample = location.search === "?play";
-history.replaceState(null, "", location.pathname + (location.hash || "#/steps/0"));
+history.replaceState(null, "", location.pathname + (location.hash || `#/steps/${document.body.dataset.start}`));
 
 // --- The search ---
 

@@ -173,6 +173,11 @@ impl<M: EntryText> Oracle<M> {
         self.requests.is_pending_at(node)
     }
 
+    /// Whether `node` has received a read that it has not answered.
+    pub fn has_pending_read(&self, node: NodeId) -> bool {
+        self.requests.has_read_at(node)
+    }
+
     /// Whether [`Oracle::check_events`] would neither check nor record anything.
     pub fn ignores(&self, events: &Events<M>) -> bool {
         events.iter().all(|event| match event {

@@ -1,7 +1,7 @@
 //! The command `simulate`: its options and its output.
 
+use super::output::{self, HOLDS, VIOLATED};
 use crate::campaign::{campaign, cores};
-use crate::output::{self, HOLDS, VIOLATED};
 use crate::simulation::{self, Always, Run, Scenario, Tally};
 use crate::{report, watchdog};
 use clap::Args;

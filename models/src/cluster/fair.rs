@@ -1,0 +1,187 @@
+//! The fair phase at the end of a walk, in which the cluster must make progress.
+//!
+//! The messages in transit are lost, and all nodes restart. Then rounds follow, in which each timer fires, each
+//! message arrives and each write completes. Elections are by heartbeat. The members must first agree on a
+//! leader and a log without a new request, and then serve a write and a read.
+
+use super::{Action, Bounds, Machine, Network, World};
+use crate::reductions::Reductions;
+use node::protocol::{Message, NodeId, Outcome, Status};
+use quorate_core::oracle::{Violation, replica_text};
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+/// The name of the property.
+pub const PROGRESS: &str = "without faults, the cluster makes progress";
+
+/// The limit of the phase: 50 election timeouts.
+const ROUNDS_MAX: usize = 100;
+/// The limit of the actions that one timer or request may cause.
+const CONSEQUENCES_MAX: usize = 5_000;
+/// The number of messages that a violation lists.
+const SHOWN_MESSAGES_MAX: usize = 4;
+
+/// A fair phase.
+pub struct FairPhase<'a, M: Machine> {
+    bounds: &'a Bounds,
+    /// The present state. Its network is empty: the phase has a queue instead.
+    pub world: World<M>,
+    /// The actions so far that had an effect.
+    pub actions: Vec<Action>,
+    /// The number of replies to clients so far.
+    replies: usize,
+    rounds: usize,
+}
+
+/// Runs the fair phase until it has made progress, or its world is broken.
+pub fn run<'a, M: Machine>(world: &World<M>, bounds: &'a Bounds) -> FairPhase<'a, M> {
+    let world = World { network: Network::default(), ..world.clone() };
+    let mut phase = FairPhase { bounds, world, actions: Vec::new(), replies: 0, rounds: 0 };
+    phase.world.broken = phase.make_progress().err();
+    phase
+}
+
+impl<M: Machine> FairPhase<'_, M> {
+    fn make_progress(&mut self) -> Result<(), Arc<Violation>> {
+        for node in self.bounds.ids() {
+            if !self.world.is_up(node) {
+                self.settle(Action::Restart(node))?;
+            }
+        }
+        let leader = self.await_agreement()?;
+        let leader = self.serve(leader, Action::Propose, "no write succeeds")?;
+        self.serve(leader, Action::Read, "no read succeeds").map(drop)
+    }
+
+    /// Repeats a request until it gets a reply. Returns the leader afterwards.
+    fn serve(
+        &mut self,
+        mut leader: NodeId,
+        request: fn(NodeId) -> Action,
+        failure: &str,
+    ) -> Result<NodeId, Arc<Violation>> {
+        let replies = self.replies;
+        loop {
+            self.settle(request(leader))?;
+            if self.replies == replies {
+                self.round(failure)?;
+            }
+            leader = self.await_agreement()?;
+            if self.replies > replies {
+                return Ok(leader);
+            }
+        }
+    }
+
+    fn await_agreement(&mut self) -> Result<NodeId, Arc<Violation>> {
+        loop {
+            match self.agreed_leader() {
+                Ok(leader) => return Ok(leader),
+                Err(failure) => self.round(&failure)?,
+            }
+        }
+    }
+
+    /// The leader, if all members have applied its whole log and answered all requests. Otherwise what is missing.
+    fn agreed_leader(&self) -> Result<NodeId, String> {
+        let members = self.world.oracle.members().iter().map(|member| member.node);
+        let status = |node| Some((node, self.world.node(node).replica.as_ref()?.status()));
+        let members: Vec<(NodeId, Status)> = members
+            .filter(|node| Some(*node) != self.bounds.unreachable)
+            .filter_map(status)
+            .collect();
+        let ballot =
+            members.iter().filter_map(|(_, status)| status.leads).max().ok_or("no member leads")?;
+
+        let decided = self.world.oracle.decided().len() as u64;
+        for (node, status) in &members {
+            if (status.promised, status.accepted_ballot) != (ballot, ballot) {
+                return Err(format!("{node} has not accepted the log of {ballot}"));
+            }
+            if (status.accepted.0, status.applied.0) != (decided, decided) {
+                return Err(format!("{node} has not applied the whole log of {ballot}"));
+            }
+            if self.world.oracle.has_pending_request(*node) {
+                return Err(format!("{node} has not answered a request"));
+            }
+        }
+        Ok(ballot.node)
+    }
+
+    /// Runs another round. If none is left, reports `failure`.
+    fn round(&mut self, failure: &str) -> Result<(), Arc<Violation>> {
+        if self.rounds == ROUNDS_MAX {
+            return Err(
+                self.violation(&format!("after {ROUNDS_MAX} rounds of heartbeats, {failure}"))
+            );
+        }
+        self.rounds += 1;
+        for node in self.bounds.ids() {
+            self.settle(Action::Heartbeat(node))?;
+            self.settle(Action::Retransmit(node))?;
+        }
+        Ok(())
+    }
+
+    /// Takes an action and all that follow from it, in the order in which they become possible.
+    fn settle(&mut self, first: Action) -> Result<(), Arc<Violation>> {
+        let mut queue = VecDeque::from([first]);
+        for _ in 0..CONSEQUENCES_MAX {
+            let Some(action) = queue.pop_front() else { return Ok(()) };
+            let node = action.node().expect("a fair phase does not contain another one");
+            let is_down = !self.world.is_up(node) && action != Action::Restart(node);
+            if is_down || Some(node) == self.bounds.unreachable {
+                continue;
+            }
+
+            let stepped = self.world.step(self.bounds, &Reductions::default(), &action);
+            queue.extend(stepped.sent().iter().cloned().map(Action::Deliver));
+            let answers = stepped.transition.iter().flat_map(|transition| &transition.answers);
+            self.replies +=
+                answers.filter(|answer| matches!(answer.outcome, Outcome::Reply(_))).count();
+            if let Some(next) = stepped.next {
+                self.world = World { network: Network::default(), ..next };
+                self.actions.push(action);
+            }
+            if let Some(violation) = self.world.broken.take() {
+                return Err(violation);
+            }
+
+            let disk = &self.world.node(node).disk;
+            if !disk.unsynced.is_empty() {
+                queue.push_front(Action::Sync(node));
+            } else if !disk.saving.is_empty() {
+                queue.push_front(Action::Save(node));
+            }
+        }
+        Err(self
+            .violation(&format!("one timer or request causes more than {CONSEQUENCES_MAX} steps")))
+    }
+
+    /// Describes the nodes, and the last different messages other than heartbeats.
+    fn violation(&self, failure: &str) -> Arc<Violation> {
+        let mut lines = vec![failure.to_owned()];
+        lines.extend(
+            self.bounds
+                .unreachable
+                .map(|node| format!("{node} is cut off, but the others are a quorum")),
+        );
+        lines.extend(self.world.replicas().map(replica_text));
+
+        let mut messages = Vec::new();
+        for action in self.actions[self.actions.len() / 2..].iter().rev() {
+            if let Action::Deliver(envelope) = action
+                && !matches!(
+                    envelope.message,
+                    Message::HeartbeatRequest { .. } | Message::HeartbeatReply { .. }
+                )
+                && messages.len() < SHOWN_MESSAGES_MAX
+                && !messages.contains(&envelope)
+            {
+                messages.push(envelope);
+            }
+        }
+        lines.extend(messages.iter().rev().map(|envelope| format!("near the end: {envelope}")));
+        Arc::new(Violation::new(PROGRESS, lines.join("\n")))
+    }
+}

@@ -1,0 +1,78 @@
+//! The command `explore`: selects a search, or the model of a counterexample.
+
+use super::MEMORY_MIB;
+use crate::check::Limits;
+use crate::counterexample::PathArgument;
+use crate::overrides::Overrides;
+use crate::search::Search;
+use crate::{catalogue, explore, memory, walk};
+use clap::Args;
+use std::net::SocketAddr;
+
+/// Step through a model in a browser.
+#[derive(Args)]
+pub struct Explore {
+    /// A model from `models list`. `paxos` is another name of `replication`.
+    model: String,
+    /// The address to listen on.
+    #[arg(default_value = "127.0.0.1:3000", value_parser = node::internal::address_argument)]
+    address: SocketAddr,
+    /// The first search whose bounds, as printed by `models list`, contain TEXT [default: one with two
+    /// elections, so that leaders compete].
+    #[arg(long, value_name = "TEXT")]
+    only: Option<String>,
+    /// Open a counterexample. `models check` prints the whole command.
+    #[arg(long)]
+    path: Option<PathArgument>,
+    #[command(flatten)]
+    overrides: Overrides,
+}
+
+impl Explore {
+    /// Serves the explorer until the process ends.
+    pub fn run(&self) -> Result<(), String> {
+        let (name, search) =
+            if self.model == walk::NAME { (walk::NAME, self.walk()?) } else { self.search()? };
+        let opened = self.path.as_ref().map(|path| search.model.open(path)).transpose()?;
+        let memory_bytes = memory::available_bytes(MEMORY_MIB << 20);
+        let limits = Limits { threads: 1, states: None, time: None, memory_bytes, depth: None };
+        explore::serve(name, &search, opened, self.address, &limits)
+    }
+
+    fn walk(&self) -> Result<Search, String> {
+        match self.path.as_ref().and_then(|path| path.walk) {
+            Some(id) if self.only.is_none() && self.overrides.is_empty() => Ok(walk::search(id)),
+            _ => Err("`walks` needs the --path of a walk, and no bounds; copy the command from `models check`".into()),
+        }
+    }
+
+    fn search(&self) -> Result<(&'static str, Search), String> {
+        let [entry] = catalogue::entries(&self.model, &self.overrides)?[..] else {
+            return Err("`explore` takes one model, not all".to_owned());
+        };
+        if self.path.as_ref().is_some_and(|path| path.walk.is_some()) {
+            return Err(format!(
+                "--path is that of a walk; write `walks` in place of `{}`",
+                self.model
+            ));
+        }
+        let mut all = entry.searches(&self.overrides);
+        let containing = |text: &str| all.iter().position(|search| search.bounds.contains(text));
+        let position = match &self.only {
+            Some(text) => {
+                let exact = all.iter().position(|search| search.bounds == *text);
+                exact.or(containing(text)).ok_or("no search matches --only; see `models list`")?
+            }
+            None if all.is_empty() => return Err("no search has these bounds".to_owned()),
+            None if entry.name == "course" => 0,
+            None => {
+                // That search names the leader of each of its elections.
+                let is_first = |search: &Search| {
+                    search.is_explored_first && self.overrides.elections.is_none()
+                };
+                all.iter().position(is_first).or(containing(", 2 elections")).unwrap_or(0)
+            }
+        };
+        Ok((entry.name, all.swap_remove(position)))
+    }
+}

@@ -1,0 +1,33 @@
+//! The commands: their options and their output.
+
+mod check;
+mod explore;
+pub mod output;
+mod quick;
+mod searched;
+mod simulate;
+
+pub use check::Check;
+pub use explore::Explore;
+pub use simulate::Simulate;
+
+use crate::catalogue::MODELS;
+use crate::overrides::Overrides;
+use crate::report::grouped;
+use crate::search::{Search, Size};
+
+/// The default limit of a search.
+const MEMORY_MIB: u64 = 4096;
+
+/// Prints the models and their searches.
+pub fn list() {
+    for entry in &MODELS {
+        println!("{:<12} {}", entry.name, entry.proves);
+        for Search { bounds, size, states, .. } in entry.searches(&Overrides::default()) {
+            let states = states
+                .map_or("not counted".into(), |count| format!("{} states", grouped(count as u64)));
+            let size = if size == Size::Small { "small" } else { "full " };
+            println!("             {size}  {states:>18}  {bounds}");
+        }
+    }
+}

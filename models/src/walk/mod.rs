@@ -1,0 +1,131 @@
+//! Random walks over the models of the exhaustive searches, far beyond their bounds. A seed determines the
+//! cluster (`plan.rs`) and each choice (`schedule.rs`). A walk ends with a fair phase, and a walk with a
+//! violation is shrunk (`shrink.rs`).
+//!
+//! stateright's `spawn_simulation` does not fit. It has one model for all walks, while each of these has other
+//! nodes and limits. It lists all actions at each step, here each message that was ever sent. And in 0.31 it
+//! records actions without an effect in the path, which then cannot be replayed.
+
+mod coverage;
+mod plan;
+mod schedule;
+mod shrink;
+
+pub use coverage::Coverage;
+pub use plan::WalkId;
+
+use crate::append_model::AppendModel;
+use crate::check::CheckedModel;
+use crate::clients::StoreModel;
+use crate::cluster::{Action, Bounds, Machine, Stepped, World, fair};
+use crate::counterexample::Counterexample;
+use crate::search::{Search, Size};
+use node::protocol::NodeId;
+use plan::Plan;
+use schedule::Schedule;
+use std::fmt::Display;
+
+/// The name of the walks on the command line, in place of a model.
+pub const NAME: &str = "walks";
+
+/// A model of a cluster of real replicas.
+pub trait WalkedModel: CheckedModel<Action: From<Action>> + Display {
+    type Machine: Machine;
+
+    fn bounds(&self) -> &Bounds;
+    fn world(state: &Self::State) -> &World<Self::Machine>;
+    /// As `Model::actions`, without the arrivals of messages.
+    fn local_actions(&self, state: &Self::State, actions: &mut Vec<Self::Action>);
+    /// As `Model::next_state`, with the messages that were sent.
+    fn step(
+        &self,
+        state: &Self::State,
+        action: &Self::Action,
+    ) -> Stepped<Self::State, Self::Machine>;
+    fn choice(action: &Self::Action) -> Choice<'_>;
+}
+
+/// An action of either model.
+pub enum Choice<'a> {
+    Cluster(&'a Action),
+    Call { client: usize, retry: bool, node: NodeId },
+    Receive { client: usize },
+}
+
+/// The shrunk counterexample of a walk.
+pub struct Shrunk {
+    pub walk: WalkId,
+    pub counterexample: Counterexample,
+    /// The number of actions before shrinking.
+    pub original_length: usize,
+}
+
+/// Takes the walk of `seed`. Returns none if it violates a property.
+pub fn run(seed: u64) -> Option<Coverage> {
+    let plan = Plan::of(WalkId::new(seed));
+    if plan.has_clients() {
+        walk(&store_model(plan), seed).ok()
+    } else {
+        walk(&append_model(plan), seed).ok()
+    }
+}
+
+/// Takes the walk of `seed` again, and shrinks it. Returns none unless it violates a property.
+pub fn shrink(seed: u64) -> Option<Shrunk> {
+    if Plan::of(WalkId::new(seed)).has_clients() {
+        shrink::shrink(seed, store_model)
+    } else {
+        shrink::shrink(seed, append_model)
+    }
+}
+
+/// The model of a walk, for the explorer.
+pub fn search(walk: WalkId) -> Search {
+    let plan = Plan::of(walk);
+    if plan.has_clients() {
+        Search::new(Size::Full, store_model(plan))
+    } else {
+        Search::new(Size::Full, append_model(plan))
+    }
+}
+
+fn append_model(plan: Plan) -> AppendModel {
+    AppendModel::new(plan.bounds)
+}
+
+fn store_model(plan: Plan) -> StoreModel {
+    StoreModel::new(plan.bounds, plan.scripts)
+}
+
+/// The error is the path to a violation.
+fn walk<M: WalkedModel>(model: &M, seed: u64) -> Result<Coverage, Vec<M::Action>> {
+    let mut schedule = Schedule::draw(seed, model.bounds());
+    let mut state = model.init_states().remove(0);
+    let mut path = Vec::new();
+    let mut coverage = Coverage::default();
+    while model.broken(&state).is_none()
+        && let Some(action) = schedule.choose(model, &state)
+    {
+        let stepped = model.step(&state, &action);
+        schedule.add(stepped.sent());
+        if let Some(next) = stepped.next {
+            coverage.count_step(&M::choice(&action), M::world(&state), M::world(&next));
+            state = next;
+            path.push(action);
+        }
+    }
+    if model.broken(&state).is_some() {
+        return Err(path);
+    }
+    coverage.count_walk(M::world(&state));
+
+    let fair = fair::run(M::world(&state), model.bounds());
+    match fair.world.broken {
+        None => return Ok(coverage),
+        Some(violation) if violation.property == fair::PROGRESS => {
+            path.push(Action::FairPhase.into())
+        }
+        Some(_) => path.extend(fair.actions.into_iter().map(M::Action::from)),
+    }
+    Err(path)
+}
