@@ -92,6 +92,14 @@ pub fn barrier(world: &World<Store>, leader: NodeId) -> Reply {
     }
 }
 
+/// Formats a reply. The value of a receipt is not text.
+pub fn reply_text(reply: &Reply) -> String {
+    match Receipt::decode(reply.value()) {
+        Ok(receipt) => format!("a receipt of the entries ..{}", receipt.applied),
+        Err(_) => reply.to_string(),
+    }
+}
+
 /// Whether `call` is a read whose node lacks entries that its barrier names.
 pub fn waits(world: &World<Store>, call: Call, reply: &Reply) -> bool {
     let (Call::GetAt(node), Ok(receipt)) = (call, Receipt::decode(reply.value())) else {

@@ -10,6 +10,7 @@ mod level_2;
 mod register;
 mod searches;
 
+pub use level_2::reply_text;
 pub use register::Call;
 pub use searches::searches;
 
@@ -122,7 +123,7 @@ impl Model for StoreModel {
                 Some(Event { line, from, label: format!("{call}{retry}") })
             }
             Step::Receive { client, reply } => {
-                Some(Event { line: nodes + client, from: None, label: reply.to_string() })
+                Some(Event { line: nodes + client, from: None, label: reply_text(reply) })
             }
         };
         let events: Vec<Event> = path.iter().enumerate().filter_map(event).collect();
@@ -384,7 +385,9 @@ impl fmt::Display for Step {
             Step::Call { client, retry, call, node } => {
                 write!(f, "c{client} -> {node} {call}{}", if *retry { " (retry)" } else { "" })
             }
-            Step::Receive { client, reply } => write!(f, "c{client} receives {reply}"),
+            Step::Receive { client, reply } => {
+                write!(f, "c{client} receives {}", reply_text(reply))
+            }
         }
     }
 }
@@ -400,7 +403,9 @@ impl fmt::Debug for State {
         for (at, Client { done, waiting, replies }) in self.clients.iter().enumerate() {
             let waiting = if *waiting { ", waiting" } else { "" };
             write!(f, "c{at}  {done} calls completed{waiting}")?;
-            replies.iter().try_for_each(|reply| write!(f, ", in transit: {reply}"))?;
+            replies
+                .iter()
+                .try_for_each(|reply| write!(f, ", in transit: {}", reply_text(reply)))?;
             writeln!(f)?;
         }
         write!(f, "{}", self.world)

@@ -73,7 +73,7 @@ fn crashed() -> Vec<ModelProperty> {
         |_, state| {
             let is_found =
                 state.clients[1].replies.iter().any(|reply| matches!(reply, Reply::Found(_)));
-            let has_new_leader = state.world.oracle.leaderships().len() > 1;
+            let has_new_leader = state.world.oracle.leaderships().count() > 1;
             is_found
                 && has_new_leader
                 && state.clients[0].done == 1

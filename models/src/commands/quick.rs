@@ -82,8 +82,8 @@ impl Quick {
         let mut searches = searches.into_iter().map(|(model, search)| Job::Search(model, search));
         let mut jobs = Vec::new();
         for round in 0..ROUNDS {
-            jobs.extend(searches.by_ref().take(searches_per_round));
             jobs.extend(self.seeds(round, WALKS_PER_ROUND).map(Job::Walk));
+            jobs.extend(searches.by_ref().take(searches_per_round));
             jobs.extend(self.seeds(round, SIMULATIONS_PER_ROUND).map(Job::Simulation));
         }
         let result = self.run(&jobs);
@@ -260,6 +260,7 @@ impl Failure {
 fn print_walk(seed: u64, is_json: bool) -> Section {
     let Shrunk { walk, counterexample, original_length } =
         walk::shrink(seed).expect("a seed always takes the same steps");
+    let seed = walk.seed;
     let command = format!(
         "{} explore {} --path {}",
         output::program(),

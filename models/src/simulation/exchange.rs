@@ -7,6 +7,7 @@ use super::network::Links;
 use super::queue::Event;
 use super::trace::Subject;
 use super::world::World;
+use crate::clients::reply_text;
 use node::internal::{self, recovery};
 use node::internal::{ClusterId, Format};
 use node::kv::Reply;
@@ -119,9 +120,6 @@ impl World {
         };
         let Response { from: (node, ..), client, id, body } = &response;
         self.trace.note(self.queue.now_us(), Subject::Client, || match body {
-            Some(ResponseBody::Reply(reply)) if reply.value().contains(&0) => {
-                format!("c{client} <- {node} #{id} a receipt")
-            }
             Some(ResponseBody::Redirect(Some(leader))) => {
                 format!("c{client} <- {node} #{id} redirect to {leader}")
             }
@@ -129,7 +127,9 @@ impl World {
             Some(ResponseBody::Joined { .. }) => {
                 format!("c{client} <- {node} #{id} redirect, with the members")
             }
-            Some(ResponseBody::Reply(reply)) => format!("c{client} <- {node} #{id} {reply}"),
+            Some(ResponseBody::Reply(reply)) => {
+                format!("c{client} <- {node} #{id} {}", reply_text(reply))
+            }
             Some(other) => format!("c{client} <- {node} #{id} {other:?}"),
             None => format!("c{client} <- {node} #{id} another cluster"),
         });

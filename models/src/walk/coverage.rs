@@ -74,10 +74,7 @@ impl Coverage {
         let ballots = world.oracle.decided().chunk_by(|one, other| one.under == other.under);
         self.reach(Goal::Leaders, ballots.count() >= 3);
         self.reach(Goal::Snapshot, world.has_installed_snapshot);
-        self.reach(
-            Goal::Change,
-            world.oracle.leaderships().iter().any(|ballot| ballot.roster() > 0),
-        );
+        self.reach(Goal::Change, world.oracle.leaderships().any(|ballot| ballot.roster() > 0));
     }
 
     pub fn add(&mut self, other: &Coverage) {

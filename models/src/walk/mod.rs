@@ -28,6 +28,11 @@ use std::fmt::Display;
 /// The name of the walks on the command line, in place of a model.
 pub const NAME: &str = "walks";
 
+/// The limits of the search for a shorter counterexample, which takes about a second.
+const LATER_WALKS: u64 = 300;
+const LATER_FAILURES_MAX: usize = 5;
+const READABLE_LENGTH: usize = 12;
+
 /// A model of a cluster of real replicas.
 pub trait WalkedModel: CheckedModel<Action: From<Action>> + Display {
     type Machine: Machine;
@@ -70,8 +75,24 @@ pub fn run(seed: u64) -> Option<Coverage> {
     }
 }
 
-/// Takes the walk of `seed` again, and shrinks it. Returns none unless it violates a property.
+/// Returns a short counterexample; none unless the walk of `seed` violates a property. If its own is long, or
+/// starts after the setup of clients, a later walk often has a plainer one.
 pub fn shrink(seed: u64) -> Option<Shrunk> {
+    let rank =
+        |shrunk: &Shrunk| (Plan::of(shrunk.walk).has_clients(), shrunk.counterexample.length);
+    let later =
+        (seed + 1..=seed + LATER_WALKS).filter(|seed| !Plan::of(WalkId::new(*seed)).has_clients());
+    let mut others = later.filter_map(shrink_one).take(LATER_FAILURES_MAX);
+    let mut best = shrink_one(seed)?;
+    while rank(&best) > (false, READABLE_LENGTH)
+        && let Some(other) = others.next()
+    {
+        best = std::cmp::min_by_key(best, other, rank);
+    }
+    Some(best)
+}
+
+fn shrink_one(seed: u64) -> Option<Shrunk> {
     if Plan::of(WalkId::new(seed)).has_clients() {
         shrink::shrink(seed, store_model)
     } else {

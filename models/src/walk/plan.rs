@@ -64,7 +64,7 @@ impl fmt::Display for WalkId {
 impl Plan {
     pub fn of(walk: WalkId) -> Plan {
         let random = &mut Rng::with_seed(walk.seed).fork();
-        let has_clients = one_in(4, random);
+        let has_clients = one_in(5, random);
         let default = Bounds::new(Budget::UNLIMITED);
         let mut bounds = draw_bounds(has_clients, default.clone(), random);
         let scripts = if has_clients { draw_scripts(&bounds, random) } else { Vec::new() };
@@ -93,7 +93,7 @@ pub fn one_of<T: Copy, const N: usize>(values: [T; N], random: &mut Rng) -> T {
 fn draw_bounds(has_clients: bool, mut bounds: Bounds, random: &mut Rng) -> Bounds {
     bounds.elections = Elections::Both;
     if one_in(3, random) {
-        bounds.nodes = one_of([3, 4, 4, 5], random);
+        bounds.nodes = one_of([3, 3, 4, 4, 5], random);
         bounds.founders = one_of([1, 2, 3, 3, 3, bounds.nodes], random);
         bounds.rosters = draw_rosters(&bounds, random);
     } else {
@@ -102,7 +102,7 @@ fn draw_bounds(has_clients: bool, mut bounds: Bounds, random: &mut Rng) -> Bound
     }
     bounds.candidates = (1..=bounds.nodes).collect();
 
-    if random.bool() {
+    if one_in(3, random) {
         bounds.writes = Writes::Later;
     }
     if random.bool() {
@@ -115,7 +115,8 @@ fn draw_bounds(has_clients: bool, mut bounds: Bounds, random: &mut Rng) -> Bound
         bounds.message_bytes = unit_bytes * one_of([1, 2, 4], random);
     }
     bounds.window_bytes = one_in(4, random).then(|| unit_bytes as u64 * random.u64(1..=3));
-    bounds.undecided_max = one_in(8, random).then(|| random.u64(1..=3));
+    // The setup of clients does not repeat a refused request.
+    bounds.undecided_max = (one_in(8, random) && !has_clients).then(|| random.u64(1..=3));
     bounds.preferred = one_in(5, random).then(|| NodeId(random.u16(1..=bounds.nodes)));
 
     let node = NodeId(random.u16(1..=bounds.nodes));

@@ -8,18 +8,33 @@ use super::{Choice, WalkedModel};
 use crate::cluster::{Action, Bounds, Machine, Shared, World};
 use fastrand::Rng;
 use node::protocol::{Envelope, Message, NodeId};
-use std::mem::discriminant;
 
 pub struct Schedule {
     random: Rng,
     weights: Weights,
     choices_left: u32,
-    /// The messages that have not arrived and are not lost, with their weights.
-    pending: Vec<(Shared<Envelope>, f32)>,
+    /// The kinds of messages, in the order of their first appearance.
+    kinds: Vec<&'static str>,
+    /// The messages that have not arrived and are not lost.
+    pending: Vec<Sent>,
     /// All messages so far, but only some heartbeats. Each may arrive again.
-    sent: Vec<Shared<Envelope>>,
+    sent: Vec<Sent>,
+    /// The kind of the message that was chosen last; empty after any other action.
+    cause: Kinds,
     /// The present faults of each node.
     faults: Vec<NodeFaults>,
+}
+
+/// A set of kinds of messages: a bit for each position in [`Schedule::kinds`].
+type Kinds = u32;
+
+#[derive(Clone)]
+struct Sent {
+    envelope: Shared<Envelope>,
+    kind: Kinds,
+    /// The kind of the message to which it is a reply.
+    cause: Kinds,
+    weight: f32,
 }
 
 /// The weights of actions. That of an ordinary message or sync is 1.
@@ -44,42 +59,55 @@ struct Weights {
     loss_share: f32,
     late_share: f32,
     repeat_share: f32,
+    /// The probability that a message gets the reply to an earlier one of its kind, which is when that reply
+    /// does most harm.
+    old_reply_share: f32,
+    /// The probability that a kind of message is late at a node, until the next faults.
+    late_kind_share: f32,
+    /// The kinds of which half of the messages are lost.
+    lossy_kinds: Kinds,
 }
 
 #[derive(Clone, Default)]
 struct NodeFaults {
     /// The nodes whose messages to this node wait.
     cut_from: Vec<NodeId>,
+    late_kinds: Kinds,
     has_stalled_writes: bool,
     has_stalled_saves: bool,
 }
 
 /// Of more pending messages, a random one is lost.
 const PENDING_MAX: usize = 48;
+/// An old reply usually arrives before the message that it seems to answer.
+const OLD_REPLY_WEIGHT: f32 = 5.0;
 
 impl Weights {
     fn draw(bounds: &Bounds, random: &mut Rng) -> Weights {
         // At a low pace, most work ends before the next request or fault.
-        let pace = one_of([0.03, 0.1, 0.3, 1.0], random);
+        let pace = one_of([0.03, 0.1, 0.2, 0.5], random);
         let mut draw = |values: [f32; 3]| pace * one_of(values, random);
-        let elect = draw([0.05, 0.1, 0.3]) / pace;
+        let elect = draw([0.015, 0.05, 0.15]) / pace;
         Weights {
             elect: bounds.ids().map(|_| elect * draw([0.3, 1.0, 3.0])).collect(),
-            propose: draw([0.5, 1.0, 2.0]),
+            propose: draw([0.5, 1.5, 4.0]),
             batch: draw([0.0, 0.0, 0.5]),
             read: draw([0.0, 0.2, 1.0]),
             call: draw([0.1, 0.3, 1.0]),
-            change: if bounds.rosters.is_empty() { 0.0 } else { draw([0.2, 0.5, 2.0]) },
+            change: if bounds.rosters.is_empty() { 0.0 } else { draw([0.2, 0.5, 1.0]) },
             hand_over: draw([0.0, 0.0, 0.05]),
-            retransmit: draw([0.02, 0.1, 0.3]),
+            retransmit: draw([0.03, 0.15, 0.4]),
             heartbeat: draw([0.0, 0.03, 0.15]),
-            crash: draw([0.0, 0.03, 0.15]),
+            crash: draw([0.0, 0.015, 0.08]),
             restart: draw([0.3, 2.0, 10.0]),
-            new_faults: draw([0.0, 0.1, 0.4]),
-            late: draw([0.01, 0.05, 0.2]),
-            loss_share: one_of([0.0, 0.03, 0.15], random),
-            late_share: one_of([0.02, 0.1, 0.25], random),
-            repeat_share: one_of([0.0, 0.05, 0.3], random),
+            new_faults: draw([0.05, 0.15, 0.5]),
+            late: draw([0.02, 0.1, 0.4]),
+            loss_share: one_of([0.0, 0.05, 0.2], random),
+            late_share: one_of([0.02, 0.1, 0.2], random),
+            repeat_share: one_of([0.0, 0.05, 0.2], random),
+            old_reply_share: one_of([0.0, 0.2, 0.5], random),
+            late_kind_share: one_of([0.0, 0.1, 0.25], random),
+            lossy_kinds: draw_kinds(one_of([0.0, 0.15], random), random),
         }
     }
 }
@@ -89,9 +117,11 @@ impl Schedule {
         let mut random = Rng::with_seed(!seed).fork();
         Schedule {
             weights: Weights::draw(bounds, &mut random),
-            choices_left: u32::from(bounds.nodes) * one_of([30, 100, 200], &mut random),
+            choices_left: u32::from(bounds.nodes) * one_of([50, 100, 200], &mut random),
             pending: Vec::new(),
             sent: Vec::new(),
+            kinds: Vec::new(),
+            cause: 0,
             faults: vec![NodeFaults::default(); bounds.nodes.into()],
             random,
         }
@@ -100,20 +130,38 @@ impl Schedule {
     /// Draws the fate of messages that a node has sent.
     pub fn add(&mut self, sent: &[Shared<Envelope>]) {
         for envelope in sent {
+            let is_late = self.random.f32() < self.weights.late_share;
+            let sent = Sent {
+                envelope: envelope.clone(),
+                kind: self.kind(&envelope.message),
+                cause: self.cause,
+                weight: self.weight_of_delay(is_late),
+            };
+            let is_lossy = self.weights.lossy_kinds & sent.kind != 0;
+            if self.random.f32() >= if is_lossy { 0.5 } else { self.weights.loss_share } {
+                self.pending.push(sent.clone());
+            }
             let is_heartbeat = matches!(
                 envelope.message,
                 Message::HeartbeatRequest { .. } | Message::HeartbeatReply { .. }
             );
-            if !is_heartbeat || one_in(4, &mut self.random) {
-                self.sent.push(envelope.clone());
+            if is_heartbeat && !one_in(4, &mut self.random) {
+                continue;
             }
-            if self.random.f32() >= self.weights.loss_share {
-                let is_late = self.random.f32() < self.weights.late_share;
-                self.pending.push((envelope.clone(), self.weight_of_delay(is_late)));
+
+            if self.random.f32() < self.weights.old_reply_share {
+                let replies = self
+                    .sent
+                    .iter()
+                    .filter(|old| old.envelope.to == envelope.from && old.cause == sent.kind);
+                let reply = self.random.choice(Vec::from_iter(replies));
+                self.pending
+                    .extend(reply.map(|reply| Sent { weight: OLD_REPLY_WEIGHT, ..reply.clone() }));
             }
-            if self.pending.len() > PENDING_MAX {
-                self.pending.swap_remove(self.random.usize(..PENDING_MAX));
-            }
+            self.sent.push(sent);
+        }
+        while self.pending.len() > PENDING_MAX {
+            self.pending.swap_remove(self.random.usize(..PENDING_MAX));
         }
     }
 
@@ -122,9 +170,11 @@ impl Schedule {
         self.choices_left = self.choices_left.checked_sub(1)?;
         let world = M::world(state);
         if self.random.f32() < self.weights.repeat_share
-            && let Some(envelope) = self.old_message().filter(|envelope| world.is_up(envelope.to))
+            && let Some(old) =
+                self.random.choice(&self.sent).filter(|old| world.is_up(old.envelope.to))
         {
-            return Some(Action::Deliver(envelope).into());
+            self.cause = old.kind;
+            return Some(Action::Deliver(old.envelope.clone()).into());
         }
 
         let mut actions = Vec::with_capacity(64);
@@ -137,19 +187,19 @@ impl Schedule {
         loop {
             let local =
                 actions.iter().map(|action| self.weight(&M::choice(action), world, &leaders));
-            let arrivals = self.pending.iter().map(|(envelope, weight)| {
-                let is_cut = self.faults_of(envelope.to).cut_from.contains(&envelope.from);
-                if is_cut || !world.is_up(envelope.to) { 0.0 } else { *weight }
-            });
+            let arrivals = self.pending.iter().map(|sent| self.weight_of_arrival(sent, world));
             let weights: Vec<f32> =
                 local.chain(arrivals).chain([self.weights.new_faults]).collect();
 
             let position = self.pick(&weights)?;
             if position < actions.len() {
+                self.cause = 0;
                 return Some(actions.swap_remove(position));
             }
             if position < actions.len() + self.pending.len() {
-                let (envelope, _) = self.pending.swap_remove(position - actions.len());
+                let Sent { envelope, kind, .. } =
+                    self.pending.swap_remove(position - actions.len());
+                self.cause = kind;
                 return Some(Action::Deliver(envelope).into());
             }
             self.draw_faults(model.bounds(), &leaders);
@@ -165,8 +215,10 @@ impl Schedule {
             Choice::Receive { .. } => return 3.0 * weights.call,
         };
         match *action {
-            Action::Elect(node) if leaders.is_empty() => {
-                10.0 * weights.elect[usize::from(node.0) - 1]
+            Action::Elect(node)
+                if leaders.iter().all(|leader| self.faults_of(node).cut_from.contains(leader)) =>
+            {
+                5.0 * weights.elect[usize::from(node.0) - 1]
             }
             Action::Elect(node) => weights.elect[usize::from(node.0) - 1],
             Action::Propose(_) => weights.propose,
@@ -197,19 +249,22 @@ impl Schedule {
         if is_late { self.weights.late } else { 1.0 }
     }
 
-    /// Draws an earlier message. It does most harm if its receiver waits for a similar one: the reply to a
-    /// recent message, or that message itself.
-    fn old_message(&mut self) -> Option<Shared<Envelope>> {
-        let recent = self.sent.iter().nth_back(self.random.usize(..3))?;
-        let mut candidates: Vec<&Shared<Envelope>> = self.sent.iter().collect();
-        match self.random.u8(..3) {
-            0 => candidates.retain(|old| old.to == recent.from),
-            1 => candidates.retain(|old| {
-                old.to == recent.to && discriminant(&old.message) == discriminant(&recent.message)
-            }),
-            _ => {}
+    fn weight_of_arrival<M: Machine>(&self, sent: &Sent, world: &World<M>) -> f32 {
+        let Envelope { from, to, .. } = *sent.envelope;
+        let faults = self.faults_of(to);
+        if faults.cut_from.contains(&from) || !world.is_up(to) {
+            return 0.0;
         }
-        self.random.choice(candidates).cloned()
+        if faults.late_kinds & sent.kind == 0 { sent.weight } else { self.weights.late }
+    }
+
+    fn kind(&mut self, message: &Message) -> Kinds {
+        let known = self.kinds.iter().position(|name| *name == message.name());
+        let position = known.unwrap_or(self.kinds.len());
+        if known.is_none() {
+            self.kinds.push(message.name());
+        }
+        1 << (position as u32 % Kinds::BITS)
     }
 
     fn draw_faults(&mut self, bounds: &Bounds, leaders: &[NodeId]) {
@@ -227,12 +282,13 @@ impl Schedule {
                 side.contains(from) != side.contains(&to) || has_one_way_cuts && one_in(4, random)
             };
             faults.cut_from = bounds.ids().filter(is_cut).collect();
+            faults.late_kinds = draw_kinds(self.weights.late_kind_share, random);
             faults.has_stalled_writes = one_in(5, random);
             faults.has_stalled_saves = one_in(3, random);
         }
         // The messages that have waited would otherwise end each outdated leadership at once.
         if random.bool() {
-            self.pending.iter_mut().for_each(|(_, weight)| *weight = self.weights.late);
+            self.pending.iter_mut().for_each(|sent| sent.weight = self.weights.late);
         }
     }
 
@@ -250,4 +306,9 @@ impl Schedule {
         // Rounding may leave a rest.
         position.or_else(|| weights.iter().rposition(|weight| *weight > 0.0))
     }
+}
+
+/// Draws a set that has each kind with this probability.
+fn draw_kinds(share: f32, random: &mut Rng) -> Kinds {
+    (0..Kinds::BITS).fold(0, |kinds, _| kinds << 1 | Kinds::from(random.f32() < share))
 }

@@ -8,8 +8,8 @@ use alloc::vec::Vec;
 use super::events::Decision;
 use super::logs::{AcceptedLog, disk_of};
 use super::{
-    DECIDED_LASTS, EntryText, Host, MEMBERS_ARE_DECIDED, Oracle, QUORUM_ACCEPTED, STATE_IS_DECIDED,
-    Violation, entry_text,
+    DECIDED_IS_PROMISED, DECIDED_LASTS, EntryText, Host, MEMBERS_ARE_DECIDED, Oracle,
+    QUORUM_ACCEPTED, STATE_IS_DECIDED, Violation, entry_text,
 };
 use crate::protocol::invariants::Observed;
 use crate::protocol::{Ballot, Index, Member, NodeId, Replica, Roster};
@@ -72,8 +72,8 @@ impl<M: EntryText> Oracle<M> {
         let mut has_news = false;
         for (entry, position) in decision.entries.iter().zip(from.0 as usize..) {
             match self.decided().get(position) {
-                // A base ballot is not that of a leader: the entry was decided under another one.
-                Some(known) if known.under <= ballot_after || !ballot_after.is_raised() => continue,
+                // Only an outdated leader can find that the entry was chosen under its ballot, too.
+                Some(known) if known.under <= ballot_after || ballot_after.node != id => continue,
                 Some(_) => {
                     Arc::make_mut(&mut self.decisions).entries[position].under = ballot_after
                 }
@@ -117,12 +117,24 @@ impl<M: EntryText> Oracle<M> {
         Ok(())
     }
 
-    /// Checks the state machine and the members of a replica.
+    /// Checks the decided index, the state machine and the members of a replica.
     pub(super) fn check_state(&self, replica: &Replica<M>) -> Result<(), Violation> {
         let id = replica.config().node;
         let Observed { promised, decided, applied, .. } = Observed::of(replica);
         if decided.0 > self.decided().len() as u64 {
             return Err(self.undecided(id, decided));
+        }
+        if let Some(last) = self.decided()[..decided.0 as usize].last()
+            && promised < last.under
+        {
+            let index = Index(decided.0 - 1);
+            let detail = format!(
+                "{id} has decided entry {index} of {}, but would still follow {promised}",
+                last.under
+            );
+            return Err(Violation::new(DECIDED_IS_PROMISED, detail)
+                .with_entry(index)
+                .with_ballot(promised));
         }
         if self.decisions.digests.get(applied.0 as usize) != Some(&replica.machine().digest()) {
             let detail = format!("{id} has another state after the entries ..{applied}");

@@ -4,7 +4,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::ops::Range;
 
-use super::Violation;
+use super::{Violation, messages};
 use crate::memory::Node;
 use crate::protocol::invariants::Observed;
 use crate::protocol::{Ballot, Body, Index, Input, NodeId, Outcome, Output, Replica, StateMachine};
@@ -25,6 +25,8 @@ pub(super) enum Event<M: StateMachine> {
     },
     /// The prepare phase of this ballot is complete.
     Led(Ballot),
+    /// The log has reached this length under this ballot.
+    Accepted(Ballot, Index),
     Decided(Decision),
     Answered(Answer<M>),
     /// The promise, the log or the state has changed from these values.
@@ -90,6 +92,9 @@ impl<M: StateMachine> Events<M> {
         let (before, after) = stepped.map_err(|broken| {
             Violation::from(broken).with_ballot(Observed::of(replica).promised)
         })?;
+        for envelope in &out.messages {
+            messages::check(envelope, &before, replica, &node.disk.durable)?;
+        }
         self.record_step(&before, replica, out);
         Ok((before, after))
     }
@@ -154,6 +159,9 @@ impl<M: StateMachine> Events<M> {
         let after = Observed::of(replica);
         if *before != after {
             self.0.push(Event::Changed(*before));
+        }
+        if (before.accepted_ballot, before.accepted) != (after.accepted_ballot, after.accepted) {
+            self.0.push(Event::Accepted(after.accepted_ballot, after.accepted));
         }
         let from = before.decided.max(after.first);
         if from < after.decided {

@@ -2,12 +2,13 @@
 
 use alloc::format;
 use alloc::string::String;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt;
 
 use super::{
-    CHOOSABLE_IS_ADOPTED, DECIDED_IS_ADOPTED, EntryText, Host, ONE_LOG, Oracle, QUORUM_PROMISED,
-    Violation, entry_text,
+    CHOOSABLE_IS_ADOPTED, DECIDED_IS_ADOPTED, EntryText, Host, LEADER_IS_FIRST, ONE_LOG, Oracle,
+    QUORUM_PROMISED, Violation, entry_text,
 };
 use crate::protocol::invariants::Observed;
 use crate::protocol::{Ballot, Durable, Index, Log, Member, NodeId, Replica};
@@ -64,6 +65,27 @@ impl<M: EntryText> Oracle<M> {
         self.check_has_decided(&own, before.decided)?;
         self.check_has_choosable(&own, before.decided, hosts)?;
         self.check_one_log(&own, before.decided, hosts)
+    }
+
+    /// Records the length of a leader's log, or checks that of a follower against it.
+    pub(super) fn check_length(
+        &mut self,
+        id: NodeId,
+        ballot: Ballot,
+        accepted: Index,
+    ) -> Result<(), Violation> {
+        let length = self.led.get(&ballot).copied().unwrap_or_default();
+        if accepted <= length || !ballot.is_raised() {
+            return Ok(());
+        }
+        if id == ballot.node {
+            Arc::make_mut(&mut self.led).insert(ballot, accepted);
+            return Ok(());
+        }
+        let detail = format!(
+            "{id} accepts entry {length} under {ballot}, whose leader has never had that entry"
+        );
+        Err(Violation::new(LEADER_IS_FIRST, detail).with_entry(length).with_ballot(ballot))
     }
 
     /// Checks that `own` has the entries from `from` on that were decided under lower ballots.

@@ -5,14 +5,16 @@
 //! path that ends before a client could notice the damage.
 //!
 //! 1. A node keeps its promises and its accepted entries: they only grow, and are on disk before a message
-//!    claims them. See [`invariants`], and [`DISK_MATCHES`].
+//!    claims them. See [`invariants`], [`DISK_MATCHES`] and [`MESSAGE_IS_TRUE`].
 //! 2. All nodes count a roster's quorums among the same members: [`MEMBERS_ARE_DECIDED`].
-//! 3. A ballot has one log, of which each node has a prefix: [`ONE_LEADER`], [`ONE_LOG`].
+//! 3. A ballot has one log, of which each node has a prefix: [`ONE_LEADER`], [`ONE_LOG`], [`LEADER_IS_FIRST`].
 //! 4. That log starts after a quorum has promised, which limits what lower ballots can still choose:
 //!    [`QUORUM_PROMISED`].
 //! 5. It contains all of that: [`CHOOSABLE_IS_ADOPTED`].
 //! 6. Only chosen entries are decided: [`QUORUM_ACCEPTED`].
 //! 7. By 3 to 6, decisions are final: [`CHOSEN_IS_ADOPTED`], [`DECIDED_IS_ADOPTED`], [`DECIDED_LASTS`].
+//!    So a replica can keep its decided entries when it adopts a log, unless that is of a lower ballot:
+//!    [`DECIDED_IS_PROMISED`].
 //! 8. States and replies follow from the decided entries: [`STATE_IS_DECIDED`], [`WRITE_IS_DECIDED`].
 //! 9. By 4, no later leader had decided anything when a confirmed read arrived: [`READ_IS_CONFIRMED`],
 //!    [`READ_IS_CURRENT`].
@@ -26,9 +28,11 @@
 mod decisions;
 mod events;
 mod logs;
+mod messages;
 mod requests;
 mod text;
 
+use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 use alloc::sync::Arc;
@@ -47,9 +51,13 @@ pub use events::Events;
 pub use text::{EntryText, entry_text, replica_text};
 
 const DISK_MATCHES: &str = "a synced disk has the promise and the log of its replica";
+const MESSAGE_IS_TRUE: &str = "a message states the log and the promise of its sender";
 const MEMBERS_ARE_DECIDED: &str = "a replica has the decided members of its roster";
 const ONE_LEADER: &str = "no ballot has two leaders";
 const ONE_LOG: &str = "logs with equal accepted ballot are prefixes of each other";
+const LEADER_IS_FIRST: &str = "a follower accepts only entries of its leader";
+const DECIDED_IS_PROMISED: &str =
+    "a replica's promise is not below the ballots of its decided entries";
 const QUORUM_PROMISED: &str = "a leader accepts only after a quorum has promised";
 const CHOOSABLE_IS_ADOPTED: &str = "a new leader keeps each entry that may still be chosen";
 const QUORUM_ACCEPTED: &str = "an entry is decided only after a quorum has it on disk";
@@ -65,8 +73,8 @@ const READ_IS_CURRENT: &str = "a read sees all entries that were decided before 
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct Oracle<M: EntryText> {
     decisions: Arc<Decisions<M>>,
-    /// The ballots whose prepare phase is complete, in ascending order.
-    led: Arc<Vec<Ballot>>,
+    /// The ballots whose prepare phase is complete, each with the length that its leader's log has reached.
+    led: Arc<BTreeMap<Ballot, Index>>,
     requests: Arc<Requests>,
 }
 
@@ -102,11 +110,14 @@ pub fn names<M: EntryText>() -> Vec<&'static str> {
         CHOOSABLE_IS_ADOPTED,
         QUORUM_PROMISED,
         QUORUM_ACCEPTED,
+        LEADER_IS_FIRST,
+        DECIDED_IS_PROMISED,
         STATE_IS_DECIDED,
         WRITE_IS_DECIDED,
         READ_IS_CONFIRMED,
         READ_IS_CURRENT,
         MEMBERS_ARE_DECIDED,
+        MESSAGE_IS_TRUE,
         DISK_MATCHES,
         RECORDS_REPLAY,
         DURABLE_FIRST,
@@ -164,8 +175,8 @@ impl<M: EntryText> Oracle<M> {
     }
 
     /// The ballots under which a node has led, in ascending order.
-    pub fn leaderships(&self) -> &[Ballot] {
-        &self.led
+    pub fn leaderships(&self) -> impl Iterator<Item = Ballot> {
+        self.led.keys().copied()
     }
 
     /// Whether `node` has received a request that it has not answered.
@@ -207,6 +218,7 @@ impl<M: EntryText> Oracle<M> {
                 Event::Led(ballot) => self.record_leadership(id, *ballot)?,
                 Event::Decided(decision) => self.check_decision(id, decision, hosts)?,
                 Event::Answered(answer) => self.check_answer(replica, answer)?,
+                Event::Accepted(ballot, accepted) => self.check_length(id, *ballot, *accepted)?,
                 Event::Changed(_) => {}
             }
         }
@@ -242,11 +254,10 @@ impl<M: EntryText> Oracle<M> {
     }
 
     fn record_leadership(&mut self, id: NodeId, ballot: Ballot) -> Result<(), Violation> {
-        let Err(position) = self.led.binary_search(&ballot) else {
+        if Arc::make_mut(&mut self.led).insert(ballot, Index::ZERO).is_some() {
             let detail = format!("{id} starts to lead {ballot}, which has had a leader before");
             return Err(Violation::new(ONE_LEADER, detail).with_ballot(ballot));
-        };
-        Arc::make_mut(&mut self.led).insert(position, ballot);
+        }
         Ok(())
     }
 

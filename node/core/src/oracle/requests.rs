@@ -22,6 +22,8 @@ struct Pending {
     request: Request,
     /// For a read: the number of entries that were decided when it arrived.
     decided: Index,
+    /// For a read: whether the end of its node's roster was decided when it arrived.
+    is_roster_over: bool,
     /// For a read: the peers that have sent its node any message since, without a higher promise.
     confirmed_by: BTreeSet<NodeId>,
 }
@@ -55,7 +57,14 @@ impl<M: EntryText> Oracle<M> {
     pub(super) fn record_request(&mut self, id: NodeId, request: &Request) {
         let decided =
             if request.is_write { Index::ZERO } else { Index(self.decided().len() as u64) };
-        let pending = Pending { request: request.clone(), decided, confirmed_by: BTreeSet::new() };
+        let is_roster_over = !request.is_write
+            && request.promised.roster() as usize + 1 < self.decisions.rosters.len();
+        let pending = Pending {
+            request: request.clone(),
+            decided,
+            is_roster_over,
+            confirmed_by: BTreeSet::new(),
+        };
         Arc::make_mut(&mut self.requests).0.entry(id).or_default().push(pending);
     }
 
@@ -137,6 +146,12 @@ impl<M: EntryText> Oracle<M> {
             return Err(Violation::new(READ_IS_CURRENT, detail));
         }
 
+        if read.is_roster_over {
+            let detail = format!(
+                "{id} answers a read under {ballot}, whose roster had ended when the read arrived"
+            );
+            return Err(Violation::new(READ_IS_CONFIRMED, detail).with_ballot(ballot));
+        }
         self.require_quorum(ballot, |voter| {
             voter.node == id || read.confirmed_by.contains(&voter.node)
         })
