@@ -111,7 +111,7 @@ fn draw_bounds(has_clients: bool, mut bounds: Bounds, random: &mut Rng) -> Bound
     }
     // Entries and snapshots are longer with sessions or members.
     let unit_bytes = if has_clients || !bounds.rosters.is_empty() { 32 } else { 1 };
-    if one_in(3, random) {
+    if random.bool() {
         bounds.message_bytes = unit_bytes * one_of([1, 2, 4], random);
     }
     bounds.window_bytes = one_in(4, random).then(|| unit_bytes as u64 * random.u64(1..=3));

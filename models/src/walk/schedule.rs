@@ -87,10 +87,10 @@ impl Weights {
         // At a low pace, most work ends before the next request or fault.
         let pace = one_of([0.03, 0.1, 0.2, 0.5], random);
         let mut draw = |values: [f32; 3]| pace * one_of(values, random);
-        let elect = draw([0.015, 0.05, 0.15]) / pace;
+        let elect = draw([0.025, 0.07, 0.2]) / pace;
         Weights {
             elect: bounds.ids().map(|_| elect * draw([0.3, 1.0, 3.0])).collect(),
-            propose: draw([0.5, 1.5, 4.0]),
+            propose: draw([0.5, 1.0, 2.5]),
             batch: draw([0.0, 0.0, 0.5]),
             read: draw([0.0, 0.2, 1.0]),
             call: draw([0.1, 0.3, 1.0]),
@@ -117,7 +117,7 @@ impl Schedule {
         let mut random = Rng::with_seed(!seed).fork();
         Schedule {
             weights: Weights::draw(bounds, &mut random),
-            choices_left: u32::from(bounds.nodes) * one_of([50, 100, 200], &mut random),
+            choices_left: u32::from(bounds.nodes) * one_of([70, 100, 170], &mut random),
             pending: Vec::new(),
             sent: Vec::new(),
             kinds: Vec::new(),
