@@ -59,6 +59,11 @@ enum Failure {
 impl Quick {
     /// `seed`: that of the first walk and of the first simulation.
     pub fn start(seed: u64, limits: Limits, is_json: bool) -> Quick {
+        if env!("OPT_LEVEL") == "0" {
+            eprintln!(
+                "this build is not optimised, so the check takes many minutes; build with --profile models"
+            );
+        }
         if !is_json {
             println!(
                 "checking with --seed {seed}, on {}",
