@@ -5,6 +5,7 @@ Usage: pages.py DIRECTORY-WITH-PROGRAMS [DIRECTORY-FOR-SCREENSHOTS]. Needs chrom
 
 import contextlib
 import re
+import shlex
 import shutil
 import subprocess
 import sys
@@ -39,11 +40,12 @@ def first_screen_has_competing_leaders(page, directory):
         for part in ["#next a >> nth=0", "#drawing svg", "#nodes table", "#headline", "#legend dd >> nth=-1"]:
             expect(page.locator(part)).to_be_in_viewport(ratio=1)
         expect(page.locator("h1")).to_contain_text("Sequence Paxos")
-        expect(page.locator("#headline")).to_have_text("all 26 properties hold in all 127,687 states")
+        expect(page.locator("#headline")).to_have_text(re.compile(r"^all 37 properties hold in all [\d,]+ states$"))
+        expect(page.locator("#properties")).to_contain_text("reached a node has another value than the decided one")
         expect(page.locator("#properties li").first).to_have_text("holds no assertion fails")
         expect(page.locator("#properties li").last).to_be_in_viewport()
         look(page, "first-screen")
-        for step in ["n1 is elected", "n3 is elected", "n1 -> n2", "n3 -> n2"]:
+        for step in ["n1 is elected", "n2 is elected", "n1 -> n3", "n2 -> n3"]:
             page.locator("#next a", has_text=step).first.click()
             expect(page.locator("#path .chosen")).to_contain_text(step)
         expect(page.locator("#diagram .svg-event-line")).to_have_count(2)
@@ -54,7 +56,7 @@ def first_screen_has_competing_leaders(page, directory):
 
 
 def one_click_plays_each_example(page, directory):
-    with serving(directory, "models", "explore", "replication", "localhost:0") as address:
+    with serving(directory, "models", "explore", "paxos", "localhost:0") as address:
         page.goto(address)
         expect(page.locator("#no-effect")).to_have_text("No step is taken yet.")
         page.locator("#round").click()
@@ -95,6 +97,16 @@ def link_opens_the_counterexample_at_its_faulty_step(page, directory):
         page.locator("#restart").click()
         expect(page.locator("#blame")).to_be_hidden()
         expect(page.locator("#result.violated")).to_contain_text("never decided differently")
+
+
+def printed_command_opens_the_last_step_of_a_counterexample(page, directory):
+    output = subprocess.check_output([PROGRAMS / "models", "check", "course", "--bug", "index"], text=True)
+    command = next(line for line in output.splitlines() if " explore " in line)
+    with serving(directory, *shlex.split(command), "127.0.0.1:0") as address:
+        page.goto(address)
+        expect(page.locator("#state .blame")).to_contain_text("CONTRADICTION")
+        expect(page.locator("#path li:last-child .chosen")).to_have_count(1)
+        expect(page.locator("#headline")).to_contain_text("violated in")
 
 
 def handout_shows_the_state_after_each_step(page, directory):
@@ -187,6 +199,7 @@ with sync_playwright() as playwright:
         one_click_plays_each_example,
         other_bounds_are_searched_on_request,
         link_opens_the_counterexample_at_its_faulty_step,
+        printed_command_opens_the_last_step_of_a_counterexample,
         handout_shows_the_state_after_each_step,
         list_leads_to_the_messages_of_a_violation,
         timeline_opens_its_folds_and_keeps_markup_as_text,

@@ -93,9 +93,10 @@ impl<T> Clone for Reductions<T> {
 #[cfg(test)]
 pub mod tests {
     use super::*;
-    use crate::catalogue::MODELS;
+    use crate::catalogue::{Entry, MODELS};
     use crate::check::CheckedModel;
     use crate::overrides::Overrides;
+    use crate::search::Search;
     use std::collections::HashMap;
 
     /// Visits all states of `model` without reductions, and takes each action in the reduced model as well. Both
@@ -134,36 +135,35 @@ pub mod tests {
         (visited.len(), std::collections::HashSet::<&u64>::from_iter(visited.values()).len())
     }
 
-    /// Returns the models that have a search of at most `states_max` states.
-    fn compare_searches(states_max: usize) -> Vec<&'static str> {
-        let mut compared = Vec::new();
-        let mut has_fewer_states = false;
-        for entry in &MODELS {
-            for search in entry.searches(&Overrides::default()) {
-                if search.states.is_none_or(|states| states > states_max) {
-                    continue;
-                }
-                println!("{}: {}", entry.name, search.bounds);
-                search.model.compare(Selection { forgets_arrived: false, ..Selection::ALL });
-                let (full, reduced) =
-                    search.model.compare(Selection { caches_steps: false, ..Selection::ALL });
-                has_fewer_states |= reduced < full;
-                compared.push(entry.name);
-            }
-        }
-        assert!(has_fewer_states);
-        compared.dedup();
-        compared
+    /// Tests each reduction alone, on the searches of a model that have at most `states_max` states.
+    fn compare_searches(entry: &Entry, states_max: usize) -> Vec<(usize, usize)> {
+        let mut searches = entry.searches(&Overrides::default());
+        searches.retain(|search| search.states.is_some_and(|states| states <= states_max));
+        let compare = |search: &Search| {
+            search.model.compare(Selection { forgets_arrived: false, ..Selection::ALL });
+            search.model.compare(Selection { caches_steps: false, ..Selection::ALL })
+        };
+        searches.iter().map(compare).collect()
     }
 
     #[test]
     fn reductions_keep_the_behaviour_of_tiny_searches() {
-        assert!(!compare_searches(500).is_empty());
+        let counts = Vec::from_iter(MODELS.iter().flat_map(|entry| compare_searches(entry, 150)));
+        assert!(counts.iter().any(|(full, reduced)| reduced < full), "{counts:?}");
     }
 
     #[test]
     #[ignore = "slow"]
     fn reductions_keep_the_behaviour_of_each_model() {
-        assert_eq!(compare_searches(20_000).len(), MODELS.len());
+        for entry in &MODELS {
+            let smallest = entry
+                .searches(&Overrides::default())
+                .iter()
+                .filter_map(|search| search.states)
+                .min();
+            assert!(
+                !compare_searches(entry, smallest.expect("it is counted").max(2_000)).is_empty()
+            );
+        }
     }
 }

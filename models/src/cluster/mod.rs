@@ -16,6 +16,8 @@ pub mod fair;
 mod network;
 mod setup;
 mod shared;
+#[cfg(test)]
+mod tests;
 mod transition;
 
 pub use ::node::memory::Node;

@@ -398,7 +398,7 @@ mod tests {
     #[test]
     fn user_notices_the_refusal_of_a_session_that_an_earlier_operation_requested() {
         let always = Always { changes_members: false, upgrades: false };
-        let failure = run(1_125_823_534, always, 0).err();
-        assert_eq!(failure.map(|failed| failed.violation), None);
+        let failure = run(1_125_823_534, always, false).result.err();
+        assert_eq!(failure, None);
     }
 }

@@ -150,3 +150,70 @@ fn walk<M: WalkedModel>(model: &M, seed: u64) -> Result<Coverage, Vec<M::Action>
     }
     Err(path)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cluster::{Budget, Chain, Elections};
+    use crate::counterexample::follow;
+    use crate::guard::NO_ASSERTION_FAILS;
+    use stateright::Model;
+
+    #[test]
+    fn walks_of_both_models_are_clean_and_repeat() {
+        let first = std::env::var("SEED").map_or(0, |seed| seed.parse().expect("a number"));
+        println!("SEED={first}");
+        for has_clients in [false, true] {
+            let seed =
+                (first..).find(|seed| Plan::of(WalkId::new(*seed)).has_clients() == has_clients);
+            let steps = || run(seed.expect("both occur")).expect("no violation").steps;
+            assert_eq!(steps(), steps());
+        }
+    }
+
+    /// With messages of no bytes, the core panics when it sends a snapshot.
+    fn with_snapshots(message_bytes: usize) -> AppendModel {
+        let bounds = Bounds::new(Budget::UNLIMITED);
+        AppendModel::new(Bounds {
+            elections: Elections::Both,
+            snapshot_every: 1,
+            message_bytes,
+            ..bounds
+        })
+    }
+
+    #[test]
+    #[ignore = "slow"]
+    fn shrunk_walk_needs_each_step_and_opens_only_where_it_fails() {
+        let all: Vec<Shrunk> =
+            (0..5).filter_map(|seed| shrink::shrink(seed, |_| with_snapshots(0))).collect();
+        assert!(
+            all.iter()
+                .any(|shrunk| shrunk.original_length > 50 && shrunk.counterexample.length <= 20)
+        );
+        let model = with_snapshots(0);
+        for Shrunk { walk, counterexample, .. } in all {
+            assert_eq!(counterexample.property, NO_ASSERTION_FAILS);
+            let steps = follow(&model, &counterexample.address).expect("a path");
+            let actions = Vec::from_iter(steps.into_iter().filter_map(|(_, action)| action));
+            for position in 0..actions.len() {
+                let shorter = [&actions[..position], &actions[position + 1..]].concat();
+                let mut world = World::<Chain>::new(&model.bounds);
+                for action in &shorter {
+                    let mut possible = Vec::new();
+                    model.actions(&world, &mut possible);
+                    if possible.contains(action) {
+                        world.take_fixed(&model.bounds, action);
+                    }
+                }
+                assert_eq!(world.broken, None, "without step {position} of {actions:?}");
+            }
+
+            let path =
+                counterexample.argument(Some(walk)).to_string().parse().expect("it was printed");
+            let open = |model| Counterexample::open(&model, &path).map(|opened| opened.steps);
+            assert_eq!(open(with_snapshots(0)), Ok(counterexample.steps));
+            assert!(open(with_snapshots(1)).is_err_and(|why| why.contains("violate no property")));
+        }
+    }
+}
