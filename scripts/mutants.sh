@@ -5,7 +5,7 @@
 #   mutants.sh --all [...]    runs all its checks and all models, and reports which detect it
 #   mutants.sh --checks LIST  runs only these of its checks, such as scenarios,simulate
 #   mutants.sh --control      runs the checks on the unmodified code, where none may fail
-#   mutants.sh --canary       runs the scenarios on three mutants, for scripts/slow.sh
+#   mutants.sh --canary       runs the scenarios on three mutants and `models check` on one, for scripts/slow.sh
 # Exit codes: 0 all mutants detected, 1 a mutant survived, 254 bad arguments, 255 a patch does not apply
 # or build. Needs jq for the checks simulate, models and run.
 #
@@ -16,6 +16,7 @@
 #   Checks:    in the order in which they run, some of
 #     scenarios   node/core/tests/scenarios         disk    node/tests/wal_crash, with simulated disks
 #     simulate    models simulate                   models  models check --small
+#     quick       plain models check, whose counterexample must also open in the explorer
 #     run         checker run, with real processes  nodes   checker/tests/cluster, the tests in `Nodes:`
 #     releases    scripts/releases.sh, beside the programs of earlier releases
 #     calibrate   scripts/calibrate.sh              checker the tests of the checker in `Tests:`
@@ -28,8 +29,8 @@
 #   Seeds:     the number of seeds to try with `checker run`, from 1 on; by default 4
 #
 # Unit tests do not count, except the properties of the verdict: they were written with the code and depend on it. The checks above only know
-# what must hold. A check detects a mutant by reporting a violation. A timeout, a crash, a vacuous result
-# or a changed number of states does not count.
+# what must hold. A check detects a mutant by reporting a violation. A timeout, a crash or a vacuous result
+# does not count.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 bank=$root/scripts/mutants
@@ -38,7 +39,7 @@ place=$target/mutants
 tree=$place/tree
 source "$root/scripts/gate/dependencies.sh"
 
-canary=(accept-unindexed retry-applied-twice leader-counts-itself-early)
+canary=(accept-unindexed retry-applied-twice leader-counts-itself-early earlier-acknowledgement-counts)
 
 stop() { # stop CODE WORDS...
     local code=$1
@@ -218,6 +219,25 @@ check_simulate() {
     seed=$(logged_json '.violation.seed')
 }
 
+check_quick() {
+    build "$name" --test models || return 0
+    local code=0 command explorer line=''
+    progress "$name: models check"
+    limited 600 "$place/target/slow/models" check --seed "${SEED:-0}" || code=$?
+    [ "$code" = 1 ] || return 0
+    command=$(sed -n '/ explore .* --path /p' "$place/log")
+    if [ -z "$command" ]; then
+        finding=$(sed -nE 's/^(violation|VIOLATED): //p' "$place/log")
+        return
+    fi
+
+    exec {explorer}< <(eval "exec $command 127.0.0.1:0" 9>&-)
+    while [[ $line != violated* ]] && read -r -t 60 -u "$explorer" line; do :; done
+    kill "$!" 2>/dev/null || true
+    exec {explorer}<&-
+    if [[ $line == violated* ]]; then finding=$line; else problem='the counterexample does not open'; fi
+}
+
 check_models() {
     build "$name" --test models || return 0
     local model models code
@@ -327,15 +347,17 @@ while [ $# -gt 0 ]; do
         --all) all=1 ;;
         --control) control=1 all=1 ;;
         --canary)
-            # The quick scenarios end sooner than the optimiser would.
-            names=("${canary[@]}") checks=scenarios slow_tests=()
-            profile+=(--config profile.slow.package.quorate-core.opt-level=0)
+            # These checks end sooner than the optimiser would.
+            names=("${canary[@]}") checks=quick,scenarios slow_tests=()
+            for crate in quorate-{core,client,terminal} node models; do
+                profile+=(--config "profile.slow.package.$crate.opt-level=0")
+            done
             ;;
         --checks)
             checks=${2-}
             shift $(($# > 1))
-            [[ $checks =~ ^((scenarios|disk|nodes|simulate|models|run|releases|calibrate|checker)(,|$))+$ ]] ||
-                stop 254 "--checks needs a list of scenarios, disk, nodes, simulate, models, run, releases, calibrate, checker"
+            [[ $checks =~ ^((quick|scenarios|disk|nodes|simulate|models|run|releases|calibrate|checker)(,|$))+$ ]] ||
+                stop 254 "--checks needs a list of quick, scenarios, disk, nodes, simulate, models, run, releases, calibrate, checker"
             ;;
         -h | --help) sed -n '2,/^set /{/^set /d; s/^# \{0,1\}//; p}' "$0" && exit 0 ;;
         -*) stop 254 "unknown option $1; use --all, --checks, --control or --canary" ;;
@@ -348,7 +370,7 @@ for name in "${names[@]}"; do
         stop 254 "unknown mutant $name; use one of:$(printf ' %s' "$bank"/*.patch |
             sed "s,$bank/,,g; s/\.patch//g")"
 done
-[[ ${checks:-run} =~ ^((scenarios|disk|nodes|calibrate|checker)(,|$))+$ ]] || command -v jq >/dev/null ||
+[[ ${checks:-run} =~ ^((quick|scenarios|disk|nodes|calibrate|checker)(,|$))+$ ]] || command -v jq >/dev/null ||
     stop 254 'jq is missing; install it: apt-get install jq'
 if [ -z "$control" ] && [ "${#names[@]}" = 0 ]; then
     for patch in "$bank"/*.patch; do
@@ -370,7 +392,7 @@ copy_built_dependencies "$target/slow" "$place/target/slow"
 [[ ! ${checks:-checker} =~ calibrate|checker ]] || copy_built_dependencies "$target/debug" "$place/target/debug"
 [[ ! ${checks:-run} =~ run|releases ]] || build_reference
 if [ -n "$control" ]; then
-    printf 'Checks: scenarios simulate models disk run\nRun: --time-limit 20\nSeeds: 1\n' >"$place/none"
+    printf 'Checks: quick scenarios simulate models disk run\nRun: --time-limit 20\nSeeds: 1\n' >"$place/none"
     try_mutant 'unmodified code' "$place/none"
     [ "${#broken[@]}" = 0 ] || stop 255 "${broken[@]}"
     [ "${#survivors[@]}" = 1 ] || stop 1 'a check reports a violation in the unmodified code'

@@ -120,13 +120,13 @@ check_crates() {
     step "all programs use the same features of their libraries" require_aligned_features
 }
 
-check_libraries() {
-    step "the scenarios detect three planted bugs" scripts/mutants.sh --canary
+check_histories() {
     step "the quick tests of histories also pass with all their cases" \
         gate_cargo test --quiet --test consistency
 }
 
 check_simulations() {
+    step "the scenarios and the models detect four planted bugs" scripts/mutants.sh --canary
     step "10000 simulated clusters keep every invariant, and 1000 take the same steps again" \
         simulate_twice 10000 1000
     for scenario in quorum-loss constrained chained; do
@@ -150,8 +150,8 @@ computing_lane() {
     # Real nodes must not wait for this lane. Without renice, they only take longer.
     renice -n 10 -p "$BASHPID" >/dev/null || true
     if_affected checker,models "the documentation, features and licences of the crates" check_crates
-    if_affected node "the planted bugs, and all cases of the tests of histories" check_libraries
-    if_affected models "the simulator" check_simulations
+    if_affected node "all cases of the tests of histories" check_histories
+    if_affected models "the planted bugs and the simulator" check_simulations
 }
 
 if [ -n "$base" ]; then
