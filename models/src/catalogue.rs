@@ -66,8 +66,8 @@ pub const MODELS: [Entry; 7] = [
     },
 ];
 
-/// The numbers of states when the tests last recorded them. They order searches and show progress; no verdict
-/// depends on them.
+/// The numbers of states when the tests last recorded them. They show progress, and which searches are the
+/// smallest. A search with another number still holds.
 const COUNTS: &str = include_str!("../tests/models/counts.tsv");
 
 /// Returns the model with this name, or all, if they support the overrides. The error is one line.

@@ -1,6 +1,6 @@
 //! Searches a model until all states are visited or a limit is reached, and reports which.
 
-use crate::counterexample::{Blame, Counterexample};
+use crate::counterexample::{Blame, Counterexample, address_of};
 use crate::explore::examples::ActionKind;
 use crate::explore::nodes::NodeRow;
 use crate::memory::{held_bytes, peak_bytes};
@@ -199,7 +199,7 @@ fn search<M: CheckedModel>(
     match (limits.depth, only) {
         (Some(depth), _) => {
             // stateright counts depth from one, and does not check the states at the maximum depth.
-            let checker = builder.target_max_depth(depth + 2).spawn_bfs();
+            let checker = builder.target_max_depth(depth.saturating_add(2)).spawn_bfs();
             finish(model, checker, limits, (started, &stop), watch)
         }
         (None, Some(_)) => {
@@ -241,7 +241,7 @@ fn finish<M: CheckedModel>(
     handles.into_iter().for_each(|handle| handle.join().expect("panics of the core are caught"));
     // stateright reconstructs paths by repeating their actions.
     stop.store(false, Ordering::Relaxed);
-    let depth = limits.depth.filter(|depth| checker.max_depth() >= depth + 2);
+    let depth = limits.depth.filter(|depth| checker.max_depth() >= depth.saturating_add(2));
     // In a breadth-first search with one thread, all levels above the current one are complete.
     let above =
         limits.depth.filter(|_| limits.threads == 1).map(|_| checker.max_depth().saturating_sub(2));
@@ -279,7 +279,7 @@ fn report<M: CheckedModel>(
         let path = discoveries.remove(name);
         if expectation == Expectation::Sometimes {
             goals.push(name);
-            examples.extend(path.map(|path| (name, path.encode(checker.model()))));
+            examples.extend(path.map(|path| (name, address_of(model, &path.into_vec()))));
             continue;
         }
         properties.extend(if name == INVARIANTS { model.invariants() } else { vec![name] });

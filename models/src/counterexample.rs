@@ -74,6 +74,19 @@ pub fn follow<M: CheckedModel>(model: &M, address: &str) -> Option<Steps<M>> {
     Some(steps)
 }
 
+/// The address of a path. Unlike stateright's `Path::encode`, this compares no states with the code under test.
+pub fn address_of<M: CheckedModel>(model: &M, steps: &Steps<M>) -> String {
+    let position = |(state, taken): &(M::State, Option<M::Action>)| {
+        let mut actions = Vec::new();
+        model.actions(state, &mut actions);
+        actions.iter().position(|action| Some(action) == taken.as_ref())
+    };
+    steps
+        .iter()
+        .filter_map(position)
+        .fold(String::from("0"), |address, position| format!("{address}/{position}"))
+}
+
 impl Counterexample {
     /// Takes `actions` from the start. None unless they are possible and lead to a violation.
     pub fn of<M: CheckedModel>(model: &M, actions: &[M::Action]) -> Option<Counterexample> {
@@ -90,7 +103,7 @@ impl Counterexample {
             blame: None,
             frames: Vec::new(),
             diagram: String::new(),
-            address: path.encode(model),
+            address: address_of(model, &path.clone().into_vec()),
             checksum: 0,
         };
         // The text comes from the core, which may be the cause of the violation.

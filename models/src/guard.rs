@@ -14,8 +14,9 @@ thread_local! {
     static LOCATION: Cell<Option<String>> = const { Cell::new(None) };
 }
 
-/// Suppresses the standard message of guarded panics, which are reported as violations.
-pub fn silence_guarded_panics() {
+/// Suppresses the standard message of guarded panics, which are reported as violations. Any other panic in the
+/// core has no path, and is passed to `report` after its message.
+pub fn handle_panics(report: impl Fn() + Send + Sync + 'static) {
     let default = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
         if GUARDED.get() {
@@ -23,6 +24,11 @@ pub fn silence_guarded_panics() {
                 .set(panic.location().map(|place| format!("{}:{}", place.file(), place.line())));
         } else {
             default(panic);
+            // The second path is that of a package.
+            let file = panic.location().map_or("", |place| place.file());
+            if file.contains("node/core/") || file.contains("quorate-core-") {
+                report();
+            }
         }
     }));
 }

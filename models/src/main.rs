@@ -130,9 +130,9 @@ fn main() -> ExitCode {
         Ok(cli) => cli,
         Err(error) => return Stop::from(error).report(),
     };
-    guard::silence_guarded_panics();
     let is_json = cli.command.is_json();
-    watchdog::start(move |task| report_endless_step(task, is_json));
+    guard::handle_panics(move || exit_with_violation(guard::NO_ASSERTION_FAILS, None, is_json));
+    watchdog::start(move |task| exit_with_violation(watchdog::STEP_ENDS, task, is_json));
     // The panic has printed its message. Rust's own exit code, 101, is not in the help.
     std::panic::catch_unwind(|| cli.command.run()).unwrap_or(ExitCode::from(CRASHED))
 }
@@ -160,9 +160,8 @@ impl Command {
     }
 }
 
-/// Reports a step of the core that hangs, and ends the process. `task`: the arguments that repeat it.
-fn report_endless_step(task: Option<String>, is_json: bool) {
-    let property = watchdog::STEP_ENDS;
+/// Reports a violation without a path, and ends the process. `task`: the arguments that repeat it.
+fn exit_with_violation(property: &str, task: Option<String>, is_json: bool) {
     let command = task.map(|arguments| format!("{} {arguments}", output::program()));
     if is_json {
         // `check` and `simulate` have different keys for it.
@@ -174,7 +173,7 @@ fn report_endless_step(task: Option<String>, is_json: bool) {
     } else {
         println!("VIOLATED: {property}");
         println!(
-            "  to find the loop, run this in a debugger: {}",
+            "  to find the cause, run this in a debugger: {}",
             command.as_deref().unwrap_or("the same command")
         );
     }

@@ -78,12 +78,7 @@ impl Overrides {
     /// Returns the bounds of a search, changed by the options that are set.
     pub fn apply(&self, mut bounds: Bounds) -> Bounds {
         if let Some(nodes) = self.nodes {
-            // Further nodes are linked to all others. Without links, they would only enlarge the quorum.
-            bounds.links.retain(|(_, higher)| *higher <= nodes);
-            if !bounds.links.is_empty() {
-                let added = bounds.nodes + 1..=nodes;
-                bounds.links.extend(added.flat_map(|new| (1..new).map(move |old| (old, new))));
-            }
+            bounds.added_nodes = nodes.saturating_sub(bounds.nodes);
             bounds.nodes = nodes;
             bounds.candidates.retain(|candidate| *candidate <= nodes);
         }

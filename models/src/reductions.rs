@@ -5,7 +5,7 @@
 //! an earlier one. This is sound because a step is a pure function of one node and its input. The oracle,
 //! which sees all nodes, is not cached. Keys are hashes, like stateright's visited states, so both assume
 //! that nodes with equal hashes behave alike. That holds only for the few ticks of a search (see `Copies` in
-//! the core), so walks use no cache.
+//! the core), so walks use no cache. There, a message that changes no hash merely counts as lost.
 //!
 //! **Arrived messages are forgotten once no duplicate is left.** Such a message can arrive again only if it
 //! is sent again, and then it is in transit, whether or not it was known. So states that differ only in such

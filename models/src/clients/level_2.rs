@@ -2,18 +2,18 @@
 //! with the value `a` and a lease.
 
 use super::register::{Call, Register, Response};
-use super::{KEY, State, StoreModel};
+use super::{KEY, State, StoreModel, open_entry, session_of};
 use crate::cluster::World;
 use node::internal;
 use node::kv::mvcc::{
     Command, HISTORY_BYTES, LeaseId, Operation, Put, Receipt, Step, Txn, Upgrade,
 };
-use node::kv::{self, Reply, Store};
+use node::kv::{Reply, Store};
 use node::protocol::{Index, NodeId};
-use node::session::SessionId;
 use node::wire::ResponseBody;
 
 const LEASE: LeaseId = LeaseId(1);
+const GRANT: Operation<'static> = Operation::Grant { lease: LEASE, ttl_s: 1 };
 
 impl StoreModel {
     /// The key when the search starts.
@@ -21,30 +21,35 @@ impl StoreModel {
         if self.has_lease() { Register::leased('a') } else { Register::default() }
     }
 
-    /// The entries that follow those that open the sessions of the clients.
-    pub(super) fn entries_of_level_2(&self) -> Vec<Vec<u8>> {
-        let mut entries = Vec::new();
+    /// Writes the entries that follow those that open the sessions of the clients. Each may depend on the cluster.
+    pub(super) fn set_up_level_2(&self, write: &mut impl FnMut(&dyn Fn(&World<Store>) -> Vec<u8>)) {
         if self.has_lease() || self.calls().any(|call| matches!(call, Call::GetAt(_))) {
-            entries.push(Upgrade { history_bytes: HISTORY_BYTES }.encode());
+            write(&|_| Upgrade { history_bytes: HISTORY_BYTES }.encode());
         }
         if self.has_lease() {
-            kv::Command::OPEN.encode(entries.push_mut(Vec::new()));
-            let session = SessionId(self.granted_at().0);
+            write(&|_| open_entry());
             let put = Put { key: KEY, value: b"a", lease: LEASE, ..Put::default() };
-            let grant = Operation::Grant { lease: LEASE, ttl_s: 1 };
-            for (number, operation) in [(1, grant), (2, Operation::Txn(Txn::of(Step::Put(put))))] {
-                let command = Command { session, number, acknowledged: 0, operation };
-                command.encode(entries.push_mut(Vec::new()));
+            for (number, operation) in [(1, GRANT), (2, Operation::Txn(Txn::of(Step::Put(put))))] {
+                write(&|world| {
+                    let session = session_of(world, self.scripts.len());
+                    let mut entry = Vec::new();
+                    Command { session, number, acknowledged: 0, operation: operation.clone() }
+                        .encode(&mut entry);
+                    entry
+                });
             }
         }
-        entries
     }
 
     /// The operation of a call that writes at level 2.
-    pub(super) fn operation_of_level_2(&self, call: Call) -> Option<Operation<'static>> {
+    pub(super) fn operation_of_level_2(
+        &self,
+        world: &World<Store>,
+        call: Call,
+    ) -> Option<Operation<'static>> {
         match call {
             Call::Renew => Some(Operation::Renew(LEASE)),
-            Call::Expire => Some(Operation::Expire { lease: LEASE, renewed_at: self.granted_at() }),
+            Call::Expire => Some(Operation::Expire { lease: LEASE, renewed_at: granted_at(world) }),
             Call::Get | Call::GetAt(_) | Call::Put(_) | Call::Cas(..) => None,
         }
     }
@@ -77,11 +82,16 @@ impl StoreModel {
     fn has_lease(&self) -> bool {
         self.calls().any(|call| call == Call::Expire)
     }
+}
 
-    /// The grant follows the sessions of the clients, the upgrade, and a session of its own.
-    fn granted_at(&self) -> Index {
-        Index(self.scripts.len() as u64 + 2)
-    }
+/// The index of the entry with which the setup has granted the lease.
+fn granted_at(world: &World<Store>) -> Index {
+    let mut commands = world.oracle.decided().iter().map(|decided| Command::decode(&decided.entry));
+    Index(
+        commands
+            .position(|command| command.is_ok_and(|command| command.operation == GRANT))
+            .unwrap_or(0) as u64,
+    )
 }
 
 /// The reply of a leader that has just confirmed a barrier.

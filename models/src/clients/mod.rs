@@ -22,6 +22,7 @@ use crate::cluster::{
 use crate::diagram::{Event, draw};
 use crate::explore::examples::ActionKind;
 use crate::explore::nodes::NodeRow;
+use crate::guard::guarded;
 use crate::reductions::{Reductions, Selection};
 use crate::walk::{Choice, WalkedModel};
 use node::kv::{Command, Operation, Reply, Store, mvcc};
@@ -157,24 +158,12 @@ impl WalkedModel for StoreModel {
     }
 
     fn step(&self, state: &State, step: &Step) -> Stepped<State, Store> {
-        match *step {
-            Step::Cluster(ref action) => self.act(state, action),
-            Step::Call { client, retry, call, node } => {
-                let request = Shared::new(self.request(state, client, call));
-                let mut stepped = self.act(state, &Action::Request(node, request));
-                match &mut stepped.next {
-                    Some(next) if retry => Budget::spend(&mut next.world.left.retries),
-                    Some(next) => next.invoke(client, call),
-                    None => {}
-                }
-                stepped
-            }
-            Step::Receive { client, ref reply } => {
-                let next =
-                    self.call_of(state, client).map(|call| state.received(client, call, reply));
-                Stepped { next, transition: None }
-            }
-        }
+        // Clients encode requests and read stores with the code under test.
+        guarded(|| self.take(state, step)).unwrap_or_else(|panic| {
+            let mut next = state.clone();
+            next.world.broken = Some(Arc::new(panic));
+            Stepped { next: Some(next), transition: None }
+        })
     }
 
     fn choice(step: &Step) -> Choice<'_> {
@@ -210,14 +199,36 @@ impl StoreModel {
         world.take_fixed(&bounds, &Action::Elect(NodeId(1)));
         world.settle(&bounds);
 
-        let mut open = Vec::new();
-        Command::OPEN.encode(&mut open);
-        for body in vec![open; self.scripts.len()].into_iter().chain(self.entries_of_level_2()) {
-            let request = ClientRequest { client: 0, number: 0, is_write: true, body };
+        let mut write = |entry: &dyn Fn(&World<Store>) -> Vec<u8>| {
+            let request =
+                ClientRequest { client: 0, number: 0, is_write: true, body: entry(&world) };
             world.take_fixed(&bounds, &Action::Request(NodeId(1), Shared::new(request)));
             world.settle(&bounds);
-        }
+        };
+        self.scripts.iter().for_each(|_| write(&|_| open_entry()));
+        self.set_up_level_2(&mut write);
         World { network: Default::default(), ..world }
+    }
+
+    fn take(&self, state: &State, step: &Step) -> Stepped<State, Store> {
+        match *step {
+            Step::Cluster(ref action) => self.act(state, action),
+            Step::Call { client, retry, call, node } => {
+                let request = Shared::new(self.request(state, client, call));
+                let mut stepped = self.act(state, &Action::Request(node, request));
+                match &mut stepped.next {
+                    Some(next) if retry => Budget::spend(&mut next.world.left.retries),
+                    Some(next) => next.invoke(client, call),
+                    None => {}
+                }
+                stepped
+            }
+            Step::Receive { client, ref reply } => {
+                let next =
+                    self.call_of(state, client).map(|call| state.received(client, call, reply));
+                Stepped { next, transition: None }
+            }
+        }
     }
 
     /// Adds the possible calls, retries and receipts to `steps`.
@@ -257,9 +268,9 @@ impl StoreModel {
                 new: to.encode_utf8(&mut new).as_bytes(),
             }),
         };
-        // A session id is the index of the entry that opened it, counted from one.
-        let (session, acknowledged) = (SessionId(client as u64 + 1), number - 1);
-        let (is_write, body) = match (operation, self.operation_of_level_2(call)) {
+        let session = session_of(&state.world, client);
+        let acknowledged = number - 1;
+        let (is_write, body) = match (operation, self.operation_of_level_2(&state.world, call)) {
             (None, None) if call == Call::Get => (false, KEY.to_vec()),
             (None, None) => (false, Vec::new()),
             (None, Some(operation)) => {
@@ -303,6 +314,20 @@ impl StoreModel {
         }
         Stepped { next: Some(next), transition }
     }
+}
+
+fn open_entry() -> Vec<u8> {
+    let mut entry = Vec::new();
+    Command::OPEN.encode(&mut entry);
+    entry
+}
+
+/// The session that the setup has opened for a client. A changed protocol may put its own entries between them.
+fn session_of(world: &World<Store>, client: usize) -> SessionId {
+    let open = open_entry();
+    let mut opened =
+        world.oracle.decided().iter().zip(1..).filter(|(decided, _)| *decided.entry == *open);
+    opened.nth(client).map_or(SessionId::NONE, |(_, id)| SessionId(id))
 }
 
 impl State {

@@ -18,6 +18,8 @@ pub enum Action {
     Change(NodeId),
     /// An operator requests that the leader hands over to this node, or to any other.
     HandOver(NodeId, Option<NodeId>),
+    /// The driver frees space: it requests a snapshot, and that the log is trimmed.
+    Compact(NodeId),
     Retransmit(NodeId),
     Heartbeat(NodeId),
     /// The oldest write becomes durable.
@@ -51,6 +53,7 @@ impl Action {
             | Action::Request(node, _)
             | Action::Change(node)
             | Action::HandOver(node, _)
+            | Action::Compact(node)
             | Action::Retransmit(node)
             | Action::Heartbeat(node)
             | Action::Sync(node)
@@ -100,6 +103,7 @@ impl<M: Machine> World<M> {
             }
             if bounds.is_walk() {
                 may(true, Action::Read(node));
+                may(bounds.snapshot_every > 0, Action::Compact(node));
                 may(leads, Action::Batch(node));
                 may(leads, Action::HandOver(node, None));
                 bounds.ids().for_each(|to| may(leads, Action::HandOver(node, Some(to))));

@@ -25,6 +25,8 @@ pub struct Bounds {
     pub founders: u16,
     /// Linked pairs of nodes. Empty if all are linked.
     pub links: Vec<(u16, u16)>,
+    /// The number of nodes that the user has added. They are linked to all, or they would only enlarge the quorum.
+    pub added_nodes: u16,
     /// See [`Config::message_bytes`].
     pub message_bytes: usize,
     /// See [`Config::snapshot_every`].
@@ -126,6 +128,7 @@ impl Bounds {
             rosters: Vec::new(),
             founders: 3,
             links: Vec::new(),
+            added_nodes: 0,
             message_bytes: MESSAGE_BYTES,
             snapshot_every: 0,
             keep: 0,
@@ -140,7 +143,8 @@ impl Bounds {
         (1..=self.nodes).map(NodeId)
     }
 
-    /// Whether these are the bounds of a walk. Only walks have batches, handovers, reads at any node and a fair phase.
+    /// Whether these are the bounds of a walk. Only walks have batches, handovers, compactions on request, reads at
+    /// any node and a fair phase.
     pub fn is_walk(&self) -> bool {
         self.elections == Elections::Both
     }
@@ -158,7 +162,8 @@ impl Bounds {
     pub fn linked(&self, one: NodeId, other: NodeId) -> bool {
         let (one, other) = (one.0.min(other.0), one.0.max(other.0));
         let exist = 1 <= one && other <= self.nodes;
-        exist && (self.links.is_empty() || self.links.contains(&(one, other)))
+        let is_added = other > self.nodes - self.added_nodes;
+        exist && (is_added || self.links.is_empty() || self.links.contains(&(one, other)))
     }
 
     /// Whether the network of this model carries a message.

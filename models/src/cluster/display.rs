@@ -38,6 +38,9 @@ impl fmt::Display for Action {
             }
             Action::HandOver(node, Some(to)) => write!(f, "{node} is asked to hand over to {to}"),
             Action::HandOver(node, None) => write!(f, "{node} is asked to hand over"),
+            Action::Compact(node) => {
+                write!(f, "{node} is asked for a snapshot, and to trim its log")
+            }
             Action::FairPhase => {
                 write!(f, "the messages in transit are lost; then time passes without faults")
             }
@@ -161,6 +164,9 @@ impl fmt::Display for Bounds {
         }
         if self.writes == Writes::Later {
             write!(f, ", slow disks")?;
+        }
+        if self.added_nodes > 0 && !links.is_empty() {
+            write!(f, ", further nodes linked to all")?;
         }
         Ok(())
     }

@@ -2,11 +2,12 @@
 //!
 //! The messages in transit are lost, and all nodes restart. Then rounds follow, in which each timer fires, each
 //! message arrives and each write completes. Elections are by heartbeat. The members must first agree on a
-//! leader and a log without a new request, and then serve a write and a read.
+//! leader and a log without a new request, and then serve a write and a read. Last, the leader must complete
+//! the next change of members, or else hand over.
 
 use super::{Action, Bounds, Machine, Network, World};
 use crate::reductions::Reductions;
-use node::protocol::{Message, NodeId, Outcome, Status};
+use node::protocol::{Ballot, Member, Message, NodeId, Outcome, Status};
 use quorate_core::oracle::{Violation, replica_text};
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -48,32 +49,55 @@ impl<M: Machine> FairPhase<'_, M> {
                 self.settle(Action::Restart(node))?;
             }
         }
-        let leader = self.await_agreement()?;
-        let leader = self.serve(leader, Action::Propose, "no write succeeds")?;
-        self.serve(leader, Action::Read, "no read succeeds").map(drop)
+        self.await_agreement()?;
+        let replies = self.replies;
+        self.request(Action::Propose, |phase, _| phase.replies > replies, "no write succeeds")?;
+        let replies = self.replies;
+        let leader =
+            self.request(Action::Read, |phase, _| phase.replies > replies, "no read succeeds")?;
+
+        let is_reachable = |member: &Member| Some(member.node) != self.bounds.unreachable;
+        let is_successor =
+            |member: &&Member| member.votes && member.node != leader.node && is_reachable(member);
+        let next_members = self.bounds.members(leader.roster() + 1);
+        if next_members.is_some_and(|members| members.iter().all(is_reachable)) {
+            self.request(
+                Action::Change,
+                |_, ballot| ballot.roster() > leader.roster(),
+                "the members do not change",
+            )?;
+        } else if let Some(&Member { node, .. }) =
+            self.world.oracle.members().iter().find(is_successor)
+        {
+            let failure = format!("the leader does not hand over to {node}");
+            self.request(
+                |from| Action::HandOver(from, Some(node)),
+                |_, ballot| ballot.node == node,
+                &failure,
+            )?;
+        }
+        Ok(())
     }
 
-    /// Repeats a request until it gets a reply. Returns the leader afterwards.
-    fn serve(
+    /// Repeats a request to the leader in each round, until the members agree on a ballot with which it is done.
+    fn request(
         &mut self,
-        mut leader: NodeId,
-        request: fn(NodeId) -> Action,
+        request: impl Fn(NodeId) -> Action,
+        is_done: impl Fn(&Self, Ballot) -> bool,
         failure: &str,
-    ) -> Result<NodeId, Arc<Violation>> {
-        let replies = self.replies;
+    ) -> Result<Ballot, Arc<Violation>> {
         loop {
-            self.settle(request(leader))?;
-            if self.replies == replies {
-                self.round(failure)?;
-            }
-            leader = self.await_agreement()?;
-            if self.replies > replies {
+            let leader = self.await_agreement()?;
+            self.settle(request(leader.node))?;
+            let leader = self.await_agreement()?;
+            if is_done(self, leader) {
                 return Ok(leader);
             }
+            self.round(failure)?;
         }
     }
 
-    fn await_agreement(&mut self) -> Result<NodeId, Arc<Violation>> {
+    fn await_agreement(&mut self) -> Result<Ballot, Arc<Violation>> {
         loop {
             match self.agreed_leader() {
                 Ok(leader) => return Ok(leader),
@@ -82,8 +106,8 @@ impl<M: Machine> FairPhase<'_, M> {
         }
     }
 
-    /// The leader, if all members have applied its whole log and answered all requests. Otherwise what is missing.
-    fn agreed_leader(&self) -> Result<NodeId, String> {
+    /// The leader's ballot, if all members have applied its whole log and answered all requests. Otherwise what is missing.
+    fn agreed_leader(&self) -> Result<Ballot, String> {
         let members = self.world.oracle.members().iter().map(|member| member.node);
         let status = |node| Some((node, self.world.node(node).replica.as_ref()?.status()));
         let members: Vec<(NodeId, Status)> = members
@@ -105,7 +129,7 @@ impl<M: Machine> FairPhase<'_, M> {
                 return Err(format!("{node} has not answered a request"));
             }
         }
-        Ok(ballot.node)
+        Ok(ballot)
     }
 
     /// Runs another round. If none is left, reports `failure`.

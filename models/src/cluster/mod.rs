@@ -32,6 +32,7 @@ pub use transition::{KEY, Transition};
 
 use crate::guard::{NO_ASSERTION_FAILS, guarded};
 use crate::reductions::Reductions;
+use crate::watchdog;
 use ::node::protocol::{DiskId, Envelope, NodeId, Replica};
 use quorate_core::oracle::{self, EntryText, Events, Host, Oracle, Violation};
 use std::sync::Arc;
@@ -165,7 +166,7 @@ impl<M: Machine> World<M> {
         let hosts: Vec<Host<'_, M>> = hosts.collect();
         let mut oracle = Oracle::clone(&self.oracle);
         // The oracle reads the logs with the code under test.
-        let _watched = crate::watchdog::Step::start();
+        let _watched = watchdog::Step::start();
         guarded(|| {
             oracle.check_events(id, events, &hosts)?;
             if events.has_change() { oracle.check_cluster(&hosts) } else { Ok(()) }

@@ -4,6 +4,7 @@ use super::{Action, Bounds, ClientRequest, Machine, Shared, Writes};
 use crate::guard::guarded;
 use crate::watchdog;
 use node::memory::{Node, RECORDS_REPLAY};
+use node::protocol::invariants::Observed;
 use node::protocol::{
     Answer, Ballot, Body, Config, Envelope, Input, Message, NodeId, Output, Record, Request, Round,
     Timer,
@@ -150,6 +151,7 @@ impl<M: Machine> ActiveNode<M> {
             }
             Action::Change(_) => return self.change(bounds),
             Action::HandOver(_, to) => self.step(Input::HandOver(*to))?,
+            Action::Compact(_) => self.compact()?,
             Action::Retransmit(_) => {
                 // The first timeout finds that a reply is missing, the second repeats the message.
                 self.step(Input::Timeout(Timer::Retransmit))?;
@@ -222,6 +224,15 @@ impl<M: Machine> ActiveNode<M> {
             Some(next) => self.step(Input::Change(&next)).map(|()| true),
             None => Ok(false),
         }
+    }
+
+    fn compact(&mut self) -> Result<(), Violation> {
+        let replica = self.node.replica.as_mut().expect("only running nodes compact");
+        let before = Observed::of(replica);
+        replica.take_snapshot(&mut self.output);
+        replica.trim_covered(&mut self.output);
+        self.events.record_call(&before, replica, &self.output);
+        self.carry_out()
     }
 
     fn restart(&mut self, config: Config) -> Result<(), Violation> {

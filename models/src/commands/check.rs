@@ -66,7 +66,7 @@ its steps. Walks and the simulator are random samples, so they prove nothing.
 
 A property holds only if the search visits every state within the bounds. Searches run depth \
 first, and take about 45 bytes a state. With --depth they run breadth first, and take about 750 \
-bytes a state.
+bytes a state. Each also caches about 50 MiB of steps.
 
 The options under Bounds apply to every search of the model. A model rejects options that it does \
 not support. Messages may be lost and reordered without an option: a lost message is one that \
@@ -196,7 +196,9 @@ impl Check {
 fn why_incomplete(searched: &Searched) -> String {
     match &searched.report.truncated {
         Some(limit) => {
-            format!("a search stopped at {limit}; raise that limit, or lower the bounds")
+            format!(
+                "a search stopped at {limit}; raise its --memory, --states, --time or --depth, or lower the bounds"
+            )
         }
         None => format!(
             "no violation, but these bounds exclude the goal {:?}; raise them",

@@ -21,12 +21,11 @@ use std::time::{Duration, Instant};
 /// The work is fixed, so that a seed has the same result on every machine. Most bugs show early in each kind
 /// of check, so the kinds take turns, in rounds of this size.
 const ROUNDS: u64 = 10;
-const WALKS_PER_ROUND: u64 = 700;
+const WALKS_PER_ROUND: u64 = 640;
 const SIMULATIONS_PER_ROUND: u64 = 25;
-/// The recorded size of the largest search that runs.
-const SEARCH_STATES_MAX: usize = 60_000;
+const SEARCHES_PER_ROUND: usize = 4;
 /// A changed protocol may have many more states, or infinitely many.
-const STATES_LIMIT: usize = 20 * SEARCH_STATES_MAX;
+const STATES_LIMIT: usize = 1_500_000;
 
 /// A run of the quick checks.
 pub struct Quick {
@@ -82,13 +81,12 @@ impl Quick {
 
     /// Runs all kinds of checks, and prints the result. Returns the exit code, and the sections of a report.
     pub fn check_all(mut self) -> (u8, Vec<Section>) {
-        let searches = small_searches();
-        let searches_per_round = searches.len().div_ceil(ROUNDS as usize);
-        let mut searches = searches.into_iter().map(|(model, search)| Job::Search(model, search));
+        let mut searches =
+            searches_by_size().into_iter().map(|(model, search)| Job::Search(model, search));
         let mut jobs = Vec::new();
         for round in 0..ROUNDS {
             jobs.extend(self.seeds(round, WALKS_PER_ROUND).map(Job::Walk));
-            jobs.extend(searches.by_ref().take(searches_per_round));
+            jobs.extend(searches.by_ref().take(SEARCHES_PER_ROUND));
             jobs.extend(self.seeds(round, SIMULATIONS_PER_ROUND).map(Job::Simulation));
         }
         let result = self.run(&jobs);
@@ -326,15 +324,14 @@ fn print_json(section: &Section, seed: u64, violations: &[serde_json::Value]) {
     );
 }
 
-/// The small searches of Quorate's own protocol, smallest first, each with the name of its model.
-fn small_searches() -> Vec<(&'static str, Search)> {
+/// The searches of Quorate's own protocol, smallest first, each with the name of its model.
+fn searches_by_size() -> Vec<(&'static str, Search)> {
     let mut all = Vec::new();
     for entry in MODELS.iter().filter(|entry| entry.name != "course") {
         all.extend(
             entry.searches(&Overrides::default()).into_iter().map(|search| (entry.name, search)),
         );
     }
-    all.retain(|(_, search)| search.states.is_some_and(|states| states <= SEARCH_STATES_MAX));
-    all.sort_by_key(|(_, search)| search.states);
+    all.sort_by_key(|(_, search)| search.states.unwrap_or(usize::MAX));
     all
 }

@@ -11,7 +11,6 @@ use super::plan::Fault;
 use super::queue::Event;
 use super::trace::Subject;
 use super::world::World;
-use crate::watchdog;
 use node::identity::{self, DiskId, Identity};
 use node::internal::Stored;
 use node::kv::Store;
@@ -29,9 +28,7 @@ impl World {
             return Ok(());
         }
         self.trace.input(self.queue.now_us(), at, &input);
-        let watched = watchdog::Step::start();
         let stepped = self.events.step(&mut node.memory, input, &mut self.output);
-        drop(watched);
         let step = stepped
             .map_err(|violation| format!("n{}: {}", at + 1, self.record_dispute(&violation)))?;
         self.stepped(at, step)

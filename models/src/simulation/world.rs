@@ -13,6 +13,7 @@ use super::plan::{Fault, Plan};
 use super::queue::{Event, Queue};
 use super::tally::Tally;
 use super::trace::{Subject, Trace};
+use crate::watchdog;
 use fastrand::Rng;
 use node::kv::Store;
 use node::protocol::{Ballot, Config, Input, Members, Output, Replica, Timer};
@@ -218,6 +219,7 @@ impl World {
 
     /// Processes the next event.
     pub fn next(&mut self) -> Result<(), Violation> {
+        let _watched = watchdog::Step::start();
         let event = self.queue.next().expect("timers never stop");
         self.tally.events += 1;
         if self.tally.events > EVENTS_MAX {

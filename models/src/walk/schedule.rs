@@ -47,6 +47,7 @@ struct Weights {
     call: f32,
     change: f32,
     hand_over: f32,
+    compact: f32,
     retransmit: f32,
     heartbeat: f32,
     crash: f32,
@@ -96,6 +97,7 @@ impl Weights {
             call: draw([0.1, 0.3, 1.0]),
             change: if bounds.rosters.is_empty() { 0.0 } else { draw([0.2, 0.5, 1.0]) },
             hand_over: draw([0.0, 0.0, 0.05]),
+            compact: draw([0.0, 0.0, 0.1]),
             retransmit: draw([0.03, 0.15, 0.4]),
             heartbeat: draw([0.0, 0.03, 0.15]),
             crash: draw([0.0, 0.015, 0.08]),
@@ -227,6 +229,7 @@ impl Schedule {
             Action::Read(_) => weights.read / 20.0,
             Action::Change(_) => weights.change,
             Action::HandOver(..) => weights.hand_over,
+            Action::Compact(_) => weights.compact,
             Action::Retransmit(_) => weights.retransmit,
             // A leader changes the members only if they reply to its heartbeats.
             Action::Heartbeat(node) if leaders.contains(&node) => {

@@ -71,7 +71,7 @@ impl World {
         cases.add(Case::OffloadRoster, has_entered);
         cases.add(Case::OffloadSnapshot, before.applied > index && !has_entered);
         replica.applied_elsewhere(index, result, &mut self.output);
-        self.events.record_step(&before, replica, &self.output);
+        self.events.record_call(&before, replica, &self.output);
         let after = Observed::of(replica);
         self.stepped(at, (before, after))
     }

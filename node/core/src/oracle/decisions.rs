@@ -66,22 +66,21 @@ impl<M: EntryText> Oracle<M> {
         decision: &Decision,
         hosts: &[Host<'_, M>],
     ) -> Result<(), Violation> {
-        let &Decision { from, ballot_before, ballot_after, .. } = decision;
+        let &Decision { from, ballot, is_leader, .. } = decision;
         self.check_decided_again(id, from, decision.entries.iter().map(|entry| &**entry))?;
 
         let mut has_news = false;
         for (entry, position) in decision.entries.iter().zip(from.0 as usize..) {
-            match self.decided().get(position) {
-                // Only an outdated leader can find that the entry was chosen under its ballot, too.
-                Some(known) if known.under <= ballot_after || ballot_after.node != id => continue,
-                Some(_) => {
-                    Arc::make_mut(&mut self.decisions).entries[position].under = ballot_after
-                }
-                None => {
-                    let under = if ballot_after.is_raised() { ballot_after } else { ballot_before };
-                    self.check_chosen(id, Index(position as u64), entry, under, hosts)?;
-                    Arc::make_mut(&mut self.decisions).push(Arc::clone(entry), under);
-                }
+            let earlier = self.decided().get(position).map(|decided| decided.under);
+            // An outdated leader can find that a decided entry was chosen under its ballot, too.
+            if earlier.is_some_and(|under| under <= ballot || !is_leader) {
+                continue;
+            }
+            self.check_chosen(id, Index(position as u64), entry, ballot, hosts)?;
+            let decisions = Arc::make_mut(&mut self.decisions);
+            match decisions.entries.get_mut(position) {
+                Some(decided) => decided.under = ballot,
+                None => decisions.push(Arc::clone(entry), ballot),
             }
             has_news = true;
         }

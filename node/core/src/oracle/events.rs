@@ -48,9 +48,10 @@ pub(super) struct Decision {
     pub from: Index,
     /// A copy, because a later step may trim the log.
     pub entries: Vec<Arc<[u8]>>,
-    /// The accepted ballot before the step. With a decided stop-sign, the same step enters the next roster.
-    pub ballot_before: Ballot,
-    pub ballot_after: Ballot,
+    /// The ballot under which the replica has decided them.
+    pub ballot: Ballot,
+    /// Whether it has counted the votes itself, as the leader.
+    pub is_leader: bool,
 }
 
 #[derive(Clone)]
@@ -77,6 +78,8 @@ impl<M: StateMachine> Events<M> {
     ) -> Result<(Observed, Observed), Violation> {
         let replica = node.replica.as_ref().expect("only a node that is up takes steps");
         let promised = Observed::of(replica).promised;
+        let led =
+            if promised.node == replica.config().node { replica.status().leads } else { None };
         if let Input::Request(request) = &input {
             let (Body::Write(body) | Body::Read(body)) = request.body;
             self.0.push(Event::Requested(Request {
@@ -95,15 +98,26 @@ impl<M: StateMachine> Events<M> {
         for envelope in &out.messages {
             messages::check(envelope, &before, replica, &node.disk.durable)?;
         }
-        self.record_step(&before, replica, out);
+        self.record_output(&before, led, replica, out);
         Ok((before, after))
     }
 
-    /// Records a change of `replica` since `before`, and its output.
-    pub fn record_step(&mut self, before: &Observed, replica: &Replica<M>, out: &Output<M>) {
+    /// Records a change of `replica` since `before` that was not a step, and its output.
+    pub fn record_call(&mut self, before: &Observed, replica: &Replica<M>, out: &Output<M>) {
+        self.record_output(before, None, replica, out);
+    }
+
+    /// `led`: the ballot under which the replica led before the step.
+    fn record_output(
+        &mut self,
+        before: &Observed,
+        led: Option<Ballot>,
+        replica: &Replica<M>,
+        out: &Output<M>,
+    ) {
         let after = Observed::of(replica);
         self.0.extend(out.elected.map(Event::Led));
-        self.record_change(before, replica);
+        self.record_change(before, led, replica);
         for envelope in &out.messages {
             self.0.push(Event::Sent { to: envelope.to, promised: after.promised });
         }
@@ -125,7 +139,7 @@ impl<M: StateMachine> Events<M> {
             ..Observed::of(replica)
         };
         self.0.push(Event::Reset);
-        self.record_change(&empty, replica);
+        self.record_change(&empty, None, replica);
     }
 
     /// Records that the node has stopped. Optional, because its next start also ends its requests.
@@ -155,7 +169,7 @@ impl<M: StateMachine> Events<M> {
         })
     }
 
-    fn record_change(&mut self, before: &Observed, replica: &Replica<M>) {
+    fn record_change(&mut self, before: &Observed, led: Option<Ballot>, replica: &Replica<M>) {
         let after = Observed::of(replica);
         if *before != after {
             self.0.push(Event::Changed(*before));
@@ -168,8 +182,9 @@ impl<M: StateMachine> Events<M> {
             self.0.push(Event::Decided(Decision {
                 from,
                 entries: replica.log().iter(from, after.decided).map(Arc::from).collect(),
-                ballot_before: before.accepted_ballot,
-                ballot_after: after.accepted_ballot,
+                // With a decided stop-sign, the same step enters the next roster.
+                ballot: led.unwrap_or(after.accepted_ballot),
+                is_leader: led.is_some(),
             }));
         }
     }

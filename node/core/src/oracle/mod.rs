@@ -19,7 +19,8 @@
 //! 9. By 4, no later leader had decided anything when a confirmed read arrived: [`READ_IS_CONFIRMED`],
 //!    [`READ_IS_CURRENT`].
 //!
-//! A change of the protocol that needs another proof, such as reads under a lease, must change them, too.
+//! A change of the protocol that needs another proof must change them, too. Examples are reads under a lease, at
+//! followers, or across a change of leader.
 //!
 //! A driver records each step in [`Events`], and passes them to [`Oracle::check_events`]. The work of that
 //! check grows with the size of the step. [`check_node`] and [`Oracle::check_cluster`] read whole logs, so a

@@ -47,7 +47,7 @@ const PACE_TICKS_MIN: u64 = 16;
 /// The copies for which this replica keeps entries.
 ///
 /// All values are equal, so that they do not multiply the states of the models. They have an effect only
-/// after [`BRIEF_TICKS`] or with a log that is not short, and no model gets that far.
+/// after [`BRIEF_TICKS`] or with a log that is not short, and no built-in search gets that far.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Copies {
     pulled: BTreeMap<NodeId, Copy>,
