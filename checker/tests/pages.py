@@ -40,7 +40,7 @@ def first_screen_has_competing_leaders(page, directory):
         for part in ["#next a >> nth=0", "#drawing svg", "#nodes table", "#headline", "#legend dd >> nth=-1"]:
             expect(page.locator(part)).to_be_in_viewport(ratio=1)
         expect(page.locator("h1")).to_contain_text("Sequence Paxos")
-        expect(page.locator("#headline")).to_have_text(re.compile(r"^all 37 properties hold in all [\d,]+ states$"))
+        expect(page.locator("#headline")).to_have_text(re.compile(r"^all 36 properties hold in all [\d,]+ states$"))
         expect(page.locator("#properties")).to_contain_text("reached a node has another value than the decided one")
         expect(page.locator("#properties li").first).to_have_text("holds no assertion fails")
         expect(page.locator("#properties li").last).to_be_in_viewport()

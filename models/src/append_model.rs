@@ -1,7 +1,7 @@
 //! The model that all searches use except those of `store` and `course`: a cluster whose clients
 //! append single letters and wait for no reply.
 
-use crate::check::{CheckedModel, Control, INVARIANTS};
+use crate::check::{CheckedModel, Control, INVARIANTS, Legend};
 use crate::cluster::{
     self, Action, Bounds, Chain, NO_SETUP, Setup, Stepped, Transition, World, display,
 };
@@ -97,11 +97,15 @@ impl CheckedModel for AppendModel {
     }
 
     fn invariants(&self) -> Vec<&'static str> {
-        cluster::invariants::<Chain>()
+        cluster::invariants::<Chain>(self.bounds.is_walk())
     }
 
     fn broken<'a>(&self, state: &'a World<Chain>) -> Option<&'a Violation> {
         state.broken.as_deref()
+    }
+
+    fn legend(&self) -> Legend {
+        display::legend(&self.bounds)
     }
 
     fn nodes(&self, state: &World<Chain>) -> Vec<NodeRow> {

@@ -78,7 +78,7 @@ pub fn entries(name: &str, overrides: &Overrides) -> Result<Vec<&'static Entry>,
     if entries.is_empty() {
         let names: Vec<&str> = MODELS.iter().map(|entry| entry.name).collect();
         return Err(format!(
-            "unknown model `{}`; choose one of {}",
+            "unknown model `{}`; choose one of paxos, {}; `check` also takes all or walks",
             name.escape_debug(),
             names.join(", ")
         ));

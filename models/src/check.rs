@@ -75,12 +75,10 @@ pub trait CheckedModel:
     }
 
     /// The words and signs in its states and steps, with their meanings.
-    fn legend(&self) -> Legend {
-        crate::cluster::LEGEND
-    }
+    fn legend(&self) -> Legend;
 }
 
-pub type Legend = &'static [(&'static str, &'static str)];
+pub type Legend = Vec<(&'static str, &'static str)>;
 
 /// The names of the invariants and other properties that `state` violates.
 pub fn violated<M: CheckedModel>(model: &M, state: &M::State) -> Vec<&'static str> {

@@ -14,7 +14,7 @@ pub use level_2::reply_text;
 pub use register::Call;
 pub use searches::searches;
 
-use crate::check::{CheckedModel, Control, INVARIANTS};
+use crate::check::{CheckedModel, Control, INVARIANTS, Legend};
 use crate::cluster::{
     self, Action, Bounds, Budget, ClientRequest, KEY, NO_SETUP, Setup, Shared, Stepped, Transition,
     World, Writes, display,
@@ -378,11 +378,17 @@ impl CheckedModel for StoreModel {
     }
 
     fn invariants(&self) -> Vec<&'static str> {
-        cluster::invariants::<Store>().into_iter().chain([LINEARIZABLE]).collect()
+        let has_reads =
+            self.scripts.iter().flatten().any(|call| matches!(call, Call::Get | Call::GetAt(_)));
+        cluster::invariants::<Store>(has_reads).into_iter().chain([LINEARIZABLE]).collect()
     }
 
     fn broken<'a>(&self, state: &'a State) -> Option<&'a Violation> {
         state.world.broken.as_deref()
+    }
+
+    fn legend(&self) -> Legend {
+        display::legend(&self.bounds)
     }
 
     fn nodes(&self, state: &State) -> Vec<NodeRow> {

@@ -41,6 +41,8 @@ pub struct Bounds {
     pub preferred: Option<NodeId>,
     /// A node that stays cut off in the fair phase. The others must be a quorum of each roster.
     pub unreachable: Option<NodeId>,
+    /// Whether each message of the fair phase takes a round, except heartbeats.
+    pub has_slow_links: bool,
 }
 
 /// When writes become durable.
@@ -136,6 +138,7 @@ impl Bounds {
             undecided_max: None,
             preferred: None,
             unreachable: None,
+            has_slow_links: false,
         }
     }
 

@@ -10,17 +10,32 @@ use quorate_core::oracle::entry_text;
 use std::fmt;
 
 /// The words of the models that run the core.
-pub const LEGEND: Legend = &[
-    ("n1 -> n2", "a message arrives; one that you never choose is lost"),
-    ("b2.1", "a ballot: round 2, led by n1; b- is none"),
-    ("prepare", "a new leader requests the logs of a majority"),
-    ("promise", "a node will follow no lower ballot"),
-    ("accept", "the leader sends entries; accept-sync offers its whole log"),
-    ("decide", "final: a majority has accepted. Followers learn it later"),
-    ("0..2 [a, b]", "the entries a and b, at positions 0 and 1"),
-    ("pull", "a node requests entries that it lacks; hello reports its log"),
-    ("under", "the ballot in which a log was accepted"),
-];
+pub fn legend(bounds: &Bounds) -> Legend {
+    let mut legend = vec![
+        ("n1 -> n2", "a message arrives; one that you never choose is lost"),
+        ("b2.1", "a ballot: round 2, led by n1; b- is none"),
+        ("prepare", "a new leader requests the logs of a majority"),
+        ("promise", "a node will follow no lower ballot"),
+        ("accept", "the leader sends entries; accept-sync offers its whole log"),
+        ("decide", "final: a majority has accepted. Followers learn it later"),
+        ("0..2 [a, b]", "the entries a and b, at positions 0 and 1; ..2 is all before 2"),
+        ("pull", "a node requests entries that it lacks; hello reports its log"),
+        ("under, of", "the ballot in which a log was accepted"),
+    ];
+    if bounds.snapshot_every > 0 {
+        legend.push(("first", "the start of a log; a snapshot has the entries before it"));
+    }
+    if !bounds.rosters.is_empty() {
+        legend.push((
+            "roster",
+            "a list of members; r1b2.1 is a ballot of roster 1. Learners do not vote",
+        ));
+    }
+    if bounds.is_walk() {
+        legend.push(("fair phase", "old messages are lost; then timers fire, a client writes and reads, and new messages arrive"));
+    }
+    legend
+}
 
 impl fmt::Display for Action {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -42,7 +57,7 @@ impl fmt::Display for Action {
                 write!(f, "{node} is asked for a snapshot, and to trim its log")
             }
             Action::FairPhase => {
-                write!(f, "the messages in transit are lost; then time passes without faults")
+                write!(f, "the fair phase runs")
             }
             Action::Change(node) => write!(f, "{node} is asked to change the members"),
             Action::Retransmit(node) => write!(f, "{node} repeats unanswered messages"),
@@ -102,9 +117,6 @@ fn write_replica<M: Machine>(f: &mut fmt::Formatter<'_>, replica: &Replica<M>) -
 
 impl fmt::Display for Budget {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if *self == Budget::UNLIMITED {
-            return write!(f, "any number");
-        }
         let kinds = [
             (self.changes, "change of members", "changes of members"),
             (self.elections, "election", "elections"),
@@ -145,7 +157,7 @@ impl fmt::Display for Bounds {
             write!(f, ", may elect {}", candidates.join(" or "))?;
         }
         if self.is_walk() && !self.rosters.is_empty() {
-            write!(f, ", {} of them founders", self.founders)?;
+            write!(f, ", {} of them in the first roster", self.founders)?;
         }
         if self.snapshot_every > 0 {
             write!(f, ", snapshots")?;
@@ -165,6 +177,12 @@ impl fmt::Display for Bounds {
         if self.writes == Writes::Later {
             write!(f, ", slow disks")?;
         }
+        if let Some(node) = self.unreachable {
+            write!(f, ", {node} cut off in the fair phase")?;
+        }
+        if self.has_slow_links {
+            write!(f, ", slow links in the fair phase")?;
+        }
         if self.added_nodes > 0 && !links.is_empty() {
             write!(f, ", further nodes linked to all")?;
         }
@@ -179,8 +197,11 @@ impl<M: Machine> fmt::Display for World<M> {
             write_node(f, node)?;
         }
         let decided = self.oracle.decided().iter().map(|decided| entry_text::<M>(&decided.entry));
-        writeln!(f, "decided by any node: [{}]", Vec::from_iter(decided).join(", "))?;
-        writeln!(f, "choices left: {}", self.left)?;
+        let when = if self.broken.is_some() { " before the violation" } else { "" };
+        writeln!(f, "decided by any node{when}: [{}]", Vec::from_iter(decided).join(", "))?;
+        if self.left != Budget::UNLIMITED {
+            writeln!(f, "choices left: {}", self.left)?;
+        }
         if let Some(broken) = &self.broken {
             writeln!(f, "BROKEN: {}: {}", broken.property, broken.detail)?;
         }

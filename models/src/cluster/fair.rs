@@ -5,22 +5,23 @@
 //! leader and a log without a new request, and then serve a write and a read. Last, the leader must complete
 //! the next change of members, or else hand over.
 
-use super::{Action, Bounds, Machine, Network, World};
+use super::{Action, Bounds, Machine, Network, World, is_heartbeat};
+use crate::hash::hash_of;
 use crate::reductions::Reductions;
-use node::protocol::{Ballot, Member, Message, NodeId, Outcome, Status};
+use node::protocol::{Ballot, Member, NodeId, Outcome, Status};
 use quorate_core::oracle::{Violation, replica_text};
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 
 /// The name of the property.
-pub const PROGRESS: &str = "without faults, the cluster makes progress";
+pub const PROGRESS: &str = "a connected quorum makes progress";
 
-/// The limit of the phase: 50 election timeouts.
-const ROUNDS_MAX: usize = 100;
+/// The limit of the phase: 100 election timeouts.
+const ROUNDS_MAX: usize = 200;
 /// The limit of the actions that one timer or request may cause.
 const CONSEQUENCES_MAX: usize = 5_000;
-/// The number of messages that a violation lists.
-const SHOWN_MESSAGES_MAX: usize = 4;
+/// The number of requests and messages that a violation lists.
+const SHOWN_ACTIONS_MAX: usize = 8;
 
 /// A fair phase.
 pub struct FairPhase<'a, M: Machine> {
@@ -32,12 +33,21 @@ pub struct FairPhase<'a, M: Machine> {
     /// The number of replies to clients so far.
     replies: usize,
     rounds: usize,
+    /// On slow links: the arrivals of the next round.
+    delayed: Vec<Action>,
 }
 
 /// Runs the fair phase until it has made progress, or its world is broken.
 pub fn run<'a, M: Machine>(world: &World<M>, bounds: &'a Bounds) -> FairPhase<'a, M> {
     let world = World { network: Network::default(), ..world.clone() };
-    let mut phase = FairPhase { bounds, world, actions: Vec::new(), replies: 0, rounds: 0 };
+    let mut phase = FairPhase {
+        bounds,
+        world,
+        actions: Vec::new(),
+        replies: 0,
+        rounds: 0,
+        delayed: Vec::new(),
+    };
     phase.world.broken = phase.make_progress().err();
     phase
 }
@@ -122,8 +132,11 @@ impl<M: Machine> FairPhase<'_, M> {
             if (status.promised, status.accepted_ballot) != (ballot, ballot) {
                 return Err(format!("{node} has not accepted the log of {ballot}"));
             }
-            if (status.accepted.0, status.applied.0) != (decided, decided) {
-                return Err(format!("{node} has not applied the whole log of {ballot}"));
+            if status.accepted.0 > decided {
+                return Err(format!("entry {decided} is not decided"));
+            }
+            if status.applied.0 != decided {
+                return Err(format!("{node} has not applied all decided entries"));
             }
             if self.world.oracle.has_pending_request(*node) {
                 return Err(format!("{node} has not answered a request"));
@@ -144,7 +157,7 @@ impl<M: Machine> FairPhase<'_, M> {
             self.settle(Action::Heartbeat(node))?;
             self.settle(Action::Retransmit(node))?;
         }
-        Ok(())
+        std::mem::take(&mut self.delayed).into_iter().try_for_each(|arrival| self.settle(arrival))
     }
 
     /// Takes an action and all that follow from it, in the order in which they become possible.
@@ -159,7 +172,14 @@ impl<M: Machine> FairPhase<'_, M> {
             }
 
             let stepped = self.world.step(self.bounds, &Reductions::default(), &action);
-            queue.extend(stepped.sent().iter().cloned().map(Action::Deliver));
+            for envelope in stepped.sent() {
+                let arrival = Action::Deliver(envelope.clone());
+                if !self.bounds.has_slow_links || is_heartbeat(envelope) {
+                    queue.push_back(arrival);
+                } else if !self.delayed.contains(&arrival) {
+                    self.delayed.push(arrival);
+                }
+            }
             let answers = stepped.transition.iter().flat_map(|transition| &transition.answers);
             self.replies +=
                 answers.filter(|answer| matches!(answer.outcome, Outcome::Reply(_))).count();
@@ -182,30 +202,27 @@ impl<M: Machine> FairPhase<'_, M> {
             .violation(&format!("one timer or request causes more than {CONSEQUENCES_MAX} steps")))
     }
 
-    /// Describes the nodes, and the last different messages other than heartbeats.
+    /// Describes the nodes, and the last new requests and messages other than heartbeats.
     fn violation(&self, failure: &str) -> Arc<Violation> {
         let mut lines = vec![failure.to_owned()];
-        lines.extend(
-            self.bounds
-                .unreachable
-                .map(|node| format!("{node} is cut off, but the others are a quorum")),
-        );
         lines.extend(self.world.replicas().map(replica_text));
 
-        let mut messages = Vec::new();
-        for action in self.actions[self.actions.len() / 2..].iter().rev() {
-            if let Action::Deliver(envelope) = action
-                && !matches!(
-                    envelope.message,
-                    Message::HeartbeatRequest { .. } | Message::HeartbeatReply { .. }
-                )
-                && messages.len() < SHOWN_MESSAGES_MAX
-                && !messages.contains(&envelope)
-            {
-                messages.push(envelope);
+        let mut seen = BTreeSet::new();
+        let mut shown: Vec<&Action> = self.actions.iter().collect();
+        shown.retain(|action| match action {
+            Action::Heartbeat(_) | Action::Retransmit(_) | Action::Sync(_) | Action::Save(_) => {
+                false
             }
+            Action::Deliver(envelope) if is_heartbeat(envelope) => false,
+            _ => seen.insert(hash_of(action)),
+        });
+        if !shown.is_empty() {
+            lines.push(String::from(
+                "the last steps of the fair phase, without heartbeats and repetitions:",
+            ));
         }
-        lines.extend(messages.iter().rev().map(|envelope| format!("near the end: {envelope}")));
+        let last = &shown[shown.len().saturating_sub(SHOWN_ACTIONS_MAX)..];
+        lines.extend(last.iter().map(|action| format!("  {action}")));
         Arc::new(Violation::new(PROGRESS, lines.join("\n")))
     }
 }

@@ -24,8 +24,7 @@ pub use ::node::memory::Node;
 pub use action::{Action, ClientRequest};
 pub use bounds::{Bounds, Budget, Elections, Writes};
 pub use chain::Chain;
-pub use display::LEGEND;
-pub use network::{Addressed, Network};
+pub use network::{Addressed, Network, is_heartbeat};
 pub use setup::{Move, NO_SETUP, Setup};
 pub use shared::Shared;
 pub use transition::{KEY, Transition};
@@ -71,9 +70,9 @@ impl<S, M: Machine> Stepped<S, M> {
     }
 }
 
-/// The names of the invariants of every cluster.
-pub fn invariants<M: Machine>() -> Vec<&'static str> {
-    [NO_ASSERTION_FAILS].into_iter().chain(oracle::names::<M>()).collect()
+/// The names of the invariants of a cluster. `has_reads`: whether its clients read.
+pub fn invariants<M: Machine>(has_reads: bool) -> Vec<&'static str> {
+    [NO_ASSERTION_FAILS].into_iter().chain(oracle::names::<M>(has_reads)).collect()
 }
 
 impl<M: Machine> World<M> {

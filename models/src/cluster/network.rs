@@ -3,7 +3,7 @@
 //! so that they can arrive again as duplicates, and sending one again adds no state.
 
 use super::shared::Shared;
-use node::protocol::Envelope;
+use node::protocol::{Envelope, Message};
 use std::hash::Hash;
 
 /// A set of messages, in an order that depends only on its content.
@@ -22,6 +22,10 @@ pub struct Sent<T = Envelope> {
 pub trait Addressed: PartialEq + Hash {
     /// Returns the receiver and the sender.
     fn ends(&self) -> (u16, u16);
+}
+
+pub fn is_heartbeat(envelope: &Envelope) -> bool {
+    matches!(envelope.message, Message::HeartbeatRequest { .. } | Message::HeartbeatReply { .. })
 }
 
 impl Addressed for Envelope {
@@ -86,7 +90,7 @@ impl<T: Addressed> Network<T> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use node::protocol::{Ballot, DiskId, GroupId, Message, NodeId};
+    use node::protocol::{Ballot, DiskId, GroupId, NodeId};
 
     fn prepare(from: u16, round: u64) -> Shared<Envelope> {
         let ballot = Ballot { round, priority: 0, node: NodeId(from) };

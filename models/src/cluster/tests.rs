@@ -57,7 +57,7 @@ fn leadership_needs_a_quorum_of_promises() {
     assert_eq!(
         violation(&bounds(), &[Elect(1)], &[forged(2, 1, empty_promise(FIRST))]),
         "a leader accepts only after a quorum has promised: n1 accepts under b1.1, but that promise is on disk \
-         at only n1 of 3 voters",
+         at n1 only (1 of 3 voters)",
     );
 }
 
@@ -66,8 +66,8 @@ fn decision_needs_a_quorum_of_disks() {
     let accepted = forged(2, 1, Message::Accepted { ballot: FIRST, accepted: Index(1) });
     assert_eq!(
         violation(&bounds(), &[Elect(1), Settle(1, 2), Propose(1)], &[accepted]),
-        "an entry is decided only after a quorum has it on disk: n1 decides entry 0 as x, but it is on disk \
-         under b1.1 at only n1 of 3 voters",
+        "an entry is decided only after a quorum has it on disk: n1 decides entry 0 as \"x\", but it is on disk \
+         under b1.1 at n1 only (1 of 3 voters)",
     );
 }
 
@@ -102,7 +102,7 @@ fn decision_outlives_the_nodes_that_knew_it() {
         [Action::Crash(NodeId(1), 0), Action::Crash(NodeId(2), 0), forged(1, 3, accept("q", 1))];
     assert_eq!(
         violation(&bounds(), moves, &actions),
-        "a decided entry never changes: entry 0 was decided as x, but n3 decides it as q",
+        "a decided entry never changes: entry 0 was decided as \"x\", but n3 decides it as \"q\"",
     );
 }
 

@@ -100,6 +100,7 @@ impl Check {
     }
 
     fn quick(&self) -> Result<Quick, String> {
+        self.overrides.check_support(walk::NAME, &[])?;
         let overrides = self.overrides.arguments();
         let of_searches = [
             self.small.then_some("--small"),

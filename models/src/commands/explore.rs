@@ -1,6 +1,7 @@
 //! The command `explore`: selects a search, or the model of a counterexample.
 
 use super::MEMORY_MIB;
+use crate::campaign::cores;
 use crate::check::Limits;
 use crate::counterexample::PathArgument;
 use crate::overrides::Overrides;
@@ -35,7 +36,9 @@ impl Explore {
             if self.model == walk::NAME { (walk::NAME, self.walk()?) } else { self.search()? };
         let opened = self.path.as_ref().map(|path| search.model.open(path)).transpose()?;
         let memory_bytes = memory::available_bytes(MEMORY_MIB << 20);
-        let limits = Limits { threads: 1, states: None, time: None, memory_bytes, depth: None };
+        // With one thread, a known bug always has the same counterexample.
+        let threads = if search.expected_violation.is_some() { 1 } else { cores() };
+        let limits = Limits { threads, states: None, time: None, memory_bytes, depth: None };
         explore::serve(name, &search, opened, self.address, &limits)
     }
 

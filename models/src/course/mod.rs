@@ -278,7 +278,7 @@ impl CheckedModel for Course {
     }
 
     fn legend(&self) -> Legend {
-        &[
+        vec![
             ("p1 -> p2", "a message arrives"),
             ("n", "the round of the leader"),
             ("na", "the round in which the sender has accepted its log"),

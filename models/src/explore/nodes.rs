@@ -31,6 +31,8 @@ pub struct Nodes {
     after: Vec<NodeRow>,
     /// The properties that do not hold after it.
     violated: Vec<&'static str>,
+    /// How it breaks an invariant; may have several lines.
+    detail: Option<String>,
 }
 
 /// The nodes at the end of a path; none if the model has no such path.
@@ -42,5 +44,6 @@ pub fn at<M: CheckedModel>(model: &M, address: &str) -> Option<Nodes> {
         before: model.nodes(before),
         after: model.nodes(after),
         violated: violated(model, after),
+        detail: model.broken(after).map(|violation| violation.detail.clone()),
     })
 }

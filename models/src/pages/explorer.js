@@ -41,6 +41,9 @@ const nodes = ko.observable(null);
 /** The outcome of a step has its effects, an empty line, and then the state. */
 const effects = (step) => (step.outcome ?? "").split("\n\n")[0].split("\n").filter(Boolean);
 
+/** A walk has many other actions, which would push its messages out of view. */
+const messagesFirst = (one, other) => other.action.includes("->") - one.action.includes("->");
+
 function entries(node) {
   const all = node.log.map((text, index) => ({ text, decided: node.trimmed + index < node.decided }));
   return node.trimmed ? [{ text: `snapshot of ${node.trimmed}`, decided: true }, ...all] : all;
@@ -61,9 +64,9 @@ async function showStep(step) {
   // app.js passes through all later steps on its way to the selected one.
   await Promise.resolve();
   if (step !== app.selectedStep() || !step.path) return;
-  const { before, after, violated } = await (await fetch(`/.nodes${step.path}`)).json();
+  const { before, after, violated, detail } = await (await fetch(`/.nodes${step.path}`)).json();
   if (step !== app.selectedStep()) return;
-  nodes({ rows: after.map((node, index) => row(node, before[index])), violated });
+  nodes({ rows: after.map((node, index) => row(node, before[index])), violated, detail });
 
   // The names of the nodes and the latest step of a long path stay in view.
   const drawing = document.querySelector("#drawing svg");

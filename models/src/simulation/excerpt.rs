@@ -32,12 +32,12 @@ pub fn excerpt(trace: &[Line], dispute: Dispute) -> Vec<String> {
     let (heading, mut selected) = match (dispute.entry, dispute.ballot) {
         (Some(entry), _) => (
             format!(
-                "the steps that concern entry {entry}, with the elections and faults between them:"
+                "the steps that concern entry {entry}, with any elections and faults between them:"
             ),
             about_entry(earlier, entry),
         ),
         (None, Some(ballot)) => (
-            format!("the steps that concern {ballot}, with the faults between them:"),
+            format!("the steps that concern {ballot}, with any faults between them:"),
             about_ballot(earlier, ballot),
         ),
         (None, None) => {

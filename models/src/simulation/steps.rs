@@ -124,6 +124,7 @@ impl World {
         let write = node.memory.disk.sync().map_err(|broken| format!("n{}: {broken}", at + 1))?;
         let write = write.expect("a sync follows a write");
         node.disk.records += write.records.len();
+        self.trace.sync(self.queue.now_us(), node_at(at), &write.records);
         self.synced(at, write.unsynced.synced())
     }
 

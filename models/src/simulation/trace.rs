@@ -87,11 +87,19 @@ impl Trace {
 
     /// Records that a node starts to write `records`.
     pub fn write(&mut self, at_us: u64, node: NodeId, records: &[Record]) {
-        if self.lines.is_none() {
-            return;
-        }
-        for record in records {
-            self.note(at_us, subject_of_record(record), || format!("{node} writes {record}"));
+        self.note_records(at_us, records, |record| format!("{node} writes {record}"));
+    }
+
+    /// Records that `records` have become durable.
+    pub fn sync(&mut self, at_us: u64, node: NodeId, records: &[Record]) {
+        self.note_records(at_us, records, |record| format!("{node} has synced {record}"));
+    }
+
+    fn note_records(&mut self, at_us: u64, records: &[Record], text: impl Fn(&Record) -> String) {
+        if self.lines.is_some() {
+            for record in records {
+                self.note(at_us, subject_of_record(record), || text(record));
+            }
         }
     }
 

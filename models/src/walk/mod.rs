@@ -76,15 +76,17 @@ pub fn run(seed: u64) -> Option<Coverage> {
 }
 
 /// Returns a short counterexample; none unless the walk of `seed` violates a property. If its own is long, or
-/// starts after the setup of clients, a later walk often has a plainer one.
+/// has clients or changes of members, a later walk often has a plainer one.
 pub fn shrink(seed: u64) -> Option<Shrunk> {
-    let rank =
-        |shrunk: &Shrunk| (Plan::of(shrunk.walk).has_clients(), shrunk.counterexample.length);
+    let rank = |shrunk: &Shrunk| {
+        let plan = Plan::of(shrunk.walk);
+        (plan.has_clients(), !plan.bounds.rosters.is_empty(), shrunk.counterexample.length)
+    };
     let later =
         (seed + 1..=seed + LATER_WALKS).filter(|seed| !Plan::of(WalkId::new(*seed)).has_clients());
     let mut others = later.filter_map(shrink_one).take(LATER_FAILURES_MAX);
     let mut best = shrink_one(seed)?;
-    while rank(&best) > (false, READABLE_LENGTH)
+    while rank(&best) > (false, false, READABLE_LENGTH)
         && let Some(other) = others.next()
     {
         best = std::cmp::min_by_key(best, other, rank);

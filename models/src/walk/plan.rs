@@ -12,7 +12,7 @@ use std::fmt;
 pub struct WalkId {
     pub seed: u64,
     /// A bit for each of [`SIMPLIFICATIONS`] that shrinking has applied.
-    simplified: u8,
+    simplified: u16,
 }
 
 pub struct Plan {
@@ -22,7 +22,7 @@ pub struct Plan {
 }
 
 /// Each removes a feature from the first bounds. The second ones are the default.
-const SIMPLIFICATIONS: [fn(&mut Bounds, &Bounds); 8] = [
+const SIMPLIFICATIONS: [fn(&mut Bounds, &Bounds); 9] = [
     |bounds, default| bounds.writes = default.writes,
     |bounds, default| bounds.snapshot_every = default.snapshot_every,
     |bounds, default| bounds.message_bytes = default.message_bytes,
@@ -30,6 +30,7 @@ const SIMPLIFICATIONS: [fn(&mut Bounds, &Bounds); 8] = [
     |bounds, default| bounds.undecided_max = default.undecided_max,
     |bounds, default| bounds.preferred = default.preferred,
     |bounds, default| bounds.unreachable = default.unreachable,
+    |bounds, default| bounds.has_slow_links = default.has_slow_links,
     |bounds, _| {
         bounds.rosters.clear();
         bounds.nodes = bounds.founders;
@@ -111,7 +112,8 @@ fn draw_bounds(has_clients: bool, mut bounds: Bounds, random: &mut Rng) -> Bound
     }
     // Entries and snapshots are longer with sessions or members.
     let unit_bytes = if has_clients || !bounds.rosters.is_empty() { 32 } else { 1 };
-    if random.bool() {
+    let has_small_messages = random.bool();
+    if has_small_messages {
         bounds.message_bytes = unit_bytes * one_of([1, 2, 4], random);
     }
     bounds.window_bytes = one_in(4, random).then(|| unit_bytes as u64 * random.u64(1..=3));
@@ -121,6 +123,9 @@ fn draw_bounds(has_clients: bool, mut bounds: Bounds, random: &mut Rng) -> Bound
 
     let node = NodeId(random.u16(1..=bounds.nodes));
     bounds.unreachable = (random.bool() && is_dispensable(node, &bounds)).then_some(node);
+    // With small messages or windows, the fair phase would need a round for each few entries.
+    bounds.has_slow_links =
+        one_in(4, random) && !has_small_messages && bounds.window_bytes.is_none();
     bounds
 }
 

@@ -5,7 +5,7 @@
 
 use super::plan::{one_in, one_of};
 use super::{Choice, WalkedModel};
-use crate::cluster::{Action, Bounds, Machine, Shared, World};
+use crate::cluster::{Action, Bounds, Machine, Shared, World, is_heartbeat};
 use fastrand::Rng;
 use node::protocol::{Envelope, Message, NodeId};
 
@@ -143,11 +143,7 @@ impl Schedule {
             if self.random.f32() >= if is_lossy { 0.5 } else { self.weights.loss_share } {
                 self.pending.push(sent.clone());
             }
-            let is_heartbeat = matches!(
-                envelope.message,
-                Message::HeartbeatRequest { .. } | Message::HeartbeatReply { .. }
-            );
-            if is_heartbeat && !one_in(4, &mut self.random) {
+            if is_heartbeat(envelope) && !one_in(4, &mut self.random) {
                 continue;
             }
 

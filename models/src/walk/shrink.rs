@@ -14,7 +14,7 @@ use std::mem::discriminant;
 /// The limit of all replays of one walk, in actions. It is not a time, so that a seed always has the same result.
 const REPLAYED_ACTIONS_MAX: usize = 200_000;
 /// The number of actions as which a fair phase counts.
-const FAIR_PHASE_ACTIONS: usize = 500;
+const FAIR_PHASE_ACTIONS: usize = 2_000;
 /// The length of a path up to which all pairs and ranges of its actions are tried.
 const SHORT_LENGTH: usize = 45;
 

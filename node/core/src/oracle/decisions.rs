@@ -7,9 +7,10 @@ use alloc::vec::Vec;
 
 use super::events::Decision;
 use super::logs::{AcceptedLog, disk_of};
+use super::text::quoted_entry;
 use super::{
     DECIDED_IS_PROMISED, DECIDED_LASTS, EntryText, Host, MEMBERS_ARE_DECIDED, Oracle,
-    QUORUM_ACCEPTED, STATE_IS_DECIDED, Violation, entry_text,
+    QUORUM_ACCEPTED, STATE_IS_DECIDED, Violation,
 };
 use crate::protocol::invariants::Observed;
 use crate::protocol::{Ballot, Index, Member, NodeId, Replica, Roster};
@@ -107,8 +108,8 @@ impl<M: EntryText> Oracle<M> {
             if *entry != *earlier.entry {
                 let detail = format!(
                     "entry {index} was decided as {}, but {id} decides it as {}",
-                    entry_text::<M>(&earlier.entry),
-                    entry_text::<M>(entry),
+                    quoted_entry::<M>(&earlier.entry),
+                    quoted_entry::<M>(entry),
                 );
                 return Err(Violation::new(DECIDED_LASTS, detail).with_entry(Index(index)));
             }
@@ -179,7 +180,7 @@ impl<M: EntryText> Oracle<M> {
             })
         };
         self.require_quorum(ballot, has_accepted).map_err(|voters| {
-            let entry = entry_text::<M>(entry);
+            let entry = quoted_entry::<M>(entry);
             let detail = format!(
                 "{id} decides entry {index} as {entry}, but it is on disk under {ballot} at {voters}"
             );

@@ -6,9 +6,10 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt;
 
+use super::text::quoted_entry;
 use super::{
     CHOOSABLE_IS_ADOPTED, DECIDED_IS_ADOPTED, EntryText, Host, LEADER_IS_FIRST, ONE_LOG, Oracle,
-    QUORUM_PROMISED, Violation, entry_text,
+    QUORUM_PROMISED, Violation,
 };
 use crate::protocol::invariants::Observed;
 use crate::protocol::{Ballot, Durable, Index, Log, Member, NodeId, Replica};
@@ -28,6 +29,15 @@ pub(super) fn disk_of<'a, M: EntryText>(
 ) -> Option<&'a Durable> {
     let host = hosts.iter().find(|host| (host.id, host.disk) == (member.node, member.disk))?;
     Some(&host.node.disk.durable)
+}
+
+/// The number of entries that a voter has accepted under `ballot`, or still may accept.
+fn acceptable<M: EntryText>(voter: &Member, ballot: Ballot, hosts: &[Host<'_, M>]) -> Index {
+    match disk_of(voter, hosts) {
+        Some(disk) if disk.promise() <= ballot => Index(u64::MAX),
+        Some(disk) if disk.accepted().0 == ballot => disk.accepted().1,
+        _ => Index::ZERO,
+    }
 }
 
 impl<'a> AcceptedLog<'a> {
@@ -99,8 +109,8 @@ impl<M: EntryText> Oracle<M> {
             let index = Index(position as u64);
             if decided.under < own.ballot && self.entry(own, index) != Some(&decided.entry) {
                 let detail = format!(
-                    "entry {index} was decided as {} under {}, but {own} has {} there",
-                    entry_text::<M>(&decided.entry),
+                    "entry {index} was decided as {} under {}, but is {} in {own}",
+                    quoted_entry::<M>(&decided.entry),
                     decided.under,
                     self.text(own, index),
                 );
@@ -141,11 +151,15 @@ impl<M: EntryText> Oracle<M> {
         for other in AcceptedLog::all(hosts).filter(is_earlier) {
             let end = self.choosable(other.ballot, hosts).min(other.log.accepted());
             if let Some(index) = self.difference(own, &other, from, end) {
+                let quorum = self
+                    .voters(other.ballot)
+                    .filter(|voter| index < acceptable(voter, other.ballot, hosts));
                 let detail = format!(
-                    "entry {index} is {} in {other}, and a quorum has accepted it or still may; but {own} has \
-                     {} there",
+                    "entry {index} is {} in {other}, but {} in {own}. The leader cannot rule out that it is \
+                     chosen: each node of the quorum {} has it, or has promised no higher ballot",
                     self.text(&other, index),
                     self.text(own, index),
+                    NodeId::list(quorum.map(|voter| &voter.node)),
                 );
                 let violation = Violation::new(CHOOSABLE_IS_ADOPTED, detail);
                 return Err(violation.with_entry(index).with_ballot(own.ballot));
@@ -157,12 +171,8 @@ impl<M: EntryText> Oracle<M> {
     /// A number of entries that a quorum has accepted under `ballot`, or still may accept. It can be too low,
     /// because a disk shows only its latest log.
     fn choosable(&self, ballot: Ballot, hosts: &[Host<'_, M>]) -> Index {
-        let limit = |voter| match disk_of(voter, hosts) {
-            Some(disk) if disk.promise() <= ballot => Index(u64::MAX),
-            Some(disk) if disk.accepted().0 == ballot => disk.accepted().1,
-            _ => Index::ZERO,
-        };
-        let mut limits: Vec<Index> = self.voters(ballot).map(limit).collect();
+        let mut limits: Vec<Index> =
+            self.voters(ballot).map(|voter| acceptable(voter, ballot, hosts)).collect();
         limits.sort_unstable_by(|one, other| other.cmp(one));
         limits.get(limits.len() / 2).copied().unwrap_or_default()
     }
@@ -217,7 +227,7 @@ impl<M: EntryText> Oracle<M> {
     }
 
     fn text(&self, of: &AcceptedLog<'_>, index: Index) -> String {
-        self.entry(of, index).map_or(String::from("nothing"), entry_text::<M>)
+        self.entry(of, index).map_or(String::from("missing"), quoted_entry::<M>)
     }
 }
 

@@ -57,8 +57,7 @@ const MEMBERS_ARE_DECIDED: &str = "a replica has the decided members of its rost
 const ONE_LEADER: &str = "no ballot has two leaders";
 const ONE_LOG: &str = "logs with equal accepted ballot are prefixes of each other";
 const LEADER_IS_FIRST: &str = "a follower accepts only entries of its leader";
-const DECIDED_IS_PROMISED: &str =
-    "a replica's promise is not below the ballots of its decided entries";
+const DECIDED_IS_PROMISED: &str = "a promise is not below the ballot of a known decision";
 const QUORUM_PROMISED: &str = "a leader accepts only after a quorum has promised";
 const CHOOSABLE_IS_ADOPTED: &str = "a new leader keeps each entry that may still be chosen";
 const QUORUM_ACCEPTED: &str = "an entry is decided only after a quorum has it on disk";
@@ -67,7 +66,7 @@ const DECIDED_IS_ADOPTED: &str = "a decided entry is in every later leader's log
 const DECIDED_LASTS: &str = "a decided entry never changes";
 const STATE_IS_DECIDED: &str = "a replica's state is the result of the decided entries";
 const WRITE_IS_DECIDED: &str = "a write gets the reply of its decided entry";
-const READ_IS_CONFIRMED: &str = "a read is answered only after a quorum has confirmed its leader";
+const READ_IS_CONFIRMED: &str = "a read is answered only after a quorum has confirmed";
 const READ_IS_CURRENT: &str = "a read sees all entries that were decided before it";
 
 /// What the invariants need to know of the past. A clone shares its content.
@@ -102,8 +101,8 @@ pub struct Violation {
     pub ballot: Option<Ballot>,
 }
 
-/// The names of all invariants.
-pub fn names<M: EntryText>() -> Vec<&'static str> {
+/// The names of the invariants. `has_reads`: whether to include those that only reads can break.
+pub fn names<M: EntryText>(has_reads: bool) -> Vec<&'static str> {
     let mut names = Vec::from([
         DECIDED_LASTS,
         DECIDED_IS_ADOPTED,
@@ -115,14 +114,15 @@ pub fn names<M: EntryText>() -> Vec<&'static str> {
         DECIDED_IS_PROMISED,
         STATE_IS_DECIDED,
         WRITE_IS_DECIDED,
-        READ_IS_CONFIRMED,
-        READ_IS_CURRENT,
         MEMBERS_ARE_DECIDED,
         MESSAGE_IS_TRUE,
         DISK_MATCHES,
         RECORDS_REPLAY,
         DURABLE_FIRST,
     ]);
+    if has_reads {
+        names.extend([READ_IS_CONFIRMED, READ_IS_CURRENT]);
+    }
     // These include `ONE_LOG` and `ONE_LEADER`, for replicas that run at the same time.
     names.extend(invariants::of_a_pair::<M>().map(|(name, _)| name));
     names.extend(invariants::OF_A_STEP.map(|(name, _)| name));
@@ -269,7 +269,7 @@ impl<M: EntryText> Oracle<M> {
     }
 
     /// Fails unless a majority of the voters of `ballot` has voted. The error names those that have, as in
-    /// `only n1 of 3 voters`. The count does not use the code under test.
+    /// `n1 only (1 of 3 voters)`. The count does not use the code under test.
     fn require_quorum(
         &self,
         ballot: Ballot,
@@ -280,9 +280,9 @@ impl<M: EntryText> Oracle<M> {
         match voted().count() {
             count if 2 * count > voters => Ok(()),
             0 => Err(format!("none of {voters} voters")),
-            _ => {
+            count => {
                 let nodes = NodeId::list(voted().map(|voter| &voter.node));
-                Err(format!("only {nodes} of {voters} voters"))
+                Err(format!("{nodes} only ({count} of {voters} voters)"))
             }
         }
     }

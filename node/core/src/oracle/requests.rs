@@ -6,9 +6,9 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::events::{Answer, Request};
+use super::text::quoted_entry;
 use super::{
     Decided, EntryText, Oracle, READ_IS_CONFIRMED, READ_IS_CURRENT, Violation, WRITE_IS_DECIDED,
-    entry_text,
 };
 use crate::protocol::invariants::Observed;
 use crate::protocol::{Ballot, Index, NodeId, Outcome, Replica, Roster};
@@ -113,7 +113,7 @@ impl<M: EntryText> Oracle<M> {
         if self.decided().iter().rev().any(explains) {
             return Ok(());
         }
-        let entry = entry_text::<M>(entry);
+        let entry = quoted_entry::<M>(entry);
         let detail =
             format!("{id} replies to {entry}, which is not decided, or has another result");
         Err(Violation::new(WRITE_IS_DECIDED, detail).with_ballot(write.promised))
@@ -130,7 +130,7 @@ impl<M: EntryText> Oracle<M> {
         let ballot = read.request.promised;
         let applied = answer.applied.end;
         if applied < read.decided {
-            let entry = entry_text::<M>(&self.decided()[applied.0 as usize].entry);
+            let entry = quoted_entry::<M>(&self.decided()[applied.0 as usize].entry);
             let detail = format!(
                 "{id} answers a read without entry {applied}, which was decided as {entry} before the read arrived"
             );

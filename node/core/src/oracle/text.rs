@@ -22,6 +22,11 @@ pub fn entry_text<M: EntryText>(entry: &[u8]) -> String {
     M::command_text(entry).unwrap_or_else(|| Text(entry).to_string())
 }
 
+/// Formats an entry within a sentence.
+pub(super) fn quoted_entry<M: EntryText>(entry: &[u8]) -> String {
+    format!("\"{}\"", entry_text::<M>(entry))
+}
+
 /// Formats the role, the promise and the indexes of a replica.
 pub fn replica_text<M: StateMachine>(replica: &Replica<M>) -> String {
     let Status { phase, promised, accepted_ballot, first, accepted, decided, applied, .. } =
@@ -36,7 +41,11 @@ pub fn replica_text<M: StateMachine>(replica: &Replica<M>) -> String {
 impl EntryText for Store {
     fn command_text(entry: &[u8]) -> Option<String> {
         if let Ok(command) = Command::decode(entry) {
-            return Some(command.to_string());
+            return Some(if command == Command::OPEN {
+                String::from("open session")
+            } else {
+                command.to_string()
+            });
         }
         if mvcc::Upgrade::decode(entry).is_ok() {
             return Some(String::from("upgrade"));
