@@ -5,19 +5,19 @@
 //! path that ends before a client could notice the damage.
 //!
 //! 1. A node keeps its promises and its accepted entries: they only grow, and are on disk before a message
-//!    claims them. See [`invariants`], [`DISK_MATCHES`] and [`MESSAGE_IS_TRUE`].
-//! 2. All nodes count a roster's quorums among the same members: [`MEMBERS_ARE_DECIDED`].
-//! 3. A ballot has one log, of which each node has a prefix: [`ONE_LEADER`], [`ONE_LOG`], [`LEADER_IS_FIRST`].
+//!    claims them. See [`invariants`], `DISK_MATCHES` and `MESSAGE_IS_TRUE`.
+//! 2. All nodes count a roster's quorums among the same members: `MEMBERS_ARE_DECIDED`.
+//! 3. A ballot has one log, of which each node has a prefix: `ONE_LEADER`, `ONE_LOG`, `LEADER_IS_FIRST`.
 //! 4. That log starts after a quorum has promised, which limits what lower ballots can still choose:
-//!    [`QUORUM_PROMISED`].
-//! 5. It contains all of that: [`CHOOSABLE_IS_ADOPTED`].
-//! 6. Only chosen entries are decided: [`QUORUM_ACCEPTED`].
-//! 7. By 3 to 6, decisions are final: [`CHOSEN_IS_ADOPTED`], [`DECIDED_IS_ADOPTED`], [`DECIDED_LASTS`].
+//!    `QUORUM_PROMISED`.
+//! 5. It contains all of that: `CHOOSABLE_IS_ADOPTED`.
+//! 6. Only chosen entries are decided: `QUORUM_ACCEPTED`.
+//! 7. By 3 to 6, decisions are final: `CHOSEN_IS_ADOPTED`, `DECIDED_IS_ADOPTED`, `DECIDED_LASTS`.
 //!    So a replica can keep its decided entries when it adopts a log, unless that is of a lower ballot:
-//!    [`DECIDED_IS_PROMISED`].
-//! 8. States and replies follow from the decided entries: [`STATE_IS_DECIDED`], [`WRITE_IS_DECIDED`].
-//! 9. By 4, no later leader had decided anything when a confirmed read arrived: [`READ_IS_CONFIRMED`],
-//!    [`READ_IS_CURRENT`].
+//!    `DECIDED_IS_PROMISED`.
+//! 8. States and replies follow from the decided entries: `STATE_IS_DECIDED`, `WRITE_IS_DECIDED`.
+//! 9. By 4, no later leader had decided anything when a confirmed read arrived: `READ_IS_CONFIRMED`,
+//!    `READ_IS_CURRENT`.
 //!
 //! A change of the protocol that needs another proof must change them, too. Examples are reads under a lease, at
 //! followers, or across a change of leader.
