@@ -2,6 +2,7 @@
 
 use super::Choice;
 use crate::cluster::{Action, Machine, World};
+use node::protocol::Message;
 
 #[derive(Clone, Copy, Default)]
 pub struct Coverage {
@@ -18,17 +19,19 @@ enum Goal {
     LostWrite,
     Snapshot,
     Change,
+    HandOver,
     Read,
     Client,
 }
 
 /// The names of the goals, in the order of [`Goal`].
-const GOALS: [&str; 7] = [
+const GOALS: [&str; 8] = [
     "three leaders decide",
     "a duplicate has an effect",
     "a crash loses a record",
     "a snapshot is installed",
     "the members change",
+    "a leader hands over",
     "a leader answers a read",
     "a client completes a call",
 ];
@@ -48,6 +51,7 @@ impl Coverage {
         match choice {
             Choice::Cluster(Action::Deliver(envelope)) => {
                 self.reach(Goal::Duplicate, !before.network.is_in_transit(envelope));
+                self.reach(Goal::HandOver, matches!(envelope.message, Message::Lead { .. }));
                 let node = envelope.to;
                 let is_answered =
                     before.oracle.has_pending_read(node) && !after.oracle.has_pending_read(node);

@@ -133,6 +133,7 @@ fn walk<M: WalkedModel>(model: &M, seed: u64) -> Result<Coverage, Vec<M::Action>
         schedule.add(stepped.sent());
         if let Some(next) = stepped.next {
             coverage.count_step(&M::choice(&action), M::world(&state), M::world(&next));
+            schedule.notice_rosters(M::world(&state), M::world(&next));
             state = next;
             path.push(action);
         }

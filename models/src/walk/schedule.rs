@@ -21,6 +21,8 @@ pub struct Schedule {
     sent: Vec<Sent>,
     /// The kind of the message that was chosen last; empty after any other action.
     cause: Kinds,
+    /// The nodes that still send heartbeats in the present rounds, from the last to the first.
+    ticking: Vec<NodeId>,
     /// The present faults of each node.
     faults: Vec<NodeFaults>,
 }
@@ -54,6 +56,8 @@ struct Weights {
     restart: f32,
     /// Of drawing new [`NodeFaults`].
     new_faults: f32,
+    /// Of two whole rounds of heartbeats. After single ones, a leader rarely knows of a successor.
+    rounds: f32,
     /// Of a late message, and of a write to a stalled disk.
     late: f32,
     /// The probabilities that a message is lost or late, and that a choice is the arrival of an old message.
@@ -80,8 +84,8 @@ struct NodeFaults {
 
 /// Of more pending messages, a random one is lost.
 const PENDING_MAX: usize = 48;
-/// An old reply usually arrives before the message that it seems to answer.
-const OLD_REPLY_WEIGHT: f32 = 5.0;
+/// An old message that is repeated for a certain moment usually arrives before the new ones.
+const AIMED_WEIGHT: f32 = 5.0;
 
 impl Weights {
     fn draw(bounds: &Bounds, random: &mut Rng) -> Weights {
@@ -89,6 +93,7 @@ impl Weights {
         let pace = one_of([0.03, 0.1, 0.2, 0.5], random);
         let mut draw = |values: [f32; 3]| pace * one_of(values, random);
         let elect = draw([0.025, 0.07, 0.2]) / pace;
+        let rounds = draw([0.0, 0.0, 0.15]);
         Weights {
             elect: bounds.ids().map(|_| elect * draw([0.3, 1.0, 3.0])).collect(),
             propose: draw([0.5, 1.0, 2.5]),
@@ -96,13 +101,14 @@ impl Weights {
             read: draw([0.0, 0.2, 1.0]),
             call: draw([0.1, 0.3, 1.0]),
             change: if bounds.rosters.is_empty() { 0.0 } else { draw([0.2, 0.5, 1.0]) },
-            hand_over: draw([0.0, 0.0, 0.05]),
+            hand_over: draw([0.0, 0.0, 0.2]) + rounds,
             compact: draw([0.0, 0.0, 0.1]),
             retransmit: draw([0.03, 0.15, 0.4]),
             heartbeat: draw([0.0, 0.03, 0.15]),
             crash: draw([0.0, 0.015, 0.08]),
             restart: draw([0.3, 2.0, 10.0]),
             new_faults: draw([0.05, 0.15, 0.5]),
+            rounds,
             late: draw([0.02, 0.1, 0.4]),
             loss_share: one_of([0.0, 0.05, 0.2], random),
             late_share: one_of([0.02, 0.1, 0.2], random),
@@ -124,6 +130,7 @@ impl Schedule {
             sent: Vec::new(),
             kinds: Vec::new(),
             cause: 0,
+            ticking: Vec::new(),
             faults: vec![NodeFaults::default(); bounds.nodes.into()],
             random,
         }
@@ -154,7 +161,7 @@ impl Schedule {
                     .filter(|old| old.envelope.to == envelope.from && old.cause == sent.kind);
                 let reply = self.random.choice(Vec::from_iter(replies));
                 self.pending
-                    .extend(reply.map(|reply| Sent { weight: OLD_REPLY_WEIGHT, ..reply.clone() }));
+                    .extend(reply.map(|reply| Sent { weight: AIMED_WEIGHT, ..reply.clone() }));
             }
             self.sent.push(sent);
         }
@@ -163,10 +170,32 @@ impl Schedule {
         }
     }
 
+    /// After a node has entered a roster, repeats the latest message of some kinds to it. These have another
+    /// meaning there, but only until the next leader appears.
+    pub fn notice_rosters<M: Machine>(&mut self, before: &World<M>, after: &World<M>) {
+        for replica in after.replicas() {
+            let node = replica.config().node;
+            let earlier = before.node(node).replica.as_ref();
+            if earlier.is_none_or(|earlier| earlier.roster_number() == replica.roster_number()) {
+                continue;
+            }
+            let mut kinds = draw_kinds(0.5, &mut self.random);
+            for old in self.sent.iter().rev().filter(|old| old.envelope.to == node) {
+                if kinds & old.kind != 0 {
+                    kinds &= !old.kind;
+                    self.pending.push(Sent { weight: AIMED_WEIGHT, ..old.clone() });
+                }
+            }
+        }
+    }
+
     /// Returns a possible action; none at the end of the walk.
     pub fn choose<M: WalkedModel>(&mut self, model: &M, state: &M::State) -> Option<M::Action> {
         self.choices_left = self.choices_left.checked_sub(1)?;
         let world = M::world(state);
+        if let Some(action) = self.continue_rounds(world) {
+            return Some(action.into());
+        }
         if self.random.f32() < self.weights.repeat_share
             && let Some(old) =
                 self.random.choice(&self.sent).filter(|old| world.is_up(old.envelope.to))
@@ -186,8 +215,10 @@ impl Schedule {
             let local =
                 actions.iter().map(|action| self.weight(&M::choice(action), world, &leaders));
             let arrivals = self.pending.iter().map(|sent| self.weight_of_arrival(sent, world));
-            let weights: Vec<f32> =
-                local.chain(arrivals).chain([self.weights.new_faults]).collect();
+            let weights: Vec<f32> = local
+                .chain(arrivals)
+                .chain([self.weights.rounds, self.weights.new_faults])
+                .collect();
 
             let position = self.pick(&weights)?;
             if position < actions.len() {
@@ -200,7 +231,27 @@ impl Schedule {
                 self.cause = kind;
                 return Some(Action::Deliver(envelope).into());
             }
-            self.draw_faults(model.bounds(), &leaders);
+            if position == weights.len() - 1 {
+                self.draw_faults(model.bounds(), &leaders);
+            } else {
+                let all = || model.bounds().ids();
+                self.ticking = leaders.iter().copied().chain(all()).chain(all()).collect();
+            }
+        }
+    }
+
+    /// The next step of the present rounds. Their heartbeats arrive at once, unless they are lost or cut off.
+    fn continue_rounds<M: Machine>(&mut self, world: &World<M>) -> Option<Action> {
+        self.ticking.retain(|node| world.is_up(*node));
+        if self.ticking.is_empty() {
+            return None;
+        }
+        self.cause = 0;
+        let can_arrive =
+            |sent: &Sent| is_heartbeat(&sent.envelope) && self.weight_of_arrival(sent, world) > 0.0;
+        match self.pending.iter().position(can_arrive) {
+            Some(position) => Some(Action::Deliver(self.pending.swap_remove(position).envelope)),
+            None => self.ticking.pop().map(Action::Heartbeat),
         }
     }
 
@@ -224,6 +275,8 @@ impl Schedule {
             Action::Read(node) if leaders.contains(&node) => weights.read,
             Action::Read(_) => weights.read / 20.0,
             Action::Change(_) => weights.change,
+            // The first always takes effect. The second needs heartbeats that show a successor.
+            Action::HandOver(node, Some(to)) if node == to => weights.hand_over / 6.0,
             Action::HandOver(..) => weights.hand_over,
             Action::Compact(_) => weights.compact,
             Action::Retransmit(_) => weights.retransmit,
