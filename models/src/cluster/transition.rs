@@ -6,8 +6,8 @@ use crate::watchdog;
 use node::memory::{Node, RECORDS_REPLAY};
 use node::protocol::invariants::Observed;
 use node::protocol::{
-    Answer, Ballot, Body, Config, Envelope, Input, Message, NodeId, Output, Record, Request, Round,
-    Timer,
+    Answer, Ballot, Body, Config, Durable, Envelope, Input, Log, Message, NodeId, Output, Record,
+    Request, Round, Timer,
 };
 use quorate_core::oracle::{self, Events, Violation};
 
@@ -236,6 +236,7 @@ impl<M: Machine> ActiveNode<M> {
     }
 
     fn restart(&mut self, config: Config) -> Result<(), Violation> {
+        check_checkpoint(&self.node.disk.durable)?;
         let restarted = self.node.restart(config, M::default(), &mut self.output);
         restarted.map_err(|error| Violation::new(RECORDS_REPLAY, error.to_string()))?;
         self.events.record_start(self.node.replica.as_ref().expect("it has just started"));
@@ -260,6 +261,24 @@ impl<M: Machine> ActiveNode<M> {
         }
         Ok(false)
     }
+}
+
+/// A real node restarts from a checkpoint: a summary, and the parts of its log from several files. That must give
+/// the state that the records give.
+fn check_checkpoint(durable: &Durable) -> Result<(), Violation> {
+    let summary = durable.summary().expect("each node has started before");
+    let mut log = Log::clone(durable.log());
+    let mut tail = log.clone();
+    log.truncate(summary.decided);
+    tail.trim(summary.decided);
+    log.join(&tail);
+
+    let detail = match Durable::restore(summary, log) {
+        Ok(restored) if restored == *durable => return Ok(()),
+        Ok(_) => String::from("a checkpoint gives another state than the records"),
+        Err(contradiction) => contradiction.to_string(),
+    };
+    Err(Violation::new(RECORDS_REPLAY, detail))
 }
 
 /// Returns a to z, then a1 to z1, and so on.
