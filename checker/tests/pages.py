@@ -43,7 +43,7 @@ def first_screen_has_competing_leaders(page, directory):
         expect(page.locator("#headline")).to_have_text(re.compile(r"^all 36 properties hold in all [\d,]+ states$"))
         expect(page.locator("#properties")).to_contain_text("reached a node has another value than the decided one")
         expect(page.locator("#properties li").first).to_have_text("holds no assertion fails")
-        expect(page.locator("#properties li").last).to_be_in_viewport()
+        expect(page.locator("#properties li").last).to_be_in_viewport(ratio=0.9)
         look(page, "first-screen")
         for step in ["n1 is elected", "n2 is elected", "n1 -> n3", "n2 -> n3"]:
             page.locator("#next a", has_text=step).first.click()
