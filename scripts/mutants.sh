@@ -223,7 +223,7 @@ check_quick() {
     build "$name" --test models || return 0
     local code=0 command explorer line=''
     progress "$name: models check"
-    limited 600 "$place/target/slow/models" check --seed "${SEED:-0}" || code=$?
+    limited 1200 "$place/target/slow/models" check --seed "${SEED:-0}" || code=$?
     [ "$code" = 1 ] || return 0
     command=$(sed -n '/ explore .* --path /p' "$place/log")
     if [ -z "$command" ]; then
@@ -310,6 +310,7 @@ try_mutant() { # try_mutant NAME HEADER: adds one line to `rows`, and the name t
     local check checked='' detected='' started=$SECONDS first='' unbuilt='' line
     for check in $(field Checks); do
         [ -z "$checks" ] || [[ ",$checks," == *",$check,"* ]] || continue
+        [ -z "$first_check_only" ] || [ -z "$checked" ] || break
         checked=1
         finding='' seed='' problem='' ended=0 unbuilt=''
         "check_$check"
@@ -341,14 +342,14 @@ try_mutant() { # try_mutant NAME HEADER: adds one line to `rows`, and the name t
     printf '%.160s\n' "$line" >&2
 }
 
-all='' control='' checks='' names=() slow_tests=(--include-ignored)
+all='' control='' first_check_only='' checks='' names=() slow_tests=(--include-ignored)
 while [ $# -gt 0 ]; do
     case $1 in
         --all) all=1 ;;
         --control) control=1 all=1 ;;
         --canary)
             # These checks end sooner than the optimiser would.
-            names=("${canary[@]}") checks=quick,scenarios slow_tests=()
+            names=("${canary[@]}") checks=quick,scenarios first_check_only=1 slow_tests=()
             for crate in quorate-{core,client,terminal} node models; do
                 profile+=(--config "profile.slow.package.$crate.opt-level=0")
             done
