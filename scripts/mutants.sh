@@ -39,7 +39,7 @@ place=$target/mutants
 tree=$place/tree
 source "$root/scripts/gate/dependencies.sh"
 
-canary=(accept-unindexed retry-applied-twice leader-counts-itself-early earlier-acknowledgement-counts)
+canary=(accept-unindexed retry-applied-twice leader-counts-itself-early late-promise-longer)
 
 stop() { # stop CODE WORDS...
     local code=$1
