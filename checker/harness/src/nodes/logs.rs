@@ -26,6 +26,7 @@ pub const TRACE_HEADINGS: [&str; 4] =
 impl<S: System + ?Sized> Nodes<S> {
     /// The last lines of a node's log. If they belong to a stack trace, its heading comes first.
     pub fn log_tail(&self, id: NodeId) -> String {
+        self.system.flush_log(id);
         let log = read_end(&files::log(&self.dir, id)).unwrap_or_default();
         tail(&String::from_utf8_lossy(&log))
     }

@@ -134,6 +134,10 @@ pub trait System: Send + Sync {
         None
     }
 
+    /// Writes to the log of a node all that it has printed, if another thread copies its output there.
+    #[doc(hidden)]
+    fn flush_log(&self, _id: NodeId) {}
+
     /// The numbers of messages so far, if the checker can count them.
     #[doc(hidden)]
     fn messages(&self) -> Option<Messages> {

@@ -181,6 +181,10 @@ impl System for Maelstrom {
         Some(self.timeout)
     }
 
+    fn flush_log(&self, id: NodeId) {
+        lock(&self.network.0).flush_log(id);
+    }
+
     fn protocol_error(&self) -> Option<String> {
         lock(&self.network.0).protocol_error.clone()
     }

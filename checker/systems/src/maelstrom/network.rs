@@ -170,6 +170,20 @@ impl Network {
         }))
     }
 
+    /// Logs what a node has printed to its standard error. Another thread may notice its exit before the
+    /// thread of the proxy has read its last lines.
+    pub fn flush_log(&mut self, id: NodeId) {
+        let number = self.nodes[&id].pipes;
+        for _ in 0..READS_MAX {
+            let Some(pipes) = self.pipes.get_mut(&number) else { return };
+            if pipes.has_ended(Stream::Error) || !pipes.has_event(Stream::Error) {
+                return;
+            }
+            let (text, _) = pipes.read(Stream::Error, &mut self.buffer);
+            self.log(id, lines_of(&text));
+        }
+    }
+
     /// Sends the request of a client. Returns the channel for its reply; `None` if the node does not serve.
     pub fn request(
         &mut self,
@@ -266,8 +280,7 @@ impl Network {
             let (id, lines);
             (id, (lines, has_more)) = (pipes.node, pipes.read(stream, &mut self.buffer));
             let is_too_long = pipes.unfinished().len() as u64 > line_bytes;
-            let lines =
-                lines.split(|byte| *byte == b'\n').filter(|line| !line.trim_ascii().is_empty());
+            let lines = lines_of(&lines);
             if stream == Stream::Error {
                 self.log(id, lines);
             } else if is_too_long {
@@ -504,5 +517,43 @@ impl Transport for Shared {
             .next()
             .map(|(at, _)| at.saturating_duration_since(Instant::now()));
         if network.unread.is_empty() { next } else { Some(Duration::ZERO) }
+    }
+}
+
+/// The lines that are not blank.
+fn lines_of(text: &[u8]) -> impl Iterator<Item = &[u8]> {
+    text.split(|byte| *byte == b'\n').filter(|line| !line.trim_ascii().is_empty())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::process::Command;
+
+    use super::*;
+    use crate::described::Source;
+
+    #[test]
+    fn last_words_reach_the_log_without_the_thread_of_the_proxy() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let id = NodeId(0);
+        fs::create_dir_all(nodes::data(dir.path(), id)).expect("ours");
+        let source = Source::read("maelstrom", &["program=/bin/sh".into()]).expect("valid");
+        let options = source.maelstrom().expect("it is one");
+        let site = Site { dir: dir.path().into(), ..Site::default() };
+        let poll = mio::Poll::new().expect("a poll");
+        let registry = poll.registry().try_clone().expect("a registry");
+        let mut network =
+            Network::new(&options, &site, &[id], dir.path(), registry).expect("pipes");
+
+        // A pipe that no process has opened yet must not count as ended.
+        network.flush_log(id);
+        let redirections = network.redirections(id).expect("pipes");
+        let script = format!("exec {redirections}; echo 'last words' >&2");
+        assert!(Command::new("sh").args(["-c", &script]).status().expect("sh").success());
+        network.flush_log(id);
+
+        let log = fs::read_to_string(nodes::log(dir.path(), id)).expect("a log");
+        assert!(log.ends_with(" last words\n"), "{log}");
     }
 }

@@ -11,6 +11,7 @@ use mio::unix::SourceFd;
 use mio::{Interest, Registry, Token};
 use quorate_client::wire::NodeId;
 use quorate_terminal::quoted;
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::fs::{CWD, Mode, OFlags, mkfifoat, open};
 
 /// The most bytes that wait for a node which does not read. Further messages are lost.
@@ -136,6 +137,12 @@ impl Pipes {
         partial.extend(&buffer[end..size_bytes]);
         // After a short read the pipe is empty, and the next write is a new event.
         (lines, size_bytes == buffer.len())
+    }
+
+    /// Whether a stream has bytes to read, or has ended.
+    pub fn has_event(&self, stream: Stream) -> bool {
+        let mut files = [PollFd::new(&self.files[stream as usize], PollFlags::IN)];
+        poll(&mut files, Some(&Timespec::default())).is_ok_and(|count| count > 0)
     }
 
     /// The size of the lines that wait for the node.
