@@ -82,7 +82,9 @@ pub(crate) fn machine_for_test(test: &Test) -> Machine {
 
 /// The same for a plan whose faults are not selected yet.
 pub(crate) fn machine_for(plan: &Plan) -> Machine {
-    machine(plan, plan.may_run_without_sandbox() || (plan.is_all && plan.has_disks()))
+    // A written schedule is refused with the line that needs disks.
+    let asks_for_disks = (plan.is_all || plan.has_written_schedule) && plan.has_disks();
+    machine(plan, plan.may_run_without_sandbox() || asks_for_disks)
 }
 
 /// `probes_sandbox`: whether the plan could do without it. If not, its run names the obstacle.

@@ -127,7 +127,12 @@ impl Campaign {
 
         let Some(seeds) = self.seeds else {
             let plan = plan::plan(test, &machine, *seed)?.plan;
-            return single::run(&plan, &self.output.run_options()?, &junit);
+            let options = RunOptions {
+                narrates: true,
+                captures: plan.has_written_schedule,
+                ..self.output.run_options()?
+            };
+            return single::run(&plan, &options, &junit);
         };
         let mut jobs = Jobs::start(self, seeds, machine, outline, junit)?;
         let code = if test.is_search() { search::run(&mut jobs) } else { series::run(&mut jobs) };

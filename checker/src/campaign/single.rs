@@ -51,6 +51,7 @@ impl ReplayRequest {
             stop_at: self.stop_at,
             trace: self.trace.clone(),
             captures: true,
+            narrates: true,
             ..self.output.run_options()?
         };
         run(&plan, &options, &junit)

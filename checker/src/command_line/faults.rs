@@ -1,5 +1,7 @@
 //! The value of `--nemesis`.
 
+use quorate_client::wire::NodeId;
+
 use crate::faults::{Aim, FaultRequest, Kind, Shape, Target, kinds};
 
 /// The faults that a user has selected.
@@ -17,20 +19,10 @@ impl Selected {
     /// `own`: the kinds of the description.
     pub fn parse(text: &str, own: &[Kind]) -> Result<Selected, String> {
         let selected = Selected::parse_among(text, kinds::with_own(own))?;
-        let hits_several = |request: &&FaultRequest| {
-            matches!(request.aim, Some(Aim::Nodes(Target::Minority | Target::All)))
-        };
-        match selected
-            .requests
-            .iter()
-            .filter(hits_several)
-            .find(|request| own.contains(&request.kind))
-        {
-            Some(FaultRequest { kind, .. }) => Err(format!(
-                "a fault of a description affects one node; write {kind}:leader or {kind}:one"
-            )),
-            None => Ok(selected),
+        for request in &selected.requests {
+            check_aim_of_own_kind(*request, own)?;
         }
+        Ok(selected)
     }
 
     /// As [`Selected::parse`], if only these kinds exist.
@@ -48,6 +40,11 @@ impl Selected {
                 None if word == "none" => return Err(String::from("none must stand alone")),
                 None => {
                     let request = parse(word)?;
+                    if request.names_several() {
+                        return Err(String::from(
+                            "an aim names one node here; for several at once, use --schedule",
+                        ));
+                    }
                     requests.extend((!requests.contains(&request)).then_some(request));
                 }
             }
@@ -64,24 +61,45 @@ impl Selected {
     }
 
     /// Fails if a fault cannot be aimed as requested.
-    pub fn check_aims(&self, nodes: u16, finds_leader: bool) -> Result<(), String> {
+    pub fn check_aims(&self, nodes: &[NodeId], finds_leader: bool) -> Result<(), String> {
         for request in &self.requests {
-            if request.names_leader() && !finds_leader {
-                return Err(format!(
-                    "--nemesis {request}: the checker cannot find the leader; add the field \
-                     `leader` to the description or the file of --faults, or write {}:one",
-                    request.kind
-                ));
-            }
-            let needs_third =
-                [Shape::Bridge, Shape::QuorumLoss, Shape::Chained, Shape::MajoritiesRing];
-            if nodes < 3 && needs_third.iter().any(|shape| request.aim == Some(Aim::Links(*shape)))
-            {
-                return Err(format!("--nemesis {request}: needs at least three nodes"));
-            }
+            check_aim(*request, nodes, finds_leader)
+                .map_err(|why| format!("--nemesis {request}: {why}"))?;
         }
         Ok(())
     }
+}
+
+pub(super) fn check_aim(
+    request: FaultRequest,
+    nodes: &[NodeId],
+    finds_leader: bool,
+) -> Result<(), String> {
+    if request.names_leader() && !finds_leader {
+        return Err(format!(
+            "the checker cannot find the leader; add the field `leader` to the description or the file of \
+             --faults, or write {}:one",
+            request.kind
+        ));
+    }
+    let needs_third = [Shape::Bridge, Shape::QuorumLoss, Shape::Chained, Shape::MajoritiesRing];
+    if nodes.len() < 3 && needs_third.iter().any(|shape| request.aim == Some(Aim::Links(*shape))) {
+        return Err(String::from("needs at least three nodes; raise --nodes"));
+    }
+    request.check_names(nodes)
+}
+
+/// `own`: the kinds of the description.
+pub(super) fn check_aim_of_own_kind(request: FaultRequest, own: &[Kind]) -> Result<(), String> {
+    let FaultRequest { kind, aim } = request;
+    let hits_several =
+        request.names_several() || matches!(aim, Some(Aim::Nodes(Target::Minority | Target::All)));
+    if hits_several && own.contains(&kind) {
+        return Err(format!(
+            "a fault of a description affects one node; write {kind}:leader or {kind}:one"
+        ));
+    }
+    Ok(())
 }
 
 #[cfg(test)]

@@ -19,6 +19,7 @@ mod maelstrom;
 mod manual;
 mod run_line;
 mod running_cluster;
+mod schedule;
 mod search_line;
 mod stop;
 mod test_options;

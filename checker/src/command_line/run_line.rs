@@ -11,6 +11,7 @@ use quorate_terminal::duration::seconds;
 use super::campaign::CampaignLine;
 use super::determinism::DeterminismLine;
 use super::running_cluster::RunningClusterLine;
+use super::schedule;
 use super::test_options::{
     Concurrency, NEMESIS, NEMESIS_EMBEDDED, TestOptions, concurrency, workloads,
 };
@@ -94,6 +95,12 @@ pub struct RunLine {
     ))]
     #[arg(long, value_name = "KINDS")]
     nemesis: Vec<String>,
+    /// Inject the faults in this file, or in standard input for -
+    ///
+    /// Each line is a step, such as `kill leader`, `wait 2s`, `partition n1 | n2 n3`, `pause follower for 1s` or
+    /// `heal`. The run lasts as long as the schedule, and prints what happens.
+    #[arg(long, value_name = "FILE")]
+    schedule: Option<PathBuf>,
 
     /// Average time between the starts of two faults, in seconds [default: 5, or more if the system
     /// is slow to replace a leader]
@@ -169,7 +176,8 @@ const OF_QUORATE: &str = "Nodes of Quorate";
 const FINDINGS: &str = "Findings";
 
 /// Options that `--replay` takes from the earlier run.
-const TO_BE_REPEATED: [&str; 14] = [
+const TO_BE_REPEATED: [&str; 15] = [
+    "schedule",
     "value_size",
     "disk",
     "system",
@@ -215,7 +223,28 @@ impl RunLine {
         self.determinism.check_without_replay().map_err(unusable)?;
         self.running.check_other_options(given).map_err(unusable)?;
         before.extend(self.system.as_deref().map(super::typed));
+        let mut after = without(&["seed"]);
+
+        let mut schedule = None;
+        if let Some(path) = &self.schedule {
+            if let Some((option, remedy)) =
+                schedule::REPLACED_OPTIONS.iter().find(|(option, _)| given.has(option))
+            {
+                return Err(unusable(format!(
+                    "--schedule takes the place of --{option}; leave that out, and {remedy}"
+                )));
+            }
+            let text = schedule::read(path).map_err(unusable)?;
+            if let Some(pipeline) = schedule::pipeline(path, &text) {
+                before.insert(0, pipeline);
+                after = without(&["seed", "schedule"]);
+                after.push(String::from("--schedule -"));
+            }
+            schedule = Some(text);
+        }
+
         let options = TestOptions {
+            schedule,
             system: self.system,
             set: self.set,
             running: self.running,
@@ -236,7 +265,7 @@ impl RunLine {
             deterministic: self.determinism.settings(),
             clean_env: self.determinism.clean_env,
         };
-        let test = options.test(Mode::Run, SeedCommand { before, after: without(&["seed"]) })?;
+        let test = options.test(Mode::Run, SeedCommand { before, after })?;
         self.campaign.options(self.seed).request(test, output)
     }
 }

@@ -10,8 +10,10 @@ use quorate_lab::internal::disk::Rules;
 
 use super::faults::Selected;
 use super::running_cluster::{self, RunningClusterLine};
+use super::schedule;
 use super::{load, typed, unusable};
 use crate::described::Source;
+use crate::faults::written;
 use crate::plan::{BudgetOption, Determinism, Faults, Load, Mode, SeedCommand, System, Test};
 use crate::run::deterministic::{clean_values, named_values};
 use crate::workloads::{self, Workload};
@@ -45,6 +47,8 @@ pub(super) struct TestOptions {
     pub value_size: Option<RangeInclusive<usize>>,
 
     pub nemesis: Vec<String>,
+    /// The text of `--schedule`.
+    pub schedule: Option<String>,
     pub nemesis_interval: Option<Duration>,
 
     pub budgets: Vec<BudgetOption>,
@@ -152,7 +156,9 @@ impl TestOptions {
             });
         }
 
-        let nodes = self.nodes.unwrap_or(description.as_ref().map_or(3, Source::nodes));
+        let stated = written::stated_nodes(self.schedule.as_deref().unwrap_or_default());
+        let stated = self.nodes.or(stated.map_err(|error| error.to_string())?);
+        let nodes = stated.unwrap_or(description.as_ref().map_or(3, Source::nodes));
         if let Some(system) = single
             && nodes > 1
         {
@@ -198,7 +204,11 @@ impl TestOptions {
             },
             rate: self.rate.unwrap_or(usual_rate),
             keys: self.keys.map_or(KEYS, |keys| keys as usize),
-            has_phases: self.rate.is_none() && self.keys.is_none() && workload.has_clients(),
+            // Under a steady load, each change in the results comes from a written fault.
+            has_phases: self.schedule.is_none()
+                && self.rate.is_none()
+                && self.keys.is_none()
+                && workload.has_clients(),
             value_bytes: None,
             background_bytes_max: None,
             ends_at_violation: self.time_limit.is_none(),
@@ -208,8 +218,11 @@ impl TestOptions {
     }
 
     fn faults(&self, system: &System) -> Result<Faults, String> {
+        if let Some(text) = &self.schedule {
+            return schedule::parse(text, system).map(Faults::of_schedule);
+        }
         let selected = self.select_faults(system)?;
-        selected.check_aims(system.nodes, system.profile().finds_leader)?;
+        selected.check_aims(&system.ids(), system.profile().finds_leader)?;
         let Selected { mut kinds, requests, is_all } = selected;
 
         // Scripts name the default kinds for any system, so that list is never refused.
@@ -236,6 +249,7 @@ impl TestOptions {
         // A fault must last long enough to replace a leader.
         let usual_interval = Duration::from_secs(5).max(3 * failover(system));
         Ok(Faults {
+            written: None,
             kinds,
             requests,
             omitted,

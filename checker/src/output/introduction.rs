@@ -43,6 +43,9 @@ fn nodes(plan: &Plan) -> String {
 }
 
 fn faults(plan: &Plan) -> String {
+    if plan.has_written_schedule {
+        return format!("a schedule of {}", counted(plan.schedule.steps.len() as u64, "fault"));
+    }
     if plan.is_all {
         return String::from("faults: all that the system and this machine allow");
     }
@@ -61,7 +64,8 @@ fn named_faults(plan: &Plan) -> String {
 
 fn duration(plan: &Plan) -> String {
     // A load continues until it has covered its faults.
-    let is_exact = plan.as_maelstrom.is_some() || plan.nemesis.is_empty();
+    let is_exact =
+        plan.as_maelstrom.is_some() || plan.nemesis.is_empty() || plan.has_written_schedule;
     format!(
         "{} s{}{}",
         plan.time_limit_ms as f64 / 1000.0,

@@ -4,6 +4,7 @@ use std::io::{self, IsTerminal};
 use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressStyle};
+use quorate_terminal::stdio;
 
 use crate::load::Recorder;
 
@@ -35,6 +36,16 @@ impl StatusLine {
         let Some(bar) = &self.0 else { return };
         bar.set_position(position);
         bar.set_message(text());
+    }
+
+    /// Prints lines that stay.
+    pub fn print_above(&self, lines: &[String]) {
+        for line in lines {
+            match &self.0 {
+                Some(bar) => bar.suspend(|| stdio::print_error(line)),
+                None => stdio::print_error(line),
+            }
+        }
     }
 
     pub fn clear(&self) {

@@ -63,6 +63,9 @@ pub struct Plan {
     pub is_replay: bool,
     /// The faults.
     pub schedule: Schedule,
+    /// Whether the user has written the schedule, so that the run has no further faults.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub has_written_schedule: bool,
     /// The faults that the user has named, with their aims.
     #[serde(default)]
     pub requests: Vec<FaultRequest>,

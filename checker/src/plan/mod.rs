@@ -71,9 +71,9 @@ pub(crate) fn select_faults(mut plan: Plan, machine: &Machine) -> Result<Planned
     Ok(Planned { plan, remarks })
 }
 
-/// Adds to an outline what follows from its faults. A replay and a search bring their own schedules.
+/// Adds to an outline what follows from its faults. A replay, a search and `--schedule` bring their own schedules.
 pub(crate) fn complete(mut plan: Plan, budgets: &[BudgetOption], machine: &Machine) -> Plan {
-    if !plan.is_replay && plan.search.is_none() {
+    if !plan.is_replay && plan.search.is_none() && !plan.has_written_schedule {
         schedule::draw(&mut plan);
     }
     plan.consistency = plan.promised_level();

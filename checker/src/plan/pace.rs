@@ -42,7 +42,9 @@ pub(crate) struct Pace {
 
 impl Pace {
     pub(super) fn of(plan: &Plan) -> Pace {
-        let call_timeout = if plan.nodes == 1 && plan.search.is_some() {
+        let call_timeout = if plan.has_written_schedule {
+            Duration::ZERO
+        } else if plan.nodes == 1 && plan.search.is_some() {
             CALL_TIMEOUT_ALONE_IN_SEARCH
         } else if plan.nodes == 1 && plan.ends_at_violation {
             CALL_TIMEOUT_ALONE
@@ -51,7 +53,7 @@ impl Pace {
         };
         let status_interval = if plan.search.is_some() {
             STATUS_INTERVAL_IN_SEARCH
-        } else if plan.deterministic.is_some() {
+        } else if plan.deterministic.is_some() && !plan.has_written_schedule {
             STATUS_INTERVAL_SCHEDULED
         } else {
             STATUS_INTERVAL

@@ -7,6 +7,7 @@ use serde::Serialize;
 
 use super::pace::Pace;
 use crate::described::Source;
+use crate::faults::Aim;
 use crate::faults::kinds::disk::FULL;
 use crate::faults::kinds::kill::{KILL, POWER_LOSS};
 use crate::faults::{FaultRequest, Kind};
@@ -84,6 +85,9 @@ pub(crate) struct LoadRequirements {
     pub requests: Vec<(FaultRequest, bool)>,
     /// The kinds and aims during which the system claims to accept writes.
     pub survivable: Vec<FaultRequest>,
+    /// Of a written schedule: the lines of its steps. Each must have an effect, and no fault is added.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub written_lines: Option<Vec<u32>>,
     /// Whether any kind of fault was requested, even if the schedule has none.
     pub wants_faults: bool,
     /// The kinds that the user has not named: the default ones, or those of `all`.
@@ -220,6 +224,12 @@ impl LoadRequirements {
             request.kind != FULL && allows_operations(*request)
         };
         let aimed = kinds.iter().flat_map(|kind| FaultRequest::with_each_aim(*kind));
+        let named = plan
+            .requests
+            .iter()
+            .copied()
+            .filter(|request| matches!(request.aim, Some(Aim::Named(_))));
+        let lines = steps.iter().filter_map(|step| Some(step.line?.number));
 
         let mut unnamed = plan.nemesis.clone();
         if !plan.has_default_faults {
@@ -235,7 +245,8 @@ impl LoadRequirements {
             functions: if workload.has_clients() { plan.functions() } else { Vec::new() },
             conditional_functions,
             requests: requests.collect(),
-            survivable: aimed.filter(is_survivable).collect(),
+            survivable: aimed.chain(named).filter(is_survivable).collect(),
+            written_lines: plan.has_written_schedule.then(|| lines.collect()),
             wants_faults: !plan.nemesis.is_empty(),
             unnamed,
             may_need_no_peers: workload.is_of_maelstrom(),

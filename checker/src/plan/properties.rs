@@ -129,8 +129,7 @@ impl Plan {
         if let Some(cluster) = &self.running {
             return cluster.ids();
         }
-        let first = self.profile().first_id;
-        (0..self.nodes).map(|at| NodeId(first.saturating_add(at))).collect()
+        self.profile().ids(self.nodes)
     }
 
     /// The settings of the nodes, if these were written for Maelstrom.
@@ -227,6 +226,7 @@ impl Plan {
         }
         let faults = match self.nemesis.len() {
             _ if self.search.is_some() => String::from("search"),
+            _ if self.has_written_schedule => String::from("schedule"),
             _ if self.is_all => String::from("all"),
             // The user may cause faults.
             0 if self.running.is_some() => String::from("running"),

@@ -22,6 +22,7 @@ use super::{BudgetOption, Machine, Planned, budgets, machine};
 use crate::bundle::ISSUE;
 use crate::described::VALUE_BYTES_MAX;
 use crate::error::Error;
+use crate::faults::FaultRequest;
 use crate::faults::{Clock, Needs, Step};
 use crate::load::BACKGROUND_PROCESSES;
 use crate::passwords;
@@ -284,7 +285,7 @@ fn check(test: &Plan) -> Result<(), String> {
 }
 
 fn check_step(test: &Plan, step: &Step, last_ms: u64) -> Result<(), String> {
-    let Step { at_ms, heal_ms, fault, order, trigger } = step;
+    let Step { at_ms, heal_ms, fault, order, trigger, .. } = step;
     let mut nodes = order.clone();
     nodes.sort();
     let ids = test.ids();
@@ -303,6 +304,7 @@ fn check_step(test: &Plan, step: &Step, last_ms: u64) -> Result<(), String> {
         return Err(format!("expected a timeout_ms up to {STEP_MS_MAX}"));
     }
     let kind = fault.kind();
+    FaultRequest { kind, aim: fault.aim() }.check_names(&ids)?;
     if test.nodes == 1 && kind.nodes_min > 1 {
         return Err(format!("a {kind} needs at least two nodes"));
     }

@@ -7,8 +7,10 @@ use quorate_client::wire::NodeId;
 use super::{Machine, Mode};
 use crate::error::Error;
 use crate::faults::kinds::{kill::KILL, partition::PARTITION};
+use crate::faults::written::LineError;
 use crate::faults::{Clock, Kind, Needs, Options};
 use crate::plan::Plan;
+use crate::verdict::BAD_ARGUMENTS;
 use crate::workloads::Values;
 
 /// Why `all` leaves out `corrupt` for a system that relies on the checksums of TCP and UDP.
@@ -28,6 +30,19 @@ pub(super) fn omit_impossible_faults(
     let mut omitted = Vec::new();
     for kind in plan.nemesis.clone() {
         let refusal = refusal(plan, kind, machine);
+        if let Some(line) =
+            plan.schedule.faults().find(|step| step.fault.kind() == kind).and_then(|step| step.line)
+        {
+            let lacks_disks = kind.needs == Needs::Disks && plan.deterministic.is_none();
+            let Some(why) =
+                refusal.or(if lacks_disks { machine.obstacle_to_disks.clone() } else { None })
+            else {
+                continue;
+            };
+            let error =
+                LineError { line: line.number, message: format!("{kind}: {why}; remove the line") };
+            return Err(Error::WithCode(BAD_ARGUMENTS, error.to_string()));
+        }
         // If disks were requested by name, the attempt to mount them reports what is missing.
         if !plan.is_all || plan.named_kinds().contains(&kind) {
             match refusal {
@@ -136,7 +151,7 @@ impl Plan {
         let has_small_values = self.background_bytes_max.is_none() && self.value_bytes.is_none();
         if is_embedded && profile.value_bytes_max > 0 && has_small_values {
             caveats.push(
-                "no large value is written: beside --rate or --keys, that needs --value-size",
+                "no large value is written: beside --rate, --keys or --schedule, that needs --value-size",
             );
         }
 
@@ -146,7 +161,7 @@ impl Plan {
             caveats.push("no large value meets the limited links; give --value-size 1..64k");
         }
 
-        let could_aim = self.nodes > 1 && !self.nemesis.is_empty();
+        let could_aim = self.nodes > 1 && !self.has_written_schedule && !self.nemesis.is_empty();
         if could_aim && !profile.finds_leader && !self.workload.is_of_maelstrom() {
             caveats.push(if self.running.is_some() {
                 "no fault is aimed at the leader: the file of --faults has no field `leader`"
@@ -162,7 +177,11 @@ impl Plan {
         let could_kill_voters = profile.shows_votes
             && self.nemesis.contains(&KILL)
             && self.nemesis.contains(&PARTITION);
-        if could_kill_voters && self.spares_voters() && !self.is_replay {
+        if could_kill_voters
+            && self.spares_voters()
+            && !self.is_replay
+            && !self.has_written_schedule
+        {
             caveats.push(
                 "no follower is killed as it votes: beside disk faults, that needs --nemesis all",
             );

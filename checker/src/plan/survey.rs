@@ -22,6 +22,7 @@ pub(crate) fn survey(test: &Test, outline: Plan, machine: &Machine) -> Plan {
         phases: Phases::default(),
         background_bytes_max: None,
         has_one_ending: false,
+        has_written_schedule: false,
         stop_at_first: false,
         ends_at_violation: false,
         // As a shrunk run, it has exactly its schedule.

@@ -1,9 +1,10 @@
 //! A test: what the user has asked for, with all defaults. It has no seed, and never changes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
 
+use quorate_client::wire::NodeId;
 use quorate_lab::internal::disk::Rules;
 use quorate_systems::running::RunningCluster;
 use serde::Serialize;
@@ -11,6 +12,7 @@ use serde::Serialize;
 use super::properties::subject_of;
 use super::{AsMaelstrom, BudgetOption, Determinism, Plan, SearchOptions};
 use crate::described::Source;
+use crate::faults::written::WrittenSchedule;
 use crate::faults::{FaultRequest, Kind};
 use crate::nodes::subject::Profile;
 use crate::workloads::{Phases, Workload};
@@ -77,6 +79,9 @@ pub struct Faults {
     pub are_default: bool,
     pub interval_ms: u64,
     pub has_opening: bool,
+    /// The value of `--schedule`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub written: Option<WrittenSchedule>,
 }
 
 /// The command line of one run: the words before and after its `--seed`, quoted for a shell.
@@ -91,10 +96,11 @@ impl Test {
         matches!(self.mode, Mode::Search(_))
     }
 
-    /// The plan with all that the user has asked for, whatever a machine allows. It has no schedule.
+    /// The plan with all that the user has asked for, whatever a machine allows. It has no schedule, unless
+    /// that is written.
     pub fn requested(&self, seed: u64) -> Plan {
         let Test { system, load, faults, .. } = self.clone();
-        Plan {
+        let mut plan = Plan {
             command: self.command.with_seed(seed),
             seed,
             has_one_ending: system.description.as_ref().is_some_and(Source::has_commands),
@@ -126,7 +132,12 @@ impl Test {
             deterministic: self.deterministic.clone(),
             stop_at_first: self.stop_at_first,
             ..Plan::default()
+        };
+        if let Some(written) = &self.faults.written {
+            plan.has_written_schedule = true;
+            (plan.schedule, plan.time_limit_ms) = written.steps(&plan.script());
         }
+        plan
     }
 
     fn phases(&self, seed: u64) -> Phases {
@@ -142,7 +153,39 @@ impl Test {
     }
 }
 
+impl Faults {
+    pub fn of_schedule(written: WrittenSchedule) -> Faults {
+        // Nothing is drawn, but a stored plan needs an interval.
+        const INTERVAL_MS: u64 = 5_000;
+
+        let mut requests = Vec::new();
+        for fault in &written.faults {
+            if !requests.contains(&fault.request) {
+                requests.push(fault.request);
+            }
+        }
+        Faults {
+            kinds: Vec::from_iter(BTreeSet::from_iter(requests.iter().map(|request| request.kind))),
+            requests,
+            omitted: Vec::new(),
+            is_all: false,
+            are_default: false,
+            interval_ms: INTERVAL_MS,
+            has_opening: false,
+            written: Some(written),
+        }
+    }
+}
+
 impl System {
+    /// The ids of all nodes, ascending.
+    pub fn ids(&self) -> Vec<NodeId> {
+        match &self.running {
+            Some(cluster) => cluster.ids(),
+            None => self.profile().ids(self.nodes),
+        }
+    }
+
     pub fn profile(&self) -> Profile {
         // No profile depends on the workload.
         subject_of(self.clone(), Default::default()).profile()

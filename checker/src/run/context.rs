@@ -12,6 +12,7 @@ use quorate_lab::internal::budget::Meter;
 
 use super::digests::Digests;
 use super::facts::Facts;
+use super::narrator::Narrator;
 use super::test_commands::CommandRunner;
 use crate::assertions::Assertions;
 use crate::client::{Access, Client};
@@ -37,6 +38,8 @@ pub(super) struct RunContext<'a> {
     pub history: &'a Path,
     pub sizes: &'a Arc<Sizes>,
     pub digests: &'a Arc<Mutex<Digests>>,
+    /// Present for a written schedule.
+    pub narrator: Option<&'a Arc<Narrator>>,
     /// See [`RunContext::add_failure`].
     pub has_failure: &'a AtomicBool,
 }

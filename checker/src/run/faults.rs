@@ -1,9 +1,12 @@
 //! Records the events of the nemesis in the history.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use quorate_client::wire::NodeId;
 
+use super::narrator::Narrator;
+use crate::faults::Needs;
 use crate::faults::{Blocked, Event, EventKind, Fault, Idle, Schedule, Script, Step};
 use crate::load::{Recorder, Tally};
 use crate::proxy::{Link, Triggered};
@@ -33,6 +36,7 @@ pub(super) struct Faults {
     pub steps: Vec<Step>,
     /// See [`Faults::take_outage`].
     has_outage: bool,
+    pub narrator: Option<Arc<Narrator>>,
 }
 
 /// The part of an [`InjectedFault`] that the recorder does not have.
@@ -40,6 +44,9 @@ struct StartedFault {
     fault: Fault,
     minority: Vec<u16>,
     found_leader: bool,
+    has_missed: bool,
+    /// The fault with its nodes, for the narration.
+    words: String,
     ok_at_start: Tally,
     ok_at_end: Option<Tally>,
     write_due_ns: u64,
@@ -59,6 +66,7 @@ impl Faults {
             started: Vec::new(),
             steps: Vec::new(),
             has_outage: false,
+            narrator: None,
         }
     }
 
@@ -71,6 +79,7 @@ impl Faults {
                 fault: started.fault.clone(),
                 minority: started.minority.clone(),
                 found_leader: started.found_leader,
+                has_missed: started.has_missed,
                 ok_at_start: started.ok_at_start.clone(),
                 ok_during: record.ok.clone(),
                 ok_at_end: started.ok_at_end.clone(),
@@ -92,9 +101,23 @@ impl Faults {
     pub fn record(&mut self, event: Event, schedule: &Schedule, script: &Script, to: &Recorder) {
         let Event { step, kind, .. } = event;
         let fault = &schedule.steps[step].fault;
+        let had_quorum = self.has_quorum();
         match kind {
             EventKind::Started { nodes, links, leader } => {
-                let mut text = format!("{fault}: {}", super::cuts::targets(fault, &nodes, &links));
+                let has_missed = nodes.is_empty();
+                let targets = if !has_missed {
+                    super::cuts::targets(fault, &nodes, &links)
+                } else if fault.wants_leader() && leader.is_none() {
+                    String::from("no node leads")
+                } else {
+                    String::from("no node is left to hit")
+                };
+                let mut text = format!("{fault}: {targets}");
+                let words = if fault.aim().is_some_and(|aim| aim.to_string() == targets) {
+                    fault.to_string()
+                } else {
+                    text.clone()
+                };
                 if let Some(leader) = leader {
                     text = format!("{text}, n{} leads", leader.0);
                 }
@@ -112,12 +135,22 @@ impl Faults {
                 self.numbers.insert(step, number);
 
                 let now_ns = to.now_ns();
+                if let Some(narrator) = &self.narrator {
+                    let remark = if has_missed {
+                        "; the step has no effect"
+                    } else {
+                        self.remark_on_quorum(had_quorum)
+                    };
+                    narrator.add_step(now_ns, format!("{words}{remark}"));
+                }
                 if fault.kind().idle == Idle::Lossless {
                     to.fault_took_effect(number, now_ns + POWER_LOSS_NS);
                 }
                 self.started.push(StartedFault {
                     fault: fault.clone(),
                     found_leader: leader.is_some(),
+                    has_missed,
+                    words,
                     ok_at_start: to.totals().ok,
                     ok_at_end: None,
                     minority,
@@ -148,7 +181,37 @@ impl Faults {
                 let number = self.numbers[&step];
                 to.fault_healed(number, affected, has_quorum);
                 self.started[number].ok_at_end = Some(to.totals().ok);
+                if let Some(narrator) = &self.narrator
+                    && !self.started[number].has_missed
+                {
+                    let effect = match (affected, fault.kind().idle) {
+                        (0, Idle::Lossless) => "; it has undone no write",
+                        (0, _) => "; the step had no effect",
+                        _ => "",
+                    };
+                    let words = &self.started[number].words;
+                    narrator.add_step(
+                        to.now_ns(),
+                        format!("healed {words}{effect}{}", self.remark_on_quorum(had_quorum)),
+                    );
+                }
             }
+        }
+    }
+
+    /// The end of a line of the narration, if its step has changed whether a majority is connected.
+    fn remark_on_quorum(&self, had_quorum: bool) -> &'static str {
+        // Nothing is known about what the commands of a user do.
+        let has_commands =
+            self.started.iter().any(|started| started.fault.kind().needs == Needs::Commands);
+        let is_cluster =
+            self.survives_minority && self.groups.iter().any(|members| members.len() > 1);
+        if had_quorum == self.has_quorum() || has_commands || !is_cluster {
+            ""
+        } else if had_quorum {
+            "; no majority is left"
+        } else {
+            "; a majority is back"
         }
     }
 

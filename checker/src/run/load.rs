@@ -82,6 +82,9 @@ pub(super) fn run(
             join_client(context, client);
         }
         recorder.load_ended();
+        if let Some(narrator) = context.narrator {
+            narrator.finish(recorder).iter().for_each(stdio::print_error);
+        }
         Ok::<_, Error>(pacing.record())
     })?;
 

@@ -12,6 +12,7 @@ use super::alarms::Alarms;
 use super::assertions::add_to_record;
 use super::context::RunContext;
 use super::facts::Facts;
+use super::narrator::Narrator;
 use super::observer::Observer;
 use super::test_commands::CommandRunner;
 use super::{FailedRun, RunOptions, budgets, disks, final_checks, load, seccomp};
@@ -21,6 +22,7 @@ use crate::error::Error;
 use crate::interrupts::Interrupts;
 use crate::load::Recorder;
 use crate::nodes::clocks::Library;
+use crate::nodes::subject::Serving;
 use crate::nodes::subject::Site;
 use crate::nodes::{self, Nodes};
 use crate::plan::{Plan, Policy};
@@ -77,7 +79,12 @@ pub(super) fn perform(
     nodes.set_listener(Box::new(move |event| listener.add_node_event(event)));
     let log = dir.nodes().join(COMMANDS_LOG);
     let commands = CommandRunner::new(plan, nodes, &recorder, &facts, assertions, log);
+    let narrator = plan.has_written_schedule.then(|| {
+        let only_leader_serves = policy.serving == Serving::OnlyLeader;
+        Arc::new(Narrator::new(options.narrates, plan.partitions > 1, only_leader_serves))
+    });
     let context = RunContext {
+        narrator: narrator.as_ref(),
         plan,
         profile: &profile,
         policy: &policy,
@@ -240,4 +247,5 @@ fn complete_record(context: &RunContext<'_>, record: &mut RunRecord) {
     record.client_mistakes = nodes.system().client_mistakes();
     record.lost_by_clients = nodes.system().operations_lost_by_clients();
     record.messages = nodes.system().messages();
+    record.narration = context.narrator.map(|narrator| narrator.lines()).unwrap_or_default();
 }

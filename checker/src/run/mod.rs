@@ -30,6 +30,7 @@ mod hold;
 mod load;
 mod local;
 mod monitor;
+mod narrator;
 mod observer;
 mod options;
 mod overload;

@@ -48,6 +48,9 @@ pub(super) fn watch(
             stdio::print_error(format_args!("{} s · {}", started.elapsed().as_secs(), state()));
         }
 
+        if let Some(narrator) = context.narrator {
+            line.print_above(&narrator.poll(recorder));
+        }
         overload.sample();
         nodes.watch_starts();
         digests::record_differences(context);

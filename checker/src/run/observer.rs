@@ -23,6 +23,7 @@ use serde_json::json;
 
 use super::context::RunContext;
 use super::digests::Digests;
+use super::narrator::Narrator;
 use crate::nodes::{Replica, StatusReader};
 
 /// Observes the nodes until it is finished or dropped.
@@ -46,6 +47,11 @@ impl Observer {
             let mut status = nodes.system().status_reader()?;
             if plan.has_audits() {
                 status = collecting(status, digests.clone());
+            }
+            if let Some(narrator) = context.narrator
+                && context.profile.finds_leader
+            {
+                status = narrating(status, narrator.clone(), started);
             }
             let file = file.clone();
             let is_over = observer.is_over.clone();
@@ -75,6 +81,21 @@ fn collecting(mut status: StatusReader, digests: Arc<Mutex<Digests>>) -> StatusR
         let replicas = status(id)?;
         replicas.iter().for_each(|replica| lock(&digests).add_replica(id, replica));
         Some(replicas)
+    })
+}
+
+/// Returns a reader for one node that also passes each new claim to lead to `narrator`.
+fn narrating(mut status: StatusReader, narrator: Arc<Narrator>, started: Instant) -> StatusReader {
+    let mut earlier = Vec::new();
+    Box::new(move |id| {
+        let replicas = status(id);
+        let leading = replicas.iter().flatten().filter(|replica| replica.leads);
+        let claims = Vec::from_iter(leading.map(|replica| (replica.group, replica.ballot.clone())));
+        for (group, ballot) in claims.iter().filter(|claim| !earlier.contains(*claim)) {
+            narrator.add_leader(started.elapsed().as_nanos() as u64, id, *group, ballot);
+        }
+        earlier = claims;
+        replicas
     })
 }
 

@@ -18,6 +18,9 @@ pub(crate) struct RunOptions {
     /// The command that replays the run, if its directory will be moved.
     pub replay_command: Option<String>,
 
+    /// Whether to print the course of a written schedule.
+    pub narrates: bool,
+
     // Only for deterministic runs.
     /// Whether the run prints nothing, and leaves nothing if it fails.
     pub is_quiet: bool,
@@ -42,6 +45,7 @@ impl RunOptions {
             is_latest: false,
             keeps_data: false,
             replay_command: None,
+            narrates: false,
             // Checkers that run side by side should not all take the first processor.
             turn: std::process::id() as usize,
             is_quiet: false,

@@ -19,6 +19,7 @@ use crate::faults::{
     self, Event, EventKind, Fault, FaultRequest, GAP_MS, Idle, RunClock, Schedule, Script, Step,
 };
 use crate::load::Recorder;
+use crate::load::Tally;
 use crate::plan::SearchSeed;
 use crate::verdict::coverage::{self, Remedy};
 use crate::verdict::record::{Fact, LoadRecord, Waits};
@@ -65,6 +66,7 @@ impl<'a> Pacing<'a> {
         let recovery = Recovery::new(context, is_over);
         let mut faults = Faults::new(nodes.system().groups(), profile.survives_minority);
         faults.has_remote_commands = context.policy.has_outside_faults;
+        faults.narrator = context.narrator.cloned();
         Pacing {
             context,
             script: plan.script(),
@@ -97,6 +99,7 @@ impl<'a> Pacing<'a> {
         self.clock.set_to(0);
         let may_continue = match &plan.search {
             Some(search) => self.follow_storms(search)?,
+            None if plan.has_written_schedule => self.follow_written()?,
             None => self.follow_schedule()?,
         };
         let has_reached_limit = may_continue && self.clock.wait_until(self.end_ms());
@@ -180,6 +183,28 @@ impl<'a> Pacing<'a> {
             next = steps.end;
             self.execute(&schedule, steps)?;
         }
+        Ok(true)
+    }
+
+    /// Executes a written schedule. Only its first step waits until the system serves. Returns whether the
+    /// load may continue.
+    fn follow_written(&mut self) -> io::Result<bool> {
+        let RunContext { plan, policy, recorder, .. } = self.context;
+        let schedule = &plan.schedule;
+        let Some(first) = schedule.steps.first() else { return Ok(true) };
+        if !self.clock.wait_until(first.at_ms) {
+            return Ok(false);
+        }
+        let has_served =
+            coverage::absent_function(policy, &Tally::default(), &recorder.totals().ok).is_none();
+        if !has_served && !self.await_recovery() {
+            return Ok(false);
+        }
+
+        self.clock.set_to(first.at_ms);
+        self.execute(schedule, 0..schedule.steps.len())?;
+        // However long the steps have waited, the load after them has its full length.
+        self.clock.set_to(schedule.end_ms());
         Ok(true)
     }
 
@@ -309,8 +334,20 @@ impl<'a> Pacing<'a> {
             // Nothing uses the disk while the commands pause.
             self.context.nodes.stop_waiting_for_calls();
         }
-        for step in steps {
-            let at_ms = schedule.steps[step].at_ms;
+        let mut next = steps.start;
+        while next < steps.end {
+            let first = next;
+            let Step { at_ms, mut heal_ms, .. } = schedule.steps[first];
+            next += 1;
+            // Written faults that overlap share one pause of the commands.
+            while let Some(step) = schedule.steps[..steps.end].get(next)
+                && step.line.is_some()
+                && step.at_ms < heal_ms
+            {
+                heal_ms = heal_ms.max(step.heal_ms);
+                next += 1;
+            }
+
             if !self.clock.wait_until(at_ms) {
                 break;
             }
@@ -319,9 +356,9 @@ impl<'a> Pacing<'a> {
                 break;
             }
             self.clock.set_to(at_ms);
-            self.execute_on_time(schedule, step..step + 1)?;
+            self.execute_on_time(schedule, first..next)?;
             // However long the fault has taken, the commands get the planned time until the next one.
-            self.clock.set_to(schedule.steps[step].heal_ms);
+            self.clock.set_to(heal_ms);
             commands.resume();
         }
         Ok(())

@@ -5,6 +5,7 @@ use std::path::Path;
 use serde_json::Value as Json;
 
 use super::error::{Error, read};
+use crate::faults::Aim;
 use crate::plan::Plan;
 
 pub const TEST: &str = "test.json";
@@ -13,8 +14,9 @@ pub const TEST: &str = "test.json";
 /// misread them, and keep reading the earlier formats. A run without the number has format 1.
 /// Format 2 is for workloads that are not basic; format 3 is for those of Maelstrom; format 4 is for running
 /// clusters; format 5 is for the seeds of a search, and for runs without a client; format 6 is for seeds
-/// that have a style, and for shrunk storms; other runs are written in format 1.
-const FORMAT: u64 = 6;
+/// that have a style, and for shrunk storms; format 7 is for written schedules and named nodes; other runs
+/// are written in format 1.
+const FORMAT: u64 = 7;
 
 /// The version of this program, which [`TEST`] contains for information.
 const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -54,8 +56,11 @@ impl Plan {
     /// The contents of [`TEST`].
     pub fn json(&self) -> Json {
         let mut json = serde_json::to_value(self).expect("all keys are text");
+        let names_node =
+            self.requests.iter().any(|request| matches!(request.aim, Some(Aim::Named(_))));
         json["format"] = match self.workload {
-            _ if self.has_audits() || (self.is_shrinking && self.has_storm()) => FORMAT.into(),
+            _ if self.has_written_schedule || names_node => FORMAT.into(),
+            _ if self.has_audits() || (self.is_shrinking && self.has_storm()) => 6.into(),
             workload if self.search.is_some() || !workload.has_clients() => 5.into(),
             _ if self.running.is_some() => 4.into(),
             workload if workload.is_basic => 1.into(),

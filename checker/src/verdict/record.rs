@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::assertions::Assertion;
 use crate::client::Mistake;
+use crate::faults::Idle;
 use crate::faults::{Fault, Kind, Step};
 use crate::load::{Availability, FaultRecord, Tally, Totals, WritesDuringFault};
 use crate::nodes::{CommandKind, Messages};
@@ -43,6 +44,9 @@ pub(crate) struct RunRecord {
     /// Programs, files and events of the user that are not checks, in words.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub ignored: Vec<String>,
+    /// Of a written schedule: the lines that describe its course.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub narration: Vec<String>,
 }
 
 /// How the runs of one of the user's commands have ended.
@@ -348,6 +352,9 @@ pub(crate) struct InjectedFault {
     pub minority: Vec<u16>,
     /// Whether it was aimed at the leader, and there was one.
     pub found_leader: bool,
+    /// Whether none of the nodes that the user has named was there to be hit.
+    #[serde(default, skip_serializing_if = "crate::plan::is_default")]
+    pub has_missed: bool,
     /// Successful operations until its start, during it, and until it was healed.
     pub ok_at_start: Tally,
     pub ok_during: Tally,
@@ -357,6 +364,13 @@ pub(crate) struct InjectedFault {
     pub write_due_ns: u64,
     /// The time until which it held its nodes. They may work again before it counts as healed.
     pub held_until_ns: u64,
+}
+
+impl InjectedFault {
+    /// Whether it had an effect, or has at least ended its nodes.
+    pub fn has_struck(&self) -> bool {
+        self.record.affected > 0 || (self.fault.kind().idle == Idle::Lossless && !self.has_missed)
+    }
 }
 
 impl RunRecord {

@@ -12,6 +12,7 @@ use super::controls::{Controls, CrashRequest};
 use super::injection::{Hold, Injection};
 use super::kind::Kind;
 use super::schedule::Step;
+use super::targets::{Missed, Targets};
 use super::trigger::Trigger;
 use crate::proxy::{Counts, Link, LinkFaults, Proxy};
 
@@ -21,6 +22,9 @@ pub(super) type Links = BTreeMap<Link, LinkFaults>;
 /// A fault that has started and is not yet healed.
 pub(super) struct ActiveFault {
     pub step: usize,
+    pub kind: Kind,
+    /// The nodes that it takes down or isolates, unless it is aimed at the whole cluster.
+    pub aimed_at: Vec<NodeId>,
     pub injection: Box<dyn Injection>,
     pub extent: Extent,
     pub took_effect: bool,
@@ -30,6 +34,8 @@ pub(super) struct ActiveFault {
 pub(super) struct Extent {
     /// The nodes that the fault affects.
     pub nodes: Vec<NodeId>,
+    /// See [`Targets::opposite`].
+    pub opposite: Vec<NodeId>,
     /// All nodes, with the targets of the fault first.
     pub order: Vec<NodeId>,
     /// The start that the schedule has planned.
@@ -39,6 +45,8 @@ pub(super) struct Extent {
     pub affected: u64,
     /// The trigger of its step.
     pub trigger: Option<Trigger>,
+    /// Whether its step is from a written schedule.
+    pub is_written: bool,
     holds_packets: bool,
     links: Links,
     /// The counters of all links at the last change of `links`.
@@ -62,12 +70,32 @@ pub(super) struct Scene<'a> {
     pub events: Vec<EventKind>,
 }
 
+impl ActiveFault {
+    /// Creates the fault of a step that starts now. `number`: its position in the schedule.
+    pub fn new(number: usize, step: &Step, targets: Targets, now_ms: u64) -> ActiveFault {
+        let is_missed = targets.nodes.is_empty();
+        let mut extent = Extent::new(step, targets, now_ms);
+        if is_missed {
+            extent.heal_ms = now_ms;
+        }
+        ActiveFault {
+            step: number,
+            kind: step.fault.kind(),
+            aimed_at: step.fault.blocked_minority(&extent.nodes).to_vec(),
+            injection: if is_missed { Box::new(Missed) } else { step.fault.injection() },
+            extent,
+            took_effect: false,
+        }
+    }
+}
+
 impl Extent {
-    /// Creates the extent of a step that starts now at the first nodes of `order`, without link faults.
-    pub fn new(step: &Step, order: Vec<NodeId>, now_ms: u64) -> Extent {
+    fn new(step: &Step, Targets { nodes, opposite, order }: Targets, now_ms: u64) -> Extent {
         Extent {
-            nodes: order[..step.fault.target().of(order.len())].to_vec(),
+            nodes,
+            opposite,
             order,
+            is_written: step.line.is_some(),
             at_ms: step.at_ms,
             heal_ms: now_ms + step.heal_ms.saturating_sub(step.at_ms),
             affected: 0,

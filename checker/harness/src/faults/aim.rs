@@ -4,6 +4,8 @@ use std::fmt::{self, Display};
 
 use serde::{Deserialize, Serialize};
 
+use super::named::NamedNodes;
+
 /// The nodes or links that a fault affects.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
@@ -12,6 +14,9 @@ pub enum Aim {
     Nodes(Target),
     /// For partitions.
     Links(Shape),
+    /// For all kinds: nodes that the user has named.
+    #[doc(hidden)]
+    Named(NamedNodes),
 }
 
 /// The nodes that a fault affects.
@@ -121,6 +126,7 @@ impl Display for Aim {
         match self {
             Aim::Nodes(target) => target.fmt(f),
             Aim::Links(shape) => shape.fmt(f),
+            Aim::Named(named) => named.fmt(f),
         }
     }
 }

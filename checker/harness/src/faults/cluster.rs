@@ -106,7 +106,7 @@ pub struct Event {
 pub enum EventKind {
     /// The fault started.
     Started {
-        /// The affected nodes. If `leader` is known, it comes first.
+        /// The affected nodes. If `leader` is among them, it comes first.
         nodes: Vec<NodeId>,
         /// The links that the fault affects, now or in its second phase.
         links: Vec<Link>,

@@ -6,17 +6,21 @@ use std::ops::Range;
 
 use quorate_client::wire::NodeId;
 
-use super::active::{ActiveFault, Extent, Links, Others, Scene};
+use super::active::{ActiveFault, Links, Others, Scene};
 use super::aim::Target;
 use super::cluster::{Cluster, Event, EventKind, RunClock};
 use super::controls::Controls;
 use super::injection::Injection;
-use super::schedule::{Schedule, Step};
+use super::schedule::{Line, Schedule, Step};
+use super::targets;
 use super::trigger::Trigger;
 use crate::proxy::{Link, Proxy};
 
 /// How long a fault waits for a leader, or for readings of clocks.
 const AIM_MS: u64 = 1_500;
+/// How long a written step waits for the end of another fault, or of a start.
+const BLOCKED_MS_MAX: u64 = 120_000;
+
 /// Interval of checks for a leader and for first effects.
 const CHECK_MS: u64 = 20;
 
@@ -31,8 +35,17 @@ pub fn execute(
     events: &mut dyn FnMut(Event),
 ) -> io::Result<()> {
     let (active, next, steps) = (Vec::new(), steps.start, &schedule.steps[..steps.end]);
-    let mut nemesis =
-        Nemesis { steps, cluster, proxy, clock, events, active, stood_ms: 0, is_muted: false };
+    let mut nemesis = Nemesis {
+        steps,
+        cluster,
+        proxy,
+        clock,
+        events,
+        active,
+        stood_ms: 0,
+        written: WrittenProgress::default(),
+        is_muted: false,
+    };
     let ran = nemesis.run(next);
     ran.and(nemesis.heal_all())
 }
@@ -46,8 +59,22 @@ struct Nemesis<'a> {
     active: Vec<ActiveFault>,
     /// For how long the clock of the schedule has stood still, while steps waited for events.
     stood_ms: u64,
+    written: WrittenProgress,
     /// Whether events are no longer reported, because of a panic.
     is_muted: bool,
+}
+
+/// How far the steps of a written schedule have come. It stays empty for other steps.
+#[derive(Default)]
+struct WrittenProgress {
+    /// How much later than planned the remaining steps start. The clock does not stand still instead, because
+    /// the faults that a step waits for must go on.
+    delay_ms: u64,
+    /// Since when the next step has waited.
+    waiting_since_ms: Option<u64>,
+    /// The planned time at which a step last needed the leader, and the result. Lines without a wait
+    /// between them mean the same leader.
+    leader: Option<(u64, Option<NodeId>)>,
 }
 
 impl Nemesis<'_> {
@@ -55,11 +82,13 @@ impl Nemesis<'_> {
     fn run(&mut self, mut next: usize) -> io::Result<()> {
         loop {
             let now_ms = self.now_ms();
+            self.postpone_after(next, now_ms);
             self.heal_due(now_ms)?;
             for at in 0..self.active.len() {
                 self.call(at, self.now_ms(), |fault, scene| fault.tick(scene))?;
             }
-            while let Some(step) = self.steps.get(next).filter(|step| step.at_ms <= now_ms) {
+            while let Some(step) = self.steps.get(next).filter(|step| self.start_ms(step) <= now_ms)
+            {
                 if !self.start(next, step, now_ms)? {
                     break;
                 }
@@ -78,12 +107,36 @@ impl Nemesis<'_> {
         self.clock.now_ms() - self.stood_ms
     }
 
+    fn start_ms(&self, step: &Step) -> u64 {
+        step.at_ms + self.written.delay_ms
+    }
+
+    /// If the step at the position `number` is a written one and overdue, delays it and all that follows it
+    /// until `now_ms`.
+    fn postpone_after(&mut self, number: usize, now_ms: u64) {
+        if let Some(step) = self.steps.get(number)
+            && step.line.is_some()
+        {
+            self.postpone(step.at_ms, now_ms.saturating_sub(self.start_ms(step)));
+        }
+    }
+
+    /// Delays all further starts, and the heals that are planned after `planned_ms`.
+    fn postpone(&mut self, planned_ms: u64, delay_ms: u64) {
+        self.written.delay_ms += delay_ms;
+        for active in &mut self.active {
+            if self.steps[active.step].heal_ms > planned_ms {
+                active.extent.heal_ms += delay_ms;
+            }
+        }
+    }
+
     /// Returns the time of the next action; `None` if the plan is finished. `next`: the position of
     /// the next step.
     fn next_ms(&self, next: usize, now_ms: u64) -> Option<u64> {
-        let starts = self.steps.get(next).map(|step| match step.at_ms > now_ms {
-            true => step.at_ms,
-            false => now_ms + CHECK_MS,
+        let starts = self.steps.get(next).map(|step| {
+            let start_ms = self.start_ms(step);
+            if start_ms > now_ms { start_ms } else { now_ms + CHECK_MS }
         });
         let of = |active: &ActiveFault| {
             // A storm wakes the nemesis often enough.
@@ -98,6 +151,9 @@ impl Nemesis<'_> {
     /// Starts a step. `number`: its position in the plan. Returns `false` if the step must wait for
     /// a target, for readings of clocks, or for the end of another fault.
     fn start(&mut self, number: usize, step: &Step, now_ms: u64) -> io::Result<bool> {
+        if let Some(line) = step.line {
+            return self.start_written(line, number, step);
+        }
         if let Some(trigger) = step.trigger {
             return self.start_after(trigger, number, step, now_ms);
         }
@@ -116,9 +172,7 @@ impl Nemesis<'_> {
             return Ok(false);
         }
 
-        let extent = Extent::new(step, self.order(step, &*injection, leader), now_ms);
-        let active = ActiveFault { step: number, injection, extent, took_effect: false };
-        self.inject(active, leader, now_ms)?;
+        self.inject(number, leader, None, now_ms)?;
         // Waiting for a sync or for the clock of a new node must not shorten the fault.
         let waited_ms = self.now_ms() - now_ms;
         self.active.last_mut().expect("it has started").extent.heal_ms += waited_ms;
@@ -146,14 +200,37 @@ impl Nemesis<'_> {
             let needs_leader = step.fault.names_leader()
                 || injection.traits().fixed_target == Some(Target::Leader);
             let leader = if needs_leader { self.working_leader(number) } else { None };
-            let order = self.order(step, &*injection, leader.or(preferred));
-            let extent = Extent::new(step, order, now_ms);
-            let active = ActiveFault { step: number, injection, extent, took_effect: false };
-            self.inject(active, leader, now_ms)?;
+            self.inject(number, leader, preferred, now_ms)?;
         }
         self.proxy.note_fault();
         trigger.hold(self.proxy, self.clock);
         self.stood_ms += self.now_ms() - now_ms;
+        Ok(true)
+    }
+
+    /// As [`Nemesis::start`], for a written step.
+    fn start_written(&mut self, line: Line, number: usize, step: &Step) -> io::Result<bool> {
+        let now_ms = self.now_ms();
+        let waited_ms = now_ms - *self.written.waiting_since_ms.get_or_insert(now_ms);
+        if self.is_blocked(step, &*step.fault.injection()) && waited_ms < BLOCKED_MS_MAX {
+            return Ok(false);
+        }
+
+        let mut leader = None;
+        if step.fault.wants_leader() {
+            if self.written.leader.is_none_or(|(at_ms, _)| at_ms != step.at_ms) {
+                let found = self.working_leader(0);
+                if found.is_none() && waited_ms < line.leader_timeout_ms {
+                    return Ok(false);
+                }
+                self.written.leader = Some((step.at_ms, found));
+            }
+            leader = self.written.leader.and_then(|(_, leader)| leader);
+        }
+
+        self.written.waiting_since_ms = None;
+        self.inject(number, leader, None, self.start_ms(step))?;
+        self.postpone_after(number, self.now_ms());
         Ok(true)
     }
 
@@ -165,39 +242,38 @@ impl Nemesis<'_> {
     fn is_blocked(&self, step: &Step, injection: &dyn Injection) -> bool {
         let others = Others(&self.active, &[]);
         let controls = self.cluster.controls();
-        // Nodes that are down will be restarted.
-        let are_all_down = !step.order.iter().any(|node| others.let_work(*node));
+        // Nodes that are down will be restarted, but not before a written step.
+        let are_all_down =
+            step.line.is_none() && !step.order.iter().any(|node| others.let_work(*node));
+        let kind = step.fault.kind();
+        let collides = kind.is_one_at_a_time && others.iter().any(|other| other.kind == kind);
         let is_excluded = others.iter().any(|other| {
             injection.is_exclusive(controls) || other.injection.is_exclusive(controls)
         });
         // A node that is ended before it has served would never be tested.
         let is_premature =
             injection.traits().ends_nodes && controls.is_some_and(Controls::is_starting);
-        are_all_down || injection.collides(others) || is_excluded || is_premature
+        are_all_down || collides || is_excluded || is_premature
     }
 
-    /// All nodes, with the targets of a step first. `first`: the node that it is aimed at, if any.
-    fn order(&self, step: &Step, injection: &dyn Injection, first: Option<NodeId>) -> Vec<NodeId> {
-        let others = Others(&self.active, &[]);
-        let mut order = step.order.clone();
-        // Prefer nodes that work: a fault has no effect on a node that is already down.
-        order.sort_by_key(|node| (!others.let_work(*node), !injection.suits(*node, others)));
-        if let Some(at) =
-            order.iter().position(|node| Some(*node) == first && others.let_work(*node))
-        {
-            order[..=at].rotate_right(1);
-        }
-        order.sort_by_key(|node| !injection.may_affect(*node, self.cluster.controls()));
-        order
-    }
-
-    /// Reports the start of a fault, and applies it to its links and nodes.
+    /// Reports the start of a step, and applies it to its links and nodes. See [`targets::select`].
     fn inject(
         &mut self,
-        mut active: ActiveFault,
+        number: usize,
         leader: Option<NodeId>,
+        preferred: Option<NodeId>,
         now_ms: u64,
     ) -> io::Result<()> {
+        let step = &self.steps[number];
+        let targets = targets::select(
+            step,
+            leader,
+            preferred,
+            Others(&self.active, &[]),
+            self.cluster.controls(),
+        );
+        let mut active = ActiveFault::new(number, step, targets, now_ms);
+
         let (cluster, proxy, others) = (&mut *self.cluster, self.proxy, Others(&self.active, &[]));
         let (own, events) = (&mut active.extent, Vec::new());
         let mut scene = Scene { cluster, proxy, now_ms, own, others, events };
@@ -219,6 +295,9 @@ impl Nemesis<'_> {
     /// Heals the faults whose time is over, unless they linger.
     fn heal_due(&mut self, now_ms: u64) -> io::Result<()> {
         let is_due = |active: &ActiveFault| active.extent.heal_ms <= now_ms;
+        let due = self.active.iter().filter(|active| active.extent.is_written && is_due(active));
+        let written_ms = due.map(|active| self.steps[active.step].heal_ms).max();
+
         for at in 0..self.active.len() {
             if is_due(&self.active[at])
                 && self.call(at, now_ms, |fault, scene| fault.lingers(scene))?
@@ -236,6 +315,11 @@ impl Nemesis<'_> {
                 self.stood_ms += self.now_ms() - before_ms;
             }
             self.heal(at)?;
+        }
+
+        // A slow command that heals must not shorten the wait after it.
+        if let Some(planned_ms) = written_ms {
+            self.postpone(planned_ms, self.now_ms().saturating_sub(now_ms));
         }
         Ok(())
     }

@@ -84,6 +84,8 @@ impl Fault {
     pub(super) fn target(&self) -> Target {
         match self.aim {
             Some(Aim::Nodes(target)) => target,
+            // Outside a written schedule, a user names only one node.
+            Some(Aim::Named(_)) => Target::One,
             _ => self.traits().fixed_target.unwrap_or(Target::All),
         }
     }
@@ -102,11 +104,12 @@ impl Fault {
     pub fn wants_leader(&self) -> bool {
         match self.aim {
             Some(Aim::Links(shape)) => shape.wants_leader(),
+            Some(Aim::Named(named)) => named.needs_leader(),
             _ => self.target() == Target::Leader,
         }
     }
 
-    /// Whether the fault is aimed at the leader itself, and not only placed around it.
+    /// Whether the fault is aimed at the leader itself or at a follower, and not only placed around it.
     pub(super) fn names_leader(&self) -> bool {
         FaultRequest { kind: self.kind, aim: self.aim }.names_leader()
     }
@@ -156,13 +159,15 @@ impl Fault {
     }
 
     /// Of the nodes with which the fault started, those that it takes down or isolates. Empty unless
-    /// it is aimed at a minority.
+    /// it is aimed at a minority, or at named nodes.
     pub fn blocked_minority<'a>(&self, nodes: &'a [NodeId]) -> &'a [NodeId] {
-        if self.traits().blocks == Blocks::Nothing {
+        if self.traits().blocks == Blocks::Nothing || nodes.is_empty() {
             return &[];
         }
         match self.aim {
-            Some(Aim::Nodes(Target::Leader | Target::One | Target::Minority)) => nodes,
+            Some(Aim::Nodes(Target::Leader | Target::One | Target::Minority) | Aim::Named(_)) => {
+                nodes
+            }
             Some(Aim::Links(Shape::Leader | Shape::One)) => &nodes[..1],
             Some(Aim::Links(Shape::Minority)) => &nodes[..Target::Minority.of(nodes.len())],
             _ => &[],
@@ -174,7 +179,9 @@ impl Fault {
         let mut parameters = body.as_object().cloned().unwrap_or_default();
         parameters.remove("name");
         let aim = parameters.remove("target").unwrap_or_else(|| body.clone());
+        let named = aim.as_str().and_then(|text| FaultRequest::aimed(kind, text).ok()?.aim);
         let aim = match kind.aims {
+            _ if named.is_some() => Ok(named),
             Aims::Links => Option::deserialize(aim).map(|aim| aim.map(Aim::Links)),
             _ => Option::deserialize(aim).map(|aim| aim.map(Aim::Nodes)),
         };

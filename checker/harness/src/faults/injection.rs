@@ -34,11 +34,6 @@ pub(super) trait Injection: Any {
         Ok(())
     }
 
-    /// Whether the fault must wait for the end of one of `others`.
-    fn collides(&self, _others: Others<'_>) -> bool {
-        false
-    }
-
     /// Whether no other fault may be active together with this one.
     fn is_exclusive(&self, _controls: Option<&dyn Controls>) -> bool {
         false

@@ -42,6 +42,8 @@ pub struct Row {
     pub limits_rate: bool,
     /// Whether its faults take their nodes away completely, so that others must take over.
     pub needs_failover: bool,
+    /// Whether only one of its faults can be active at a time.
+    pub is_one_at_a_time: bool,
     /// Present if a run with this kind also restarts its nodes before the final reads.
     pub restart: Option<Restart>,
     /// Its weight among the spaced faults of a search. By default 1, or 0 if storms have it.
@@ -149,6 +151,7 @@ impl Row {
             affects_only_messages: false,
             limits_rate: false,
             needs_failover: false,
+            is_one_at_a_time: false,
             restart: None,
             spaced_weight: None,
             is_essential_alone: false,

@@ -4,11 +4,13 @@ use std::collections::BTreeSet;
 use std::fmt::{self, Display};
 use std::str::FromStr;
 
+use quorate_client::wire::NodeId;
 use serde::{Deserialize, Serialize};
 
 use super::aim::{Aim, Shape, Target};
 use super::fault::Fault;
 use super::kind::{Aims, Kind};
+use super::named::{NamedNodes, NodeName};
 use super::schedule::Schedule;
 
 /// A kind of fault, and where it must strike.
@@ -42,9 +44,41 @@ impl FaultRequest {
         fault.kind() == self.kind && (self.aim.is_none() || self.aim == fault.aim)
     }
 
-    /// Whether the request names the leader.
+    /// Whether the request names the leader or a follower, and so is met only while the leader is known.
     pub fn names_leader(self) -> bool {
-        matches!(self.aim, Some(Aim::Nodes(Target::Leader) | Aim::Links(Shape::Leader)))
+        match self.aim {
+            Some(Aim::Named(named)) => named.needs_leader(),
+            aim => matches!(aim, Some(Aim::Nodes(Target::Leader) | Aim::Links(Shape::Leader))),
+        }
+    }
+
+    /// Whether the request names more than one node.
+    pub fn names_several(self) -> bool {
+        matches!(self.aim, Some(Aim::Named(named)) if named.all().len() > 1)
+    }
+
+    /// Fails with the remedy if a cluster of these nodes lacks the named ones.
+    pub fn check_names(self, nodes: &[NodeId]) -> Result<(), String> {
+        let Some(Aim::Named(named)) = self.aim else { return Ok(()) };
+        let names = named.all();
+        for name in names {
+            if let NodeName::Id(node) = name
+                && !nodes.contains(node)
+            {
+                let known = Vec::from_iter(nodes.iter().map(NodeId::to_string)).join(", ");
+                return Err(format!(
+                    "there is no node {node}; name one of {known}, or use more nodes"
+                ));
+            }
+        }
+
+        let followers = names.iter().filter(|name| **name == NodeName::Follower).count();
+        let needs_rest = matches!(self.kind.aims, Aims::Links) && !named.has_sides();
+        let least = (names.len() + usize::from(needs_rest)).max(followers + 1);
+        if nodes.len() < least {
+            return Err(format!("needs at least {least} nodes; name fewer, or use more nodes"));
+        }
+        Ok(())
     }
 }
 
@@ -93,16 +127,41 @@ impl FaultRequest {
         let (name, aim) =
             text.split_once(':').map_or((text, None), |(name, aim)| (name, Some(aim)));
         let kind = kind(name)?;
-        let Some(aim) = aim else { return Ok(kind.into()) };
+        aim.map_or(Ok(kind.into()), |aim| FaultRequest::aimed(kind, aim))
+    }
+
+    /// Parses the aim of a request.
+    pub(super) fn aimed(kind: Kind, text: &str) -> Result<FaultRequest, String> {
         let aims = allowed(kind);
-        match aims.iter().find(|known| known.to_string() == aim) {
-            Some(&aim) => Ok(FaultRequest { kind, aim: Some(aim) }),
-            None if aims.is_empty() => Err(format!("{kind} cannot be aimed; remove \":{aim}\"")),
-            None => {
+        if aims.is_empty() {
+            return Err(format!("{kind} cannot be aimed; remove {text:?}"));
+        }
+        if let Some(&aim) = aims.iter().find(|known| known.to_string() == text) {
+            return Ok(FaultRequest { kind, aim: Some(aim) });
+        }
+
+        let named: NamedNodes = match text.parse() {
+            Ok(named) => named,
+            Err(why) if text.contains([' ', '|']) => return Err(why),
+            Err(_) => {
                 let aims = Vec::from_iter(aims.iter().map(Aim::to_string)).join(", ");
-                Err(format!("expected one of {aims} after \"{kind}:\", found {aim:?}"))
+                return Err(format!(
+                    "expected one of {aims}, follower, or a node such as n2 after {kind}, found {text:?}"
+                ));
+            }
+        };
+        let request = FaultRequest { kind, aim: Some(Aim::Named(named)) };
+        if let Aims::Nodes { allowed, .. } = kind.aims {
+            if named.has_sides() {
+                return Err(String::from(
+                    "only a partition has two sides; list the nodes without `|`",
+                ));
+            }
+            if request.names_several() && !allowed.contains(&Target::All) {
+                return Err(format!("{kind} affects one node at a time; name only one"));
             }
         }
+        Ok(request)
     }
 }
 

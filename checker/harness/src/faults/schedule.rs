@@ -36,6 +36,20 @@ pub struct Step {
     /// In a storm: the event that the fault waits for, from `at_ms` on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trigger: Option<Trigger>,
+    /// Present if a user has written the step.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub line: Option<Line>,
+}
+
+/// The origin of a step in a written schedule. Such a step hits its aim or nothing. If it starts late, all
+/// later starts and heals are as late, so that they keep their order and their distances.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Line {
+    /// From 1.
+    pub number: u32,
+    /// How long the step waits for a leader, if it needs one.
+    pub leader_timeout_ms: u64,
 }
 
 impl Step {

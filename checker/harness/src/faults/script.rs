@@ -10,6 +10,7 @@ use super::draw::Options;
 use super::fault::Fault;
 use super::injection::Blocks;
 use super::kind::{Aims, Kind};
+use super::kinds::pause::{self, PAUSE};
 use super::request::FaultRequest;
 use super::schedule::{Schedule, Step};
 
@@ -17,7 +18,7 @@ use super::schedule::{Schedule, Step};
 pub const GAP_MS: u64 = 1_500;
 
 /// Duration of a fault that stops the whole cluster: nothing more happens while it lasts.
-const SHORT_MS: u64 = 1_000;
+pub(super) const SHORT_MS: u64 = 1_000;
 
 /// The time for which operations can succeed during a fault.
 const WORKING_MS: u64 = 3_000;
@@ -110,6 +111,15 @@ impl Script {
         self.step_of(fault, turn, at_ms)
     }
 
+    /// As [`Script::step`] at the time 0, but a pause does not also cut links.
+    pub(super) fn plain_step(&self, request: FaultRequest, turn: usize) -> Step {
+        let mut step = self.step(request, turn, 0);
+        if step.fault.variant == pause::SUSPEND {
+            step.fault = step.fault.named(PAUSE.name);
+        }
+        step
+    }
+
     /// Returns a step with `fault`. Each `turn` prefers another node.
     pub fn step_of(&self, fault: Fault, turn: usize, at_ms: u64) -> Step {
         let mut order = self.options.nodes.clone();
@@ -117,7 +127,7 @@ impl Script {
         order.rotate_left(turn % self.options.nodes.len());
         let is_short = fault.traits().is_short && !self.durations_ms.contains_key(&fault.kind());
         let lasts_ms = if is_short { SHORT_MS } else { self.long_ms(&fault) };
-        Step { at_ms, heal_ms: at_ms + lasts_ms, fault, order, trigger: None }
+        Step { at_ms, heal_ms: at_ms + lasts_ms, fault, order, trigger: None, line: None }
     }
 
     /// How long `fault` must last so that operations can succeed during it.
@@ -140,6 +150,10 @@ impl Script {
             Some(Aim::Links(shape)) => {
                 matches!(shape, Shape::One | Shape::Leader | Shape::Minority)
             }
+            Some(Aim::Named(named)) => named.spares_majority(
+                self.options.nodes.len(),
+                matches!(request.kind.aims, Aims::Links),
+            ),
             None => true,
         };
         let has_spare_node = survives_minority && self.options.nodes.len() > 2;

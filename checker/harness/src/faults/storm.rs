@@ -398,6 +398,7 @@ impl Storm<'_> {
             fault,
             order,
             trigger: Some(trigger),
+            line: None,
         }
     }
 

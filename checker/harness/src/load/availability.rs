@@ -8,6 +8,7 @@ use quorate_client::wire::NodeId;
 use serde::{Deserialize, Serialize};
 
 use super::Outages;
+use super::stalls::WriteStalls;
 use crate::client::Refusal;
 use crate::workloads::{Completion, Function};
 
@@ -121,6 +122,7 @@ pub(super) struct Tracker {
     /// When each active fault took effect, by its number.
     effective_since: BTreeMap<usize, u64>,
     writes_during: BTreeMap<usize, WritesDuringFault>,
+    pub stalls: WriteStalls,
 }
 
 impl Tracker {
@@ -190,6 +192,12 @@ impl Tracker {
         }
         if reply.is_write {
             self.count_write_during_faults(invoked_ns, now_ns, reply.completion.is_ok());
+        }
+        if reply.is_write && reply.completion.is_ok() {
+            self.stalls.serve_write(reply.node, now_ns);
+        } else {
+            let has_failed = error.is_some() && !(is_answered && reply.function.may_be_refused);
+            self.stalls.complete(process, has_failed, now_ns);
         }
         match error {
             None => self.count_served(invoked_ns, reply),

@@ -20,10 +20,12 @@ mod availability;
 mod background;
 mod outages;
 mod recorder;
+mod stalls;
 mod values;
 
 pub use availability::{Availability, Failures, Outage, Service, WritesDuringFault};
 pub use background::{BACKGROUND_KEYS, BACKGROUND_PROCESSES, Background};
+pub use stalls::{STALL_NS_MIN, WriteStall};
 pub use values::{Padded, Sizes};
 
 pub use outages::{OUTAGE_NS_MIN, Outages};

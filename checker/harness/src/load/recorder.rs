@@ -384,6 +384,7 @@ impl Recorder {
         let time = self.write(&mut records, process.into(), "invoke", function, &value, mark);
         if process < BACKGROUND_PROCESSES {
             records.tracker.invoke(process, time);
+            records.tracker.stalls.invoke(process, !operation.written_keys().is_empty(), time);
         }
     }
 
@@ -515,6 +516,11 @@ impl Recorder {
     /// How well the system has served so far.
     pub fn availability(&self) -> Availability {
         self.records().tracker.availability().clone()
+    }
+
+    /// The stalls of writes until `now_ns`, from the one with the number `first` on.
+    pub fn write_stalls(&self, first: usize, now_ns: u64) -> Vec<super::WriteStall> {
+        self.records().tracker.stalls.since(first, now_ns)
     }
 
     /// The writes during the fault `number`.

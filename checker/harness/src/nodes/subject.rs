@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 use std::{fmt, io};
 
+use quorate_client::wire::NodeId;
 use quorate_lab::internal::budget::Meter;
 
 use super::System;
@@ -74,6 +75,13 @@ pub struct Profile {
     pub serving: Serving,
     /// How long its nodes may take to start; `None` for the usual time.
     pub start_timeout: Option<Duration>,
+}
+
+impl Profile {
+    /// The ids of a new cluster with this number of nodes, ascending.
+    pub fn ids(&self, count: u16) -> Vec<NodeId> {
+        (0..count).map(|at| NodeId(self.first_id.saturating_add(at))).collect()
+    }
 }
 
 /// The nodes of a healthy system that serve requests.

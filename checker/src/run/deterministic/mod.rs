@@ -107,6 +107,11 @@ pub(super) fn perform(
         return Err(FailedRun { error: Error::Stopped, record: None });
     }
 
+    if options.narrates
+        && let Some(record) = seen.as_ref().and_then(|seen| seen.record.as_ref())
+    {
+        record.narration.iter().for_each(quorate_terminal::stdio::print_error);
+    }
     let system_version = seen.as_ref().and_then(|seen| seen.system_version.clone());
     let record = record_of(seen, dir);
     if record.as_ref().is_err_and(|failed| failed.record.is_none()) {

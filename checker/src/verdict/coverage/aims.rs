@@ -2,8 +2,8 @@
 //! a kind, the kill of a follower would make up for that of a leader which is never replaced.
 
 use super::{Gap, OK_MIN, QUORUM_NS_MIN, Remedy};
+use crate::faults::FaultRequest;
 use crate::faults::kinds::kill::KILL;
-use crate::faults::{FaultRequest, Idle};
 use crate::plan::Policy;
 use crate::verdict::record::{InjectedFault, LoadRecord};
 use crate::verdict::rules::AIM_UNTESTED;
@@ -84,12 +84,15 @@ fn request_of(fault: &InjectedFault) -> FaultRequest {
 }
 
 /// Whether a fault has hit its aim, and the system claims to accept writes during it.
-fn is_claimed(fault: &InjectedFault, policy: &Policy) -> bool {
+pub(super) fn is_claimed(fault: &InjectedFault, policy: &Policy) -> bool {
     let request = request_of(fault);
-    let has_effect = fault.record.affected > 0 || request.kind.idle == Idle::Lossless;
+
     let has_hit_aim = fault.found_leader || !request.names_leader();
     let leaves_client_node = policy.client_nodes.iter().any(|node| !fault.minority.contains(node));
-    policy.load.survivable.contains(&request) && has_effect && has_hit_aim && leaves_client_node
+    policy.load.survivable.contains(&request)
+        && fault.has_struck()
+        && has_hit_aim
+        && leaves_client_node
 }
 
 fn is_survived(fault: &InjectedFault) -> bool {

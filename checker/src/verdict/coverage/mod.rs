@@ -13,6 +13,7 @@ use crate::workloads::key_name;
 mod aims;
 mod commands;
 mod kinds;
+mod written;
 
 pub(super) use aims::fault_without_failover;
 pub(crate) use kinds::{absent_function, left_out};
@@ -75,7 +76,9 @@ pub(crate) fn load_gaps(policy: &Policy, load: &LoadRecord) -> Vec<Gap> {
     let mut gaps = Vec::from_iter(few_successes(policy, load));
     // If too few operations succeed at all, that explains every other shortage.
     let has_successes = gaps.is_empty();
-    if !policy.has_fixed_length {
+    if let Some(lines) = &policy.load.written_lines {
+        gaps.extend(written::gaps(lines, policy, load, has_successes));
+    } else if !policy.has_fixed_length {
         if has_successes {
             gaps.extend(aims::gaps(policy, load));
         }

@@ -46,6 +46,7 @@ fn good(fault: Fault) -> InjectedFault {
     record.quorum_ns = SECOND;
     record.affected = 1;
     InjectedFault {
+        has_missed: false,
         found_leader: fault.wants_leader(),
         fault,
         record,

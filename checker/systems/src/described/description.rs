@@ -566,7 +566,8 @@ impl Description {
 }
 
 /// Returns the text of a file as editors save it: in UTF-8 or UTF-16, with any line ends.
-pub(crate) fn decode(bytes: Vec<u8>) -> io::Result<String> {
+#[doc(hidden)]
+pub fn decode(bytes: Vec<u8>) -> io::Result<String> {
     let utf16 = |unit: fn([u8; 2]) -> u16| {
         let units: Vec<u16> = bytes.as_chunks().0.iter().map(|pair| unit(*pair)).collect();
         String::from_utf16(&units).ok()

@@ -59,8 +59,10 @@ use commands::{Failure, Hook, NOT_FOUND};
 pub use description::Source;
 #[doc(hidden)]
 pub use description::VALUE_BYTES_MAX;
+#[doc(hidden)]
+pub use description::decode;
+pub(crate) use description::parse_toml;
 use description::{ClientName, Description};
-pub(crate) use description::{decode, parse_toml};
 pub use new::write_new;
 #[doc(hidden)]
 pub use portable::{Omission, READABLE_BY_ALL, Selection};

@@ -59,6 +59,12 @@ impl Source {
         self.checked().own_kinds().expect("it was checked when it was read")
     }
 
+    /// Whether a fault of the description restarts its node. No other fault may then be active.
+    #[doc(hidden)]
+    pub fn fault_restarts(&self, kind: Kind) -> bool {
+        self.checked().faults.get(kind.name).is_some_and(|fault| fault.restart)
+    }
+
     /// The reason why a run cannot have a fault of the description.
     pub(super) fn own_refusal(
         &self,

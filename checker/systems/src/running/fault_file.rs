@@ -1,6 +1,6 @@
 //! The file of `--faults`: the user's shell commands that break and heal a running cluster.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -54,6 +54,9 @@ pub(super) struct Commands {
     /// The time after which a command is killed.
     #[serde(rename = "timeout", default = "whole::<30>", deserialize_with = "seconds")]
     pub timeout_s: f64,
+    /// A built-in kind, whose name selects this fault in a written schedule.
+    #[serde(default, skip_serializing)]
+    alias: Option<String>,
 }
 
 impl FaultFile {
@@ -107,9 +110,28 @@ impl FaultFile {
         self.faults.iter().filter_map(entry).collect()
     }
 
+    /// Its kinds of faults, by their names and their aliases.
+    pub fn words(&self) -> BTreeMap<String, Kind> {
+        let mut words = BTreeMap::new();
+        for (name, commands) in &self.faults {
+            if let Ok(kind) = own::kind(name) {
+                words.extend(commands.alias.iter().chain([name]).map(|word| (word.clone(), kind)));
+            }
+        }
+        words
+    }
+
     pub(super) fn check(&self) -> Result<(), String> {
+        let mut words = BTreeSet::from_iter(self.faults.keys());
         for (name, commands) in &self.faults {
             own::kind(name).map_err(|why| format!("faults: {why}"))?;
+            if let Some(alias) = &commands.alias
+                && (alias.parse::<Kind>().is_err() || !words.insert(alias))
+            {
+                return Err(format!(
+                    "faults.{name}.alias: expected a built-in kind that no other fault has, such as kill; found {alias:?}"
+                ));
+            }
             if commands.run.trim().is_empty() {
                 return Err(format!("faults.{name}.run is empty; write a shell command"));
             }

@@ -8,7 +8,7 @@ use quorate_lab::internal::Bottleneck;
 
 use super::Target::{All, Leader};
 use super::{
-    Aims, Bag, Blocks, Fault, Injection, Kind, Links, Options, Others, Row, Scene, Supply, Traits,
+    Aims, Bag, Blocks, Fault, Injection, Kind, Links, Options, Row, Scene, Supply, Traits,
 };
 use crate::faults::draw_logarithmic;
 use crate::proxy::Link;
@@ -17,6 +17,7 @@ use crate::proxy::Link;
 pub const BANDWIDTH: Kind = Kind(&Row {
     nodes_min: 2,
     limits_rate: true,
+    is_one_at_a_time: true,
     affects_only_messages: true,
     aims: Aims::revealing(&[All, Leader]),
     draw,
@@ -61,10 +62,6 @@ impl Injection for LimitedLinks {
             return Err(String::from("expected a rate_kbit above 0; a partition cuts links"));
         }
         Ok(())
-    }
-
-    fn collides(&self, others: Others<'_>) -> bool {
-        others.of::<LimitedLinks>().next().is_some()
     }
 
     fn aim(&mut self, scene: &Scene<'_>) -> Links {

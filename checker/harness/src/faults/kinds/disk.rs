@@ -52,6 +52,8 @@ pub const CORRUPT: Kind = Kind(&Row {
 const fn row(name: &'static str) -> Row {
     Row {
         needs: Needs::Disks,
+        // A disk has one counter for each kind.
+        is_one_at_a_time: true,
         variants: &["disk"],
         draw: |kind, options| aimed(options, Fault::new(kind).with(FaultyDisk::of(kind))),
         ..Row::new(name, |fault| match fault.parameters::<FaultyDisk>()? {
@@ -81,12 +83,6 @@ impl Injection for FaultyDisk {
         let is_full = self.fault == DiskFault::Full;
         let blocks = if is_full { Blocks::NodesAndLinks } else { Blocks::Nothing };
         Traits { blocks, ..Traits::default() }
-    }
-
-    /// A fault that waits for a leader can start late, and overlap the next. A disk has one counter for
-    /// each kind, so two faults of one kind must not overlap.
-    fn collides(&self, others: Others<'_>) -> bool {
-        others.of::<FaultyDisk>().any(|(other, _)| other.fault == self.fault)
     }
 
     /// A removed node writes nothing.

@@ -130,6 +130,7 @@ impl Injection for Kill {
         if let Some(controls) = scene.cluster.controls()
             && is_first
             && scene.own.trigger.is_none()
+            && !scene.own.is_written
             && self.kind != MEMORY
             && nodes == scene.working()
             && controls.stop_in_recovery(&nodes, request)?

@@ -3,7 +3,8 @@
 use std::io;
 
 use super::{
-    Aim, Aims, Blocks, Fault, Injection, Kind, Links, Row, Scene, Shape, Traits, cut, in_turn,
+    Aim, Aims, Blocks, Fault, Injection, Kind, Links, Row, Scene, Shape, Traits, cut, cut_off,
+    in_turn,
 };
 use crate::proxy::Link;
 
@@ -19,11 +20,13 @@ pub const PARTITION: Kind = Kind(&Row {
         let shapes: &[Shape] = if options.nodes.len() < 3 { &OF_TWO_NODES } else { &Shape::ALL };
         in_turn(shapes.iter().map(|shape| Fault::new(kind).at(*shape)).collect())
     },
-    ..Row::new("partition", |fault| match fault.aim {
-        Some(Aim::Links(shape)) => {
-            Ok(Box::new(Partition { shape, holds: fault.variant == HOLD, later: None }))
-        }
-        _ => Err(String::from("partition needs a shape")),
+    ..Row::new("partition", |fault| {
+        let shape = match fault.aim {
+            Some(Aim::Links(shape)) => Some(shape),
+            Some(Aim::Named(_)) => None,
+            _ => return Err(String::from("partition needs a shape")),
+        };
+        Ok(Box::new(Partition { shape, holds: fault.variant == HOLD, later: None }))
     })
 });
 
@@ -34,7 +37,8 @@ pub(in crate::faults) const HOLD: &str = "hold";
 const OF_TWO_NODES: [Shape; 3] = [Shape::Leader, Shape::OneWayIn, Shape::OneWayOut];
 
 struct Partition {
-    shape: Shape,
+    /// `None` if the user has named its sides.
+    shape: Option<Shape>,
     holds: bool,
     /// The start of the second phase, and the links that it cuts.
     later: Option<(u64, Vec<Link>)>,
@@ -59,8 +63,9 @@ impl Injection for Partition {
     }
 
     fn aim(&mut self, scene: &Scene<'_>) -> Links {
-        let cuts = self.shape.cuts(&scene.own.order);
-        let Some(first) = self.shape.first_cuts(&scene.own.order) else { return cut(cuts) };
+        let Some(shape) = self.shape else { return cut_off(&scene.own.nodes, &scene.own.opposite) };
+        let cuts = shape.cuts(&scene.own.order);
+        let Some(first) = shape.first_cuts(&scene.own.order) else { return cut(cuts) };
         self.later = Some((scene.now_ms + scene.left_ms() / 3, cuts));
         cut(first)
     }

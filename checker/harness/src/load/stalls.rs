@@ -1,0 +1,97 @@
+//! Notices when writes stop and return, while that happens. Unlike [`Outages`](super::Outages), it does not
+//! wait for an operation to end, and it sees the short stall of an election. No verdict depends on it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use quorate_client::wire::NodeId;
+
+/// Shorter waits are not stalls.
+pub const STALL_NS_MIN: u64 = 100_000_000;
+
+/// A time in which clients tried to write, and no write was served. In nanoseconds since the start of the run.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct WriteStall {
+    /// The invocation of the first operation that failed or had to wait.
+    pub since_ns: u64,
+    /// `None` while it lasts.
+    pub until_ns: Option<u64>,
+    /// The node that has served the next write, if it is known.
+    pub ended_by: Option<NodeId>,
+}
+
+#[derive(Default)]
+pub(super) struct WriteStalls {
+    ended: Vec<WriteStall>,
+    /// The processes that have invoked a write. One that waits for a read cannot write either.
+    writers: BTreeSet<u64>,
+    /// When they invoked their pending operations, if that was after the latest served write.
+    pending: BTreeMap<u64, u64>,
+    /// The earliest such time of an operation that has failed, or was slow.
+    hindered_ns: Option<u64>,
+}
+
+impl WriteStalls {
+    pub fn invoke(&mut self, process: u64, is_write: bool, now_ns: u64) {
+        if is_write {
+            self.writers.insert(process);
+        }
+        if self.writers.contains(&process) {
+            self.pending.insert(process, now_ns);
+        }
+    }
+
+    pub fn serve_write(&mut self, node: Option<NodeId>, now_ns: u64) {
+        if let Some(stall) = self.present(now_ns) {
+            self.ended.push(WriteStall { until_ns: Some(now_ns), ended_by: node, ..stall });
+        }
+        self.pending.clear();
+        self.hindered_ns = None;
+    }
+
+    /// Notes the end of any operation but a served write.
+    pub fn complete(&mut self, process: u64, has_failed: bool, now_ns: u64) {
+        let Some(invoked_ns) = self.pending.remove(&process) else { return };
+        if has_failed || now_ns - invoked_ns >= STALL_NS_MIN {
+            self.hindered_ns = Some(self.hindered_ns.map_or(invoked_ns, |ns| ns.min(invoked_ns)));
+        }
+    }
+
+    /// The stalls from the one with the number `first` on. The last one may still last.
+    pub fn since(&self, first: usize, now_ns: u64) -> Vec<WriteStall> {
+        self.ended.iter().copied().skip(first).chain(self.present(now_ns)).collect()
+    }
+
+    fn present(&self, now_ns: u64) -> Option<WriteStall> {
+        let since_ns = self.pending.values().copied().chain(self.hindered_ns).min()?;
+        let stall = WriteStall { since_ns, until_ns: None, ended_by: None };
+        (now_ns.saturating_sub(since_ns) >= STALL_NS_MIN).then_some(stall)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SECOND: u64 = 1_000_000_000;
+
+    #[test]
+    fn only_a_writer_that_waits_shows_a_stall() {
+        let mut stalls = WriteStalls::default();
+        stalls.invoke(0, true, 0);
+        stalls.invoke(2, true, 0);
+        stalls.serve_write(None, 1);
+        stalls.invoke(1, false, 2);
+        assert_eq!(stalls.since(0, SECOND), [], "a reader and an overtaken write still wait");
+
+        stalls.invoke(0, false, SECOND);
+        let stall = WriteStall { since_ns: SECOND, until_ns: None, ended_by: None };
+        assert_eq!(stalls.since(0, 2 * SECOND), [stall]);
+
+        stalls.complete(0, false, 2 * SECOND);
+        stalls.serve_write(None, 3 * SECOND);
+        assert_eq!(
+            stalls.since(0, 9 * SECOND),
+            [WriteStall { until_ns: Some(3 * SECOND), ..stall }]
+        );
+    }
+}

@@ -1,0 +1,112 @@
+//! The value of `--schedule`: reads the text, and checks it against the system.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{self, IsTerminal, Read};
+use std::path::Path;
+
+use quorate_systems::described::decode;
+use quorate_systems::running::FaultFile;
+use quorate_terminal::stdio;
+
+use super::faults::{check_aim, check_aim_of_own_kind};
+use super::typed;
+use crate::faults::written::{self, LineError, WrittenSchedule};
+use crate::faults::{Kind, kinds};
+use crate::plan::System;
+
+const SIZE_BYTES_MAX: u64 = 1 << 20;
+
+/// The options whose values follow from a schedule, each with what to write there instead.
+pub(super) const REPLACED_OPTIONS: [(&str, &str); 3] = [
+    ("nemesis", "write its faults into the schedule"),
+    ("nemesis-interval", "write `wait` lines"),
+    ("time-limit", "end the schedule with a `wait`"),
+];
+
+/// Reads a file, or standard input for `-`.
+pub(super) fn read(path: &Path) -> Result<String, String> {
+    let name = typed(&path.to_string_lossy());
+    let unreadable =
+        |error| format!("--schedule {name}: {error}; name a text file, or - for standard input");
+    let input: Box<dyn Read> = if path == "-" {
+        if io::stdin().is_terminal() {
+            stdio::print_error("type the schedule, and end it with Ctrl-D");
+        }
+        Box::new(io::stdin())
+    } else {
+        Box::new(File::open(path).map_err(unreadable)?)
+    };
+
+    let mut bytes = Vec::new();
+    input.take(SIZE_BYTES_MAX + 1).read_to_end(&mut bytes).map_err(unreadable)?;
+    if bytes.len() as u64 > SIZE_BYTES_MAX {
+        return Err(format!(
+            "--schedule {name}: it has more than 1 MiB; split it into several runs"
+        ));
+    }
+    decode(bytes).map_err(|error| format!("--schedule {name}: {error}"))
+}
+
+/// If a later command cannot read `path` again, returns the start of a pipeline that prints its `text`.
+pub(super) fn pipeline(path: &Path, text: &str) -> Option<String> {
+    let is_descriptor =
+        ["-", "/dev/stdin", "/dev/fd", "/proc"].iter().any(|name| path.starts_with(name));
+    if path.is_file() && !is_descriptor {
+        return None;
+    }
+    let lines = Vec::from_iter(written::instructions(text).map(|(_, line)| typed(&line)));
+    Some(format!(r"printf '%s\n' {} |", lines.join(" ")))
+}
+
+pub(super) fn parse(text: &str, system: &System) -> Result<WrittenSchedule, String> {
+    let words = match &system.running {
+        Some(cluster) => cluster.faults.words(),
+        None => {
+            let own = system.description.as_ref().map(|source| source.own_kinds());
+            let kinds = kinds::with_own(&own.unwrap_or_default());
+            BTreeMap::from_iter(kinds.into_iter().map(|kind| (kind.name.to_string(), kind)))
+        }
+    };
+    if words.is_empty() {
+        return Err(format!("--schedule: {}", FaultFile::NO_BUILT_IN_FAULTS));
+    }
+
+    let schedule = WrittenSchedule::parse(text, &words).map_err(|error| error.to_string())?;
+    check(&schedule, system).map_err(|error| error.to_string())?;
+    Ok(schedule)
+}
+
+/// The plan checks the rest: whether the system and the machine have each kind.
+fn check(schedule: &WrittenSchedule, system: &System) -> Result<(), LineError> {
+    let ids = system.ids();
+    let finds_leader = system.profile().finds_leader;
+    let mut own = Vec::new();
+    let mut exclusive: Vec<Kind> = Vec::new();
+    if let (Some(source), None) = (&system.description, &system.running) {
+        own = source.own_kinds();
+        exclusive.extend(own.iter().filter(|kind| source.fault_restarts(**kind)));
+    }
+
+    for (position, fault) in schedule.faults.iter().enumerate() {
+        let refuse =
+            |why: String| LineError { line: fault.line, message: format!("{fault}: {why}") };
+        check_aim(fault.request, &ids, finds_leader).map_err(refuse)?;
+        check_aim_of_own_kind(fault.request, &own).map_err(refuse)?;
+
+        let kind = fault.request.kind;
+        for earlier in schedule.active_at(position) {
+            let other = earlier.request.kind;
+            if (kind == other && kind.is_one_at_a_time)
+                || exclusive.contains(&kind)
+                || exclusive.contains(&other)
+            {
+                return Err(refuse(format!(
+                    "it cannot overlap the {other} of line {}; heal that first",
+                    earlier.line
+                )));
+            }
+        }
+    }
+    Ok(())
+}

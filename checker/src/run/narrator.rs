@@ -1,0 +1,198 @@
+//! Describes the course of a written schedule while it runs: its steps, the leaders, and the stalls of writes.
+//! Each line has its time in the history. No verdict depends on these lines.
+
+use std::collections::BTreeMap;
+use std::sync::Mutex;
+
+use quorate_client::wire::NodeId;
+use quorate_lab::internal::lock::lock;
+use quorate_terminal::printable::printable;
+
+use crate::load::{Recorder, STALL_NS_MIN, WriteStall};
+
+/// Lines are held back for this long, so that they can be sorted: a stall shows only after it has lasted.
+const DELAY_NS: u64 = 3 * STALL_NS_MIN;
+
+/// An operation may be invoked this long before the step that stalls it.
+const IN_FLIGHT_NS: u64 = 50_000_000;
+
+pub(super) struct Narrator {
+    /// Whether the lines are for the terminal, and not only for the record.
+    is_printed: bool,
+    has_groups: bool,
+    /// Whether a node that has served a write must lead.
+    only_leader_serves: bool,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    pending: Vec<Event>,
+    lines: Vec<String>,
+    /// For each group, all leaders so far with their ballots, the latest last.
+    leaders: BTreeMap<u64, Vec<(NodeId, String)>>,
+    /// Numbers of the stalls whose start, and whose end, has an event.
+    stalls_started: usize,
+    stalls_ended: usize,
+}
+
+struct Event {
+    time_ns: u64,
+    topic: Topic,
+    text: String,
+}
+
+/// Events with the same time are in this order.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Topic {
+    Step,
+    WritesStop,
+    Leader(NodeId),
+    WritesReturn(Option<NodeId>),
+}
+
+impl Narrator {
+    pub fn new(is_printed: bool, has_groups: bool, only_leader_serves: bool) -> Narrator {
+        Narrator { is_printed, has_groups, only_leader_serves, state: Mutex::default() }
+    }
+
+    pub fn add_step(&self, time_ns: u64, text: String) {
+        lock(&self.state).pending.push(Event { time_ns, topic: Topic::Step, text });
+    }
+
+    /// Notes that a node has started to claim the lead. `ballot` is empty if the system reports none.
+    pub fn add_leader(&self, time_ns: u64, node: NodeId, group: u64, ballot: &str) {
+        let state = &mut *lock(&self.state);
+        let leaders = state.leaders.entry(group).or_default();
+        let leader = (node, ballot.to_string());
+        if leaders.last() == Some(&leader) {
+            return;
+        }
+
+        let group = if self.has_groups { format!(" group {group}") } else { String::new() };
+        let text = if !ballot.is_empty() && leaders.contains(&leader) {
+            format!("{node} still claims to lead{group}, with its old ballot {ballot}")
+        } else {
+            leaders.push(leader);
+            let ballot =
+                if ballot.is_empty() { String::new() } else { format!(", with ballot {ballot}") };
+            format!("{node} leads{group}{ballot}")
+        };
+        state.pending.push(Event { time_ns, topic: Topic::Leader(node), text });
+    }
+
+    /// Returns the lines to print now. Call it often during the load.
+    pub fn poll(&self, recorder: &Recorder) -> Vec<String> {
+        self.advance(recorder, DELAY_NS)
+    }
+
+    /// Returns the remaining lines to print, at the end of the load.
+    pub fn finish(&self, recorder: &Recorder) -> Vec<String> {
+        self.advance(recorder, 0)
+    }
+
+    /// All lines so far.
+    pub fn lines(&self) -> Vec<String> {
+        lock(&self.state).lines.clone()
+    }
+
+    fn advance(&self, recorder: &Recorder, delay_ns: u64) -> Vec<String> {
+        let now_ns = recorder.now_ns();
+        let mut state = lock(&self.state);
+        for stall in recorder.write_stalls(state.stalls_ended, now_ns) {
+            state.add_stall(stall);
+        }
+        if self.only_leader_serves && !self.has_groups {
+            state.date_leaders_by_their_writes();
+        }
+        let lines = state.take_until(now_ns.saturating_sub(delay_ns));
+        if self.is_printed { lines } else { Vec::new() }
+    }
+}
+
+impl State {
+    fn add_stall(&mut self, WriteStall { since_ns, until_ns, ended_by }: WriteStall) {
+        if self.stalls_started == self.stalls_ended {
+            self.stalls_started += 1;
+            let steps = self.pending.iter().filter(|event| event.topic == Topic::Step);
+            let causes = steps
+                .map(|step| step.time_ns)
+                .filter(|time_ns| *time_ns <= since_ns + IN_FLIGHT_NS);
+            let time_ns = causes.fold(since_ns, u64::max);
+            self.pending.push(Event {
+                time_ns,
+                topic: Topic::WritesStop,
+                text: String::from("writes stop"),
+            });
+        }
+        if let Some(time_ns) = until_ns {
+            self.stalls_ended += 1;
+            let text = format!("writes return after {:.2} s", seconds(time_ns - since_ns));
+            self.pending.push(Event { time_ns, topic: Topic::WritesReturn(ended_by), text });
+        }
+    }
+
+    /// The status of a node is read only now and then, so its first write may show earlier that it leads.
+    fn date_leaders_by_their_writes(&mut self) {
+        self.pending.sort_by_key(|event| (event.time_ns, event.topic));
+        for at in 1..self.pending.len() {
+            if let Topic::Leader(node) = self.pending[at].topic
+                && self.pending[at - 1].topic == Topic::WritesReturn(Some(node))
+            {
+                self.pending[at].time_ns = self.pending[at - 1].time_ns;
+            }
+        }
+    }
+
+    fn take_until(&mut self, time_ns: u64) -> Vec<String> {
+        self.pending.sort_by_key(|event| (event.time_ns, event.topic));
+        let count = self.pending.partition_point(|event| event.time_ns <= time_ns);
+        let mut lines = Vec::new();
+        for event in self.pending.drain(..count) {
+            let indent = if event.topic == Topic::Step { "" } else { "  " };
+            lines.push(format!(
+                "{:6.2} s  {indent}{}",
+                seconds(event.time_ns),
+                printable(&event.text)
+            ));
+        }
+        self.lines.extend_from_slice(&lines);
+        lines
+    }
+}
+
+fn seconds(time_ns: u64) -> f64 {
+    time_ns as f64 / 1e9
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const MS: u64 = 1_000_000;
+
+    #[test]
+    fn causes_come_before_their_effects_and_no_line_repeats() {
+        let narrator = Narrator::new(true, false, true);
+        narrator.add_leader(0, NodeId(1), 0, "b1");
+        narrator.add_leader(500 * MS, NodeId(1), 0, "b1");
+        narrator.add_step(1_000 * MS, String::from("pause leader: n1"));
+        narrator.add_leader(1_250 * MS, NodeId(2), 0, "b2");
+        narrator.add_leader(2_000 * MS, NodeId(1), 0, "b1");
+
+        let mut state = lock(&narrator.state);
+        let stall = WriteStall { since_ns: 990 * MS, until_ns: None, ended_by: Some(NodeId(2)) };
+        state.add_stall(stall);
+        state.add_stall(WriteStall { until_ns: Some(1_200 * MS), ..stall });
+        state.date_leaders_by_their_writes();
+        let expected = [
+            "  0.00 s    n1 leads, with ballot b1",
+            "  1.00 s  pause leader: n1",
+            "  1.00 s    writes stop",
+            "  1.20 s    n2 leads, with ballot b2",
+            "  1.20 s    writes return after 0.21 s",
+            "  2.00 s    n1 still claims to lead, with its old ballot b1",
+        ];
+        assert_eq!(state.take_until(u64::MAX), expected);
+    }
+}
