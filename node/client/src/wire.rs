@@ -4,7 +4,7 @@
 //!
 //! A datagram is one packet: a header of 58 bytes, encrypted frames, and a tag of 16. This is format 4.
 //! Format 3 is not encrypted, and lacks the last three fields of the header, probes and notices;
-//! `docs/tasks/upgrading-from-0-1.md` describes who uses which.
+//! `docs/tasks/upgrading.md` describes who uses which.
 //!
 //! | offset | bytes | field |
 //! |---|---|---|

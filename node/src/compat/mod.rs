@@ -1,4 +1,4 @@
-//! The names and types that released programs depend on. `docs/tasks/upgrading-from-early-0-1.md` lists the items for which an
+//! The names and types that released programs depend on. `docs/CHANGELOG.md` lists the items for which an
 //! alias is not enough.
 
 pub mod cli;
