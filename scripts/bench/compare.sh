@@ -1,6 +1,12 @@
 # shellcheck shell=bash disable=SC2154
 # The comparison of bench.sh, which sources this file and sets bin, before, rounds, large_rounds,
 # seconds, store and target.
+# Usage: scripts/bench.sh --compare
+if [ "${BASH_SOURCE[0]}" = "$0" ]; then
+    case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
+    echo "compare.sh is a part of bench.sh; run scripts/bench.sh --compare" >&2
+    exit 254
+fi
 
 warm_up=0.5 keys=10000 many_keys=1000000 small_bytes=32
 # The name in table.jq, the operation, how many are in flight, and the bytes of a value.

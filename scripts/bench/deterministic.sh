@@ -1,6 +1,11 @@
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2154
 # The part of bench.sh that measures deterministic runs. It uses `bin`, `store` and `rounds` of that script.
-# shellcheck disable=SC2154
+# Usage: scripts/bench.sh --deterministic
+if [ "${BASH_SOURCE[0]}" = "$0" ]; then
+    case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
+    echo "deterministic.sh is a part of bench.sh; run scripts/bench.sh --deterministic" >&2
+    exit 254
+fi
 
 timed_run() { # timed_run ARGUMENT...: runs the checker on one core. Prints its seconds
     local TIMEFORMAT=%R code=0

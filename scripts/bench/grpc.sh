@@ -1,5 +1,11 @@
 # shellcheck shell=bash disable=SC2154
 # `bench.sh --etcd`: quorate-etcd beside etcd, with the same generator. Uses the functions of compare.sh.
+# Usage: scripts/bench.sh --etcd
+if [ "${BASH_SOURCE[0]}" = "$0" ]; then
+    case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
+    echo "grpc.sh is a part of bench.sh; run scripts/bench.sh --etcd" >&2
+    exit 254
+fi
 
 watchers=1000 listed_keys=100000 kills=${KILLS:-10}
 

@@ -1,6 +1,12 @@
 # shellcheck shell=bash disable=SC2154
 # `bench.sh --regression`: this build beside the one in BEFORE, through both interfaces. Uses the functions of
 # compare.sh and grpc.sh.
+# Usage: scripts/bench.sh --regression
+if [ "${BASH_SOURCE[0]}" = "$0" ]; then
+    case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
+    echo "regression.sh is a part of bench.sh; run scripts/bench.sh --regression" >&2
+    exit 254
+fi
 
 compare_builds() { # prints the table as Markdown, and each result as JSON on standard error
     local round i system operation systems=(quorate before)

@@ -8,6 +8,7 @@
 #
 # The last line is the verdict. Exit code: 0 passed, 1 failed, 2 could not run.
 set -u
+case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
 
 [ $# = 1 ] || { echo "usage: etcdctl.sh ENDPOINT[,ENDPOINT...]"; exit 2; }
 for program in etcdctl python3; do
