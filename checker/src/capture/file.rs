@@ -24,9 +24,9 @@ const INTERFACES: [(&str, DataLink); 2] = [("network", DataLink::RAW), ("disks",
 
 pub(super) fn write(path: &Path, capture: &Capture) -> io::Result<()> {
     let comment =
-        |gap: &String| SectionHeaderOption::Common(CommonOption::Comment(gap.clone().into()));
+        |note: &String| SectionHeaderOption::Common(CommonOption::Comment(note.clone().into()));
     let section = SectionHeaderBlock {
-        options: capture.gaps.iter().map(comment).collect(),
+        options: capture.notes.iter().map(comment).collect(),
         endianness: Endianness::Little,
         ..Default::default()
     };
@@ -42,14 +42,14 @@ pub(super) fn write(path: &Path, capture: &Capture) -> io::Result<()> {
         writer.write_pcapng_block(interface).map_err(io::Error::other)?;
     }
     for frame in &capture.frames {
+        let option =
+            |comment: String| EnhancedPacketOption::Common(CommonOption::Comment(comment.into()));
         let block = EnhancedPacketBlock {
             interface_id: frame.write.is_some().into(),
             timestamp: Duration::from_nanos(frame.time_ns),
             original_len: frame.bytes.len() as u32,
             data: frame.bytes.as_slice().into(),
-            options: vec![EnhancedPacketOption::Common(CommonOption::Comment(
-                frame.comment().into(),
-            ))],
+            options: frame.comments().into_iter().map(option).collect(),
         };
         writer.write_pcapng_block(block).map_err(io::Error::other)?;
     }
@@ -62,7 +62,7 @@ pub(crate) fn read(dir: &Path) -> Option<Capture> {
     let mut capture = Capture::default();
     if read_frames(file, &mut capture).is_none() {
         let count = capture.frames.len();
-        capture.gaps.push(format!("{FILE} is damaged after frame {count}; replay the run again."));
+        capture.notes.push(format!("{FILE} is damaged after frame {count}; replay the run again."));
     }
     Some(capture)
 }
@@ -70,19 +70,18 @@ pub(crate) fn read(dir: &Path) -> Option<Capture> {
 fn read_frames(file: File, capture: &mut Capture) -> Option<()> {
     let mut reader = PcapNgReader::new(file).ok()?;
     for option in &reader.section().options {
-        if let SectionHeaderOption::Common(CommonOption::Comment(gap)) = option {
-            capture.gaps.push(gap.to_string());
+        if let SectionHeaderOption::Common(CommonOption::Comment(note)) = option {
+            capture.notes.push(note.to_string());
         }
     }
     while let Some(block) = reader.next_block() {
         let (Block::EnhancedPacket(block), _) = block.ok()? else { continue };
-        let Some(EnhancedPacketOption::Common(CommonOption::Comment(comment))) =
-            block.options.first()
-        else {
-            return None;
-        };
+        let comments = Vec::from_iter(block.options.iter().filter_map(|option| match option {
+            EnhancedPacketOption::Common(CommonOption::Comment(comment)) => Some(&**comment),
+            _ => None,
+        }));
         let time_ns = block.timestamp.as_nanos() as u64;
-        capture.frames.push(Frame::with_comment(time_ns, block.data.to_vec(), comment)?);
+        capture.frames.push(Frame::with_comments(time_ns, block.data.to_vec(), &comments)?);
     }
     Some(())
 }
@@ -95,7 +94,7 @@ mod tests {
     #[test]
     fn each_fate_is_read_as_it_was_written_and_damage_is_named() {
         let mut capture =
-            Capture { gaps: vec![String::from("Some are missing.")], frames: Vec::new() };
+            Capture { notes: vec![String::from("Some are missing.")], frames: Vec::new() };
         for (number, (fate, words)) in (0..).zip(FATES) {
             let path = String::from("a, b: \u{1b}c");
             let write =
@@ -109,6 +108,7 @@ mod tests {
                     write,
                     fate,
                     delay_us,
+                    dissection: None,
                 });
             }
         }
@@ -121,6 +121,6 @@ mod tests {
         std::fs::write(&path, &bytes[..bytes.len() - 9]).expect("it can be written");
         let damaged = read(dir.path()).expect("it is there");
         assert_eq!(damaged.frames, capture.frames[..23]);
-        assert!(damaged.gaps[1].contains("damaged after frame 23"), "{:?}", damaged.gaps);
+        assert!(damaged.notes[1].contains("damaged after frame 23"), "{:?}", damaged.notes);
     }
 }

@@ -4,12 +4,18 @@
 //!   interface 0, raw IP    late by 812.000 ms
 //!   interface 1, private   write of n3 at 4096, synced after 1.200 ms: wal/7.log
 //! ```
+//! If the system has words for a packet, these are its second comment, and their importance is the third.
 //! The time of a frame is that at which it was sent or written. Only a copy has the time of its arrival.
 
 use std::fmt::{self, Display};
 
 mod file;
 mod recorder;
+
+use quorate_client::internal::{Dissection, Importance};
+use quorate_lab::internal::Packet;
+
+use crate::nodes::subject::PacketReader;
 
 pub(crate) use file::{FILE, read};
 pub(crate) use recorder::Recorder;
@@ -18,8 +24,8 @@ pub(crate) use recorder::Recorder;
 #[derive(Default, PartialEq, Debug)]
 pub(crate) struct Capture {
     pub frames: Vec<Frame>,
-    /// Sentences about the frames that are missing.
-    pub gaps: Vec<String>,
+    /// Sentences about the frames that are missing, and about the words of packets.
+    pub notes: Vec<String>,
 }
 
 #[derive(Clone, PartialEq, Debug)]
@@ -33,6 +39,8 @@ pub(crate) struct Frame {
     pub fate: Fate,
     /// Microseconds from the sending or the write to its fate; 0 if that has no time.
     pub delay_us: u64,
+    /// The contents of a packet, if its system has words for them.
+    pub dissection: Option<Dissection>,
 }
 
 #[derive(Clone, PartialEq, Debug)]
@@ -82,6 +90,27 @@ const FATES: [(Fate, &str); 12] = [
     (Fate::Lost, "lost by a power loss after "),
 ];
 
+const IMPORTANCES: [(Importance, &str); 3] = [
+    (Importance::Background, "background"),
+    (Importance::Usual, "usual"),
+    (Importance::Notable, "notable"),
+];
+
+/// The words of a packet are cut to this size. A comment of pcapng has less than 64 KiB.
+const WORDS_BYTES_MAX: usize = 32 << 10;
+
+impl Capture {
+    fn dissect(&mut self, reader: &mut dyn PacketReader) {
+        for frame in self.frames.iter_mut().filter(|frame| frame.write.is_none()) {
+            frame.dissection = Packet::parse(&frame.bytes).and_then(|packet| reader.read(&packet));
+            if let Some(Dissection { text, .. }) = &mut frame.dissection {
+                text.truncate(text.floor_char_boundary(WORDS_BYTES_MAX));
+            }
+        }
+        self.notes.push(reader.legend());
+    }
+}
+
 impl Fate {
     /// The fate in words, as in `late by 812.000 ms`.
     pub fn with_delay(self, delay_us: u64) -> impl Display {
@@ -111,6 +140,27 @@ impl Fate {
 }
 
 impl Frame {
+    fn comments(&self) -> Vec<String> {
+        let mut comments = vec![self.comment()];
+        if let Some(Dissection { text, importance }) = &self.dissection {
+            let (_, word) =
+                IMPORTANCES.iter().find(|(other, _)| other == importance).expect("all have a word");
+            comments.extend([text.clone(), word.to_string()]);
+        }
+        comments
+    }
+
+    /// The inverse of [`Frame::comments`]. It ignores further comments, such as a user adds in Wireshark.
+    fn with_comments(time_ns: u64, bytes: Vec<u8>, comments: &[&str]) -> Option<Frame> {
+        let mut frame = Frame::with_comment(time_ns, bytes, comments.first()?)?;
+        if let [_, text, word, ..] = comments
+            && let Some((importance, _)) = IMPORTANCES.iter().find(|(_, other)| other == word)
+        {
+            frame.dissection = Some(Dissection { text: text.to_string(), importance: *importance });
+        }
+        Some(frame)
+    }
+
     fn comment(&self) -> String {
         let fate = self.fate.with_delay(self.delay_us);
         let Some(WriteTarget { node, path, offset }) = self.write.as_deref() else {
@@ -124,7 +174,7 @@ impl Frame {
     fn with_comment(time_ns: u64, bytes: Vec<u8>, comment: &str) -> Option<Frame> {
         let Some(rest) = comment.strip_prefix("write of n") else {
             let (fate, delay_us) = Fate::parse(comment)?;
-            return Some(Frame { time_ns, bytes, write: None, fate, delay_us });
+            return Some(Frame { time_ns, bytes, write: None, fate, delay_us, dissection: None });
         };
         let (place, rest) = rest.split_once(", ")?;
         let (fate, path) = rest.split_once(": ")?;
@@ -134,6 +184,13 @@ impl Frame {
         };
         let write = WriteTarget { node: node.parse().ok()?, path: path.to_string(), offset };
         let (fate, delay_us) = Fate::parse(fate)?;
-        Some(Frame { time_ns, bytes, write: Some(Box::new(write)), fate, delay_us })
+        Some(Frame {
+            time_ns,
+            bytes,
+            write: Some(Box::new(write)),
+            fate,
+            delay_us,
+            dissection: None,
+        })
     }
 }

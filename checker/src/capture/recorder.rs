@@ -9,6 +9,7 @@ use quorate_scheduler::capture::{Event, FileId};
 use quorate_terminal::counted;
 
 use super::{Capture, Fate, Frame, WriteTarget, file};
+use crate::nodes::subject::PacketReader;
 use crate::plan::Plan;
 
 /// The limit of a capture, and what each frame counts beside its bytes.
@@ -94,8 +95,12 @@ impl Recorder {
     }
 
     /// Writes the capture into the directory of the run.
-    pub fn finish(self, dir: &Path) -> io::Result<()> {
-        file::write(&dir.join(file::FILE), &self.into_capture())
+    pub fn finish(self, dir: &Path, reader: Option<Box<dyn PacketReader>>) -> io::Result<()> {
+        let mut capture = self.into_capture();
+        if let Some(mut reader) = reader {
+            capture.dissect(&mut *reader);
+        }
+        file::write(&dir.join(file::FILE), &capture)
     }
 
     fn into_capture(mut self) -> Capture {
@@ -107,29 +112,35 @@ impl Recorder {
         }
 
         let limit = Size(self.size_bytes_max);
-        let mut gaps = Vec::new();
+        let mut notes = Vec::new();
         if self.removed > 0 {
             let first_ns = self.frames.front().map_or(0, |frame| frame.time_ns);
             let first_s =
                 (first_ns as i64 - self.origin_ns.unwrap_or(first_ns) as i64) as f64 / 1e9;
             let count = counted(self.removed, "frame");
-            gaps.push(format!(
+            notes.push(format!(
                 "The capture has reached its limit of {limit}, and lacks {count} before {first_s:.3} s."
             ));
         }
         if self.refused > 0 {
             let count = counted(self.refused, "frame");
-            gaps.push(format!(
+            notes.push(format!(
                 "The capture has reached its limit of {limit}, and lacks {count} after the violation."
             ));
         }
-        Capture { frames: self.frames.into(), gaps }
+        Capture { frames: self.frames.into(), notes }
     }
 
     fn send(&mut self, time_ns: u64, bytes: Vec<u8>) {
         let key = bytes.first_chunk().copied();
-        let number =
-            self.push(Frame { time_ns, bytes, write: None, fate: Fate::Dropped, delay_us: 0 });
+        let number = self.push(Frame {
+            time_ns,
+            bytes,
+            write: None,
+            fate: Fate::Dropped,
+            delay_us: 0,
+            dissection: None,
+        });
         self.packets.extend(key.zip(number));
     }
 
@@ -140,7 +151,14 @@ impl Recorder {
 
         let delay_us = time_ns / 1_000 - frame.time_ns / 1_000;
         if frame.fate != Fate::Dropped {
-            self.push(Frame { time_ns, bytes, write: None, fate: Fate::Copied, delay_us });
+            self.push(Frame {
+                time_ns,
+                bytes,
+                write: None,
+                fate: Fate::Copied,
+                delay_us,
+                dissection: None,
+            });
             return;
         }
         frame.delay_us = delay_us;
@@ -159,8 +177,14 @@ impl Recorder {
             let offset = offset.map(|offset| offset + start);
             let write =
                 Some(Box::new(WriteTarget { node: file.node, path: path.to_string(), offset }));
-            let frame =
-                Frame { time_ns, bytes: part.to_vec(), write, fate: Fate::Unsynced, delay_us: 0 };
+            let frame = Frame {
+                time_ns,
+                bytes: part.to_vec(),
+                write,
+                fate: Fate::Unsynced,
+                delay_us: 0,
+                dissection: None,
+            };
             let Some(number) = self.push(frame) else { continue };
 
             let writes = self.writes.entry(file).or_default();
@@ -311,9 +335,9 @@ mod tests {
             recorder.add(number * MS, Event::Sent, number.to_le_bytes().repeat(5));
         }
         assert_eq!(recorder.packets.len(), 100);
-        let Capture { frames, gaps } = recorder.into_capture();
+        let Capture { frames, notes } = recorder.into_capture();
         assert!(frames.iter().map(|frame| frame.time_ns / MS).eq(401..=500));
-        assert!(gaps[0].ends_with("lacks 400 frames before 0.401 s."), "{gaps:?}");
-        assert!(gaps[1].ends_with("lacks 500 frames after the violation."), "{gaps:?}");
+        assert!(notes[0].ends_with("lacks 400 frames before 0.401 s."), "{notes:?}");
+        assert!(notes[1].ends_with("lacks 500 frames after the violation."), "{notes:?}");
     }
 }

@@ -140,7 +140,9 @@ mod tests {
             let error = Selected::parse(text, &[]).err().expect(text);
             assert!(error.contains(words), "{error}");
         }
-        let check = |text, nodes, finds| Selected::parse(text, &[])?.check_aims(nodes, finds);
+        let check = |text, nodes, finds| {
+            Selected::parse(text, &[])?.check_aims(&Vec::from_iter((1..=nodes).map(NodeId)), finds)
+        };
         assert!(check("kill:leader", 3, false).is_err_and(|why| why.contains("kill:one")));
         assert!(check("partition:bridge", 2, true).is_err());
         assert_eq!(check("kill:leader,partition:bridge", 3, true), Ok(()));

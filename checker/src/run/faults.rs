@@ -113,11 +113,8 @@ impl Faults {
                     String::from("no node is left to hit")
                 };
                 let mut text = format!("{fault}: {targets}");
-                let words = if fault.aim().is_some_and(|aim| aim.to_string() == targets) {
-                    fault.to_string()
-                } else {
-                    text.clone()
-                };
+                let aim = fault.aim().map(|aim| aim.to_string().replace('|', "cut off from"));
+                let words = if aim == Some(targets) { fault.to_string() } else { text.clone() };
                 if let Some(leader) = leader {
                     text = format!("{text}, n{} leads", leader.0);
                 }
@@ -189,10 +186,14 @@ impl Faults {
                         (0, _) => "; the step had no effect",
                         _ => "",
                     };
-                    let words = &self.started[number].words;
+                    let words = if fault.isolates() {
+                        &fault.to_string()
+                    } else {
+                        &self.started[number].words
+                    };
                     narrator.add_step(
                         to.now_ns(),
-                        format!("healed {words}{effect}{}", self.remark_on_quorum(had_quorum)),
+                        format!("heal {words}{effect}{}", self.remark_on_quorum(had_quorum)),
                     );
                 }
             }

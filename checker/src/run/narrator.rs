@@ -11,7 +11,7 @@ use quorate_terminal::printable::printable;
 use crate::load::{Recorder, STALL_NS_MIN, WriteStall};
 
 /// Lines are held back for this long, so that they can be sorted: a stall shows only after it has lasted.
-const DELAY_NS: u64 = 3 * STALL_NS_MIN;
+const DELAY_NS: u64 = 5 * STALL_NS_MIN;
 
 /// An operation may be invoked this long before the step that stalls it.
 const IN_FLIGHT_NS: u64 = 50_000_000;

@@ -6,22 +6,13 @@ use crate::check::Legend;
 use crate::diagram::Event;
 use ::node::protocol::invariants::Observed;
 use ::node::protocol::{Ballot, Envelope, Index, NodeId, Record, Replica, Status, Write};
-use quorate_core::oracle::entry_text;
+use quorate_core::oracle::{MESSAGE_WORDS, entry_text};
 use std::fmt;
 
 /// The words of the models that run the core.
 pub fn legend(bounds: &Bounds) -> Legend {
-    let mut legend = vec![
-        ("n1 -> n2", "a message arrives; one that you never choose is lost"),
-        ("b2.1", "a ballot: round 2, led by n1; b- is none"),
-        ("prepare", "a new leader requests the logs of a majority"),
-        ("promise", "a node will follow no lower ballot"),
-        ("accept", "the leader sends entries; accept-sync offers its whole log"),
-        ("decide", "final: a majority has accepted. Followers learn it later"),
-        ("0..2 [a, b]", "the entries a and b, at positions 0 and 1; ..2 is all before 2"),
-        ("pull", "a node requests entries that it lacks; hello reports its log"),
-        ("under, of", "the ballot in which a log was accepted"),
-    ];
+    let mut legend = vec![("n1 -> n2", "a message arrives; one that you never choose is lost")];
+    legend.extend(MESSAGE_WORDS);
     if bounds.snapshot_every > 0 {
         legend.push(("first", "the start of a log; a snapshot has the entries before it"));
     }

@@ -10,6 +10,7 @@ pub use crate::config::hosts::{
 pub use crate::config::secret::Holder;
 pub use crate::loopback::{free_addresses, free_ports, private_ip};
 pub use crate::wire::client::members_digest;
+pub use crate::wire::dissector::{Dissection, Dissector, Importance};
 pub use crate::wire::format::{ClusterId, Format};
 pub use crate::wire::frame::OwnedFrame;
 pub use crate::wire::greeting::{DUPLICATE, Greeting, Probe};
@@ -22,6 +23,7 @@ pub use crate::wire::repair::Missing;
 pub use crate::wire::stream::Stream;
 pub use crate::wire::token::challenge_in;
 pub use crate::wire::votes::votes_in;
+pub use quorate_core::oracle::MESSAGE_WORDS;
 /// The status of a node.
 pub mod status {
     pub use crate::status::*;

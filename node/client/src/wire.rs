@@ -140,6 +140,7 @@
 
 mod cipher;
 pub(crate) mod client;
+pub(crate) mod dissector;
 mod drops;
 pub(crate) mod format;
 pub(crate) mod frame;

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_client::wire::NodeId;
 
 /// Shorter waits are not stalls.
-pub const STALL_NS_MIN: u64 = 100_000_000;
+pub const STALL_NS_MIN: u64 = 60_000_000;
 
 /// A time in which clients tried to write, and no write was served. In nanoseconds since the start of the run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -28,6 +28,8 @@ pub(super) struct WriteStalls {
     pending: BTreeMap<u64, u64>,
     /// The earliest such time of an operation that has failed, or was slow.
     hindered_ns: Option<u64>,
+    /// Before the first write, the system only starts.
+    has_written: bool,
 }
 
 impl WriteStalls {
@@ -35,7 +37,7 @@ impl WriteStalls {
         if is_write {
             self.writers.insert(process);
         }
-        if self.writers.contains(&process) {
+        if self.has_written && self.writers.contains(&process) {
             self.pending.insert(process, now_ns);
         }
     }
@@ -44,6 +46,7 @@ impl WriteStalls {
         if let Some(stall) = self.present(now_ns) {
             self.ended.push(WriteStall { until_ns: Some(now_ns), ended_by: node, ..stall });
         }
+        self.has_written = true;
         self.pending.clear();
         self.hindered_ns = None;
     }
@@ -77,6 +80,9 @@ mod tests {
     #[test]
     fn only_a_writer_that_waits_shows_a_stall() {
         let mut stalls = WriteStalls::default();
+        stalls.invoke(0, true, 0);
+        assert_eq!(stalls.since(0, SECOND), [], "the system still starts");
+        stalls.serve_write(None, 0);
         stalls.invoke(0, true, 0);
         stalls.invoke(2, true, 0);
         stalls.serve_write(None, 1);

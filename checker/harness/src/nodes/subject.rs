@@ -1,11 +1,13 @@
 //! A system under test before it starts: what it offers, which faults it refuses, and how to install it.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 use std::{fmt, io};
 
+use quorate_client::internal::Dissection;
 use quorate_client::wire::NodeId;
+use quorate_lab::internal::Packet;
 use quorate_lab::internal::budget::Meter;
 
 use super::System;
@@ -32,6 +34,21 @@ pub trait Subject {
     /// Creates the network and writes the files of all nodes. Starts no node. Call it only from the
     /// main thread; see [`sandbox::enter`](crate::sandbox::enter).
     fn install(&self, site: &Site) -> Result<(Box<dyn System>, Proxy), Error>;
+
+    /// Returns the reader for the packets of a finished run, if the checker knows the system's protocol.
+    /// `dir`: that of its [`Site`].
+    fn packet_reader(&self, _dir: &Path) -> Option<Box<dyn PacketReader>> {
+        None
+    }
+}
+
+/// Puts the recorded packets of a run into words.
+pub trait PacketReader {
+    /// Call it in the order in which the packets were sent. `None` for a packet of another protocol.
+    fn read(&mut self, packet: &Packet<'_>) -> Option<Dissection>;
+
+    /// Sentences that explain its words.
+    fn legend(&self) -> String;
 }
 
 /// The properties of a system on which a run depends.

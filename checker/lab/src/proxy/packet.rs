@@ -21,6 +21,8 @@ pub struct Packet<'a> {
     pub to: SocketAddrV4,
     /// The bytes of the sending program.
     pub payload: &'a [u8],
+    /// Whether it is of UDP.
+    pub is_datagram: bool,
     /// What the packet does to its TCP connection, in words.
     pub change: Option<&'static str>,
 }
@@ -48,6 +50,7 @@ impl Packet<'_> {
         };
         let port = |at: usize| Some(u16::from_be_bytes(*segment.get(at..)?.first_chunk()?));
         Some(Packet {
+            is_datagram: bytes[9] == UDP,
             from: SocketAddrV4::new(source(bytes)?, port(0)?),
             to: SocketAddrV4::new(to, port(2)?),
             payload: segment.get(header_bytes..)?,

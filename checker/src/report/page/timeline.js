@@ -233,7 +233,7 @@ function showTimeline(drawing) {
   const after = (kind) => lines.slice(lines.indexOf(chosen) + 1).find(isKind(kind));
   const atFocus = (line) => line.kind === "finding" && line.us === drawing.focus_us;
   // The cause of an outage may follow its start.
-  const focusShare = drawing.is_outage ? 0.3 : 0.85;
+  const focusShare = drawing.looks_ahead ? 0.15 : 0.85;
   const JUMPS = {
     focus: () => jumpTo(lines.findLast(atFocus) ?? lastUntil(drawing.focus_us), focusShare),
     "finding-before": () => jumpTo(before("finding"), 0.5),

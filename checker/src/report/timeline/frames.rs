@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
+use quorate_client::internal::Dissection;
 use quorate_lab::internal::Packet;
 
 use super::{CLIENTS, Kind, Row, Timeline};
@@ -17,7 +18,9 @@ impl Timeline {
         let columns: BTreeMap<Ipv4Addr, usize> = nodes.zip(CLIENTS + 1..).collect();
         let column = |address: SocketAddrV4| columns.get(address.ip()).copied().or(Some(CLIENTS));
 
-        for (number, Frame { time_ns, bytes, write, fate, delay_us }) in (1..).zip(capture.frames) {
+        for (number, Frame { time_ns, bytes, write, fate, delay_us, dissection }) in
+            (1..).zip(capture.frames)
+        {
             let time_ns = time_ns as i64 - origin_ns;
             let fate = Some((fate, delay_us));
             if let Some(write) = write {
@@ -33,10 +36,25 @@ impl Timeline {
                 continue;
             }
 
-            let Some(Packet { from, to, payload, change }) = Packet::parse(&bytes) else {
+            let Some(Packet { from, to, payload, change, .. }) = Packet::parse(&bytes) else {
                 continue;
             };
             let ports = format!("{}>{}", from.port(), to.port());
+            if let Some(Dissection { text: words, importance }) = dissection {
+                let mut row = Row::new(time_ns, Kind::Message, column(from), format!("#{number}"));
+                row.to = column(to);
+                if row.has_client() {
+                    // Only its port distinguishes a client from the others.
+                    row.text += &format!(" {ports}");
+                }
+                self.add_message(Row {
+                    fate,
+                    payload: words.into_bytes(),
+                    importance: Some(importance),
+                    ..row
+                });
+                continue;
+            }
             let text = match change {
                 Some(change) => format!("#{number} {ports} {change}"),
                 // Only an acknowledgement of TCP.
@@ -46,6 +64,6 @@ impl Timeline {
             let row = Row::new(time_ns, Kind::Message, column(from), text);
             self.add_message(Row { to: column(to), fate, payload: payload.to_vec(), ..row });
         }
-        self.notes.extend(capture.gaps);
+        self.notes.extend(capture.notes);
     }
 }

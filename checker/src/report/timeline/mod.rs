@@ -7,6 +7,8 @@
 //!   capture, journal ─┘                                        └─► the page       those that fit
 //! ```
 
+use quorate_client::internal::Importance;
+
 use std::path::Path;
 use std::time::UNIX_EPOCH;
 
@@ -42,6 +44,7 @@ pub(super) struct Timeline {
     /// Ascending by time.
     rows: Vec<Row>,
     /// The time of the failure, and the start of its outage if it is one. The page opens at the earlier one.
+    /// A valid run has its first fault in place of a failure.
     focus_ns: i64,
     outage_ns: Option<i64>,
     /// The values of the counterexample; at most as many as [`Row::values`] has bits.
@@ -49,6 +52,7 @@ pub(super) struct Timeline {
     /// Sentences about what the rows lack.
     notes: Vec<String>,
     has_messages: bool,
+    is_valid: bool,
     payloads: Payloads,
 }
 
@@ -65,7 +69,10 @@ struct Row {
     text: String,
     /// Of a message or a write: its fate, and the delay of that in microseconds.
     fate: Option<(Fate, u64)>,
+    /// The bytes, or the words that the system has for them.
     payload: Vec<u8>,
+    /// Present if the payload is in words.
+    importance: Option<Importance>,
     /// One bit for each of [`Timeline::values`] that it contains.
     values: u8,
     /// Whether the page folds it.
@@ -106,15 +113,17 @@ impl Timeline {
             _ => None,
         };
         let failure_ns = violation_ns.or(contents.results.failure_ns()).unwrap_or(contents.end_ns);
+        let first_fault_ns = contents.results.faults.first().map_or(0, |fault| fault.started);
         let nodes = contents.test.ids().into_iter().map(|id| format!("n{}", id.0));
         let mut timeline = Timeline {
             columns: Columns([String::from("clients")].into_iter().chain(nodes).collect()),
             rows: Vec::new(),
-            focus_ns: if is_valid { 0 } else { failure_ns as i64 },
+            focus_ns: if is_valid { first_fault_ns as i64 } else { failure_ns as i64 },
             outage_ns: outage_ns.map(|time_ns| time_ns as i64),
             values: Vec::new(),
             notes: Vec::new(),
             has_messages,
+            is_valid,
             payloads,
         };
 
@@ -186,6 +195,7 @@ impl Row {
             text,
             fate: None,
             payload: Vec::new(),
+            importance: None,
             values: 0,
             is_routine: false,
         }

@@ -2,7 +2,10 @@
 //!
 //! Rows have the same *shape* if they differ only in their numbers. A frequent shape, such as a heartbeat, is
 //! shown once on each link after each fault, because that shows who talks to whom. A rare one is shown more
-//! often, and so is each message on which its receiver may have acted.
+//! often, and so is each message on which its receiver may have acted. If the system has words for its
+//! messages, it also says which are always routine, and which only if they repeat word for word.
+
+use quorate_client::internal::Importance;
 
 use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -61,7 +64,11 @@ fn show_recoveries(rows: &mut [Row], kills: Vec<(i64, Option<usize>)>) {
 fn show_possible_causes(rows: &mut [Row]) {
     // The receiver, the time and the row of each arrival between nodes.
     let mut arrivals = Vec::new();
-    for (at, row) in rows.iter().enumerate().filter(|(_, row)| !row.has_client()) {
+    for (at, row) in rows
+        .iter()
+        .enumerate()
+        .filter(|(_, row)| !row.has_client() && row.importance != Some(Importance::Background))
+    {
         let time_ns = match (row.kind, row.fate) {
             (Kind::Arrival, _) | (_, Some((Fate::Copied, _))) => row.time_ns,
             (_, Some((Fate::Delivered | Fate::Damaged, delay_us))) => {
@@ -110,18 +117,33 @@ fn mark_repetitions(rows: &mut [Row]) {
         if matches!(row.kind, Kind::Fault | Kind::Violation | Kind::Claim) {
             continue;
         }
-        let shape_or_values = if row.values == 0 { shape } else { row.values.into() };
-        let count =
-            seen.entry((row.kind, row.from, row.to, row.fate(), shape_or_values)).or_insert(0);
+        let is_notable = row.importance == Some(Importance::Notable);
+        let shape_or_values = if row.values == 0 || is_notable { shape } else { row.values.into() };
+        let count = seen
+            .entry((row.kind, row.from, row.to, row.fate(), shape_or_values, is_notable))
+            .or_insert(0);
         *count += 1;
 
         row.is_routine = match row.kind {
+            _ if is_notable => *count > 1,
+            _ if row.importance == Some(Importance::Background)
+                && row.fate() != Some(Fate::Damaged) =>
+            {
+                true
+            }
             _ if row.values != 0 => *count > VALUE_ROWS_MAX && !is_unsafe(row),
             Kind::Write => !is_unsafe(row) || *count > 1,
             _ if row.has_client() => true,
             Kind::Message | Kind::Arrival if *count > RARE_ROWS_ON_LINK => true,
             _ => *count > 1 && counts[&shape] > rare_max,
         };
+
+        if is_notable && !row.is_routine && !row.has_client() {
+            // The first messages after an election show what it has changed.
+            seen.retain(|(_, from, to, _, _, was_notable), _| {
+                *was_notable || (*from, *to) != (row.from, row.to)
+            });
+        }
     }
 }
 
@@ -134,6 +156,10 @@ fn shape(row: &Row) -> u64 {
     let mut hasher = DefaultHasher::new();
     if matches!(row.kind, Kind::Log | Kind::Write) || row.payload.is_empty() {
         words(row.text.as_bytes()).for_each(|word| word.hash(&mut hasher));
+    } else if row.importance == Some(Importance::Notable) {
+        row.payload.hash(&mut hasher);
+    } else if row.importance.is_some() {
+        words(&row.payload).next().hash(&mut hasher);
     } else if payload::is_text(&row.payload) {
         let letters = words(&row.payload).flatten().take(SHAPE_LETTERS);
         letters.for_each(|letter| letter.hash(&mut hasher));

@@ -37,7 +37,8 @@ pub(in crate::report) struct View {
 pub(in crate::report) struct Drawing {
     columns: Vec<String>,
     focus_us: i64,
-    is_outage: bool,
+    /// Whether the rows after the focus matter more than those before it.
+    looks_ahead: bool,
     values: Vec<String>,
     /// The command that replays the run, if `--stop-at` works for it.
     replay: Option<String>,
@@ -126,7 +127,7 @@ impl Timeline {
         Drawing {
             columns: self.columns.0.clone(),
             focus_us: self.outage_ns.unwrap_or(self.focus_ns) / 1_000,
-            is_outage: self.outage_ns.is_some(),
+            looks_ahead: self.outage_ns.is_some() || self.is_valid,
             values: self.values.clone(),
             replay: None,
             stops: stops.collect(),
@@ -154,7 +155,10 @@ impl Timeline {
     /// nearest to one of these.
     fn fitting_rows(&self) -> BTreeMap<usize, DrawnRow> {
         let is_central = |row: &Row| matches!(row.kind, Kind::Fault | Kind::Violation);
-        let events = self.rows.iter().filter(|row| is_central(row) && row.time_ns <= self.focus_ns);
+        let events = self
+            .rows
+            .iter()
+            .filter(|row| is_central(row) && (self.is_valid || row.time_ns <= self.focus_ns));
         let moments = BTreeSet::from_iter(events.map(|row| row.time_ns).chain([self.focus_ns]));
         let rank = |row: &Row| {
             let next =

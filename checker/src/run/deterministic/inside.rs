@@ -129,6 +129,7 @@ fn run(line: &ScheduleLine) -> io::Result<Ended> {
     let plan = line.dir.is_some().then(read_plan).transpose()?;
     isolation::prepare()
         .map_err(|error| io::Error::other(crate::sandbox::Error::Namespaces(error).to_string()))?;
+    let subject = plan.as_ref().map(Plan::subject);
     let recorder = Rc::new(RefCell::new(None));
     if let Some((plan, dir)) = plan.zip(line.dir.as_deref()) {
         if line.capture {
@@ -162,8 +163,9 @@ fn run(line: &ScheduleLine) -> io::Result<Ended> {
         {
             copy(&inside.join(name), &dir.join(name)).map_err(located(dir))?;
         }
+        let reader = || subject?.packet_reader(&RunDir::at(inside).nodes());
         // The verdict stands without a capture.
-        if let Some(Err(error)) = recorder.take().map(|recorder| recorder.finish(dir)) {
+        if let Some(Err(error)) = recorder.take().map(|recorder| recorder.finish(dir, reader())) {
             stdio::print_error(format_args!("checker: the capture is incomplete: {error}"));
         }
     }

@@ -1,5 +1,7 @@
 //! A description as the subject of a run.
 
+use std::path::Path;
+
 use super::{Described, Source};
 use crate::faults::kinds::links::DUPLICATE;
 use crate::faults::{Clock, Kind, Needs};
@@ -7,7 +9,7 @@ use crate::maelstrom::Maelstrom;
 use crate::nodes::System;
 use crate::proxy::Proxy;
 use crate::quorate::member_refusal;
-use crate::subject::{Error, Profile, Serving, Site, Subject};
+use crate::subject::{Error, PacketReader, Profile, Serving, Site, Subject};
 use crate::workloads::Workload;
 
 impl Subject for Source {
@@ -67,6 +69,11 @@ impl Subject for Source {
         refusal.or_else(|| {
             (kind.needs == Needs::Commands).then(|| self.own_refusal(kind, workload, nodes))?
         })
+    }
+
+    fn packet_reader(&self, dir: &Path) -> Option<Box<dyn PacketReader>> {
+        self.checked().quorate.as_ref()?;
+        crate::quorate::packets::reader(dir)
     }
 
     fn install(&self, site: &Site) -> Result<(Box<dyn System>, Proxy), Error> {

@@ -13,7 +13,7 @@ use crate::faults::{Clock, Kind, Needs};
 use crate::nodes::{self, System};
 use crate::proxy::{Endpoint, Proxy};
 use crate::sandbox;
-use crate::subject::{Error, Profile, Serving, Site, Subject};
+use crate::subject::{Error, PacketReader, Profile, Serving, Site, Subject};
 use crate::workloads::{Workload, counter::COUNTER, register::REGISTER};
 use quorate_lab::internal::Secrets;
 
@@ -114,6 +114,10 @@ impl Subject for LocalCluster {
             _ => None,
         };
         refusal.map(String::from)
+    }
+
+    fn packet_reader(&self, dir: &Path) -> Option<Box<dyn PacketReader>> {
+        super::packets::reader(dir)
     }
 
     fn install(&self, site: &Site) -> Result<(Box<dyn System>, Proxy), Error> {

@@ -25,6 +25,7 @@ mod client;
 mod files;
 mod local;
 mod operator;
+pub(crate) mod packets;
 pub(crate) mod running;
 mod status_client;
 

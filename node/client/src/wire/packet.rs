@@ -172,6 +172,11 @@ impl<'a> Unopened<'a> {
         Reader(datagram.get(6..)?).node().ok()
     }
 
+    /// Returns the destination in the header of a datagram.
+    pub fn claimed_destination(datagram: &[u8]) -> Option<NodeId> {
+        Reader(datagram.get(8..)?).node().ok()
+    }
+
     /// Whether this packet of format 3 was made with the secret of `keys`.
     pub fn has_tag_of(&self, keys: &Keys) -> bool {
         let (sealed, tag) = self.datagram.split_last_chunk().expect("there is a tag");

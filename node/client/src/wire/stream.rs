@@ -20,7 +20,7 @@
 //! makes acknowledgements rarer instead.
 
 mod congestion;
-mod frames;
+pub(super) mod frames;
 mod queueing;
 mod receiver;
 mod return_path;

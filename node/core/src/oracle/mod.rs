@@ -49,7 +49,7 @@ use requests::Requests;
 
 pub use decisions::Decided;
 pub use events::Events;
-pub use text::{EntryText, entry_text, replica_text};
+pub use text::{EntryText, MESSAGE_WORDS, entry_text, replica_text};
 
 const DISK_MATCHES: &str = "a synced disk has the promise and the log of its replica";
 const MESSAGE_IS_TRUE: &str = "a message states the log and the promise of its sender";

@@ -8,6 +8,18 @@ use crate::kv::mvcc::{self, Operation};
 use crate::kv::{Command, Store};
 use crate::protocol::{Replica, Roster, StateMachine, Status};
 
+/// The words in the text of messages, with their meanings.
+pub const MESSAGE_WORDS: [(&str, &str); 8] = [
+    ("b2.1", "a ballot: round 2, led by n1; b- is none"),
+    ("prepare", "a new leader requests the logs of a majority"),
+    ("promise", "a node will follow no lower ballot"),
+    ("accept", "the leader sends entries; accept-sync offers its whole log"),
+    ("decide", "final: a majority has accepted. Followers learn it later"),
+    ("0..2 [a, b]", "the entries a and b, at positions 0 and 1; ..2 is all before 2"),
+    ("pull", "a node requests entries that it lacks; hello reports its log"),
+    ("under, of", "the ballot in which a log was accepted"),
+];
+
 /// A state machine whose entries can be printed.
 pub trait EntryText: StateMachine {
     /// Formats a command of this machine; none for other bytes.
