@@ -9,7 +9,9 @@ mod words;
 
 use std::ffi::OsString;
 use std::io::{self, BufRead, IsTerminal, Read, Write};
+use std::sync::LazyLock;
 
+use clap::CommandFactory;
 use node::internal::{BAD_ARGUMENTS, KvOptions};
 use rustyline::Editor;
 use rustyline::error::ReadlineError;
@@ -152,7 +154,8 @@ impl Kv {
     }
 
     /// Runs one command, which has the same grammar as the command line.
-    fn step(&mut self, command: Vec<OsString>, json: bool) -> Result<Step, Stop> {
+    fn step(&mut self, mut command: Vec<OsString>, json: bool) -> Result<Step, Stop> {
+        lower_names(&mut command);
         let done = Step::Ran(Exit::Code(OK), json);
         match &command[..] {
             [word] if word == "exit" || word == "quit" => return Ok(Step::Quit),
@@ -182,6 +185,24 @@ impl Kv {
             }
             Err(error) => invalid(error.to_string().trim_start_matches("error: ")),
         })
+    }
+}
+
+/// Puts the name of a command into small letters, as in `MEMBER LIST`. Keys and values keep their case.
+fn lower_names(command: &mut [OsString]) {
+    static PROGRAM: LazyLock<clap::Command> = LazyLock::new(KvLine::command);
+
+    let mut parent = &*PROGRAM;
+    for word in command.iter_mut().filter(|word| *word != "--json") {
+        if !parent.has_subcommands() || word.as_encoded_bytes().starts_with(b"-") {
+            return;
+        }
+        word.make_ascii_lowercase();
+        match parent.find_subcommand(&*word) {
+            Some(inner) => parent = inner,
+            None if word == "help" => {}
+            None => return,
+        }
     }
 }
 

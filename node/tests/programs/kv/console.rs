@@ -22,6 +22,15 @@ fn piped_values_are_stored_as_a_shell_would_pass_them() {
 }
 
 #[test]
+fn commands_ignore_letter_case_but_keys_and_values_do_not() {
+    let dir = cluster(1);
+    let _node = serving(dir.path());
+    let script = b"PUT A aValue\nput a GET\nGet A\nGET a\nMEMBER List\nEXIT\nnot run";
+    let (code, printed, error) = fed(kv(dir.path(), &[]), script);
+    assert!(code == Some(0) && printed.starts_with("ok\nok\naValue\nGET\n"), "{printed}{error}");
+}
+
+#[test]
 fn piped_commands_stop_at_the_first_error_with_its_code() {
     let dir = cluster(1);
     let node = serving(dir.path());

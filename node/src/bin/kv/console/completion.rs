@@ -39,7 +39,7 @@ fn candidates(earlier: &str, word: &str) -> Vec<String> {
     let program = KvLine::command();
     let mut command = &program;
     for name in earlier.split_whitespace() {
-        command = command.find_subcommand(name).unwrap_or(command);
+        command = command.find_subcommand(name.to_lowercase()).unwrap_or(command);
     }
 
     let mut names: Vec<String> =
@@ -50,7 +50,7 @@ fn candidates(earlier: &str, word: &str) -> Vec<String> {
         let options = command.get_arguments().filter_map(clap::Arg::get_long).chain(["json"]);
         names.extend(options.map(|name| format!("--{name}")));
     }
-    names.retain(|name| name.starts_with(word));
+    names.retain(|name| name.starts_with(&word.to_lowercase()));
     names
 }
 
