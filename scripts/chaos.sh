@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
-# Runs the checker several times on clusters with faults, and prints a table of the results.
-# Usage: chaos.sh KIND, where KIND is one of
+# Runs the checker on clusters with faults, and prints a table of the results. See docs/tasks/chaos.md.
+# Usage: chaos.sh FAULTS [SYSTEM] [OPTIONS OF checker run], where FAULTS is one of
+#   FILE...         Schedules, such as those in scripts/schedules; or - for standard input. One run for each.
+#   KIND,KIND...    A value of --nemesis, such as kill:leader,loss. One run of 30 seconds.
 #   kill            Kills nodes: the leader, others, a minority, voters, all at once. 3 minutes.
 #   pause           Pauses nodes, some of them isolated meanwhile, like a virtual machine during a
 #                   migration. Also runs their clocks too fast or too slow. 3 minutes.
@@ -20,6 +22,7 @@
 #   deterministic [MINUTES]
 #                   Long runs of quorate-node and quorate-etcd in virtual time, with --nemesis all, on all
 #                   cores; by default for 20 minutes. Each finding repeats exactly.
+# Your options replace those of the script, as in: chaos.sh kill --nodes 5
 # Environment:
 #   BIN           directory with installed programs. By default the script builds them: as demo.sh does, and
 #                 with optimisation for all, soak, search and deterministic
@@ -30,22 +33,54 @@
 # the others. The table shows the results so far. Exits with the worst exit code of all runs.
 set -euo pipefail
 case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
-[[ $* =~ ^(kill|pause|partition|network|member|all|(soak|search|deterministic)( [1-9][0-9]*)?)$ ]] || {
-    echo "chaos.sh: unexpected arguments '$*'; usage: chaos.sh kill|pause|partition|network|member|all, or soak|search|deterministic [MINUTES]" >&2
-    exit 254
-}
-[[ ${BIN:-/} == /* ]] || BIN=$PWD/$BIN
-cd "$(dirname "$0")/.."
 
 refuse() {
     echo "chaos.sh: $*" >&2
     exit 254
 }
+usage='usage: chaos.sh FILE...|KIND,...|kill|pause|partition|network|member|all [OPTIONS], or soak|search|deterministic [MINUTES] [OPTIONS]'
+schedules=() minutes=
+case ${1-} in
+    kill | pause | partition | network | member | all) mode=$1 && shift ;;
+    soak | search | deterministic)
+        mode=$1 && shift
+        [[ ! ${1-} =~ ^[1-9][0-9]*$ ]] || { minutes=$1 && shift; }
+        ;;
+    '' | -?*) refuse "name the faults first; $usage" ;;
+    *)
+        mode=schedule
+        while [[ ${1-} == - || (-e ${1-} && ! -d $1 && $1 != *.toml) ]]; do schedules+=("$1") && shift; done
+        if [ ${#schedules[@]} -eq 0 ]; then
+            [[ $1 =~ ^[a-z0-9:,\ -]+$ ]] || refuse "${1@Q} is neither a schedule nor a list of faults; $usage"
+            mode=list kinds=$1 && shift
+        fi
+        ;;
+esac
+
+# The script itself uses these two options. The checker gets the others.
+options=() store= system=
+[[ ${1:--} == -* ]] || system=$1
+[[ ! $system =~ ^[0-9.]+[a-z]?$ ]] || refuse "unexpected ${system@Q}; $usage"
+while [ $# -gt 0 ]; do
+    case $1 in
+        --seed=* | --store=*) set -- "${1%%=*}" "${1#*=}" "${@:2}" ;;
+        --seed | --store)
+            [ -n "${2-}" ] || refuse "$1 needs a value"
+            if [ "$1" = --seed ]; then SEED=$2; else store=$2; fi
+            shift 2
+            ;;
+        *) options+=("$1") && shift ;;
+    esac
+done
+
+[[ ${BIN:-/} == /* ]] || BIN=$PWD/$BIN
+caller=$PWD
+cd "$(dirname "$0")/.."
 [[ ${SEED:-1} =~ ^(0|[1-9][0-9]*)$ ]] || refuse "SEED is '$SEED'; expected a number such as 42"
 
 profile=demo packages=(-p node -p checker)
-[[ ! $1 =~ ^(all|soak|search|deterministic)$ ]] || profile=release
-[[ ! $1 =~ ^(search|deterministic)$ ]] || packages+=(-p quorate-etcd)
+[[ ! $mode =~ ^(all|soak|search|deterministic)$ ]] || profile=release
+[[ ! $mode =~ ^(search|deterministic)$ ]] || packages+=(-p quorate-etcd)
 bin=${BIN:-${CARGO_TARGET_DIR:-$PWD/target}/$profile}
 if [ -z "${BIN-}" ]; then
     command -v cargo >/dev/null ||
@@ -53,6 +88,7 @@ if [ -z "${BIN-}" ]; then
     echo "== building with the profile $profile; the first time, this takes minutes. BIN=DIR uses installed programs" >&2
     cargo build --locked --profile $profile --bins "${packages[@]}"
 fi
+[[ $bin == /* ]] || bin=$PWD/$bin
 checker=$bin/checker
 [ -x "$checker" ] || refuse "$checker is missing; set BIN to the directory of the programs, or unset it to build them"
 
@@ -62,30 +98,55 @@ works() { # works FEATURE: whether the line of `checker doctor` that begins so r
     [[ $features == *"works    $1"* ]]
 }
 works Quorate || refuse "quorate-node is missing; install it into $bin"
-if [[ $1 =~ ^(pause|all|soak)$ ]] && ! works 'faults of its clocks'; then
+if [[ $mode =~ ^(pause|all|soak)$ ]] && ! works 'faults of its clocks'; then
     echo "clock faults skipped: install the package faketime"
 fi
-if [[ $1 =~ ^(member|all|soak)$ ]] && ! works 'power losses'; then
+if [[ $mode =~ ^(member|all|soak)$ ]] && ! works 'power losses'; then
     echo "faults of disks skipped: checker doctor names the remedy"
 fi
-if [ "$1" = deterministic ]; then
+if [ "$mode" = deterministic ]; then
     works 'runs that repeat exactly' || refuse "deterministic runs do not work here; $checker doctor names the remedy"
 fi
-if [[ $1 =~ ^(search|deterministic)$ ]]; then
+if [[ $mode =~ ^(search|deterministic)$ ]]; then
     [ -x "$bin/quorate-etcd" ] || command -v quorate-etcd >/dev/null || refuse "quorate-etcd is missing; install it into $bin"
 fi
 
-store="${STORE:-store/chaos-$1-$(date +%Y%m%dT%H%M%S)}"
+if [ -z "$store" ]; then
+    store="${STORE:-store/chaos-$mode-$(date +%Y%m%dT%H%M%S)}"
+    [[ $store == /* || $caller == "$PWD" ]] || store=$PWD/$store
+fi
+# The paths in the arguments are relative to this directory.
+cd "$caller"
 seed="${SEED:-$((RANDOM * 32768 + RANDOM))}"
 
 stopped= failed=
 trap 'stopped=1' INT # also ends the current run, which still gets a verdict
 
-run() { # run SECONDS ARGUMENTS...: runs the checker once. A violation does not stop the script
-    local seconds=${SECONDS_EACH:-$1} code=0
-    printf '== checker run --time-limit %s --seed %s %s\n' "$seconds" "$seed" "${*:2}"
-    "$checker" run --store "$store" --time-limit "$seconds" --seed "$seed" "${@:2}" || code=$?
+merge_options() { # merge_options [OPTION VALUE]...: sets `merged` to the user's options, after those that they do not replace
+    local given=" ${options[*]-} "
+    given=${given/ --groups/ --partitions}
+    # Only Quorate has groups.
+    [ -z "$system" ] || given+='--partitions '
+    merged=()
+    while [ $# -gt 0 ]; do
+        [[ $given == *" $1"[\ =]* ]] || merged+=("$1" "$2")
+        shift 2
+    done
+    merged+=("${options[@]}")
+}
+
+run() { # run SECONDS [OPTION VALUE]...
+    run_checker --time-limit "${SECONDS_EACH:-$1}" --seed "$seed" "${@:2}"
+}
+
+run_checker() { # run_checker [OPTION VALUE]...: runs the checker once. A violation does not stop the script
+    local code=0 words
+    merge_options "$@"
+    words=$(printf ' %q' "${merged[@]}")
+    printf '== checker run%s\n' "${words//\\,/,}"
+    "$checker" run --store "$store" "${merged[@]}" || code=$?
     [ "$code" -lt 254 ] || failed=$code # the run did not start, so the table will not show it
+    [[ $code -ne 254 || -e $store ]] || exit "$code"
     seed=$((seed + 1))
     [ -z "$stopped" ] || table
 }
@@ -98,11 +159,16 @@ table() { # prints the table, and exits with the worst exit code of all runs
 }
 
 campaigns() { # campaigns MINUTES SUBCOMMAND OPTIONS SYSTEM...: shares the time among the systems, and exits with the worst code
-    local seconds=$(($1 * 60 / ($# - 3))) worst=0 code system
-    for system in "${@:4}"; do
+    [ -z "$system" ] || set -- "${@:1:3}" ''
+    local seconds=$(($1 * 60 / ($# - 3))) worst=0 code test name settings
+    for test in "${@:4}"; do
         code=0
+        read -r name settings <<<"$test"
         # shellcheck disable=SC2086
-        "$checker" "$2" $system $3 --store "$store" --seed "$seed" --for "${seconds}s" || code=$?
+        merge_options $settings $3 --for "${seconds}s"
+        # shellcheck disable=SC2086
+        "$checker" $2 $name --store "$store" --seed "$seed" "${merged[@]}" || code=$?
+        [[ $code -ne 254 || -e $store ]] || exit "$code"
         # A violation matters most.
         [[ $worst -eq 1 || $code -eq 0 ]] || worst=$code
         [ -z "$stopped" ] || break
@@ -123,7 +189,13 @@ memory() { # prints, once a minute, the time since the start and the resident me
     done
 }
 
-case $1 in
+case $mode in
+    schedule)
+        for schedule in "${schedules[@]}"; do
+            run_checker --schedule "$schedule" --seed "$seed"
+        done
+        ;;
+    list) run 30 --nemesis "$kinds" ;;
     kill)
         for nodes in 3 5; do
             run 30 --nodes $nodes --nemesis kill
@@ -180,10 +252,10 @@ case $1 in
         done
         ;;
     search)
-        campaigns "${2:-20}" search '' '' quorate-etcd 'quorate-etcd --workload lock' 'quorate-etcd --workload watch'
+        campaigns "${minutes:-20}" search '' '' quorate-etcd 'quorate-etcd --workload lock' 'quorate-etcd --workload watch'
         ;;
     deterministic)
-        campaigns "${2:-20}" run '--deterministic --rate 30 --nemesis all' '' 'quorate-etcd --workload '{append,lock,watch}
+        campaigns "${minutes:-20}" 'run --deterministic' '--rate 30 --nemesis all' '' 'quorate-etcd --workload '{append,lock,watch}
         ;;
     soak)
         if command -v pgrep >/dev/null; then
@@ -192,7 +264,7 @@ case $1 in
         else
             echo "memory of the nodes skipped: install the package procps"
         fi
-        for ((left = ${2:-60}; left > 0; left -= 10)); do
+        for ((left = ${minutes:-60}; left > 0; left -= 10)); do
             run $(((left < 10 ? left : 10) * 60)) --nemesis all --rate 0
         done
         ;;
