@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds the node and the checker, and runs the checker: it starts three nodes on this machine, and sends
-# reads and writes while it kills, pauses and isolates nodes, the leader first. Then it checks whether the
+# reads and writes while it kills, pauses and isolates nodes, as in schedules/demo.txt. Then it checks whether the
 # results that the clients received are linearizable.
 # Usage: demo.sh [ARGUMENT...]   (replace the default arguments of `checker run`; see its --help)
 # Needs a stable Rust (cargo) and a C compiler (cc), or installed programs: BIN=DIR names their directory.
@@ -27,17 +27,27 @@ else
     cargo build --locked --profile demo --bins -p node -p checker
 fi
 
-# Long enough for at least three kills with any seed, one of them of the leader.
-[ $# -gt 0 ] || set -- --time-limit 20 --nemesis-interval 2
+has_arguments=$#
+[ $# -gt 0 ] || set -- --schedule scripts/schedules/demo.txt
 printf '\n== checker run %s\n' "$*"
 code=0
 "$checker" run --store store "$@" || code=$?
 # The run did not start. The checker has printed the reason.
 [ $code -lt 254 ] || exit $code
 
-printf '\n== the faults, and the longest time without a write for each kind of fault\n'
-# It exits with the code of the run, which is printed below.
-"$checker" summary store/latest || true
+if [ "$has_arguments" -gt 0 ]; then
+    printf '\n== the faults, and the longest time without a write for each kind of fault\n'
+    # It exits with the code of the run, which is printed below.
+    "$checker" summary store/latest || true
+else
+    cat <<'END'
+
+Clients read, wrote and swapped (cas) values while the faults hit (affected) nodes and packets.
+Valid means linearizable: a single copy of the data could have given every answer, in real-time order.
+An indeterminate operation got no answer, so the check allows that it happened, or that it did not.
+To choose the faults yourself, edit a copy of scripts/schedules/demo.txt, and run scripts/chaos.sh on it.
+END
+fi
 
 words=(valid invalid unknown vacuous crashed)
 printf '\n%s; the report shows every operation and fault: %s\n' \

@@ -81,6 +81,7 @@ finish() {
         exit 1
     fi
     printf '\nproved all %d in %d s\n' "$(wc -l <"$logs/proved")" "$SECONDS"
+    awk '/^test result: ok\. / { passed += $4 } END { if (passed) print passed " tests passed" }' "$logs"/step-*
     rm -rf "$logs"
 }
 

@@ -26,10 +26,13 @@ Exit codes (each command uses some of them):
   254  bad arguments
   255  the checker failed";
 
+pub(super) const RUN_SHORT: &str = "--help shows all options, with examples and exit codes.";
+
 pub(super) const RUN: &str = "\
 Examples:
   checker run
   checker run --nodes 5 --nemesis kill:leader,partition --time-limit 60
+  checker run --schedule scripts/schedules/leader-crashes.txt
   checker run etcd --set reads=serializable
   checker run --cluster cluster.json
   checker run etcd --endpoints db1:2379,db2:2379,db3:2379 --faults faults.toml
@@ -41,6 +44,7 @@ that work on this machine.
 
 Manual:
   docs/tasks/runs.md           the output, the files of a run
+  docs/tasks/chaos.md          schedules of faults
   docs/tasks/replay.md         replay, shrinking, the timeline
   docs/tasks/systems.md        built-in systems
   docs/tasks/own-system.md     how to test your own system

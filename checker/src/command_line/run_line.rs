@@ -31,6 +31,7 @@ use crate::plan::{BudgetOption, Mode, Replay, SeedCommand};
 /// With --cluster or --endpoints, it tests a cluster that you have started, under faults of your own.
 #[derive(Args)]
 #[command(after_long_help = [manual::RUN, manual::CODES].concat())]
+#[command(after_help = manual::RUN_SHORT, mut_args = short_help)]
 pub struct RunLine {
     #[arg(help = format!(
         "The system to test: {}, or the path of a description, such as mydb.toml \
@@ -89,7 +90,7 @@ pub struct RunLine {
 
     #[arg(help = format!(
         "Kinds of faults: a list of {}, and the faults of the description; or none; or all, which leaves out those that this machine or \
-         system does not support, and those that you must name, and prints the reasons. Aim a kind as in kill:leader or \
+         system does not support, and those that you must name, and prints the reasons. Aim a kind as in kill:leader, pause:n3 or \
          power-loss:all; leave one out as in all,-clock [default: {NEMESIS}; for an embedded store, {NEMESIS_EMBEDDED}]",
         Kind::join(kinds::ALL, ", ")
     ))]
@@ -174,6 +175,31 @@ pub struct RunLine {
 const LOAD: &str = "Load and faults";
 const OF_QUORATE: &str = "Nodes of Quorate";
 const FINDINGS: &str = "Findings";
+
+/// The options that `-h` shows, each with one line. `--help` shows all, in full.
+const SHORT_HELP: [(&str, &str); 13] = [
+    ("system", "etcd, redis, postgres and others, or a file such as mydb.toml [default: Quorate]"),
+    ("set", "A setting of that system"),
+    ("nodes", "Number of nodes [default: 3]"),
+    ("time_limit", "Duration of the load [default: 30s]"),
+    ("nemesis", "Random faults, as in kill:leader,pause:n3,partition; or all, or none"),
+    ("schedule", "Your own sequence of faults, from a file or from - for standard input"),
+    ("seed", "Seed of the operations and the faults"),
+    ("store", "The directory for results"),
+    ("replay", "Repeat the run in this directory"),
+    ("shrink", "Make that run as small as possible"),
+    ("cluster", "Test the Quorate cluster of this cluster file"),
+    ("deterministic", "Run in virtual time, so that the run repeats exactly"),
+    ("seeds", "Run N seeds, and print one table"),
+];
+
+fn short_help(option: clap::Arg) -> clap::Arg {
+    let Some((_, line)) = SHORT_HELP.iter().find(|(id, _)| option.get_id() == id) else {
+        return option.hide_short_help(true);
+    };
+    let long_help = option.get_long_help().or(option.get_help()).cloned().unwrap_or_default();
+    option.long_help(long_help).help(*line)
+}
 
 /// Options that `--replay` takes from the earlier run.
 const TO_BE_REPEATED: [&str; 15] = [

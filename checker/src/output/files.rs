@@ -52,7 +52,7 @@ impl Output<'_> {
             json["ignored"] = json!(record.ignored);
         }
         json["overlapping"] = record.load.availability.overlapping.into();
-        json["mismatches"] = self.mismatches().into();
+        json["mismatches"] = record.load.availability.mismatches().into();
         json["client_mistakes"] = json!(record.client_mistakes);
         for (key, value) in json!(record.disks).as_object().into_iter().flatten() {
             json[key] = value.clone();
@@ -73,11 +73,6 @@ impl Output<'_> {
             maelstrom::write_files(self, results, messages)?;
         }
         dir.write_record(&json!({ "policy": policy, "record": record }))
-    }
-
-    /// Number of the operations that correctly failed because their key had another value.
-    pub(super) fn mismatches(&self) -> u64 {
-        self.record.load.availability.failures.values().map(|failures| failures.mismatches).sum()
     }
 
     fn stored(&self, finding: &Finding) -> StoredFinding {

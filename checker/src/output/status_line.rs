@@ -57,10 +57,12 @@ impl StatusLine {
 pub(crate) fn load_state(recorder: &Recorder, first: Option<&str>) -> String {
     let counts = recorder.totals();
     let faults = recorder.active_faults();
-    let ok = counts.ok.sum();
+    let availability = recorder.availability();
+    let normal = availability.mismatches() + availability.redirects();
     format!(
-        "{ok} ok · {} failed · {} indeterminate · {}{}",
-        counts.failed,
+        "{} answered · {} refused · {} with an unknown outcome · {}{}",
+        counts.ok.sum() + normal,
+        counts.failed.saturating_sub(normal),
         counts.indeterminate,
         if faults.is_empty() { String::from("no faults") } else { faults.join(", ") },
         first.map_or(String::new(), |first| format!(" · INVALID: {first}"))

@@ -99,24 +99,7 @@ impl Output<'_> {
             writeln!(out, "  {}", maelstrom::messages_line(messages, &totals))?;
         }
         if totals.ok.sum() < totals.invoked {
-            let mismatches = self.mismatches();
-            let refusals = totals.failed.saturating_sub(mismatches);
-            // The readers at the followers of Quorate are refused all the time.
-            let why =
-                if self.policy.serving == Serving::OnlyLeader && !self.policy.has_foreign_client {
-                    " (only the leader serves)"
-                } else {
-                    ""
-                };
-            let mut parts = Vec::new();
-            if mismatches > 0 {
-                parts.push(format!("{mismatches} found another value than expected"));
-            }
-            if refusals > 0 {
-                parts.push(format!("{refusals} refused{why}"));
-            }
-            parts.push(format!("{} with an unknown outcome", totals.indeterminate));
-            writeln!(out, "  the others: {}", parts.join(", "))?;
+            writeln!(out, "  the others: {}", self.other_outcomes())?;
         }
         if totals.ok.sum() < totals.invoked / 2
             && let Some(error) = &self.record.last_error
@@ -124,6 +107,35 @@ impl Output<'_> {
             writeln!(out, "  last error of a client: {}", printable(error))?;
         }
         Ok(())
+    }
+
+    /// The outcomes of the operations that did not succeed. The answers of a healthy system come first.
+    fn other_outcomes(&self) -> String {
+        let totals = &self.record.totals;
+        let mismatches = self.record.load.availability.mismatches();
+        let redirects = self.record.load.availability.redirects();
+        let mut ordinary = Vec::new();
+        if mismatches > 0 {
+            ordinary.push(format!("{mismatches} cas did not match"));
+        }
+        if redirects > 0 {
+            ordinary.push(format!("{redirects} redirected"));
+        }
+
+        let mut parts = Vec::new();
+        if !ordinary.is_empty() {
+            parts.push(format!(
+                "{} ({})",
+                counted(mismatches + redirects, "normal answer"),
+                ordinary.join(", ")
+            ));
+        }
+        let refusals = totals.failed.saturating_sub(mismatches + redirects);
+        if refusals > 0 {
+            parts.push(format!("{refusals} refused"));
+        }
+        parts.push(format!("{} with an unknown outcome", totals.indeterminate));
+        parts.join(", ")
     }
 
     fn write_commands(&self, out: &mut Vec<u8>) -> io::Result<()> {

@@ -16,7 +16,9 @@ struct Cost {
     count: usize,
     /// Number of faults without an effect.
     idle: usize,
-    /// For each fault with an effect, the longest time without a successful write.
+    /// Number of faults whose outage another fault may have caused.
+    shared: usize,
+    /// For each other fault, the longest time without a successful write.
     outages_ns: Vec<u64>,
 }
 
@@ -25,14 +27,18 @@ impl Table<'_> {
     /// as "kill leader" or "partition chained".
     fn costs(&self) -> BTreeMap<&str, Cost> {
         let mut costs: BTreeMap<&str, Cost> = BTreeMap::new();
-        let faults = self.0.iter().filter_map(|run| run.results.as_ref());
-        for fault in faults.flat_map(|results| &results.faults) {
-            let name = fault.what.split(':').next().expect("split returns at least one part");
-            let cost = costs.entry(name).or_default();
-            cost.count += 1;
-            match fault.affected {
-                0 => cost.idle += 1,
-                _ => cost.outages_ns.push(fault.write_outage_ns),
+        for results in self.0.iter().filter_map(|run| run.results.as_ref()) {
+            for fault in &results.faults {
+                let name = fault.what.split(':').next().expect("split returns at least one part");
+                let cost = costs.entry(name).or_default();
+                cost.count += 1;
+                if fault.affected == 0 {
+                    cost.idle += 1;
+                } else if fault.caused_outage_alone(&results.faults) {
+                    cost.outages_ns.push(fault.write_outage_ns);
+                } else {
+                    cost.shared += 1;
+                }
             }
         }
         costs
@@ -112,6 +118,9 @@ impl fmt::Display for Table<'_> {
             let mut line = format!("{name:<width$} {:>6} {median:>15} {max:>6}", cost.count);
             if cost.idle > 0 {
                 write!(line, "  {} without effect", cost.idle)?;
+            }
+            if cost.shared > 0 {
+                write!(line, "  {} beside other faults, not measured", cost.shared)?;
             }
             writeln!(f, "{line}")?;
         }

@@ -172,7 +172,7 @@ fn healthy_cluster_has_overlapping_operations_and_none_with_an_unknown_outcome()
     let options = "--deterministic --nemesis none --rate 30 --time-limit 5 --keys 2 --seed 1";
     let output = super::run(store.path()).args(options.split(' ')).output().expect("it runs");
     let said = super::text(&output);
-    assert!(output.status.success() && said.contains("refused (only the leader serves)"), "{said}");
+    assert!(output.status.success() && said.contains(" redirected)"), "{said}");
     let results = super::read_json(&store.path().join("latest/results.json"));
     assert_eq!(results["indeterminate"], 0, "{said}");
     assert!(results["overlapping"].as_u64() > Some(50), "{said}");

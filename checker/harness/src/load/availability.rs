@@ -51,6 +51,9 @@ pub struct Failures {
     pub mismatches: u64,
     /// Number of the others.
     pub errors: u64,
+    /// Number of the `errors` in which a node only said that it does not lead.
+    #[serde(default)]
+    pub redirects: u64,
     /// The reason of the latest error.
     pub last_error: String,
 }
@@ -125,6 +128,18 @@ pub(super) struct Tracker {
     pub stalls: WriteStalls,
 }
 
+impl Availability {
+    /// Number of the operations that correctly failed because their key had another value.
+    pub fn mismatches(&self) -> u64 {
+        self.failures.values().map(|failures| failures.mismatches).sum()
+    }
+
+    /// Number of the operations that a node correctly refused because it does not lead.
+    pub fn redirects(&self) -> u64 {
+        self.failures.values().map(|failures| failures.redirects).sum()
+    }
+}
+
 impl Tracker {
     pub fn availability(&self) -> &Availability {
         &self.availability
@@ -182,7 +197,7 @@ impl Tracker {
             Completion::Ok(_) | Completion::Mismatch(_) => None,
         };
         if !reply.completion.is_ok() {
-            self.count_failure(reply.function, error);
+            self.count_failure(reply, error);
         }
 
         let Some(invoked_ns) = self.pending.remove(&process) else { return };
@@ -215,10 +230,14 @@ impl Tracker {
         }
     }
 
-    fn count_failure(&mut self, function: &Function, error: Option<&str>) {
-        let failures = self.availability.failures.entry(function.name.to_string()).or_default();
+    fn count_failure(&mut self, reply: &Reply<'_>, error: Option<&str>) {
+        let failures =
+            self.availability.failures.entry(reply.function.name.to_string()).or_default();
         if let Some(error) = error.filter(|error| *error != MISMATCH_ERROR) {
             failures.errors += 1;
+            let is_refused = matches!(reply.completion, Completion::NotExecuted(_));
+            failures.redirects +=
+                u64::from(is_refused && reply.refusal == Some(Refusal::NotLeader));
             failures.last_error = error.to_string();
         } else {
             failures.mismatches += 1;

@@ -125,6 +125,9 @@ pub struct FaultRecord {
     /// The longest time without a successful write that began while the fault was active.
     #[serde(rename = "unwritten_ns")]
     pub write_outage_ns: u64,
+    /// Whether another fault was active in that time. Releases before 0.6 did not store it.
+    #[serde(rename = "unwritten_is_shared", default, skip_serializing_if = "Option::is_none")]
+    is_outage_shared: Option<bool>,
 }
 
 /// The fault as it has struck: `1.250 to 4.000 s  kill one: n2`.
@@ -154,7 +157,24 @@ impl FaultRecord {
             ok,
             written,
             write_outage_ns,
+            is_outage_shared: Some(false),
         }
+    }
+
+    /// Whether no other fault can have caused its write outage. `all`: the faults of its run, with itself.
+    #[doc(hidden)]
+    pub fn caused_outage_alone(&self, all: &[FaultRecord]) -> bool {
+        if let Some(is_shared) = self.is_outage_shared {
+            return !is_shared;
+        }
+        // An outage starts while its fault is active.
+        let end_ns = |fault: &FaultRecord| {
+            fault.healed.map_or(u64::MAX, |healed| healed.saturating_add(fault.write_outage_ns))
+        };
+        all.iter()
+            .filter(|other| other.started <= end_ns(self) && self.started <= end_ns(other))
+            .count()
+            == 1
     }
 }
 
@@ -564,8 +584,11 @@ impl Records {
         for &number in &self.open {
             let fault = &mut self.faults[number];
             let since = self.written.max(fault.started);
-            if fault.healed.is_none_or(|healed| since < healed) {
-                fault.write_outage_ns = fault.write_outage_ns.max(now - since);
+            if fault.healed.is_none_or(|healed| since < healed)
+                && now - since > fault.write_outage_ns
+            {
+                fault.write_outage_ns = now - since;
+                fault.is_outage_shared = Some(self.open.len() > 1);
             }
         }
         self.open.retain(|&number| self.faults[number].healed.is_none());
@@ -641,5 +664,35 @@ mod tests {
         records.write_succeeded(900);
         let fault = &records.faults[0];
         assert_eq!((fault.written, fault.write_outage_ns), (None, 110), "no write during the load");
+    }
+
+    #[test]
+    fn outage_beside_another_fault_is_not_charged() {
+        let dir = tempfile::tempdir().expect("a directory");
+        let recorder = Recorder::create(&dir.path().join("history.jsonl")).expect("a file");
+        let mut records = recorder.records();
+        for (started, healed, written) in
+            [(10, 20, Some(25)), (100, 120, None), (121, 130, Some(140))]
+        {
+            let kind = crate::faults::kinds::kill::KILL;
+            records.add_fault(FaultRecord {
+                healed: Some(healed),
+                ..FaultRecord::new(kind, String::new(), started)
+            });
+            if let Some(now) = written {
+                records.write_succeeded(now);
+            }
+        }
+        let alone = |all: &[FaultRecord]| {
+            Vec::from_iter(all.iter().map(|fault| fault.caused_outage_alone(all)))
+        };
+        assert_eq!(alone(&records.faults), [true, false, false]);
+
+        records.faults.iter_mut().for_each(|fault| fault.is_outage_shared = None);
+        assert_eq!(
+            alone(&records.faults),
+            [true, false, false],
+            "as an earlier release has stored them"
+        );
     }
 }

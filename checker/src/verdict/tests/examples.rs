@@ -118,7 +118,7 @@ fn load_of_fixed_length_may_lack_a_cas_only_after_a_few_mismatches() {
     for (mismatches, errors, expected) in [(3, 0, Valid), (0, 3, Vacuous), (156, 0, Vacuous)] {
         let mut record = record(&[]);
         record.load.ok = tally([20, 20, 0]);
-        let failures = Failures { mismatches, errors, last_error: String::new() };
+        let failures = Failures { redirects: 0, mismatches, errors, last_error: String::new() };
         record.load.availability.failures.insert(String::from("cas"), failures);
         assert_eq!(judged(&policy, &record).0, expected, "{mismatches} {errors}");
     }
