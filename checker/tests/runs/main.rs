@@ -46,6 +46,7 @@ mod replay;
 mod running_cluster;
 mod sandboxed;
 mod scheduler_limits;
+mod schedules;
 mod search;
 #[path = "../shared/mod.rs"]
 mod shared;

@@ -122,6 +122,18 @@ fn cluster_that_loses_writes_is_invalid() {
 
 #[test]
 #[ignore = "slow"]
+fn schedule_uses_the_faults_of_the_file_by_name_and_by_alias() {
+    let cluster = Cluster::start(&[]);
+    let line = "run --cluster cluster.json --seed 1 --faults example.toml --schedule steps.txt";
+    fs::write(cluster.file("steps.txt"), "kill leader\nwait 1s\nheal kill\nfreeze n3 for 1s")
+        .expect("ours");
+    cluster.expect(line, 0, &["s  crash leader: n", "s  heal freeze n3"]);
+    fs::write(cluster.file("steps.txt"), "partition n1").expect("ours");
+    cluster.expect(line, 254, &["line 1: a running cluster has only the faults of --faults"]);
+}
+
+#[test]
+#[ignore = "slow"]
 fn built_in_client_uses_the_endpoints() {
     let cluster = Cluster::start(&["--etcd=0"]);
     cluster.kv("put k0 mine");

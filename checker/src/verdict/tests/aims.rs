@@ -102,3 +102,17 @@ fn each_node_is_killed_if_the_leader_is_unknown() {
     assert_eq!(remedies(&policy, &kills[..2]), [Remedy::TestAim(request("kill:one"), Some(3))]);
     assert_eq!(remedies(&policy, &kills), []);
 }
+
+#[test]
+fn written_fault_needs_a_write_only_if_it_leaves_time_for_one() {
+    let mut policy = policy("kill");
+    policy.load.written_lines = Some(vec![7]);
+    let mut kill = without_writes("leader");
+    kill.record.quorum_ns = kill.write_due_ns - kill.record.started;
+    let gaps = load_gaps(&policy, &load(std::slice::from_ref(&kill)));
+    assert!(gaps.len() == 1 && gaps[0].reason.starts_with("line 7 left a majority"), "{gaps:?}");
+
+    kill.record.quorum_ns -= 1;
+    assert_eq!(remedies(&policy, &[kill]), []);
+    assert_eq!(remedies(&policy, &[]), [Remedy::None], "the line has not run");
+}
