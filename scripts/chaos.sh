@@ -49,7 +49,12 @@ case ${1-} in
     '' | -?*) refuse "name the faults first; $usage" ;;
     *)
         mode=schedule
-        while [[ ${1-} == - || (-e ${1-} && ! -d $1 && $1 != *.toml) ]]; do schedules+=("$1") && shift; done
+        while [[ ${1-} == - || (-e ${1-} && ! -d $1 && $1 != *.toml) ]]; do
+            # A program of that name may lie here, as with etcd.
+            [[ ${#schedules[@]} -eq 0 || $1 == *[./]* || ! -x $1 ]] || break
+            schedules+=("$1") && shift
+        done
+        [[ ${1-} == -* || ${1-} != *[./]* || -e $1 ]] || refuse "${1@Q}: no such file; correct its path"
         if [ ${#schedules[@]} -eq 0 ]; then
             [[ $1 =~ ^[a-z0-9:,\ -]+$ ]] || refuse "${1@Q} is neither a schedule nor a list of faults; $usage"
             mode=list kinds=$1 && shift
@@ -155,6 +160,7 @@ table() { # prints the table, and exits with the worst exit code of all runs
     printf '\n'
     local code=0
     "$checker" summary "$store" || code=$?
+    [ -z "$failed" ] || echo "chaos.sh: a run did not start, and may be missing from the table; see its error above" >&2
     exit "${failed:-$code}"
 }
 

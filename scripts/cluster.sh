@@ -6,6 +6,7 @@
 # Builds the programs without optimisation, as demo.sh does. BIN=DIR uses installed or optimised ones instead.
 # DIR/node-ID.pid has the process id of a node, and DIR/cluster.pid that of this script. The signal USR1 makes
 # the script start the nodes that have ended. cluster-faults.toml uses both.
+# It leaves out a node while the file DIR/node-ID.down exists.
 set -euo pipefail
 case ${1-} in -h | --help) sed -n '2,/^[^#]/ s/^# \{0,1\}//p' "$0" && exit 0 ;; esac
 
@@ -139,6 +140,7 @@ Ctrl-C stops them.
 END
 
 # The user may kill nodes to see the others continue. If all were killed, a restart has a minute to come.
+rm -f "$dir"/node-*.down
 deadline=0
 while [[ ${#pids[@]} -gt 0 || $SECONDS -lt $deadline ]]; do
     sleep 0.1
@@ -155,7 +157,7 @@ while [[ ${#pids[@]} -gt 0 || $SECONDS -lt $deadline ]]; do
     [ -n "$must_restart" ] || continue
     must_restart=''
     for id in $ids; do
-        [ -z "${pids[$id]-}" ] || continue
+        [[ -z ${pids[$id]-} && ! -e $dir/node-$id.down ]] || continue
         start "$id"
         echo "cluster.sh: node $id is starting again"
     done

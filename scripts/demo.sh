@@ -43,6 +43,7 @@ else
     cat <<'END'
 
 Clients read, wrote and swapped (cas) values while the faults hit (affected) nodes and packets.
+A ballot such as b2.1p35 names a leadership: round 2, led by n1, with its priority.
 Valid means linearizable: a single copy of the data could have given every answer, in real-time order.
 An indeterminate operation got no answer, so the check allows that it happened, or that it did not.
 To choose the faults yourself, edit a copy of scripts/schedules/demo.txt, and run scripts/chaos.sh on it.

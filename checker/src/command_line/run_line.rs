@@ -252,6 +252,7 @@ impl RunLine {
         let mut after = without(&["seed"]);
 
         let mut schedule = None;
+        let mut schedule_name = None;
         if let Some(path) = &self.schedule {
             if let Some((option, remedy)) =
                 schedule::REPLACED_OPTIONS.iter().find(|(option, _)| given.has(option))
@@ -265,12 +266,15 @@ impl RunLine {
                 before.insert(0, pipeline);
                 after = without(&["seed", "schedule"]);
                 after.push(String::from("--schedule -"));
+            } else {
+                schedule_name = path.file_name().map(|name| name.to_string_lossy().into_owned());
             }
             schedule = Some(text);
         }
 
         let options = TestOptions {
             schedule,
+            schedule_name,
             system: self.system,
             set: self.set,
             running: self.running,

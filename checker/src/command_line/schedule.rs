@@ -1,18 +1,18 @@
 //! The value of `--schedule`: reads the text, and checks it against the system.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{self, IsTerminal, Read};
 use std::path::Path;
 
 use quorate_systems::described::decode;
 use quorate_systems::running::FaultFile;
-use quorate_terminal::stdio;
+use quorate_terminal::{counted, stdio};
 
 use super::faults::{check_aim, check_aim_of_own_kind};
 use super::typed;
 use crate::faults::written::{self, LineError, WrittenSchedule};
-use crate::faults::{Kind, kinds};
+use crate::faults::{Aim, Kind, Needs, Target, kinds};
 use crate::plan::System;
 
 const SIZE_BYTES_MAX: u64 = 1 << 20;
@@ -72,6 +72,18 @@ pub(super) fn parse(text: &str, system: &System) -> Result<WrittenSchedule, Stri
         return Err(format!("--schedule: {}", FaultFile::NO_BUILT_IN_FAULTS));
     }
 
+    if system.running.is_some()
+        && let Ok(Some(count)) = written::stated_nodes(text)
+        && count != system.nodes
+    {
+        let line = written::instructions(text).next().map_or(1, |(line, _)| line);
+        let message = format!(
+            "the running cluster has {}; change or remove the line",
+            counted(system.nodes.into(), "node")
+        );
+        return Err(LineError { line, message }.to_string());
+    }
+
     let schedule = WrittenSchedule::parse(text, &words).map_err(|error| error.to_string())?;
     check(&schedule, system).map_err(|error| error.to_string())?;
     Ok(schedule)
@@ -88,6 +100,7 @@ fn check(schedule: &WrittenSchedule, system: &System) -> Result<(), LineError> {
         exclusive.extend(own.iter().filter(|kind| source.fault_restarts(**kind)));
     }
 
+    let mut damaged = BTreeSet::new();
     for (position, fault) in schedule.faults.iter().enumerate() {
         let refuse =
             |why: String| LineError { line: fault.line, message: format!("{fault}: {why}") };
@@ -95,9 +108,21 @@ fn check(schedule: &WrittenSchedule, system: &System) -> Result<(), LineError> {
         check_aim_of_own_kind(fault.request, &own).map_err(refuse)?;
 
         let kind = fault.request.kind;
+        if let Some(Aim::Named(named)) = fault.request.aim
+            && kind == kinds::disk::CORRUPT
+            && !named.needs_leader()
+        {
+            damaged.extend(named.all().iter().copied());
+            if damaged.len() > Target::Minority.of(ids.len()) {
+                return Err(refuse(String::from(
+                    "a run damages the files of a minority at most; name an earlier node again",
+                )));
+            }
+        }
+        let is_one_at_a_time = kind.is_one_at_a_time || kind.needs == Needs::Members;
         for earlier in schedule.active_at(position) {
             let other = earlier.request.kind;
-            if (kind == other && kind.is_one_at_a_time)
+            if (kind == other && is_one_at_a_time)
                 || exclusive.contains(&kind)
                 || exclusive.contains(&other)
             {

@@ -47,8 +47,9 @@ pub(super) struct TestOptions {
     pub value_size: Option<RangeInclusive<usize>>,
 
     pub nemesis: Vec<String>,
-    /// The text of `--schedule`.
+    /// The text of `--schedule`, and the name of its file.
     pub schedule: Option<String>,
+    pub schedule_name: Option<String>,
     pub nemesis_interval: Option<Duration>,
 
     pub budgets: Vec<BudgetOption>,
@@ -219,7 +220,10 @@ impl TestOptions {
 
     fn faults(&self, system: &System) -> Result<Faults, String> {
         if let Some(text) = &self.schedule {
-            return schedule::parse(text, system).map(Faults::of_schedule);
+            return Ok(Faults::of_schedule(
+                schedule::parse(text, system)?,
+                self.schedule_name.clone(),
+            ));
         }
         let selected = self.select_faults(system)?;
         selected.check_aims(&system.ids(), system.profile().finds_leader)?;
@@ -250,6 +254,7 @@ impl TestOptions {
         let usual_interval = Duration::from_secs(5).max(3 * failover(system));
         Ok(Faults {
             written: None,
+            schedule_name: None,
             kinds,
             requests,
             omitted,

@@ -66,6 +66,9 @@ pub struct Plan {
     /// Whether the user has written the schedule, so that the run has no further faults.
     #[serde(default, skip_serializing_if = "is_default")]
     pub has_written_schedule: bool,
+    /// The name of its file, for the table of runs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub schedule_name: Option<String>,
     /// The faults that the user has named, with their aims.
     #[serde(default)]
     pub requests: Vec<FaultRequest>,

@@ -82,6 +82,8 @@ pub struct Faults {
     /// The value of `--schedule`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub written: Option<WrittenSchedule>,
+    #[serde(skip)]
+    pub schedule_name: Option<String>,
 }
 
 /// The command line of one run: the words before and after its `--seed`, quoted for a shell.
@@ -124,6 +126,7 @@ impl Test {
             nemesis: faults.kinds,
             requests: faults.requests,
             is_all: faults.is_all,
+            schedule_name: faults.schedule_name,
             has_default_faults: faults.are_default,
             nemesis_interval_ms: faults.interval_ms,
             has_opening: faults.has_opening,
@@ -154,7 +157,7 @@ impl Test {
 }
 
 impl Faults {
-    pub fn of_schedule(written: WrittenSchedule) -> Faults {
+    pub fn of_schedule(written: WrittenSchedule, schedule_name: Option<String>) -> Faults {
         // Nothing is drawn, but a stored plan needs an interval.
         const INTERVAL_MS: u64 = 5_000;
 
@@ -173,6 +176,7 @@ impl Faults {
             interval_ms: INTERVAL_MS,
             has_opening: false,
             written: Some(written),
+            schedule_name,
         }
     }
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use quorate_client::wire::NodeId;
 
 use super::narrator::Narrator;
-use crate::faults::Needs;
+
 use crate::faults::{Blocked, Event, EventKind, Fault, Idle, Schedule, Script, Step};
 use crate::load::{Recorder, Tally};
 use crate::proxy::{Link, Triggered};
@@ -101,7 +101,7 @@ impl Faults {
     pub fn record(&mut self, event: Event, schedule: &Schedule, script: &Script, to: &Recorder) {
         let Event { step, kind, .. } = event;
         let fault = &schedule.steps[step].fault;
-        let had_quorum = self.has_quorum();
+        let had_majority = self.has_majority(schedule);
         match kind {
             EventKind::Started { nodes, links, leader } => {
                 let has_missed = nodes.is_empty();
@@ -124,6 +124,13 @@ impl Faults {
                 self.steps.push(struck);
 
                 let minority = fault.blocked_minority(&nodes).iter().map(|node| node.0).collect();
+                let is_down = |node| {
+                    self.active.iter().any(|(other, blocked)| {
+                        schedule.steps[*other].fault.kind().restart.is_some()
+                            && blocked.nodes.contains(node)
+                    })
+                };
+                let are_down = nodes.iter().all(is_down);
                 let blocked = fault.blocks(nodes, links);
                 self.has_outage |= !blocked.nodes.is_empty() || !blocked.links.is_empty();
                 self.active.insert(step, blocked);
@@ -135,8 +142,10 @@ impl Faults {
                 if let Some(narrator) = &self.narrator {
                     let remark = if has_missed {
                         "; the step has no effect"
+                    } else if are_down {
+                        "; it hits only nodes that are down"
                     } else {
-                        self.remark_on_quorum(had_quorum)
+                        self.remark_on_majority(had_majority, schedule)
                     };
                     narrator.add_step(now_ns, format!("{words}{remark}"));
                 }
@@ -193,7 +202,10 @@ impl Faults {
                     };
                     narrator.add_step(
                         to.now_ns(),
-                        format!("heal {words}{effect}{}", self.remark_on_quorum(had_quorum)),
+                        format!(
+                            "heal {words}{effect}{}",
+                            self.remark_on_majority(had_majority, schedule)
+                        ),
                     );
                 }
             }
@@ -201,19 +213,26 @@ impl Faults {
     }
 
     /// The end of a line of the narration, if its step has changed whether a majority is connected.
-    fn remark_on_quorum(&self, had_quorum: bool) -> &'static str {
-        // Nothing is known about what the commands of a user do.
-        let has_commands =
-            self.started.iter().any(|started| started.fault.kind().needs == Needs::Commands);
-        let is_cluster =
-            self.survives_minority && self.groups.iter().any(|members| members.len() > 1);
-        if had_quorum == self.has_quorum() || has_commands || !is_cluster {
-            ""
-        } else if had_quorum {
-            "; no majority is left"
-        } else {
-            "; a majority is back"
+    fn remark_on_majority(&self, had_majority: bool, schedule: &Schedule) -> &'static str {
+        match (had_majority, self.has_majority(schedule)) {
+            (true, false) => "; no majority is left",
+            (false, true) => "; a majority is back",
+            _ => "",
         }
+    }
+
+    /// As [`Faults::has_quorum`], but `false` only if that is certain. A node may serve during a fault of its
+    /// disk, or during a command of the user.
+    fn has_majority(&self, schedule: &Schedule) -> bool {
+        let mut certain = self.active.clone();
+        certain.retain(|step, _| {
+            let kind = schedule.steps[*step].fault.kind();
+            kind.needs_failover || kind.restart.is_some()
+        });
+        let has_majority = |members: &Vec<NodeId>| {
+            members.len() == 1 || has_quorum(members, members.len() / 2 + 1, &certain)
+        };
+        !self.survives_minority || self.groups.iter().all(has_majority)
     }
 
     /// Whether each replication group has a member that reaches a quorum of the group.

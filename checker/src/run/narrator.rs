@@ -8,12 +8,15 @@ use quorate_client::wire::NodeId;
 use quorate_lab::internal::lock::lock;
 use quorate_terminal::printable::printable;
 
-use crate::load::{Recorder, STALL_NS_MIN, WriteStall};
+use crate::load::{Recorder, WriteStall};
+
+/// A shorter stall gets lines only if it starts at a step. A busy machine has many.
+const LONG_STALL_NS: u64 = 400_000_000;
 
 /// Lines are held back for this long, so that they can be sorted: a stall shows only after it has lasted.
-const DELAY_NS: u64 = 5 * STALL_NS_MIN;
+const DELAY_NS: u64 = 500_000_000;
 
-/// An operation may be invoked this long before the step that stalls it.
+/// A write may be invoked this long before the step that stalls it, or succeed this long after that.
 const IN_FLIGHT_NS: u64 = 50_000_000;
 
 pub(super) struct Narrator {
@@ -31,9 +34,10 @@ struct State {
     lines: Vec<String>,
     /// For each group, all leaders so far with their ballots, the latest last.
     leaders: BTreeMap<u64, Vec<(NodeId, String)>>,
-    /// Numbers of the stalls whose start, and whose end, has an event.
-    stalls_started: usize,
+    steps_ns: Vec<u64>,
+    /// Number of the stalls that have ended, and the start of the next one if that has its event.
     stalls_ended: usize,
+    stalled_ns: Option<u64>,
 }
 
 struct Event {
@@ -57,7 +61,9 @@ impl Narrator {
     }
 
     pub fn add_step(&self, time_ns: u64, text: String) {
-        lock(&self.state).pending.push(Event { time_ns, topic: Topic::Step, text });
+        let mut state = lock(&self.state);
+        state.steps_ns.push(time_ns);
+        state.pending.push(Event { time_ns, topic: Topic::Step, text });
     }
 
     /// Notes that a node has started to claim the lead. `ballot` is empty if the system reports none.
@@ -70,13 +76,20 @@ impl Narrator {
         }
 
         let group = if self.has_groups { format!(" group {group}") } else { String::new() };
-        let text = if !ballot.is_empty() && leaders.contains(&leader) {
-            format!("{node} still claims to lead{group}, with its old ballot {ballot}")
-        } else {
-            leaders.push(leader);
-            let ballot =
-                if ballot.is_empty() { String::new() } else { format!(", with ballot {ballot}") };
-            format!("{node} leads{group}{ballot}")
+        let ballot = match ballot {
+            "" | "0" => None,
+            _ if ballot.parse::<u64>().is_ok() => Some(format!("term {ballot}")),
+            _ => Some(format!("ballot {ballot}")),
+        };
+        let text = match ballot {
+            Some(ballot) if leaders.contains(&leader) => {
+                format!("{node} still claims to lead{group}, with its old {ballot}")
+            }
+            ballot => {
+                leaders.push(leader);
+                let ballot = ballot.map(|ballot| format!(", with {ballot}")).unwrap_or_default();
+                format!("{node} leads{group}{ballot}")
+            }
         };
         state.pending.push(Event { time_ns, topic: Topic::Leader(node), text });
     }
@@ -100,7 +113,7 @@ impl Narrator {
         let now_ns = recorder.now_ns();
         let mut state = lock(&self.state);
         for stall in recorder.write_stalls(state.stalls_ended, now_ns) {
-            state.add_stall(stall);
+            state.add_stall(stall, now_ns);
         }
         if self.only_leader_serves && !self.has_groups {
             state.date_leaders_by_their_writes();
@@ -111,24 +124,30 @@ impl Narrator {
 }
 
 impl State {
-    fn add_stall(&mut self, WriteStall { since_ns, until_ns, ended_by }: WriteStall) {
-        if self.stalls_started == self.stalls_ended {
-            self.stalls_started += 1;
-            let steps = self.pending.iter().filter(|event| event.topic == Topic::Step);
-            let causes = steps
-                .map(|step| step.time_ns)
-                .filter(|time_ns| *time_ns <= since_ns + IN_FLIGHT_NS);
-            let time_ns = causes.fold(since_ns, u64::max);
-            self.pending.push(Event {
-                time_ns,
-                topic: Topic::WritesStop,
-                text: String::from("writes stop"),
-            });
+    fn add_stall(&mut self, stall: WriteStall, now_ns: u64) {
+        if self.stalled_ns.is_none() {
+            let around_start =
+                stall.written_ns.saturating_sub(IN_FLIGHT_NS)..=stall.since_ns + IN_FLIGHT_NS;
+            let step_ns =
+                self.steps_ns.iter().copied().rfind(|time_ns| around_start.contains(time_ns));
+            if step_ns.is_some()
+                || stall.until_ns.unwrap_or(now_ns) >= stall.since_ns + LONG_STALL_NS
+            {
+                let time_ns = step_ns.unwrap_or(stall.since_ns).max(stall.written_ns + 1);
+                self.stalled_ns = Some(time_ns);
+                self.pending.push(Event {
+                    time_ns,
+                    topic: Topic::WritesStop,
+                    text: String::from("writes stop"),
+                });
+            }
         }
-        if let Some(time_ns) = until_ns {
-            self.stalls_ended += 1;
-            let text = format!("writes return after {:.2} s", seconds(time_ns - since_ns));
-            self.pending.push(Event { time_ns, topic: Topic::WritesReturn(ended_by), text });
+
+        let Some(time_ns) = stall.until_ns else { return };
+        self.stalls_ended += 1;
+        if let Some(stalled_ns) = self.stalled_ns.take() {
+            let text = format!("writes return after {:.2} s", seconds(time_ns - stalled_ns));
+            self.pending.push(Event { time_ns, topic: Topic::WritesReturn(stall.ended_by), text });
         }
     }
 
@@ -181,16 +200,28 @@ mod tests {
         narrator.add_leader(2_000 * MS, NodeId(1), 0, "b1");
 
         let mut state = lock(&narrator.state);
-        let stall = WriteStall { since_ns: 990 * MS, until_ns: None, ended_by: Some(NodeId(2)) };
-        state.add_stall(stall);
-        state.add_stall(WriteStall { until_ns: Some(1_200 * MS), ..stall });
+        let stall = WriteStall {
+            written_ns: 980 * MS,
+            since_ns: 990 * MS,
+            until_ns: None,
+            ended_by: Some(NodeId(2)),
+        };
+        state.add_stall(stall, 1_100 * MS);
+        state.add_stall(WriteStall { until_ns: Some(1_200 * MS), ..stall }, 1_200 * MS);
+        let noise = WriteStall {
+            written_ns: 1_500 * MS,
+            since_ns: 1_500 * MS,
+            until_ns: Some(1_600 * MS),
+            ..stall
+        };
+        state.add_stall(noise, 2_000 * MS);
         state.date_leaders_by_their_writes();
         let expected = [
             "  0.00 s    n1 leads, with ballot b1",
             "  1.00 s  pause leader: n1",
             "  1.00 s    writes stop",
             "  1.20 s    n2 leads, with ballot b2",
-            "  1.20 s    writes return after 0.21 s",
+            "  1.20 s    writes return after 0.20 s",
             "  2.00 s    n1 still claims to lead, with its old ballot b1",
         ];
         assert_eq!(state.take_until(u64::MAX), expected);

@@ -72,7 +72,12 @@ impl fmt::Display for Table<'_> {
         )?;
         let (mut operations, mut effective, mut all) = (0, 0, 0);
         for run @ Run { test, label, results, .. } in self.0 {
-            let (nemesis, settings) = (run.nemesis(), label.settings.join(" "));
+            let nemesis = run.nemesis();
+            let schedule = test
+                .schedule_name
+                .iter()
+                .map(|name| format!("schedule={}", crate::checking::typed(name)));
+            let settings = Vec::from_iter(label.settings.iter().cloned().chain(schedule)).join(" ");
             let names = format!("{nemesis:<width$}  {:<11}  {settings}", label.workload);
             let names = names.trim_end();
             let Plan { nodes, partitions, seed, .. } = test;

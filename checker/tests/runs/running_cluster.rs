@@ -128,6 +128,12 @@ fn schedule_uses_the_faults_of_the_file_by_name_and_by_alias() {
     fs::write(cluster.file("steps.txt"), "kill leader\nwait 1s\nheal kill\nfreeze n3 for 1s")
         .expect("ours");
     cluster.expect(line, 0, &["s  crash leader: n", "s  heal freeze n3"]);
+
+    fs::write(cluster.file("steps.txt"), "kill n1 for 100ms\nkill n2 n3 for 3s").expect("ours");
+    let printed = cluster.expect(line, 0, &[]);
+    let (_, after) = printed.split_once("heal crash n2 n3").expect("a line");
+    assert!(after.contains("writes return"), "one heal must not start all nodes: {printed}");
+
     fs::write(cluster.file("steps.txt"), "partition n1").expect("ours");
     cluster.expect(line, 254, &["line 1: a running cluster has only the faults of --faults"]);
 }

@@ -90,6 +90,8 @@ fn mistake_is_refused_in_one_line_before_any_node_starts() {
         ("partition n1 n2 n3", "", "line 1: partition n1 n2 n3: needs at least 4 nodes"),
         ("kill follower", "--nodes 1", "needs at least 2 nodes"),
         ("kill n1//reset n2", "", "line 3: reset: Quorate has no TCP connections; remove"),
+        ("member n1/member n2", "", "line 2: member n2: it cannot overlap"),
+        ("disk-corrupt n1/heal/disk-corrupt n2", "", "line 3: disk-corrupt n2: a run damages"),
         ("bandwidth n1/bandwidth n2", "", "line 2: bandwidth n2: it cannot overlap"),
         (
             "kill leader",
@@ -103,7 +105,7 @@ fn mistake_is_refused_in_one_line_before_any_node_starts() {
     }
     shell.expect("checker run --schedule /dev/zero", 254, &["more than 1 MiB"]);
     shell.expect("checker run --nemesis pause:n9", 254, &["there is no node n9"]);
-    shell.expect("$SCRIPTS/chaos.sh missing.txt", 254, &["neither a schedule nor a list"]);
+    shell.expect("$SCRIPTS/chaos.sh missing.txt", 254, &["no such file"]);
     assert!(!shell.0.path().join("store").exists());
 }
 
@@ -117,7 +119,11 @@ fn short_help_fits_a_screen_and_the_long_one_has_all() {
 #[test]
 #[ignore = "slow"]
 fn examples_are_valid_in_real_time() {
-    Shell::new().expect("$SCRIPTS/chaos.sh $SCRIPTS/schedules/* --store store", 0, &["6 runs"]);
+    Shell::new().expect(
+        "$SCRIPTS/chaos.sh $SCRIPTS/schedules/* --store store",
+        0,
+        &["schedule=two-against-two.txt", "6 runs"],
+    );
 }
 
 #[test]
@@ -245,4 +251,29 @@ fn election_can_be_read_and_decoding_changes_no_history() {
 
     shell.run("corrupt all for 1s", "--deterministic --rate 50", 0, &[]);
     shell.expect("grep '^[*]' store/latest/timeline.txt", 0, &["[damaged"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn overlapping_and_slow_steps_keep_their_meaning() {
+    let Some(shell) = Shell::in_virtual_time() else { return };
+    let options = "--deterministic --rate 50 --keys 2";
+    shell.run(
+        "kill n1 n2 for 1s/wait 500ms/pause leader for 100ms",
+        options,
+        0,
+        &["heal kill", "pause leader: n"],
+    );
+    shell.run("member n1/heal/member n2/heal", options, 0, &["heal member n1", "s  member n2"]);
+    shell.run(
+        "pause n1 n2/kill n1 for 100ms/wait 2s",
+        options,
+        0,
+        &["heal pause", "writes return"],
+    );
+    shell.run("partition n1/partition n1 | n2/wait 500ms", options, 3, &["line 2 had no effect"]);
+
+    shell.run("power-loss n1/power-loss n2/power-loss n3/wait 100ms", options, 0, &[]);
+    let faults = shell.faults();
+    assert!(faults[2].1 - faults[0].1 < 300, "{faults:?}");
 }

@@ -47,6 +47,8 @@ pub(super) struct Extent {
     pub trigger: Option<Trigger>,
     /// Whether its step is from a written schedule.
     pub is_written: bool,
+    /// Whether other faults had cut all its links at its start. Their datagrams do not count as its effect.
+    pub is_redundant: bool,
     holds_packets: bool,
     links: Links,
     /// The counters of all links at the last change of `links`.
@@ -99,6 +101,7 @@ impl Extent {
             at_ms: step.at_ms,
             heal_ms: now_ms + step.heal_ms.saturating_sub(step.at_ms),
             affected: 0,
+            is_redundant: false,
             trigger: step.trigger,
             holds_packets: step.fault.traits().holds_packets,
             links: Links::new(),
@@ -109,6 +112,9 @@ impl Extent {
 
     /// Number of affected datagrams. `counters`: the current counters of all links.
     pub fn datagrams(&self, counters: &BTreeMap<Link, Counts>) -> u64 {
+        if self.is_redundant {
+            return 0;
+        }
         let of = |(link, link_faults): (&Link, &LinkFaults)| {
             counters[link].affected(link_faults) - self.before[link].affected(link_faults)
         };
@@ -133,6 +139,11 @@ impl<'a> Others<'a> {
     pub fn keep(self, node: NodeId, hold: Hold) -> bool {
         let holds = |other: &&ActiveFault| other.injection.hold() == Some(hold);
         self.iter().filter(holds).any(|other| other.extent.nodes.contains(&node))
+    }
+
+    /// Whether a fault cuts the link.
+    pub fn cut(self, link: Link) -> bool {
+        self.iter().any(|other| other.extent.links.get(&link).is_some_and(|faults| faults.cut))
     }
 
     /// Whether a fault has ended the node, or may end it.
@@ -177,7 +188,14 @@ impl Scene<'_> {
 
     /// Restarts the nodes that no other fault keeps down. Continues after an error.
     pub fn restart(&mut self) -> io::Result<()> {
-        for_all(self.running(), |node| self.cluster.restart(node))
+        for_all(self.running(), |node| {
+            self.cluster.restart(node)?;
+            // A written pause lasts until it is healed.
+            if self.own.is_written && self.others.keep(node, Hold::Paused) {
+                reached(self.cluster.pause(node))?;
+            }
+            Ok(())
+        })
     }
 
     /// Pauses the nodes that work, and counts them as affected.

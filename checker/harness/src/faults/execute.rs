@@ -125,7 +125,10 @@ impl Nemesis<'_> {
     fn postpone(&mut self, planned_ms: u64, delay_ms: u64) {
         self.written.delay_ms += delay_ms;
         for active in &mut self.active {
-            if self.steps[active.step].heal_ms > planned_ms {
+            let step = &self.steps[active.step];
+            let runs_on = self.written.waiting_since_ms.is_some()
+                && step.line.is_some_and(|line| line.has_duration);
+            if step.heal_ms > planned_ms && !runs_on {
                 active.extent.heal_ms += delay_ms;
             }
         }
@@ -212,7 +215,12 @@ impl Nemesis<'_> {
     fn start_written(&mut self, line: Line, number: usize, step: &Step) -> io::Result<bool> {
         let now_ms = self.now_ms();
         let waited_ms = now_ms - *self.written.waiting_since_ms.get_or_insert(now_ms);
-        if self.is_blocked(step, &*step.fault.injection()) && waited_ms < BLOCKED_MS_MAX {
+        // A heal of an earlier line may take time, as a change of members does. Other faults could block it.
+        let is_healing = !self.active.is_empty()
+            && self.active.iter().all(|active| self.steps[active.step].heal_ms <= step.at_ms);
+        if (is_healing || self.is_blocked(step, &*step.fault.injection()))
+            && waited_ms < BLOCKED_MS_MAX
+        {
             return Ok(false);
         }
 
@@ -278,6 +286,9 @@ impl Nemesis<'_> {
         let (own, events) = (&mut active.extent, Vec::new());
         let mut scene = Scene { cluster, proxy, now_ms, own, others, events };
         let first = active.injection.aim(&scene);
+        scene.own.is_redundant = scene.own.is_written
+            && first.keys().all(|link| others.cut(*link))
+            && active.injection.later_links().is_empty();
         active.injection.await_moment(&mut scene);
         // Includes links that are cut later: together with other faults, they may leave no quorum.
         let links: BTreeSet<Link> =

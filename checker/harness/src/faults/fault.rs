@@ -30,7 +30,7 @@ pub struct Fault {
 type Variant = &'static str;
 
 /// Nodes and links that a fault blocks.
-#[derive(Default)]
+#[derive(Clone, Default)]
 #[non_exhaustive]
 pub struct Blocked {
     /// Nodes that do not count towards a quorum.

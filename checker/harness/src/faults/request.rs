@@ -146,7 +146,7 @@ impl FaultRequest {
             Err(_) => {
                 let aims = Vec::from_iter(aims.iter().map(Aim::to_string)).join(", ");
                 return Err(format!(
-                    "expected one of {aims}, follower, or a node such as n2 after {kind}, found {text:?}"
+                    "expected one of {aims}, follower, or a node such as n2 as the aim of {kind}, found {text:?}"
                 ));
             }
         };
@@ -209,8 +209,8 @@ mod tests {
     #[test]
     fn wrong_aim_is_refused_with_the_right_ones() {
         for (text, words) in [
-            ("kill:bridge", "leader, one, minority, all after"),
-            ("member:all", "leader, one after"),
+            ("kill:bridge", "leader, one, minority, all, follower"),
+            ("member:all", "leader, one, follower"),
             ("partition:all", "halves"),
             ("restart-all:one", "cannot be aimed"),
             ("kill:", "found \"\""),

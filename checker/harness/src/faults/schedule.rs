@@ -50,6 +50,8 @@ pub struct Line {
     pub number: u32,
     /// How long the step waits for a leader, if it needs one.
     pub leader_timeout_ms: u64,
+    /// Whether its own duration ends the fault. That runs on while a later step waits, perhaps for this heal.
+    pub has_duration: bool,
 }
 
 impl Step {

@@ -63,6 +63,7 @@ pub(super) fn select(
     };
 
     if is_written {
+        targets.nodes.retain(|node| injection.may_affect(*node, controls));
         let kind = step.fault.kind();
         if kind.needs == Needs::Commands {
             // A user's command may not expect to run twice before it is healed.

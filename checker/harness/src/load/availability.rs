@@ -14,7 +14,7 @@ use crate::workloads::{Completion, Function};
 
 /// The error of a `cas` whose client does not know the value that it found. This text is part of the
 /// documented protocol of client programs.
-const MISMATCH_ERROR: &str = "the key has another value";
+pub(super) const MISMATCH_ERROR: &str = "the key has another value";
 
 /// A node that takes this many turns with others, without a failure, is not just a new leader.
 const TURNS_MIN: u32 = 10;

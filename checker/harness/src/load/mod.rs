@@ -25,7 +25,7 @@ mod values;
 
 pub use availability::{Availability, Failures, Outage, Service, WritesDuringFault};
 pub use background::{BACKGROUND_KEYS, BACKGROUND_PROCESSES, Background};
-pub use stalls::{STALL_NS_MIN, WriteStall};
+pub use stalls::WriteStall;
 pub use values::{Padded, Sizes};
 
 pub use outages::{OUTAGE_NS_MIN, Outages};

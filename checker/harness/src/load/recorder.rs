@@ -596,7 +596,9 @@ impl Records {
     }
 
     fn count(&mut self, function: &'static str, completion: &Completion) {
-        if let Completion::Indeterminate(why) | Completion::NotExecuted(why) = completion {
+        if let Completion::Indeterminate(why) | Completion::NotExecuted(why) = completion
+            && why != super::availability::MISMATCH_ERROR
+        {
             self.last_error = Some(why.clone());
         }
         match completion {

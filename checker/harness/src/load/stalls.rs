@@ -6,11 +6,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_client::wire::NodeId;
 
 /// Shorter waits are not stalls.
-pub const STALL_NS_MIN: u64 = 60_000_000;
+const STALL_NS_MIN: u64 = 60_000_000;
 
 /// A time in which clients tried to write, and no write was served. In nanoseconds since the start of the run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct WriteStall {
+    /// The latest served write before it.
+    pub written_ns: u64,
     /// The invocation of the first operation that failed or had to wait.
     pub since_ns: u64,
     /// `None` while it lasts.
@@ -28,8 +30,8 @@ pub(super) struct WriteStalls {
     pending: BTreeMap<u64, u64>,
     /// The earliest such time of an operation that has failed, or was slow.
     hindered_ns: Option<u64>,
-    /// Before the first write, the system only starts.
-    has_written: bool,
+    /// The latest served write. Before the first, the system only starts.
+    written_ns: Option<u64>,
 }
 
 impl WriteStalls {
@@ -37,7 +39,7 @@ impl WriteStalls {
         if is_write {
             self.writers.insert(process);
         }
-        if self.has_written && self.writers.contains(&process) {
+        if self.written_ns.is_some() && self.writers.contains(&process) {
             self.pending.insert(process, now_ns);
         }
     }
@@ -46,7 +48,7 @@ impl WriteStalls {
         if let Some(stall) = self.present(now_ns) {
             self.ended.push(WriteStall { until_ns: Some(now_ns), ended_by: node, ..stall });
         }
-        self.has_written = true;
+        self.written_ns = Some(now_ns);
         self.pending.clear();
         self.hindered_ns = None;
     }
@@ -66,7 +68,8 @@ impl WriteStalls {
 
     fn present(&self, now_ns: u64) -> Option<WriteStall> {
         let since_ns = self.pending.values().copied().chain(self.hindered_ns).min()?;
-        let stall = WriteStall { since_ns, until_ns: None, ended_by: None };
+        let stall =
+            WriteStall { written_ns: self.written_ns?, since_ns, until_ns: None, ended_by: None };
         (now_ns.saturating_sub(since_ns) >= STALL_NS_MIN).then_some(stall)
     }
 }
@@ -90,7 +93,7 @@ mod tests {
         assert_eq!(stalls.since(0, SECOND), [], "a reader and an overtaken write still wait");
 
         stalls.invoke(0, false, SECOND);
-        let stall = WriteStall { since_ns: SECOND, until_ns: None, ended_by: None };
+        let stall = WriteStall { written_ns: 1, since_ns: SECOND, until_ns: None, ended_by: None };
         assert_eq!(stalls.since(0, 2 * SECOND), [stall]);
 
         stalls.complete(0, false, 2 * SECOND);

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use quorate_client::internal::Importance;
 use serde::Serialize;
 
 use super::text::PAYLOAD_CHARS_MAX;
@@ -267,6 +268,7 @@ impl Timeline {
 /// The class of a row in the style sheet.
 fn class_of(row: &Row) -> &'static str {
     match row.fate() {
+        Some(Fate::Delivered) if row.importance == Some(Importance::Notable) => "notable",
         Some(Fate::Dropped) => "dropped",
         Some(Fate::Late) => "late",
         Some(Fate::Copied) => "copied",

@@ -44,6 +44,7 @@ pub(super) fn run(checks: &FinalChecks<'_>) -> Result<bool, Error> {
 /// Whether the run's faults of this kind may hit all nodes at once.
 fn hits_all_nodes(plan: &Plan, kind: Kind) -> bool {
     let may_hit_all = |aim: Option<Aim>| match aim {
+        Some(Aim::Named(named)) => named.all().len() == usize::from(plan.nodes),
         Some(aim) => aim == Aim::Nodes(Target::All),
         None => kind != KILL,
     };

@@ -2,6 +2,7 @@
 //! fault is repeated, and none needs successes unless it leaves a majority and time for them.
 
 use super::{Gap, Remedy, absent_function, aims, left_out};
+use crate::faults::Idle;
 use crate::plan::Policy;
 use crate::verdict::record::{InjectedFault, LoadRecord};
 use crate::verdict::rules::{AIM_UNTESTED, FAULT_MISSING, KIND_UNTESTED};
@@ -28,10 +29,13 @@ pub(super) fn gaps(
     for (line, fault) in lines.iter().zip(&load.faults) {
         let what = &fault.record.what;
         if !fault.has_struck() && left_out.iter().all(|(kind, _)| *kind != fault.fault.kind()) {
-            add(
-                FAULT_MISSING,
-                format!("line {line} had no effect, so it has tested nothing: {what}"),
-            );
+            let mut reason = format!("line {line} had no effect, so it has tested nothing: {what}");
+            if let Idle::Unused(why) = fault.fault.kind().idle
+                && !fault.has_missed
+            {
+                reason += &format!("; let such faults last longer, because {why}");
+            }
+            add(FAULT_MISSING, reason);
         } else if has_successes && lacks_due_write(fault, policy, load) {
             add(
                 AIM_UNTESTED,
@@ -45,17 +49,38 @@ pub(super) fn gaps(
     gaps
 }
 
-/// Whether a fault that the system claims to survive was alone for the time of a failover, without a write.
+/// Whether no write succeeded during a fault, although for the time of a failover nothing changed, and the
+/// system claims to survive all that was active.
 fn lacks_due_write(fault: &InjectedFault, policy: &Policy, load: &LoadRecord) -> bool {
     let record = &fault.record;
-    let overlaps = |other: &&InjectedFault| {
-        other.record.started < fault.write_due_ns
-            && other.record.healed.is_none_or(|healed| healed > record.started)
-    };
-    load.availability.writes.served > 0
-        && record.kind.needs_failover
-        && aims::is_claimed(fault, policy)
-        && record.started + record.quorum_ns >= fault.write_due_ns
-        && load.faults.iter().filter(overlaps).count() == 1
-        && fault.writes.first_ok_ns.is_none()
+    let Some(healed_ns) = record.healed else { return false };
+    let due_ns = fault.write_due_ns - record.started;
+    if fault.writes.first_ok_ns.is_some()
+        || load.availability.writes.served == 0
+        || record.quorum_ns < due_ns
+    {
+        return false;
+    }
+
+    let changes = load
+        .faults
+        .iter()
+        .flat_map(|other| [Some(other.record.started), other.record.healed])
+        .flatten();
+    let mut changes_ns =
+        Vec::from_iter(changes.filter(|time_ns| (record.started..=healed_ns).contains(time_ns)));
+    changes_ns.sort_unstable();
+
+    let had_quorum_throughout = record.quorum_ns >= healed_ns - record.started;
+    changes_ns.windows(2).filter(|pair| pair[1] - pair[0] >= due_ns).any(|pair| {
+        let is_active = |other: &&InjectedFault| {
+            other.record.started <= pair[0]
+                && other.record.healed.is_none_or(|healed| healed > pair[0])
+        };
+        let active = Vec::from_iter(load.faults.iter().filter(is_active));
+        (active.len() == 1 || had_quorum_throughout)
+            && active
+                .iter()
+                .all(|other| other.record.kind.needs_failover && aims::is_claimed(other, policy))
+    })
 }

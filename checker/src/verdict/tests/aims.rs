@@ -109,8 +109,15 @@ fn written_fault_needs_a_write_only_if_it_leaves_time_for_one() {
     policy.load.written_lines = Some(vec![7]);
     let mut kill = without_writes("leader");
     kill.record.quorum_ns = kill.write_due_ns - kill.record.started;
+    kill.record.healed = Some(kill.write_due_ns + 1);
     let gaps = load_gaps(&policy, &load(std::slice::from_ref(&kill)));
     assert!(gaps.len() == 1 && gaps[0].reason.starts_with("line 7 left a majority"), "{gaps:?}");
+
+    let mut brief = good(fault("pause", "all"));
+    brief.record.healed = Some(kill.record.started + 1);
+    assert_eq!(remedies(&policy, &[kill.clone(), brief.clone()]), [Remedy::None]);
+    brief.record.healed = Some(kill.record.started + 2);
+    assert_eq!(remedies(&policy, &[kill.clone(), brief]), []);
 
     kill.record.quorum_ns -= 1;
     assert_eq!(remedies(&policy, &[kill]), []);

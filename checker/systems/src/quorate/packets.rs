@@ -10,7 +10,8 @@ use super::files;
 use crate::subject::PacketReader;
 
 /// The words that the explorer of the models does not have.
-const FURTHER_WORDS: [(&str, &str); 3] = [
+const FURTHER_WORDS: [(&str, &str); 4] = [
+    ("first", "the start of a log; a snapshot has the entries before it"),
     ("b2.1p35", "a ballot with the priority 35"),
     ("confirm", "before a read, the leader checks that a majority still follows it"),
     ("s3#7", "write 7 of the client session 3"),

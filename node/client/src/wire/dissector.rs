@@ -83,6 +83,7 @@ impl Dissector {
             parts.iter().map(|part| part.importance).max().unwrap_or(Importance::Background);
         // The end of a long line may be cut off.
         parts.sort_by_key(|part| part.importance == Importance::Background);
+        parts.dedup();
         importance.of(Vec::from_iter(parts.into_iter().map(|part| part.text)).join("; "))
     }
 

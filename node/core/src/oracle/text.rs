@@ -13,7 +13,10 @@ pub const MESSAGE_WORDS: [(&str, &str); 8] = [
     ("b2.1", "a ballot: round 2, led by n1; b- is none"),
     ("prepare", "a new leader requests the logs of a majority"),
     ("promise", "a node will follow no lower ballot"),
-    ("accept", "the leader sends entries; accept-sync offers its whole log"),
+    (
+        "accept",
+        "the leader sends entries; accept-sync offers its log from where the two may differ",
+    ),
     ("decide", "final: a majority has accepted. Followers learn it later"),
     ("0..2 [a, b]", "the entries a and b, at positions 0 and 1; ..2 is all before 2"),
     ("pull", "a node requests entries that it lacks; hello reports its log"),

@@ -65,6 +65,9 @@ pub const MEMORY: Kind = Kind(&Row {
     ..Row::new("memory", |fault| Ok(Kill::of(fault)))
 });
 
+/// How long a power loss of a written schedule waits for a sync. Its user has chosen the time.
+const WRITTEN_TIMEOUT_MS: u64 = 100;
+
 struct Kill {
     kind: Kind,
     /// Whether the fault has had its chance to strike again, while its nodes recover.
@@ -92,9 +95,11 @@ impl Injection for Kill {
     }
 
     fn await_moment(&mut self, scene: &mut Scene<'_>) {
-        if let Some(trigger) = scene.own.trigger {
+        let timeout_ms = scene.own.trigger.map(|trigger| trigger.timeout_ms);
+        if let Some(timeout_ms) = timeout_ms.or(scene.own.is_written.then_some(WRITTEN_TIMEOUT_MS))
+        {
             if self.kind == POWER_LOSS {
-                stall_syncs(scene, Duration::from_millis(trigger.timeout_ms));
+                stall_syncs(scene, Duration::from_millis(timeout_ms));
             }
             return;
         }

@@ -47,6 +47,8 @@ pub struct WrittenFault {
     at_ms: u64,
     /// `None` if neither a duration nor a line heals it.
     heal_ms: Option<u64>,
+    /// See [`Line::has_duration`].
+    has_duration: bool,
 }
 
 /// A mistake in a schedule.
@@ -78,7 +80,11 @@ impl WrittenSchedule {
         let timed = steps.into_iter().zip(&self.faults).map(|(step, written)| Step {
             at_ms: MARGIN_MS + written.at_ms,
             heal_ms: MARGIN_MS + written.heal_ms.unwrap_or(end_ms),
-            line: Some(Line { number: written.line, leader_timeout_ms }),
+            line: Some(Line {
+                number: written.line,
+                leader_timeout_ms,
+                has_duration: written.has_duration,
+            }),
             ..step
         });
         let schedule = Schedule { steps: timed.collect() };

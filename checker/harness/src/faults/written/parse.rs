@@ -76,7 +76,10 @@ struct Parser<'a> {
 
 impl Parser<'_> {
     fn add(&mut self, line: u32, instruction: &str) -> Result<(), String> {
-        if instruction.chars().nth(LINE_CHARS_MAX).is_some() || instruction.contains(';') {
+        if instruction.chars().nth(LINE_CHARS_MAX).is_some()
+            || instruction.contains(';')
+            || instruction.contains(" wait ")
+        {
             return Err(format!(
                 "expected one step of at most {LINE_CHARS_MAX} characters; give each step its own line"
             ));
@@ -106,7 +109,7 @@ impl Parser<'_> {
             words.split_at(words.iter().position(|word| *word == "for").unwrap_or(words.len()));
         if aim.iter().any(|word| word.starts_with(|letter: char| letter.is_ascii_digit())) {
             return Err(String::from(
-                "unexpected number; write a node as `n2`, and a duration as `for 2s`",
+                "unexpected number; write a node as `n2`, and the time until the heal as `for 2s`. The seed decides the strength of a fault",
             ));
         }
 
@@ -123,7 +126,13 @@ impl Parser<'_> {
         } else {
             None
         };
-        self.schedule.faults.push(WrittenFault { line, request, at_ms, heal_ms });
+        self.schedule.faults.push(WrittenFault {
+            line,
+            request,
+            at_ms,
+            heal_ms,
+            has_duration: heal_ms.is_some(),
+        });
         Ok(())
     }
 
@@ -157,7 +166,10 @@ impl Parser<'_> {
         // A step must start before it is healed, and later lines must follow that.
         let heal_ms = healed.iter().map(|fault| fault.at_ms + 1).fold(now_ms, u64::max);
         for fault in healed {
-            fault.heal_ms = Some(fault.heal_ms.map_or(heal_ms, |own_ms| own_ms.min(heal_ms)));
+            if fault.is_active_at(heal_ms) {
+                fault.heal_ms = Some(heal_ms);
+                fault.has_duration = false;
+            }
             self.open_restarts.retain(|line| *line != fault.line);
         }
         self.schedule.end_ms = heal_ms;
