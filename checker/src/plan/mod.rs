@@ -22,6 +22,7 @@ mod replay;
 mod schedule;
 mod search;
 mod selection;
+pub(crate) mod smaller;
 mod survey;
 mod test;
 

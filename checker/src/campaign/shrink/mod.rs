@@ -18,13 +18,12 @@ use quorate_consistency::internal::smallest::smallest;
 use super::execute::{FinishedRun, execute};
 use super::row::Finished;
 use crate::error::Error;
-use crate::plan::Plan;
+use crate::plan::{Plan, smaller};
 use crate::run::RunOptions;
 use crate::stdio;
 use crate::storage::{Calls, Results};
 use crate::verdict::Verdict;
 
-mod plans;
 mod removals;
 mod text;
 mod tries;
@@ -115,8 +114,8 @@ impl Reproduction {
 
     /// The plan of what has happened until its violation.
     fn until_violation(&self) -> Plan {
-        let mut plan = plans::as_happened(&self.plan, &self.run.load);
-        plans::end_after(&mut plan, &self.run.load, self.shows_at_ns());
+        let mut plan = smaller::as_happened(&self.plan, &self.run.load);
+        smaller::end_after(&mut plan, &self.run.load, self.shows_at_ns());
         plan
     }
 
@@ -240,9 +239,10 @@ impl Shrinker {
             if kept >= all || kept < kept_min {
                 return Ok(());
             }
-            let mut plan = plans::without(&smallest.until_violation(), &Vec::from_iter(kept..all));
+            let mut plan =
+                smaller::without(&smallest.until_violation(), &Vec::from_iter(kept..all));
             if kept < earlier {
-                plans::trim_end(&mut plan);
+                smaller::trim_end(&mut plan);
                 step *= 2;
             }
             if !self.is_deterministic() {
@@ -298,15 +298,15 @@ impl Shrinker {
 
     /// Leaves out the load after the last fault, or else that after the violation, and the load before the first fault.
     fn shorten(&mut self) -> Result<(), Error> {
-        let mut trims: Vec<fn(&mut Plan)> = vec![plans::trim_end, |_| {}];
+        let mut trims: Vec<fn(&mut Plan)> = vec![smaller::trim_end, |_| {}];
         if self.is_deterministic() {
-            trims.push(plans::trim_start);
+            trims.push(smaller::trim_start);
         }
         for trim in trims {
             let smallest = self.smallest();
             let mut plan = smallest.with_crash_points(smallest.until_violation());
             trim(&mut plan);
-            if 10 * plans::duration_ms(&plan) < 9 * plans::duration_ms(&smallest.plan) {
+            if 10 * smaller::duration_ms(&plan) < 9 * smaller::duration_ms(&smallest.plan) {
                 self.shows(&plan, self.stated_tries.unwrap_or(TRIES))?;
             }
         }
@@ -338,7 +338,7 @@ impl Shrinker {
         {
             let base = self.smallest().until_violation();
             let steps = base.schedule.steps.iter().enumerate();
-            let mut background = steps.filter(|(_, step)| plans::is_background(step));
+            let mut background = steps.filter(|(_, step)| smaller::is_background(step));
             let Some((at, step)) = background.nth(position) else { break };
 
             let mut numbers = step.fault.only_messages().unwrap_or_else(|| (0..count).collect());

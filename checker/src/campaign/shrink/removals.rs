@@ -5,9 +5,9 @@
 
 use std::collections::BTreeMap;
 
-use super::plans::{self, is_background};
 use crate::faults::Step;
 use crate::plan::Plan;
+use crate::plan::smaller::{self, is_background};
 
 /// The numbers of final faults that are tried without all earlier ones.
 const WINDOWS: [usize; 9] = [0, 1, 2, 3, 4, 6, 9, 14, 20];
@@ -29,7 +29,7 @@ pub(super) struct Removal {
 impl Removal {
     /// The duration of all tries including the next one, relative to their worth.
     pub fn cost(&self) -> f64 {
-        f64::from(self.tries + 1) * plans::duration_ms(&self.plan) as f64 / self.worth
+        f64::from(self.tries + 1) * smaller::duration_ms(&self.plan) as f64 / self.worth
     }
 }
 
@@ -64,14 +64,14 @@ pub(super) fn of(plan: &Plan, idle: Vec<usize>) -> Vec<Removal> {
         // The chance grows with the faults that stay, and the gain with the logarithm of their share.
         let kept = (all.len() - removed.len() + 1) as f64;
         let mut worth = factor * kept * ((all.len() + 1) as f64 / kept).ln();
-        let with_waits = plans::without(plan, &removed);
+        let with_waits = smaller::without(plan, &removed);
 
         // The bug may need the data that the load has written meanwhile, so both plans are tried. A replay in
         // real time keeps the times of its operations, and so its faults must keep theirs.
         if plan.deterministic.is_some() {
             let mut shorter = with_waits.clone();
-            plans::trim_start(&mut shorter);
-            if 4 * plans::duration_ms(&shorter) < 3 * plans::duration_ms(&with_waits) {
+            smaller::trim_start(&mut shorter);
+            if 4 * smaller::duration_ms(&shorter) < 3 * smaller::duration_ms(&with_waits) {
                 removals.push(Removal { removed: removed.clone(), plan: shorter, tries: 0, worth });
                 worth /= 2.0;
             }
@@ -105,8 +105,8 @@ fn before_last(faults: &[&Step], main: &[usize], count: usize) -> Vec<usize> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::campaign::shrink::plans::tests::storm;
     use crate::plan::Determinism;
+    use crate::plan::smaller::tests::storm;
 
     #[test]
     fn last_faults_are_tried_first_and_each_fault_can_be_removed_alone() {

@@ -11,7 +11,7 @@ const MARGIN_MS: u64 = 1_000;
 const NS_PER_MS: u64 = 1_000_000;
 
 /// Returns the plan with the faults that have started in its run, each aimed at the nodes that it has struck.
-pub(super) fn as_happened(plan: &Plan, load: &LoadRecord) -> Plan {
+pub(crate) fn as_happened(plan: &Plan, load: &LoadRecord) -> Plan {
     let mut started = load.steps.iter().cloned();
     let mut plan = plan.clone();
     let mut steps = Vec::new();
@@ -36,7 +36,7 @@ pub(super) fn as_happened(plan: &Plan, load: &LoadRecord) -> Plan {
 }
 
 /// Returns the plan without the faults with these numbers.
-pub(super) fn without(plan: &Plan, removed: &[usize]) -> Plan {
+pub(crate) fn without(plan: &Plan, removed: &[usize]) -> Plan {
     let mut steps = Vec::new();
     let mut numbers = 0..;
     for step in &plan.schedule.steps {
@@ -61,12 +61,12 @@ fn without_effect(step: &Step) -> Option<Step> {
 }
 
 /// Whether the fault lasts for a whole storm, beside its other faults.
-pub(super) fn is_background(step: &Step) -> bool {
+pub(crate) fn is_background(step: &Step) -> bool {
     step.fault.lateness().is_some()
 }
 
 /// Ends the load soon after `time_ns` of the history. `plan`: from [`as_happened`] with this `load`.
-pub(super) fn end_after(plan: &mut Plan, load: &LoadRecord, time_ns: u64) {
+pub(crate) fn end_after(plan: &mut Plan, load: &LoadRecord, time_ns: u64) {
     // The clock of the schedule stands still during waits, so it has advanced at most this much.
     let mut end_ms = time_ns / NS_PER_MS;
     for (step, fault) in plan.schedule.faults().zip(&load.faults) {
@@ -78,7 +78,7 @@ pub(super) fn end_after(plan: &mut Plan, load: &LoadRecord, time_ns: u64) {
 }
 
 /// Leaves out the load and the waits after the last fault, but for the time that a recovery takes.
-pub(super) fn trim_end(plan: &mut Plan) {
+pub(crate) fn trim_end(plan: &mut Plan) {
     let faults = plan.schedule.faults().filter(|step| !is_background(step));
     let Some(healed_ms) = faults.map(|step| step.heal_ms).max() else { return };
     plan.schedule.steps.retain(|step| step.has_effect() || step.at_ms <= healed_ms);
@@ -86,7 +86,7 @@ pub(super) fn trim_end(plan: &mut Plan) {
 }
 
 /// Leaves out the load and the waits before the first fault, but for the time in which a leader shows.
-pub(super) fn trim_start(plan: &mut Plan) {
+pub(crate) fn trim_start(plan: &mut Plan) {
     let first = plan.schedule.faults().find(|step| !is_background(step));
     let Some(first_ms) = first.map(|step| step.at_ms) else { return };
     let skipped_ms = first_ms.saturating_sub(MARGIN_MS.max(failover_ms(plan)));
@@ -119,7 +119,7 @@ pub(super) fn trim_start(plan: &mut Plan) {
 }
 
 /// An estimate of the duration of a run, with its start, its waits and its final checks.
-pub(super) fn duration_ms(plan: &Plan) -> u64 {
+pub(crate) fn duration_ms(plan: &Plan) -> u64 {
     let waits = plan.schedule.steps.iter().filter(|step| step.trigger.is_some()).count() as u64;
     plan.time_limit_ms + (waits + 3) * failover_ms(plan)
 }
@@ -139,7 +139,7 @@ fn failover_ms(plan: &Plan) -> u64 {
 }
 
 #[cfg(test)]
-pub(super) mod tests {
+pub(crate) mod tests {
     use serde_json::json;
 
     use super::*;
