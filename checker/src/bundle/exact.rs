@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use crate::campaign::{find_again, plan_replay, replay_quietly};
 use crate::described::Source;
+use crate::plan::Derived;
 use crate::plan::Replay;
 use crate::run::{RunOptions, deterministic};
 use crate::verdict::Verdict;
@@ -20,16 +21,12 @@ pub(super) fn repeat(
     verdict: Verdict,
     store: &Path,
 ) -> Result<PathBuf, String> {
-    let mut plan = plan_replay(&Replay::of(dir)).map_err(|error| error.to_string())?;
-    plan.system = system;
-    plan.original.description = None;
+    let plan = plan_replay(&Replay::of(dir)).map_err(|error| error.to_string())?;
+    let variables = deterministic::clean_values(system.as_ref());
+    let plan = plan.derive(Derived::Portable { system, variables });
     let mut options = RunOptions::new(store).map_err(|error| error.to_string())?;
     options.captures = true;
     options.replay_command = Some(super::REPLAY.to_string());
-    let values = deterministic::clean_values(plan.system.as_ref());
-    let mode = plan.deterministic.as_mut().expect("the run is deterministic");
-    mode.environment.get_or_insert(values);
-
     match find_again(&crate::passwords::mask_plan(plan), verdict, ORDERS_MAX, &options) {
         Ok(Some(dir)) => Ok(dir),
         Ok(None) => Err(format!(

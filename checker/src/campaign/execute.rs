@@ -1,5 +1,7 @@
 //! The way of one run: from its plan to its record, its verdict and its results.
 
+use quorate_terminal::printable::printable;
+
 use std::time::SystemTime;
 
 use crate::error::Error;
@@ -7,6 +9,7 @@ use crate::output::{self, Output};
 use crate::plan::{Plan, Policy, volume};
 use crate::run::{self, FailedRun, Frozen, PerformedRun, RunOptions};
 use crate::storage::{self, Disks, Results, RunDir};
+use crate::verdict::Finding;
 use crate::verdict::record::{CheckerPart, Fact, LoadRecord, RunRecord};
 use crate::verdict::{BAD_ARGUMENTS, HistoryVerdict, Outcome, Verdict, decide};
 use crate::{checking, clean, nodes, passwords, report, stdio};
@@ -59,11 +62,9 @@ impl FinishedRun {
 
 /// Runs a test and writes the results to the store.
 /// In real time, call it only from the main thread, because nodes end with the thread that starts them.
-pub(super) fn execute(mut plan: Plan, options: &RunOptions) -> Result<FinishedRun, Error> {
+pub(super) fn execute(plan: Plan, options: &RunOptions) -> Result<FinishedRun, Error> {
     passwords::learn_from_plan(&plan);
-    if let Some(cluster) = &mut plan.running {
-        cluster.draw_prefix();
-    }
+    let plan = plan.with_new_prefix();
     if let Some(running) = plan.running_subject() {
         // Each seed of a campaign leaves less room to the next.
         running.check_risks(volume(&plan)).map_err(|why| Error::WithCode(BAD_ARGUMENTS, why))?;
@@ -170,6 +171,10 @@ fn conclude(
         mask_passwords(plan, dir);
     }
 
+    if let Some(file) = &plan.original.namesake {
+        run.record.add_at_end(Fact::OtherCheckout { file: file.to_string_lossy().into_owned() });
+    }
+
     let policy = &Policy::of(plan);
     let record = &run.record;
     let shows_at_ns = checked.shows_at_ns();
@@ -181,8 +186,24 @@ fn conclude(
 
     let replay = &replay_command(plan, dir, options);
     let output = Output { plan, policy, dir, replay, record, checked: Some(&checked), outcome };
+    let is_accepted = |finding: &Finding| {
+        policy.accepts_causes && output.causes_of(finding).iter().all(|cause| cause.is_accepted)
+    };
+    let outcome =
+        &outcome.accepting(is_accepted, policy.accepts_causes && may_hide_cause(&checked));
+    let output = Output { outcome, ..output };
     let results = output.results();
-    output.write_files(&results, run.calls.as_ref()).map_err(Error::io("the store"))?;
+    if let Err(error) = output.write_files(&results, run.calls.as_ref()) {
+        for cause in results.causes.iter().filter(|cause| cause.verdict.is_accusation()) {
+            stdio::print_error(format_args!(
+                "seed {} is {}: {}",
+                plan.seed,
+                cause.verdict.name(),
+                printable(&cause.reason)
+            ));
+        }
+        return Err(Error::io("the store")(error));
+    }
     let mut details = output.details(&checked);
     let is_kept = if options.is_quiet {
         outcome.verdict.is_accusation()
@@ -199,9 +220,9 @@ fn conclude(
 
     Ok(FinishedRun {
         dir: dir.clone(),
+        cause: results.cause.clone(),
         results,
         main_reason: output.main_reason(),
-        cause: output.cause(),
         headline: output.headline(&checked) + &run.remarks,
         details,
         caveat: run.calls.as_ref().and_then(|calls| calls.caveats.first().cloned()),
@@ -213,6 +234,13 @@ fn conclude(
         starts: record.starts,
         frozen,
     })
+}
+
+/// Whether the history may have a kind of violation that its check has not listed.
+fn may_hide_cause(checked: &checking::CheckedFile<'_>) -> bool {
+    let violations = checked.violations();
+    violations.count > violations.listed.map(|violation| violation.count).sum()
+        || !checked.undecided().is_empty()
 }
 
 /// Stores the results of a run that has no history to check, and returns its error.

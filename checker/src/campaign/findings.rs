@@ -1,4 +1,5 @@
-//! The seeds of a campaign that were not valid, grouped by their cause. The first few of each cause are kept.
+//! The seeds of a campaign that were not valid, grouped by their causes. A seed counts for each of its causes,
+//! and the first few of each cause are kept.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -14,15 +15,17 @@ use crate::verdict::many::RunResult;
 /// Number of the seeds of each cause that are kept.
 const KEPT_MAX: usize = 3;
 
-/// Further causes count as one for each verdict. An assertion may have a new message in each seed.
+/// Further causes of one verdict count as one. An assertion may have a new message in each seed.
 const CAUSES_MAX: usize = 50;
 
-/// The verdict and the name of a cause. The worst is the least, and runs without a verdict come last.
-type Key = (Reverse<RunResult>, Option<String>);
+/// The verdict and the name of a cause, and its entry of `documented`.
+/// The worst is the least, and runs without a verdict come last.
+type Key = (Reverse<RunResult>, Option<String>, Option<String>);
 
 #[derive(Default)]
 pub(crate) struct Findings {
-    valid: u64,
+    /// Numbers of the seeds by their results.
+    seeds: BTreeMap<RunResult, u64>,
     causes: BTreeMap<Key, Cause>,
 }
 
@@ -43,35 +46,37 @@ pub(crate) struct Cause {
 impl Findings {
     /// Whether [`Findings::add`] would keep this row.
     pub fn keeps(&self, row: &Row) -> bool {
-        row.verdict() != Some(Verdict::Valid)
-            && self.causes.get(&self.key(row)).is_none_or(|cause| cause.rows.len() < KEPT_MAX)
+        row.by_cause()
+            .iter()
+            .any(|row| self.causes.get(&self.key(row)).is_none_or(|cause| cause.keeps(row)))
     }
 
     /// `remark`: a line that follows the row, if that is the first of its cause.
     pub fn add(&mut self, row: &Row, remark: Option<String>) {
-        if row.verdict() == Some(Verdict::Valid) {
-            self.valid += 1;
-            return;
-        }
-        let cause = self.causes.entry(self.key(row)).or_default();
-        cause.count += 1;
-        if cause.rows.is_empty() {
-            cause.remarks.extend(remark);
-        }
-        if cause.rows.len() < KEPT_MAX {
-            cause.rows.push(row.clone());
+        *self.seeds.entry(row.state.result()).or_default() += 1;
+        for row in row.by_cause() {
+            let cause = self.causes.entry(self.key(&row)).or_default();
+            cause.count += 1;
+            if cause.rows.is_empty() {
+                cause.remarks.extend(row.known().into_iter().chain(&remark).cloned());
+            }
+            if cause.keeps(&row) {
+                cause.rows.push(row);
+            }
         }
     }
 
     /// Adds the finding of a survey. That is not a seed, so it is not counted.
     pub fn add_survey(&mut self, row: &Row, remark: Option<String>) {
-        let cause = self.causes.entry(self.key(row)).or_default();
-        if cause.rows.is_empty() {
-            cause.rows.push(row.clone());
-            cause.remarks.push(String::from(
-                "the seed 0 stands for the survey, which runs before the first seed",
-            ));
-            cause.remarks.extend(remark);
+        for row in row.by_cause() {
+            let cause = self.causes.entry(self.key(&row)).or_default();
+            if cause.rows.is_empty() {
+                cause.remarks.push(String::from(
+                    "the seed 0 stands for the survey, which runs before the first seed",
+                ));
+                cause.remarks.extend(row.known().into_iter().chain(&remark).cloned());
+                cause.rows.push(row);
+            }
         }
     }
 
@@ -94,13 +99,18 @@ impl Findings {
     }
 
     pub fn count(&self) -> u64 {
-        self.valid + self.causes().map(|cause| cause.count).sum::<u64>()
+        self.seeds.values().sum()
     }
 
     /// The results that occur, also in surveys.
     pub fn results(&self) -> impl Iterator<Item = RunResult> {
-        let others = self.causes.keys().map(|(Reverse(result), _)| *result);
-        others.chain((self.valid > 0).then_some(RunResult::Valid))
+        // An accepted cause of a run that has failed otherwise does not show that any run passes.
+        let of_causes = self
+            .causes
+            .keys()
+            .map(|(Reverse(result), ..)| *result)
+            .filter(|result| !result.passes());
+        of_causes.chain(self.seeds.keys().copied())
     }
 
     /// The run of the survey, if it is worse than all seeds.
@@ -110,17 +120,26 @@ impl Findings {
     }
 
     pub fn has_cause_of(&self, row: &Row) -> bool {
-        self.causes.contains_key(&self.key(row))
+        row.by_cause().iter().all(|row| self.causes.contains_key(&self.key(row)))
     }
 
+    /// Number of the seeds with the exit code 0.
     pub fn valid(&self) -> u64 {
-        self.valid
+        self.count_of(Some(Verdict::Valid))
     }
 
-    /// Number of the seeds with this verdict, other than valid. `None`: without a verdict.
+    /// Number of the seeds whose exit code has this verdict. `None`: without a verdict.
     pub fn count_of(&self, verdict: Option<Verdict>) -> u64 {
-        let causes = self.causes().filter(|cause| cause.rows[0].verdict() == verdict);
-        causes.map(|cause| cause.count).sum()
+        let has_verdict = |result: RunResult| match verdict {
+            Some(verdict) => result != RunResult::Failed && result.verdict_in_summary() == verdict,
+            None => result == RunResult::Failed,
+        };
+        self.seeds.iter().filter(|(result, _)| has_verdict(**result)).map(|(_, count)| count).sum()
+    }
+
+    /// Whether some cause has this entry of `documented`.
+    pub fn has_matched(&self, entry: &String) -> bool {
+        self.causes.keys().any(|(_, _, known)| known.as_ref() == Some(entry))
     }
 
     /// The run that stands for the worst cause.
@@ -137,21 +156,38 @@ impl Findings {
 
     /// The word of each verdict, with the number of its seeds. A word may come several times.
     pub fn counts(&self) -> impl Iterator<Item = (&'static str, u64)> {
-        let others = self.causes().map(|cause| (cause.rows[0].word(), cause.count));
-        [(Verdict::Valid.name(), self.valid)].into_iter().chain(others)
+        let mut seeds = Vec::from_iter(self.seeds.iter().rev());
+        seeds.sort_by_key(|(result, _)| **result != RunResult::Valid);
+        seeds.into_iter().map(|(result, count)| (result.word(), *count))
     }
 
     fn key(&self, row: &Row) -> Key {
-        let key = (Reverse(row.state.result()), row.finished().and_then(|run| run.cause.clone()));
-        if self.causes.len() < CAUSES_MAX || self.causes.contains_key(&key) {
+        let result = Reverse(row.state.result());
+        let known = row.known().cloned();
+        let key = (result, row.finished().and_then(|run| run.cause.clone()), known.clone());
+        let similar =
+            self.causes.keys().filter(|(other, _, entry)| *other == result && *entry == known);
+        if self.causes.contains_key(&key) || similar.count() < CAUSES_MAX {
             key
         } else {
-            (key.0, None)
+            (result, None, known)
         }
     }
 }
 
 impl Cause {
+    /// The first seed whose verdict has this cause, unless that is accepted. The shrinker follows only such a cause.
+    pub fn row_to_shrink(&self) -> Option<&Row> {
+        self.rows
+            .iter()
+            .find(|row| row.state.result().is_accusation() && !row.is_of_further_cause())
+    }
+
+    fn keeps(&self, row: &Row) -> bool {
+        self.rows.len() < KEPT_MAX
+            || (!row.is_of_further_cause() && self.rows.iter().all(Row::is_of_further_cause))
+    }
+
     /// The number of its seeds in words.
     pub fn seeds(&self) -> String {
         if self.count == 0 { String::from("the first run") } else { counted(self.count, "seed") }

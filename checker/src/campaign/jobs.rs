@@ -109,6 +109,7 @@ impl<'a> Jobs<'a> {
             has_time_limit: campaign.budget.is_some(),
             store: output.store.to_string_lossy().into_owned(),
             requirements,
+            expected_entries: outline.expected_entries(),
         };
         let shared = Mutex::new(Shared {
             journal: Journal::create(&output.store, header).map_err(Error::io("the store"))?,
@@ -371,10 +372,8 @@ impl<'a> Jobs<'a> {
         {
             return Ok(continuation);
         }
-        let mut plan = plan::plan(&self.campaign.test, &machine, seed)?.plan;
-        plan.crash_selection.earlier.clone_from(&shared.crash_points);
-        plan.campaign = Some(self.id.clone());
-        Ok(plan)
+        let plan = plan::plan(&self.campaign.test, &machine, seed)?.plan;
+        Ok(plan.after_seeds(&shared.crash_points).in_campaign(&self.id))
     }
 
     fn run_seed(&self, plan: &Plan, options: RunOptions) -> SeedResult {
@@ -406,7 +405,10 @@ impl<'a> Jobs<'a> {
         result: SeedResult,
     ) -> Result<(), Error> {
         let is_search = self.campaign.test.is_search();
-        self.check_build(&mut shared.journal, row).map_err(Error::io("the store"))?;
+        if let Err(error) = self.check_build(&mut shared.journal, row) {
+            shared.journal.results.findings.add(row, None);
+            return Err(Error::io("the store")(error));
+        }
         let is_changed = shared.journal.results.changed_file.is_some();
         let is_cut_short =
             (self.options.interrupts.received() || is_changed) && !row.has_evidence();
@@ -434,9 +436,8 @@ impl<'a> Jobs<'a> {
             queue.consecutive_failures = 0;
         }
         // A running cluster may still be broken, and further faults would add to that.
-        queue.is_closed |= plan.running.is_some()
-            && !plan.nemesis.is_empty()
-            && row.state.result() != RunResult::Valid;
+        queue.is_closed |=
+            plan.running.is_some() && !plan.nemesis.is_empty() && !row.state.result().passes();
 
         crash_points.add(&result.crash_points);
         if let Some(planner) = self.search_planner() {

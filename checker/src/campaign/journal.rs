@@ -62,6 +62,9 @@ pub(crate) struct Header {
     pub store: String,
     /// Present for a search.
     pub requirements: Option<Requirements>,
+    /// The entries of `documented` that some seed should match, in words.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub expected_entries: Vec<String>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -106,7 +109,8 @@ impl Header {
 impl Journal {
     /// Errors contain the path.
     pub fn create(store: &Path, header: Header) -> io::Result<Journal> {
-        let results = CampaignResults::new(header.requirements.clone());
+        let mut results = CampaignResults::new(header.requirements.clone());
+        results.expected_entries.clone_from(&header.expected_entries);
         fs::create_dir_all(store).map_err(located(store))?;
         let time = time_in_name(SystemTime::now());
         let path = store.join(format!("{PREFIX}{time}-{:08x}{EXTENSION}", fastrand::u32(..)));
@@ -152,21 +156,17 @@ impl Journal {
         }
         let entry =
             SeedEntry { coverage: coverage.clone(), remark: remark.clone(), ..self.entry(row) };
-        self.append_seed(row, entry)?;
+        // A finding must reach the output even if the disk is full.
+        let appended = self.append_seed(row, entry);
         self.results.add_seed(row, coverage, remark);
-        Ok(())
+        appended
     }
 
     /// Adds a finding in the survey.
     pub fn add_survey(&mut self, row: &Row, remark: Option<String>) -> io::Result<()> {
-        self.append(&Entry::Seed(SeedEntry {
-            is_survey: true,
-            remark: remark.clone(),
-            ..self.entry(row)
-        }))?;
+        self.results.findings.add_survey(row, remark.clone());
         self.has_entries = true;
-        self.results.findings.add_survey(row, remark);
-        Ok(())
+        self.append(&Entry::Seed(SeedEntry { is_survey: true, remark, ..self.entry(row) }))
     }
 
     /// See [`Entry::Shrunk`].

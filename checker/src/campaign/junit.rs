@@ -139,6 +139,7 @@ impl Case {
     fn of(row: &Row) -> Case {
         let (element, text) = match &row.state {
             State::NotRun => (Some("skipped"), String::new()),
+            State::Finished(run) if run.is_accepted => (Some("skipped"), run.text.clone()),
             State::Failed { error, .. } => {
                 (Some("error"), format!("{error}\n  again: {}\n", row.command))
             }
@@ -149,8 +150,17 @@ impl Case {
             State::Finished(run) => (element_of(run.verdict), run.text.clone()),
         };
         let verdict = row.word();
-        let message = row.reason().map_or(verdict.into(), |reason| format!("{verdict}: {reason}"));
-        let name = format!("seed {}", row.seed);
+        let mut message =
+            row.reason().map_or(verdict.into(), |reason| format!("{verdict}: {reason}"));
+        let mut name = format!("seed {}", row.seed);
+        if !row.is_of_further_cause() {
+            for further in row.by_cause().iter().skip(1) {
+                message +=
+                    &format!("; also {}: {}", further.word(), further.reason().unwrap_or_default());
+            }
+        } else if let Some(cause) = row.finished().and_then(|run| run.cause.as_ref()) {
+            name += &format!(": {cause}");
+        }
         Case {
             name,
             took: row.took,

@@ -41,8 +41,8 @@ struct Line {
     run: RunOf,
     result: RunResult,
     has_evidence: bool,
-    /// Present for an accusation.
-    cause: Option<String>,
+    /// Those of an accusation.
+    causes: BTreeSet<String>,
 }
 
 /// What a run belongs to. Of several runs of a seed, one counts.
@@ -177,12 +177,13 @@ impl StoredJournal {
             run,
             result: entry.state.result(),
             has_evidence,
-            cause: None,
+            causes: BTreeSet::new(),
         };
         if let State::Finished(finished) = entry.state
             && finished.verdict.is_accusation()
         {
-            line.cause = finished.cause;
+            line.causes
+                .extend(finished.causes.into_iter().map(|cause| cause.name).chain(finished.cause));
         }
         self.lines.push(line);
         Some(())
@@ -280,6 +281,7 @@ pub(crate) fn merge(
     }
 
     let mut results = CampaignResults::new(journals[0].header.requirements.clone());
+    results.expected_entries.clone_from(&journals[0].header.expected_entries);
     // A later process may have overcome the obstacle of a shard.
     let latest = BTreeMap::from_iter(
         journals.iter().map(|journal| (journal.header.seeds.shard().number, journal)),
@@ -299,7 +301,7 @@ pub(crate) fn merge(
         };
         // A summary lists such a run by itself.
         let has_other_cause =
-            role == Role::Repeated && line.cause.is_some() && line.cause != lines[worst].1.cause;
+            role == Role::Repeated && !line.causes.is_subset(&lines[worst].1.causes);
         if !has_other_cause {
             visit(&row, role);
         }

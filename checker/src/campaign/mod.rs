@@ -129,14 +129,22 @@ impl Campaign {
             let plan = plan::plan(test, &machine, *seed)?.plan;
             let options = RunOptions {
                 narrates: true,
-                captures: plan.has_written_schedule,
+                captures: plan.has_written_schedule || test.finding.is_some(),
                 ..self.output.run_options()?
             };
             return single::run(&plan, &options, &junit);
         };
         let mut jobs = Jobs::start(self, seeds, machine, outline, junit)?;
         let code = if test.is_search() { search::run(&mut jobs) } else { series::run(&mut jobs) };
-        code.inspect_err(|_| jobs.journal().remove_if_empty())
+        code.inspect_err(|_| {
+            let journal = jobs.journal();
+            journal.remove_if_empty();
+            // The error may be a full disk, and then only this output has the findings.
+            let findings = &journal.results.findings;
+            if let Some(worst) = findings.worst().filter(|run| run.verdict.is_accusation()) {
+                let _ = stdio::print(format_args!("{}{findings}", worst.text));
+            }
+        })
     }
 
     /// Whether the campaign is a search, or has deterministic seeds. They are too many to print each one.

@@ -7,7 +7,7 @@ use quorate_terminal::counted;
 
 use super::execute::{FinishedRun, execute};
 use crate::error::Error;
-use crate::plan::Plan;
+use crate::plan::{Derived, Plan, Purpose};
 use crate::run::{RunOptions, deterministic};
 use crate::stdio;
 use crate::storage::{Calls, Results};
@@ -30,25 +30,21 @@ struct Tries {
 /// orders, and returns the first one with a finding in its place.
 pub(super) fn execute_and_confirm(plan: &Plan, options: &RunOptions) -> Result<FinishedRun, Error> {
     let mut replay = execute(plan.clone(), options)?;
-    let Some(original) = plan.original.repeats.as_deref() else {
-        return Ok(replay);
-    };
-    let verdict = Results::read(original).map(|results| results.verdict);
-    let Some(verdict) = verdict.ok().filter(|verdict| verdict.is_accusation()) else {
-        return Ok(replay);
-    };
-    if replay.results.verdict != Verdict::Valid || plan.campaign.is_some() {
+    if replay.results.exit_code != 0 || plan.campaign.is_some() {
         return Ok(replay);
     }
-
-    let change = Calls::read(original).as_ref().and_then(deterministic::changed_files);
-    let change = change.unwrap_or_else(|| String::from("the replay differs from that run"));
+    let Some((verdict, change)) = change_since_finding(plan) else { return Ok(replay) };
     stdio::print_error(format_args!(
-        "the replay is valid, but the original run was {}, and {change}; trying the same faults with {} of threads",
-        verdict.name(),
+        "the replay is {}, but the original run was {verdict}, and {change}; trying the same faults with {} of threads",
+        if replay.results.is_accepted() { "accepted" } else { "valid" },
         counted(FURTHER_ORDERS, "further order")
     ));
-    let tries = try_orders(plan, 1..FURTHER_ORDERS + 1, Verdict::is_accusation, options)?;
+    let tries = try_orders(
+        plan,
+        1..FURTHER_ORDERS + 1,
+        |results| results.verdict.is_accusation() && !results.is_accepted(),
+        options,
+    )?;
     if let Some(mut found) = tries.found {
         found.dir.make_latest(&options.store).map_err(Error::io("the store"))?;
         replay.dir.remove().map_err(Error::io("the store"))?;
@@ -59,11 +55,29 @@ pub(super) fn execute_and_confirm(plan: &Plan, options: &RunOptions) -> Result<F
         return Ok(found);
     }
     replay.headline += &format!(
-        "  no finding in {} of threads, of which {} valid; {change}. To try other faults, too, use --seeds or --for\n",
+        "  no finding in {} of threads, of which {} valid; {change}. To try more, name the system, and add --seeds or --for\n",
         counted(tries.others + 1, "order"),
         tries.valid + 1
     );
     Ok(replay)
+}
+
+/// Of a deterministic plan that comes from a finding: its verdict, and what differs now, in words.
+fn change_since_finding(plan: &Plan) -> Option<(&'static str, String)> {
+    let Some(original) = plan.original.repeats.as_deref() else {
+        let is_regression = plan.purpose == Purpose::Regression && plan.deterministic.is_some();
+        return is_regression
+            .then(|| ("kept as a finding", String::from("the system is that of this checkout")));
+    };
+    let results = Results::read(original).ok()?;
+    if !results.verdict.is_accusation() || results.is_accepted() {
+        return None;
+    }
+    let change = Calls::read(original).as_ref().and_then(deterministic::changed_files);
+    Some((
+        results.verdict.name(),
+        change.unwrap_or_else(|| String::from("the replay differs from that run")),
+    ))
 }
 
 /// Runs `plan` with up to `count` orders, from their own on. Returns the directory of the
@@ -74,7 +88,7 @@ pub(crate) fn find_again(
     count: u64,
     options: &RunOptions,
 ) -> Result<Option<PathBuf>, Error> {
-    let tries = try_orders(plan, 0..count, |verdict| verdict == wanted, options)?;
+    let tries = try_orders(plan, 0..count, |results| results.verdict == wanted, options)?;
     Ok(tries.found.map(|run| run.dir.path().to_path_buf()))
 }
 
@@ -91,19 +105,14 @@ pub(crate) fn replay_quietly(plan: Plan, store: &Path) -> Result<Option<Calls>, 
 fn try_orders(
     plan: &Plan,
     steps: std::ops::Range<u64>,
-    is_wanted: impl Fn(Verdict) -> bool,
+    is_wanted: impl Fn(&Results) -> bool,
     options: &RunOptions,
 ) -> Result<Tries, Error> {
     let options = &RunOptions { is_latest: false, stop_at: None, trace: None, ..options.clone() };
     let mut tries = Tries::default();
     for step in steps {
-        let mut plan = plan.clone();
-        let mode = plan.deterministic.as_mut().expect("only such runs have orders");
-        mode.order = mode.order.wrapping_add(step);
-        plan.original.repeats = None;
-
-        let run = execute(plan, options)?;
-        if is_wanted(run.results.verdict) {
+        let run = execute(plan.derive(Derived::Reordered { order: step }), options)?;
+        if is_wanted(&run.results) {
             tries.found = Some(run);
             break;
         }

@@ -23,6 +23,8 @@ pub(crate) struct CampaignResults {
     pub changed_file: Option<String>,
     /// Whether other shards have further seeds.
     pub is_part: bool,
+    /// The entries of `documented` that some seed should match, in words.
+    pub expected_entries: Vec<String>,
 }
 
 impl CampaignResults {
@@ -34,6 +36,7 @@ impl CampaignResults {
             obstacle: None,
             changed_file: None,
             is_part: false,
+            expected_entries: Vec::new(),
         }
     }
 
@@ -62,10 +65,13 @@ impl CampaignResults {
         })
     }
 
-    /// The kept runs that fail the campaign.
+    /// The kept runs that fail the campaign, or would if their cause were not accepted.
     pub fn failures(&self) -> Vec<Row> {
         let mut rows = self.findings.rows();
-        rows.retain(|row| row.state.result().fails_campaign(self.requirements.is_some()));
+        rows.retain(|row| {
+            row.state.result().passes()
+                || row.state.result().fails_campaign(self.requirements.is_some())
+        });
         rows
     }
 
@@ -82,7 +88,12 @@ impl CampaignResults {
     }
 
     pub fn untested(&self) -> String {
-        self.coverage.untested(self.requirements.as_ref())
+        let mut text = self.coverage.untested(self.requirements.as_ref());
+        for entry in self.expected_entries.iter().filter(|entry| !self.findings.has_matched(entry))
+        {
+            text += &format!("matched nothing: {}\n", printable(entry));
+        }
+        text
     }
 
     /// The verdict with the numbers of seeds, without a line end.

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::execute::FinishedRun;
 use crate::stdio;
+use crate::storage::Cause;
 use crate::storage::RunDir;
 use crate::verdict::Verdict;
 use crate::verdict::many::RunResult;
@@ -53,6 +54,12 @@ pub(crate) struct Finished {
     /// A name that runs with the same kind of failure share.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cause: Option<String>,
+    /// That cause, and those of all other accusations. Releases before 0.6 did not store them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub causes: Vec<Cause>,
+    /// Whether its description accepts all of them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_accepted: bool,
     /// A reason why a deterministic run may not repeat.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub caveat: Option<String>,
@@ -75,6 +82,8 @@ impl Finished {
             faults: (faults.iter().filter(|fault| fault.affected > 0).count(), faults.len()),
             reason: run.main_reason.clone(),
             cause: run.cause.clone(),
+            causes: run.results.causes.clone(),
+            is_accepted: run.results.is_accepted(),
             caveat: run.caveat.clone(),
             dir: run.dir.clone(),
             replay: run.results.replay.clone(),
@@ -93,6 +102,7 @@ impl Finished {
 impl State {
     pub fn result(&self) -> RunResult {
         match self {
+            State::Finished(run) if run.is_accepted => RunResult::Accepted(run.verdict),
             State::Finished(run) if run.lacks_only_coverage => RunResult::LacksCoverage,
             State::Finished(run) => RunResult::of(run.verdict),
             State::Failed { .. } | State::NotRun => RunResult::Failed,
@@ -125,8 +135,43 @@ impl Row {
         }
     }
 
+    /// The verdict of its exit code.
     pub fn verdict(&self) -> Option<Verdict> {
-        self.finished().map(|finished| finished.verdict)
+        self.finished().map(|run| if run.is_accepted { Verdict::Valid } else { run.verdict })
+    }
+
+    /// This row, and for each further cause a copy with the verdict and the reason of that. None if it is valid.
+    pub fn by_cause(&self) -> Vec<Row> {
+        if self.state.result() == RunResult::Valid {
+            return Vec::new();
+        }
+        let mut rows = vec![self.clone()];
+        let Some(run) = self.finished() else { return rows };
+        for cause in run.causes.iter().skip(1) {
+            let run = Finished {
+                verdict: cause.verdict,
+                lacks_only_coverage: false,
+                is_accepted: cause.is_accepted,
+                cause: Some(cause.name.clone()),
+                reason: Some(cause.reason.clone()),
+                ..run.clone()
+            };
+            rows.push(Row { state: State::Finished(run), command: self.command.clone(), ..*self });
+        }
+        rows
+    }
+
+    /// Whether it is such a copy.
+    pub fn is_of_further_cause(&self) -> bool {
+        self.finished().is_some_and(|run| {
+            run.causes.first().is_some_and(|first| Some(&first.name) != run.cause.as_ref())
+        })
+    }
+
+    /// The entry of `documented` that covers its cause, in words.
+    pub fn known(&self) -> Option<&String> {
+        let run = self.finished()?;
+        run.causes.iter().find(|cause| Some(&cause.name) == run.cause.as_ref())?.known.as_ref()
     }
 
     pub fn has_evidence(&self) -> bool {
@@ -141,8 +186,7 @@ impl Row {
     pub fn word(&self) -> &'static str {
         match &self.state {
             State::NotRun => "not run",
-            State::Failed { .. } => "failed",
-            State::Finished(finished) => finished.verdict.name(),
+            state => state.result().word(),
         }
     }
 
@@ -183,6 +227,8 @@ impl From<Verdict> for State {
     fn from(verdict: Verdict) -> State {
         let (replay, text) = Default::default();
         State::Finished(Finished {
+            causes: Vec::new(),
+            is_accepted: false,
             verdict,
             lacks_only_coverage: false,
             has_evidence: verdict.is_accusation(),

@@ -75,12 +75,12 @@ pub(super) fn run(plan: &Plan, options: &RunOptions, junit: &Junit<'_>) -> Resul
         state: result.state,
         ..Row::planned(plan.seed, plan.command.clone())
     };
-    junit.write(|name| Suite::of_rows(name, std::slice::from_ref(&row)))?;
+    let written = junit.write(|name| Suite::of_rows(name, std::slice::from_ref(&row)));
     match row.state {
         State::Finished(run) => {
             stdio::print(output::with_colour(&run.text)).map_err(Error::io("standard output"))?;
             hold(result.frozen, &options.interrupts)?;
-            Ok(run.verdict.code())
+            written.map(|()| if run.is_accepted { 0 } else { run.verdict.code() })
         }
         State::NotRun => Err(nodes::Error::Cancelled.into()),
         State::Failed { error, exit_code, .. } => Err(Error::WithCode(exit_code, error)),

@@ -26,7 +26,7 @@ impl fmt::Display for Table<'_> {
             let (seed, word, seconds) = (row.seed, row.word(), row.took.as_secs_f64());
             let cells = format!("{word:<10}  {operations:>10}  {effective:>9}  {seconds:>7.1}");
             writeln!(f, "{seed:>width$}  {cells}  {}", row.replay())?;
-            if let Some(reason) = row.reason() {
+            for reason in row.by_cause().iter().filter_map(Row::reason) {
                 writeln!(f, "{:width$}    {reason}", "")?;
             }
         }

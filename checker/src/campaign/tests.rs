@@ -43,6 +43,7 @@ impl Outcomes {
     ) -> CampaignResults {
         let requirements = json!({ "kinds": ["kill"], "named_kinds": [], "usual_kinds": ["kill"], "needs_overlap": true });
         let header = Header {
+            expected_entries: Vec::new(),
             format: FORMAT,
             test: String::new(),
             name: String::new(),

@@ -18,27 +18,27 @@ pub(super) const JOBS_MAX: i64 = 1_024;
 pub(super) struct CampaignLine {
     /// Run N consecutive seeds from --seed on, print one table, and exit with the code of the worst
     /// run
-    #[arg(long, value_name = "N", conflicts_with = "replay",
+    #[arg(long, value_name = "N",
           value_parser = clap::value_parser!(u32).range(1..=i64::from(SEEDS_MAX)))]
     seeds: Option<u32>,
 
     /// Run seeds from --seed on for this long, as in 30m; with --seeds, at most that many. A deterministic
     /// seed that is still running then is given up
-    #[arg(long = "for", value_name = "TIME", conflicts_with = "replay",
+    #[arg(long = "for", value_name = "TIME",
           value_parser = super::determinism::budget)]
     budget: Option<Duration>,
 
     /// Run only part I of N of these seeds, as in 1/4. Without --seed, the first seed is 1, so that
     /// all parts agree
-    #[arg(long, value_name = "I/N", requires = "several", conflicts_with = "replay")]
+    #[arg(long, value_name = "I/N", requires = "several")]
     shard: Option<Shard>,
 
     /// Skip the seeds that earlier campaigns of this test have finished in --store, and count their results
-    #[arg(long, requires = "several", conflicts_with = "replay")]
+    #[arg(long, requires = "several")]
     resume: bool,
 
     /// Run this many seeds at the same time [default: 1; with --deterministic, one for each core]
-    #[arg(long, value_name = "N", conflicts_with = "replay",
+    #[arg(long, value_name = "N",
           value_parser = clap::value_parser!(u16).range(1..=JOBS_MAX))]
     jobs: Option<u16>,
 

@@ -11,12 +11,14 @@ use crate::run::deterministic;
 use crate::{benchmark, guard, sandbox, serve, summary};
 
 mod campaign;
+mod causes;
 mod determinism;
 mod faults;
 mod given;
 mod load;
 mod maelstrom;
 mod manual;
+mod regression;
 mod run_line;
 mod running_cluster;
 mod schedule;
@@ -228,6 +230,7 @@ impl TryLine {
     /// Reads the description. Fails if it is wrong, or this machine lacks what it needs.
     pub fn source(&self) -> Result<Source, clap::Error> {
         let source = Source::read(&self.name, &self.set).map_err(unusable)?;
+        causes::check(&source).map_err(unusable)?;
         source.check_needs().map(|()| source).map_err(unusable)
     }
 }

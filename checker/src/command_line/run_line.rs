@@ -11,11 +11,11 @@ use quorate_terminal::duration::seconds;
 use super::campaign::CampaignLine;
 use super::determinism::DeterminismLine;
 use super::running_cluster::RunningClusterLine;
-use super::schedule;
 use super::test_options::{
     Concurrency, NEMESIS, NEMESIS_EMBEDDED, TestOptions, concurrency, workloads,
 };
 use super::{Given, load, manual, unusable};
+use super::{regression, schedule};
 use crate::campaign::{ReplayRequest, Request};
 use crate::described::Source;
 use crate::faults::{Kind, kinds};
@@ -120,6 +120,9 @@ pub struct RunLine {
     seed: Option<u64>,
 
     /// Repeat the run in this directory, with the same operations and faults at the same times
+    ///
+    /// With a SYSTEM, it is a regression test: the load and the faults are those of DIR, and the system is the
+    /// one in this checkout. --seeds and --for then try them again and again.
     #[arg(long, value_name = "DIR", conflicts_with_all = TO_BE_REPEATED)]
     #[arg(help_heading = FINDINGS)]
     replay: Option<PathBuf>,
@@ -202,12 +205,10 @@ fn short_help(option: clap::Arg) -> clap::Arg {
 }
 
 /// Options that `--replay` takes from the earlier run.
-const TO_BE_REPEATED: [&str; 15] = [
+const TO_BE_REPEATED: [&str; 12] = [
     "schedule",
     "value_size",
     "disk",
-    "system",
-    "set",
     "nodes",
     "time_limit",
     "concurrency",
@@ -217,7 +218,6 @@ const TO_BE_REPEATED: [&str; 15] = [
     "nemesis",
     "nemesis_interval",
     "partitions",
-    "seed",
 ];
 
 impl RunLine {
@@ -226,7 +226,14 @@ impl RunLine {
         let without = |names: &[&str]| given.without(&[names, &CampaignLine::OF_ALL_RUNS].concat());
         let output = self.campaign.output(self.store);
         let mut before = vec![String::from("checker run")];
-        if let Some(dir) = self.replay {
+        if let (Some(dir), None) = (self.replay.clone(), &self.system) {
+            if let Some(option) =
+                regression::ONLY_WITH_SYSTEM.iter().find(|option| given.has(option))
+            {
+                return Err(unusable(format!(
+                    "--{option} cannot be used with --replay alone; name the system, as in `checker run mydb.toml --replay DIR`"
+                )));
+            }
             let replay = Replay {
                 accepted_risks: self.running.accept_risk,
                 dir,
@@ -246,6 +253,14 @@ impl RunLine {
             })));
         }
 
+        if self.replay.is_some()
+            && let Some(option) =
+                regression::ONLY_WITHOUT_SYSTEM.iter().find(|option| given.has(option))
+        {
+            return Err(unusable(format!(
+                "--{option} cannot be used with a system; run without it, and then add it to `checker run --replay store/latest`"
+            )));
+        }
         self.determinism.check_without_replay().map_err(unusable)?;
         self.running.check_other_options(given).map_err(unusable)?;
         before.extend(self.system.as_deref().map(super::typed));
@@ -295,7 +310,12 @@ impl RunLine {
             deterministic: self.determinism.settings(),
             clean_env: self.determinism.clean_env,
         };
-        let test = options.test(Mode::Run, SeedCommand { before, after })?;
+        let command = SeedCommand { before, after };
+        if let Some(dir) = &self.replay {
+            let test = regression::test(dir, options, command)?;
+            return self.campaign.options(self.seed.or(Some(1))).request(test, output);
+        }
+        let test = options.test(Mode::Run, command)?;
         self.campaign.options(self.seed).request(test, output)
     }
 }

@@ -98,6 +98,7 @@ impl TestOptions {
         let description = system.description.as_ref();
         let environment = self.clean_env.then(|| clean_values(description));
         Ok(Test {
+            finding: None,
             variables: named_values(description),
             deterministic: self.deterministic.map(|mode| Determinism { environment, ..mode }),
             budgets: self.budgets,
@@ -129,7 +130,9 @@ impl TestOptions {
         }
         crate::passwords::learn_from_file(Path::new(name));
         let read = if self.running.is_given() { Source::read_client } else { Source::read };
-        read(name, &self.set).map(Some)
+        let source = read(name, &self.set)?;
+        super::causes::check(&source)?;
+        Ok(Some(source))
     }
 
     fn system(&self) -> Result<System, String> {

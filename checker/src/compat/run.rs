@@ -168,7 +168,7 @@ impl Plan {
             ..doctor::machine(&self.current(), false)
         };
         let mut plan = self.select_faults(&machine)?;
-        if !plan.is_replay {
+        if plan.is_new() {
             plan.schedule = crate::faults::draw(plan.seed, &plan.options(ids));
         }
         plan.consistency = plan.promised_level();

@@ -20,12 +20,19 @@ impl Output<'_> {
         } else {
             plan.command.clone()
         };
+        let causes = self.causes();
         Results {
             verdict: outcome.verdict,
-            exit_code: outcome.verdict.code(),
+            exit_code: if outcome.is_accepted() { 0 } else { outcome.verdict.code() },
             reasons: self.reasons(),
-            cause: self.cause(),
-            findings: outcome.causes().into_iter().map(|finding| self.stored(finding)).collect(),
+            cause: causes.first().map(|cause| cause.name.clone()),
+            causes,
+            findings: outcome
+                .causes()
+                .into_iter()
+                .chain(&outcome.accepted)
+                .map(|finding| self.stored(finding))
+                .collect(),
             waivers: self.waivers(),
             ended_early: checked.is_none() || record.has(&Fact::LoadInterrupted),
             stopped_at_first: record.has(&Fact::NodesFrozen),

@@ -15,7 +15,7 @@ pub(crate) fn introduction(plan: &Plan) -> String {
     let mut text =
         format!("testing {system} · {} · {} · {}", nodes(plan), faults(plan), duration(plan));
     let starts_quorate = plan.system.is_none() && plan.running.is_none();
-    if starts_quorate && !plan.is_replay && Path::new("cluster.json").is_file() {
+    if starts_quorate && plan.is_new() && Path::new("cluster.json").is_file() {
         text += "\nthe nodes of ./cluster.json are not tested; to test those, add --cluster cluster.json";
     }
     text

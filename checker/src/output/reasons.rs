@@ -2,10 +2,9 @@
 
 use quorate_terminal::counted;
 
-use super::excerpts::{fatal_message, stable_words};
-use super::sentences::{is_exit_code, lacks_successes};
+use super::causes::cause_of_fact;
+use super::sentences::lacks_successes;
 use super::{Output, disks, seconds};
-use crate::checking::Violation;
 use crate::storage::UsedWaiver;
 use crate::verdict::record::Fact;
 use crate::verdict::{Evidence, Finding, Verdict, rules};
@@ -13,37 +12,14 @@ use crate::verdict::{Evidence, Finding, Verdict, rules};
 impl Output<'_> {
     /// The most important reason why the run is not valid.
     pub fn main_reason(&self) -> Option<String> {
+        if self.outcome.verdict.is_accusation() {
+            return self.causes().into_iter().next().map(|cause| cause.reason);
+        }
         let mut findings = self.outcome.causes().into_iter();
         findings.find_map(|finding| match finding.waiver {
             Some(ref used) if used.basis.fact != Fact::ClusterOfUser => doubt(finding),
             _ => Some(self.sentence(finding)),
         })
-    }
-
-    /// A name that runs with the same kind of failure share.
-    pub fn cause(&self) -> Option<String> {
-        let finding = *self.outcome.causes().first()?;
-        let words = |message: &str| stable_words(message, self.dir.path());
-        let detail = match &finding.evidence {
-            Evidence::History => {
-                let first = self.checked.and_then(|checked| checked.violations().listed.next());
-                first.map(kind_of).unwrap_or_default()
-            }
-            Evidence::Fact(Fact::NodeExited { status, log_tail, .. }) => {
-                match fatal_message(log_tail, is_exit_code(status)) {
-                    Some(message) => format!("{status}: {}", words(&message)),
-                    None => status.clone(),
-                }
-            }
-            Evidence::Fact(Fact::NodeNotReady { error, .. } | Fact::StartFailed { error, .. }) => {
-                words(&fatal_message(error, false).unwrap_or_default())
-            }
-            Evidence::Fact(Fact::Alarm { line, .. }) => words(line),
-            Evidence::Fact(Fact::AssertionFailed { assertion, .. }) => assertion.id.clone(),
-            Evidence::Fact(Fact::TestCommandFailed { name, .. }) => name.clone(),
-            _ => String::new(),
-        };
-        Some(format!("{} {detail}", finding.rule.name).trim_end().to_string())
     }
 
     /// The reasons for the verdict that do not come from the history, the worst first.
@@ -57,14 +33,20 @@ impl Output<'_> {
 
         // A node that has exited is started again for the final reads, and may exit again.
         let mut exited = Vec::new();
-        for finding in findings {
-            match finding.evidence {
+        for finding in findings.into_iter().chain(&self.outcome.accepted) {
+            match &finding.evidence {
                 Evidence::History => continue,
-                Evidence::Fact(Fact::NodeExited { node, .. }) if exited.contains(&node) => {
-                    reasons.push(format!("node {node} also ended at its next start"));
-                    continue;
+                Evidence::Fact(fact @ Fact::NodeExited { node, .. }) => {
+                    let exit = (*node, cause_of_fact(finding.rule, fact, self.dir.path()));
+                    if exited.contains(&exit) {
+                        let again = format!("node {node} also ended at its next start");
+                        if !reasons.contains(&again) {
+                            reasons.push(again);
+                        }
+                        continue;
+                    }
+                    exited.push(exit);
                 }
-                Evidence::Fact(Fact::NodeExited { node, .. }) => exited.push(node),
                 _ => {}
             }
             reasons.push(self.sentence(finding));
@@ -75,7 +57,7 @@ impl Output<'_> {
             reasons.extend(self.plan.unfairness().map(String::from));
             reasons.extend(disks::likely_causes(&self.record.disks, self.plan));
         }
-        reasons.extend(self.documented_weaknesses());
+        reasons.extend(self.known_causes());
         reasons
     }
 
@@ -134,28 +116,6 @@ impl Output<'_> {
             _ => None,
         })
     }
-
-    /// What the manual of the system allows, if its history has a violation.
-    fn documented_weaknesses(&self) -> Vec<String> {
-        let plan = self.plan;
-        let is_violation =
-            |finding: &Finding| finding.rule == rules::VIOLATION && finding.waiver.is_none();
-        match &plan.system {
-            Some(system) if self.outcome.findings.iter().any(is_violation) => {
-                Vec::from_iter(system.documented(plan.workload.name, &plan.nemesis, plan.nodes))
-            }
-            _ => Vec::new(),
-        }
-    }
-}
-
-/// Each workload has its own name for acknowledged data that is gone. These count as one kind.
-fn kind_of(violation: Violation) -> String {
-    const KINDS_OF_LOSS: [&str; 4] = ["lost-write", "lost-element", "lost-adds", "lost-commit"];
-    // The explanation of a stale read says so if the write never came back.
-    let is_loss = KINDS_OF_LOSS.contains(&violation.kind.as_str())
-        || violation.sentence.contains(" was lost: ");
-    if is_loss { String::from("lost-data") } else { violation.kind }
 }
 
 /// Why a finding does not decide the verdict. The other waivers rest on a finding that says so.

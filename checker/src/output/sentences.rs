@@ -15,6 +15,13 @@ impl Output<'_> {
     /// Describes a finding.
     pub(super) fn sentence(&self, finding: &Finding) -> String {
         match &finding.evidence {
+            Evidence::History
+                if finding.rule == rules::UNDECIDED && !self.outcome.accepted.is_empty() =>
+            {
+                String::from(
+                    "the check of the history has reached a limit, so it may have a cause that is not accepted; lower --time-limit",
+                )
+            }
             Evidence::History => self.of_history().unwrap_or(finding.rule.condition.to_string()),
             Evidence::Fact(fact) => self.of_fact(fact, finding),
             Evidence::Fault(index) => of_missing_failover(&self.record.load.faults[*index]),
@@ -105,6 +112,9 @@ impl Output<'_> {
                 "the command {name} did not end within {} s without a fault, and was killed; if it needs \
                  longer, raise `command_timeout`",
                 *timeout_ms as f64 / 1e3
+            ),
+            Fact::OtherCheckout { file } => format!(
+                "the replay has not tested {file}, so it does not show a repair there; name the system before --replay"
             ),
             Fact::CommandFailed { error } => format!("the load ended early, because {error}"),
             Fact::MemberChangeUnfinished { node } => {

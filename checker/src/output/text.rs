@@ -54,6 +54,7 @@ impl Output<'_> {
     pub fn details(&self, checked: &CheckedFile<'_>) -> String {
         let write = |out: &mut Vec<u8>| {
             self.write_reasons(out, checked)?;
+            write!(out, "{}", self.lines_of_causes())?;
             if self.policy.has_client {
                 self.write_operations(out, checked)?;
             }

@@ -26,7 +26,7 @@ pub(crate) use plans::{
 
 /// The start of a placeholder. Two bytes of a hash follow: enough to tell a few passwords apart, but not to
 /// guess one. It needs no quotes in any language.
-const PLACEHOLDER: &str = "HIDDEN_PASSWORD_";
+pub(crate) const PLACEHOLDER: &str = "HIDDEN_PASSWORD_";
 
 /// A shorter password, a number, or a word of the checker or of the test may also occur by chance. It is masked only
 /// where it stands as a password.

@@ -55,7 +55,7 @@ pub(crate) fn mask_plan_json(stored: &mut Json) {
 pub(crate) fn mask_plan(plan: Plan) -> Plan {
     let mut stored = json!(plan);
     mask_plan_json(&mut stored);
-    with_texts_of(stored, plan)
+    plan.with_texts_of(stored)
 }
 
 /// Puts back the passwords that the original files or this process have. Returns whether that were all.
@@ -80,7 +80,7 @@ pub(crate) fn restore_plan(plan: &mut Plan) -> bool {
     }
     change_texts(&mut stored, "", &|_, text| restore(text));
     let is_complete = !stored.to_string().contains(PLACEHOLDER);
-    *plan = with_texts_of(stored, plan.clone());
+    *plan = plan.clone().with_texts_of(stored);
     is_complete
 }
 
@@ -113,10 +113,6 @@ fn mask_files_below(dir: &Path, spared: &[PathBuf]) -> io::Result<()> {
         }
     }
     Ok(())
-}
-
-fn with_texts_of(stored: Json, plan: Plan) -> Plan {
-    Plan { original: plan.original, ..Plan::from_json(stored).expect("only texts have changed") }
 }
 
 pub(crate) fn learn_from_description(system: &Source) {

@@ -10,6 +10,7 @@ use quorate_lab::internal::disk::Rules;
 use quorate_systems::running::RunningCluster;
 use serde::{Deserialize, Serialize};
 
+use super::Purpose;
 use crate::described::Source;
 use crate::faults::{FaultRequest, Kind, Schedule};
 use crate::nodes::CrashSelection;
@@ -59,8 +60,8 @@ pub struct Plan {
     pub partitions: u32,
     /// Whether the first violation ends the load and freezes the nodes for a debugger.
     pub stop_at_first: bool,
-    /// Whether the schedule comes from an earlier run instead of the seed.
-    pub is_replay: bool,
+    #[serde(flatten)]
+    pub purpose: Purpose,
     /// The faults.
     pub schedule: Schedule,
     /// Whether the user has written the schedule, so that the run has no further faults.
@@ -117,9 +118,6 @@ pub struct Plan {
     /// Whether a new schedule starts with targeted faults, instead of ending with the missing ones.
     #[serde(default)]
     pub has_opening: bool,
-    /// Whether the run only tests if a violation shows, and so gets no further faults.
-    #[serde(default)]
-    pub is_shrinking: bool,
     /// The node program; by default `quorate-node` beside this program, or on PATH.
     #[serde(default)]
     pub node_bin: Option<PathBuf>,
@@ -143,6 +141,9 @@ pub struct OriginalRun {
     pub programs: BTreeSet<String>,
     /// Its copy of the description's files, if their own directory no longer exists.
     pub description: Option<PathBuf>,
+    /// Of a finding: the file in the present checkout that the user evidently means, although the replay
+    /// tests another.
+    pub namesake: Option<PathBuf>,
     /// Start times of its operations, by client, in nanoseconds since its start.
     pub starts: Arc<[Vec<u64>]>,
 }

@@ -24,6 +24,7 @@ impl Test {
             variables,
             stop_at_first: _,
             command: _,
+            finding,
         } = self;
         let System { description, running, nodes, partitions, disk, needs_disk: _, node_bin: _ } =
             system;
@@ -52,6 +53,9 @@ impl Test {
             "files": files,
             "machine": [outline.nemesis, outline.disk, outline.deterministic.is_some(), outline.without_sandbox],
         });
+        if let Some(finding) = finding {
+            values["finding"] = finding.json();
+        }
         values.sort_all_objects();
         blake3::hash(values.to_string().as_bytes()).to_hex()[..DIGITS].to_string()
     }

@@ -11,13 +11,16 @@ use crate::error::Error;
 
 mod budgets;
 mod definition;
+mod derive;
 mod identity;
+mod known;
 mod machine;
 mod pace;
 #[cfg(test)]
 mod pinned;
 mod policy;
 mod properties;
+mod purpose;
 mod replay;
 mod schedule;
 mod search;
@@ -28,11 +31,13 @@ mod test;
 
 pub(crate) use budgets::{BudgetOption, volume};
 pub(crate) use definition::{AsMaelstrom, Determinism, OriginalRun, Plan, SearchSeed, is_default};
+pub(crate) use derive::Derived;
 pub(crate) use machine::{Failover, Machine, WITHOUT_SANDBOX};
 pub(crate) use policy::{FinalOperations, Policy};
 pub use properties::DEFAULT_STORE;
 pub(crate) use properties::is_pinned;
-pub(crate) use replay::Replay;
+pub(crate) use purpose::Purpose;
+pub(crate) use replay::{Replay, check_stored, read_finding};
 pub(crate) use search::{Fixed, SearchOptions, SearchPlanner, Style, Technique};
 pub(crate) use survey::survey;
 pub(crate) use test::{Faults, Load, Mode, SeedCommand, System, Test};
@@ -56,7 +61,11 @@ pub(crate) fn plan(test: &Test, machine: &Machine, seed: u64) -> Result<Planned,
 /// As [`plan`], without the schedule and the budgets. Its kinds of faults are the same for all seeds.
 pub(crate) fn outline(test: &Test, machine: &Machine, seed: u64) -> Result<Planned, Error> {
     let mut plan = test.requested(seed);
-    let mut remarks = machine::fit(&mut plan, test, machine);
+    let mut remarks = if plan.is_new() {
+        machine::fit(&mut plan, test, machine)
+    } else {
+        Vec::from_iter(machine::fit_replay(&mut plan, machine))
+    };
     let mut omitted = test.faults.omitted.clone();
     omitted.extend(selection::omit_impossible_faults(&mut plan, &test.mode, machine)?);
     remarks.extend(selection::describe(omitted, &test.mode));
@@ -74,7 +83,7 @@ pub(crate) fn select_faults(mut plan: Plan, machine: &Machine) -> Result<Planned
 
 /// Adds to an outline what follows from its faults. A replay, a search and `--schedule` bring their own schedules.
 pub(crate) fn complete(mut plan: Plan, budgets: &[BudgetOption], machine: &Machine) -> Plan {
-    if !plan.is_replay && plan.search.is_none() && !plan.has_written_schedule {
+    if plan.is_new() && plan.search.is_none() && !plan.has_written_schedule {
         schedule::draw(&mut plan);
     }
     plan.consistency = plan.promised_level();

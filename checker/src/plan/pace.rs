@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::Plan;
+use super::Purpose;
 
 /// How long a fault waits at most for a rare call to a disk.
 const CALL_TIMEOUT_MAX: Duration = Duration::from_secs(8);
@@ -34,6 +35,8 @@ pub(crate) struct Pace {
     pub may_extend: bool,
     /// Whether a slow run may leave out the rest of its sweep.
     pub may_shorten_sweep: bool,
+    /// See [`Plan::ends_at_violation`].
+    pub ends_at_violation: bool,
     /// Whether a user waits for the load in real time.
     pub prints_progress: bool,
     /// Whether to name the kinds of faults that have turned out to have no effect.
@@ -66,8 +69,11 @@ impl Pace {
             } else {
                 MONITOR_INTERVAL
             },
-            may_extend: plan.as_maelstrom.is_none() && plan.search.is_none() && !plan.is_shrinking,
-            may_shorten_sweep: !plan.is_replay,
+            may_extend: plan.as_maelstrom.is_none()
+                && plan.search.is_none()
+                && !plan.purpose.is_auxiliary(),
+            may_shorten_sweep: plan.is_new(),
+            ends_at_violation: plan.ends_at_violation || plan.purpose == Purpose::Try,
             prints_progress: plan.deterministic.is_none(),
             prints_idle_kinds: plan.search.is_none(),
         }

@@ -3,7 +3,7 @@
 
 use serde_json::json;
 
-use super::Machine;
+use super::{Derived, Machine, Policy, Replay};
 use crate::command_line::tests::campaign_of;
 use crate::plan::Plan;
 
@@ -26,6 +26,12 @@ fn plan_of(machine: &str, line: &str, seed: u64) -> Option<Plan> {
 fn hash_of(plan: &Plan) -> String {
     let mut stored = plan.json();
     stored.as_object_mut().expect("a map").remove("has_one_ending");
+    if plan.deterministic.is_none() {
+        // Before 0.6, only deterministic runs stored these.
+        for field in ["is_all", "has_opening", "is_shrinking", "node_bin"] {
+            stored.as_object_mut().expect("a map").remove(field);
+        }
+    }
     stored["version"].take();
     stored["system"] = json!(plan.system.as_ref().map(|system| (&system.name, &system.set)));
     stored["running"] = json!(plan.running.as_ref().map(|cluster| &cluster.nodes));
@@ -53,4 +59,36 @@ fn plans_are_the_pinned_ones() {
     }
     rows.retain(|row| !pinned.contains(row));
     assert!(rows.is_empty(), "these plans have changed:\n{}", rows.concat());
+}
+
+#[test]
+fn stored_and_derived_plans_keep_their_rules_and_their_programs() {
+    let mut random = crate::verdict::tests::seeded();
+    let dir = tempfile::tempdir().expect("a directory");
+    let pinned = std::fs::read_to_string(FILE).expect("it is there");
+    let mut lines =
+        random.choose_multiple(pinned.lines().filter_map(|row| row.split('\t').nth(1)), 12);
+    lines.extend([
+        "run --nemesis all --node-bin other",
+        "run --nodes 1 --nemesis kill --time-limit 4 --deterministic",
+    ]);
+
+    let rules = |plan: &Plan| {
+        format!("{:?} {:?} {:?} {:?}", Policy::of(plan), plan.purpose, plan.node_bin, plan.system)
+    };
+    let plans =
+        Vec::from_iter(lines.iter().filter_map(|line| plan_of("full", line, random.u64(..9_999))));
+    assert!(plans.iter().any(|plan| plan.node_bin.is_some()));
+    for plan in plans {
+        let replay = plan.derive(Derived::Replay(&Replay::of(dir.path())));
+        let attempt = plan.derive(Derived::Try { order: 1 });
+        assert_eq!(replay.node_bin, plan.node_bin);
+        assert_eq!(Policy::of(&replay).load.unnamed, Policy::of(&plan).load.unnamed);
+        assert_eq!(Policy::of(&attempt).pace.call_timeout, Policy::of(&plan).pace.call_timeout);
+
+        for plan in [plan.derive(Derived::Survey), replay, attempt, plan] {
+            std::fs::write(dir.path().join("test.json"), plan.json().to_string()).expect("ours");
+            assert_eq!(rules(&Plan::read(dir.path()).expect("readable")), rules(&plan));
+        }
+    }
 }

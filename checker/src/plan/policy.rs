@@ -42,6 +42,9 @@ pub(crate) struct Policy {
     pub pins_all_clients: bool,
     /// Whether some client reaches the leader, whichever node that is.
     pub reaches_any_leader: bool,
+    /// Whether the description accepts some cause.
+    #[serde(skip)]
+    pub accepts_causes: bool,
     /// Whether nodes can report who leads.
     pub observes_leaders: bool,
     /// Whether a node that has exited is restarted, to read its data.
@@ -133,6 +136,7 @@ impl Policy {
                 && (workload.final_read.is_some() || !has_maelstrom_nodes),
             pins_all_clients: has_maelstrom_nodes,
             reaches_any_leader: !has_maelstrom_nodes || plan.concurrency >= plan.nodes.into(),
+            accepts_causes: plan.system.as_ref().is_some_and(Source::accepts_causes),
             observes_leaders: !has_maelstrom_nodes,
             restarts_exited_nodes: !has_maelstrom_nodes,
             must_start: is_maelstrom_test,

@@ -9,6 +9,7 @@ use quorate_systems::maelstrom;
 use quorate_systems::quorate::LocalCluster;
 use quorate_systems::running::RunningSubject;
 
+use super::Purpose;
 use super::System;
 use crate::checking;
 use crate::described::Source;
@@ -51,6 +52,11 @@ impl Plan {
         Ok(plan)
     }
 
+    /// Whether its faults follow from its test, and do not come from an earlier run.
+    pub(crate) fn is_new(&self) -> bool {
+        self.purpose == Purpose::New
+    }
+
     /// Duration of the load.
     pub fn time_limit(&self) -> Duration {
         Duration::from_millis(self.time_limit_ms)
@@ -69,14 +75,14 @@ impl Plan {
     }
 
     /// Replaces the faults, and sets the kinds to theirs.
-    pub(crate) fn set_schedule(&mut self, schedule: Schedule) {
+    pub(super) fn set_schedule(&mut self, schedule: Schedule) {
         self.nemesis = schedule.kinds();
         self.schedule = schedule;
     }
 
     /// Whether the run is a seed of a search, and no replay of one. Most such runs are removed at once.
     pub(crate) fn is_new_search_seed(&self) -> bool {
-        self.search.is_some() && !self.is_replay && self.original.repeats.is_none()
+        self.search.is_some() && self.is_new() && self.original.repeats.is_none()
     }
 
     /// Whether the nodes' data is read and compared between the storms.
@@ -86,7 +92,7 @@ impl Plan {
 
     /// Whether its command gives the same test. That of a replay or of a continuation does not.
     pub(crate) fn follows_from_seed(&self) -> bool {
-        !self.is_replay && self.search.as_ref().is_none_or(|search| search.continued_by.is_none())
+        self.is_new() && self.search.as_ref().is_none_or(|search| search.continued_by.is_none())
     }
 
     /// The system under test.

@@ -18,8 +18,10 @@ use quorate_terminal::printable::printable;
 use serde::Deserialize;
 use serde_json::Value as Json;
 
+use super::Derived;
 use super::{BudgetOption, Machine, Planned, budgets, machine};
 use crate::bundle::ISSUE;
+use crate::checking::typed;
 use crate::described::VALUE_BYTES_MAX;
 use crate::error::Error;
 use crate::faults::FaultRequest;
@@ -60,12 +62,23 @@ impl Replay {
     /// Reads the run, and plans its replay. `probe`: finds out what this machine offers to it.
     pub(crate) fn plan(&self, probe: impl FnOnce(&Plan) -> Machine) -> Result<Planned, Error> {
         let dir = &self.dir;
-        let mut plan = self.with_options(Plan::read(dir).map_err(Error::Replay)?);
-        let mut remarks = Vec::from_iter(find_description(&mut plan, dir)?);
+        let mut plan = Plan::read(dir).map_err(Error::Replay)?.derive(Derived::Replay(self));
+        if plan.original.repeats.is_some()
+            && let Some(calls) = Calls::read(dir)
+        {
+            plan.original.variables = Some(calls.environment.into_keys().collect());
+            plan.original.programs =
+                calls.programs.into_keys().chain(calls.files.into_keys()).collect();
+        }
+
+        let mut remarks = Vec::from_iter(find_namesake(&mut plan, dir));
+        remarks.extend(find_description(&mut plan, dir)?);
         remarks.extend(restore_passwords(&mut plan, dir)?);
         remarks.extend(take_edits_of_bundle(&mut plan, dir));
-        let checked = plan.subject().check().and_then(|()| check(&plan));
-        let checked = checked.and_then(|()| plan.phases.check(plan.keys));
+        if let Some(system) = plan.system.as_ref().filter(|system| system.was_edited()) {
+            remarks.push(format!("{0} has changed, but the replay uses its stored text; to test the new one: checker run {0} --replay {1}", typed(&system.name), typed(&dir.to_string_lossy())));
+        }
+        let checked = plan.subject().check().and_then(|()| check_stored(&plan));
         checked.map_err(|why| {
             Error::Replay(storage::Error::malformed(&dir.join(storage::TEST), why))
         })?;
@@ -74,8 +87,7 @@ impl Replay {
             return Err(Error::Replay(storage::Error::malformed(dir, why)));
         }
         if plan.deterministic.is_none() {
-            let hits = Disks::read(dir).hits;
-            plan.crash_selection.repeated = (!hits.is_empty()).then_some(hits);
+            repeat_crash_points(&mut plan, dir);
             plan.original.starts = read_starts(&plan, dir).map_err(Error::Replay)?.into();
         }
 
@@ -89,35 +101,42 @@ impl Replay {
         remarks.extend(selected.remarks);
         Ok(Planned { plan: super::complete(selected.plan, &self.budgets, &machine), remarks })
     }
+}
 
-    fn with_options(&self, stored: Plan) -> Plan {
-        let Replay { dir, command, stop_at_first, node_bin, deterministic, .. } = self.clone();
-        let mut plan = Plan { campaign: None, ..stored };
-        if let Some(cluster) = &mut plan.running {
-            cluster.accepted_risks.extend(&self.accepted_risks);
-        }
-        if plan.deterministic.is_none() {
-            return Plan {
-                command,
-                stop_at_first,
-                node_bin,
-                deterministic,
-                is_replay: true,
-                ..plan
-            };
-        }
-
-        // An exact replay takes the very steps of its run, and so starts from the same plan.
-        if let Some(calls) = Calls::read(&dir) {
-            plan.original.variables = Some(calls.environment.into_keys().collect());
-            plan.original.programs =
-                calls.programs.into_keys().chain(calls.files.into_keys()).collect();
-        }
-        plan.original.repeats = Some(dir);
-        plan.stop_at_first |= stop_at_first;
-        plan.node_bin = node_bin.or(plan.node_bin);
-        plan
+/// Reads the plan of a run, for [`Derived::Regression`].
+pub(crate) fn read_finding(dir: &Path) -> Result<Plan, storage::Error> {
+    let mut plan = Plan::read(dir)?;
+    if plan.deterministic.is_none() {
+        repeat_crash_points(&mut plan, dir);
     }
+    Ok(plan)
+}
+
+fn repeat_crash_points(plan: &mut Plan, dir: &Path) {
+    let hits = Disks::read(dir).hits;
+    plan.crash_selection.repeated = (!hits.is_empty()).then_some(hits);
+}
+
+/// If the user is in another checkout than the run in `dir` was, says that the replay does not test it.
+fn find_namesake(plan: &mut Plan, dir: &Path) -> Option<String> {
+    let system = plan.system.as_ref().filter(|_| plan.running.is_none())?;
+    if dir.join("..").join(ISSUE).is_file() {
+        return None;
+    }
+    let namesake = system.namesake(dir)?;
+    let file = typed(&namesake.to_string_lossy());
+    let name = if namesake.extension().is_some_and(|end| end == "toml") {
+        file.clone()
+    } else {
+        typed(&system.name)
+    };
+    if storage::Results::read(dir).map_or(true, |results| results.verdict.is_accusation()) {
+        plan.original.namesake = Some(namesake);
+    }
+    Some(format!(
+        "the replay tests the files of its run, and not {file}; to test that: checker run {name} --replay {}",
+        typed(&dir.to_string_lossy())
+    ))
 }
 
 /// Nodes that the checker starts may also work with a placeholder as their password, as they do in a bundle.
@@ -239,7 +258,7 @@ impl Invocation {
 }
 
 /// Fails with a reason if `test` contains a value that `checker run` would not write.
-fn check(test: &Plan) -> Result<(), String> {
+pub(crate) fn check_stored(test: &Plan) -> Result<(), String> {
     let fields = [
         ("nodes", u64::from(test.nodes), 32),
         ("time_limit_ms", test.time_limit_ms, 86_400_000),
@@ -281,7 +300,7 @@ fn check(test: &Plan) -> Result<(), String> {
             .map_err(|why| format!("schedule.steps[{number}]: {why}"))?;
         last_ms = step.at_ms;
     }
-    Ok(())
+    test.phases.check(test.keys)
 }
 
 fn check_step(test: &Plan, step: &Step, last_ms: u64) -> Result<(), String> {

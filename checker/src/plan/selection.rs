@@ -44,7 +44,7 @@ pub(super) fn omit_impossible_faults(
             return Err(Error::WithCode(BAD_ARGUMENTS, error.to_string()));
         }
         // If disks were requested by name, the attempt to mount them reports what is missing.
-        if !plan.is_all || plan.named_kinds().contains(&kind) {
+        if !plan.is_all || !plan.is_new() || plan.named_kinds().contains(&kind) {
             match refusal {
                 Some(why) => return Err(Error::Impossible(kind, why)),
                 None => continue,
@@ -177,10 +177,7 @@ impl Plan {
         let could_kill_voters = profile.shows_votes
             && self.nemesis.contains(&KILL)
             && self.nemesis.contains(&PARTITION);
-        if could_kill_voters
-            && self.spares_voters()
-            && !self.is_replay
-            && !self.has_written_schedule
+        if could_kill_voters && self.spares_voters() && self.is_new() && !self.has_written_schedule
         {
             caveats.push(
                 "no follower is killed as it votes: beside disk faults, that needs --nemesis all",
@@ -204,7 +201,7 @@ impl Plan {
     /// The clock that faults change: that of a stored schedule, or else that of the system.
     pub(crate) fn clock(&self) -> Clock {
         let stored = self.schedule.steps.iter().find_map(|step| step.fault.clock());
-        if self.is_replay
+        if !self.is_new()
             && let Some(clock) = stored
         {
             clock
@@ -220,7 +217,7 @@ impl Plan {
         if self.deterministic.is_some() {
             return false;
         }
-        if self.is_replay {
+        if !self.is_new() {
             return self
                 .schedule
                 .steps
@@ -334,7 +331,8 @@ mod tests {
         assert!(!draws(&plan, " %"));
 
         let stored = draw(0, &plan.options(&IDS));
-        (plan.system, plan.is_replay, plan.schedule) = (None, true, stored.clone());
+        (plan.system, plan.purpose, plan.schedule) =
+            (None, crate::plan::Purpose::Replay, stored.clone());
         let machine = Machine { lacks_clock_library: true, ..Machine::default() };
         omit_impossible_faults(&mut plan, &Mode::Run, &machine).expect("it needs no library");
         let plan = crate::plan::complete(plan, &[], &machine);

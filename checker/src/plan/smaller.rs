@@ -2,11 +2,12 @@
 //! only wait.
 
 use crate::faults::{GAP_MS, Schedule, Step, Trigger};
+use crate::nodes::CrashHit;
 use crate::plan::Plan;
 use crate::verdict::record::LoadRecord;
 
 /// How long the load continues after a violation, so that pending operations can complete.
-const MARGIN_MS: u64 = 1_000;
+pub(crate) const MARGIN_MS: u64 = 1_000;
 
 const NS_PER_MS: u64 = 1_000_000;
 
@@ -48,6 +49,25 @@ pub(crate) fn without(plan: &Plan, removed: &[usize]) -> Plan {
     }
     let mut plan = plan.clone();
     plan.set_schedule(Schedule { steps });
+    plan
+}
+
+pub(crate) fn with_clients(plan: Plan, concurrency: usize) -> Plan {
+    Plan { concurrency, ..plan }
+}
+
+/// Of the messages that the step at the position `at` draws, lets only those with these numbers be late.
+pub(crate) fn with_late_messages(mut plan: Plan, at: usize, numbers: Vec<u32>) -> Plan {
+    let step = &mut plan.schedule.steps[at];
+    step.fault = step.fault.clone().with_only_messages(numbers);
+    plan
+}
+
+/// Lets each fault hit the same crash point as in an earlier run, whichever others are left.
+pub(crate) fn with_crash_points(mut plan: Plan, hits: &[CrashHit]) -> Plan {
+    if !hits.is_empty() {
+        plan.crash_selection.repeated = Some(hits.to_vec());
+    }
     plan
 }
 

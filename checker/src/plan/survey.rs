@@ -1,6 +1,6 @@
 //! The plan of the short run that shows which programs a campaign uses.
 
-use super::{Determinism, Machine, Plan, Test};
+use super::{Derived, Determinism, Machine, Plan, Test};
 use crate::faults::{FaultRequest, Needs, Schedule};
 use crate::workloads::Phases;
 
@@ -11,8 +11,12 @@ const LOAD_WITH_COMMANDS_MS: u64 = 3_000;
 const RATE: u32 = 10;
 const CLIENTS_MAX: usize = 2;
 
+pub(crate) fn survey(test: &Test, outline: &Plan, machine: &Machine) -> Plan {
+    super::complete(outline.derive(Derived::Survey), &test.budgets, machine)
+}
+
 /// It is the same for all seeds. Of the faults, it has the final restart, and those with commands of their own.
-pub(crate) fn survey(test: &Test, outline: Plan, machine: &Machine) -> Plan {
+pub(super) fn reduced(outline: Plan) -> Plan {
     let mut plan = Plan {
         seed: 0,
         deterministic: outline.deterministic.clone().or(Some(Determinism::usual())),
@@ -25,9 +29,7 @@ pub(crate) fn survey(test: &Test, outline: Plan, machine: &Machine) -> Plan {
         has_written_schedule: false,
         stop_at_first: false,
         ends_at_violation: false,
-        // As a shrunk run, it has exactly its schedule.
-        is_replay: true,
-        is_shrinking: true,
+        search: None,
         ..outline
     };
     let own = plan.nemesis.iter().copied().filter(|kind| kind.needs == Needs::Commands);
@@ -35,5 +37,5 @@ pub(crate) fn survey(test: &Test, outline: Plan, machine: &Machine) -> Plan {
         plan.script().missing(&Schedule::default(), &Vec::from_iter(own.map(FaultRequest::from)));
     let load_ms = if plan.command_lanes() > 0 { LOAD_WITH_COMMANDS_MS } else { LOAD_MS };
     plan.time_limit_ms = plan.schedule.end_ms() + load_ms;
-    super::complete(plan, &test.budgets, machine)
+    plan
 }

@@ -9,6 +9,7 @@ use quorate_lab::internal::disk::Rules;
 use quorate_systems::running::RunningCluster;
 use serde::Serialize;
 
+use super::Derived;
 use super::properties::subject_of;
 use super::{AsMaelstrom, BudgetOption, Determinism, Plan, SearchOptions};
 use crate::described::Source;
@@ -31,6 +32,9 @@ pub struct Test {
     pub variables: BTreeMap<String, String>,
     pub stop_at_first: bool,
     pub command: SeedCommand,
+    /// Of a regression test: the plan whose load and faults replace those above. Its seeds, from 1 on, are
+    /// orders of threads.
+    pub finding: Option<Box<Plan>>,
 }
 
 /// The subcommand whose rules a test follows.
@@ -101,6 +105,12 @@ impl Test {
     /// The plan with all that the user has asked for, whatever a machine allows. It has no schedule, unless
     /// that is written.
     pub fn requested(&self, seed: u64) -> Plan {
+        if let Some(finding) = &self.finding {
+            let plan =
+                finding.derive(Derived::Regression { test: self, order: seed.wrapping_sub(1) });
+            return Plan { command: self.command.with_seed(seed), ..plan };
+        }
+
         let Test { system, load, faults, .. } = self.clone();
         let mut plan = Plan {
             command: self.command.with_seed(seed),

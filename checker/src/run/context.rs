@@ -12,6 +12,7 @@ use quorate_lab::internal::budget::Meter;
 
 use super::digests::Digests;
 use super::facts::Facts;
+use super::known::AcceptedExits;
 use super::narrator::Narrator;
 use super::test_commands::CommandRunner;
 use crate::assertions::Assertions;
@@ -38,6 +39,7 @@ pub(super) struct RunContext<'a> {
     pub history: &'a Path,
     pub sizes: &'a Arc<Sizes>,
     pub digests: &'a Arc<Mutex<Digests>>,
+    pub accepted_exits: &'a Mutex<AcceptedExits>,
     /// Present for a written schedule.
     pub narrator: Option<&'a Arc<Narrator>>,
     /// See [`RunContext::add_failure`].

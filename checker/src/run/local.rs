@@ -85,6 +85,7 @@ pub(super) fn perform(
     });
     let context = RunContext {
         narrator: narrator.as_ref(),
+        accepted_exits: &Default::default(),
         plan,
         profile: &profile,
         policy: &policy,
@@ -168,7 +169,7 @@ fn install(
     let mut nodes = <Nodes>::new(system, site.dir, clocks);
     nodes.collect_assertions(site.assertions);
     let system_version = nodes.system().version().map(String::from);
-    dir.write_plan(&Plan { system_version, ..plan.clone() }).map_err(Error::io("the store"))?;
+    dir.write_plan(&plan.with_system_version(system_version)).map_err(Error::io("the store"))?;
 
     seccomp::prepare(plan, &nodes);
     for disk in nodes.ids().into_iter().filter_map(|id| nodes.disk(id)) {
@@ -214,7 +215,7 @@ fn test(
         }
     }
     context.check_aborted();
-    alarms.search(context);
+    alarms.search_to_end(context);
     lock(digests).report_failure(&mut record.ignored);
 
     if let Some(Err(error)) = observer.map(Observer::finish) {

@@ -27,6 +27,7 @@ mod facts;
 mod faults;
 mod final_checks;
 mod hold;
+mod known;
 mod load;
 mod local;
 mod monitor;

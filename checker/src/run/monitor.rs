@@ -76,22 +76,30 @@ pub(super) fn watch(
     }
 }
 
-/// A violation that has shown so far, in one sentence.
+/// A violation that has shown so far and is not accepted, in one sentence.
 fn find_violation(context: &RunContext<'_>, early_check: &mut EarlyCheck) -> Option<String> {
     if let Some(assertion) = context.assertions.failed() {
-        return Some(format!("assertion failed: {}", printable(&assertion.message)));
+        let sentence = format!("assertion failed: {}", printable(&assertion.message));
+        let fact =
+            Fact::AssertionFailed { assertion, reporter: String::new(), details: String::new() };
+        if !context.accepts(&context.cause_of(&fact)) {
+            return Some(sentence);
+        }
     }
-    if context.facts.any(|fact| matches!(fact, Fact::TestCommandFailed { .. })) {
+    if context.facts.any(|fact| {
+        matches!(fact, Fact::TestCommandFailed { .. }) && !context.accepts(&context.cause_of(fact))
+    }) {
         return Some(String::from("a command failed"));
     }
-    let sentence = early_check.poll(context.recorder)?;
+    let violations = early_check.poll(context.recorder);
+    let (_, sentence) = violations.into_iter().find(|(cause, _)| !context.accepts(cause))?;
     (!context.has_unreliable_client()).then_some(sentence)
 }
 
 fn must_end(context: &RunContext<'_>) -> bool {
-    let RunContext { plan, nodes, recorder, .. } = context;
+    let RunContext { policy, nodes, recorder, .. } = context;
     // An active fault may still reveal more, such as the loss of the writes that a read missed.
-    let has_shown_enough = plan.ends_at_violation
+    let has_shown_enough = policy.pace.ends_at_violation
         && context.has_seen_violation()
         && (recorder.active_faults().is_empty() || has_storm_shown_enough(context));
     has_shown_enough
@@ -99,7 +107,7 @@ fn must_end(context: &RunContext<'_>) -> bool {
         || context.has_failure()
         || context.facts.any(Fact::is_of_unfinished_command)
         || nodes.is_frozen()
-        || !nodes.ended().is_empty()
+        || context.has_final_exit()
         || !nodes.given_up().is_empty()
         || recorder.has_failed()
 }
@@ -131,8 +139,11 @@ fn report_violation(context: &RunContext<'_>, line: &StatusLine, sentence: &str)
     if context.plan.stop_at_first {
         stdio::print_error(format_args!("checker: invalid, nodes are frozen: {sentence}"));
     } else if !line.is_seen() {
-        let next =
-            if context.plan.ends_at_violation { "the load ends" } else { "the run continues" };
+        let next = if context.policy.pace.ends_at_violation {
+            "the load ends"
+        } else {
+            "the run continues"
+        };
         stdio::print_error(format_args!("checker: invalid, {next}: {sentence}"));
     }
 }

@@ -74,8 +74,11 @@ impl<'a> Recovery<'a> {
 
     /// Waits until `time`. Returns `false` if the load ends first.
     pub fn sleep_until(&self, time: Instant) -> bool {
-        let interval =
-            if self.context.plan.has_disks() { SUPERVISION_WITH_DISKS } else { SUPERVISION };
+        let interval = if self.context.plan.has_disks() || self.context.policy.accepts_causes {
+            SUPERVISION_WITH_DISKS
+        } else {
+            SUPERVISION
+        };
         loop {
             self.supervise();
             let next = time.min(Instant::now() + interval);
@@ -261,6 +264,7 @@ impl<'a> Recovery<'a> {
 
     fn supervise(&self) {
         let RunContext { plan, policy, nodes, recorder, .. } = self.context;
+        self.end_load_on_error(self.context.restart_after_accepted_exits());
         if plan.has_disks() {
             self.end_load_on_error(nodes.supervise(Some(&self.health())));
         }

@@ -43,6 +43,7 @@ pub(crate) use disks::{Disks, PowerLoss};
 pub use error::Error;
 pub(crate) use label::Label;
 pub(crate) use plan_file::TEST;
+pub(crate) use results::Cause;
 pub(crate) use results::{Outage, RESULTS, Results, StoredFinding, UsedWaiver};
 
 // Names of further files in the directory of a run.

@@ -21,9 +21,6 @@ const FORMAT: u64 = 7;
 /// The version of this program, which [`TEST`] contains for information.
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
-/// The fields that only an exact replay needs.
-const OF_EXACT_REPLAY: [&str; 4] = ["is_all", "has_opening", "is_shrinking", "node_bin"];
-
 impl Plan {
     /// Reads the plan of the run in `dir`.
     pub fn read(dir: &Path) -> Result<Plan, Error> {
@@ -60,16 +57,13 @@ impl Plan {
             self.requests.iter().any(|request| matches!(request.aim, Some(Aim::Named(_))));
         json["format"] = match self.workload {
             _ if self.has_written_schedule || names_node => FORMAT.into(),
-            _ if self.has_audits() || (self.is_shrinking && self.has_storm()) => 6.into(),
+            _ if self.has_audits() || (self.purpose.is_auxiliary() && self.has_storm()) => 6.into(),
             workload if self.search.is_some() || !workload.has_clients() => 5.into(),
             _ if self.running.is_some() => 4.into(),
             workload if workload.is_basic => 1.into(),
             workload if !workload.is_of_maelstrom() => 2.into(),
             _ => 3.into(),
         };
-        if let (None, Some(fields)) = (&self.deterministic, json.as_object_mut()) {
-            fields.retain(|name, _| !OF_EXACT_REPLAY.contains(&name.as_str()));
-        }
         json["version"] = VERSION.into();
         json
     }

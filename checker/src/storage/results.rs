@@ -24,6 +24,9 @@ pub struct Results {
     /// A name that runs with the same kind of failure share.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cause: Option<String>,
+    /// That cause, and those of all other accusations.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) causes: Vec<Cause>,
     /// The findings that decide the verdict, the most important first.
     #[serde(default)]
     pub findings: Vec<StoredFinding>,
@@ -62,6 +65,20 @@ pub struct Results {
     pub history: Json,
 }
 
+/// One kind of failure of a run.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Cause {
+    /// Runs with the same kind of failure share it.
+    pub name: String,
+    pub verdict: Verdict,
+    pub reason: String,
+    /// The entry of `documented` that covers it, in words.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub known: Option<String>,
+    #[serde(rename = "accepted", default)]
+    pub is_accepted: bool,
+}
+
 /// A rule that applies to a run.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct StoredFinding {
@@ -98,6 +115,11 @@ impl Results {
     /// Reads the results of the run in `dir`.
     pub fn read(dir: &Path) -> Result<Results, Error> {
         read(&dir.join(RESULTS))
+    }
+
+    /// Whether the run is not valid, but only for causes that its description accepts.
+    pub fn is_accepted(&self) -> bool {
+        self.exit_code == 0 && self.verdict.is_accusation()
     }
 
     /// The time of the finding that decides the verdict, if that is known.

@@ -164,7 +164,7 @@ impl Summary {
                 }
             };
             let is_replaced = is_cut_short && test.merged.finished.contains(&plan.seed);
-            is_of_test && (test.is_search() || plan.is_shrinking || is_replaced)
+            is_of_test && (test.is_search() || plan.purpose.is_auxiliary() || is_replaced)
         })
     }
 
@@ -173,7 +173,18 @@ impl Summary {
         self.runs.iter().filter(|run| !self.campaigns.roles.contains_key(&run.dir))
     }
 
+    /// The verdict of the exit code.
     fn verdict(&self) -> Verdict {
+        self.decision().verdict_of_summary()
+    }
+
+    /// The verdict to show. It is not *valid* if a run has an accepted cause.
+    fn shown_verdict(&self) -> Verdict {
+        let decision = self.decision();
+        decision.accepted().unwrap_or(decision.verdict_of_summary())
+    }
+
+    fn decision(&self) -> Decision {
         let mut decisions = Vec::new();
         for test in &self.campaigns.tests {
             // A campaign that was interrupted at once has no effect on the other runs of its store.
@@ -195,15 +206,15 @@ impl Summary {
         if decisions.is_empty() || !others.results.is_empty() {
             decisions.push(decide_many(&others));
         }
-        Decision::of_all(decisions).verdict_of_summary()
+        Decision::of_all(decisions)
     }
 
     /// The verdict on all, unless the last line of a single test has it, or there are only runs.
     fn closing_line(&self) -> Option<String> {
-        let verdict = self.verdict();
+        let verdict = self.shown_verdict();
         match &self.campaigns.tests[..] {
             [] => return None,
-            [only] if only.decide(self.must_be_complete).verdict() == Some(verdict) => return None,
+            [only] if only.decide(self.must_be_complete).word() == verdict.name() => return None,
             _ => {}
         }
         let (finished, unfinished): (Vec<&Run>, Vec<&Run>) =
@@ -296,7 +307,11 @@ impl Run {
     }
 
     fn result(&self) -> RunResult {
-        self.results.as_ref().map_or(RunResult::Failed, |results| RunResult::of(results.verdict))
+        match &self.results {
+            Some(results) if results.is_accepted() => RunResult::Accepted(results.verdict),
+            Some(results) => RunResult::of(results.verdict),
+            None => RunResult::Failed,
+        }
     }
 
     fn word(&self) -> &'static str {
@@ -339,6 +354,7 @@ mod tests {
         });
         let results = Results {
             cause: None,
+            causes: Vec::new(),
             findings: Vec::new(),
             outages: None,
             commands: Vec::new(),

@@ -88,7 +88,7 @@ pub(super) fn render(summary: &Summary) -> String {
     report::render_page(
         "summary.html",
         context! {
-            verdict => summary.verdict().name(),
+            verdict => summary.shown_verdict().name(),
             tests => Serde(Vec::from_iter(views)),
             tests_more => tests.len().saturating_sub(TESTS_MAX),
             problems => Serde(summary.problems()),

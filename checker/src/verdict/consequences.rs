@@ -14,7 +14,8 @@ struct Consequence {
     effect: fn(&Finding) -> bool,
 }
 
-const ALL: [Consequence; 7] = [
+const ALL: [Consequence; 8] = [
+    Consequence { cause: is_accusation, effect: is_of_other_checkout },
     Consequence { cause: is_accusation, effect: is_missing_coverage },
     Consequence { cause: is_accusation, effect: is_final_failure_of_client },
     Consequence { cause: is_over_budget, effect: is_missing_coverage },
@@ -36,6 +37,10 @@ pub(super) fn causes(findings: &[Finding]) -> Vec<&Finding> {
 
 fn is_accusation(finding: &Finding) -> bool {
     finding.rule.verdict.is_accusation()
+}
+
+fn is_of_other_checkout(finding: &Finding) -> bool {
+    matches!(finding.fact(), Some(Fact::OtherCheckout { .. }))
 }
 
 fn is_over_budget(finding: &Finding) -> bool {

@@ -23,6 +23,8 @@ pub(crate) struct Outcome {
     pub verdict: Verdict,
     /// The worst first.
     pub findings: Vec<Finding>,
+    /// The accusations whose causes the description accepts. They give the verdict only if nothing else does.
+    pub accepted: Vec<Finding>,
 }
 
 /// A rule that a run has broken.
@@ -87,12 +89,41 @@ pub(crate) fn decide(policy: &Policy, record: &RunRecord, history: HistoryVerdic
         findings.push(finding(gap.rule, record.ended_ns, Evidence::Missing(gap)));
     }
 
-    findings.sort_by_key(|finding| Reverse(finding.verdict()));
-    let verdict = findings.first().and_then(Finding::verdict).unwrap_or(Verdict::Valid);
-    Outcome { verdict, findings }
+    Outcome::of(findings, Vec::new())
 }
 
 impl Outcome {
+    fn of(mut findings: Vec<Finding>, accepted: Vec<Finding>) -> Outcome {
+        findings.sort_by_key(|finding| Reverse(finding.verdict()));
+        let worst = |findings: &[Finding]| findings.iter().filter_map(Finding::verdict).max();
+        let verdict = worst(&findings).or(worst(&accepted)).unwrap_or(Verdict::Valid);
+        Outcome { verdict, findings, accepted }
+    }
+
+    /// Sets the accepted accusations aside. They excuse nothing else, not even missing coverage.
+    /// `has_undecided_part`: whether the check of the history has reached a limit, beside its violations.
+    pub fn accepting(
+        &self,
+        is_accepted: impl Fn(&Finding) -> bool,
+        has_undecided_part: bool,
+    ) -> Outcome {
+        let all = self.findings.iter().cloned();
+        let (accepted, mut findings): (Vec<_>, Vec<_>) =
+            all.partition(|finding| finding.is_accusation() && is_accepted(finding));
+        if has_undecided_part
+            && let Some(violation) =
+                accepted.iter().find(|finding| finding.rule == rules::VIOLATION)
+        {
+            findings.push(Finding { rule: rules::UNDECIDED, ..violation.clone() });
+        }
+        Outcome::of(findings, accepted)
+    }
+
+    /// Whether it would be valid without its accepted findings. Its exit code is then 0.
+    pub fn is_accepted(&self) -> bool {
+        !self.accepted.is_empty() && self.findings.iter().all(|finding| finding.verdict().is_none())
+    }
+
     /// Whether the run has seen something that counts even if it was cut short, or was only a survey.
     pub fn has_evidence(&self) -> bool {
         self.findings.iter().any(|finding| match &finding.waiver {
@@ -137,6 +168,11 @@ impl Finding {
             Some(used) => used.waiver.verdict,
             None => Some(self.rule.verdict),
         }
+    }
+
+    /// Whether it accuses the system, even after its waiver.
+    pub fn is_accusation(&self) -> bool {
+        self.verdict().is_some_and(Verdict::is_accusation)
     }
 
     /// The fact that breaks the rule, if a single one does.

@@ -119,7 +119,7 @@ pub(super) fn of_history(verdict: Verdict, policy: &Policy, record: &RunRecord) 
 }
 
 /// The rule that a fact breaks, if any.
-pub(super) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Option<Rule> {
+pub(crate) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Option<Rule> {
     let rule = match fact {
         Fact::CheckerFailed { part: CheckerPart::Records, .. } => UNPROVEN,
         Fact::ReplicasDiffer { .. } => REPLICAS_DIFFER,
@@ -168,6 +168,7 @@ pub(super) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Optio
         | Fact::CommandFailed { .. }
         | Fact::TestCommandNotStarted { .. }
         | Fact::FunctionStalled { .. }
+        | Fact::OtherCheckout { .. }
         | Fact::FinalChecksInterrupted
         | Fact::CheckerFailed { .. } => INCOMPLETE,
 

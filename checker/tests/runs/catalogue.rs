@@ -143,7 +143,7 @@ fn copy_of_a_built_in_system_runs_and_names_documented_behaviour() {
     let copy = copy.replace("program = \"\"", "program = \"my node\"") + documented;
     fs::write(&file, copy).expect("ours");
     let ran = checker(&format!("run maelstrom.toml --set arguments=alone --nemesis none {SMALL}"));
-    assert_ends(&ran, 1, "documented behaviour, not a bug: nodes share nothing");
+    assert_ends(&ran, 1, "perhaps unrelated: nodes share nothing");
     assert!(!text(&ran).contains("pauses lose writes"), "{}", text(&ran));
     let results = read_json(&project.dir.join("store/latest/results.json"));
     assert!(results["reasons"].to_string().contains("nodes share nothing"), "{results}");

@@ -28,6 +28,7 @@ mod doctor;
 mod endings;
 mod evidence;
 mod file_system;
+mod findings;
 mod first_use;
 mod ignored_checks;
 mod interrupts;
@@ -50,6 +51,7 @@ mod schedules;
 mod search;
 #[path = "../shared/mod.rs"]
 mod shared;
+mod shell;
 mod shrinking;
 mod smoke;
 mod storage;

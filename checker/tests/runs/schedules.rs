@@ -1,44 +1,9 @@
 //! Written schedules: their steps, their narration, the messages in words, and `chaos.sh`.
 
-use std::fs;
-use std::path::{Path, PathBuf};
-use std::process::Command;
-
-use tempfile::TempDir;
-
-use super::machine::{self, Feature};
-use super::{forgetful_node, node, read_json, shared, text};
-
-/// A directory in which a user types commands.
-struct Shell(TempDir);
+use super::shell::Shell;
+use super::{forgetful_node, read_json};
 
 impl Shell {
-    fn new() -> Shell {
-        Shell(tempfile::tempdir().expect("a directory"))
-    }
-
-    fn in_virtual_time() -> Option<Shell> {
-        machine::has(Feature::Scheduler).then(Shell::new)
-    }
-
-    /// Runs a command, whose output must have `parts` in this order.
-    fn expect(&self, line: &str, code: i32, parts: &[&str]) -> String {
-        let programs = node().parent().expect("a directory");
-        let mut command = Command::new("bash");
-        command.args(["-c", &format!("exec 2>&1; PATH=$BIN:$PATH; {line}")]).current_dir(&self.0);
-        command.env("BIN", programs).env("SCRIPTS", scripts()).env("CHECKER_SEED", shared::seed());
-        let output = command.output().expect("bash runs");
-
-        let printed = text(&output);
-        assert_eq!(output.status.code(), Some(code), "{line}\n{printed}");
-        let mut rest = printed.as_str();
-        for part in parts {
-            (_, rest) =
-                rest.split_once(part).unwrap_or_else(|| panic!("{line}: {part}\n{printed}"));
-        }
-        printed
-    }
-
     /// `lines`: separated by `/`.
     fn run(&self, lines: &str, options: &str, code: i32, parts: &[&str]) -> String {
         self.expect(
@@ -48,23 +13,15 @@ impl Shell {
         )
     }
 
-    fn read(&self, name: &str) -> String {
-        String::from_utf8_lossy(&fs::read(self.0.path().join(name)).expect(name)).into_owned()
-    }
-
     /// The faults of the latest run, with their starts and their ends in milliseconds.
     fn faults(&self) -> Vec<(String, u64, u64)> {
-        let results = read_json(&self.0.path().join("store/latest/results.json"));
+        let results = read_json(&self.path().join("store/latest/results.json"));
         let faults = results["faults"].as_array().expect("a list").iter().map(|fault| {
             let ms = |key: &str| fault[key].as_u64().expect("a time") / 1_000_000;
             (fault["what"].as_str().expect("a text").to_string(), ms("begun_ns"), ms("healed_ns"))
         });
         faults.collect()
     }
-}
-
-fn scripts() -> PathBuf {
-    Path::new("../scripts").canonicalize().expect("it is there")
 }
 
 #[test]
@@ -106,7 +63,7 @@ fn mistake_is_refused_in_one_line_before_any_node_starts() {
     shell.expect("checker run --schedule /dev/zero", 254, &["more than 1 MiB"]);
     shell.expect("checker run --nemesis pause:n9", 254, &["there is no node n9"]);
     shell.expect("$SCRIPTS/chaos.sh missing.txt", 254, &["no such file"]);
-    assert!(!shell.0.path().join("store").exists());
+    assert!(!shell.path().join("store").exists());
 }
 
 #[test]
@@ -194,10 +151,8 @@ fn long_loss_of_the_majority_is_valid_but_a_step_without_effect_is_not() {
 #[ignore = "slow"]
 fn finding_shrinks_to_the_needed_line_and_its_bundle_has_no_payload() {
     let Some(shell) = Shell::in_virtual_time() else { return };
-    let options = format!(
-        "--deterministic --rate 50 --node-bin {}",
-        forgetful_node(shell.0.path()).display()
-    );
+    let options =
+        format!("--deterministic --rate 50 --node-bin {}", forgetful_node(shell.path()).display());
     shell.run("pause n3 for 300ms/wait 500ms/kill all for 100ms", &options, 1, &[]);
     shell.expect(
         "checker run --replay store/latest --shrink",

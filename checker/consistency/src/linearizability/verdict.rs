@@ -160,6 +160,20 @@ pub struct Unproven {
 }
 
 impl Cause {
+    pub(crate) const ALL: [Cause; 11] = [
+        Cause::Phantom,
+        Cause::Aborted,
+        Cause::FromTheFuture,
+        Cause::WentBack,
+        Cause::Stale,
+        Cause::LostWrite,
+        Cause::DoubleCas,
+        Cause::Contradiction,
+        Cause::CasCycle,
+        Cause::Interleaved,
+        Cause::NoOrder,
+    ];
+
     /// A short name, in lower case with hyphens.
     pub fn name(self) -> &'static str {
         match self {

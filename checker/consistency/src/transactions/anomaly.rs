@@ -47,6 +47,19 @@ pub struct Observation {
 }
 
 impl Anomaly {
+    pub(crate) const ALL: [Anomaly; 10] = [
+        Anomaly::GarbageRead,
+        Anomaly::DuplicateElements,
+        Anomaly::AbortedRead,
+        Anomaly::IntermediateRead,
+        Anomaly::DirtyUpdate,
+        Anomaly::IncompatibleOrder,
+        Anomaly::FutureRead,
+        Anomaly::Internal,
+        Anomaly::OwnWriteMissed,
+        Anomaly::LostUpdate,
+    ];
+
     /// The name that the checker Elle gives this anomaly, such as `G1a`. Elle has no `garbage-read`.
     pub fn name(self) -> &'static str {
         match self {

@@ -486,6 +486,13 @@ impl<S: System + ?Sized> Nodes<S> {
         ended
     }
 
+    /// Starts one of the nodes that have [ended](Nodes::ended) again.
+    #[doc(hidden)]
+    pub fn restart_ended(&self, id: NodeId) -> Result<(), Error> {
+        self.with_node(id, Node::stop);
+        self.start(id)
+    }
+
     /// Forgets nodes that ended unexpectedly, so that they can be started again.
     pub fn forget_ended(&self) {
         for (id, _) in self.ended() {

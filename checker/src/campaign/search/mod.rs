@@ -109,7 +109,7 @@ impl Search {
 /// Replays and shrinks the first seed of each accusation.
 fn shrink_findings(jobs: &mut Jobs<'_>) -> Result<(), Error> {
     let causes = jobs.journal().results.findings.causes().filter(|cause| !cause.was_replayed);
-    let rows = Vec::from_iter(causes.map(|cause| cause.rows[0].clone()));
+    let rows = Vec::from_iter(causes.filter_map(|cause| cause.row_to_shrink().cloned()));
     for row in rows {
         let Some(run) = row.finished().filter(|run| run.verdict.is_accusation()) else { continue };
         if jobs.options.interrupts.received() {
@@ -139,6 +139,6 @@ fn shrink_findings(jobs: &mut Jobs<'_>) -> Result<(), Error> {
 
 fn shrink(run: &Finished, time: Duration, jobs: &Jobs<'_>) -> Result<Option<Finished>, Error> {
     let replay = Replay { node_bin: jobs.outline.node_bin.clone(), ..Replay::of(run.dir.path()) };
-    let plan = Plan { campaign: Some(jobs.id.clone()), ..plan_replay(&replay)? };
+    let plan = plan_replay(&replay)?.in_campaign(&jobs.id);
     shrink_finding(run.dir.path(), plan, time, &jobs.options)
 }

@@ -245,7 +245,7 @@ impl Survey {
 }
 
 fn perform(jobs: &Jobs<'_>, plan: &Plan, options: &RunOptions) -> (Row, Option<SeedCoverage>) {
-    let plan = Plan { campaign: Some(jobs.id.clone()), ..plan.clone() };
+    let plan = plan.clone().in_campaign(&jobs.id);
     let started = Instant::now();
     let result = worker::run_beside_others(&plan, options);
     let planned = Row::planned(plan.seed, plan.command);

@@ -66,7 +66,7 @@ pub(super) fn run(jobs: &mut Jobs<'_>) -> Result<u8, Error> {
 /// Counts the violation of the survey, unless a seed has shown one, too.
 fn add_unless_known(jobs: &mut Jobs<'_>, survey: &Row) -> Result<(), Error> {
     let journal = jobs.journal();
-    if journal.results.findings.results().all(|result| result != survey.state.result()) {
+    if !journal.results.findings.has_cause_of(survey) {
         return journal.add_survey(survey, None).map_err(Error::io("the store"));
     }
     if let Some(run) = survey.finished() {

@@ -31,8 +31,8 @@ pub(super) fn run(jobs: &Jobs<'_>) -> (Build, Option<Row>) {
         return (Build { surveyed: jobs.base.hash([&*program]), ..Build::default() }, None);
     }
 
-    let mut plan = plan::survey(&jobs.campaign.test, jobs.outline.clone(), &jobs.machine);
-    plan.campaign = Some(jobs.id.clone());
+    let plan =
+        plan::survey(&jobs.campaign.test, &jobs.outline, &jobs.machine).in_campaign(&jobs.id);
     let started = Instant::now();
     let time = if jobs.campaign.resumes { TIME_WITH_RESUME_MAX } else { TIME_MAX };
     let options = RunOptions {
@@ -68,7 +68,7 @@ pub(super) fn run(jobs: &Jobs<'_>) -> (Build, Option<Row>) {
         // The survey runs all endings in a row, which they need not survive.
         let endings =
             run.results.commands.iter().filter(|command| command.kind.is_ending()).count();
-        if finished.verdict.is_accusation() && endings <= 1 {
+        if finished.verdict.is_accusation() && !finished.is_accepted && endings <= 1 {
             let reason = printable(finished.reason.as_deref().unwrap_or_default());
             stdio::print_error(format_args!(
                 "not counted, because the survey is shorter than a seed: {reason}"

@@ -18,7 +18,7 @@ use quorate_consistency::internal::smallest::smallest;
 use super::execute::{FinishedRun, execute};
 use super::row::Finished;
 use crate::error::Error;
-use crate::plan::{Plan, smaller};
+use crate::plan::{Derived, Plan, smaller};
 use crate::run::RunOptions;
 use crate::stdio;
 use crate::storage::{Calls, Results};
@@ -89,6 +89,10 @@ struct Shrinker {
     /// Numbers of the runs so far, and of the faults that have started in the original run.
     runs: u32,
     original_faults: usize,
+    /// The operations of the original run, and the time of its failure.
+    original_length: Option<(u64, u64)>,
+    /// Whether a try has had the cause, but was longer than that. No fault is then known to be needed.
+    has_longer_run: bool,
     smallest: Option<Reproduction>,
     /// The faults of that run without which all tries have failed, each with the number of these.
     needed: BTreeMap<usize, u32>,
@@ -119,12 +123,8 @@ impl Reproduction {
         plan
     }
 
-    /// Lets each fault of `plan` hit the same crash point as in this run, whichever others are left.
-    fn with_crash_points(&self, mut plan: Plan) -> Plan {
-        if !self.run.disks.hits.is_empty() {
-            plan.crash_selection.repeated = Some(self.run.disks.hits.clone());
-        }
-        plan
+    fn with_crash_points(&self, plan: Plan) -> Plan {
+        smaller::with_crash_points(plan, &self.run.disks.hits)
     }
 }
 
@@ -136,6 +136,10 @@ impl Shrinker {
             verdict: stored.as_ref().map_or(Verdict::Invalid, |results| results.verdict),
             rule: stored.as_ref().and_then(|results| Some(results.findings.first()?.rule.clone())),
             original_faults: stored.as_ref().map_or(0, |results| results.faults.len()),
+            original_length: stored
+                .as_ref()
+                .and_then(|results| Some((results.totals.invoked, results.failure_ns()?))),
+            has_longer_run: false,
             cause: stored.and_then(|results| results.cause),
             options: options.clone(),
             stated_tries: None,
@@ -289,7 +293,10 @@ impl Shrinker {
             }
 
             let Removal { removed, tries, .. } = removals.swap_remove(next);
-            if removed.len() == 1 && removals.iter().all(|other| other.removed != removed) {
+            if !self.has_longer_run
+                && removed.len() == 1
+                && removals.iter().all(|other| other.removed != removed)
+            {
                 self.needed.insert(removed[0], tries);
             }
         }
@@ -320,8 +327,8 @@ impl Shrinker {
         for reduce in [halve, remove_one] {
             while self.smallest().plan.concurrency > 1 {
                 let smallest = self.smallest();
-                let mut plan = smallest.with_crash_points(smallest.until_violation());
-                plan.concurrency = reduce(plan.concurrency);
+                let plan = smallest.with_crash_points(smallest.until_violation());
+                let plan = smaller::with_clients(plan, reduce(smallest.plan.concurrency));
                 if !self.shows(&plan, self.stated_tries.unwrap_or(TRIES))? {
                     break;
                 }
@@ -349,10 +356,8 @@ impl Shrinker {
                     self.has_untried_messages = true;
                     return Ok(false);
                 }
-                let mut plan = base.clone();
                 let kept = kept.iter().rev().copied().collect();
-                plan.schedule.steps[at].fault = step.fault.clone().with_only_messages(kept);
-                self.shows(&plan, 1)
+                self.shows(&smaller::with_late_messages(base.clone(), at, kept), 1)
             })?;
         }
         Ok(())
@@ -364,8 +369,7 @@ impl Shrinker {
         if plan.original.repeats.is_some() || self.options.interrupts.received() {
             return Ok(());
         }
-        let mut plan = plan.clone();
-        plan.original.repeats = Some(run.dir.path().to_path_buf());
+        let plan = plan.derive(Derived::Repetition(run.dir.path()));
         let replay = execute(plan.clone(), &RunOptions { captures: true, ..self.options.clone() })?;
         if Calls::read(replay.dir.path()).is_some_and(|calls| calls.repeated == Some(true)) {
             self.keep_if_smaller(plan, replay, 1).map(drop)

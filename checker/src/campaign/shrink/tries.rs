@@ -3,13 +3,16 @@
 use super::{Reproduction, Shrinker, text};
 use crate::campaign::execute::{FinishedRun, execute};
 use crate::error::Error;
-use crate::plan::Plan;
+use crate::plan::{Derived, Plan, smaller};
 use crate::run::RunOptions;
 use crate::stdio;
 
 /// In real time, chance decides which of these violations a missed write causes first. So they are one cause.
 const SIGNS_OF_MISSED_WRITE: [&str; 5] =
     [" lost-data", " stale-read", " went-back", " double-cas", " interleaved"];
+
+/// A smaller plan has this much load after the time of the failure.
+const LATER_FAILURE_NS_MAX: u64 = smaller::MARGIN_MS * 1_000_000;
 
 impl Shrinker {
     /// Whether one of `tries` runs of a plan shows the violation. It is then the smallest.
@@ -23,17 +26,7 @@ impl Shrinker {
     }
 
     pub(super) fn try_once(&mut self, plan: &Plan, number: u32, tries: u32) -> Result<bool, Error> {
-        let mut plan = Plan { is_shrinking: true, is_replay: true, ..plan.clone() };
-        match &mut plan.deterministic {
-            Some(mode) => {
-                mode.order = mode.order.wrapping_add(u64::from(number - 1));
-                plan.original.repeats = None;
-                plan.stop_at_first = false;
-                plan.ends_at_violation = true;
-            }
-            // One violation is enough, and no user inspects the nodes.
-            None => plan.stop_at_first = true,
-        }
+        let plan = plan.derive(Derived::Try { order: u64::from(number - 1) });
         let run = self.execute(plan.clone(), number, tries)?;
         self.keep_if_smaller(plan, run, number)
     }
@@ -84,6 +77,14 @@ impl Shrinker {
             && (self.cause.is_none() || self.cause == run.cause || is_alike)
     }
 
+    /// With fewer faults, clients wait less, so more operations alone do not make a run longer.
+    fn is_longer_than_original(&self, run: &FinishedRun) -> bool {
+        self.original_length.is_some_and(|(operations, failure_ns)| {
+            run.results.totals.invoked > operations
+                && run.results.failure_ns() > Some(failure_ns + LATER_FAILURE_NS_MAX)
+        })
+    }
+
     /// Makes a run the smallest if it has the cause, or else removes it. Returns whether it has.
     pub(super) fn keep_if_smaller(
         &mut self,
@@ -95,6 +96,11 @@ impl Shrinker {
         if !self.has_cause(&run) || (run.was_cut_short && self.smallest.is_some()) {
             return discard(run).map(|()| false);
         }
+        if self.smallest.is_some() && self.is_longer_than_original(&run) {
+            self.has_longer_run = true;
+            return discard(run).map(|()| false);
+        }
+        self.has_longer_run = false;
         // At once, so that even a killed checker leaves its best run.
         run.dir.make_latest(&self.options.store).map_err(Error::io("the store"))?;
         self.cause = run.cause.clone();

@@ -205,6 +205,9 @@ impl SearchPlanner<'_> {
             system.documented(workload.name, &self.base.nemesis, self.base.nodes)
         };
         let of_default = documented(self.base.workload);
-        documented(workload).into_iter().find(|anomaly| !of_default.contains(anomaly))
+        documented(workload)
+            .into_iter()
+            .find(|entry| !entry.accept && !of_default.contains(entry))
+            .map(|entry| entry.to_string())
     }
 }

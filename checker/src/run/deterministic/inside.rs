@@ -147,15 +147,7 @@ fn run(line: &ScheduleLine) -> io::Result<Ended> {
         options.date_s = own.date_s;
         options.stall_max = plan.budgets.map(|budgets| Duration::from_secs(budgets.stall_s));
         budgets::create_limited_dirs(&plan, &RunDir::at(inside))?;
-        // A replay has other values here.
-        let plan = Plan {
-            command: String::new(),
-            system_version: None,
-            campaign: None,
-            schedule_name: None,
-            ..plan
-        };
-        fs::write(inside.join(TEST), plan.json().to_string())?;
+        fs::write(inside.join(TEST), plan.for_guest().json().to_string())?;
     }
     let log = File::create(inside.join(LOG))?;
     command.arg(GUEST);

@@ -131,7 +131,7 @@ pub(super) fn perform(
             print_once(format!("may not repeat: {caveat}"));
         }
     })?;
-    dir.write_plan(&Plan { system_version, ..plan.clone() }).map_err(Error::io("the store"))?;
+    dir.write_plan(&plan.with_system_version(system_version)).map_err(Error::io("the store"))?;
 
     Ok(PerformedRun {
         record,

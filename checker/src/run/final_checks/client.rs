@@ -76,6 +76,7 @@ impl<'a> FinalClient<'a> {
 
             // A node may find the damage of its disk only now.
             nodes.supervise(None)?;
+            self.checks.context.restart_after_accepted_exits()?;
             // Growing pauses spread the tries with an unknown outcome over the whole timeout.
             thread::sleep(RETRY_PAUSE * unknown_tries.max(1) as u32);
         }

@@ -35,6 +35,8 @@ pub(crate) enum RunResult {
     /// It has no verdict.
     Failed,
     Valid,
+    /// It has this verdict only for causes that its description accepts.
+    Accepted(Verdict),
     /// It is vacuous only because too little has happened in it.
     LacksCoverage,
     Other(Verdict),
@@ -42,7 +44,11 @@ pub(crate) enum RunResult {
 
 /// The rules that many runs have broken, in the order of their table.
 #[derive(Clone, Debug)]
-pub(crate) struct Decision(Vec<BrokenRule>);
+pub(crate) struct Decision {
+    broken: Vec<BrokenRule>,
+    /// The worst verdict of the runs whose causes are accepted.
+    accepted: Option<Verdict>,
+}
 
 #[derive(Clone, Debug)]
 struct BrokenRule {
@@ -72,7 +78,7 @@ pub(crate) fn decide_many(runs: &ManyRuns<'_>) -> Decision {
 
     if let Some(obstacle) = runs.obstacle {
         gaps.push((rules::NOT_STARTED, obstacle.to_string()));
-    } else if !runs.results.contains(&RunResult::Valid) {
+    } else if !runs.results.iter().any(|result| result.passes()) {
         if broken.is_empty() && runs.changed_file.is_none() {
             let is_too_short =
                 runs.search.is_some() && runs.results.is_empty() && !runs.is_interrupted;
@@ -97,12 +103,31 @@ pub(crate) fn decide_many(runs: &ManyRuns<'_>) -> Decision {
     }
 
     broken.extend(gaps.into_iter().map(|(rule, reason)| BrokenRule { rule, reason: Some(reason) }));
-    Decision::of_all([Decision(broken)])
+    let accepted = runs.results.iter().filter_map(|result| match result {
+        RunResult::Accepted(verdict) => Some(*verdict),
+        _ => None,
+    });
+    Decision::of_all([Decision { broken, accepted: accepted.max() }])
 }
 
 impl RunResult {
     pub fn of(verdict: Verdict) -> RunResult {
         if verdict == Verdict::Valid { RunResult::Valid } else { RunResult::Other(verdict) }
+    }
+
+    /// Whether such a run has the exit code 0.
+    pub fn passes(self) -> bool {
+        matches!(self, RunResult::Valid | RunResult::Accepted(_))
+    }
+
+    pub fn word(self) -> &'static str {
+        match self {
+            RunResult::Failed => "failed",
+            RunResult::Valid => Verdict::Valid.name(),
+            RunResult::Accepted(_) => "accepted",
+            RunResult::LacksCoverage => Verdict::Vacuous.name(),
+            RunResult::Other(verdict) => verdict.name(),
+        }
     }
 
     /// Whether such a run alone keeps its campaign from being valid.
@@ -120,7 +145,9 @@ impl RunResult {
 
     fn rule(self, is_search: bool) -> Option<Rule> {
         Some(match self {
-            RunResult::Valid | RunResult::Other(Verdict::Valid) => return None,
+            RunResult::Valid | RunResult::Other(Verdict::Valid) | RunResult::Accepted(_) => {
+                return None;
+            }
             RunResult::LacksCoverage if is_search => return None,
             RunResult::LacksCoverage | RunResult::Other(Verdict::Vacuous) => rules::RUN_VACUOUS,
             RunResult::Failed => rules::RUN_FAILED,
@@ -136,18 +163,28 @@ impl RunResult {
 impl Decision {
     /// The decision on several tests together.
     pub fn of_all(parts: impl IntoIterator<Item = Decision>) -> Decision {
-        let mut all = Vec::from_iter(parts.into_iter().flat_map(|part| part.0));
-        all.sort_by_key(|broken| rules::ALL.iter().position(|rule| *rule == broken.rule));
-        Decision(all)
+        let mut all = Decision { broken: Vec::new(), accepted: None };
+        for part in parts {
+            all.broken.extend(part.broken);
+            all.accepted = all.accepted.max(part.accepted);
+        }
+        all.broken.sort_by_key(|broken| rules::ALL.iter().position(|rule| *rule == broken.rule));
+        all
     }
 
+    /// The verdict to show in place of *valid*, although the exit code is 0.
+    pub fn accepted(&self) -> Option<Verdict> {
+        if self.broken.is_empty() { self.accepted } else { None }
+    }
+
+    /// The verdict of the exit code.
     /// `None` if a failed run prevents a verdict.
     pub fn verdict(&self) -> Option<Verdict> {
-        self.0.first().map_or(Some(Verdict::Valid), |broken| broken.rule.verdict)
+        self.broken.first().map_or(Some(Verdict::Valid), |broken| broken.rule.verdict)
     }
 
     pub fn verdict_of_summary(&self) -> Verdict {
-        self.0.first().map_or(Verdict::Valid, |broken| broken.rule.verdict_of_summary)
+        self.broken.first().map_or(Verdict::Valid, |broken| broken.rule.verdict_of_summary)
     }
 
     pub fn code(&self) -> u8 {
@@ -155,12 +192,12 @@ impl Decision {
     }
 
     pub fn word(&self) -> &'static str {
-        self.verdict().map_or("failed", Verdict::name)
+        self.accepted().or(self.verdict()).map_or("failed", Verdict::name)
     }
 
     /// A sentence for each broken rule that no single run explains, with the name of the rule.
     pub fn gaps(&self) -> Vec<String> {
-        self.0.iter().filter_map(BrokenRule::sentence).collect()
+        self.broken.iter().filter_map(BrokenRule::sentence).collect()
     }
 
     /// The gaps that explain a vacuous verdict, without those that a text shows in any case.
@@ -170,7 +207,7 @@ impl Decision {
             rules::BUILD_CHANGED => true,
             _ => self.verdict() == Some(Verdict::Vacuous),
         };
-        self.0.iter().filter(is_shown).filter_map(BrokenRule::sentence).collect()
+        self.broken.iter().filter(is_shown).filter_map(BrokenRule::sentence).collect()
     }
 }
 

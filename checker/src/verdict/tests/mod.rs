@@ -132,7 +132,7 @@ fn failure(function: &str) -> FinalFailure {
 
 /// The verdict of a run whose history is valid, and the rules of the findings that stand.
 fn judged(policy: &Policy, record: &RunRecord) -> (Verdict, Vec<&'static str>) {
-    let Outcome { verdict, findings } = decide(policy, record, history(Verdict::Valid));
+    let Outcome { verdict, findings, .. } = decide(policy, record, history(Verdict::Valid));
     let standing = findings.iter().filter(|finding| finding.verdict().is_some());
     (verdict, standing.map(|finding| finding.rule.name).collect())
 }

@@ -151,8 +151,11 @@ mod tests {
             let documented = |set: &[String]| {
                 Source::read(name, set).expect("it is valid").documented("register", &[], 3)
             };
-            assert_eq!(documented(&[]), [""; 0], "{name}");
-            assert!(documented(&[weak.to_string()])[0].contains("stale reads"), "{name}");
+            assert_eq!(documented(&[]), [], "{name}");
+            assert!(
+                documented(&[weak.to_string()])[0].to_string().contains("stale reads"),
+                "{name}"
+            );
         }
     }
 
@@ -161,7 +164,9 @@ mod tests {
         use crate::faults::kinds::{kill::KILL, partition::PARTITION};
 
         let nats = Source::read("nats", &[]).expect("it is valid");
-        assert_eq!(nats.documented("register", &[KILL], 3), [""; 0]);
-        assert!(nats.documented("register", &[PARTITION], 3)[0].contains("stale reads"));
+        assert_eq!(nats.documented("register", &[KILL], 3), []);
+        assert!(
+            nats.documented("register", &[PARTITION], 3)[0].to_string().contains("stale reads")
+        );
     }
 }

@@ -1,6 +1,7 @@
-//! The field `documented`: anomalies that the manual of a system allows, and so are not bugs.
+//! The field `documented`: anomalies that the manual of a system allows, and a team's known bugs.
 
 use std::collections::BTreeMap;
+use std::fmt;
 
 use minijinja::context;
 use serde::Deserialize;
@@ -8,14 +9,23 @@ use serde::Deserialize;
 use super::{Source, template};
 use crate::faults::Kind;
 
-/// An anomaly that the manual allows in some runs.
-#[derive(Clone, Debug, Deserialize)]
+/// An anomaly that is known to occur in some runs.
+#[derive(Clone, PartialEq, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Documented {
-    /// An expression of MiniJinja on the settings and the [`Circumstances`]; by default true.
+pub struct Documented {
+    /// An expression of MiniJinja on the settings and the circumstances of a run; by default true.
     when: Option<String>,
     /// The anomaly, its reason and its source.
     text: String,
+    /// The causes that it covers. A final `*` stands for any rest.
+    #[serde(default)]
+    pub causes: Vec<String>,
+    /// Whether it is a bug, and not allowed behaviour.
+    #[serde(default)]
+    bug: bool,
+    /// Whether its causes leave the exit code at 0.
+    #[serde(default)]
+    pub accept: bool,
 }
 
 /// The properties of a run that decide what a manual allows.
@@ -31,30 +41,64 @@ pub(super) struct Circumstances {
 const KNOWN: [&str; 3] = ["workload", "faults", "nodes"];
 
 impl Source {
-    /// Returns a sentence for each anomaly that the manual allows in a run with this workload, these
-    /// faults and this number of nodes.
+    /// Returns the entries that apply to a run with this workload, these faults and this number of nodes.
     #[doc(hidden)]
-    pub fn documented(&self, workload: &str, faults: &[Kind], nodes: u16) -> Vec<String> {
+    pub fn documented(&self, workload: &str, faults: &[Kind], nodes: u16) -> Vec<Documented> {
         let faults = faults.iter().map(Kind::to_string).collect();
         let run = Circumstances { workload: workload.to_string(), faults, nodes };
         let description = self.checked();
         let allowed = description.documented.iter();
         let allowed = allowed.filter(|one| one.applies(&description.set, &run) == Ok(true));
-        allowed
-            .map(|one| {
-                format!("documented behaviour, not a bug: {}", crate::text::printable(&one.text))
-            })
-            .collect()
+        allowed.cloned().collect()
+    }
+
+    /// The causes of all entries.
+    #[doc(hidden)]
+    pub fn documented_causes(&self) -> Vec<String> {
+        self.checked().documented.iter().flat_map(|entry| entry.causes.clone()).collect()
+    }
+
+    /// Whether some entry accepts its causes.
+    #[doc(hidden)]
+    pub fn accepts_causes(&self) -> bool {
+        self.checked().documented.iter().any(|entry| entry.accept)
+    }
+}
+
+impl fmt::Display for Documented {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let label = if self.causes.is_empty() {
+            "documented for this test, and perhaps unrelated"
+        } else if self.accept {
+            "known and accepted"
+        } else if self.bug {
+            "known bug"
+        } else {
+            "documented behaviour, not a bug"
+        };
+        write!(f, "{label}: {}", crate::text::printable(&self.text))
     }
 }
 
 impl Documented {
-    /// Whether the manual allows the anomaly in this run. Fails if the condition is not valid.
-    pub fn applies(
+    /// Whether it names this cause.
+    pub fn covers(&self, cause: &str) -> bool {
+        self.causes.iter().any(|pattern| {
+            pattern.strip_suffix('*').map_or(pattern == cause, |start| cause.starts_with(start))
+        })
+    }
+
+    /// Whether the manual allows the anomaly in this run. Fails if the entry is not valid.
+    pub(super) fn applies(
         &self,
         set: &BTreeMap<String, String>,
         run: &Circumstances,
     ) -> Result<bool, String> {
+        if (self.accept || self.bug) && self.causes.is_empty() {
+            return Err(String::from(
+                "documented: `accept` and `bug` need `causes`; copy that line from the output of a run",
+            ));
+        }
         let Some(when) = &self.when else { return Ok(true) };
         let invalid = |why: String| format!("documented: when = {when:?}: {why}");
         let environment = template::environment();

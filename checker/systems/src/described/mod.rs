@@ -29,6 +29,7 @@ use crate::stdio;
 use crate::subject::Site;
 
 mod catalogue;
+mod checkouts;
 mod clients;
 mod commands;
 mod description;
@@ -63,6 +64,8 @@ pub use description::VALUE_BYTES_MAX;
 pub use description::decode;
 pub(crate) use description::parse_toml;
 use description::{ClientName, Description};
+#[doc(hidden)]
+pub use documented::Documented;
 pub use new::write_new;
 #[doc(hidden)]
 pub use portable::{Omission, READABLE_BY_ALL, Selection};
