@@ -122,7 +122,9 @@ impl Output<'_> {
 fn doubt(finding: &Finding) -> Option<String> {
     let why = match &finding.waiver.as_ref()?.basis.fact {
         Fact::InexactFault { limit } => format!("here {limit}"),
-        Fact::PacketsDropped { what } | Fact::SchedulerLimit { what } => what.clone(),
+        Fact::PacketsDropped { what }
+        | Fact::SchedulerLimit { what }
+        | Fact::NodeStarved { what, .. } => what.clone(),
         Fact::CommandFailed { error } => format!("the cause may be a command of a fault: {error}"),
         Fact::LoadInterrupted => String::from(
             "the interrupt has left out the time and the restart that a system may need",

@@ -81,6 +81,7 @@ impl RunContext<'_> {
     pub fn add_failure(&self, fact: Fact) {
         // That may be the cause, so it must come first.
         self.meter.measure();
+        super::starvation::record_if_starved(self, &fact);
         if !self.check_aborted() || matches!(fact, Fact::NodeExited { .. }) {
             self.facts.add(fact);
         }

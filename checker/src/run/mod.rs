@@ -39,6 +39,7 @@ mod pacing;
 mod performed;
 mod recovery;
 mod seccomp;
+mod starvation;
 mod test_commands;
 
 pub(crate) use hold::Frozen;

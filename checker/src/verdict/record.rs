@@ -231,6 +231,12 @@ pub(crate) enum Fact {
     MachineOverloaded {
         sentence: String,
     },
+    /// Other work has kept this node from running when it missed a deadline; or, without one, some node
+    /// when the cluster did.
+    NodeStarved {
+        node: Option<u16>,
+        what: String,
+    },
     /// A client program was caught recording wrong results. The time is that of the program's
     /// start, because a wrong result is noticed only by chance, and after its effects.
     ClientUnreliable,

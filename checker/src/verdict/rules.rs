@@ -184,6 +184,7 @@ pub(crate) fn of_fact(fact: &Fact, policy: &Policy, record: &RunRecord) -> Optio
         | Fact::LoadInterrupted
         | Fact::LoadEnded
         | Fact::MachineOverloaded { .. }
+        | Fact::NodeStarved { .. }
         | Fact::FinalReadsDone { .. }
         | Fact::FinalWritesDone
         | Fact::ReplicasCompared => return None,

@@ -23,7 +23,7 @@ pub(crate) struct Waiver {
 }
 
 /// The first one that applies to a finding is used.
-pub(super) static ALL: [Waiver; 8] = [
+pub(super) static ALL: [Waiver; 9] = [
     Waiver {
         name: "disk-failure",
         rules: Some(&[NODE_EXITED, NODE_SILENT, FINAL_READ_FAILED, FINAL_WRITE_FAILED]),
@@ -80,6 +80,20 @@ pub(super) static ALL: [Waiver; 8] = [
             Fact::SchedulerLimit { .. } => finding.rule.verdict == Verdict::Crashed,
             _ => false,
         },
+        ends: never,
+    },
+    Waiver {
+        name: "starved",
+        rules: Some(&[
+            NODE_SILENT,
+            WRITES_STALLED,
+            CONGESTION_COLLAPSE,
+            FINAL_READ_FAILED,
+            FINAL_WRITE_FAILED,
+            REPLICA_BEHIND,
+        ]),
+        verdict: Some(Verdict::Unknown),
+        starts: |fact, finding| matches!(fact, Fact::NodeStarved { node, .. } if finding.node() == *node),
         ends: never,
     },
     Waiver {
