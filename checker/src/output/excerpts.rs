@@ -3,70 +3,69 @@
 use std::path::Path;
 use std::time::SystemTime;
 
-use crate::nodes::TRACE_HEADINGS;
+use super::sentences::is_exit_code;
+use crate::nodes::error_in_tail;
 use crate::report::dated;
-
-/// Parts of the words with which programs say why they end, in lower case. Harmless lines may have the weaker ones.
-const FATAL_WORDS: [&str; 5] = ["fatal", "panic", "assert", "abort", "corrupt"];
-const WEAKER_WORDS: [&str; 3] = ["error", "exception", "cannot"];
 
 /// The most characters of a message that a sentence quotes.
 pub(super) const QUOTED_CHARS_MAX: usize = 300;
 /// The most words of a cause. A limit in characters would depend on the lengths of paths and numbers.
-const STABLE_WORDS_MAX: usize = 40;
+const STABLE_WORDS_MAX: usize = 60;
 
-/// The line that most likely says why a node has ended. `has_exit_code`: whether it has ended itself, in which
-/// case it has probably said why.
+/// The error that most likely says why a node has ended. `log_tail` may be quoted within the error of a
+/// start. `has_exit_code`: whether the node has ended itself, in which case it has probably said why.
 pub(super) fn fatal_message(log_tail: &str, has_exit_code: bool) -> Option<String> {
-    let lines = log_tail.lines().map(|line| dated(line, SystemTime::UNIX_EPOCH).1.trim());
-    let lines = Vec::from_iter(lines.filter(|line| line.contains(char::is_alphanumeric)));
-    let last_with = |words: &[&str]| {
-        lines.iter().rposition(|line| words.iter().any(|word| line.to_lowercase().contains(word)))
+    let Some((failure, quoted)) = log_tail.split_once("its last log lines:\n") else {
+        return error_in_tail(log_tail, has_exit_code);
     };
-
-    // The frames below the heading of a stack trace may have any word in their names.
-    let is_heading = |line: &&str| TRACE_HEADINGS.iter().any(|heading| line.contains(heading));
-    let heading = lines.iter().position(is_heading).filter(|at| last_with(&["fatal"]) <= Some(*at));
-    let mut at = heading.or_else(|| last_with(&FATAL_WORDS));
-    if has_exit_code {
-        at = at.or_else(|| last_with(&WEAKER_WORDS)).or(lines.len().checked_sub(1));
-    }
-    let at = at?;
-
-    let shown = if lines[at].ends_with(':') {
-        // Rust prints its message in the next line.
-        &lines[at..lines.len().min(at + 2)]
-    } else if !lines[at].contains(' ') {
-        // Python prints the failed statement above an error without a message.
-        &lines[at.saturating_sub(1)..=at]
-    } else {
-        &lines[at..=at]
-    };
-    Some(shown.join(" "))
+    let quoted = quoted.rsplit_once("\n  whole log: ").map_or(quoted, |(lines, _)| lines);
+    let has_exited = failure.contains("ended unexpectedly") && is_exit_code(failure);
+    error_in_tail(quoted, has_exited && quoted != "none").or_else(|| error_in_tail(failure, false))
 }
 
-/// The words of a message, without directories and without numbers other than lines of source code. These differ between two
-/// crashes with one cause. `run`: the directory of the run, whose name may have spaces.
+/// The words of a message, without directories, the name of a thread, and numbers other than lines of source
+/// code. These differ between two crashes with one cause.
+/// `run`: the directory of the run, whose name may have spaces.
 pub(super) fn stable_words(message: &str, run: &Path) -> String {
-    let mut message = message.to_string();
+    let mut message = without_thread(message);
     for dir in run.canonicalize().ok().as_deref().into_iter().chain([run]) {
         message = message.replace(&*dir.to_string_lossy(), "");
     }
     let mut words = Vec::new();
-    for name in message.split_whitespace().filter_map(|word| word.rsplit('/').next()) {
+    // JSON and the terms of Erlang have no space before a path.
+    let paths = message.split(|c: char| c.is_whitespace() || c == '"' || c == ',');
+    for name in paths.filter_map(|path| path.rsplit('/').next()) {
         let parts = name.split(|c: char| !c.is_alphanumeric());
-        words.extend(
-            parts.filter(|word| !word.is_empty() && !word.contains(|c: char| c.is_ascii_digit())),
-        );
+        words.extend(parts.filter(|part| !part.is_empty() && !is_number(part, name)));
         words.extend(line_of_source(name));
     }
     words.truncate(STABLE_WORDS_MAX);
     words.join(" ")
 }
 
+/// Removes the name of the thread from a heading of Rust or Java.
+fn without_thread(message: &str) -> String {
+    for (start, quote) in [("thread '", '\''), ("thread \"", '"')] {
+        if let Some((before, rest)) = message.split_once(start)
+            && let Some((_, after)) = rest.split_once(quote)
+        {
+            return format!("{before}thread{after}");
+        }
+    }
+    message.to_string()
+}
+
+/// Whether a part of `word` is a number. A group of a UUID may have only letters.
+fn is_number(part: &str, word: &str) -> bool {
+    let has_digit = |text: &str| text.contains(|c: char| c.is_ascii_digit());
+    let is_hexadecimal = part.len() >= 4 && part.chars().all(|c| c.is_ascii_hexdigit());
+    has_digit(part) || (is_hexadecimal && has_digit(word))
+}
+
 /// The number of the line in a place such as `raft.rs:120:5`.
 fn line_of_source(word: &str) -> Option<&str> {
-    const EXTENSIONS: [&str; 9] = [".rs", ".go", ".c", ".cc", ".cpp", ".h", ".java", ".py", ".zig"];
+    const EXTENSIONS: [&str; 12] =
+        [".js", ".mjs", ".ts", ".rs", ".go", ".c", ".cc", ".cpp", ".h", ".java", ".py", ".zig"];
     let (file, rest) = word.split_once(':')?;
     let line = rest.split(|c: char| !c.is_ascii_digit()).next()?;
     (!line.is_empty() && EXTENSIONS.iter().any(|extension| file.ends_with(extension)))
@@ -84,7 +83,125 @@ pub(super) fn on_clock_of_history(log_tail: &str, started: SystemTime) -> String
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use super::*;
+    use crate::nodes::tail_of_log;
+
+    const CLOSED: &str = "the pool is closed";
+
+    /// The files in `tests/crashes` with another error than [`CLOSED`].
+    const OTHER_ERRORS: [(&str, &str); 9] = [
+        ("cpp-assert", "n<2"),
+        ("cpp-sanitizer", "heap-use-after-free"),
+        ("go-deadlock", "all goroutines are asleep"),
+        ("go-nil", "db.go:5"),
+        ("java-assert", "Db.java:4"),
+        ("node-assert", "db.js:3"),
+        ("node-file", "no such file"),
+        ("node-memory", "heap out of memory"),
+        ("python-assert", "len(m) < 3"),
+    ];
+
+    /// The output of each real crash, and the words that distinguish its error.
+    fn real_crashes() -> Vec<(String, &'static str)> {
+        let mut crashes = Vec::new();
+        for file in std::fs::read_dir("tests/crashes").unwrap() {
+            let path = file.unwrap().path();
+            let other = OTHER_ERRORS.iter().find(|(name, _)| path.ends_with(format!("{name}.log")));
+            let error = other.map_or(CLOSED, |(_, error)| error);
+            crashes.push((std::fs::read_to_string(path).unwrap(), error));
+        }
+        assert_eq!(crashes.len(), 33);
+        crashes
+    }
+
+    fn logged(second: u32, process: &str, output: &str) -> String {
+        let dated = |line| format!("2027-01-15T00:00:{second:02}.000000Z {process}{line}\n");
+        output.lines().map(dated).collect()
+    }
+
+    fn message_of(log: &str) -> String {
+        fatal_message(&tail_of_log(log), true).unwrap_or_default()
+    }
+
+    fn cause_of(log: &str) -> String {
+        stable_words(&message_of(log), Path::new("store/run"))
+    }
+
+    #[test]
+    fn real_crash_is_quoted_with_its_error_and_another_error_has_another_cause() {
+        for (output, error) in real_crashes() {
+            for log in [logged(1, "", &output), logged(1, "worker: ", &output), output] {
+                let message = format!("{:.QUOTED_CHARS_MAX$}", message_of(&log));
+                assert!(message.contains(error), "{message}\n{log}");
+                assert_ne!(cause_of(&log), cause_of(&log.replace(error, "bank.go:77")), "{log}");
+            }
+        }
+    }
+
+    #[test]
+    fn real_crash_keeps_its_cause_after_any_other_and_in_another_thread_and_directory() {
+        let crashes = real_crashes();
+        for (output, _) in &crashes {
+            let expected = cause_of(&logged(1, "", output));
+            let moved = output.replace("/srv/db", "/opt/x").replace("'main'", "'pool'");
+            let moved = moved.replace("\"main\"", "\"pool\"").replace("0x", "0x1");
+            for (earlier, _) in &crashes {
+                let earlier = earlier.replace(CLOSED, "a retry") + &"serving\n".repeat(5);
+                let log = logged(1, "", &earlier) + &logged(9, "", &moved);
+                assert_eq!(cause_of(&log), expected, "{log}");
+            }
+        }
+    }
+
+    #[test]
+    fn real_trace_keeps_its_cause_among_other_processes_before_a_shutdown_and_at_a_start() {
+        for (output, _) in real_crashes().iter().filter(|(output, _)| output.lines().count() > 1) {
+            let log = logged(1, "worker: ", output);
+            let other = logged(1, "db: ", "error: the worker has gone");
+            let mixed = log.replace('\n', &format!("\n{other}"));
+            let shutdown = log.clone() + &logged(1, "worker: ", &"closing a file\n".repeat(8));
+            for changed in [mixed, shutdown] {
+                assert_eq!(cause_of(&changed), cause_of(&log), "{changed}");
+            }
+
+            let error = crate::nodes::Error::Ended {
+                id: quorate_client::wire::NodeId(1),
+                status: Default::default(),
+                log: format!("{}\n  whole log: node.log", tail_of_log(&log)),
+            };
+            assert_eq!(fatal_message(&error.to_string(), false), Some(message_of(&log)));
+        }
+    }
+
+    #[test]
+    fn handled_error_does_not_hide_the_fatal_one() {
+        let handled = logged(1, "", include_str!("../../tests/crashes/java-printed.log"));
+        for (second, last) in [(1, "fatal: bad sum"), (9, "the log ends early")] {
+            assert_eq!(message_of(&(handled.clone() + &logged(second, "", last))), last);
+        }
+        assert!(message_of(&(handled + &logged(1, "", "cannot open"))).ends_with("cannot open"));
+    }
+
+    #[test]
+    fn error_above_frames_is_found_without_a_heading_whatever_the_frames_are() {
+        let frames = [
+            "\tfrom db.rb:3:in `abort'\n",
+            "   at Db.Abort() in Db.cs:line 3\n",
+            "goroutine 7 [select]:\nmain.fatal(0x1, 0x2)\n\tdb.go:3 +0x1\n",
+            "    @     0x7f12  abort\n",
+        ];
+        let logs = frames.map(|frame| format!("serving\nno index\n{}", frame.repeat(40)));
+        let messages = BTreeSet::from(logs.map(|log| message_of(&log)));
+        assert_eq!(Vec::from_iter(messages), ["no index"]);
+    }
+
+    #[test]
+    fn cause_keeps_the_words_before_a_path_and_no_part_of_a_uuid() {
+        assert_eq!(cause_of(r#"{badarg,[{file,"src/db.erl"}]}"#), "badarg file db erl");
+        assert_eq!(cause_of("no face 0c1f77aa-beef-4c1d"), "no face");
+    }
 
     #[test]
     fn crashes_share_a_cause_only_if_their_messages_differ_in_numbers() {
@@ -103,7 +220,7 @@ mod tests {
             (
                 &["thread 'main' (7) panicked at a.rs:1:5:", "index 9", "note: error"],
                 true,
-                Some("thread main panicked at a rs 1 index"),
+                Some("thread panicked at a rs 1 index"),
             ),
             (&["panic: nil map", "...", "errors.go:7"], true, Some("panic nil map")),
             (&["serving", "the log ends at 7"], true, Some("the log ends at")),

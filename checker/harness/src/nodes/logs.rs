@@ -8,27 +8,25 @@ use std::process::ExitStatus;
 use quorate_client::wire::NodeId;
 use quorate_terminal::printable::is_unprintable;
 
+use super::fatal_error::{self, Sign, TAIL_LINES};
+use super::log_entries::Line;
 use super::{Error, Nodes, System, files};
 
-const TAIL_LINES: usize = 5;
 const LINE_CHARS_MAX: usize = 2_000;
 
-/// The part of a log that is searched for the heading of a stack trace. Go prints the stacks of all
+/// The part of a log that is searched for the error above a stack trace. Go prints the stacks of all
 /// its threads.
 const SEARCHED_BYTES: u64 = 1 << 20;
 
-/// Words of the lines that Go, Rust and Java print above a stack trace. In a log, each line may start
-/// with its time and the name of its process.
-#[doc(hidden)]
-pub const TRACE_HEADINGS: [&str; 4] =
-    ["panic: ", "fatal error: ", " panicked at ", "Exception in thread "];
+/// The line between an error and the last lines of its log.
+const GAP: &str = "...";
 
 impl<S: System + ?Sized> Nodes<S> {
-    /// The last lines of a node's log. If they belong to a stack trace, its heading comes first.
+    /// The last lines of a node's log. If they lack its fatal error, that comes first.
     pub fn log_tail(&self, id: NodeId) -> String {
         self.system.flush_log(id);
         let log = read_end(&files::log(&self.dir, id)).unwrap_or_default();
-        tail(&String::from_utf8_lossy(&log))
+        tail_of_log(&String::from_utf8_lossy(&log))
     }
 
     /// The error for a node that has ended during its start.
@@ -76,24 +74,45 @@ fn read_end(path: &Path) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-fn tail(log: &str) -> String {
-    let lines: Vec<&str> = log.lines().collect();
+/// See [`Nodes::log_tail`].
+pub fn tail_of_log(log: &str) -> String {
+    let escaped = Vec::from_iter(log.lines().map(escape));
+    let lines = Vec::from_iter(escaped.iter().map(String::as_str));
     let first = lines.len().saturating_sub(TAIL_LINES);
-    let last_lines = &lines[first..];
+    let tail = lines[first..].join("\n");
+    let Some(error) = fatal_error::find(&lines) else { return tail };
 
-    let mut shown = Vec::new();
-    let is_trace = last_lines.iter().any(|line| line.contains('\t') || line.contains("   "));
-    let is_heading = |line: &&str| TRACE_HEADINGS.iter().any(|heading| line.contains(heading));
-    if is_trace
-        && let Some(heading) = lines.iter().rposition(is_heading)
-        && heading < first
-    {
-        // Rust prints its message in the second line.
-        shown.extend(lines[heading..first].iter().take(2).filter(|line| !line.is_empty()));
-        shown.push("...");
+    let mut shown = Vec::from_iter(error.lines.iter().map(|at| lines[*at]));
+    shown.push(GAP);
+    let after_error = error.lines.last().map_or(0, |last| last + 1);
+    shown.extend(&lines[first.max(after_error)..]);
+    let with_error = shown.join("\n");
+
+    let is_weak = error.sign < Sign::Consequence;
+    if error_in_tail(&tail, is_weak) == error_in_tail(&with_error, is_weak) {
+        tail
+    } else {
+        with_error
     }
-    shown.extend(last_lines);
-    shown.into_iter().map(escape).collect::<Vec<String>>().join("\n")
+}
+
+/// The fatal error in a [tail](tail_of_log), as one line without times. `has_exit_code`: whether the
+/// node has ended itself, in which case even a plain last line probably says why.
+pub fn error_in_tail(tail: &str, has_exit_code: bool) -> Option<String> {
+    let lines = Vec::from_iter(tail.lines());
+    let positions = match lines.iter().position(|line| *line == GAP) {
+        Some(gap @ 1..) => Vec::from_iter(0..gap),
+        _ => {
+            let error = fatal_error::find(&lines)?;
+            if error.sign < Sign::Consequence && !has_exit_code {
+                return None;
+            }
+            error.lines
+        }
+    };
+    let words =
+        positions.into_iter().flat_map(|at| Line::new(at, lines[at]).text.split_whitespace());
+    Some(Vec::from_iter(words).join(" "))
 }
 
 fn escape(line: &str) -> String {
@@ -115,7 +134,7 @@ fn escape(line: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use super::tail_of_log as tail;
 
     #[test]
     fn stack_trace_is_shown_with_its_heading() {
